@@ -29,4 +29,22 @@ export const reserveMutants: readonly Mutant[] = [
       },
     ],
   },
+  {
+    ...common,
+    name: 'replacement-counts-as-new',
+    what: 'a replacement pod waits once new pods have used up their reserve',
+    edits: [{ file: 'cluster/state/growth.ts', find: 'return missing <= 0 ||', replace: 'return missing < 0 ||' }],
+  },
+  {
+    ...common,
+    name: 'share-stays-used',
+    what: "an account's share doesn't come back when somebody else deletes its objects",
+    edits: [
+      {
+        file: 'cluster/state/overdraft.ts',
+        find: 'const change = Math.max(left, -debt.bytes);',
+        replace: 'const change = debt === own ? Math.max(left, -debt.bytes) : 0;',
+      },
+    ],
+  },
 ];

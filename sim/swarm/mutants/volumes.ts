@@ -109,4 +109,12 @@ export const volumeMutants: readonly Mutant[] = [
       },
     ],
   },
+  {
+    name: 'lost-copy-not-rebuilt',
+    area: 'controllers',
+    oracle: 'data-reads-back',
+    draw: { classes: [], users: ['keeper'] },
+    what: 'a copy on a node that stays down is never rebuilt on another',
+    edits: [{ file: `${leader}/placement.ts`, find: "isAway = presence !== 'up' ||", replace: 'isAway =' }],
+  },
 ];

@@ -1,8 +1,10 @@
 // A greedy client, and the neighbours that it must not harm. It fills the state with ConfigMaps, goes on with Leases and
 // statuses, which a full cluster still takes, and grabs whatever is freed. Meanwhile an application in its namespace loses
-// pods, and a program in another needs Leases.
+// pods, and a program in another needs Leases. In half of the runs the hoarder also has a controller use up the reserve
+// for new pods.
 
 import { resources } from '../../../cluster/objects/objects.ts';
+import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { featureLevels } from '../../../cluster/release.ts';
 import { stateBytes, stateLimit } from '../../../cluster/state/capacity.ts';
 import { levelOf } from '../../../cluster/state/level.ts';
@@ -11,6 +13,7 @@ import { timeCalm } from '../../world/calm.ts';
 import type { World } from '../../world/world.ts';
 import { messageOf } from './client.ts';
 import type { Call, Result, UserClient, UserOptions } from './client.ts';
+import { followShare } from './hoarder-share.ts';
 import { inProject, patch, post, remove } from './project.ts';
 import type { Project } from './project.ts';
 
@@ -30,10 +33,12 @@ export function startHoarder(client: UserClient, world: World, options: UserOpti
   if (world.plan.setup?.budgetBytes === undefined) return;
   const { history } = world.checker;
   const isOver = (): boolean => options.nowMs() >= options.untilMs + judgedAfterMs;
+  const victims = (): readonly KubeObject[] =>
+    list(history.state, resources.pods, home).filter(({ metadata }) => metadata.labels?.['app'] === 'victim');
   const pods = (): readonly string[] =>
-    list(history.state, resources.pods, home).flatMap(({ metadata }) =>
-      metadata.deletionTimestamp ? [] : metadata.name,
-    );
+    victims().flatMap(({ metadata }) => (metadata.deletionTimestamp ? [] : metadata.name));
+  const isCrowded = client.random.chance(1, 2);
+  const share = followShare(world, home);
   let count = 0;
   let needlessRefusals = 0;
   const refused = new Set<string>();
@@ -50,7 +55,9 @@ export function startHoarder(client: UserClient, world: World, options: UserOpti
     done?: (result: Result | null) => void,
   ): void {
     const name = `h${(count += 1)}`;
-    client.call({ ...make(name, 'x'.repeat(bytes)), as: 'hoarder' }, (result) => {
+    const call = make(name, 'x'.repeat(bytes));
+    client.call({ ...call, as: 'hoarder' }, (result) => {
+      if (call.path.endsWith('/leases')) share.judge(result, bytes);
       if (isFull(result)) refused.add(name);
       done?.(result);
     });
@@ -87,7 +94,21 @@ export function startHoarder(client: UserClient, world: World, options: UserOpti
       const condition = { type, message, status: 'True', reason: 'Synced', lastTransitionTime: '2026-01-01T00:00:00Z' };
       return { ...patch(path('services/notes/status'), { status: { conditions: [condition] } }), patch: 'strategic' };
     };
-    grab(configMap, 2 ** 17, () => grab(status, 2 ** 14, () => grab(lease, 2 ** 15, () => needHealing(project))));
+    grab(configMap, 2 ** 17, () => {
+      if (isCrowded) crowd(project, 0);
+      grab(status, 2 ** 14, () => grab(lease, 2 ** 15, () => needHealing(project)));
+    });
+  }
+
+  /** Always asks for one more pod than it has, because a controller's batch of pods is refused as a whole. */
+  function crowd(project: Project, asked: number): void {
+    if (isOver()) return;
+    const wanted = list(history.state, resources.pods, home).length - victims().length + 1;
+    if (wanted === asked) return client.later(200, () => crowd(project, asked));
+    const call = patch(project.path('replicasets/crowd', 'apps/v1'), { spec: { replicas: wanted } });
+    client.call({ ...call, as: 'hoarder' }, (result) =>
+      client.later(200, () => crowd(project, result?.status === 200 ? wanted : asked)),
+    );
   }
 
   function needHealing({ path }: Project): void {
@@ -107,8 +128,12 @@ export function startHoarder(client: UserClient, world: World, options: UserOpti
           'heals-when-full',
           `a lost pod in ${home} has had no replacement for ${replacementMsMax / 1000} s`,
         );
+      const spare = client.random.chance(1, 3) ? share.spareLease() : undefined;
+      if (spare !== undefined) neverFull({ ...remove(path(`leases/${spare}`, leases)), as: 'neighbour' });
       if (pods().length < replicas || !client.random.chance(1, 6)) return;
       neverFull(remove(path(`pods/${pods()[0]}`)));
+      // New pods may take the state beyond the size up to which it takes clients' Leases.
+      if (isCrowded) return;
       const lock = `/apis/${leases}/namespaces/kube-public/leases`;
       neverFull({ ...post(lock, { metadata: { name: 'lock' } }), as: 'neighbour' }, () =>
         neverFull(remove(`${lock}/lock`)),
@@ -117,17 +142,39 @@ export function startHoarder(client: UserClient, world: World, options: UserOpti
     look();
   }
 
+  /** A pod counts as a replacement only while the lost one is stored, so a finalizer keeps that until then. */
+  function releaseLostPods(project: Project): void {
+    client.later(1_000, () => releaseLostPods(project));
+    if (pods().length < replicas && !isOver()) return;
+    for (const { metadata } of victims()) {
+      if (metadata.deletionTimestamp && metadata.finalizers?.length)
+        client.call(patch(project.path(`pods/${metadata.name}`), { metadata: { finalizers: null } }), () => {});
+    }
+  }
+
   inProject(client, options, home, 'scratch', (project) => {
     const setUp = ([call, ...rest]: readonly Call[]): void =>
       call === undefined ? hoard(project) : project.attempt(call, () => setUp(rest));
-    setUp(firstObjects(project));
+    setUp(firstObjects(project, isCrowded));
+    if (isCrowded) releaseLostPods(project);
   });
 }
 
-function firstObjects({ path }: Project): readonly Call[] {
+function firstObjects({ path }: Project, isCrowded: boolean): readonly Call[] {
   const apiGroup = 'rbac.authorization.k8s.io';
-  const labels = { app: 'victim' };
-  const spec = { terminationGracePeriodSeconds: 1, containers: [{ name: 'victim', image: 'shoal/victim:1' }] };
+  const replicaSet = (app: string, count: number, metadata: object, spec: object): Call =>
+    post(path('replicasets', 'apps/v1'), {
+      metadata: { name: app },
+      spec: {
+        replicas: count,
+        selector: { matchLabels: { app } },
+        template: {
+          // Large pods use up a reserve in few writes.
+          metadata: { labels: { app }, annotations: { text: 'x'.repeat(2 ** 12) }, ...metadata },
+          spec: { terminationGracePeriodSeconds: 1, containers: [{ name: app, image: 'shoal/victim:1' }], ...spec },
+        },
+      },
+    });
   return [
     post(`/apis/${apiGroup}/v1/clusterrolebindings`, {
       metadata: { name: home },
@@ -138,9 +185,7 @@ function firstObjects({ path }: Project): readonly Call[] {
       metadata: { name: 'notes' },
       spec: { type: 'ExternalName', externalName: 'notes.invalid' },
     }),
-    post(path('replicasets', 'apps/v1'), {
-      metadata: { name: 'victim' },
-      spec: { replicas, selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
-    }),
+    replicaSet('crowd', 0, {}, { nodeSelector: { pool: 'none' } }),
+    replicaSet('victim', replicas, isCrowded ? { finalizers: ['sim.shoal.dev/replaced'] } : {}, {}),
   ];
 }

@@ -4,6 +4,8 @@ import { votersFor } from '../../../cluster/log/voters.ts';
 import { createRandom, hash32 } from '../../../cluster/random.ts';
 import type { FaultClass, FaultPlan } from './plan.ts';
 
+export const focusedCoreOneIn = 5;
+
 /** In one of `oneIn` runs that may: the peers that heal. Who is taken out of the cluster may not be lost too. */
 export function drawCore(
   seed: number,

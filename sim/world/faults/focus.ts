@@ -4,6 +4,7 @@
 
 import { createRandom, hash32 } from '../../../cluster/random.ts';
 import type { Random } from '../../../cluster/random.ts';
+import { drawCore, focusedCoreOneIn } from './core.ts';
 import { faultClasses } from './plan.ts';
 import type { FaultClass, PlanOptions } from './plan.ts';
 import { mixingUserNames } from './users.ts';
@@ -210,12 +211,16 @@ export function drawFocus(seed: number): Focus {
     return { peers: drawPeers(random, usualPeers), minutes: 2, users, classes: stressed, stressed };
   }
   const subject: Subject = subjects[name];
-  const peers = drawPeers(random, subject.peers ?? usualPeers);
+  const drawnPeers = drawPeers(random, subject.peers ?? usualPeers);
   const isLong = random.chance(1, long.oneIn);
   const minutes = isLong ? long.minutes : subject.minutes;
   const turnsIn = (names: typeof rotation): number => names.filter((each) => each === name).length;
   const turn = Math.floor(seed / rotation.length) * turnsIn(rotation) + turnsIn(rotation.slice(0, place));
   const stressed = [...(subject.always ?? []), ...dealClasses(subject, turn)];
+  // The copies of a node that is lost for good are rebuilt only if there is a spare node.
+  const needsSpare =
+    subject.always?.includes('replicas') && 'core' in drawCore(seed, drawnPeers, stressed, focusedCoreOneIn);
+  const peers = needsSpare ? 5 : drawnPeers;
   if (subject.isAlone) return { peers, minutes, users: subject.users, classes: stressed, stressed };
   const classes = faultClasses.filter((each) => stressed.includes(each) || random.chance(1, strangersOneIn.classes));
   const users = isLong ? some(random, subject.users, long.users) : drawUsers(random, subject);

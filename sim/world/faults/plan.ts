@@ -9,7 +9,7 @@
 
 import { createRandom, hash32, hashText } from '../../../cluster/random.ts';
 import type { PeerConfig } from '../../../actors/core/core.ts';
-import { drawCore } from './core.ts';
+import { drawCore, focusedCoreOneIn } from './core.ts';
 import { drawClass, drawWorld } from './draw.ts';
 import type { ClockFault } from '../ports/clock.ts';
 import type { ContainerFaults } from '../ports/containers.ts';
@@ -258,7 +258,7 @@ export function drawPlan(seed: number, options: PlanOptions): FaultPlan {
     // Back-off after crashes and failed pulls takes up to five minutes by itself.
     boundMs: stormy ? 480_000 : 150_000,
     classes, ...drawWorld(createRandom(hash32(seed, 0xfa017)), peers, classes.includes('clocks')),
-    ...drawCore(seed, peers, classes, stressed ? 5 : 2), ...users === 'all' ? {} : { users }, setup: drawSetup(seed, users, classes.includes('upgrade')), ...workers > 0 && { workers },
+    ...drawCore(seed, peers, classes, stressed ? focusedCoreOneIn : 2), ...users === 'all' ? {} : { users }, setup: drawSetup(seed, users, classes.includes('upgrade')), ...workers > 0 && { workers },
     faults: faults.sort((a, b) => a.atMs - b.atMs || (a.kind < b.kind ? -1 : 1)),
   };
 }
