@@ -135,12 +135,48 @@ export const outcomeMutants: readonly Mutant[] = [
     ],
   },
   {
+    name: 'shared-secret-lacks-hosts',
+    area: 'controllers',
+    oracle: 'certificates-as-told',
+    draw: { classes: [], users: ['publisher'] },
+    what: "of the Ingresses that share a Secret, only the oldest one's hosts are ordered",
+    edits: [
+      {
+        file: 'cluster/state/acme.ts',
+        find: 'group.flatMap(({ hosts }) => hosts)',
+        replace: 'group.slice(0, 1).flatMap(({ hosts }) => hosts)',
+      },
+    ],
+  },
+  {
+    name: 'certificate-copy-stays-old',
+    area: 'controllers',
+    oracle: 'certificates-as-told',
+    draw: { classes: [], users: ['publisher'] },
+    what: "Traefik's copy of a certificate is never updated",
+    edits: [
+      {
+        file: 'actors/leader/controllers/ingress/certificate-copies.ts',
+        find: 'sameContent(stored.data, data) ? []',
+        replace: 'true ? []',
+      },
+    ],
+  },
+  {
     name: 'problem-never-ends',
     area: 'controllers',
     oracle: 'told-once',
     draw: { classes: ['outage', 'power'], users: ['subscriber'], minutes: 4 },
     what: 'the end of a problem is not sent',
     edits: [{ file: `${notifier}/changes.ts`, find: '[...starts, ...ends]', replace: 'starts' }],
+  },
+  {
+    name: 'failed-alarm-counts-as-sent',
+    area: 'controllers',
+    oracle: 'told-once',
+    draw: { classes: ['outage', 'power', 'partition'], users: ['subscriber'], minutes: 4 },
+    what: 'a member takes a message about its quorum as sent, although the call failed',
+    edits: [{ file: `${notifier}/quorum-alarm.ts`, find: 'failure === null || isRefused', replace: 'true' }],
   },
   {
     name: 'one-heartbeat-only',

@@ -1,5 +1,5 @@
-// An administrator who turns certificates on, and whose Ingresses ask for them, change their hosts, stop asking, and
-// bring their own. Meanwhile the authority has outages, and DNS loses a name or leads it elsewhere.
+// An administrator who turns certificates on, and whose Ingresses ask for them, change their hosts, share a Secret,
+// stop asking, and bring their own. Meanwhile the authority has outages, and DNS loses a name or leads it elsewhere.
 
 import { tlsAcmeAnnotation } from '../../../cluster/objects/network/acme.ts';
 import { ownCertificate } from '../../world/check/audits/certificates.ts';
@@ -46,6 +46,10 @@ export function startPublisher(client: UserClient, world: World, options: UserOp
     };
     const status = { loadBalancer: { ingress: [{ ip: '192.0.2.80' }] } };
     const setup = [
+      post('/apis/networking.k8s.io/v1/ingressclasses', {
+        metadata: { ...metadata, labels: { 'app.kubernetes.io/managed-by': 'shoal' } },
+        spec: { controller: 'traefik.io/ingress-controller' },
+      }),
       post(path('deployments', 'apps/v1'), {
         metadata,
         spec: { replicas: 2, selector: { matchLabels: labels }, template },
@@ -67,7 +71,11 @@ export function startPublisher(client: UserClient, world: World, options: UserOp
     const ask = (site: string): ReturnType<typeof post> =>
       post(ingresses, {
         metadata: { name: site, annotations: { [tlsAcmeAnnotation]: 'true' } },
-        spec: { rules: rulesOf(site) },
+        spec: {
+          ingressClassName: 'traefik',
+          rules: rulesOf(site),
+          ...maybe(random, { tls: [{ secretName: pick(random, ['shop-tls', 'shop-tls', 'wiki-tls']) }] }),
+        },
       });
     const data = { 'tls.crt': ownCertificate, 'tls.key': ownCertificate };
     repeat(2_000, 12_000, () =>

@@ -11,7 +11,9 @@ import {
 import { get } from '../../../cluster/state/query.ts';
 import { timeCalm } from '../../world/calm.ts';
 import type { World } from '../../world/world.ts';
+import { judgeAlarms } from './alarms.ts';
 import type { UserClient, UserOptions } from './client.ts';
+import { pick } from './pick.ts';
 import { insist, post } from './project.ts';
 import { followProblems } from './status.ts';
 
@@ -21,14 +23,11 @@ const host = 'hooks.example';
 const messageMsMax = 160_000;
 /** A minute, the leader's next review, and a clock that is slow. */
 const heartbeatMsMax = 80_000;
-const diskLosses = ['wipe', 'restore', 'rot', 'misdirect', 'leave', 'replace'];
 
 export function startSubscriber(client: UserClient, world: World, { untilMs, nowMs }: UserOptions): void {
   const { random } = client;
   const { history } = world.checker;
   const open = new Set<string>();
-  /** The members that have reported the loss of the quorum, but not its return. */
-  const alarms = new Set<string>();
   const heard = new Set<string>();
   /** Since when the webhook has been wrong about each problem. */
   let wrongSinceMs = new Map<string, number>();
@@ -37,16 +36,16 @@ export function startSubscriber(client: UserClient, world: World, { untilMs, now
   let recordWrites = 0;
   let beatMs = 0;
   let refusedMs = 0;
-  const outageMs = random.between(0, 2 * untilMs);
+  const outageMs = random.between(0, untilMs);
+  const outageEndMs = outageMs + random.between(0, untilMs);
+  const hearAlarm = judgeAlarms(world, () => refusedMs);
   const calmMs = timeCalm(world, ['notifier', 'status'], () => get(history.state, notifySecretKey) !== null);
 
-  function receive(body: string): void {
+  function receive(body: string, status: number | null): void {
     const all = (JSON.parse(body) as Message).problems;
-    // A member without a quorum keeps no record in the log, so it may repeat itself.
-    for (const { reason, subject, state } of all)
-      if (reason === 'NoQuorum') alarms[state === 'firing' ? 'add' : 'delete'](subject);
+    for (const notice of all) if (notice.reason === 'NoQuorum') hearAlarm(notice, status);
     const problems = all.filter(({ reason }) => reason !== 'NoQuorum');
-    if (problems.length === 0) return;
+    if (status !== 200 || problems.length === 0) return;
     if (heard.has(body)) {
       if ((repeats += 1) >= history.state.term) world.report(oracle, `repeated too often: ${body}`);
       return;
@@ -90,12 +89,11 @@ export function startSubscriber(client: UserClient, world: World, { untilMs, now
     serve({ body, path }) {
       calls += 1;
       if (path === '/alive') beatMs = nowMs();
-      if (nowMs() < untilMs && (nowMs() > outageMs || random.chance(1, 5))) {
-        refusedMs = nowMs();
-        return random.chance(1, 3) ? null : { status: random.chance(1, 2) ? 503 : 403, body: '' };
-      }
-      if (typeof body === 'string') receive(body);
-      return { status: 200, body: 'ok' };
+      const fails = nowMs() < untilMs && ((nowMs() > outageMs && nowMs() < outageEndMs) || random.chance(1, 5));
+      if (fails) refusedMs = nowMs();
+      const status = fails ? pick(random, [null, 503, 403]) : 200;
+      if (typeof body === 'string') receive(body, status);
+      return status === null ? null : { status, body: fails ? '' : 'ok' };
     },
   });
   // The check of silence leaves these writes to this one. A message is recorded before its call, and its outcome after.
@@ -109,15 +107,6 @@ export function startSubscriber(client: UserClient, world: World, { untilMs, now
   world.awaited.toEnd.push(() => {
     const [id] = wrongSinceMs.keys();
     if (id !== undefined) return { oracle, what: unheard(id) };
-    for (const subject of alarms) {
-      const member = world.machines.find(({ name }) => subject === `node/${name}`);
-      const lostDisk = world.plan.faults.some(
-        (fault) => diskLosses.includes(fault.kind) && 'peer' in fault && fault.peer === member?.number,
-      );
-      if (member?.lost === false && !lostDisk)
-        return { oracle, what: `${subject} has not reported the end of NoQuorum` };
-      world.excuse('alarm-lost-with-disk');
-    }
     return beatMs > untilMs ? null : { oracle, what: 'there has been no heartbeat since the faults' };
   });
   const stringData = { webhook: `https://${host}/problems`, heartbeat: `https://${host}/alive` };
