@@ -129,10 +129,10 @@ export const reserves = {
   /** Ordinary writes of those who didn't fill the cluster. */
   modest: { ceiling: 1.02, share: 0.005 },
   statuses: { ceiling: 1.03, share: 0.0075 },
-  /** Leases, join tokens, operators' pods and small edits. */
-  healing: { ceiling: 1.04, share: 0.0125 },
+  /** Leases, join tokens, operators' pods and small edits. One namespace's clients and new pods can take 4.5%. */
+  healing: { ceiling: 1.05, share: 0.0125 },
   /** What controllers create for existing objects. A client can cause that, so it must leave room for the next. */
-  ownCreations: { ceiling: 1.07, share: 0.02 },
+  ownCreations: { ceiling: 1.08, share: 0.02 },
   /** Replacement pods and statuses. Release 0.4.0 let clients fill the state to 1.1. */
   ownHealing: { ceiling: 1.12, share: 0.06 },
   /** Nodes, Leases and volume records. The largest state still fits into a snapshot with this. */

@@ -66,6 +66,9 @@ function advancesDeletion(op: Op, current: KubeObject | undefined): boolean {
   return !isDeleting(current) || finalizers(op.object) < finalizers(current);
 }
 
+/** A write without an account counts towards Shoal's own share of its namespace, and must leave some for statuses. */
+const anonymousCeilingMax = 1.04;
+
 function reserveFor(state: State, { account, fence }: Command, write: Write): Reserve {
   if (write.added > budgetLimits.healingWriteBytesMax || write.resource === resources.events) return reserves.none;
   if (account !== undefined) return clientReserve(state, write);
@@ -74,7 +77,7 @@ function reserveFor(state: State, { account, fence }: Command, write: Write): Re
   const reserve = clientReserve(state, write);
   if (reserve.ceiling <= reserves.modest.ceiling) return reserves.none;
   const isOfNode = write.current !== null && (write.resource === resources.pods || isVital(write.resource));
-  return isOfNode ? reserves.ownHealing : { ...reserve, share: Infinity };
+  return isOfNode ? reserves.ownHealing : { ceiling: Math.min(reserve.ceiling, anonymousCeilingMax), share: Infinity };
 }
 
 function ownReserve(state: State, { resource, object, current }: Write): Reserve {

@@ -132,8 +132,6 @@ export function startHoarder(client: UserClient, world: World, options: UserOpti
       if (spare !== undefined) neverFull({ ...remove(path(`leases/${spare}`, leases)), as: 'neighbour' });
       if (pods().length < replicas || !client.random.chance(1, 6)) return;
       neverFull(remove(path(`pods/${pods()[0]}`)));
-      // New pods may take the state beyond the size up to which it takes clients' Leases.
-      if (isCrowded) return;
       const lock = `/apis/${leases}/namespaces/kube-public/leases`;
       neverFull({ ...post(lock, { metadata: { name: 'lock' } }), as: 'neighbour' }, () =>
         neverFull(remove(`${lock}/lock`)),

@@ -72,6 +72,13 @@ test('writes in flight count against a share, and whoever deletes them gives it 
   assert.is(leader.offer(lease(), by), 'taken');
 });
 
+test("one namespace's clients and new pods together leave room for others' Leases", () => {
+  const leader = createFullLeader(5);
+  for (let n = 0; n < 9; n++) exhaust(leader, lease, { account: `a${n}` });
+  exhaust(leader, () => pod(`scaled-${count}`), controller);
+  assert.is(leader.offer(lease('b'), { account: 'b' }), 'taken');
+});
+
 test("many accounts take neither another namespace's room nor Shoal's own", () => {
   const leader = createFullLeader(5);
   leader.write(pod('web'), pod('web'), pod('web'));
@@ -79,7 +86,7 @@ test("many accounts take neither another namespace's room nor Shoal's own", () =
   assert.match(leader.why.message, 'namespace a has had its share');
   assert.is(leader.offer(lease('b'), { account: 'b' }), 'taken');
   for (let n = 0; n < 9; n++) exhaust(leader, () => create(`core/nodes//n${count++}`), { account: `n${n}` });
-  assert.ok(stateBytes(leader.state) < 1.0401 * mebibyte);
+  assert.ok(stateBytes(leader.state) < 1.0501 * mebibyte);
   assert.is(leader.offer(pod('web'), { account: 'system:kube-controller-manager' }), 'refused');
   // A client can make controllers write, by scaling its workloads up.
   exhaust(leader, () => pod(`scaled-${count}`), controller);
