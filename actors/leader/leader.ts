@@ -196,7 +196,6 @@ export function createLeaderActors(services: PeerServices, term: Term, leaseAges
   };
   const running = Object.entries(controllers).filter(([name]) => runs(name))
     .map(([name, define]) => superviseController(services, term, name, (own) => define(own, shared)));
-  const finders = running.map(({ keysOf }) => keysOf);
   let stopped = false;
   services.trace('leader', 'started', { term });
   return {
@@ -207,10 +206,9 @@ export function createLeaderActors(services: PeerServices, term: Term, leaseAges
       // Each change goes to all controllers before the next, so that `splitKey` parses its key only once.
       const woken: string[][] = [];
       for (const change of changes) {
-        for (let at = 0; at < finders.length; at++) {
-          const keys = finders[at]?.(change);
-          if (keys?.length) for (const key of keys) (woken[at] ??= []).push(key);
-        }
+        running.forEach(({ keysOf }, at) => {
+          for (const key of keysOf(change)) (woken[at] ??= []).push(key);
+        });
       }
       woken.forEach((keys, at) => running[at]?.call((controller) => controller.wake(keys)));
     },

@@ -37,12 +37,10 @@ export function createKeyFinder(
     }, retryMs(count));
   }
 
-  // Every controller sees every change, so this allocates nothing where `attempt` would, and looks nothing up.
-  const { keysOf: find } = definition;
-  const { state: currentState } = services;
+  // Every controller sees every change, so this allocates nothing where `attempt` would.
   function keysOf(change: Change): readonly string[] {
     try {
-      const keys = find(currentState(), change);
+      const keys = definition.keysOf(services.state(), change);
       if (keys.length > 0) services.failures?.probe?.(unitOf(change));
       return keys;
     } catch (error) {
