@@ -1,7 +1,6 @@
 // `npm run bench kills [CHECKOUT]`: how many mutants default seeds kill per minute of CPU time, beside an older checkout.
 // Each checkout draws its own plans, as `sim swarm --mutant NAME` does, and both meet a sample of the mutants that they share.
 
-import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type * as Options from '../sim/cli/options.ts';
 import type * as Swarm from '../sim/cli/swarm.ts';
@@ -9,7 +8,7 @@ import type * as Launch from '../sim/swarm/mutants/launch.ts';
 import type * as List from '../sim/swarm/mutants/list.ts';
 import type * as Workers from '../sim/swarm/search/worker.ts';
 import { count, printTable, ratio, sizeFrom } from './figures.ts';
-import { childrenCpuMs, cpuMsOf } from './process.ts';
+import { childrenCpuMs, childrenOf, cpuMsOf } from './process.ts';
 import { importFrom } from './seeds.ts';
 
 interface Hunt {
@@ -87,6 +86,3 @@ async function hunt(folder: string, mutant: string, firstSeed: number, limitMs: 
   worker.stop();
   return { isKilled: outcome !== null, seeds, cpuMs };
 }
-
-const childrenOf = (pid: number): number[] =>
-  readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean).map(Number);
