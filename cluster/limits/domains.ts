@@ -19,9 +19,9 @@ export const domainLimits = {
   graceMs: 15_000,
   /** A handshake and a request. */
   visitMs: 3_000,
-  /** The pause between two lookups of a domain's addresses, and how many AAAA records are kept. */
+  /** The pause between two lookups of a domain's addresses, and how many of its A and of its AAAA records are kept. */
   lookupMs: 5 * 60_000,
-  aaaaMax: 16,
+  recordsMax: 16,
   callsInFlightMax: 8,
   /** An Ingress may be applied before its backend, so one younger than this has no problem yet. */
   backendGraceMs: 30_000,

@@ -208,8 +208,8 @@ export const problemKinds = {
     headline: '% is not served',
     rest: more.domains,
     meaning:
-      'A visit to the domain through the ingress fails, because of its certificate, its route or its application.',
-    fix: 'Run `shoal ingress domains`, and correct what it names.',
+      'A visit to the domain through the ingress fails, because of its certificate, its route or its application. Or its A record leads to an address that the cluster has given up.',
+    fix: 'Correct what the message names. `shoal ingress domains` shows the last visits.',
     page: 'guides/ingress.md',
   },
   DomainShared: {

@@ -4,6 +4,7 @@
 import { objectKey, resourceName } from '../../../cluster/ids.ts';
 import { domainLimits } from '../../../cluster/limits/domains.ts';
 import { fieldsOf, at } from '../../../cluster/objects/fields.ts';
+import type { DomainRecord } from '../../../cluster/objects/network/domain.ts';
 import {
   hostsOf,
   ingressNames,
@@ -23,7 +24,8 @@ import {
   sharesDomains,
   sharingAnnotation,
 } from '../../../cluster/state/domain-owners.ts';
-import { backendOf, currentResults, domainsIn, hasReadyEndpoint } from '../../../cluster/state/domains.ts';
+import { backendOf, currentResults, domainKey, domainsIn, hasReadyEndpoint } from '../../../cluster/state/domains.ts';
+import { floatingIpSettingsOf } from '../../../cluster/state/floating-ips.ts';
 import { servedIngresses, usersIngresses } from '../../../cluster/state/ingress.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import { slicesOfService } from '../../../cluster/state/service-slices.ts';
@@ -46,19 +48,29 @@ export function domainProblems(state: State, domains: readonly JudgedDomain[], n
   const proxy = get(state, objectKey(resources.services, ingressNames.namespace, ingressNames.proxy));
   return [
     ...proxyProblems(state, isSettled(proxy) ? domains : []),
-    ...domains
-      .filter(isOwnProblem)
-      .map(({ host, message, namespaces: [namespace = ''] }): Problem => ({
-        reason: 'DomainNotServed',
-        subject: `domain/${host}`,
-        namespace,
-        message: `The domain ${host} fails its check. ${message}`,
-      })),
+    ...domains.flatMap((domain): Problem | [] => {
+      const { host, namespaces: [namespace = ''] } = domain;
+      const message = isOwnProblem(domain)
+        ? `The domain ${host} fails its check. ${domain.message}`
+        : droppedAddress(state, host);
+      return message === '' ? [] : { reason: 'DomainNotServed', subject: `domain/${host}`, namespace, message };
+    }),
     ...servedIngresses(state)
       .filter(isSettled)
       .flatMap((ingress) => backendProblem(state, ingress)),
     ...usersIngresses(state).flatMap((ingress) => sharingProblem(state, ingress)),
   ];
+}
+
+/** Names an A record that leads to an address which the cluster has given up. Empty if there is none. */
+function droppedAddress(state: State, host: string): string {
+  const { dropped = '' } = get<DomainRecord>(state, domainKey(host)) ?? {};
+  const { virtualIP } = floatingIpSettingsOf(state);
+  return (
+    dropped &&
+    `DNS sends visitors of ${host} to ${dropped}, which the cluster no longer has. Point that A record at ${virtualIP ?? 'a node'}. ` +
+      'If a proxy has taken that address and forwards to the cluster, delete the Ingress and create it again.'
+  );
 }
 
 /** A proxy that doesn't answer fails all domains at once. */

@@ -28,6 +28,10 @@ export interface DomainRecord extends KubeObject {
   readonly aaaa?: readonly string[];
   /** The node to which all its A records lead, unless Shoal keeps them. Empty if there is no such node. */
   readonly soleNode?: string;
+  /** Those of its A records that lead to the cluster, or once did. Any other may belong to a router or a proxy. */
+  readonly own?: readonly string[];
+  /** One of `own` that the cluster no longer had at the last lookup, or empty. */
+  readonly dropped?: string;
 }
 
 export interface NodeResult {

@@ -215,6 +215,32 @@ test('a domain whose A record leads to one node does not survive, until the reco
   assert.is(status().survival.verdict, 'yes');
 });
 
+test('an A record for an address that the cluster has given up is a problem, and one for a proxy is not', () => {
+  const { scene, call, create, problems, status } = cluster();
+  const publish = (address) => {
+    const annotations = { 'shoal.dev/public-address': address };
+    accepted(call('PATCH', '/api/v1/nodes/peer-2', { metadata: { annotations } }), 200);
+  };
+  const point = (address) => scene.world.acme.dns.set('shop.example.com', address);
+  publish('203.0.113.1');
+  point('203.0.113.1');
+  create(ingresses('prod'), site('shop.example.com'));
+  scene.pass(2_000);
+  publish('203.0.113.2');
+  point('203.0.113.2');
+  for (let seconds = 0; seconds < 40; seconds++) {
+    scene.pass(1_000);
+    assert.equal(problems(), [], 'the record was changed in time');
+  }
+  publish('203.0.113.3');
+  scene.pass(40_000);
+  assert.equal(problems(), ['DomainNotServed domain/shop.example.com']);
+  assert.match(status().problems[0].message, 'to 203.0.113.2, which the cluster no longer has');
+  point('198.51.100.1');
+  scene.pass(40_000);
+  assert.equal(problems(), []);
+});
+
 test('a misspelt backend is one problem', () => {
   const { scene, create, domain, problems } = cluster();
   create(ingresses('prod'), ingress('site', { rules: [rule('shop.example.com', '/', 'wep')] }));

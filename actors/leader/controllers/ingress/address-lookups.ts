@@ -1,5 +1,5 @@
 // Looks up domains whose DNS is the owner's. Visits through the nodes pass even if an old AAAA record takes IPv6
-// visitors away, or if the A record still leads to the cluster's first machine alone.
+// visitors away, or if the A record still leads to the cluster's first machine alone, or to an address it has given up.
 
 import { domainLimits } from '../../../../cluster/limits/domains.ts';
 import { externalIpv6Annotation } from '../../../../cluster/objects/network/domain.ts';
@@ -7,18 +7,29 @@ import type { DomainRecord } from '../../../../cluster/objects/network/domain.ts
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
 import { isIpv4 } from '../../../../cluster/objects/values/ipv4.ts';
-import { list } from '../../../../cluster/state/query.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
 import { internalAddress } from '../../../../cluster/objects/network/node-network.ts';
 import { isInZone, publicAddressAnnotation } from '../../../../cluster/objects/network/zone.ts';
 import { isGlobalIpv6 } from '../../../../cluster/objects/values/ipv6.ts';
 import { acmeSettingsOf } from '../../../../cluster/state/acme.ts';
+import { domainKey } from '../../../../cluster/state/domains.ts';
 import type { Domain } from '../../../../cluster/state/domains.ts';
+import { floatingIpsOf } from '../../../../cluster/state/floating-ips.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { verdictOn, zoneSettingsOf } from '../../../../cluster/state/zone.ts';
 import type { PeerServices } from '../../../core/services.ts';
 import { createCalls } from '../acme/calls.ts';
 
-export type Findings = Required<Pick<DomainRecord, 'aaaa' | 'soleNode'>>;
+export type Findings = Required<Pick<DomainRecord, 'aaaa' | 'soleNode' | 'own' | 'dropped'>>;
+
+export function findingsIn(record: Partial<Findings> | null): Findings {
+  const { aaaa = [], soleNode = '', own = [], dropped = '' } = record ?? {};
+  return { aaaa, soleNode, own, dropped };
+}
+
+interface Answer extends Pick<Findings, 'own' | 'dropped'> {
+  readonly addresses: readonly string[];
+}
 
 export interface AddressLookups {
   /** The last answer, or undefined if DNS has given none. Starts a lookup if one is due. */
@@ -28,18 +39,20 @@ export interface AddressLookups {
 
 export function createAddressLookups(services: PeerServices): AddressLookups {
   const calls = createCalls(services);
-  const found = new Map<string, readonly string[]>();
+  const found = new Map<string, Answer>();
   return {
     recordsOf(state, { host, routes }, answered) {
       const zone = zoneSettingsOf(state)?.zone;
       const isBlocked = verdictOn(state, host)?.fault === 'blocked';
-      if (zone !== undefined && isInZone(host, zone) && !isBlocked) return { aaaa: [], soleNode: '' };
+      if (zone !== undefined && isInZone(host, zone) && !isBlocked) return findingsIn(null);
       const isProxied = routes.some(({ ingress }) => ingress.metadata.annotations?.[externalIpv6Annotation] === 'true');
-      const addresses = found.get(host);
-      const findings = addresses && {
+      const answer = found.get(host);
+      const findings = answer && {
         // A blocked name has a problem of its own.
-        aaaa: isProxied || isBlocked ? [] : addresses.filter(isGlobalIpv6).sort().slice(0, domainLimits.aaaaMax),
-        soleNode: soleNodeAt(state, addresses),
+        aaaa: isProxied || isBlocked ? [] : answer.addresses.filter(isGlobalIpv6).sort().slice(0, domainLimits.recordsMax),
+        soleNode: soleNodeAt(state, answer.addresses),
+        own: answer.own,
+        dropped: answer.dropped,
       };
       const conversation = calls.conversation(host, '');
       if (conversation.waitMs() > 0) return findings;
@@ -49,9 +62,10 @@ export function createAddressLookups(services: PeerServices): AddressLookups {
         () => {
           const { reply } = conversation;
           if (reply?.type === 'checked' && reply.addresses.length + reply.missing.length > 0)
-            found.set(host, reply.addresses);
+            found.set(host, judgeAnswer(services.state(), host, reply.addresses));
           // The owner is told to change such a record, and then wants to see the result.
-          const isWatched = soleNodeAt(services.state(), found.get(host) ?? []) !== '';
+          const { addresses = [], dropped = '' } = found.get(host) ?? {};
+          const isWatched = dropped !== '' || soleNodeAt(services.state(), addresses) !== '';
           // A new conversation keeps the pauses from growing.
           calls.forget(host);
           calls.conversation(host, '').pause('answered', isWatched ? domainLimits.checkMsMin : domainLimits.lookupMs);
@@ -67,11 +81,22 @@ export function createAddressLookups(services: PeerServices): AddressLookups {
   };
 }
 
+/** Only a fresh answer is judged, because the owner may have changed the record along with the cluster's address. */
+function judgeAnswer(state: State, host: string, addresses: readonly string[]): Answer {
+  const isOwn = (ip: string): boolean =>
+    floatingIpsOf(state).some(({ metadata }) => metadata.name === ip) ||
+    list<Node>(state, resources.nodes).some((node) => hasAddress(node, ip));
+  const before = findingsIn(get<DomainRecord>(state, domainKey(host))).own;
+  const own = addresses.filter((ip) => isIpv4(ip) && (isOwn(ip) || before.includes(ip))).sort();
+  return { addresses, own: own.slice(0, domainLimits.recordsMax), dropped: own.find((ip) => !isOwn(ip)) ?? '' };
+}
+
+const hasAddress = (node: Node, ip: string): boolean =>
+  ip === internalAddress(node) || ip === node.metadata.annotations?.[publicAddressAnnotation];
+
 /** Empty unless all the IPv4 addresses belong to one node, and to no other. */
 function soleNodeAt(state: State, addresses: readonly string[]): string {
   const ipv4 = addresses.filter((address) => isIpv4(address));
-  const [node, other] = list<Node>(state, resources.nodes).filter((each) =>
-    ipv4.every((ip) => ip === internalAddress(each) || ip === each.metadata.annotations?.[publicAddressAnnotation]),
-  );
+  const [node, other] = list<Node>(state, resources.nodes).filter((each) => ipv4.every((ip) => hasAddress(each, ip)));
   return ipv4.length > 0 && node !== undefined && other === undefined ? node.metadata.name : '';
 }

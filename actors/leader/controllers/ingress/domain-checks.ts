@@ -19,7 +19,7 @@ import type { Change } from '../../../../cluster/state/types.ts';
 import type { PeerServices } from '../../../core/services.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
-import { createAddressLookups } from './address-lookups.ts';
+import { createAddressLookups, findingsIn } from './address-lookups.ts';
 import { judgeVisit, planVisit } from './visit.ts';
 
 interface Check {
@@ -63,7 +63,7 @@ export function createDomainChecks(services: PeerServices): ControllerDefinition
       checks.set(host, check);
     }
     const { results } = check;
-    const known = { aaaa: record?.aaaa ?? [], soleNode: record?.soleNode ?? '' };
+    const known = findingsIn(record);
     const dns = (results?.length ? lookups.recordsOf(state, domain, () => context.wake?.()) : undefined) ?? known;
     if (results !== null && (record?.version !== version || !sameContent([record.results, known], [results, dns]))) {
       const blank = { apiVersion: 'v1', kind: 'Domain', metadata: { name: host }, version, results, ...dns };
