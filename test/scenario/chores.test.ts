@@ -189,6 +189,20 @@ test('pods with files on a node wait for it through a slow reboot, but not after
   scene.until('a replacement', () => podsOf('scratch').some(isReady), 30_000);
 });
 
+test('nodes that leave together ask before they stop a pod that fits only on them', async () => {
+  const { scene, seen, retire, podsOf, marks } = stage(5);
+  for (const name of ['peer-4', 'peer-5'])
+    accepted(scene.call(1, 'PATCH', `/api/v1/nodes/${name}`, { metadata: { labels: { gpu: 'yes' } } }), 200);
+  const render = deployment('render', 1);
+  render.spec.template.spec.nodeSelector = { gpu: 'yes' };
+  accepted(scene.call(1, 'POST', deploymentsPath, render), 201);
+  scene.until('its pod', () => podsOf('render').some(isReady), 30_000);
+  const home = podsOf('render')[0].spec.nodeName;
+  await fails(retire([home, home === 'peer-4' ? 'peer-5' : 'peer-4']), `${home} was not removed`);
+  assert.match(seen.printed.at(-1), /default\/render runs only on peer-., and it fits on no other node/);
+  assert.equal([podsOf('render').some(isReady), await marks()], [true, []]);
+});
+
 test('forced nodes give up only the data that the plan names, also if they hold it between them', async () => {
   const { scene, site, seen, dialogue } = stage(4);
   const holders = scene.inSync();

@@ -96,7 +96,7 @@ export async function planRetirement(
       ...warnings.filter(({ node }) => node === name).map(({ message, fix }) => `warning: ${message} ${fix}`),
     ],
     async run() {
-      if (drains(name)) return drainAndRemove(site, name, names, options);
+      if (drains(name)) return drainAndRemove(site, name, names, warnings, options);
       if (isForced) await insist(site, () => unplannedLoss(site, name, lost));
       return options.remove(name);
     },
@@ -179,11 +179,15 @@ async function shrinkVolumes(
   ];
 }
 
-/** All the nodes that are `leaving` are cordoned, so that no pod or copy moves twice. */
+/**
+ * All the nodes that are `leaving` are cordoned, so that no pod or copy moves twice. Only then does the cluster name the
+ * pods that fit on no remaining node. Those that the user gives up are added to `warned`.
+ */
 async function drainAndRemove(
   site: Site,
   node: string,
   leaving: readonly string[],
+  warned: Dependency[],
   options: RetireOptions,
 ): Promise<void> {
   // An abandoned reboot would keep the node from handing its copies over.
@@ -192,13 +196,19 @@ async function drainAndRemove(
   async function cordon(unschedulable: true | null): Promise<void> {
     for (const each of open) await site.api.patch(each, { spec: { unschedulable } }).catch(nullIfMissing);
   }
+  async function askToStop(why: string): Promise<void> {
+    site.print(why);
+    if (!(await options.mayStopPods(node))) throw new Error(`${node} was not removed`);
+  }
   await cordon(true);
   try {
     const staying = (await dependenciesOn(site, node))?.filter(({ kind }) => kind === 'pod') ?? [];
-    await drain(site, { node, staying }).catch(async (cause: Error) => {
-      site.print(`Not every pod has left ${node}: ${clause(cause.message)}.`);
-      if (!(await options.mayStopPods(node))) throw new Error(`${node} was not removed`, { cause });
-    });
+    const unplanned = staying.filter(({ subject }) => !warned.some((each) => each.subject === subject));
+    if (unplanned.length > 0) await askToStop(unplanned.map(({ message, fix }) => `${message} ${fix}`).join('\n'));
+    warned.push(...unplanned);
+    await drain(site, { node, staying }).catch((cause: Error) =>
+      askToStop(`Not every pod has left ${node}: ${clause(cause.message)}.`),
+    );
     await options.remove(node);
   } catch (error) {
     await cordon(null).catch(() => undefined);
