@@ -3,9 +3,11 @@
 import { join } from 'node:path';
 import type { Client } from '../../../sdk/client.ts';
 import { succeed } from './compose.ts';
+import { readHistory } from './history.ts';
 import { kinds } from './installed.ts';
 import { readLocal } from './local-files.ts';
 import { listIfAllowed } from './preflight.ts';
+import { claimsIn } from './situation.ts';
 import { sourceAnnotation } from './translate/context.ts';
 import type { Manifest } from './translate/context.ts';
 import { isPlaceholder } from './translate/folders.ts';
@@ -26,11 +28,15 @@ export async function dataElsewhere(
       () => '',
     );
   const others = (await listIfAllowed(client, kinds.claim)) ?? [];
+  const { current = [], takenDown = [] } = await readHistory(client, newClaims[0]?.metadata.namespace ?? '');
+  const deleted = [...current, ...takenDown].flatMap(({ workload }) => claimsIn(workload)).map(({ claim }) => claim);
   for (const { metadata } of newClaims) {
     const source = metadata.annotations?.[sourceAnnotation] ?? '',
       [kind, name = ''] = source.split(/:(.*)/);
     const starts = `the volume ${metadata.name} starts empty`,
-      advice = `\`shoal compose data import ${metadata.name}\` brings it`;
+      advice = deleted.includes(metadata.name)
+        ? "the cluster's own volume was deleted, and that copy may be much older"
+        : `\`shoal compose data import ${metadata.name}\` brings it`;
     const twin = others.find((each) => each.metadata.annotations?.[sourceAnnotation] === source);
     if (kind === 'nfs') {
       if (twin !== undefined)

@@ -10,6 +10,7 @@ import { changesOf } from '../../../../../runtime/admin/deploy/changes.ts';
 import { directoryOf } from '../../../../../runtime/admin/deploy/compose.ts';
 import { namespaceFor } from '../../../../../runtime/admin/deploy/history.ts';
 import { findIn, workloadsIn } from '../../../../../runtime/admin/deploy/installed.ts';
+import { dataElsewhere } from '../../../../../runtime/admin/deploy/local-data.ts';
 import { partOf } from '../../../../../runtime/admin/deploy/prepare.ts';
 import { selectServices } from '../../../../../runtime/admin/deploy/selection.ts';
 import { surroundingsOf } from '../../../../../runtime/admin/deploy/surroundings.ts';
@@ -269,6 +270,28 @@ test('projects whose names differ only in punctuation get different namespaces',
   assert.equal([await namespaceFor(client, 'my_shop'), second === 'my-shop'], ['my-shop', false]);
   Object.assign(owners, { 'my-shop': undefined, [second]: 'my-shop' });
   assert.is(await namespaceFor(client, 'my-shop'), second, 'also once the first is gone');
+});
+
+test('an import is advised for a new volume, but not for one that was deleted in the cluster', async () => {
+  const directory = realpathSync(mkdtempSync(join(tmpdir(), 'shoal-stale-')));
+  try {
+    mkdirSync(join(directory, 'db'));
+    writeFileSync(join(directory, 'db/rows'), 'old');
+    const { after } = await deploy({ db: service('db', folder(join(directory, 'db'))) }, undefined, { directory });
+    const claims = after.filter(({ kind }) => kind === 'PersistentVolumeClaim');
+    async function risksWith(history) {
+      const client = {
+        list: async () => ({ items: [] }),
+        get: async () => ({ data: { history: JSON.stringify(history) } }),
+      };
+      return (await dataElsewhere(client, claims, { project: 'shop', directory })).risks.join();
+    }
+    assert.match(await risksWith({}), /starts empty.*`shoal compose data import folder-db` brings it$/);
+    const current = workloadsIn(after).map((workload) => ({ workload, secrets: [], network: [] }));
+    assert.match(await risksWith({ current }), /starts empty.*that copy may be much older$/);
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
 });
 
 test('naming a service brings its dependencies and its profile', async () => {
