@@ -151,5 +151,12 @@ export function stepsOf(seed: number, edits: number): Step[] {
   const round = editKinds.flatMap(() => left.splice(shuffle(left.length), 1));
   round.splice((seed % seedsPerRound) * edits, edits).forEach(edit);
   if (oneIn(2)) add('move out', [up]);
+  else if (oneIn(3)) {
+    add('start afresh', [
+      ['--profile', 'tools', 'down', '-v', '--remove-orphans'],
+      [...up, 'app0'],
+    ]);
+    add('nothing', [up]);
+  }
   return steps;
 }

@@ -103,7 +103,7 @@ export function projectOf(seed: number, pick: (bound: number) => number, movesIn
       },
       ports: oneOf([8000], [8000, '8000/udp'], [8443, 8000]).map((target) => `${port++}:${target}`),
       expose: [8000],
-      user: oneOf('0', '1000:1000', '1000', 'root', 'www'),
+      user: oneOf('0', '1000:1000', '1000', 'root', 'www', ':'),
       cap_add: ['NET_ADMIN'],
       container_name: `seed-${seed}-${name}`,
       hostname: `host-${name}`,
