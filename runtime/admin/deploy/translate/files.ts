@@ -2,8 +2,10 @@
 // change restarts the pods, and an earlier revision finds the files that it had.
 
 import { posix, resolve } from 'node:path';
-import { hashOf, metadataOf, unlessEmpty } from './context.ts';
+import { listAt, numberAt, textAt } from '../../../../cluster/objects/fields.ts';
+import { hashOf, metadataOf, objectName, unlessEmpty } from './context.ts';
 import type { LocalFile, Manifest, ServiceContext } from './context.ts';
+import { mountTargetsOf, volumesPath } from './deployed.ts';
 import type { Notes } from './deployed.ts';
 import { cleanPath, isSystemFolder, pathFrom } from './paths.ts';
 import type { FileSource, FileUse, Mount } from './project.ts';
@@ -55,10 +57,11 @@ export function filesOf(context: ServiceContext): Mounted {
     ...(service.tmpfs ?? []).map((text) => text.split(':')[0] ?? ''),
   ].map(cleanPath);
   const fileTargets = [...uses, ...copies.filter(({ files }) => files[0]?.path === '')].map(({ target }) => target);
-  const copied = inSecret(
-    context,
-    copies.map((copy) => withMountPoints(copy, targets, fileTargets)),
-  );
+  refuseLarge(context, copies);
+  const bare = inSecret(context, copies),
+    whole = copies.map((copy) => withMountPoints(copy, targets, fileTargets));
+  const nested = targets.filter((each) => copies.some(({ target }) => each.startsWith(posix.join(target, '/'))));
+  const copied = runsWith(context, bare, nested) ? bare : inSecret(context, whole);
   const sources = copies.flatMap(({ target, source }) =>
     source === undefined ? [] : [[target, pathFrom(context.surroundings.directory, source)]],
   );
@@ -93,7 +96,18 @@ export function filesOf(context: ServiceContext): Mounted {
   };
 }
 
-/** The engine can't create a mount point inside a read-only copy. The mounts hide the files that this adds. */
+/** Release 0.5.0 added no mount points. Where the engine has done without them, they are not worth a restart. */
+function runsWith({ name, surroundings }: ServiceContext, { objects }: Mounted, targets: readonly string[]): boolean {
+  const live = surroundings.workloads?.find(({ metadata }) => metadata.name === objectName(name));
+  return (
+    !surroundings.renews &&
+    targets.every((each) => mountTargetsOf(live).map(cleanPath).includes(each)) &&
+    Boolean(numberAt(live, 'status.readyReplicas')) &&
+    listAt(live, volumesPath).some((each) => textAt(each, 'secret.secretName') === objects[0]?.metadata.name)
+  );
+}
+
+/** Not every engine can create a mount point inside a read-only copy. The mounts hide the files that this adds. */
 function withMountPoints(copy: Copy, targets: readonly string[], fileTargets: readonly string[]): Copy {
   const top = posix.join(copy.target, '/'),
     inside = [...new Set(targets)].filter((each) => each.startsWith(top));
@@ -107,8 +121,7 @@ function withMountPoints(copy: Copy, targets: readonly string[], fileTargets: re
   };
 }
 
-function inSecret(context: ServiceContext, copies: readonly Copy[]): Mounted {
-  if (copies.length === 0) return { objects: [], volumes: [], mounts: [] };
+function refuseLarge(context: ServiceContext, copies: readonly Copy[]): void {
   const bytesOf = ({ files }: Copy): number => files.reduce((sum, { data }) => sum + data.length, 0);
   if (copies.reduce((sum, copy) => sum + bytesOf(copy), 0) > filesBytesMax) {
     const largest = copies.reduce((a, b) => (bytesOf(b) > bytesOf(a) ? b : a));
@@ -117,6 +130,10 @@ function inSecret(context: ServiceContext, copies: readonly Copy[]): Mounted {
       `a service's files may take 1 MiB together; copy ${largest.target} into the image instead`,
     );
   }
+}
+
+function inSecret(context: ServiceContext, copies: readonly Copy[]): Mounted {
+  if (copies.length === 0) return { objects: [], volumes: [], mounts: [] };
   const entries = copies.flatMap(({ files, mode }, index) =>
     files.map(({ path, data, isExecutable }, at) => ({
       // Root owns the copies, so every user may read them unless the file sets a mode.

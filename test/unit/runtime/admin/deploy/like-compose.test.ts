@@ -161,6 +161,21 @@ test('what release 0.5.0 deployed keeps its volumes and its copies', async () =>
   }
 });
 
+test('a copy gets mount points for the volumes inside it, unless its service already runs without them', async () => {
+  const copy = bind('small', readOnly),
+    services = { app: { volumes: [copy, { type: 'volume', source: 'state', target: '/m/state' }] } };
+  const { after } = await deploy({ app: { volumes: [copy] } });
+  async function hasMountPoint(readyReplicas, changes) {
+    const installed = after.map((each) => ({ ...each, status: { readyReplicas } }));
+    return JSON.stringify((await deploy(services, installed, changes)).workload('app')).includes('0/state/.keep');
+  }
+  assert.ok(await hasMountPoint(1), 'the volume is new');
+  const [container] = after.find(({ kind }) => kind === 'Deployment').spec.template.spec.containers;
+  container.volumeMounts.push({ name: 'state', mountPath: '/m/state' });
+  assert.equal([await hasMountPoint(1), await hasMountPoint(0)], [false, true]);
+  assert.ok(await hasMountPoint(1, { renews: true }));
+});
+
 test('a profile that shares a volume restarts nothing, unless it joins volumes on different nodes', async () => {
   const on = (...names) => ({ volumes: names.map((source) => ({ type: 'volume', source, target: `/${source}` })) });
   const base = { db: on('rows'), web: on('uploads') };
