@@ -49,7 +49,10 @@ export function domainProblems(state: State, domains: readonly JudgedDomain[], n
   return [
     ...proxyProblems(state, isSettled(proxy) ? domains : []),
     ...domains.flatMap((domain): Problem | [] => {
-      const { host, namespaces: [namespace = ''] } = domain;
+      const {
+        host,
+        namespaces: [namespace = ''],
+      } = domain;
       const message = isOwnProblem(domain)
         ? `The domain ${host} fails its check. ${domain.message}`
         : droppedAddress(state, host);

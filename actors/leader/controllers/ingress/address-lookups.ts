@@ -49,7 +49,8 @@ export function createAddressLookups(services: PeerServices): AddressLookups {
       const answer = found.get(host);
       const findings = answer && {
         // A blocked name has a problem of its own.
-        aaaa: isProxied || isBlocked ? [] : answer.addresses.filter(isGlobalIpv6).sort().slice(0, domainLimits.recordsMax),
+        aaaa:
+          isProxied || isBlocked ? [] : answer.addresses.filter(isGlobalIpv6).sort().slice(0, domainLimits.recordsMax),
         soleNode: soleNodeAt(state, answer.addresses),
         own: answer.own,
         dropped: answer.dropped,
