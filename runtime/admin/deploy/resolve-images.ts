@@ -1,6 +1,7 @@
 // Gives each service an image that the nodes can get, pinned by its digest, with its configuration.
 
 import { levelSupports } from '../../../cluster/features.ts';
+import { textAt } from '../../../cluster/objects/fields.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { afterPull, merged, repositoryOf } from './choices.ts';
 import type { Choices } from './choices.ts';
@@ -15,7 +16,8 @@ import { refuse } from './request.ts';
 import type { Request } from './request.ts';
 import type { ClusterFacts } from './surroundings.ts';
 import { objectName } from './translate/context.ts';
-import { imageIn, notesOf, viewsOf } from './translate/deployed.ts';
+import { containerIn, imageIn, notesOf, viewsOf } from './translate/deployed.ts';
+import type { Project } from './translate/project.ts';
 import { accountsNeeded } from './translate/security.ts';
 import type { Plan } from './translate/translate.ts';
 import { runsIn } from './translate/workload.ts';
@@ -96,6 +98,15 @@ export async function resolveImages(
     warn: (text: string) => void warnings.add(text),
   };
 
+  /** Whether a service that isn't being deployed has this tag, and no image of its own for it yet. */
+  function isWaitingFor(tag: string, name: string, all: Project): boolean {
+    const workloads = [...live, ...earlier].filter((each) => textAt(containerIn(each), 'name') === objectName(name));
+    const own = [remembered.images?.[objectName(name)] ?? '', ...workloads.map(imageIn)];
+    return (
+      all.services[name]?.image === tag && !services.includes(name) && !own.some((each) => each.startsWith(`${tag}@`))
+    );
+  }
+
   async function read(name: string, image: string): Promise<ReadImage> {
     const service = project.services[name] ?? {},
       key = `services.${name}.image`;
@@ -108,8 +119,13 @@ export async function resolveImages(
       const [all, local] = [await withAllProfiles(compose, project), await sources.local(imageNameOf(project, name))];
       if (pull || service.pull_policy === 'always')
         choices = merged(choices, afterPull(all.services, found.image, local?.id));
-      else if (name === request.oneOff && isNew && !isStored(found.image.split('@')[1]))
-        choices = merged(choices, { images: { [objectName(name)]: found.image } });
+      else if (isNew && !isStored(found.image.split('@')[1])) {
+        // No workload will record it for these, and in Docker the tag would keep this meaning for them.
+        const idle = Object.keys(all.services).filter((each) =>
+          each === name ? name === request.oneOff : isWaitingFor(imageNameOf(project, name), each, all),
+        );
+        choices = merged(choices, { images: Object.fromEntries(idle.map((each) => [objectName(each), found.image])) });
+      }
     }
     if (found.problem !== undefined && isNew) found = (await pushInstead(image)) ?? found;
     if (found.problem !== undefined && isNew) refusals.push(`${key}: ${found.problem}`);
