@@ -103,6 +103,22 @@ withCompose('the everyday commands work by the names of services', async () => {
   assert.is(await claims('shop'), 'folder-uploads');
 });
 
+withCompose('a mount that an unnamed volume has taken over is not given to `run`, and an export names it', async () => {
+  const fileWith = (...volumes) => ({ services: { app: server({ volumes }) }, volumes: { rows: {} } });
+  const { shoal, compose, write } = await project('moved', fileWith('rows:/data'));
+  await shoal.ok('up', '-d');
+  await shoal.ok('exec', '-T', 'app', 'sh', '-c', 'echo >/data/row');
+  write({ 'compose.yaml': fileWith('rows:/srv', '/data') });
+  await shoal.ok('up', '-d', '--yes');
+  const list = ['-T', 'app', 'sh', '-c', 'for row in /data/row /srv/row; do [ ! -e $row ] || echo $row; done'];
+  assert.equal(
+    [await shoal.ok('exec', ...list), await shoal.ok('run', '--rm', ...list)],
+    ['/data/row\n/srv/row', '/srv/row'],
+  );
+  assert.match((await shoal.run(['data', 'export', '-y'])).stderr, 'app has rows at /data only because');
+  await Promise.all([shoal.ok('down', '-v'), compose.ok('down', '-v')]);
+});
+
 withCompose('data moves in from Compose and out again, and an interrupted import changes nothing', async () => {
   const { shoal, compose, dir } = await project('moving', {
     services: { db: server({ volumes: ['data:/data', './files:/files'] }) },

@@ -23,6 +23,8 @@ export interface RunSettings {
   readonly service: string;
   /** The claims of unnamed volumes. As in Compose, a new container doesn't share those of the service. */
   readonly privateClaims: readonly string[];
+  /** Where it has unnamed volumes. One may be a claim that it took over from an earlier version of the file. */
+  readonly unnamedTargets: readonly string[];
   /** The Job that would fill the service's new volumes with the image's files. */
   readonly seed?: Manifest | undefined;
   /** The service's image as the user's Docker names it. */
@@ -54,7 +56,11 @@ export async function runPodOf(workload: unknown, settings: RunSettings): Promis
     return seeding.length > 0 ? { name: textAt(each, 'name'), emptyDir: {} } : [];
   });
   const volumeMounts = listAt(own, 'volumeMounts').filter((mount) =>
-    volumes.some((each) => textAt(each, 'name') === textAt(mount, 'name')),
+    volumes.some(
+      (each) =>
+        textAt(each, 'name') === textAt(mount, 'name') &&
+        !(at(each, 'persistentVolumeClaim') && settings.unnamedTargets.includes(textAt(mount, 'mountPath'))),
+    ),
   );
   let command = entrypoint?.map(literal) ?? (own['command'] as string[] | undefined),
     args =

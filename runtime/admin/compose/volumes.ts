@@ -18,6 +18,7 @@ import { containerIn, viewsOf } from '../deploy/translate/deployed.ts';
 import { isNfs } from '../deploy/translate/nfs.ts';
 import { cleanPath, isBelow, spelled } from '../deploy/translate/paths.ts';
 import { namespaceOf, translate } from '../deploy/translate/translate.ts';
+import { unnamedTargetsOf } from '../deploy/translate/volumes.ts';
 import type { LiveProject, ProjectFlags } from './project.ts';
 
 export interface ProjectVolume {
@@ -78,7 +79,8 @@ export async function projectVolumes(
   const surroundings = { ...(await withAnswers(client, request, seen)), createsExternal: true, className };
   const { plan, doubts, refusals } = translate({ ...project, name: namespace }, surroundings);
 
-  const found = new Map<string, ProjectVolume>();
+  const found = new Map<string, ProjectVolume>(),
+    inherited: string[] = [];
   for (const service of new Set([active, project].flatMap((each) => Object.keys(each.services)))) {
     const workloads = plan.units
       .flatMap(({ workload }) => viewsOf(workload))
@@ -100,6 +102,13 @@ export async function projectVolumes(
         // An import replaces the whole volume, so the mount of a part is no name for it.
         const known = found.get(claim),
           names = [...(known?.names ?? own), ...(index === 0 && subPath === '' ? [`${service}:${target}`] : []), claim];
+        if (
+          (known?.home ?? home).type !== 'anonymous' &&
+          unnamedTargetsOf(project.services[service], workload).includes(target)
+        )
+          inherited.push(
+            `${service} has ${names[0]} at ${target} only because the file once mounted it there; add that mount, or a new container of Compose gets an empty volume`,
+          );
         const user = at(workload, 'spec.template.spec');
         found.set(claim, { claim, home, user, manifest, isOptional: !(service in active.services), ...known, names });
       }
@@ -114,6 +123,7 @@ export async function projectVolumes(
     const copied = new Set(doubts.filter(({ service }) => service in active.services).map(({ path }) => spelled(path)));
     const leftOut = [
       ...[...shared].map(stays),
+      ...(importing ? [] : inherited),
       ...(importing ? [...copied] : []).map(
         (path) =>
           `${path}: left out, because \`up\` copies its files as configuration; import it by name if a service writes to it`,

@@ -17,6 +17,7 @@ import {
 } from '../../admin/compose/project.ts';
 import type { LiveProject, ProjectFlags } from '../../admin/compose/project.ts';
 import { parseRunMount, withRunMounts } from '../../admin/compose/run-mounts.ts';
+import { unnamedTargetsOf } from '../../admin/deploy/translate/volumes.ts';
 import { guestCannotRun, isPrivate, runPodOf } from '../../admin/compose/run-pod.ts';
 import { readAccounts } from '../../admin/compose/image-accounts.ts';
 import { kinds, serviceOf } from '../../admin/deploy/installed.ts';
@@ -75,6 +76,7 @@ export async function run(name: string, command: readonly string[], flags: RunFl
   const plain = await runPodOf(workload, {
     service: label,
     privateClaims: [...claims, ...planned].filter(isPrivate).map(({ metadata }) => metadata.name),
+    unnamedTargets: unnamedTargetsOf(project.file?.services[name], workload),
     seed: unit?.seed?.job,
     name: `${label}-run-${randomUUID().slice(0, 8)}`,
     namespace,

@@ -150,8 +150,12 @@ export function stepsOf(seed: number, edits: number): Step[] {
     left = [...editKinds];
   const round = editKinds.flatMap(() => left.splice(shuffle(left.length), 1));
   round.splice((seed % seedsPerRound) * edits, edits).forEach(edit);
-  if (oneIn(2)) add('move out', [up]);
-  else if (oneIn(3)) {
+  if (oneIn(2)) {
+    // A container that has never existed under Compose inherits no mount, so `data export` advises putting it back.
+    const moved = Object.values(services).filter(({ volumes }) => !movesIn && volumes[0].includes(':/srv'));
+    for (const { volumes } of moved) volumes.push(volumes[0].replace(':/srv', ':/data'));
+    add('move out', [up]);
+  } else if (oneIn(3)) {
     add('start afresh', [
       ['--profile', 'tools', 'down', '-v', '--remove-orphans'],
       [...up, 'app0'],

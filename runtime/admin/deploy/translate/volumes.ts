@@ -210,3 +210,7 @@ export function unnamedMountsOf(service: ComposeService, ofImage: readonly strin
     .map((mount) => ({ ...mount, target: cleanPath(mount.target) }))
     .filter(({ target }) => !scratchOf(service).includes(target));
 }
+
+/** Empty without the file, since a workload doesn't say which of its mounts the file names. */
+export const unnamedTargetsOf = (service: ComposeService | undefined, workload: unknown): string[] =>
+  service === undefined ? [] : unnamedMountsOf(service, notesOf(workload)?.config?.volumes).map(({ target }) => target);
