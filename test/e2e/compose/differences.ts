@@ -29,6 +29,11 @@ const documented = new Set(
 
 const leftFiles = (values: readonly string[]): string[] => values.flatMap((value) => value.match(/step-\S+/g) ?? []);
 
+const withDockersModes = (shoal: string, compose: string): string =>
+  shoal.replaceAll(/^(\/\w+(?:\/(?:part|app\d|tool|app\/state))*,0:0),777$/gm, (line, start) =>
+    compose.includes(line) ? line : `${start},755`,
+  );
+
 /** Each applies only while the guide's table has a row of its name. */
 const excuses: Readonly<Record<string, (difference: Difference) => boolean>> = {
   'one-off-reruns': ({ aspect, compose, shoal, steps }) =>
@@ -41,11 +46,16 @@ const excuses: Readonly<Record<string, (difference: Difference) => boolean>> = {
     (aspect === 'restarted' && step.kind === 'edit a file' && step.service === service && !shoal.includes('false')),
   'new-folders': ({ aspect, compose, shoal }) =>
     aspect.startsWith('owners:') &&
-    shoal
-      .join('\n')
-      .replaceAll(/^(\/\w+(?:\/(?:part|app\d|tool|app\/state))*,0:0),777$/gm, (line, start) =>
-        compose.join().includes(line) ? line : `${start},755`,
-      ) === compose.join('\n'),
+    compose.length === shoal.length &&
+    // The mode changes the order of two replicas.
+    [shoal, shoal.toReversed()].some((replicas) =>
+      replicas.every((own, at) => withDockersModes(own, compose[at]) === compose[at]),
+    ),
+  'published-ports': ({ aspect, compose, steps: [{ file }] }) =>
+    aspect.startsWith('reaches:') &&
+    compose.every((answer) => answer === 'no') &&
+    file.networks !== undefined &&
+    file.services[aspect.slice('reaches:'.length)]?.ports?.some((port) => port.endsWith(':8000')) === true,
   'second-replica': ({ service, aspect, shoal, steps: [step] }) =>
     aspect === 'restarted' && step.kind === 'scale' && step.service === service && !shoal.includes('false'),
   'unnamed-volumes': ({ service, aspect, compose, shoal, steps }) =>
