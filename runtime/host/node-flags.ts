@@ -8,6 +8,9 @@ export const nodeFlags = [
   '--disable-warning=ExperimentalWarning',
   // In MB. Less costs a busy peer more collections; more takes an idle one past 180 MB.
   '--max-semi-space-size=16',
+  // V8 would size the old generation by the small heap of an idle peer, and mark it again and again in a burst of writes.
+  // This reserves no memory, and `idle-memory.ts` returns what a burst has taken.
+  '--initial-old-space-size=160',
   '--expose-gc',
 ] as const;
 
