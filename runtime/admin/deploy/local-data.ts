@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import type { Client } from '../../../sdk/client.ts';
 import { succeed } from './compose.ts';
-import { readHistory } from './history.ts';
+import { lastDeployed, readHistory } from './history.ts';
 import { kinds } from './installed.ts';
 import { readLocal } from './local-files.ts';
 import { listIfAllowed } from './preflight.ts';
@@ -28,8 +28,8 @@ export async function dataElsewhere(
       () => '',
     );
   const others = (await listIfAllowed(client, kinds.claim)) ?? [];
-  const { current = [], takenDown = [] } = await readHistory(client, newClaims[0]?.metadata.namespace ?? '');
-  const deleted = [...current, ...takenDown].flatMap(({ workload }) => claimsIn(workload)).map(({ claim }) => claim);
+  const deployed = lastDeployed(await readHistory(client, newClaims[0]?.metadata.namespace ?? ''));
+  const deleted = deployed.flatMap(({ workload }) => claimsIn(workload)).map(({ claim }) => claim);
   for (const { metadata } of newClaims) {
     const source = metadata.annotations?.[sourceAnnotation] ?? '',
       [kind, name = ''] = source.split(/:(.*)/);

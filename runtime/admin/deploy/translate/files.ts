@@ -58,10 +58,10 @@ export function filesOf(context: ServiceContext): Mounted {
   ].map(cleanPath);
   const fileTargets = [...uses, ...copies.filter(({ files }) => files[0]?.path === '')].map(({ target }) => target);
   refuseLarge(context, copies);
-  const bare = inSecret(context, copies),
-    whole = copies.map((copy) => withMountPoints(copy, targets, fileTargets));
+  const bare = inSecret(context, copies);
   const nested = targets.filter((each) => copies.some(({ target }) => each.startsWith(posix.join(target, '/'))));
-  const copied = runsWith(context, bare, nested) ? bare : inSecret(context, whole);
+  const whole = copies.map((copy) => withMountPoints(copy, targets, fileTargets));
+  const copied = nested.length === 0 || runsWith(context, bare, nested) ? bare : inSecret(context, whole);
   const sources = copies.flatMap(({ target, source }) =>
     source === undefined ? [] : [[target, pathFrom(context.surroundings.directory, source)]],
   );
