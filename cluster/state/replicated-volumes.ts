@@ -56,6 +56,10 @@ export interface VolumeHealth {
   readonly comparison: Comparison | null;
   /** What happened to its data that its owner should know. */
   readonly notice?: string;
+  /** A salvage has picked a copy that has yet to open, and can still be undone. */
+  readonly isSalvaging?: boolean;
+  /** Why the last salvage was undone. */
+  readonly salvageFailure?: string;
 }
 
 export interface CopyHealth {
@@ -130,6 +134,8 @@ export function volumeHealth(state: State, record: VolumeRecord): VolumeHealth {
     copies,
     comparison,
     ...(record.overruled && { notice: record.overruled }),
+    ...(record.beforeSalvage && { isSalvaging: true }),
+    ...(record.salvageFailure !== undefined && { salvageFailure: record.salvageFailure }),
   };
 }
 

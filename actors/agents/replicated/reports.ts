@@ -50,7 +50,9 @@ function copyReport(view: View, record: VolumeRecord, copy: Copy): CopyReport | 
     status,
   } = view;
   const store = status.store?.copy === copy.id ? status.store : null;
-  const isCurrent = problem !== null && problem.export === (store === null ? null : copy.session?.export);
+  // A salvage may have replaced the copy that failed to open by another file on this node.
+  const isOwn = problem !== null && (problem.copy ?? copy.id) === copy.id;
+  const isCurrent = isOwn && problem.export === (store === null ? null : copy.session?.export);
   // The first attempt to start it is still under way.
   if (store === null && !isCurrent) return copy.report;
   const held = Object.keys(store?.marks ?? {})

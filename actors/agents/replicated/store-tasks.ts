@@ -84,7 +84,8 @@ function reported(
       if (reply.ok)
         return { ...memory, ...learned, problem: memory.problem?.export === session ? null : memory.problem };
       if (reply.reason === 'aborted') return memory;
-      return { ...memory, problem: { export: session, missing: reply.reason === 'missing', message: reply.message } };
+      const problem = { export: session, missing: reply.reason === 'missing', message: reply.message };
+      return { ...memory, problem: command.call === 'open-store' ? { ...problem, copy: command.copy } : problem };
     },
   };
 }

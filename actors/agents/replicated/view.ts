@@ -31,8 +31,13 @@ export interface View {
 export interface Memory {
   /** The id of the retired copy that has been deleted. */
   readonly deleted: string | null;
-  /** `export` is null for a store that can't start. */
-  readonly problem: { readonly export: string | null; readonly missing: boolean; readonly message: string } | null;
+  /** For a store that can't start, `export` is null and `copy` is the id of its copy. */
+  readonly problem: {
+    readonly export: string | null;
+    readonly copy?: string;
+    readonly missing: boolean;
+    readonly message: string;
+  } | null;
   readonly published: string | null;
   readonly hashed: string | null;
   readonly transfers: readonly Transfer[];

@@ -8,6 +8,7 @@ import { createOp, resources, updateOp } from '../../../cluster/objects/objects.
 import type { Birth } from '../../../cluster/objects/objects.ts';
 import { copyOn, newCopy, newRecord, volumeRecords } from '../../../cluster/objects/records/replicated-volume.ts';
 import type { Copy, VolumeRecord } from '../../../cluster/objects/records/replicated-volume.ts';
+import { setAside } from '../../../cluster/objects/records/volume-salvage.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { badRequest, isProblem, problem } from '../../../cluster/protocol/status.ts';
@@ -76,6 +77,8 @@ export function planSalvage(state: State, request: unknown, birth: () => Birth):
     mark,
     checkpoint: mark,
     copies: [copy],
+    // An older leader would keep this after the copy has taken writes, and a newer one might then go back to it.
+    ...(record !== null && supports(state, 'salvage-undo') && { beforeSalvage: setAside(record) }),
   };
   return { ops: [writeRecord(record, salvaged)], answer };
 }
@@ -83,10 +86,8 @@ export function planSalvage(state: State, request: unknown, birth: () => Birth):
 /** Without an id, the node's copy that is in use comes before its leftovers. */
 function findSource(state: State, volume: string, node: string, id: string): Source | Problem {
   const record = recordOf(state, volume);
-  const known = record === null ? undefined : copyOn(record, node);
-  const hasFile = known !== undefined && known.run !== null && known.report?.problem?.missing !== true;
-  if (record !== null && hasFile && [known.id, ''].includes(id))
-    return { node, id: known.id, sizeBytes: record.sizeBytes, loss: lossOf(record, known) };
+  const known = knownSource(record, node, id) ?? knownSource(record?.beforeSalvage ?? null, node, id);
+  if (known !== null) return known;
   const files = leftoversOf(state, volume).filter((file) => file.node === node && [file.id, ''].includes(id));
   const [file] = files;
   if (file === undefined)
@@ -99,6 +100,14 @@ function findSource(state: State, volume: string, node: string, id: string): Sou
       `It was last written at ${rfc3339(file.writtenAtMs)}, and lacks every later write. ` +
       'The cluster no longer knows whether it was complete then.',
   };
+}
+
+function knownSource(record: VolumeRecord | null, node: string, id: string): Source | null {
+  if (record === null) return null;
+  const copy = copyOn(record, node);
+  if (copy === undefined || copy.run === null || copy.report?.problem?.missing === true) return null;
+  if (id !== '' && id !== copy.id) return null;
+  return { node, id: copy.id, sizeBytes: record.sizeBytes, loss: lossOf(record, copy) };
 }
 
 function lossOf({ unconfirmed }: VolumeRecord, { node, inSync, role }: Copy): string {
@@ -130,11 +139,20 @@ export function planPrune(state: State, request: unknown, birth: () => Birth): P
     const record = recordOf(state, volume);
     const doomed = files.filter((file) => file.volume === volume && !file.isBeingDeleted);
     if (doomed.length === 0) continue;
-    if (at(request, 'force') !== true && takesLastCopy(state, volume, doomed))
-      return conflict(`this would delete the last good copy of volume ${volume}; pass --force to give up its data`);
+    const objection = objectionToPrune(state, volume, doomed);
+    if (at(request, 'force') !== true && objection !== null) return conflict(objection);
     ops.push(writeRecord(record, withRetired(record ?? deletedRecord(volume, birth()), doomed)));
   }
   return { ops, answer: { files } };
+}
+
+function objectionToPrune(state: State, volume: string, doomed: readonly Leftover[]): string | null {
+  const record = recordOf(state, volume);
+  if (record?.beforeSalvage && record.phase !== 'deleted')
+    return `the salvaged copy of volume ${volume} has not opened yet, so its other files may still be needed; pass --force to give them up`;
+  if (takesLastCopy(state, volume, doomed))
+    return `this would delete the last good copy of volume ${volume}; pass --force to give up its data`;
+  return null;
 }
 
 /** A copy that is out of reach may never return, so it doesn't count. */
@@ -150,11 +168,20 @@ function takesLastCopy(state: State, volume: string, doomed: readonly Leftover[]
 }
 
 function withRetired(record: VolumeRecord, files: readonly Leftover[]): VolumeRecord {
-  const retained = record.retained?.filter(
-    (copy) => !files.some(({ node, id }) => node === copy.node && id === copy.id),
-  );
   const retired = [...record.retired, ...files.map(({ node, id }) => ({ node, id }))];
-  return { ...record, retired, ...(retained !== undefined && { retained }) };
+  return { ...withoutFiles(record, files), retired };
+}
+
+/** Forgets the files wherever the record could return to them. */
+function withoutFiles(record: VolumeRecord, files: readonly Leftover[]): VolumeRecord {
+  const isKept = (copy: Copy): boolean => !files.some(({ node, id }) => node === copy.node && id === copy.id);
+  const { retained, beforeSalvage } = record;
+  return {
+    ...record,
+    copies: record.copies.filter(isKept),
+    ...(retained !== undefined && { retained: retained.filter(isKept) }),
+    ...(beforeSalvage && { beforeSalvage: withoutFiles(beforeSalvage, files) }),
+  };
 }
 
 /** It lasts until the nodes have deleted what it lists. */

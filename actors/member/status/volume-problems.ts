@@ -4,7 +4,7 @@ import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import { claimText, isFinished } from '../../../cluster/objects/records/volume-task.ts';
 import type { GroupedTask, VolumeTask } from '../../../cluster/objects/records/volume-task.ts';
 import { volumeText } from '../../../cluster/state/last-copies.ts';
-import { allLeftovers, leftoversOf } from '../../../cluster/state/leftovers.ts';
+import { allLeftovers, leftoverName, leftoversOf } from '../../../cluster/state/leftovers.ts';
 import type { VolumeHealth } from '../../../cluster/state/replicated-volumes.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { volumeSummaries } from '../../../cluster/state/volume-summaries.ts';
@@ -93,7 +93,7 @@ function describe(state: State, volume: VolumeHealth): string {
     return `${subject} is not in use, because ${cause}. To accept that, run \`shoal volume salvage ${target} --from ${unconfirmed.node}\`.`;
   if (health === 'Damaged')
     return `${subject} can't be used: ${sentence(cause)} Run \`shoal volume repair ${target}\`, which keeps a way back, or restore a backup.`;
-  const hasStale = leftovers.length > 0 || copies.some((copy) => ['Stale', 'Resyncing'].includes(copy.state));
+  const hasNoGoodCopy = goodCopies === 0 && health === 'Unavailable';
   const causes = copies
     .filter((copy) => copy.state !== 'InSync')
     .map(({ node, state: condition, message }) => `The copy on ${node} is ${condition}${message && `: ${message}`}.`);
@@ -108,12 +108,24 @@ function describe(state: State, volume: VolumeHealth): string {
     ...(cause === '' ? [] : [sentence(cause.charAt(0).toUpperCase() + cause.slice(1))]),
     ...causes,
     ...(copies.some(({ message }) => message.includes(' at TCP ')) ? [portAdvice] : []),
-    ...(goodCopies === 0 && health === 'Unavailable' && hasStale
-      ? [`If its good copies are lost, ${salvage} starts it from an older one.`]
-      : []),
-    ...(copies.length < wantedCopies ? [missingNodeAdvice(state)] : []),
+    ...(hasNoGoodCopy ? salvageAdvice(state, volume) : []),
+    // Without a good copy, more room is of no use, and a prune would delete what a salvage needs.
+    ...(copies.length < wantedCopies && !hasNoGoodCopy ? [missingNodeAdvice(state)] : []),
     ...(health === 'Blocked' && goodCopies > 0 && goodCopies < requiredCopies ? [fewerCopiesAdvice(volume)] : []),
   ].join(' ');
+}
+
+/** A file's age doesn't prove that it has the latest writes, so the owner sees all of them. */
+function salvageAdvice(state: State, { name, claim, copies }: VolumeHealth): readonly string[] {
+  const command = `shoal volume salvage ${claim ?? name}`;
+  const files = leftoversOf(state, name).toSorted((a, b) => b.writtenAtMs - a.writtenAtMs);
+  const names = files.map(leftoverName);
+  const advice = names.length > 0 ? [`Its leftover files, newest first, are ${names.join(', ')}.`] : [];
+  if (copies.some((copy) => copy.state === 'Stale' || copy.state === 'Resyncing'))
+    advice.push(`If its good copies are lost, \`${command}\` starts it from an older one.`);
+  else if (names.length > 0)
+    advice.push(`If its good copies are lost, \`${command} --from ${names[0]}\` starts it from the first.`);
+  return advice;
 }
 
 const portAdvice = `Check that TCP ports ${volumeEngineLimits.portFirst} to ${volumeEngineLimits.portLast} are open between these nodes, and that their disks work.`;

@@ -82,6 +82,10 @@ export interface VolumeRecord extends KubeObject {
   readonly recoveries?: number;
   /** Set by `shoal recover`, until a salvage. The nodes `lost` may have had later writes than the ones `kept`. */
   readonly unconfirmed?: { readonly lost: readonly string[]; readonly kept: readonly string[] };
+  /** The record as a salvage found it, until an epoch opens on the salvaged copy. From feature level 7. */
+  readonly beforeSalvage?: VolumeRecord | null;
+  /** Why the last salvage was undone. */
+  readonly salvageFailure?: string;
 }
 
 /** A file system that has grown has more inodes and a smaller journal than a new one of its size, so more fits in it. */
@@ -330,6 +334,15 @@ export const newCopy = (node: string, id: string, inSync: boolean): Copy => ({
   lastMark: 0,
   caughtUp: null,
   fault: null,
+  report: null,
+});
+
+/** A copy whose store is about to stop. A member keeps its role, so that its epoch is seen to be broken. */
+export const stoppedCopy = (copy: Copy): Copy => ({
+  ...copy,
+  role: copy.role === 'member' ? 'member' : 'idle',
+  session: null,
+  caughtUp: null,
   report: null,
 });
 

@@ -26,6 +26,8 @@ export interface PruneFlags extends ClientFlags {
 
 /** How long `prune` waits for the nodes. They go on without it. */
 const pruneWaitMs = 60_000;
+/** How long `salvage` waits for its copy to open. The node goes on trying without it. */
+const salvageWaitMs = 60_000;
 
 export async function salvage(given: string, flags: SalvageFlags): Promise<void> {
   const client = openClient(flags);
@@ -47,7 +49,25 @@ export async function salvage(given: string, flags: SalvageFlags): Promise<void>
   if (flags.yes !== true) await agreed(given);
   await post(false, id);
   for (const { path, body } of objects) await client.json('POST', path, body);
+  if (rebuilds) await awaitOpening(client, request, given);
   console.log(`Salvaged ${given}. Check its data before you delete anything with \`shoal volume prune\`.`);
+}
+
+/** The cluster accepts a salvage by the node's last report, so only the opened copy shows that it has worked. */
+async function awaitOpening(client: Client, { volume, node }: SalvageRequest, given: string): Promise<void> {
+  const untilMs = performance.now() + salvageWaitMs;
+  const advice = `\`shoal volume salvage ${given}\` lists the other copies`;
+  await watchVolumes(client, ({ volumes }) => {
+    const { copies = [], isSalvaging = false, salvageFailure } = volumes.find(({ name }) => name === volume) ?? {};
+    if (salvageFailure !== undefined)
+      throw new Error(`the salvage was undone, because ${salvageFailure}; the volume has its earlier copies again`);
+    const source = copies.find((copy) => copy.node === node);
+    if (!isSalvaging && source?.state === 'InSync') return true;
+    if (!isSalvaging && source?.state === 'Missing') throw new Error(`the copy on node ${node} is missing; ${advice}`);
+    if (performance.now() <= untilMs) return undefined;
+    const cause = source?.message ? ` (${source.message})` : '';
+    throw new Error(`node ${node} has yet to open the copy${cause}, and keeps trying; ${advice}`);
+  });
 }
 
 /** A volume that has no claim goes by its own name. */

@@ -78,4 +78,22 @@ test('a deleted volume is listed, pruned to one file, and salvaged into a new cl
   );
 });
 
+test('the command fails if the salvaged copy turns out to be missing', async () => {
+  scene = database();
+  const { metadata, copies } = scene.record();
+  accepted(scene.call(1, 'DELETE', `${sets}/db`), 200);
+  scene.until('the unmount', () => scene.record().attachment === null && scene.record().phase === 'open', 30_000);
+  // The store holds the file open, so the loss shows only when the store restarts.
+  const { engine } = scene.world.machine(3);
+  engine.files.delete(`${metadata.name}/${copies.find(({ node }) => node === 'peer-3').id}`);
+  const { call } = scene;
+  scene.call = (peer, method, path, body, query) => {
+    if (body?.dryRun === false) engine.kill('store');
+    return call(peer, method, path, body, query);
+  };
+  const output = await outputOf(() => salvage('data-db-0', { ...flags, from: 'peer-3' }));
+  assert.match(output, 'error: the salvage was undone, because the copy on node peer-3 is missing');
+  assert.not.match(output, 'Salvaged');
+});
+
 test.run();

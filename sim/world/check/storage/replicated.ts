@@ -58,6 +58,8 @@ interface Ledger {
   readonly rewritten: Set<number>;
   /** By block: the last value that was flushed, or found by a mount. */
   readonly floor: number[];
+  /** The floor before a salvage that may still be undone. */
+  floorBeforeSalvage?: readonly number[];
   /** By block: what has been written since the last mount. A crash may leave any of these above the floor. */
   written: Set<number>[];
   /** The witness of the latest mount, where that is, and the order in which its front started. */
@@ -232,6 +234,14 @@ export function createReplicationCheck(
     giveUpWrites(name, fileOf(name, source), 'salvaged-stale-copy');
   }
 
+  /** A salvage that is undone has given up nothing. */
+  function followUndo(record: VolumeRecord, before: VolumeRecord): void {
+    const ledger = ledgerOf(record.metadata.name);
+    if (record.beforeSalvage && !before.beforeSalvage) ledger.floorBeforeSalvage = [...ledger.floor];
+    const isUndone = Boolean(before.beforeSalvage) && record.salvageFailure !== undefined;
+    if (isUndone && ledger.floorBeforeSalvage) ledger.floor.splice(0, Infinity, ...ledger.floorBeforeSalvage);
+  }
+
   function checkRecord(record: VolumeRecord, before: VolumeRecord | null): void {
     const {
         metadata: { name },
@@ -242,6 +252,7 @@ export function createReplicationCheck(
     const hasOpened = record.phase === 'open' && before?.phase === 'marking' && !overtaken.has(`${name}/${epoch}`);
     for (const copy of record.copies) if (fileOf(name, copy) !== undefined) created.add(`${name}/${copy.id}`);
     if (hasOpened) checkOpening(record);
+    if (before !== null) followUndo(record, before);
     if (before !== null) beginSalvage(record, before);
     for (const copy of record.copies.filter(({ inSync, node }) => inSync || node === primary)) {
       if (fileOf(name, copy) === undefined && ledgerOf(name).owner !== null) {

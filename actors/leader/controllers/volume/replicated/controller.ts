@@ -62,6 +62,7 @@ import {
   usersOf,
 } from './observe.ts';
 import { reviewRetention } from './retention.ts';
+import { reviewSalvage } from './salvage.ts';
 
 export function createReplicatedVolumeController(
   services: Pick<PeerServices, 'nowMs' | 'liveness'>,
@@ -97,7 +98,8 @@ export function createReplicatedVolumeController(
         return nowMs >= sinceMs + ms;
       },
     });
-    const next = reviewRetention(state, record, volume !== null) ?? reviewVolume(record, facts),
+    const next =
+        reviewRetention(state, record, volume !== null) ?? reviewSalvage(record, facts) ?? reviewVolume(record, facts),
       subject = claimOf(state, volume) ?? volume;
     waits.set(name, asked);
     if (!sameContent(next, record)) {

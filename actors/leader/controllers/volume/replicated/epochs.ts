@@ -212,5 +212,10 @@ export function openEpoch(record: VolumeRecord): VolumeRecord {
   const next = withCopies(withCheckpoint(record), (copy) =>
     copy.role === 'member' ? { ...copy, inSync: true, restarted: false, caughtUp: null } : { ...copy, inSync: false },
   );
-  return { ...next, identical: record.attachment === null, ...(isChecked(record) && { openedEpoch: record.epoch }) };
+  return {
+    ...next,
+    identical: record.attachment === null,
+    ...(isChecked(record) && { openedEpoch: record.epoch }),
+    ...(record.beforeSalvage && { beforeSalvage: null }),
+  };
 }

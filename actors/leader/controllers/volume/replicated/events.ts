@@ -17,6 +17,8 @@ import { outcomeOfVote } from './votes.ts';
 
 export function changeNotes(subject: KubeObject, before: VolumeRecord, after: VolumeRecord): readonly Note[] {
   if (before.checkpoint === 0 || before.phase === 'deleted') return [];
+  if (before.beforeSalvage && after.salvageFailure !== undefined)
+    return [warningOf(subject, 'SalvageUndone', `The salvage was undone, because ${after.salvageFailure}`)];
   if (after.unconfirmed)
     return before.unconfirmed
       ? []
@@ -88,16 +90,7 @@ export function standingNotes(
   const usable = record.copies.filter((copy) => isUsable(copy, facts));
   if (record.phase !== 'blocked' || record.checkpoint === 0 || record.unconfirmed) return notes;
   if (!usable.some(({ inSync }) => inSync)) {
-    const nodes = inSyncSet(record)
-      .map(({ node }) => node)
-      .join(', ');
-    notes.push(
-      warningOf(
-        subject,
-        'VolumeUnavailable',
-        `The volume waits for one of the copies that have its latest writes, on ${nodes}`,
-      ),
-    );
+    notes.push(warningOf(subject, 'VolumeUnavailable', unavailableText(record)));
   } else if (usable.length < record.requiredCopies) {
     notes.push(
       warningOf(
@@ -109,4 +102,15 @@ export function standingNotes(
     );
   }
   return notes;
+}
+
+function unavailableText(record: VolumeRecord): string {
+  const current = inSyncSet(record);
+  const nodes = current.map(({ node }) => node).join(', ');
+  if (!current.every(({ report }) => report?.problem?.missing === true))
+    return `The volume waits for one of the copies that have its latest writes, on ${nodes}`;
+  return (
+    `The copies with the volume's latest writes are missing on ${nodes}. ` +
+    `To list the files that it can start from, run: shoal volume salvage ${record.metadata.name}`
+  );
 }

@@ -15,6 +15,8 @@ import type { NodeFacts, VolumeFacts } from './facts.ts';
 
 export function reviewPlacement(given: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   let record = withRedundancy(given, facts);
+  // While a salvage may be undone, the other nodes may still get their old copies back.
+  if (record.beforeSalvage) return record;
   const lost = record.copies.filter((copy) => isLost(copy, facts));
   const isBlank = record.checkpoint === 0 && !record.unconfirmed;
   if (!isBlank && !inSyncSet(record).some((copy) => isUsable(copy, facts))) return record;

@@ -1,7 +1,8 @@
 // A volume whose PersistentVolume is deleted under the Retain policy keeps its files, but no daemons or ports. Its
 // record remembers the copies, so that it goes on as after a power cut if the PersistentVolume is created again.
 
-import type { Copy, VolumeRecord } from '../../../../../cluster/objects/records/replicated-volume.ts';
+import { stoppedCopy } from '../../../../../cluster/objects/records/replicated-volume.ts';
+import type { VolumeRecord } from '../../../../../cluster/objects/records/replicated-volume.ts';
 import { supports } from '../../../../../cluster/state/level.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
 import { nodeFacts } from './observe.ts';
@@ -12,19 +13,10 @@ export function reviewRetention(state: State, record: VolumeRecord, hasVolume: b
   if (retained === undefined) {
     const isDue = !hasVolume && record.phase !== 'deleted' && record.attachment === null;
     if (!isDue || !supports(state, 'checked-copies')) return null;
-    return { ...rest, phase: 'deleted', copies: [], retained: record.copies.map(stopped) };
+    return { ...rest, phase: 'deleted', copies: [], retained: record.copies.map(stoppedCopy) };
   }
   const remaining = retained.filter(({ node }) => nodeFacts(state, node).presence !== 'gone');
   if (remaining.length === 0) return rest;
   if (hasVolume) return { ...rest, phase: 'blocked', copies: remaining };
   return remaining.length < retained.length ? { ...rest, retained: remaining } : null;
 }
-
-/** A member keeps its role, so that its epoch is seen to be broken. */
-const stopped = (copy: Copy): Copy => ({
-  ...copy,
-  role: copy.role === 'member' ? 'member' : 'idle',
-  session: null,
-  caughtUp: null,
-  report: null,
-});

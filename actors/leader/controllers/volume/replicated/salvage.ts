@@ -1,0 +1,20 @@
+// Undoes a salvage whose source turns out to be lost. A source that only fails or is away may still open, so the
+// volume waits for it.
+
+import type { VolumeRecord } from '../../../../../cluster/objects/records/replicated-volume.ts';
+import { undoSalvage } from '../../../../../cluster/objects/records/volume-salvage.ts';
+import type { VolumeFacts } from './facts.ts';
+
+/** What the record should become, or null if that is up to the protocol. */
+export function reviewSalvage(record: VolumeRecord, facts: VolumeFacts): VolumeRecord | null {
+  const { beforeSalvage } = record;
+  const [source] = record.copies;
+  if (!beforeSalvage || source === undefined) return null;
+  // The nodes that were lost before a recovery may have opened the source and written to it.
+  if (record.recoveries !== facts.recoveries || record.unconfirmed) return null;
+  if (facts.node(source.node).presence === 'gone')
+    return undoSalvage(record, beforeSalvage, `node ${source.node} has left the cluster`);
+  if (source.report?.problem?.missing === true)
+    return undoSalvage(record, beforeSalvage, `the copy on node ${source.node} is missing`);
+  return null;
+}
