@@ -34,7 +34,7 @@ export interface Dependency {
 
 /** Whether the applications and their data outlast the failure of any one node. */
 export interface Survival {
-  /** `unknown`: there is no known exception, but the cluster is too large to check that its pods would find room. */
+  /** `unknown`: there is no known exception, but something about the applications was not checked. */
   readonly verdict: 'yes' | 'no' | 'unknown';
   /** The first exceptions, with those that the owner chose last. Votes and grants are not among them. */
   readonly exceptions: readonly Dependency[];

@@ -1,6 +1,6 @@
 // What to know before acting on a rehearsal: advice that can't be given as a patch, or that no trial shows.
 
-import { needsAnnotation } from './copy/applications.ts';
+import { needsAnnotation } from '../../cluster/objects/kinds/needs.ts';
 import { localDataAnnotation } from '../../cluster/objects/kinds/pod-data.ts';
 import { impactsOn, isWeakness } from './report.ts';
 import type { Findings } from './report.ts';

@@ -11,8 +11,8 @@ import { workloads } from '../../../cluster/objects/kinds/workloads.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { KubeObject, Pod, PodSpec, PodTemplateSpec } from '../../../cluster/objects/types.ts';
 import type { Dependency } from '../../../cluster/protocol/dependencies.ts';
-import { applicationOf, subjectOf } from '../../../cluster/state/applications.ts';
-import type { Application } from '../../../cluster/state/applications.ts';
+import { subjectOf, workloadOf } from '../../../cluster/state/applications.ts';
+import type { WorkloadName } from '../../../cluster/objects/kinds/applications.ts';
 import { pinnedNodeOf } from '../../../cluster/state/mobility.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
@@ -37,7 +37,7 @@ function ofPod(state: State, pod: Pod): Dependency | null {
   if (declared === 'disposable' || place === undefined) return null;
   // A guess from a volume's name is worth a warning, but doesn't keep a node from leaving.
   const isKnown = folders !== '' || declared === 'important' || runsDurableDatabase(spec);
-  return dependencyOf(applicationOf(state, pod), spec.nodeName ?? '', place, isKnown ? 'local-data' : 'pod');
+  return dependencyOf(workloadOf(state, pod), spec.nodeName ?? '', place, isKnown ? 'local-data' : 'pod');
 }
 
 /** Its files stay on the node while it has no pod there: when it is stopped, between runs, or after the node has died. */
@@ -68,7 +68,7 @@ function writtenFolders({ containers, volumes = [] }: PodSpec): string {
     .join(', ');
 }
 
-function dependencyOf(application: Application, node: string, place: string, kind: Dependency['kind']): Dependency {
+function dependencyOf(application: WorkloadName, node: string, place: string, kind: Dependency['kind']): Dependency {
   const { namespace, name } = application;
   const annotate = `kubectl annotate -n ${namespace} ${application.kind.toLowerCase()} ${name} ${localDataAnnotation}=disposable`;
   return {

@@ -1,7 +1,7 @@
 // The applications that can't spare their pods on one node, and would not get them back elsewhere if it failed.
 
 import { isReady } from '../../../cluster/objects/conditions.ts';
-import { numberAt, textAt } from '../../../cluster/objects/fields.ts';
+import { textAt } from '../../../cluster/objects/fields.ts';
 import { matchesNodeAffinity } from '../../../cluster/objects/kinds/node-affinity.ts';
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
@@ -10,7 +10,14 @@ import { isReplaced } from '../../../cluster/objects/records/outages.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/records/scheduling-policy.ts';
 import type { KubeObject, Node, Pod } from '../../../cluster/objects/types.ts';
 import type { Dependency } from '../../../cluster/protocol/dependencies.ts';
-import { applicationOf, subjectOf } from '../../../cluster/state/applications.ts';
+import {
+  describingObject,
+  needsIn,
+  servingWorkloads,
+  subjectOf,
+  workloadOf,
+} from '../../../cluster/state/applications.ts';
+import type { ServingWorkload } from '../../../cluster/state/applications.ts';
 import { leaseTermsOf } from '../../../cluster/state/fencing.ts';
 import { homeOf, persistentVolumesOf } from '../../../cluster/state/mobility.ts';
 import { dependents, get, list, podsOnNode } from '../../../cluster/state/query.ts';
@@ -18,13 +25,19 @@ import type { State } from '../../../cluster/state/state.ts';
 import { ownerKey } from '../../leader/controllers/garbage.ts';
 import { toleratedSeconds } from '../../leader/node/eviction-rules.ts';
 import { canReschedule, createRescheduler, schedulerInputs, unreachableTaint } from './rescheduling.ts';
-import { present } from '../../../cluster/assert.ts';
-import { quorum } from '../../../cluster/log/voters.ts';
-import { shoalKey } from '../../../cluster/objects/keys.ts';
-import { workloads } from '../../../cluster/objects/kinds/workloads.ts';
+import { workloads as workloadResources } from '../../../cluster/objects/kinds/workloads.ts';
+import { directController, isBuiltIn } from '../../../cluster/objects/kinds/applications.ts';
+import { isStated, replicasToServe } from '../../../cluster/objects/kinds/needs.ts';
+import type { Needs } from '../../../cluster/objects/kinds/needs.ts';
 
 interface Cause extends Pick<Dependency, 'fix' | 'isChosen'> {
   readonly why: string;
+}
+
+export interface NeedyWorkload extends ServingWorkload {
+  readonly needs: Needs;
+  /** The object from which the needs were read. */
+  readonly object: KubeObject | null;
 }
 
 /** Comparisons of a pod with a node in one answer. Only a cluster that is too large to reschedule can use them up. */
@@ -35,34 +48,123 @@ const scannedPodsMax = 5_000;
 const isTooLarge = ({ objects }: State): boolean => objects.count(resources.pods) > scannedPodsMax;
 
 export function podDependencies(state: State, policy?: SchedulingPolicy, node?: string): readonly Dependency[] {
-  if (isTooLarge(state)) return findDependencies(state, soleReplicas(state, node), policy);
+  if (isTooLarge(state)) return outagesAmong(state, workloadsAround(state, node), policy);
   const cache = cacheFor(state);
-  if (cache.answer === undefined || cache.answer.policy !== policy)
-    cache.answer = { policy, found: findDependencies(state, soleReplicas(state), policy) };
-  return cache.answer.found;
+  if (cache.outages === undefined || cache.outages.policy !== policy)
+    cache.outages = { policy, found: outagesAmong(state, cache.workloads, policy) };
+  return cache.outages.found;
+}
+
+/**
+ * The workloads that a node's failure would leave below their disruption budget, or waiting for their operator. These
+ * raise no alarm. The chores don't ask, because they move pods one at a time and wait for each replacement.
+ */
+export function failureOnlyDependencies(state: State, policy?: SchedulingPolicy): readonly Dependency[] {
+  if (isTooLarge(state)) return [];
+  const cache = cacheFor(state);
+  if (cache.failureOnly === undefined || cache.failureOnly.policy !== policy)
+    cache.failureOnly = {
+      policy,
+      found: [...leftToOperators(state, cache.workloads), ...breachesAmong(state, cache.workloads, policy)],
+    };
+  return cache.failureOnly.found;
+}
+
+/** Empty if the cluster is too large to look at every application. */
+export const allWorkloads = (state: State): readonly NeedyWorkload[] =>
+  isTooLarge(state) ? [] : cacheFor(state).workloads;
+
+interface Answer {
+  readonly policy: SchedulingPolicy | undefined;
+  readonly found: readonly Dependency[];
 }
 
 /** The status is read far more often than these inputs change. */
 interface Cache {
   readonly inputs: readonly unknown[];
+  readonly workloads: readonly NeedyWorkload[];
   sole?: readonly Pod[];
-  answer?: { readonly policy: SchedulingPolicy | undefined; readonly found: readonly Dependency[] };
+  outages?: Answer;
+  failureOnly?: Answer;
 }
 
 const caches = new WeakMap<readonly Pod[], Cache>();
 
 function cacheFor(state: State): Cache {
   const pods = list<Pod>(state, resources.pods);
-  const inputs = [...schedulerInputs, resources.replicaSets, workloads.statefulSets].map((resource) =>
-    list(state, resource),
-  );
+  const inputs = [
+    ...schedulerInputs,
+    resources.replicaSets,
+    workloadResources.daemonSets,
+    resources.podDisruptionBudgets,
+  ].map((resource) => list(state, resource));
   const known = caches.get(pods);
-  const cache = known?.inputs.every((input, at) => input === inputs[at]) ? known : { inputs };
+  const isCurrent =
+    known !== undefined &&
+    known.inputs.every((input, at) => input === inputs[at]) &&
+    known.workloads.every((each) => each.object === describingObject(state, each));
+  if (isCurrent) return known;
+  const cache = { inputs, workloads: withNeeds(state, pods) };
   caches.set(pods, cache);
   return cache;
 }
 
-function findDependencies(state: State, sole: readonly Pod[], policy?: SchedulingPolicy): Dependency[] {
+/** A node that is down needs no daemon, so a DaemonSet counts only if its annotation asks for replicas. */
+function withNeeds(state: State, pods: readonly Pod[]): NeedyWorkload[] {
+  return servingWorkloads(state, pods)
+    .map((each) => ({ ...each, needs: needsIn(state, each), object: describingObject(state, each) }))
+    .filter(({ workload, needs }) => workload.kind !== 'DaemonSet' || needs.source === 'annotation');
+}
+
+/** The workloads that have a pod on this node. */
+function workloadsAround(state: State, node: string | undefined): NeedyWorkload[] {
+  const own = node === undefined ? [] : podsOnNode(state, node);
+  const siblings = [...new Set(own.map(ownerUid))]
+    .flatMap((uid) => dependents(state, uid))
+    .flatMap(({ object }) => (object.kind === 'Pod' ? (object as Pod) : []));
+  return withNeeds(state, [...new Set([...own, ...siblings])]);
+}
+
+function outagesAmong(state: State, workloads: readonly NeedyWorkload[], policy?: SchedulingPolicy): Dependency[] {
+  const needsSeveral = new Set(
+    workloads.filter(({ needs }) => replicasToServe(needs) > 1).map(({ workload }) => subjectOf(workload)),
+  );
+  return findDependencies(state, soleAmong(state, workloads), policy, (subject) =>
+    needsSeveral.has(subject) ? "can't spare its pods" : 'runs only',
+  );
+}
+
+function breachesAmong(state: State, workloads: readonly NeedyWorkload[], policy?: SchedulingPolicy): Dependency[] {
+  const pods = workloads
+    .filter(({ needs }) => needs.source === 'budget' && needs.replicas > 1)
+    .flatMap((each) => unsparedPods(state, each, each.needs.replicas));
+  const found = findDependencies(state, pods, policy, () => 'would fall below its disruption budget without its pods');
+  return found.map((each) => ({ ...each, isChosen: true }));
+}
+
+/** Whether and when an operator replaces a lost pod is its own decision, so the status can't promise it. */
+function leftToOperators(state: State, workloads: readonly NeedyWorkload[]): Dependency[] {
+  const cause = {
+    why: 'only its operator can replace a pod',
+    fix: 'Run more replicas, on other nodes.',
+    isChosen: true,
+  };
+  return workloads
+    .filter(({ pods: [pod] }) => !isBuiltIn(directController(pod)))
+    .flatMap((each) => {
+      const pods = unsparedPods(state, each, isStated(each.needs) ? each.needs.replicas : 1);
+      const oneForEachNode = new Map(pods.map((pod) => [pod.spec.nodeName, pod]));
+      return [...oneForEachNode.values()].map((pod) => dependencyOf(state, pod, cause, () => "can't spare its pods"));
+    });
+}
+
+/** `relationOf` completes "Deployment web … on NODE". */
+function findDependencies(
+  state: State,
+  sole: readonly Pod[],
+  policy: SchedulingPolicy | undefined,
+  relationOf: (subject: string) => string,
+): Dependency[] {
   const nodes = list<Node>(state, resources.nodes);
   const reschedule = canReschedule(state) ? createRescheduler(state, policy) : null;
   let checks = 0;
@@ -93,7 +195,9 @@ function findDependencies(state: State, sole: readonly Pod[], policy?: Schedulin
           causes.set(homeless, noRoom(placements.get(homeless) ?? ''));
       }
     }
-    const found = [...causes].flatMap(([pod, cause]) => (cause === null ? [] : dependencyOf(state, pod, cause)));
+    const found = [...causes].flatMap(([pod, cause]) =>
+      cause === null ? [] : dependencyOf(state, pod, cause, relationOf),
+    );
     return [...new Map(found.map((each) => [each.subject, each])).values()];
   });
 }
@@ -108,33 +212,24 @@ const isPlaced = (pod: Pod): boolean =>
  * serve nobody, and a pod with a local volume is reported with its data.
  */
 export function soleReplicas(state: State, node?: string): readonly Pod[] {
-  if (!isTooLarge(state)) return (cacheFor(state).sole ??= soleAmong(state, list<Pod>(state, resources.pods)));
-  const own = node === undefined ? [] : podsOnNode(state, node);
-  const siblings = [...new Set(own.map(ownerUid))]
-    .flatMap((uid) => dependents(state, uid))
-    .flatMap(({ object }) => (object.kind === 'Pod' ? (object as Pod) : []));
-  return soleAmong(state, [...new Set([...own, ...siblings])]);
+  if (isTooLarge(state)) return soleAmong(state, workloadsAround(state, node));
+  const cache = cacheFor(state);
+  return (cache.sole ??= soleAmong(state, cache.workloads));
 }
 
-function soleAmong(state: State, candidates: readonly Pod[]): Pod[] {
-  const serving = candidates.filter((pod) => isPlaced(pod) && (pod.spec.restartPolicy ?? 'Always') === 'Always');
-  const byOwner = [...Map.groupBy(serving, ownerUid).values()];
-  const byApplication = Map.groupBy(byOwner, ([pod]) => pod && subjectOf(applicationOf(state, pod)));
-  return [...byApplication.values()]
-    .flatMap((groups) => {
-      const all = groups.flat();
-      const pods = all.some(isReady) ? all.filter(isReady) : all;
-      const spare = Math.max(0, pods.length - replicasNeeded(state, present(pods[0], 'a pod')));
-      return [...Map.groupBy(pods, ({ spec }) => spec.nodeName).values()].flatMap((together) => together.slice(spare));
-    })
-    .filter((pod) => !persistentVolumesOf(state, pod).some((volume) => volume !== null && homeOf(volume) !== null));
-}
+const soleAmong = (state: State, workloads: readonly NeedyWorkload[]): Pod[] =>
+  workloads.flatMap((each) => unsparedPods(state, each, replicasToServe(each.needs)));
 
-/** A ReplicaSet has the annotations of its Deployment. */
-function replicasNeeded(state: State, pod: Pod): number {
-  const owner = ownerOf(state, pod);
-  const needs = owner?.metadata.annotations?.[shoalKey('needs-replicas')];
-  return needs === 'majority' ? quorum(numberAt(owner, 'spec.replicas') ?? 1) : Number(needs) || 1;
+/** For each node, the workload's pods there that must be replaced for it to have `needed` ready again. */
+function unsparedPods(state: State, workload: ServingWorkload, needed: number): Pod[] {
+  const placed = workload.pods.filter(({ spec }) => spec.nodeName);
+  const pods = placed.some(isReady) ? placed.filter(isReady) : placed;
+  const spare = Math.max(0, pods.length - needed);
+  const hasLocalVolume = (pod: Pod): boolean =>
+    persistentVolumesOf(state, pod).some((volume) => volume !== null && homeOf(volume) !== null);
+  return [...Map.groupBy(pods, ({ spec }) => spec.nodeName).values()]
+    .flatMap((together) => together.slice(spare))
+    .filter((pod) => !hasLocalVolume(pod));
 }
 
 export function ownerOf(state: State, pod: Pod): KubeObject | null {
@@ -148,6 +243,7 @@ function whyItStays(state: State, pod: Pod, isTied: (pod: Pod) => boolean): Caus
   const chosen = (why: string, fix: string): Cause => ({ why, fix, isChosen: true });
   const owner = controllerOf(pod);
   if (owner === null) return chosen('no controller would replace it', 'Run it with `kubectl create deployment`.');
+  if (owner.kind === 'DaemonSet') return chosen('a DaemonSet has one pod on each node', 'Add a node with `shoal add`.');
   if (isTied(pod) || textAt(ownerOf(state, pod), 'spec.template.spec.nodeName') !== '')
     return chosen(
       'it is tied to that node',
@@ -170,11 +266,16 @@ const noRoom = (refusal: string): Cause => ({
   isChosen: false,
 });
 
-function dependencyOf(state: State, pod: Pod, { why, ...advice }: Cause): Dependency {
-  const application = applicationOf(state, pod);
-  const { kind, namespace, name } = application;
+function dependencyOf(
+  state: State,
+  pod: Pod,
+  { why, ...advice }: Cause,
+  relationOf: (subject: string) => string,
+): Dependency {
+  const workload = workloadOf(state, pod);
+  const { kind, namespace, name } = workload;
+  const subject = subjectOf(workload);
   const node = pod.spec.nodeName ?? '';
-  const relation = replicasNeeded(state, pod) > 1 ? "can't spare its pods" : 'runs only';
-  const message = `${kind} ${namespace}/${name} ${relation} on ${node}, and ${why}.`;
-  return { node, kind: 'pod', subject: subjectOf(application), namespace, message, ...advice };
+  const message = `${kind} ${namespace}/${name} ${relationOf(subject)} on ${node}, and ${why}.`;
+  return { node, kind: 'pod', subject, namespace, message, ...advice };
 }

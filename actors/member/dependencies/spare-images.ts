@@ -7,7 +7,7 @@ import { sparesKeyOf } from '../../../cluster/objects/records/spare-images.ts';
 import type { SpareImages } from '../../../cluster/objects/records/spare-images.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import type { Dependency } from '../../../cluster/protocol/dependencies.ts';
-import { applicationOf, subjectOf } from '../../../cluster/state/applications.ts';
+import { subjectOf, workloadOf } from '../../../cluster/state/applications.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import { missingImageOn, pullsImages } from '../../../cluster/state/spare-images.ts';
 import type { State } from '../../../cluster/state/state.ts';
@@ -40,7 +40,7 @@ function dependencyOf(state: State, pod: Pod, nodes: readonly Node[]): Dependenc
     taker = holder?.node ?? firstTaker();
   const missing = taker === undefined ? null : missingImageOn(state, pod, taker);
   if (missing === null) return null;
-  const application = applicationOf(state, pod),
+  const application = workloadOf(state, pod),
     { kind, namespace, name } = application;
   return {
     node: nodeName,

@@ -18,8 +18,8 @@ import type { Problem } from '../../peer/status.ts';
 import type { ApplicationHistory } from './application-history.ts';
 import { podCause, workloadCause } from './causes.ts';
 import { cronJobFailure } from './cron-job-failure.ts';
-import { applicationOf, subjectOf } from '../../../cluster/state/applications.ts';
-import type { Application } from '../../../cluster/state/applications.ts';
+import { subjectOf, workloadOf } from '../../../cluster/state/applications.ts';
+import type { WorkloadName } from '../../../cluster/objects/kinds/applications.ts';
 import { nodeOf } from './member-nodes.ts';
 
 /** How long pods may take to start before their application counts as down. */
@@ -76,7 +76,7 @@ function crashLoop(state: State, pod: Pod, nowMs: number): Problem | null {
       : [`exited with code ${end?.exitCode}`, 'See'];
   return problem(
     'CrashLoop',
-    applicationOf(state, pod),
+    workloadOf(state, pod),
     `is crashing in a loop: container ${container.name} ${how}. ` +
       `${fix} \`kubectl logs -n ${namespace} ${name} -c ${container.name} --previous\`.`,
   );
@@ -107,14 +107,14 @@ function isLooping({ state, lastState, restartCount }: ContainerStatus, nowMs: n
 function flapping(state: State, pod: Pod): Problem {
   const { namespace, name } = pod.metadata;
   const text = `is flapping: pod ${name} keeps losing its readiness. See \`kubectl describe -n ${namespace} pod/${name}\`.`;
-  return problem('Flapping', applicationOf(state, pod), text);
+  return problem('Flapping', workloadOf(state, pod), text);
 }
 
 function evicted(state: State, pod: Pod, cause: string): Problem {
   const text =
     `is flapping: its pods keep being evicted and replaced. The last time: ${cause.trim().replace(/\.$/, '')}. ` +
     `See \`kubectl get events -n ${pod.metadata.namespace}\`.`;
-  return problem('Flapping', applicationOf(state, pod), text);
+  return problem('Flapping', workloadOf(state, pod), text);
 }
 
 function outage(state: State, workload: KubeObject, nowMs: number): Problem | null {
@@ -179,9 +179,9 @@ const unreadySince = ({ metadata, status }: Pod): string | undefined =>
 
 const ageMs = (time: string | undefined, nowMs: number): number => nowMs - (parseTime(time) ?? nowMs);
 
-const named = ({ kind, metadata: { namespace = '', name } }: KubeObject): Application => ({ kind, namespace, name });
+const named = ({ kind, metadata: { namespace = '', name } }: KubeObject): WorkloadName => ({ kind, namespace, name });
 
-const problem = (reason: Problem['reason'], { kind, namespace, name }: Application, text: string): Problem => ({
+const problem = (reason: Problem['reason'], { kind, namespace, name }: WorkloadName, text: string): Problem => ({
   reason,
   subject: subjectOf({ kind, namespace, name }),
   message: `${kind} ${namespace}/${name} ${text}`,

@@ -5,7 +5,7 @@ import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { isInMaintenance, maintenanceAnnotation, maintenanceMsMax } from '../../../cluster/objects/records/outages.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
-import { applicationOf, subjectOf } from '../../../cluster/state/applications.ts';
+import { subjectOf, workloadOf } from '../../../cluster/state/applications.ts';
 import { volumeText } from '../../../cluster/state/last-copies.ts';
 import { list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
@@ -76,5 +76,5 @@ function affectedApplications(state: State, nodes: ReadonlySet<string>): Readonl
   const waiting = list<Pod>(state, resources.pods).filter(
     (pod) => (!pod.spec.nodeName || nodes.has(pod.spec.nodeName)) && isActive(pod) && !isReady(pod),
   );
-  return new Set(waiting.map((pod) => subjectOf(applicationOf(state, pod))));
+  return new Set(waiting.map((pod) => subjectOf(workloadOf(state, pod))));
 }

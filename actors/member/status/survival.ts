@@ -1,5 +1,7 @@
 // Says whether the applications and their data survive the failure of any one node, and names the exceptions.
 
+import { isReady } from '../../../cluster/objects/conditions.ts';
+import { needsAnnotation } from '../../../cluster/objects/kinds/needs.ts';
 import { singleCopyAnnotation } from '../../../cluster/objects/kinds/local-data.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/records/scheduling-policy.ts';
 import type { Dependency, Survival } from '../../../cluster/protocol/dependencies.ts';
@@ -9,6 +11,8 @@ import type { State } from '../../../cluster/state/state.ts';
 import { activeZone } from '../../../cluster/state/zone.ts';
 import type { PeerStatus, Problem } from '../../peer/status.ts';
 import { dependenciesOf } from '../dependencies/dependencies.ts';
+import type { ClusterFacts } from '../dependencies/dependencies.ts';
+import { allWorkloads, failureOnlyDependencies } from '../dependencies/pods.ts';
 import { canReschedule, reschedulingLimits } from '../dependencies/rescheduling.ts';
 import { nodeOf } from './member-nodes.ts';
 import { claimText, isFinished } from '../../../cluster/objects/records/volume-task.ts';
@@ -21,6 +25,8 @@ const { podsMax, nodesMax } = reschedulingLimits;
 const roomNotChecked = `whether every application would start elsewhere, because there are more than ${nodesMax} nodes or ${podsMax} pods. \`shoal rehearse\` checks that.`;
 const dnsNotChecked =
   'whether your domains lead visitors to a node that is up. Shoal sees to that only with a virtual IP or `shoal ingress enable --dns`.';
+const quorumNotChecked = `whether programs such as etcd or Kafka keep their own quorum. Annotate each with \`${needsAnnotation}\`; \`shoal rehearse\` names them.`;
+const shortNotChecked = 'whether an application that has fewer ready pods than it needs would outlast a failure.';
 
 export function withSurvival(
   status: PeerStatus,
@@ -28,15 +34,14 @@ export function withSurvival(
   nowWallMs: number,
   policy?: SchedulingPolicy,
 ): PeerStatus {
-  const exceptions = dependenciesOf({ state, members: status.members, policy })
-    .filter(({ kind }) => kind !== 'vote' && kind !== 'grant')
-    .sort((a, b) => Number(a.isChosen) - Number(b.isChosen));
+  const exceptions = exceptionsOf({ state, members: status.members, policy });
+  const doubts = doubtsOf(state);
   const hasOwnDns = servedIngresses(state).length > 0 && !usesFloatingIps(state) && activeZone(state) === null;
   const survival: Survival = {
-    verdict: status.survives === 0 || exceptions.length > 0 ? 'no' : canReschedule(state) ? 'yes' : 'unknown',
+    verdict: status.survives === 0 || exceptions.length > 0 ? 'no' : doubts.length === 0 ? 'yes' : 'unknown',
     exceptions: exceptions.slice(0, exceptionsMax),
     omitted: Math.max(0, exceptions.length - exceptionsMax),
-    notChecked: [...(canReschedule(state) ? [] : [roomNotChecked]), ...(hasOwnDns ? [dnsNotChecked] : [])],
+    notChecked: [...doubts, ...(hasOwnDns ? [dnsNotChecked] : [])],
   };
   const moves = new Map(
     allTasks(state)
@@ -51,6 +56,31 @@ export function withSurvival(
     survival,
     problems: [...status.problems, ...new Map(alarms.map((each) => [each.subject, each])).values()],
   };
+}
+
+/** Those that the owner chose come last. */
+function exceptionsOf(facts: ClusterFacts): Dependency[] {
+  const losses = dependenciesOf(facts).filter(({ kind }) => kind !== 'vote' && kind !== 'grant');
+  const keyOf = ({ subject, node }: Dependency): string => `${subject} ${node}`;
+  const named = new Set(losses.map(keyOf));
+  for (const each of failureOnlyDependencies(facts.state, facts.policy)) {
+    if (!named.has(keyOf(each))) losses.push(each);
+    named.add(keyOf(each));
+  }
+  return losses.sort((a, b) => Number(a.isChosen) - Number(b.isChosen));
+}
+
+/** What keeps the status from saying "survives", although it is no known exception. */
+function doubtsOf(state: State): string[] {
+  const workloads = allWorkloads(state);
+  const doubts: string[] = [];
+  if (!canReschedule(state)) doubts.push(roomNotChecked);
+  if (workloads.some(({ needs }) => needs.source === 'image')) doubts.push(quorumNotChecked);
+  if (
+    workloads.some(({ needs, pods }) => needs.source === 'annotation' && pods.filter(isReady).length < needs.replicas)
+  )
+    doubts.push(shortNotChecked);
+  return doubts;
 }
 
 /** Too few members, a lost voter, failing DNS, and volumes and images that are short of copies are problems of their own. */

@@ -50,6 +50,8 @@ const databases = new RegExp(
 const stores = /^(redis(-stack.*)?|valkey|keydb)$/;
 const quorumPrograms =
   /^(etcd|(cp-)?zookeeper|(cp-)?kafka|redpanda|rabbitmq|nats|consul|vault|openbao|cockroach|yugabyte|mongo(db)?(-community-server)?|elasticsearch|opensearch|cassandra|scylla|minio|.*galera|percona-xtradb-cluster|clickhouse-keeper|redis-(sentinel|cluster)|pd|tikv)$/;
+/** Those of the quorum programs that serve nothing without a majority, however they are configured. */
+const majorityPrograms = /^(etcd|(cp-)?zookeeper|consul|cockroach|clickhouse-keeper)$/;
 const dataWord =
   /^(.*data|datadir|db|database|storage|store|state|uploads?|media|repos?|backups?|wal|persistence|postgres(ql)?|mysql)$/;
 const scratchWord = new RegExp(
@@ -96,6 +98,9 @@ export const runsDurableDatabase = (spec: PodSpec): boolean =>
 
 export const runsQuorum = (spec: PodSpec): boolean =>
   spec.containers.map(programOf).some((program) => quorumPrograms.test(program));
+
+export const runsMajorityVote = (spec: PodSpec): boolean =>
+  spec.containers.map(programOf).some((program) => majorityPrograms.test(program));
 
 /** Paths of the system itself, which say nothing about a particular node. */
 export const isOnEveryNode = (path: string): boolean =>

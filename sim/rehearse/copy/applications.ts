@@ -2,14 +2,15 @@
 
 import { isReady } from '../../../cluster/objects/conditions.ts';
 import { at, listAt, numberAt, textAt } from '../../../cluster/objects/fields.ts';
-import { quorum } from '../../../cluster/log/voters.ts';
+import { needsAnnotation, needsOf } from '../../../cluster/objects/kinds/needs.ts';
+import type { Needs } from '../../../cluster/objects/kinds/needs.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject, Pod, PodSpec, PodTemplateSpec } from '../../../cluster/objects/types.ts';
 import type { RehearsedApplication, Startup } from '../../../sdk/rehearsal.ts';
 import type { Workload } from '../../scenario/runner/applications.ts';
 import { displayName } from '../../scenario/runner/result.ts';
-import { dependencyFinder, dependsOnAnnotation, needsAnnotation } from '../../scenario/surroundings/dependencies.ts';
-import { localDataAnnotation, localDataOf, runsDatabase, runsQuorum } from '../../../cluster/objects/kinds/pod-data.ts';
+import { dependencyFinder, dependsOnAnnotation } from '../../scenario/surroundings/dependencies.ts';
+import { localDataAnnotation, localDataOf, runsDatabase } from '../../../cluster/objects/kinds/pod-data.ts';
 import { isStaticPod, makersAmong, ownersAmong } from './owners.ts';
 import type { Owner } from './owners.ts';
 import { stopSecondsOf } from './pod-times.ts';
@@ -17,8 +18,6 @@ import { lackFinder } from '../../scenario/surroundings/prerequisites.ts';
 import { tieOf, writtenVolumeOf } from './ties.ts';
 import { ofKind, pathOf } from './types.ts';
 import type { Traits } from './types.ts';
-
-export { needsAnnotation };
 
 export interface Described {
   readonly application: RehearsedApplication;
@@ -70,8 +69,7 @@ export function describeApplications({ objects, workloads, pods, startupOf }: Su
     const autoscaler = autoscalers.get(id);
     const replicas = Math.max(workload?.spec.replicas ?? own.length, autoscaler?.min ?? 0);
     const { found, missing } = findDependencies(namespace, template, annotated(dependsOnAnnotation));
-    const needed = annotated(needsAnnotation)?.trim(),
-      isNeedValid = /^(majority|[1-9]\d*)$/.test(needed ?? '1');
+    const needs = needsOf({ kind: owner.kind, object: workload, pods: own, replicas });
     const keeping = annotated(localDataAnnotation),
       isKeepingValid = [undefined, 'important', 'disposable'].includes(keeping);
     const keepsNothing = controller === 'daemon' || controller === 'job';
@@ -85,10 +83,7 @@ export function describeApplications({ objects, workloads, pods, startupOf }: Su
       // A Job serves nobody, and retries by itself.
       dependsOn: controller === 'job' ? found.filter(({ source }) => source === 'declared') : found,
       ...(autoscaler && { autoscaler }),
-      ...(needed !== undefined &&
-        isNeedValid && {
-          needs: { replicas: needed === 'majority' ? quorum(replicas) : Number(needed), source: 'annotation' },
-        }),
+      ...statedNeeds(needs),
     };
     // During a rollout, each ReplicaSet replaces its own pods.
     const makers = new Set(own.filter(isReady).map(makerOf));
@@ -99,13 +94,15 @@ export function describeApplications({ objects, workloads, pods, startupOf }: Su
       tie,
       lacks: (next.length > 0 ? next : [spec]).map((each) => findLack(namespace, each)).find(Boolean),
       writesAlone: replicas === 1 ? writtenVolumeOf(spec) : undefined,
-      hasQuorum: replicas > 1 && controller !== 'replicas' && runsQuorum(spec),
+      hasQuorum: needs.source === 'image',
       localData: keepsNothing ? [] : localDataOf(spec, keeping, (claim) => volumes.get(`${namespace}/${claim}`)),
       isStateful: runsDatabase(spec) || listAt(workload, 'spec.volumeClaimTemplates').length > 0,
       doubts: [
         ...placementDoubts(workload?.spec.template?.spec ?? spec),
         ...missing.map((name) => `${dependsOnAnnotation} names ${name}, which is not a known Service`),
-        ...(isNeedValid ? [] : [`${needsAnnotation} must be a number or "majority", not "${needed}"`]),
+        ...(needs.invalid === undefined
+          ? []
+          : [`${needsAnnotation} must be a number or "majority", not "${needs.invalid}"`]),
         ...(isKeepingValid ? [] : [`${localDataAnnotation} must be "important" or "disposable", not "${keeping}"`]),
       ],
     };
@@ -113,6 +110,11 @@ export function describeApplications({ objects, workloads, pods, startupOf }: Su
   }
 
   return [...owners.values()].flatMap(describe);
+}
+
+/** A rehearsal's result names a need only if the application's owner has stated it. */
+export function statedNeeds({ replicas, source }: Needs): Pick<RehearsedApplication, 'needs'> {
+  return source === 'annotation' || source === 'budget' ? { needs: { replicas, source } } : {};
 }
 
 function placementDoubts(spec: PodSpec): string[] {

@@ -1,5 +1,6 @@
 // Groups pods into applications by their owners. Owners are found by name, because a dump may lack some of them.
 
+import { groupKindOf } from '../../../cluster/objects/kinds/applications.ts';
 import { controllerOf } from '../../../cluster/objects/objects.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import { applicationId } from '../../scenario/runner/applications.ts';
@@ -10,6 +11,7 @@ export const workloadKinds = ['ReplicaSet', 'Deployment', 'StatefulSet', 'Daemon
 
 export interface Owner {
   readonly id: string;
+  readonly kind: string;
   readonly namespace: string;
   readonly name: string;
   readonly controller: Controller;
@@ -36,8 +38,8 @@ export function ownersAmong(workloads: readonly Workload[]): (object: KubeObject
 
   function ownerNamed(namespace: string, { apiVersion, kind }: Omit<KubeObject, 'metadata'>, name: string): Owner {
     const id = `${namespace}/${kind}/${name}`;
-    const controller = controllers.get(`${apiVersion.split('/')[0]}/${kind}`) ?? (kind === 'Pod' ? 'none' : 'operator');
-    return { id, namespace, name, controller, workload: controller === 'operator' ? undefined : byId.get(id) };
+    const controller = controllers.get(groupKindOf({ apiVersion, kind })) ?? (kind === 'Pod' ? 'none' : 'operator');
+    return { id, kind, namespace, name, controller, workload: controller === 'operator' ? undefined : byId.get(id) };
   }
 
   return function ownerOf(object): Owner {

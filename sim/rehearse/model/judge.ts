@@ -4,7 +4,7 @@ import { taintUnreachable } from '../../../actors/leader/node/lifecycle.ts';
 import { isReady } from '../../../cluster/objects/conditions.ts';
 import { tolerates } from '../../../cluster/objects/kinds/taints.ts';
 import type { Outcome } from '../../../sdk/rehearsal.ts';
-import { needsAnnotation } from '../copy/applications.ts';
+import { needsAnnotation } from '../../../cluster/objects/kinds/needs.ts';
 import { localDataAnnotation } from '../../../cluster/objects/kinds/pod-data.ts';
 import { shortPath } from '../copy/types.ts';
 import type { Reading } from './health.ts';

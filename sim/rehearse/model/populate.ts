@@ -4,6 +4,7 @@ import { newDaemonPod, slotsOf } from '../../../actors/leader/controllers/daemon
 import { firstOrdinal, newStatefulPod, podName } from '../../../actors/leader/controllers/statefulset/identity.ts';
 import { isReady } from '../../../cluster/objects/conditions.ts';
 import { listAt, textAt } from '../../../cluster/objects/fields.ts';
+import { needsOf } from '../../../cluster/objects/kinds/needs.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/records/scheduling-policy.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import type { ClaimTemplate, DaemonSet, StatefulSet } from '../../../cluster/objects/kinds/workloads.ts';
@@ -11,6 +12,7 @@ import type { RehearsedApplication } from '../../../sdk/rehearsal.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { applicationId } from '../../scenario/runner/applications.ts';
 import type { Workload } from '../../scenario/runner/applications.ts';
+import { statedNeeds } from '../copy/applications.ts';
 import { ownersAmong } from '../copy/owners.ts';
 import { pathOf } from '../copy/types.ts';
 import type { Snapshot } from '../copy/types.ts';
@@ -174,16 +176,17 @@ function recount(snapshot: Snapshot, unplacedDaemons: readonly string[]): Snapsh
       }),
     };
   });
-  const needs = new Map(
-    budgetsOf({ ...snapshot, applications: counted })
-      .filter(({ applications, desired }) => applications.length === 1 && desired > 0)
-      .map(({ applications, desired }) => [applications[0], desired]),
+  const ownBudgets = Map.groupBy(
+    budgetsOf({ ...snapshot, applications: counted }).filter(({ applications }) => applications.length === 1),
+    ({ applications }) => applications[0],
   );
   const applications = counted.map((application): RehearsedApplication => {
-    const replicas = needs.get(application.id);
-    return replicas === undefined || application.needs !== undefined
-      ? application
-      : { ...application, needs: { replicas, source: 'budget' } };
+    const { id, replicas } = application;
+    const pods = podsById.get(id) ?? [];
+    if (application.needs !== undefined || pods[0] === undefined) return application;
+    const { kind, workload: object } = ownerOf(pods[0]);
+    const budgetMinimums = (ownBudgets.get(id) ?? []).map(({ desired }) => desired);
+    return { ...application, ...statedNeeds(needsOf({ kind, object, pods, replicas, budgetMinimums })) };
   });
   return { ...snapshot, applications };
 }

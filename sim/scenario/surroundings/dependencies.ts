@@ -9,8 +9,7 @@ import type { ObjectInput } from '../../../sdk/client.ts';
 
 export const dependsOnAnnotation = 'shoal.dev/depends-on';
 
-/** A number, or `majority`. */
-export const needsAnnotation = 'shoal.dev/needs-replicas';
+export { needsAnnotation } from '../../../cluster/objects/kinds/needs.ts';
 
 const clusterDns = 'kube-system/kube-dns';
 /** Variables whose value is often a Service's name without being an address: `POSTGRES_USER=postgres`. */

@@ -15,9 +15,8 @@ import { budgetsOf } from '../measure.ts';
 import type { SymptomKind } from '../result.ts';
 import { selectObjects } from '../select.ts';
 import { at, numberAt, textAt } from '../../../../cluster/objects/fields.ts';
-import { quorum } from '../../../../cluster/log/voters.ts';
-import { needsAnnotation } from '../../surroundings/dependencies.ts';
-import { annotationOf, rollingKinds } from '../../surroundings/objects.ts';
+import { needsOf, replicasToServe } from '../../../../cluster/objects/kinds/needs.ts';
+import { rollingKinds } from '../../surroundings/objects.ts';
 import type { Identity } from '../../surroundings/objects.ts';
 
 export interface Broken {
@@ -80,16 +79,10 @@ function strategyOf(workload: Workload): string {
   return given.length === 0 ? '' : ` (${given.map((name) => `${name} ${String(at(bounds, name))}`).join(', ')})`;
 }
 
-/** Programs that serve nothing without a majority of their members. */
-const majorityImages = /(^|\/)(etcd|(cp-)?zookeeper|consul|cockroach|clickhouse-keeper)([:@][^/]*)?$/;
-
+/** Budgets are judged by a rule of their own. A guess from an image counts only where the programs are stand-ins. */
 export function neededReplicas(cluster: Cluster, workload: Workload, desired: number): number {
-  const votes =
-    cluster.spec.standIns &&
-    workload.kind === 'StatefulSet' &&
-    workload.spec.template?.spec.containers.some(({ image }) => majorityImages.test(image));
-  const stated = annotationOf(workload, needsAnnotation)?.trim() ?? (votes ? 'majority' : '1');
-  return stated === 'majority' && desired > 0 ? quorum(desired) : Number(stated) || 1;
+  const needs = needsOf({ kind: workload.kind, object: workload, pods: [], replicas: desired });
+  return cluster.spec.standIns ? needs.replicas : replicasToServe(needs);
 }
 
 /** Spreading is meant to survive a fault, and the scheduler blames it only on nodes that work and have room. */

@@ -1,0 +1,84 @@
+// Says which application and which workload a pod belongs to, from its chain of controllers.
+
+import { controllerOf } from '../objects.ts';
+import type { KubeObject, OwnerReference, Pod } from '../types.ts';
+import { isActive } from './pod-state.ts';
+
+/** Names a controller, which may have been deleted. The namespace is that of its pods. */
+export interface ControllerName {
+  readonly apiVersion: string;
+  readonly kind: string;
+  readonly namespace: string;
+  readonly name: string;
+}
+
+export type WorkloadName = Omit<ControllerName, 'apiVersion'>;
+
+/** Returns the object that a reference names, or null if it is unknown. */
+export type FindController = (controller: ControllerName) => KubeObject | null;
+
+/** Owner references are written by users, so a chain may be a cycle. Real chains have up to five links. */
+const chainLengthMax = 8;
+
+const builtInKinds = new Set([
+  'apps/Deployment',
+  'apps/ReplicaSet',
+  'apps/StatefulSet',
+  'apps/DaemonSet',
+  'batch/Job',
+  'batch/CronJob',
+  'v1/ReplicationController',
+  'v1/Pod',
+]);
+
+/** The pod's topmost controller, of any kind. A pod without a controller is its own application. */
+export function topmostController(pod: Pod, find: FindController): ControllerName {
+  let topmost = directController(pod);
+  for (let length = 1; length < chainLengthMax; length++) {
+    const above = controllerAbove(topmost, find);
+    if (above === null) break;
+    topmost = above;
+  }
+  return topmost;
+}
+
+/**
+ * The part of its application within which the pod has replicas: its controller, or the controller of its ReplicaSet
+ * or Job. An operator's database and its connection pooler are one application, but neither can stand in for the other.
+ */
+export function workloadController(pod: Pod, find: FindController): ControllerName {
+  const direct = directController(pod);
+  const isIntermediate = direct.kind === 'ReplicaSet' || direct.kind === 'Job';
+  return (isIntermediate ? controllerAbove(direct, find) : null) ?? direct;
+}
+
+export function directController(pod: Pod): ControllerName {
+  const { namespace = '', name } = pod.metadata;
+  return nameIn(namespace, controllerOf(pod) ?? { apiVersion: 'v1', kind: 'Pod', name });
+}
+
+function controllerAbove(controller: ControllerName, find: FindController): ControllerName | null {
+  const object = find(controller);
+  const reference = object === null ? null : controllerOf(object);
+  return reference === null ? null : nameIn(controller.namespace, reference);
+}
+
+function nameIn(namespace: string, { apiVersion, kind, name }: Omit<OwnerReference, 'uid'>): ControllerName {
+  return { apiVersion, kind, namespace, name };
+}
+
+/** `apps/Deployment`, or `v1/Pod` in the core group. Other projects have kinds of the same names, with other rules. */
+export function groupKindOf({ apiVersion, kind }: Pick<ControllerName, 'apiVersion' | 'kind'>): string {
+  return `${apiVersion.split('/')[0]}/${kind}`;
+}
+
+/** Whether Shoal's own controllers run this kind. Of any other kind, it can't know what a pod's loss sets off. */
+export const isBuiltIn = (controller: Pick<ControllerName, 'apiVersion' | 'kind'>): boolean =>
+  builtInKinds.has(groupKindOf(controller));
+
+/** Whether the pod is meant to keep running. One that runs to completion serves nobody. */
+export const isServingPod = (pod: Pod): boolean => isActive(pod) && (pod.spec.restartPolicy ?? 'Always') === 'Always';
+
+/** `deployment/shop/web`, as the subject of a problem. */
+export const subjectOf = ({ kind, namespace, name }: WorkloadName): string =>
+  `${kind.toLowerCase()}/${namespace}/${name}`;

@@ -1,0 +1,166 @@
+// The status and a rehearsal judge the same state by different methods, and must not contradict each other.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { withSurvival } from '../../actors/member/status/survival.ts';
+import { createRandom } from '../../cluster/random.ts';
+import { place } from '../../cluster/state/indexes.ts';
+import { contentsOf, createState } from '../../cluster/state/state.ts';
+import { rehearse } from '../../sim/index.ts';
+
+const nodes = ['a', 'b', 'c'];
+const createdAt = '2030-01-01T00:00:00Z';
+const ready = [{ type: 'Ready', status: 'True', lastTransitionTime: createdAt }];
+const groups = { Node: 'core', Pod: 'core', PodDisruptionBudget: 'policy', Database: 'example.com' };
+const groupOf = (kind) => groups[kind] ?? 'apps';
+
+function object(kind, name, { owner, ...metadata }, rest) {
+  const apiVersion = `${groupOf(kind)}/v1`.replace('core/', '');
+  const namespace = kind === 'Node' ? undefined : 'default';
+  const ownerReferences = owner && [
+    {
+      apiVersion: owner.apiVersion,
+      kind: owner.kind,
+      name: owner.metadata.name,
+      uid: owner.metadata.uid,
+      controller: true,
+    },
+  ];
+  const identity = { name, namespace, uid: `${kind}-${name}`, creationTimestamp: createdAt, ownerReferences };
+  return { apiVersion, kind, metadata: { ...identity, ...metadata }, ...rest };
+}
+
+function nodeNamed(name) {
+  const capacity = { cpu: '4', memory: '8Gi', pods: '110' };
+  const status = { capacity, allocatable: capacity, conditions: ready };
+  return object('Node', name, { labels: { 'kubernetes.io/hostname': name } }, { spec: {}, status });
+}
+
+/** A workload with a ready pod on each node of `placement`. `holder` says which object has the annotation. */
+function application({ name = 'app', kind = 'Deployment', image = 'app', cpu = 3, placement = nodes, ...more }) {
+  const { needs, holder = 'template', minAvailable } = more;
+  const annotationsOn = (...holders) =>
+    needs && holders.includes(holder) ? { 'shoal.dev/needs-replicas': needs } : {};
+  const labels = { app: name };
+  const selector = { matchLabels: labels };
+  const tolerations = [{ key: 'node.kubernetes.io/unreachable', operator: 'Exists', tolerationSeconds: 300 }];
+  const spec = { tolerations, containers: [{ name, image, resources: { requests: { cpu: `${cpu}` } } }] };
+  const template = { metadata: { labels, annotations: annotationsOn('template') }, spec };
+  const replicated = { spec: { replicas: placement.length, selector, template } };
+  const workload = object(
+    kind,
+    name,
+    { annotations: annotationsOn('workload') },
+    kind === 'Database' ? {} : replicated,
+  );
+  const sets = kind === 'Deployment' ? [object('ReplicaSet', name, { owner: workload }, replicated)] : [];
+  const metadata = { owner: sets[0] ?? workload, labels, annotations: annotationsOn('template', 'pods') };
+  const status = { phase: 'Running', conditions: ready };
+  const pods = placement.map((nodeName, n) =>
+    object('Pod', `${name}-${n}`, metadata, { spec: { ...spec, nodeName }, status }),
+  );
+  const budget = { spec: { selector, minAvailable }, status: { desiredHealthy: minAvailable } };
+  return [workload, ...sets, ...pods, ...(minAvailable ? [object('PodDisruptionBudget', name, {}, budget)] : [])];
+}
+
+async function judge(applications) {
+  const objects = [...nodes.map(nodeNamed), ...applications.flatMap(application)];
+  const state = { ...contentsOf(createState()) };
+  for (const each of objects) {
+    const { namespace = '', name } = each.metadata;
+    place(state, `${groupOf(each.kind)}/${each.kind.toLowerCase()}s/${namespace}/${name}`, each);
+  }
+  const spec = {
+    group: 'example.com',
+    scope: 'Namespaced',
+    names: { kind: 'Database', plural: 'databases' },
+    versions: [],
+  };
+  place(state, 'apiextensions.k8s.io/customresourcedefinitions//databases', {
+    metadata: { name: 'databases', uid: 'd' },
+    spec,
+  });
+  const members = nodes.map((name) => ({ name, voter: true, leader: name === 'a', keepsUp: true }));
+  const { survival, problems } = withSurvival({ survives: 1, members, problems: [] }, state, 0);
+  const { trials } = await rehearse({ objects, members, timings: {} }, { failures: ['node'], fixes: false });
+  const outcomes = trials.flatMap((trial) => Object.values(trial.outcomes));
+  return {
+    survival,
+    alarms: problems.map(({ subject }) => subject),
+    staysDown: outcomes.some(({ downSeconds }) => downSeconds === null),
+    staysBelowBudget: outcomes.some(({ belowBudgetSeconds }) => belowBudgetSeconds === null),
+  };
+}
+
+test('needs-replicas means the same on a workload, on its template and on its pods', async () => {
+  for (const holder of ['workload', 'template', 'pods']) {
+    const { survival, alarms, staysDown } = await judge([{ needs: '3', holder }]);
+    assert.equal([survival.verdict, alarms, staysDown], ['no', ['deployment/default/app'], true], holder);
+    assert.match(survival.exceptions[0].message, "can't spare its pods");
+  }
+});
+
+test('a DaemonSet counts only if it says what it needs', async () => {
+  assert.is((await judge([{ kind: 'DaemonSet', cpu: 1 }])).survival.verdict, 'yes');
+  const { survival, staysDown } = await judge([{ kind: 'DaemonSet', cpu: 1, needs: '3' }]);
+  assert.equal([survival.verdict, staysDown], ['no', true]);
+});
+
+test("an operator's application survives only if it can spare its pods on each node", async () => {
+  const { survival, alarms, staysDown } = await judge([{ kind: 'Database', cpu: 1, placement: ['a', 'a'] }]);
+  assert.equal([survival.verdict, alarms, staysDown], ['no', [], true]);
+  assert.match(survival.exceptions[0].message, 'only its operator can replace a pod');
+  assert.is((await judge([{ kind: 'Database', cpu: 1, placement: ['a', 'b'] }])).survival.verdict, 'yes');
+});
+
+test('a budget that a failure would break for good is an exception, but no alarm', async () => {
+  const { survival, alarms, staysDown, staysBelowBudget } = await judge([{ minAvailable: 3 }]);
+  assert.equal([survival.verdict, alarms, staysDown, staysBelowBudget], ['no', [], false, true]);
+  assert.match(survival.exceptions[0].message, 'would fall below its disruption budget');
+  assert.is((await judge([{ minAvailable: 2 }])).survival.verdict, 'yes');
+});
+
+test('a quorum that is only guessed from an image is "not checked", and raises no alarm', async () => {
+  const etcd = { kind: 'StatefulSet', image: 'etcd', cpu: 1, placement: ['a', 'a', 'b'] };
+  const { survival, alarms } = await judge([etcd]);
+  assert.equal([survival.verdict, survival.exceptions, alarms], ['unknown', [], []]);
+  assert.match(survival.notChecked[0], 'keep their own quorum');
+  assert.is((await judge([{ ...etcd, needs: 'majority' }])).survival.verdict, 'no');
+});
+
+function drawApplications(random) {
+  const pick = (choices) => choices[random.below(choices.length)];
+  const free = { a: 4, b: 4, c: 4 };
+  return ['one', 'two'].flatMap((name) => {
+    const cpu = pick([1, 1, 2, 3]);
+    const placement = [];
+    for (let left = pick([1, 2, 3, 4]); left > 0; left--) {
+      const node = pick(nodes);
+      if (free[node] < cpu) continue;
+      free[node] -= cpu;
+      placement.push(node);
+    }
+    const drawn = {
+      kind: pick(['Deployment', 'Deployment', 'StatefulSet', 'Database']),
+      image: pick(['app', 'app', 'app', 'etcd']),
+      needs: pick([undefined, undefined, 'majority', '2', '3']),
+      holder: pick(['workload', 'template', 'pods']),
+      minAvailable: pick([0, 0, 1, placement.length]),
+    };
+    return placement.length === 0 ? [] : [{ name, cpu, placement, ...drawn }];
+  });
+}
+
+test('the status never says "survives" where a rehearsal of the same state says "down"', async () => {
+  const seen = { survives: 0, down: 0 };
+  for (let seed = 1; seed <= 150; seed++) {
+    const applications = drawApplications(createRandom(seed));
+    const { survival, staysDown } = await judge(applications);
+    assert.not.ok(survival.verdict === 'yes' && staysDown, `seed ${seed}: ${JSON.stringify(applications)}`);
+    seen.survives += Number(survival.verdict === 'yes');
+    seen.down += Number(staysDown);
+  }
+  assert.ok(seen.survives >= 15 && seen.down >= 15, `too few cases of one kind: ${JSON.stringify(seen)}`);
+});
+
+test.run();
