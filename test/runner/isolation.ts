@@ -13,7 +13,12 @@ const direct = {
 };
 
 /** These download packages, so they need the real network. They isolate their peers themselves. */
-const needUplink = ['test/e2e/life.test.ts', 'test/e2e/package.test.ts', 'test/e2e/three-commands.test.ts'];
+const needUplink = [
+  'test/e2e/check-workflow.test.ts',
+  'test/e2e/life.test.ts',
+  'test/e2e/package.test.ts',
+  'test/e2e/three-commands.test.ts',
+];
 
 export const canIsolate = hostsObstacle() === null;
 

@@ -1,11 +1,13 @@
 // Runs one job, and counts its tests.
 
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { compileCacheDir } from '../../runtime/host/compile-cache.ts';
 import { nodeArguments } from './batches.ts';
 import { placeFor } from './isolation.ts';
 
 const minute = 60_000;
+const ticksPerSecond = 100;
 
 export async function runJob({ files, kind, user }, slot) {
   const startMs = performance.now(),
@@ -27,9 +29,12 @@ export async function runJob({ files, kind, user }, slot) {
     ...nodeArguments(files),
   ]);
   let output = '';
+  let cpuSeconds;
   for (const stream of [child.stdout, child.stderr])
     stream.on('data', (data) => {
       output += data;
+      // The last output is uvu's summary, which the process prints just before it ends.
+      cpuSeconds = cpuSecondsOf(child.pid) ?? cpuSeconds;
     });
   const timer = setTimeout(() => {
     output += `\n${files[0]}: no end after ${timeoutMs / 1000} s\n`;
@@ -47,7 +52,19 @@ export async function runJob({ files, kind, user }, slot) {
       output += `\n   FAIL  nothing may be skipped here: ${why}\n`;
     }
   }
-  return { ...counts, output, seconds: (performance.now() - startMs) / 1000 };
+  return { ...counts, output, cpuSeconds, seconds: (performance.now() - startMs) / 1000 };
+}
+
+/** The CPU time of a process and of the children that it has waited for. Undefined without Linux's /proc. */
+function cpuSecondsOf(pid) {
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+    const fieldsAfterName = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+    const ticks = fieldsAfterName.slice(11, 15).reduce((sum, field) => sum + Number(field), 0);
+    return ticks / ticksPerSecond;
+  } catch {
+    return undefined;
+  }
 }
 
 /** Installing a program can't change the version of the machine's compilers and time zones, or its control groups. */

@@ -1,4 +1,4 @@
-// Turns test files into jobs, in the order in which they start. A job is one process.
+// Turns test files into jobs. A job is one process.
 
 import { canIsolate } from './isolation.ts';
 import { batches } from './batches.ts';
@@ -10,6 +10,7 @@ const patient = e2e(
   'access',
   'aggregation',
   'certificates',
+  'check-workflow',
   'client-node',
   'commands',
   'dashboard',
@@ -34,9 +35,6 @@ const patient = e2e(
 /** These serve a simulated cluster to real programs, whose timeouts a low priority would run into. */
 const served = ['test/sim/operator-test.test.ts', 'test/sim/serve.test.ts'];
 
-/** These start first, so that the run doesn't end with one of them alone. */
-const longest = e2e('three-hosts', 'three-commands', 'life', 'docker', 'machines', 'package', 'dashboard', 'commands');
-
 /** Without root, the process runtime has no cgroups and no DNS, and commands may not touch the network. */
 const dependsOnRoot = new RegExp(
   String.raw`/(${[
@@ -54,9 +52,7 @@ export function jobsFor(files, user) {
   const others = !user
     ? []
     : batches(files.filter((file) => dependsOnRoot.test(file))).map((batch) => ({ files: batch, user }));
-  const rank = ({ files: [file] }) =>
-    longest.includes(file) ? longest.indexOf(file) : longest.length + Number(!file.includes('/e2e/'));
-  return [...own, ...others].map((job) => ({ ...job, kind: kindOf(job.files[0]) })).sort((a, b) => rank(a) - rank(b));
+  return [...own, ...others].map((job) => ({ ...job, kind: kindOf(job.files[0]) }));
 }
 
 function kindOf(file) {

@@ -1,0 +1,72 @@
+// Picks the test files that a change can affect, by following imports. It is an estimate, so CI runs everything.
+
+import { spawnSync } from 'node:child_process';
+import { globSync, readFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+
+const command = 'runtime/cli/shoal.ts';
+const isSource = (path) => /\.tsx?$/.test(path);
+const affectsAll = (path) => /^(package(-lock)?\.json|tsconfig\.json)$/.test(path);
+
+/** These read the sources instead of importing them. */
+const readsEverySource = (path) => /\/(tidy|types|declarations|manual|generated)\.test\.ts$/.test(path);
+
+/** `sources` maps the path of each source file, tests included, to its text. */
+export function affectedTests(tests, changed, sources) {
+  if (changed.some(affectsAll)) return tests;
+  const importers = new Map();
+  for (const [path, text] of sources) {
+    for (const used of usedBy(path, text)) {
+      if (!importers.has(used)) importers.set(used, []);
+      importers.get(used).push(path);
+    }
+  }
+  const affected = new Set(changed.flatMap((path) => [path, ...readersOf(path, sources)]));
+  // Iterating over a set also visits what is added meanwhile.
+  for (const path of affected) {
+    for (const importer of importers.get(path) ?? []) affected.add(importer);
+  }
+  return tests.filter((path) => affected.has(path) || readsEverySource(path));
+}
+
+/** Any quoted path of a source counts, so that workers and programs that a file starts are included. */
+function usedBy(path, text) {
+  const named = [...text.matchAll(/['"`]([\w./-]+\.tsx?)['"`]/g)].map(([, name]) => name);
+  const used = named.flatMap((name) => [name, join(dirname(path), name)]);
+  return path.startsWith('test/e2e/') ? [...used, command] : used;
+}
+
+/** The sources that may read a file of data. Tests often name only its folder. */
+function readersOf(path, sources) {
+  if (isSource(path) && !path.startsWith('examples/')) return [];
+  const folder = /^test\/data\/([^/]+)\//.exec(path)?.[1] ?? path.split('/')[0];
+  const mentions = [`'${folder}'`, `'${folder}/`, `/${folder}/`, `/${folder}'`];
+  const readers = [];
+  for (const [source, text] of sources) {
+    const isTest = source.startsWith('test/');
+    // The product names pages of the manual in its messages, but reads none.
+    if (!isTest && path.endsWith('.md')) continue;
+    const namesFolder = isTest && mentions.some((mention) => text.includes(mention));
+    if (namesFolder || text.includes(basename(path))) readers.push(source);
+  }
+  return readers;
+}
+
+export function readSources() {
+  const paths = globSync('{actors,bench,cluster,examples,runtime,sdk,sim,test,tools}/**/*.{ts,tsx}');
+  return new Map(paths.map((path) => [path, readFileSync(path, 'utf8')]));
+}
+
+/** The files that differ from where this branch left `base`, committed or not. */
+export function changedSince(base) {
+  const fork = git('merge-base', '--end-of-options', base, 'HEAD').trim();
+  const tracked = git('diff', '-z', '--name-only', '--no-renames', fork);
+  const untracked = git('ls-files', '-z', '--others', '--exclude-standard');
+  return (tracked + untracked).split('\0').filter((path) => path !== '');
+}
+
+function git(...args) {
+  const { status, stdout, stderr, error } = spawnSync('git', args, { encoding: 'utf8' });
+  if (status !== 0) throw new Error(`git ${args[0]} failed: ${error?.message ?? stderr.trim()}`);
+  return stdout;
+}

@@ -1,0 +1,46 @@
+// Orders jobs by how long they take, and divides them into shards.
+
+import { readFileSync, writeFileSync } from 'node:fs';
+import { keyOf } from './records.ts';
+
+/** The times of the slow jobs, for a checkout that has no records yet. `--save-times` rewrites it. */
+const timesFile = new URL('./times.json', import.meta.url);
+const usualTimes = JSON.parse(readFileSync(timesFile, 'utf8'));
+
+/** Jobs that take less are not saved, and a job without a time is assumed to take half of this. */
+const slowSeconds = 10;
+
+export const usualSeconds = (job) => usualTimes[keyOf(job)] ?? slowSeconds / 2;
+
+/** A simulation spends most of a run waiting for the processor, so only its CPU time says how large it is. */
+export function costSeconds(job, { seconds, cpuSeconds }) {
+  return job.kind === 'simulation' ? (cpuSeconds ?? seconds) : seconds;
+}
+
+/** So that a run doesn't end with one long job alone. */
+export const slowestFirst = (jobs, secondsOf) => jobs.toSorted((a, b) => secondsOf(b) - secondsOf(a));
+
+/** Shard `index` of `count`, from 1. Every machine must pass the same jobs and times, so local records won't do. */
+export function shardOf(jobs, { index, count }, secondsOf = usualSeconds) {
+  const shards = Array.from({ length: count }, () => ({ jobs: [], seconds: 0 }));
+  for (const job of slowestFirst(jobs, secondsOf)) {
+    const [shortest] = shards.toSorted((a, b) => a.seconds - b.seconds);
+    shortest.jobs.push(job);
+    shortest.seconds += secondsOf(job);
+  }
+  return shards[index - 1].jobs;
+}
+
+/** Returns null unless the text is `K/N`, with K from 1 to N. */
+export function parseShard(text) {
+  const match = /^([1-9]\d{0,2})\/([1-9]\d{0,2})$/.exec(text);
+  if (match === null) return null;
+  const shard = { index: Number(match[1]), count: Number(match[2]) };
+  return shard.index <= shard.count ? shard : null;
+}
+
+export function saveTimes(jobs, secondsOf) {
+  const slow = slowestFirst(jobs, secondsOf).filter((job) => secondsOf(job) >= slowSeconds);
+  const times = Object.fromEntries(slow.map((job) => [keyOf(job), Math.round(secondsOf(job))]));
+  writeFileSync(timesFile, `${JSON.stringify(times, null, 2)}\n`);
+}

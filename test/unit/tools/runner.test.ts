@@ -1,0 +1,92 @@
+// The test runner's choices: which jobs run, in which order, and on which shard.
+
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { createRandom } from '../../../cluster/random.ts';
+import { affectedTests } from '../../runner/changed.ts';
+import { costSeconds, parseShard, shardOf } from '../../runner/order.ts';
+import { openRecords } from '../../runner/records.ts';
+
+const sources = new Map(
+  Object.entries({
+    'cluster/a.ts': '',
+    'cluster/b.ts': "export * from './a.ts'; const table = new URL('./table.json', here);",
+    'runtime/cli/shoal.ts': "load('./program.ts'); const hint = 'see docs/page.md';",
+    'runtime/cli/program.ts': '',
+    'test/e2e/e.test.ts': '',
+    'test/tidy.test.ts': '',
+    'test/unit/b.test.ts': "export * from '../../cluster/b.ts';",
+    'test/unit/pod.test.ts': "replay('test/data/pod');",
+  }),
+);
+const tests = [...sources.keys()].filter((path) => path.endsWith('.test.ts'));
+
+for (const [rule, changed, expected] of [
+  ['a source picks the tests that import it, however indirectly', 'cluster/a.ts', ['test/unit/b.test.ts']],
+  ["a source's data file counts as the source", 'cluster/table.json', ['test/unit/b.test.ts']],
+  ['a part of the command picks every end-to-end test', 'runtime/cli/program.ts', ['test/e2e/e.test.ts']],
+  ['a transcript picks the test that names its folder', 'test/data/pod/new.txt', ['test/unit/pod.test.ts']],
+  ['a test picks itself', 'test/unit/pod.test.ts', ['test/unit/pod.test.ts']],
+  ['a page that only a message names picks no test', 'docs/page.md', []],
+  ['a dependency picks every test', 'package-lock.json', tests],
+]) {
+  test(`--changed: ${rule}`, () => {
+    const withStructure = [...new Set([...expected, 'test/tidy.test.ts'])].toSorted();
+    assert.equal(affectedTests(tests, [changed], sources), withStructure);
+  });
+}
+
+test('every job is in exactly one shard, and shards differ by at most one job in length', () => {
+  const random = createRandom(1);
+  const secondsOf = (job) => job.seconds;
+  for (let count = 1; count <= 8; count += 1) {
+    const jobs = Array.from({ length: 40 }, (_, id) => ({ id, seconds: 1 + random.below(100) }));
+    const shards = Array.from({ length: count }, (_, i) => shardOf(jobs, { index: i + 1, count }, secondsOf));
+    assert.equal(
+      shards.flat().toSorted((a, b) => a.id - b.id),
+      jobs,
+    );
+    const lengths = shards.map((shard) => shard.reduce((sum, job) => sum + job.seconds, 0));
+    assert.ok(Math.max(...lengths) - Math.min(...lengths) <= 100);
+  }
+});
+
+test('a shard is K/N, with K from 1 to N', () => {
+  assert.equal(parseShard('2/3'), { index: 2, count: 3 });
+  for (const text of ['0/3', '4/3', '1', '1/0', '1/3/5', '-1/3', '1.5/3', '']) assert.is(parseShard(text), null, text);
+});
+
+test('a simulation is ranked by its CPU time, and a cluster by its duration', () => {
+  const result = { seconds: 900, cpuSeconds: 20 };
+  assert.is(costSeconds({ kind: 'simulation' }, result), 20);
+  assert.is(costSeconds({ kind: 'cluster' }, result), 900);
+});
+
+test('a run resumes only the jobs that passed with the same files, user and tree', () => {
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-records-'));
+  try {
+    const file = join(dir, 'records.json');
+    writeFileSync(file, '{"cut off');
+    const result = { passed: 2, failed: 0, skipped: 1, seconds: 3, output: 'noise\nSKIP no Docker\n' };
+    const first = openRecords(file, 'tree');
+    first.add({ files: ['a', 'b'] }, result);
+    first.add({ files: ['c'] }, { ...result, failed: 1 });
+
+    const second = openRecords(file, 'tree');
+    assert.is(second.passed({ files: ['a', 'b'] }).output, 'SKIP no Docker');
+    assert.not(second.passed({ files: ['a', 'b', 'd'] }));
+    assert.not(second.passed({ files: ['a', 'b'], user: 'nobody' }));
+    assert.not(second.passed({ files: ['c'] }));
+
+    const edited = openRecords(file, 'another tree');
+    assert.not(edited.passed({ files: ['a', 'b'] }));
+    assert.is(edited.last({ files: ['a', 'b'] }).seconds, 3);
+  } finally {
+    rmSync(dir, { recursive: true });
+  }
+});
+
+test.run();
