@@ -12,6 +12,10 @@ permissions:
 
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
@@ -25,7 +29,7 @@ jobs:
         with:
           init-shell: none
       - name: Run the tests as root
-        run: sudo env "PATH=$PATH" .ci/run
+        run: sudo env "PATH=$PATH" .ci/run --shard ${{ matrix.shard }}/3
 
   build:
     runs-on: ubuntu-24.04
@@ -36,7 +40,7 @@ jobs:
         with:
           node-version: 24
       - run: npm ci
-      - run: npm run release
+      - run: npm run release -- --url "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v6
         with:
           name: release

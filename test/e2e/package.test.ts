@@ -10,7 +10,10 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { installedDescriptions } from '../../runtime/api/descriptions.ts';
 import { releasedModules } from '../../tools/build/released-modules.ts';
+import { thisRelease } from '../../cluster/release.ts';
+import { buildRelease } from '../trials/hosts/release.ts';
 import { until } from './cluster.ts';
+import { hasNpmRegistry } from './npm-registry.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 const dir = mkdtempSync(join(tmpdir(), 'shoal-package-')), source = join(dir, 'source');
@@ -43,10 +46,7 @@ async function assertServesHello(shoal, cwd) {
   assert.is(dev.exitCode, 0, output);
 }
 
-// An empty cache, because npm answers from a stale one when the registry is out of reach.
-const hasRegistry = spawnSync('npm', [
-  'view', 'uvu', 'version', '--cache', join(dir, 'probe'), '--fetch-retries=0', '--fetch-timeout=20000',
-], { env, timeout: 40_000 }).status === 0;
+const hasRegistry = hasNpmRegistry();
 if (!hasRegistry) console.log('SKIP installing the package: no npm registry is in reach');
 const online = hasRegistry ? test : test.skip;
 
@@ -84,8 +84,10 @@ online('an install from a git URL serves the example', async () => {
 const project = join(dir, 'project'), installed = join(project, 'node_modules', '.bin', 'shoal');
 
 online('an install from the tarball serves the example, and simulates', async () => {
-  const tarball = (await run(source, 'npm', 'pack', '--silent', '--pack-destination', dir)).trim();
-  await install(project, join(dir, tarball));
+  await buildRelease(join(dir, 'release'), { npm: true });
+  const tarball = `shoal-${thisRelease.version}.tgz`;
+  assert.match(readFileSync(join(dir, 'release', 'SHA256SUMS'), 'utf8'), tarball);
+  await install(project, join(dir, 'release', tarball));
   await assertServesHello(installed, project);
   assert.match(await run(project, installed, 'sim', 'run', '--seed', '1', '--peers', '1', '--minutes', '0.5'), /\nPASS /);
   assert.match(await run(project, 'npm', 'ls', '--all', '--omit=dev'), /dockerode@[^]*libp2p@/);

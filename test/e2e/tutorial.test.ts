@@ -45,9 +45,9 @@ async function follow(command, shell) {
   const visit = /# (Visit \d+)/.exec(command)?.[1];
   if (command === 'npm start') {
     await shell.leaveRunning(command).prints(/Hello from hello-[^]*Ctrl-C/);
-  } else if (command.startsWith('npx shoal start')) {
+  } else if (command.startsWith('shoal start')) {
     shell.leaveRunning(command);
-    await shell.repeat('npx shoal status -o json', (json) => JSON.parse(json).problems.every(isHarmless));
+    await shell.repeat('shoal status -o json', (json) => JSON.parse(json).problems.every(isHarmless));
   } else if (command.includes('--watch')) {
     const watch = shell.leaveRunning(command);
     await watch.prints(/(Pending|ContainerCreating)[^]*1\/1 +Running/);
@@ -69,7 +69,8 @@ function openShell(host) {
   copyFileSync('package.json', join(checkout, 'package.json'));
   for (const name of ['examples', 'node_modules', 'runtime', 'tools']) symlinkSync(resolve(name), join(checkout, name));
   const variables = join(host.dir, 'variables');
-  const environment = `HOME=${host.dir} npm_config_offline=true npm_config_update_notifier=false`;
+  const prefix = `npm_config_prefix=${host.dir}/npm PATH=${host.dir}/npm/bin:$PATH`;
+  const environment = `HOME=${host.dir} ${prefix} npm_config_offline=true npm_config_update_notifier=false`;
   const start = `cd ${checkout}; export ${environment}; touch ${variables}; . ${variables}; set -ae`;
   const typed = (command) => ['bash', '-c', `${start}\n${command}\nexport -p >${variables}`];
   const terminals = [];
@@ -110,7 +111,7 @@ function openShell(host) {
     async close() {
       for (const terminal of terminals.toReversed()) await terminal.interrupt();
       // Peers that were started by hand leave their pods and volumes running.
-      await host.run(typed('for dir in .shoal/peer-*; do npx shoal reset --yes --dir $dir; done'));
+      await host.run(typed('for dir in .shoal/peer-*; do runtime/cli/shoal reset --yes --dir $dir; done'));
     },
   };
 }

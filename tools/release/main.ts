@@ -1,8 +1,10 @@
 // `npm run release [-- --arch amd64 --out DIR]`: builds, for each architecture, an archive and a Debian package that
-// hold Node and every dependency, and a file of their checksums. Needs only Node, npm and its registry.
+// hold Node and every dependency. It also builds the npm package, and a file of all their checksums.
+// Needs only Node, npm and its registry.
 
 import { createHash } from 'node:crypto';
 import {
+  copyFileSync,
   globSync,
   mkdirSync,
   mkdtempSync,
@@ -21,14 +23,20 @@ import { architectures } from './node-binary.ts';
 import type { Architecture } from './node-binary.ts';
 import { npmPack } from './programs.ts';
 import { stageTree } from './tree.ts';
+import { workflowInstalling } from './workflow.ts';
 import { writeArchive } from './archives.ts';
 import { messageOf } from '../../cluster/error-message.ts';
 
 const flags = new Command('npm run release --')
-  .addOption(new Option('--arch <name...>', 'the architectures to build').choices(architectures).default(architectures))
+  .addOption(new Option('--arch <name...>', 'build only the files of these architectures').choices(architectures))
+  .option('--npm', 'with --arch, also build the npm package')
+  .option(
+    '--url <url>',
+    'where the files will be published; adds a GitHub workflow that installs the npm package from there',
+  )
   .option('--out <dir>', 'where the files go', 'release')
   .parse()
-  .opts<{ arch: Architecture[]; out: string }>();
+  .opts<{ arch?: Architecture[]; npm?: boolean; url?: string; out: string }>();
 
 const checkout = join(import.meta.dirname, '..', '..'),
   out = resolve(flags.out);
@@ -36,13 +44,15 @@ const checkout = join(import.meta.dirname, '..', '..'),
 const work = realpathSync(mkdtempSync(join(tmpdir(), 'shoal-release-')));
 process.umask(0o022);
 try {
-  const tarball = npmPack(checkout, work);
+  const withNpm = flags.arch === undefined || flags.npm === true || flags.url !== undefined;
+  const tarball = npmPack(checkout, work, withNpm ? 'library' : 'release');
   mkdirSync(out, { recursive: true });
   const files: string[] = [];
-  for (const arch of flags.arch) files.push(...(await build(tarball, arch)));
+  for (const arch of flags.arch ?? architectures) files.push(...(await build(tarball, arch)));
+  if (withNpm) files.push(...publishPackage(tarball));
   const checksum = (file: string): string => createHash('sha256').update(readFileSync(file)).digest('hex');
   // Another architecture may have been built before.
-  const all = globSync(`shoal?${thisRelease.version}*.{deb,tar.gz}`, { cwd: out })
+  const all = globSync(`shoal?${thisRelease.version}*.{deb,tar.gz,tgz}`, { cwd: out })
     .toSorted()
     .map((name) => join(out, name));
   writeFileSync(join(out, 'SHA256SUMS'), all.map((file) => `${checksum(file)}  ${basename(file)}\n`).join(''));
@@ -52,6 +62,15 @@ try {
   process.exitCode = 1;
 } finally {
   rmSync(work, { recursive: true, force: true });
+}
+
+function publishPackage(tarball: string): string[] {
+  const file = join(out, basename(tarball));
+  copyFileSync(tarball, file);
+  if (flags.url === undefined) return [file];
+  const workflow = join(out, 'shoal-check.yaml');
+  writeFileSync(workflow, workflowInstalling(`${flags.url.replace(/\/$/, '')}/${basename(tarball)}`));
+  return [file, workflow];
 }
 
 async function build(tarball: string, arch: Architecture): Promise<string[]> {

@@ -9,9 +9,12 @@ export const sourceDate: string =
   spawnSync('git', ['log', '-1', '--format=%ct'], { cwd: import.meta.dirname, encoding: 'utf8' }).stdout?.trim() ||
   String(Math.floor(Date.now() / 1000));
 
+/** Only the `library` build has type declarations and dist/, which take most of its time. */
+export type Build = 'release' | 'library';
+
 /** Returns what the program printed. Throws with its errors if it fails. */
-export function run(program: string, args: readonly string[], cwd?: string): string {
-  const env = { ...process.env, SOURCE_DATE_EPOCH: sourceDate, SHOAL_BUILD: 'release' };
+export function run(program: string, args: readonly string[], cwd?: string, build: Build = 'release'): string {
+  const env = { ...process.env, SOURCE_DATE_EPOCH: sourceDate, SHOAL_BUILD: build };
   const { error, status, stdout, stderr } = spawnSync(program, args, {
     cwd,
     env,
@@ -24,7 +27,7 @@ export function run(program: string, args: readonly string[], cwd?: string): str
 }
 
 /** Packs a folder, or downloads `name@version`. Returns the tarball's path. */
-export function npmPack(what: string, destination: string): string {
-  const printed = run('npm', ['pack', '--loglevel=error', '--pack-destination', destination, what]);
+export function npmPack(what: string, destination: string, build: Build = 'release'): string {
+  const printed = run('npm', ['pack', '--loglevel=error', '--pack-destination', destination, what], undefined, build);
   return join(destination, printed.trim().split('\n').at(-1) ?? '');
 }

@@ -24,6 +24,7 @@ export const licensesFile = 'THIRD-PARTY-LICENSES';
 
 /** Only compilers and programs that import the library read these. They have the npm package. */
 const unneeded = [
+  'dist',
   'package-lock.json',
   'node_modules/.package-lock.json',
   '{lib,node_modules}/**/*.{d.ts,d.mts,d.cts,map}',

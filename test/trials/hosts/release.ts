@@ -1,11 +1,22 @@
 // Builds the release files that test machines install.
 
 import { execFile } from 'node:child_process';
+import { cp } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { hostArchitecture } from '../../../runtime/host/architecture.ts';
 
-/** Builds in one checkout share `lib/`, so they take turns. */
-export async function buildRelease(folder: string): Promise<void> {
+/** Under the test runner, all tests share one build, which always has the npm package. */
+export async function buildRelease(folder: string, { npm = false } = {}): Promise<void> {
+  const shared = process.env['SHOAL_TEST_RELEASE'];
+  if (shared === undefined) return buildOnce(folder, npm);
+  await buildOnce(shared, true);
+  await cp(shared, folder, { recursive: true });
+}
+
+/** Builds in one checkout share `lib/`, so they take turns. A build writes its checksums last. */
+async function buildOnce(folder: string, npm: boolean): Promise<void> {
   const build = ['npm', 'run', 'release', '--', '--arch', hostArchitecture(), '--out', folder];
-  await promisify(execFile)('flock', ['package.json', ...build]);
+  if (npm) build.push('--npm');
+  const unlessBuilt = ['sh', '-c', '[ -f "$0/SHA256SUMS" ] || exec "$@"', folder];
+  await promisify(execFile)('flock', ['package.json', ...unlessBuilt, ...build]);
 }

@@ -48,4 +48,13 @@ test('messages, comments and examples name pages that exist', () => {
   assert.equal(missing, []);
 });
 
+test("no page or example asks the npm registry for the name `shoal`, which isn't ours", () => {
+  const byName = /\b(npx|npm (install|i|add|exec))( -[\w-]+)* shoal(?![\w.-])/;
+  const files = [...pages, ...globSync('*.md'), ...globSync('examples/**/*.{md,yaml,ts,mts,mjs}')];
+  assert.equal(
+    files.filter((file) => byName.test(read(file))),
+    [],
+  );
+});
+
 test.run();
