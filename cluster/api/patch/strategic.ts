@@ -48,7 +48,8 @@ function retain(result: Map<string, Json>, patch: JsonObject): void {
   if (kept === undefined) return;
   if (!Array.isArray(kept)) throw new Malformed('$retainKeys must be a list of field names');
   const names = new Set<Json>(kept as readonly Json[]);
-  const stray = Object.keys(patch).find((name) => !isDirective(name) && !names.has(name));
+  // `kubectl apply` also sends the branch that goes, as null.
+  const stray = Object.keys(patch).find((name) => !isDirective(name) && patch[name] !== null && !names.has(name));
   if (stray !== undefined) throw new Malformed(`$retainKeys does not list "${stray}", which the patch sets`);
   for (const name of [...result.keys()]) if (!names.has(name)) result.delete(name);
 }
