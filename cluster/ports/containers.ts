@@ -71,6 +71,8 @@ export interface ImageRequest extends PullAccess {
   readonly spare?: SpareRequest;
   /** This node keeps the version that the pod's workload runs, so the pod need not wait long for a silent registry. */
   readonly hasSpare?: true;
+  /** The pod's pull policy doesn't demand the registry, and a digest fixes the image, so a node's copy will do. */
+  readonly mayBorrow?: true;
 }
 
 export interface SpareRequest extends Pick<SpareImage, 'policy' | 'ref'> {

@@ -8,6 +8,7 @@ import type { Pod } from '../../../cluster/objects/types.ts';
 import type { RuntimeCall } from '../../../cluster/ports.ts';
 import type { Recorder } from '../../core/recorder.ts';
 import type { PeerServices, RuntimeResult } from '../../core/services.ts';
+import { mayBorrow } from '../pod/image.ts';
 import { accessOf, readPullSecrets } from '../pod/pull-secrets.ts';
 import { hasSparesOnItsNode } from '../../../cluster/state/spare-images.ts';
 
@@ -76,7 +77,11 @@ export function createPuller(services: PeerServices, recorder?: Recorder): Pulle
         + `(${unusable.join(', ')}); attempting to pull the image may not succeed.`);
     }
     for (const problem of problems) recorder?.event(pod, 'Warning', 'InvalidImagePullSecret', problem);
-    return { call: 'pull', image, ...accessOf(secrets), ...(hasSparesOnItsNode(services.state(), pod) && { hasSpare: true }) };
+    return {
+      call: 'pull', image, ...accessOf(secrets),
+      ...(hasSparesOnItsNode(services.state(), pod) && { hasSpare: true }),
+      ...(mayBorrow(pod, image) && { mayBorrow: true }),
+    };
   }
 
   return {

@@ -1,7 +1,9 @@
 // Image references: what is one, and when it is pulled.
 // Source: the grammar of github.com/distribution/reference; Kubernetes documentation, "Images".
 
-import type { Container } from '../../../cluster/objects/types.ts';
+import { listAt, textAt } from '../../../cluster/objects/fields.ts';
+import { containersOf } from '../../../cluster/objects/kinds/pod-containers.ts';
+import type { Container, Pod } from '../../../cluster/objects/types.ts';
 
 export { isImageReference } from '../../../cluster/objects/values/image-reference.ts';
 
@@ -11,4 +13,13 @@ export function pullPolicy({ image, imagePullPolicy }: Container): 'Always' | 'I
   const name = image.slice(image.lastIndexOf('/') + 1);
   const isLatest = name.endsWith(':latest') || !/[:@]/.test(name);
   return isLatest ? 'Always' : 'IfNotPresent';
+}
+
+/** Only the registry knows what a tag stands for, and `Always` asks it to check the pod's credentials again. */
+export function mayBorrow(pod: Pod, image: string): boolean {
+  if (!image.includes('@')) return false;
+  const containers = containersOf(pod).filter((container) => container.image === image);
+  const volumes = listAt(pod, 'spec.volumes').filter((volume) => textAt(volume, 'image.reference') === image);
+  const policies = [...containers.map(pullPolicy), ...volumes.map((volume) => textAt(volume, 'image.pullPolicy'))];
+  return !policies.includes('Always');
 }

@@ -1,5 +1,5 @@
-// Gets a registry's image: from that registry, or from a node that has pulled it. A pod asks the registry first, and a
-// spare asks the other nodes first, so that it doesn't count against the registry's limit.
+// Gets a registry's image: from that registry, or from a node that has pulled it. Spares, and pods that name a digest,
+// ask the other nodes first, so that they don't count against the registry's limit. Other pods ask the registry first.
 
 import { spareLimits } from '../../../cluster/limits/spare-images.ts';
 import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
@@ -61,6 +61,17 @@ export function registryImages({ engine, cluster, pulls, resolve, recorded, load
     const known = pulls.get(fullName(name));
     if (known !== undefined) pulls.add({ ...known, spareOf: spare.ref });
     return pulled;
+  }
+
+  async function borrowOrPull(request: ImageRequest, name: ImageName, signal: AbortSignal): Promise<Pulled> {
+    const grants = pulls.unrefused(fullName(name), await allGrants(request, name));
+    const late = new AbortController();
+    const timer = setTimeout(() => late.abort(), spareLimits.borrowMs);
+    const inTime = AbortSignal.any([signal, late.signal]);
+    const borrowed = await offersOf(name, grants, inTime)
+      .then((offers) => borrow(request, name, offers, inTime))
+      .finally(() => clearTimeout(timer));
+    return typeof borrowed === 'string' ? pull(request, name, signal) : { value: borrowed.id };
   }
 
   async function pull(request: ImageRequest, name: ImageName, signal: AbortSignal): Promise<Pulled> {
@@ -167,8 +178,10 @@ export function registryImages({ engine, cluster, pulls, resolve, recorded, load
   cluster.lend({ offer, save: engine.save });
   return {
     permitted,
-    pull: (request, name, signal) =>
-      request.spare === undefined ? pull(request, name, signal) : pullSpare(request, request.spare, name, signal),
+    pull(request, name, signal) {
+      if (request.spare !== undefined) return pullSpare(request, request.spare, name, signal);
+      return request.mayBorrow === true ? borrowOrPull(request, name, signal) : pull(request, name, signal);
+    },
   };
 }
 

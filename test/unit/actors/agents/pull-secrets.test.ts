@@ -69,6 +69,21 @@ test('pods share a pull only if they have the same credentials', () => {
   assert.match(events[0], 'Unable to retrieve some image pull secrets (missing)');
 });
 
+test("a pod may take another node's copy only of a digest that it doesn't always pull", () => {
+  const { services, recorder } = createVolumesWorld();
+  const pinned = `r.test/a:1@sha256:${'0'.repeat(64)}`;
+  function mayBorrow(image, imagePullPolicy, volumes = []) {
+    const calls = [];
+    const pod = { metadata: { namespace: 'default' }, spec: { containers: [{ image, imagePullPolicy }], volumes } };
+    createPuller({ ...services, runtime: (call) => calls.push(call) }, recorder).pull(image, () => {}, pod);
+    return calls[0].mayBorrow;
+  }
+  assert.is(mayBorrow(pinned, 'IfNotPresent'), true);
+  assert.is(mayBorrow(pinned, 'Always'), undefined);
+  assert.is(mayBorrow(pinned, 'IfNotPresent', [{ image: { reference: pinned, pullPolicy: 'Always' } }]), undefined);
+  assert.is(mayBorrow('r.test/a:1', 'IfNotPresent'), undefined);
+});
+
 function pullWith(config) {
   const { services, recorder, events, put } = createVolumesWorld();
   const data = { '.dockerconfigjson': btoa(JSON.stringify(config)) };

@@ -184,6 +184,30 @@ test('a spare comes from a neighbour if there is room, and serves only pods that
   assert.is(await find({ image, credentials }), blob.digest);
 });
 
+test('a pod takes a pinned image from a neighbour, and asks the registry only if that fails', async () => {
+  const image = `r.test/app@${blob.digest}`;
+  const login = { username: 'me', password: 'right' };
+  const offer = { node: 'b', ref: image, grants: [grantOf('r.test/app', login)] };
+  async function sourceOf(request, borrow = (_, __, load) => load({ config: blob }, () => null)) {
+    const dir = scratch();
+    const store = {
+      pull: async () => 'registry',
+      load: async () => 'neighbour',
+      find: async () => null,
+      list: async () => [],
+    };
+    const offers = async ({ credentials }) => (credentials.includes(offer.grants[0]) ? [offer] : []);
+    const cluster = { node: 'a', pushed: () => null, store: async () => ({ offers, borrow }), lend() {} };
+    const { pull } = podImages({ store, pulled: openPulledImages(dir) }, dir, cluster);
+    return (await pull({ image, ...request })).value;
+  }
+  const request = { credentials: [login], mayBorrow: true };
+  assert.is(await sourceOf(request), 'neighbour');
+  assert.is(await sourceOf(request, () => Promise.reject(new Error('it has died'))), 'registry');
+  assert.is(await sourceOf({ mayBorrow: true }), 'registry', 'without the login');
+  assert.is(await sourceOf({ credentials: [login] }), 'registry', 'with the policy Always');
+});
+
 test('a built-in image that another release left is replaced before a pod uses it', async () => {
   const dir = scratch();
   let id = 'old';
