@@ -7,8 +7,9 @@
 // nothing more. The front is the block device. While there is no writer it holds I/O, and it sends whatever was
 // unacknowledged to the next one.
 //
-// With `writeThrough`, stores answer a write only once it is on stable storage, and the file system sends no flushes.
-// Such a front gets answers only from such a writer, and such a writer only from stores that serve with it.
+// With `writeThrough`, stores answer a write only once it is on stable storage, and the front passes on no flushes.
+// Such a writer gets answers only from stores that serve with it. Any other writer follows each write of such a front
+// with a flush, unless it was started after `restore-barriers`.
 
 import type {
   ComparisonResult,
@@ -62,6 +63,7 @@ export type StoreCall =
    * The fence. Ends the previous export with its connections and its publication, so that none of their writes can
    * land after the reply. Then grows the copy to `sizeBytes`, and serves it under this name to holders of the key.
    * With `ticks` it takes those too. With `writeThrough` it flushes the copy, and serves both kinds of writer.
+   * A store that can't write through serves only the other kind, and its status says why.
    */
   | {
       readonly call: 'serve';
@@ -70,6 +72,8 @@ export type StoreCall =
       readonly sizeBytes: number;
       readonly ticks?: boolean;
       readonly writeThrough?: boolean;
+      /** Writes through as release 0.6.0 did, which its fronts need, but which can lose writes on QEMU 10. */
+      readonly forOlderWriters?: boolean;
     }
   /** Starts to track all writes from now on, unless the mark exists. Stores `serial` durably as `lastSerial`. */
   | { readonly call: 'mark'; readonly mark: string; readonly serial?: number }
@@ -177,6 +181,8 @@ export type DeviceCall =
   | { readonly call: 'format'; readonly layout?: FilesystemLayout }
   /** Mounts the file system, after growing it to the size of the device if `grow` is set. Never formats. */
   | { readonly call: 'mount'; readonly grow: boolean; readonly check?: FileSystemCheck }
+  /** From the reply on, the file system's flushes reach the stores. Needs a running writer. */
+  | { readonly call: 'restore-barriers' }
   /** Writes out and flushes the file system, if one is mounted. */
   | { readonly call: 'sync' }
   /**
@@ -223,6 +229,8 @@ export interface StoreStatus {
   readonly run: string;
   readonly address: StoreAddress;
   readonly export: string | null;
+  /** Why it serves this export without the write-through that it was asked for. */
+  readonly writeThroughProblem?: string;
   /** By mark, the size of the ranges that changed since. */
   readonly marks: Readonly<Record<string, number>>;
   /** See the call `mark`. It is 0 for a new copy. */
@@ -245,6 +253,8 @@ export interface WriterStatus {
   readonly writes: number;
   /** The nodes whose stores have answered with an error. */
   readonly failedNodes: readonly string[];
+  /** It syncs every write, although the front has its barriers back. */
+  readonly syncsNeedlessly?: boolean;
 }
 
 export interface FrontStatus {
@@ -255,6 +265,10 @@ export interface FrontStatus {
   readonly failure: string | null;
   /** The failure is that the file system has found itself damaged. */
   readonly isDamaged?: boolean;
+  /** It was started with `writeThrough`, and `restore-barriers` has not run. */
+  readonly skipsFlushes?: boolean;
+  /** Why it should not skip flushes, although it was started with `writeThrough`. */
+  readonly writeThroughProblem?: string;
 }
 
 export interface StorageResult {

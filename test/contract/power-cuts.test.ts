@@ -1,5 +1,6 @@
 // Does one copy alone hold every acknowledged commit after a power cut? Three nodes run the real engine, and the copy
-// on `c` lies on a disk with a volatile cache. Each cut leaves an image of that disk, which is mounted, read and checked.
+// on `c` lies on a disk with a volatile cache and 4 KiB sectors.
+// Each cut leaves an image of that disk, which is mounted, read and checked.
 //
 //     CUTS=12            cuts under load in each situation, after one that follows a lone write
 //     SHOAL_PREVIOUS=DIR the checkout whose engine runs before the upgrade
@@ -7,7 +8,7 @@
 
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { open, rename } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
@@ -17,11 +18,13 @@ import * as assert from 'uvu/assert';
 import { createRandom } from '../../cluster/random.ts';
 import { mountImageScript } from '../../runtime/storage/loop-mount.ts';
 import { createReplicatedStorage, stopReplicatedVolumes } from '../../runtime/storage/replicated.ts';
-import { withMonitor } from '../../runtime/storage/replicated/daemon.ts';
+import { updateRecord, withMonitor } from '../../runtime/storage/replicated/daemon.ts';
+import { frontDaemon } from '../../runtime/storage/replicated/front.ts';
 import { volumePaths } from '../../runtime/storage/replicated/paths.ts';
 import { engineProblem } from '../../runtime/storage/replicated/tools.ts';
 import { takeLiveSnapshot } from '../../runtime/storage/tasks/live-snapshot.ts';
 import { until } from '../until.ts';
+import { withoutDriver } from './reduced-qemu.ts';
 import { mountVolatileDisk } from './volatile-disk.ts';
 import { clientOf } from './volumes.ts';
 
@@ -79,6 +82,8 @@ const mountEntry = () =>
     .split('\n')
     .find((line) => line.includes(` ${dirname(data)} `));
 
+const hasBarriers = () => !/nobarrier|barrier=0/.test(mountEntry());
+
 async function attach(node, writeThrough, { members, grow = false } = {}) {
   user = node;
   await startWriter(writeThrough, members);
@@ -86,7 +91,7 @@ async function attach(node, writeThrough, { members, grow = false } = {}) {
   if (data === undefined) await user.must('format');
   await user.must('mount', { grow });
   data = (await user.status()).front.path;
-  assert.is(/nobarrier|barrier=0/.test(mountEntry()), writeThrough);
+  assert.is(hasBarriers(), !writeThrough || mountEntry().startsWith('/dev/loop'));
 }
 
 async function detach(force) {
@@ -191,7 +196,7 @@ test.after(async () => {
 step('a volume with barriers loses no commit', async () => {
   root = mkdtempSync(join(tmpdir(), 'shoal-cuts-'));
   for (const name of 'abc') mkdirSync(join(root, name, 'volumes'), { recursive: true });
-  disk = await mountVolatileDisk(join(root, 'disk'), join(root, 'c/volumes'), 128 * mebibyte, 2);
+  disk = await mountVolatileDisk(join(root, 'disk'), join(root, 'c/volumes'), 128 * mebibyte, 2, 4_096);
   const previous = SHOAL_PREVIOUS && (await import(resolve(SHOAL_PREVIOUS, 'runtime/storage/replicated.ts')));
   [a, b, c] = [...'abc'].map((name) => nodeIn(name, previous?.createReplicatedStorage));
   await Promise.all([a, b, c].map(openStore));
@@ -204,6 +209,20 @@ step('a volume with barriers loses no commit', async () => {
 step('it does once its barriers are turned off, so these cuts can tell', async () => {
   await run('mount', ['-o', 'remount,barrier=0', dirname(data)]);
   await expectLoss();
+  await detach(false);
+});
+
+step('a FUSE front of release 0.6.0 gets its barriers back, without being mounted again', async () => {
+  if (existsSync('/sys/block/nbd0')) return;
+  await fence(true);
+  await attach(a, false);
+  await run('mount', ['-o', 'remount,barrier=0', dirname(data)]);
+  // That release recorded only this much.
+  updateRecord(frontDaemon(volumePaths(a.dir, volume)), { writeThrough: true, answersFlushes: undefined });
+  user = nodeIn('a');
+  assert.match((await user.status()).front.writeThroughProblem, /FUSE/);
+  await user.must('restore-barriers');
+  assert.equal(await harmOf(await cutAfterLoneWrite()), []);
   await detach(false);
 });
 
@@ -226,16 +245,24 @@ step('write-through loses no commit on the stores that an upgraded peer has adop
   await expectNoLoss();
 });
 
-step("nor under a writer that doesn't write through, as after a rollback: the write waits for the next", async () => {
-  await fence(true);
+step('nor one that is smaller than a sector of the disk', async () => {
+  const [source, log, image] = [join(root, 'small'), join(data, 'small'), join(root, 'small-cut')];
+  await writeSynced(log, 'w', 0);
+  const small = randomBytes(512);
+  writeFileSync(source, small);
+  await user.must('sync');
+  await user.must('flush', { epoch });
+  await run('dd', [`if=${source}`, `of=${log}`, 'oflag=direct', 'conv=notrunc,fdatasync']);
+  cut().save(image);
+  assert.ok(readFileSync(image).includes(small));
+});
+
+step("nor under a writer that doesn't write through, which then flushes after each write", async () => {
+  await fence(false);
   await startWriter(false);
-  let after;
-  const held = commit('overwrite').then(() => (after = cut()));
-  await until('a stall', async () => after ?? (await user.status()).writer.stalledMs > 1_500, patienceMs);
-  assert.is(after, undefined);
+  await expectNoLoss();
   await fence(true);
   await startWriter(true);
-  await expectNoLoss(await held);
 });
 
 step('nor after a failover', async () => {
@@ -278,6 +305,27 @@ step('nor during a backup of that copy', async () => {
     await snapshot.close();
     await run('umount', ['--lazy', '--no-canonicalize', `${scratch}.img`]);
   }
+});
+
+step("nor when a store's QEMU can't write through, and the mounted file system gets its barriers back", async () => {
+  await c.must('close-store');
+  await withoutDriver('blklogwrites', root, () => openStore(c));
+  await fence(true);
+  assert.match((await c.status()).store.writeThroughProblem, /blklogwrites/);
+  assert.match((await user.call('start-writer', await writerOf(true))).message, /export/i);
+  await startWriter(false);
+  const [during] = await Promise.all([cutsUnderLoad(), user.must('restore-barriers')]);
+  const restored = await user.status();
+  assert.equal([hasBarriers(), restored.front.skipsFlushes, restored.writer.syncsNeedlessly], [true, false, true]);
+
+  await fence(false);
+  await startWriter(false);
+  assert.is((await user.status()).writer.syncsNeedlessly, undefined);
+  await expectNoLoss(...during);
+  await c.must('close-store');
+  await openStore(c);
+  await fence(false);
+  await startWriter(false);
 });
 
 step('nor after the volume has grown', async () => {

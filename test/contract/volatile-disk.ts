@@ -17,7 +17,13 @@ const headerBytes = 28;
 const commands = { read: 0, write: 1, flush: 3 };
 
 /** Mounts it at `point`. Its other files start with `path`. */
-export async function mountVolatileDisk(path: string, point: string, sizeBytes: number, flushMs: number) {
+export async function mountVolatileDisk(
+  path: string,
+  point: string,
+  sizeBytes: number,
+  flushMs: number,
+  sectorBytes = 512,
+) {
   const cached = new Map<number, Buffer>();
   const durable = new Map<number, Buffer>();
 
@@ -76,7 +82,8 @@ export async function mountVolatileDisk(path: string, point: string, sizeBytes: 
   await until('the disk', () => readFileSync('/proc/self/mounts', 'utf8').includes(` ${path} `), 60_000);
   await run('mkfs.ext4', ['-qF', '-b', '4096', '-E', 'nodiscard,lazy_itable_init=1,lazy_journal_init=1', path]);
   // The journal's periodic commits would flush the cache, and hide a missing flush.
-  await run('sh', ['-ec', mountImageScript('"$0"', '"$1"', 'commit=3600,noinit_itable'), path, point]);
+  const mount = mountImageScript(`--sector-size ${sectorBytes} "$0"`, '"$1"', 'commit=3600,noinit_itable');
+  await run('sh', ['-ec', mount, path, point]);
 
   return {
     /** Notes what a power cut would leave now. Returns the function that saves this as an image. */

@@ -1,5 +1,5 @@
 // `npm run test:newer`: runs the tests of engines, volumes and backups on the programs of a newer Debian, as root.
-// There are two rounds, which differ in Docker's image store and in the coreutils.
+// There are two rounds, which differ in Docker's image store, in the coreutils, and in whether QEMU has native AIO.
 //
 //     npm run test:newer -- [--round NAME] [--only WORD]…   WORD: a part of the file's path, as for test/run.ts
 //     npm run test:newer -- --suite sid --fresh             another release of Debian; download it again
@@ -14,20 +14,23 @@ import type { Folder } from './programs.ts';
 interface Round {
   readonly imageStore: 'classic' | 'containerd';
   readonly coreutils: Folder;
+  readonly qemu: readonly Folder[];
   /** Parts of the test files' paths. */
   readonly files: readonly string[];
 }
 
 const inBoth = [
   ...['containers', 'docker', 'large-logs', 'mounts', 'watchdog'].map((name) => `contract/${name}.`),
-  ...['power-cuts', 'replicated-storage', 'volume-tasks', 'volumes'].map((name) => `contract/${name}.`),
+  ...['local-flushes', 'power-cuts', 'replicated-storage', 'volume-tasks', 'volumes'].map(
+    (name) => `contract/${name}.`,
+  ),
   'e2e/three-hosts.',
   'engines/process-runtime.',
   'engines/runtime-storage.',
 ];
 const rounds: readonly Round[] = [
-  { imageStore: 'classic', coreutils: 'uutils', files: [...inBoth, '/containerd.'] },
-  { imageStore: 'containerd', coreutils: 'busybox', files: inBoth },
+  { imageStore: 'classic', coreutils: 'uutils', qemu: ['qemu'], files: [...inBoth, '/containerd.'] },
+  { imageStore: 'containerd', coreutils: 'busybox', qemu: ['qemu-without-aio', 'qemu'], files: inBoth },
 ];
 
 /**
@@ -36,7 +39,8 @@ const rounds: readonly Round[] = [
  */
 const enter = `mount -t overlay overlay -o "lowerdir=$0:/usr/bin" /usr/bin
 mkdir -p /run/containerd; mount -t tmpfs tmpfs /run/containerd; mount --make-rshared /
-dockerd --version; containerd --version; restic version; cp --help 2>&1 | grep BusyBox || cp --version
+dockerd --version; containerd --version; restic version; qemu-storage-daemon --version | head -n 1
+cp --help 2>&1 | grep BusyBox || cp --version
 exec "$@"`;
 
 const { suite, fresh, round, only } = parseArgs({
@@ -61,14 +65,15 @@ if (obstacle !== null) refuse(obstacle);
 if (spawnSync('patchelf', ['--version']).error) refuse('patchelf is missing; run `.ci/run --install`');
 
 const dir = newerPrograms(suite, fresh);
-for (const { imageStore, coreutils, files } of chosen) {
-  console.log(`\nWith Docker's ${imageStore} image store and ${coreutils}`);
+for (const { imageStore, coreutils, qemu, files } of chosen) {
+  console.log(`\nWith Docker's ${imageStore} image store, ${coreutils} and ${qemu[0]}`);
+  const folders = ['engines', ...qemu].map((folder) => join(dir, folder));
   const tests = [process.execPath, 'test/run.ts', ...(only ?? files).flatMap((word) => ['--only', word])];
   const { status } = spawnSync('unshare', ['--mount', 'sh', '-ec', enter, join(dir, coreutils), ...tests], {
     stdio: 'inherit',
     env: {
       ...process.env,
-      PATH: `${join(dir, 'engines')}:${process.env['PATH']}`,
+      PATH: [...folders, process.env['PATH']].join(':'),
       SHOAL_DOCKER: 'required',
       SHOAL_TEST_IMAGE_STORE: imageStore,
     },

@@ -1,15 +1,31 @@
-// Unpacks Docker, containerd, restic and the Rust coreutils from a newer release of Debian, without installing them.
+// Unpacks Docker, containerd, restic, QEMU's storage tools and the Rust coreutils from a newer release of Debian, without installing them.
 // Each program is then pointed at that release's libraries, so it runs here while all others keep this host's.
 
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, globSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 
-const packages = ['docker.io', 'containerd', 'runc', 'restic', 'rust-coreutils'];
+const packages = ['docker.io', 'containerd', 'runc', 'restic', 'rust-coreutils', 'qemu-system-common', 'qemu-utils'];
 const programs = ['dockerd', 'docker-proxy', 'containerd', 'containerd-shim-runc-v2', 'ctr', 'runc', 'restic'];
+const qemuPrograms = ['qemu-storage-daemon', 'qemu-img', 'qemu-io', 'qemu-nbd'];
+
+/** Does what QEMU does when `fs.aio-max-nr` is used up, without taking native AIO from the rest of this machine. */
+const withoutAio = (program: string): string => `#!/bin/bash
+exec '${program}' "\${@//'"aio":"native"'/'"aio":"threads"'}"
+`;
 
 /** What it leaves in its directory. Each holds programs to put before the host's. */
-export type Folder = 'engines' | 'uutils' | 'busybox';
+export type Folder = 'engines' | 'qemu' | 'qemu-without-aio' | 'uutils' | 'busybox';
 
 const output = (program: string, ...args: string[]): string =>
   execFileSync(program, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] }).trim();
@@ -20,11 +36,11 @@ export const defaultSuite = 'forky';
 export function newerPrograms(suite = defaultSuite, fresh = false): string {
   const dir = `/var/cache/shoal-tests/${suite}`,
     complete = join(dir, 'complete');
-  if (fresh || !existsSync(complete)) {
+  if (fresh || !existsSync(complete) || readFileSync(complete, 'utf8') !== packages.join()) {
     console.log(`Unpacking the programs of ${suite} into ${dir}`);
     rmSync(dir, { recursive: true, force: true });
     unpackPrograms(dir, suite);
-    writeFileSync(complete, '');
+    writeFileSync(complete, packages.join());
   }
   return dir;
 }
@@ -45,6 +61,10 @@ function unpackPrograms(dir: string, suite: string): void {
   }
   for (const name of programs) adopt(name, 'engines');
   adopt('coreutils', 'uutils');
+  for (const name of qemuPrograms) adopt(name, 'qemu');
+  mkdirSync(join(dir, 'qemu-without-aio'));
+  const script = withoutAio(join(dir, 'qemu/qemu-storage-daemon'));
+  writeFileSync(join(dir, 'qemu-without-aio/qemu-storage-daemon'), script, { mode: 0o755 });
 
   const names = readdirSync(join(root, 'usr/lib/cargo/bin/coreutils')),
     applets = output('busybox', '--list').split('\n');

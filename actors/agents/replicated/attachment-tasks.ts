@@ -26,10 +26,21 @@ export function attachmentTasks(view: View): readonly Task[] {
   }
   if (writer !== null && writer.epoch !== record.epoch) return stopWriter;
   if (attachment.writeMode === 'undecided') return [...stopWriter, ...roundTripTasks(view, record, attachment)];
-  return [...writerTasks(view, record, attachment), ...deviceTasks(view, record, attachment)];
+  return [
+    ...writerTasks(view, record, attachment),
+    ...barrierTasks(view, attachment),
+    ...deviceTasks(view, record, attachment),
+  ];
 }
 
 const writesThrough = ({ writeMode }: Attachment): boolean => writeMode === 'through';
+
+/** Until a front has its barriers back, every writer syncs each of its writes, whatever the attachment's mode. */
+function barrierTasks({ status: { front, writer } }: View, attachment: Attachment): readonly Task[] {
+  if (writer === null || front?.skipsFlushes !== true) return [];
+  if (writesThrough(attachment) && front.writeThroughProblem === undefined) return [];
+  return [{ key: `barriers ${attachment.id}`, command: { call: 'restore-barriers' } }];
+}
 
 /** The leader chooses the write mode from this measurement, which runs while the epoch is being prepared. */
 function roundTripTasks({ node, memory }: View, record: VolumeRecord, { id }: Attachment): readonly Task[] {

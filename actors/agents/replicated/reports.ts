@@ -83,6 +83,7 @@ function copyReport(view: View, record: VolumeRecord, copy: Copy): CopyReport | 
     },
     problem: isCurrent ? { missing: problem.missing, message: problem.message } : null,
     serving: isPrepared(view, copy) ? (store?.export ?? null) : (copy.report?.serving ?? null),
+    ...(store?.writeThroughProblem && { writeThroughProblem: store.writeThroughProblem }),
     marks: isSame ? known : held,
     hashed,
     outgrown: isOutgrown ? record.checkpoint : (copy.report?.outgrown ?? null),
@@ -109,7 +110,12 @@ function attachmentReport(view: View, record: VolumeRecord): AttachmentReport {
   const isStuck =
     writer.failedFlushes >= replicatedLimits.checkpointAttemptsMax ||
     (status.writer?.epoch === epoch && status.writer.stalledMs >= replicatedLimits.writerStallMsMax);
-  const report = { state, message, epoch, faults, flushed, needsEpoch: hasLostWriter || isStuck };
+  const isSlow =
+    record.attachment?.writeMode === 'flush' &&
+    status.writer?.epoch === epoch &&
+    status.writer.syncsNeedlessly === true;
+  const report = { state, message, epoch, faults, flushed, needsEpoch: hasLostWriter || isStuck || isSlow };
+  const front = status.front?.attachment === record.attachment?.id ? status.front : null;
   // A new epoch alone is not worth a write, which would only delay those that the epoch waits for.
   const known = record.attachment?.report,
     hasNews = report.needsEpoch || faults.length > 0 || flushed > 0;
@@ -120,6 +126,7 @@ function attachmentReport(view: View, record: VolumeRecord): AttachmentReport {
       known.epoch !== epoch &&
       !hasNews && { epoch: known.epoch, faults: known.faults, flushed: known.flushed, needsEpoch: known.needsEpoch }),
     ...(roundTripUs !== undefined && { roundTripUs }),
+    ...(front?.writeThroughProblem && { writeThroughProblem: front.writeThroughProblem }),
     ...(isStalled(view) && { isStalled: true }),
     ...(view.checksWrites && device.isDamaged === true && { isDamaged: true }),
     ...silentField(view, record, known?.silent),

@@ -58,6 +58,7 @@ export function storeTasks(view: View): readonly Task[] {
         sizeBytes: record.sizeBytes,
         ticks: isChecked(record),
         writeThrough: record.offersWriteThrough === true,
+        forOlderWriters: record.syncsAfterWrite !== true,
       }),
     ];
   }

@@ -78,6 +78,8 @@ export interface VolumeRecord extends KubeObject {
   readonly cutOff?: readonly string[];
   /** This epoch's stores also serve a writer that writes through. */
   readonly offersWriteThrough?: boolean;
+  /** They do so in the way that is safe on every QEMU, which the nodes of release 0.6.0 can't use. */
+  readonly syncsAfterWrite?: boolean;
   /** How often the cluster had been recovered when the leader last reviewed this record. */
   readonly recoveries?: number;
   /** Set by `shoal recover`, until a salvage. The nodes `lost` may have had later writes than the ones `kept`. */
@@ -172,6 +174,8 @@ export interface CopyReport {
   readonly problem: { readonly missing: boolean; readonly message: string } | null;
   /** The export that is served, and whose resync has been prepared. */
   readonly serving: string | null;
+  /** Why it serves that export without the write-through that the epoch offers. */
+  readonly writeThroughProblem?: string;
   readonly marks: readonly number[];
   /** The comparison or vote for which it has published hashes. */
   readonly hashed: string | null;
@@ -224,7 +228,7 @@ export interface Attachment {
   readonly isAbandoned?: boolean;
   /**
    * `through`: stores sync each write, and the file system sends no flushes. `flush`, or unset: they sync when it asks.
-   * No writer starts while it is `undecided`, and afterwards it never changes.
+   * No writer starts while it is `undecided`, and the only change after that is from `through` to `flush`.
    */
   readonly writeMode?: 'undecided' | 'through' | 'flush';
   readonly writeModeReason?: string;
@@ -246,6 +250,8 @@ export interface AttachmentReport {
   readonly cleanEpoch?: number;
   /** To the most distant copy, for the choice of the write mode. It is 0 if no other node's copy has answered. */
   readonly roundTripUs?: number;
+  /** Why its device should not write through. */
+  readonly writeThroughProblem?: string;
   /** Writes have been waiting for `stallReportMs`. */
   readonly isStalled?: boolean;
   /** `message` is about damage to the file system. */

@@ -6,12 +6,21 @@ import type { FilesystemLayout } from '../../../cluster/objects/records/replicat
 import type { FileSystemCheck, FrontStatus } from '../../../cluster/ports/replicated-storage.ts';
 import { isAlive } from '../../host/proc.ts';
 import { unescapePath, unmountWithin } from '../volumes/mounts.ts';
-import { killDaemon, readText, removeDaemon, updateRecord } from './daemon.ts';
+import { killDaemon, readText, removeDaemon, updateRecord, withMonitor } from './daemon.ts';
 import { EngineError } from './failure.ts';
 import { checkFilesystem, showLostFiles } from './filesystem-check.ts';
-import { formatIfBlank, mountFilesystem, writeOut } from './filesystem.ts';
-import { frontDaemon, recordedFront, releaseLoop, startFront } from './front.ts';
+import { formatIfBlank, mountFilesystem, turnOnBarriers, writeOut } from './filesystem.ts';
+import {
+  frontDaemon,
+  isFuse,
+  recordedFront,
+  releaseLoop,
+  skipsFlushes,
+  startFront,
+  writerConnection,
+} from './front.ts';
 import type { Front } from './front.ts';
+import { forwardFlushes } from './local-flushes.ts';
 import { attachmentPaths } from './paths.ts';
 import type { AttachmentPaths, VolumePaths } from './paths.ts';
 import { patientTool, tool } from './tools.ts';
@@ -36,7 +45,22 @@ export function frontStatus(paths: VolumePaths): FrontStatus | null {
           ? mountProblem(mount)
           : null);
   if (failure !== front.failure) updateRecord<Front>(frontDaemon(paths), { failure });
-  return { attachment, failure, isDamaged: failure === stoppedByError, path: phase === 'mounted' ? data : null };
+  return {
+    attachment,
+    failure,
+    isDamaged: failure === stoppedByError,
+    path: phase === 'mounted' ? data : null,
+    ...writeThroughStatus(front),
+  };
+}
+
+function writeThroughStatus(front: Front): Pick<FrontStatus, 'skipsFlushes' | 'writeThroughProblem'> {
+  if (front.writeThrough !== true) return {};
+  const isUnfit = isFuse(front) && front.answersFlushes !== true;
+  return {
+    skipsFlushes: skipsFlushes(front),
+    ...(isUnfit && { writeThroughProblem: 'the FUSE device was started without a safe way to skip flushes' }),
+  };
 }
 
 export async function attach(paths: VolumePaths, attachment: string, writeThrough: boolean): Promise<void> {
@@ -46,7 +70,9 @@ export async function attach(paths: VolumePaths, attachment: string, writeThroug
   if (status !== null) return void requireDevice(paths);
   // What a peer that died has left half started.
   await removeFront(paths);
-  if (runningWriter(paths) === null) throw new Error('the volume has no writer');
+  const writer = runningWriter(paths);
+  if (writer === null) throw new Error('the volume has no writer');
+  if (writeThrough && writer.syncsWrites === false) throw new Error("the volume's writer doesn't sync its writes");
   try {
     await startFront(paths, attachment, writeThrough);
   } catch (error) {
@@ -57,26 +83,38 @@ export async function attach(paths: VolumePaths, attachment: string, writeThroug
 }
 
 export const format = (paths: VolumePaths, layout?: FilesystemLayout): Promise<void> =>
-  formatIfBlank(requireDevice(paths).device, layout);
+  formatIfBlank(requireDevice(paths).devicePath, layout);
 
 export async function mount(paths: VolumePaths, grow: boolean, check?: FileSystemCheck): Promise<void> {
-  const { device, attachment, phase, damage, writeThrough } = requireDevice(paths),
-    where = attachmentPaths(paths, attachment);
+  const front = requireDevice(paths);
+  const { devicePath, attachment, phase, damage } = front;
+  const where = attachmentPaths(paths, attachment);
   if (phase === 'mounted') return;
   if (phase === 'unmounting' || phase === 'removing') throw new Error('the volume is being detached');
   await unmountWithin(where.mount);
   if (check !== undefined) {
     const { repair } = check;
-    const message = damage?.repair === repair ? damage.message : await checkFilesystem(paths, device, check);
+    const message = damage?.repair === repair ? damage.message : await checkFilesystem(paths, devicePath, check);
     if (message !== null) {
       updateRecord<Front>(frontDaemon(paths), { damage: { message, repair } });
       throw new EngineError('damaged', message);
     }
   }
-  await mountFilesystem(device, where, { grow, barriers: writeThrough !== true });
+  await mountFilesystem(devicePath, where, { grow, barriers: !skipsFlushes(front) || isFuse(front) });
   if (check?.repair) await showLostFiles(where, check.repair);
   updateRecord<Front>(frontDaemon(paths), { phase: 'mounted' });
   await releaseLoop(where.disk);
+}
+
+/** The record comes last, because it allows the next writer to stop syncing each write. */
+export async function restoreBarriers(paths: VolumePaths): Promise<void> {
+  const front = requireDevice(paths);
+  if (!skipsFlushes(front)) return;
+  const { mount: point } = attachmentPaths(paths, front.attachment);
+  if (front.answersFlushes === true)
+    await withMonitor(frontDaemon(paths), (monitor) => forwardFlushes(monitor, writerConnection(paths, false)));
+  else if (optionsOf(point) !== null) await turnOnBarriers(point);
+  updateRecord<Front>(frontDaemon(paths), { hasBarriers: true });
 }
 
 export async function syncMount(paths: VolumePaths): Promise<void> {
@@ -88,11 +126,11 @@ export async function syncMount(paths: VolumePaths): Promise<void> {
 export async function detach(paths: VolumePaths): Promise<boolean> {
   let isWrittenOut = false;
   if (frontStatus(paths)?.failure === null && recordedFront(paths)?.phase !== 'removing') {
-    const { device, attachment } = requireDevice(paths),
+    const { devicePath, attachment } = requireDevice(paths),
       where = attachmentPaths(paths, attachment);
     updateRecord<Front>(frontDaemon(paths), { phase: 'unmounting' });
     isWrittenOut = optionsOf(where.mount) !== null;
-    if (isWrittenOut) await writeOut(device, where.mount);
+    if (isWrittenOut) await writeOut(devicePath, where.mount);
     // From here on, the end of the front is no failure.
     updateRecord<Front>(frontDaemon(paths), { phase: 'removing' });
   }
@@ -119,12 +157,12 @@ export async function removeMountPoints({ root, mount: point, disk }: Attachment
   await tool('sh', '-ec', 'rm -f "$0"; for each; do [ ! -e "$each" ] || rmdir "$each"; done', disk, point, root);
 }
 
-function requireDevice(paths: VolumePaths): Front & { readonly device: string } {
+function requireDevice(paths: VolumePaths): Front & { readonly devicePath: string } {
   const status = frontStatus(paths),
     front = recordedFront(paths);
   if (status === null || front === null) throw new Error('the volume is not attached');
   if (status.failure !== null) throw new Error(`the volume has failed: ${status.failure}`);
-  return { ...front, device: `/dev/${front.device}` };
+  return { ...front, devicePath: `/dev/${front.device}` };
 }
 
 function mountProblem(point: string): string | null {

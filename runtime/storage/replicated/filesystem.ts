@@ -64,6 +64,10 @@ async function mountDevice(device: string, mount: string, barriers: boolean): Pr
   });
 }
 
+export async function turnOnBarriers(mount: string): Promise<void> {
+  await patientTool('mount', '-o', 'remount,barrier=1', mount);
+}
+
 /** Tries again for a while, since a mount namespace that is just ending keeps the device busy. */
 async function growOffline(device: string): Promise<void> {
   let failure: unknown = null;

@@ -7,7 +7,17 @@ import { join } from 'node:path';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import { runTool } from '../../host/command.ts';
 import type { ProcessIdentity } from '../../host/proc.ts';
-import { awaitMonitor, awaitStart, readRecord, readText, startDaemon, storageDaemon, updateRecord } from './daemon.ts';
+import {
+  awaitMonitor,
+  awaitStart,
+  readRecord,
+  readText,
+  startDaemon,
+  storageDaemon,
+  updateRecord,
+  withMonitor,
+} from './daemon.ts';
+import { answerFlushes } from './local-flushes.ts';
 import { attachmentPaths, namesIn, runRoot } from './paths.ts';
 import type { VolumePaths } from './paths.ts';
 import { mkdirCommand, patientTool, tool } from './tools.ts';
@@ -15,8 +25,12 @@ import { frontExport, writerSocket } from './writer.ts';
 
 export interface Front {
   readonly attachment: string;
-  /** Every write that the device completes is durable, so the file system needs no barriers. */
+  /** It opens the writer's durable export. */
   readonly writeThrough?: boolean;
+  /** It is a FUSE front that was started to answer flushes itself. */
+  readonly answersFlushes?: boolean;
+  /** Despite `writeThrough`, its file system's flushes reach the stores, so it needs no write to be synced. */
+  readonly hasBarriers?: boolean;
   readonly phase: 'starting' | 'started' | 'mounted' | 'unmounting' | 'removing';
   /** Its name in /dev. */
   readonly device: string | null;
@@ -31,23 +45,35 @@ export const frontDaemon = ({ run }: VolumePaths): string => join(run, 'front');
 export const recordedFront = (paths: VolumePaths): (Front & ProcessIdentity) | null =>
   readRecord<Front>(frontDaemon(paths));
 
+export const isFuse = ({ device }: Front): boolean => device?.startsWith('loop') === true;
+
+/** Whether it counts on every completed write being durable. */
+export const skipsFlushes = ({ writeThrough, hasBarriers }: Front): boolean =>
+  writeThrough === true && hasBarriers !== true;
+
+/** The options of a block node that connects to the writer. */
+export const writerConnection = (paths: VolumePaths, writeThrough: boolean): object => ({
+  driver: 'nbd',
+  server: { type: 'unix', path: writerSocket(paths) },
+  export: frontExport(writeThrough),
+  'reconnect-delay': volumeEngineLimits.reconnectSeconds,
+});
+
 export async function startFront(paths: VolumePaths, attachment: string, writeThrough: boolean): Promise<void> {
-  const client =
-    `driver=nbd,server.type=unix,server.path=${writerSocket(paths)},export=${frontExport(writeThrough)},` +
-    `reconnect-delay=${volumeEngineLimits.reconnectSeconds}`;
   const front: Front = { attachment, writeThrough, phase: 'starting', device: null, failure: null };
   const { mount } = attachmentPaths(paths, attachment);
   await tool(...mkdirCommand(0o700, mount));
-  const device = (await connectNbd(paths, client, front)) ?? (await connectLoop(paths, client, front));
+  const device = (await connectNbd(paths, front)) ?? (await connectLoop(paths, front));
   updateRecord<Front>(frontDaemon(paths), { phase: 'started', device });
 }
 
 /** Null if the kernel has no free NBD device. */
-async function connectNbd(paths: VolumePaths, client: string, front: Front): Promise<string | null> {
+async function connectNbd(paths: VolumePaths, front: Front): Promise<string | null> {
   if (!existsSync('/sys/block/nbd0'))
     await runTool('modprobe', ['nbd', `nbds_max=${volumeEngineLimits.nbdDevices}`, 'max_part=0']);
   const daemon = frontDaemon(paths),
     socket = `${daemon}.sock`;
+  const image = `json:${JSON.stringify(writerConnection(paths, front.writeThrough === true))}`;
   for (const device of namesIn('/sys/block').filter((name) => /^nbd\d+$/.test(name))) {
     const isConnected = (): boolean => readText(`/sys/block/${device}/pid`) !== '';
     // This fails while a file system is left on the device in any mount namespace, which would write into the new volume.
@@ -60,11 +86,10 @@ async function connectNbd(paths: VolumePaths, client: string, front: Front): Pro
       if (isConnected() || devicesOfFronts().includes(device)) continue;
       rmSync(socket, { force: true });
       // Without --verbose, it would fork.
-      startDaemon(
-        daemon,
-        ['qemu-nbd', '--verbose', '--socket', socket, '--connect', `/dev/${device}`, '--image-opts', client],
-        { ...front, device },
-      );
+      startDaemon(daemon, ['qemu-nbd', '--verbose', '--socket', socket, '--connect', `/dev/${device}`, image], {
+        ...front,
+        device,
+      });
       await awaitStart(daemon, () => isConnected() && Number(readText(`/sys/block/${device}/size`)) > 0);
       return device;
     } finally {
@@ -82,19 +107,27 @@ const devicesOfFronts = (): string[] =>
     ),
   );
 
-async function connectLoop(paths: VolumePaths, client: string, front: Front): Promise<string> {
+async function connectLoop(paths: VolumePaths, front: Front): Promise<string> {
   if (!existsSync('/dev/fuse'))
     throw new Error('replicated volumes need the kernel module nbd, or else fuse and loop; load one');
   const daemon = frontDaemon(paths),
     { disk } = attachmentPaths(paths, front.attachment);
-  const fuse = { type: 'fuse', id: 'v', 'node-name': 'v', mountpoint: disk, writable: true, 'allow-other': 'off' };
+  const connection = { ...writerConnection(paths, front.writeThrough === true), 'node-name': 'v' };
   await tool('touch', disk);
-  startDaemon(
-    daemon,
-    storageDaemon(daemon, ['--blockdev', `${client},node-name=v`, '--export', JSON.stringify(fuse)]),
-    front,
-  );
+  startDaemon(daemon, storageDaemon(daemon, ['--blockdev', JSON.stringify(connection)]), front);
   await awaitMonitor(daemon);
+  await withMonitor(daemon, async (monitor) => {
+    const answering = front.writeThrough === true ? await answerFlushes(monitor, 'v') : null;
+    updateRecord<Front>(daemon, { answersFlushes: answering !== null });
+    await monitor.execute('block-export-add', {
+      type: 'fuse',
+      id: 'v',
+      'node-name': answering ?? 'v',
+      mountpoint: disk,
+      writable: true,
+      'allow-other': 'off',
+    });
+  });
   // With direct I/O, QEMU's FUSE export before 10.2.2 silently corrupts data.
   return (await patientTool('losetup', '--find', '--show', '--direct-io=off', disk)).replace('/dev/', '');
 }

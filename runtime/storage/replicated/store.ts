@@ -9,6 +9,8 @@ import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import type { Tick } from '../../../cluster/objects/records/replicated-volume.ts';
 import type { StoreCall, StoreStatus } from '../../../cluster/ports/replicated-storage.ts';
 import { isAlive } from '../../host/proc.ts';
+import { hasNode, nodesOf } from './block-nodes.ts';
+import type { Bitmap } from './block-nodes.ts';
 import { addTickLine, openCopy, readTick, reserve, tickImage, writeState } from './copy-file.ts';
 import type { CopyState } from './copy-file.ts';
 import {
@@ -41,6 +43,7 @@ export interface Store extends CopyState {
   readonly isStarted: boolean;
   /** Unset if release 0.3.0 has started the store. */
   readonly tick?: Tick;
+  readonly writeThroughProblem?: string | null;
 }
 
 type Call<Name> = Extract<StoreCall, { call: Name }>;
@@ -132,17 +135,17 @@ export const closeStore = (paths: VolumePaths): Promise<void> => removeDaemon(da
 /** Resolves once no write to an earlier export can reach the copy any more. */
 export async function serve(
   paths: VolumePaths,
-  { export: name, key, sizeBytes, ticks, writeThrough }: Call<'serve'>,
+  { export: name, key, sizeBytes, ticks, writeThrough, forOlderWriters }: Call<'serve'>,
 ): Promise<void> {
   const daemon = daemonOf(paths),
     store = requireStore(paths);
   if (store.export === name) return;
   updateRecord<Store>(daemon, { export: null });
   writeKey(keysOf(paths), key);
-  await withMonitor(daemon, async (monitor) => {
+  const writeThroughProblem = await withMonitor(daemon, async (monitor) => {
     for (const id of await exportsOf(monitor)) await removeExport(monitor, id);
     await cancelSnapshot(monitor);
-    // A raw node would keep its size when the disk grows.
+    // This node would keep its size when the disk grows.
     if (await hasNode(monitor, 'durable')) await monitor.execute('blockdev-del', { 'node-name': 'durable' });
     if (store.sizeBytes < sizeBytes) {
       await reserve(store.file, sizeBytes);
@@ -152,24 +155,36 @@ export async function serve(
       updateRecord<Store>(daemon, { sizeBytes });
     }
     await monitor.execute('block-export-add', { type: 'nbd', id: 'volume', name, 'node-name': 'disk', writable: true });
-    if (writeThrough === true) await serveDurably(monitor, store.file, name);
     if (ticks === true) await serveTicks(monitor, store.file, name);
+    if (writeThrough !== true) return null;
+    return serveDurably(monitor, store.file, name, forOlderWriters === true ? olderDurableNode : durableNode);
   });
-  updateRecord<Store>(daemon, { export: name, tick: await readTick(store.file) });
+  updateRecord<Store>(daemon, { export: name, writeThroughProblem, tick: await readTick(store.file) });
 }
 
 /** The export beside `name` that answers a write only once it is on stable storage. */
 export const durableExport = (name: string): string => `${name}.durable`;
 
 /**
- * This export must not sit on `disk` itself. There, QEMU 7.2 flushes before it has counted the write, and so skips the
- * flush if nothing else is new. A raw node flushes after its child has counted the write.
+ * The durable export needs a node that doesn't offer FUA, so that QEMU flushes after `disk` has counted the write.
+ * If FUA reaches `disk`, QEMU may flush before it counts, and skips that flush when nothing else is new. A `raw` node
+ * passes FUA on since QEMU 10. `blklogwrites` never does, and its log is thrown away.
  */
-async function serveDurably(monitor: Monitor, file: string, name: string): Promise<void> {
+const durableNode = { driver: 'blklogwrites', file: 'disk', log: { driver: 'null-co', size: 2 ** 52 } };
+
+/** The FUSE front of release 0.6.0 asks for fast zeroing. `blklogwrites` refuses that, which would drop the copy. */
+const olderDurableNode = { driver: 'raw', file: 'disk' };
+
+/** Resolves to the reason if this QEMU can't write through. The store then has no durable export. */
+async function serveDurably(monitor: Monitor, file: string, name: string, options: object): Promise<string | null> {
   // A file system without barriers takes all that it reads for durable, including an earlier mount's last writes.
   await flushPaths([file]);
   const node = { 'node-name': 'durable' };
-  await monitor.execute('blockdev-add', { ...node, driver: 'raw', file: 'disk' });
+  try {
+    await monitor.execute('blockdev-add', { ...node, ...options });
+  } catch (error) {
+    return `QEMU can't sync each write (${(error as Error).message})`;
+  }
   await monitor.execute('block-export-add', {
     ...node,
     type: 'nbd',
@@ -178,6 +193,7 @@ async function serveDurably(monitor: Monitor, file: string, name: string): Promi
     writable: true,
     writethrough: true,
   });
+  return null;
 }
 
 export const ticksExport = (name: string): string => `${name}.ticks`;
@@ -285,20 +301,6 @@ async function dropMark(monitor: Monitor, mark: string): Promise<void> {
 async function removeExport(monitor: Monitor, id: string): Promise<void> {
   await monitor.executeUntil('BLOCK_EXPORT_DELETED', 'block-export-del', { id, mode: 'hard' });
 }
-
-interface Bitmap {
-  readonly name: string;
-  readonly count: number;
-}
-interface BlockNode {
-  readonly 'node-name': string;
-  readonly 'dirty-bitmaps'?: readonly Partial<Bitmap>[];
-}
-
-const nodesOf = (monitor: Monitor): Promise<BlockNode[]> => monitor.execute('query-named-block-nodes', { flat: true });
-
-const hasNode = async (monitor: Monitor, name: string): Promise<boolean> =>
-  (await nodesOf(monitor)).some((node) => node['node-name'] === name);
 
 /** A backup's bitmap has no name. */
 const bitmapsOf = async (monitor: Monitor): Promise<Bitmap[]> =>

@@ -11,7 +11,7 @@ import type {
   VolumeCommand,
   WriterStatus,
 } from '../../../cluster/ports/replicated-storage.ts';
-import { attach, detach, format, frontStatus, killFront, mount, syncMount } from './attachment.ts';
+import { attach, detach, format, frontStatus, killFront, mount, restoreBarriers, syncMount } from './attachment.ts';
 import { removeCopiers } from './copier.ts';
 import { deleteCopy, noTick } from './copy-file.ts';
 import { EngineError } from './failure.ts';
@@ -149,7 +149,12 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
         return { roundTripUs: await longestRoundTripUs(command.addresses, command.timeoutMs) };
       case 'start-writer':
         abortStart(paths, command.epoch).catch(() => undefined);
-        return writerLane(() => startWriter(paths, command, () => void frontStatus(paths)));
+        return writerLane(() =>
+          startWriter(paths, command, {
+            hasBarriersBack: hasBarriersBack(paths),
+            beforeRemoval: () => void frontStatus(paths),
+          }),
+        );
       case 'stop-writer':
         abortStart(paths, null).catch(() => undefined);
         return writerLane(() => {
@@ -162,6 +167,8 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
         return deviceLane(() => format(paths, command.layout));
       case 'mount':
         return deviceLane(() => mount(paths, command.grow, command.check));
+      case 'restore-barriers':
+        return deviceLane(() => restoreBarriers(paths));
       case 'sync':
         return deviceLane(() => syncMount(paths));
       case 'flush':
@@ -204,6 +211,8 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
   };
 }
 
+const hasBarriersBack = (paths: VolumePaths): boolean => recordedFront(paths)?.hasBarriers === true;
+
 /** Runs work in the order in which it was given. */
 function createLane(): <Result>(work: () => Promise<Result>) => Promise<Result> {
   let last: Promise<unknown> = Promise.resolve(),
@@ -244,7 +253,7 @@ function createStoreWatch(
     }
     const store = runningStore(paths);
     if (store === null) return null;
-    const { copy, run, address, lastSerial } = store;
+    const { copy, run, address, lastSerial, writeThroughProblem } = store;
     return {
       copy,
       run,
@@ -254,6 +263,7 @@ function createStoreWatch(
       hasMoved: address.host !== host(),
       progress: progress(),
       export: store.export,
+      ...(writeThroughProblem && { writeThroughProblem }),
       marks: Object.fromEntries(store.marks.map((mark) => [mark, sizes.get(mark) ?? 0])),
     };
   };
@@ -273,6 +283,7 @@ function createWriterWatch(paths: VolumePaths, tickMs: (epoch: number) => number
       tickMs: Math.round(tickMs(epoch)),
       writes: device === null ? 0 : completedWrites(device),
       failedNodes: failedNodes(paths, [writer]),
+      ...(writer.syncsWrites !== false && hasBarriersBack(paths) && { syncsNeedlessly: true }),
     };
   };
 }

@@ -35,14 +35,16 @@ interface Details {
   readonly ticks?: number;
   /** It freezes at a store's error. Those that release 0.4.0 has started pass the error on. */
   readonly hasTrap?: true;
+  /** False if its durable export is only another name for the plain one, for a front that has its barriers back. */
+  readonly syncsWrites?: boolean;
 }
 
 type Writer = Details & ProcessIdentity;
 
 export const writerSocket = ({ run }: VolumePaths): string => join(run, 'volume.sock');
 /**
- * The export that a front opens. Only a writer that writes through has the durable one, so no other writer, of
- * whichever release, can acknowledge a write of a file system that has no barriers.
+ * The export that a front opens. No writer, of whichever release, answers a write to the durable one before it is
+ * synced, unless the front has its barriers back.
  */
 export const frontExport = (writeThrough: boolean): string => (writeThrough ? durableExport('v') : 'v');
 const daemonOf = ({ run }: VolumePaths, epoch: number): string => join(run, `writer-${epoch}`);
@@ -79,11 +81,17 @@ const errorsOf = (paths: VolumePaths, { epoch, nodes, hasTrap }: Writer): (Store
       .map((node) => ({ ...error, node })),
   );
 
-/** `beforeRemoval` is the last chance to read the errors of the writers that this one replaces. */
+export interface WriterSurroundings {
+  /** The front opens the durable export, but no longer needs it to be durable. */
+  readonly hasBarriersBack: boolean;
+  /** The last chance to read the errors of the writers that this one replaces. */
+  beforeRemoval(): void;
+}
+
 export async function startWriter(
   paths: VolumePaths,
   { epoch, key, stores, ticks, writeThrough }: Extract<WriterCall, { call: 'start-writer' }>,
-  beforeRemoval: () => void,
+  { hasBarriersBack, beforeRemoval }: WriterSurroundings,
 ): Promise<void> {
   const daemon = daemonOf(paths, epoch),
     keys = join(paths.run, 'writer-key');
@@ -97,6 +105,9 @@ export async function startWriter(
     writeKey(keys, key);
     const tickStores = stores.map((store) => ({ ...store, export: ticksExport(store.export) }));
     const durableStores = stores.map((store) => ({ ...store, export: durableExport(store.export) }));
+    const syncsWrites = writeThrough === true || !hasBarriersBack;
+    // Where the stores don't sync each write, the writer follows it with a flush. That is slow, but needs nothing of them.
+    const flushesWrites = syncsWrites && writeThrough !== true;
     await startWithTrap(daemon, (trap, descriptor) =>
       startDaemon(
         daemon,
@@ -104,13 +115,18 @@ export async function startWriter(
           ...tlsArguments(keys, 'client'),
           '--nbd-server',
           `addr.type=unix,addr.path=${daemon}.sock`,
-          ...(writeThrough === true
-            ? [...exportOf('v', 'store', durableStores), ...nbdExport(frontExport(true), 'v')]
-            : exportOf('v', 'store', stores)),
+          ...exportOf('v', 'store', writeThrough === true ? durableStores : stores),
+          ...nbdExport(frontExport(true), 'v', flushesWrites),
           ...(ticks === true ? exportOf(tickExport, 'tick', tickStores) : []),
           ...trap,
         ]),
-        { epoch, phase: 'starting', nodes: stores.map(({ node }) => node), hasTrap: true } satisfies Details,
+        {
+          epoch,
+          phase: 'starting',
+          nodes: stores.map(({ node }) => node),
+          hasTrap: true,
+          syncsWrites,
+        } satisfies Details,
         descriptor,
       ),
     );
@@ -142,9 +158,9 @@ function exportOf(name: string, prefix: string, stores: readonly StoreTarget[]):
   return ['--blockdev', JSON.stringify(quorum), ...nbdExport(name, name)];
 }
 
-const nbdExport = (name: string, node: string): string[] => [
+const nbdExport = (name: string, node: string, flushesWrites = false): string[] => [
   '--export',
-  `nbd,id=${name},name=${name},node-name=${node},writable=on`,
+  `nbd,id=${name},name=${name},node-name=${node},writable=on,writethrough=${flushesWrites ? 'on' : 'off'}`,
 ];
 
 /** Ticks must not overlap. One that fails is not counted, so the next call sends it again. */

@@ -114,28 +114,17 @@ export const volumeMutants: readonly Mutant[] = [
     area: 'controllers',
     oracle: 'promotes-in-sync-only',
     draw: storageOnly,
-    what: "a file system without barriers gets a writer that doesn't write through in its next epoch",
+    what: "a file system without barriers gets a writer that doesn't sync its writes in its next epoch",
     edits: [
       {
         file: `${agent}/attachment-tasks.ts`,
         find: 'writeThrough: writesThrough(attachment),',
         replace: 'writeThrough: writesThrough(attachment) && front === null,',
       },
-    ],
-  },
-  {
-    name: 'write-mode-changes',
-    area: 'controllers',
-    oracle: 'promotes-in-sync-only',
-    draw: storageOnly,
-    what: 'the leader turns write-through off under a mounted file system when a copy fails',
-    edits: [
       {
-        file: `${leader}/write-mode.ts`,
-        find: "  if (attachment?.writeMode !== 'undecided' ||",
-        replace: `  if (attachment && copies.some(({ session }) => session === null) && attachment.writeMode === 'through')
-    return { ...record, attachment: { ...attachment, writeMode: 'flush' } };
-  if (attachment?.writeMode !== 'undecided' ||`,
+        file: 'sim/world/ports/replicated/device.ts',
+        find: 'const syncsWrites = front.skipsFlushes || front.syncingWriter === current;',
+        replace: 'const syncsWrites = false;',
       },
     ],
   },

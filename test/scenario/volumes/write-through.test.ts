@@ -64,24 +64,6 @@ test('a class overrides the measurement, and a claim the class, from the next mo
   assert.is(choiceOf(scene).enabled, true);
 });
 
-test("a store that can't write through is left out, and with too few left, writes wait", () => {
-  const scene = database({ prepare: (formed) => setRoundTrip(formed, 30_000) });
-  function disable(n) {
-    scene.world.machine(n).engine.canWriteThrough = false;
-    scene.world.machine(2).engine.kill('writer');
-  }
-  disable(3);
-  scene.writes();
-  assert.equal(scene.inSync(), ['peer-1', 'peer-2']);
-  disable(1);
-  const before = scene.acknowledged();
-  scene.pass(8_000);
-  assert.equal([scene.health(), scene.acknowledged()], ['Blocked', before]);
-  scene.world.machine(1).engine.canWriteThrough = true;
-  scene.writes();
-  assert.is(choiceOf(scene).enabled, true);
-});
-
 test('even an override waits for the upgrade of the last worker, and then for the next mount', () => {
   // Scenes don't inject the plan's faults. This one only selects the release to start on.
   const faults = [{ kind: 'upgrade', atMs: 0, forMs: 1, order: [1], everyMs: 1, to: 'current' }];

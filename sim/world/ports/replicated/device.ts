@@ -19,6 +19,7 @@ export type DiskAnswer = readonly number[] | null;
 
 export interface Writer {
   readonly epoch: number;
+  readonly writeThrough: boolean;
   submit(request: DiskRequest, done: (blocks: readonly number[]) => void): void;
   /** Waits for the writes under way, then flushes. */
   drain(done: (ok: boolean) => void): void;
@@ -106,6 +107,7 @@ export function startWriter(
 
   return {
     epoch,
+    writeThrough,
     submit,
     drain(done) {
       drains.add({ awaited: new Set(pending), done });
@@ -143,6 +145,9 @@ export interface Front {
   readonly attachment: string;
   path: string | null;
   failure: string | null;
+  skipsFlushes: boolean;
+  /** The writer that ran when it got its barriers back, and that still syncs each write. */
+  syncingWriter: Writer | null;
   submit(request: DiskRequest, done: (answer: DiskAnswer) => void): void;
   /** Identifies the request that has waited longest. */
   oldestRequest(): object | undefined;
@@ -152,24 +157,30 @@ export interface Front {
   fail(why: string): void;
 }
 
-/** Unlike the real front, it takes any writer's answers when it writes through: the protocol must not rely on that guard. */
+/** While it skips flushes, a writer that doesn't write through follows each write with a flush. */
 export function startFront(attachment: string, writeThrough: boolean, writer: () => Writer | null): Front {
   const held = new Set<{ readonly request: DiskRequest; readonly done: (answer: DiskAnswer) => void }>();
 
   function send(entry: { readonly request: DiskRequest; readonly done: (answer: DiskAnswer) => void }): void {
-    writer()?.submit(entry.request, (answer) => {
+    const current = writer();
+    const syncsWrites = front.skipsFlushes || front.syncingWriter === current;
+    const needsFlush = entry.request.type === 'write' && syncsWrites && current?.writeThrough === false;
+    function finish(answer: DiskAnswer): void {
       if (held.delete(entry)) entry.done(answer);
-    });
+    }
+    current?.submit(entry.request, needsFlush ? () => current.submit({ type: 'flush' }, finish) : finish);
   }
 
   const front: Front = {
     attachment,
     path: null,
     failure: null,
+    skipsFlushes: writeThrough,
+    syncingWriter: null,
     submit(request, done) {
       if (front.failure !== null) return done(null);
       // The file system has no barriers, so its flushes go nowhere.
-      if (writeThrough && request.type === 'flush') return done([]);
+      if (front.skipsFlushes && request.type === 'flush') return done([]);
       const entry = { request, done };
       held.add(entry);
       send(entry);

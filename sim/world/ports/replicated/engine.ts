@@ -28,11 +28,14 @@ export interface SimEngine extends StorageHost {
   isInstalled: boolean;
   diskBytes: number;
   canWriteThrough: boolean;
+  /** Why its fronts should not write through, as with the FUSE front of release 0.6.0. */
+  frontProblem: string | null;
   /** What its measurements find. By default they vary, so that a run has attachments of both write modes. */
   flushUs: number;
   roundTripUs(): number;
   /** Of every file system that is mounted here. */
   use: VolumeUse;
+  statusOf(volume: string): StorageStatus;
   /** A pod has been given this directory. */
   given(path: string, pod: string): void;
   /** The file system that is mounted there. */
@@ -67,6 +70,7 @@ interface Device {
   readonly front: Front;
   readonly fileSystem: FileSystem;
   readonly pods: Set<string>;
+  readonly writeThroughProblem: string | null;
 }
 type Reply = (reply: StorageReply) => void;
 
@@ -137,6 +141,8 @@ export function createSimEngine(options: EngineOptions): SimEngine {
   function statusOf(volume: string): StorageStatus {
     const store = stores.get(volume),
       front = devices.get(volume)?.front;
+    const writer = writers.get(volume);
+    const frontProblem = devices.get(volume)?.writeThroughProblem;
     return {
       store:
         store === undefined
@@ -151,8 +157,9 @@ export function createSimEngine(options: EngineOptions): SimEngine {
               tick: store.tick,
               hasMoved: store.host !== options.hostIP(),
               progress: [],
+              ...(store.writeThroughProblem && { writeThroughProblem: store.writeThroughProblem }),
             },
-      writer: writers.get(volume)?.status() ?? null,
+      writer: writer === undefined ? null : { ...writer.status(), syncsNeedlessly: front?.syncingWriter === writer },
       front:
         front === undefined
           ? null
@@ -161,6 +168,8 @@ export function createSimEngine(options: EngineOptions): SimEngine {
               path: front.path,
               failure: front.failure,
               isDamaged: front.failure === readOnly,
+              skipsFlushes: front.skipsFlushes,
+              ...(frontProblem && { writeThroughProblem: frontProblem }),
             },
     };
   }
@@ -182,14 +191,14 @@ export function createSimEngine(options: EngineOptions): SimEngine {
       if (call.sizeBytes - store.file.sizeBytes > freeBytes()) return failure('no space left on device');
       store.file.sizeBytes = Math.max(store.file.sizeBytes, call.sizeBytes);
       if (store.export === call.export) return ok;
-      const offersWriteThrough = call.writeThrough === true;
-      store.export = null;
-      if (offersWriteThrough && !engine.canWriteThrough) return failure("the store can't write through");
+      const offersWriteThrough = call.writeThrough === true && engine.canWriteThrough;
+      const isRefused = call.writeThrough === true && !offersWriteThrough;
       if (offersWriteThrough) flushFile(store.file);
       Object.assign(store, {
         export: call.export,
         key: call.key,
         offersWriteThrough,
+        writeThroughProblem: isRefused ? "QEMU can't sync each write" : null,
         published: null,
         tick: store.file.tick,
       });
@@ -252,6 +261,11 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     if (device === undefined)
       return reply(call.call === 'detach' || call.call === 'sync' ? ok : failure('there is no front'));
     const { front, fileSystem } = device;
+    if (call.call === 'restore-barriers') {
+      if (writer !== undefined && front.skipsFlushes)
+        Object.assign(front, { skipsFlushes: false, syncingWriter: writer });
+      return reply(writer === undefined ? failure('there is no writer') : ok);
+    }
     if (call.call === 'format') return fileSystem.format(reply);
     if (call.call === 'mount' && call.check !== undefined) {
       if (fabric.damaged.get(volume) === 'badly' && call.check.repair === null)
@@ -278,19 +292,26 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     const front = startFront(attachment, writeThrough, () => writers.get(volume) ?? null),
       pods = new Set<string>();
     const program = { isRunning: () => [...pods].some(options.runs), pauseMs: options.pauseMs };
-    return { front, pods, fileSystem: createFileSystem(fabric, front, options.witness(volume, attachment), program) };
+    return {
+      front,
+      pods,
+      writeThroughProblem: writeThrough ? engine.frontProblem : null,
+      fileSystem: createFileSystem(fabric, front, options.witness(volume, attachment), program),
+    };
   }
 
   const engine: SimEngine = {
     name,
     files,
     stores,
+    statusOf,
     hostIP: options.hostIP,
     faults: { 'bad-disk': 0, 'slow-disk': 0, paused: 0, isolated: 0 },
     isInstalled: true,
     use: { usedBytes: 2 ** 20, availableBytes: 2 ** 29, inodesUsed: 12, inodesFree: 65_524 },
     diskBytes: 2 ** 44,
     canWriteThrough: true,
+    frontProblem: null,
     flushUs: 1_000,
     roundTripUs: () => fabric.random.between(500, 1_500),
     open(deliver) {

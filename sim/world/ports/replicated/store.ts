@@ -39,6 +39,7 @@ export interface Store {
   key: string;
   /** Its export also serves a writer that writes through. */
   offersWriteThrough: boolean;
+  writeThroughProblem?: string | null;
   readonly marks: Map<string, Set<number>>;
   readonly host: string;
   /** The file's tick at the store's start or last fence. */

@@ -17,7 +17,7 @@ import { isCutFrom } from './cut-off.ts';
 import { hasSoundLearner, isUsable, rankedBy, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
 import { isUnverified } from './votes.ts';
-import { mayWriteThrough } from './write-mode.ts';
+import { hasOlderStores, mayWriteThrough } from './write-mode.ts';
 
 export interface EpochPlan {
   readonly primary: Copy | null;
@@ -61,6 +61,7 @@ export function isImprovement(record: VolumeRecord, plan: EpochPlan, facts: Volu
     const involved = [...members, ...(record.attachment === null ? [] : [record.attachment])];
     const mendsCopies =
       plan.vote !== null ||
+      hasOlderStores(record, facts) ||
       (hasBetterSource(record) && !plan.primary?.suspect) ||
       (facts.checksCopies && !isChecked(record));
     if ((isSame && !mendsCopies) || involved.some(({ node }) => presenceOf(node) === 'restarting')) return false;
@@ -192,6 +193,7 @@ export function startEpoch(record: VolumeRecord, plan: EpochPlan, facts: VolumeF
     attachment,
     ...(facts.checksCopies && { openedEpoch: record.openedEpoch ?? 0, vote: isWritable ? plan.vote : null }),
     ...(facts.writeThrough && { offersWriteThrough: mayWriteThrough(attachment, facts) }),
+    ...(facts.syncsAfterWrite && { syncsAfterWrite: true }),
     comparison: comparison?.state === 'running' ? { ...comparison, state: 'requested', results: [] } : comparison,
   };
 }

@@ -9,6 +9,8 @@ export interface VolumeFacts {
   readonly checksCopies: boolean;
   /** Unset until the cluster's feature level allows write-through. */
   readonly writeThrough?: WriteThroughSetting;
+  /** The cluster's feature level allows stores to sync after each write, and an attachment to stop writing through. */
+  readonly syncsAfterWrite?: boolean;
   readonly wallMs: number;
   readonly requestedBytes: number;
   /** Its claim is gone, and its reclaim policy is Delete. */

@@ -1,8 +1,10 @@
-// Decides whether an attachment writes through. The choice is final, because the file system is mounted accordingly.
+// Decides whether an attachment writes through. The file system is mounted accordingly, so write-through can't begin
+// later. It can end, because a node can give a mounted file system its barriers back.
 //
 // With a round trip R and a disk flush F, write-through shortens a commit from about 3R + 3F to R + F, but adds at least
 // F to each request of a bulk write. It is therefore chosen when R is at least F.
 
+import { isServing, writeSet } from '../../../../../cluster/objects/records/replicated-volume.ts';
 import type { Attachment, VolumeRecord } from '../../../../../cluster/objects/records/replicated-volume.ts';
 import type { VolumeFacts } from './facts.ts';
 
@@ -16,8 +18,25 @@ export function initialWriteMode({ writeThrough }: VolumeFacts): Choice {
   return { writeMode: writeThrough === 'always' ? 'through' : 'flush', writeModeReason };
 }
 
-/** Makes the choice once the attachment's node has measured its distance from the copies. */
 export function reviewWriteMode(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
+  const chosen = withChoice(record, facts);
+  const { attachment } = chosen;
+  if (attachment?.writeMode !== 'through' || facts.syncsAfterWrite !== true) return chosen;
+  const writeModeReason = obstacleOf(chosen, attachment);
+  return writeModeReason === null
+    ? chosen
+    : { ...chosen, attachment: { ...attachment, writeMode: 'flush', writeModeReason } };
+}
+
+/** A store reports its problem together with its fence, so the leader knows of it before the epoch gets a writer. */
+function obstacleOf(record: VolumeRecord, { node, report }: Attachment): string | null {
+  if (report?.writeThroughProblem !== undefined) return `on node ${node}, ${report.writeThroughProblem}`;
+  const copy = writeSet(record).find((each) => isServing(each) && each.report?.writeThroughProblem !== undefined);
+  return copy === undefined ? null : `on node ${copy.node}, ${copy.report?.writeThroughProblem}`;
+}
+
+/** Makes the choice once the attachment's node has measured its distance from the copies. */
+function withChoice(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const { attachment, copies } = record;
   const roundTripUs = attachment?.report?.roundTripUs;
   if (attachment?.writeMode !== 'undecided' || roundTripUs === undefined) return record;
@@ -45,3 +64,7 @@ export function mayWriteThrough(attachment: Attachment | null, { writeThrough }:
     ? writeThrough === 'auto' || writeThrough === 'always'
     : attachment.writeMode === 'undecided' || attachment.writeMode === 'through';
 }
+
+/** Whether the stores still write through as in release 0.6.0. A new epoch changes that under the running pods. */
+export const hasOlderStores = (record: VolumeRecord, facts: VolumeFacts): boolean =>
+  facts.syncsAfterWrite === true && record.syncsAfterWrite !== true && record.attachment?.writeMode === 'through';
