@@ -2,7 +2,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { fdatasyncSync, openSync, writeSync } from 'node:fs';
+import { fdatasyncSync, mkdirSync, openSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 
 const [name = '', folder = '', seconds = ''] = process.argv.slice(2);
@@ -24,6 +24,17 @@ const loads: Readonly<Record<string, () => () => number>> = {
   append: () => writes(1, 4_096, null),
   'sequential-mib': () => writes(16, 2 ** 20, 2 ** 20),
   'scattered-page': () => writes(64, 8_192, 65_536),
+  'bulk-copy-mib': () => {
+    const mebibytes = 64;
+    const data = randomBytes(2 ** 18);
+    return () => {
+      mkdirSync(path);
+      for (let file = 0; file < 4 * mebibytes; file += 1) writeFileSync(join(path, String(file)), data);
+      execFileSync('sync', ['--file-system', path]);
+      rmSync(path, { recursive: true });
+      return mebibytes;
+    };
+  },
   sqlite: () => () => {
     const commits = 4;
     execFileSync('sqlite3', [

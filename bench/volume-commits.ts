@@ -1,10 +1,13 @@
 // `npm run bench volume-commits -- [FOLDER]`: commits and bulk writes on a replicated volume, by turns with another
 // checkout, or else with write-through off. First the three hosts have no delay and write-through is forced. Then their
 // links are slowed and Shoal chooses. Needs root, QEMU, PostgreSQL, sqlite3 and wirefilter.
+//
+// With `--same-mode` it shows instead what a change costs: both checkouts run pgbench and a bulk copy without
+// write-through, and then both with it.
 
 import { globSync, mkdirSync, symlinkSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { writeThroughAnnotation } from '../cluster/objects/kinds/replicated-class.ts';
 import type { WriteThroughSetting } from '../cluster/objects/kinds/replicated-class.ts';
 import { mountVolatileDisk } from '../test/contract/volatile-disk.ts';
@@ -25,6 +28,8 @@ interface Options {
   readonly rounds: number;
   readonly seconds: number;
   readonly loads: readonly string[];
+  readonly scale: number;
+  readonly sameMode?: boolean;
 }
 
 interface Side {
@@ -45,6 +50,15 @@ export async function benchVolumeCommits(args: readonly string[]): Promise<void>
     .option('--rounds <n>', 'turns of each side', Number, 3)
     .option('--seconds <n>', 'the length of a turn', Number, 2)
     .option('--loads <names...>', 'what to measure', loads)
+    .option('--scale <n>', "of pgbench's tables, 15 MiB each", Number, 1)
+    .addOption(
+      new Option('--same-mode', 'compare the checkouts in each write mode, without delay').implies({
+        loads: ['tpc-b', 'tpc-b-8-clients', 'bulk-copy-mib'],
+        scale: 8,
+        rounds: 5,
+        seconds: 3,
+      }),
+    )
     .action((folder: string | undefined, options: Options) =>
       inScratch('commits', (dir) => compare(folder, options, dir)),
     )
@@ -71,13 +85,14 @@ async function compare(folder: string | undefined, options: Options, scratch: st
     opened.push(cluster);
     const setCongestion = 'ip route change $(ip route show dev eth0 scope link) dev eth0 congctl "$0"';
     for (const peer of cluster.peers) await peer.ok(['sh', '-ec', setCongestion, options.congestion]);
-    const database = await cluster.addDatabase('db', 'replicated', '512Mi');
-    await database.client('pgbench', '--initialize', '--quiet');
+    const database = await cluster.addDatabase('db', 'replicated', `${512 + 32 * options.scale}Mi`);
+    await database.client('pgbench', '--initialize', '--quiet', `--scale=${options.scale}`);
     return { cluster, database };
   }
   try {
     const own = join(import.meta.dirname, '..');
     const sides = [await start(own, 'ours'), await start(folder ?? own, 'theirs')] as const;
+    if (options.sameMode === true) return await measureEachMode(sides, options);
     if (folder === undefined) await remount(sides[1], 'never');
     await remount(sides[0], 'always');
     await measure(sides, { ...options, roundTrip: 0, loss: 0 });
@@ -91,6 +106,13 @@ async function compare(folder: string | undefined, options: Options, scratch: st
     await measure(sides, options);
   } finally {
     await close();
+  }
+}
+
+async function measureEachMode(sides: readonly [Side, Side], options: Options): Promise<void> {
+  for (const setting of ['never', 'always'] as const) {
+    await Promise.all(sides.map((side) => remount(side, setting)));
+    await measure(sides, { ...options, roundTrip: 0, loss: 0 });
   }
 }
 
@@ -136,8 +158,9 @@ async function rateOf({ cluster, database }: Side, load: string, seconds: number
     patienceMs,
   );
   const host = cluster.peers.find(({ name }) => name === attachedTo) as HostPeer;
-  if (load === 'insert' || load === 'tpc-b') {
-    const pgbench = ['pgbench', '--no-vacuum', `--time=${seconds}`, 'postgres://postgres@127.0.0.1/postgres'];
+  if (load === 'insert' || load.startsWith('tpc-b')) {
+    const clients = `--client=${load === 'tpc-b-8-clients' ? 8 : 1}`;
+    const pgbench = ['pgbench', '--no-vacuum', clients, `--time=${seconds}`, 'postgres://postgres@127.0.0.1/postgres'];
     const report = await (load === 'insert'
       ? host.ok([...pgbench, '--file=-'], 'insert into pgbench_history (tid) values (1)')
       : host.ok(pgbench));

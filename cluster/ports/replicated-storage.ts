@@ -179,7 +179,10 @@ export type DeviceCall =
   | { readonly call: 'start-front'; readonly attachment: string; readonly writeThrough?: boolean }
   /** Makes a file system and flushes it. Does nothing if the device has one, and fails if it can't tell. */
   | { readonly call: 'format'; readonly layout?: FilesystemLayout }
-  /** Mounts the file system, after growing it to the size of the device if `grow` is set. Never formats. */
+  /**
+   * Mounts the file system, after growing it to the size of the device if `grow` is set. Never formats. From then on a
+   * daemon does what `sync` does every `writeBackMs`, if anything was written. Repeating the call restarts that daemon.
+   */
   | { readonly call: 'mount'; readonly grow: boolean; readonly check?: FileSystemCheck }
   /** From the reply on, the file system's flushes reach the stores. Needs a running writer. */
   | { readonly call: 'restore-barriers' }
@@ -265,6 +268,8 @@ export interface FrontStatus {
   readonly failure: string | null;
   /** The failure is that the file system has found itself damaged. */
   readonly isDamaged?: boolean;
+  /** It is mounted, but the daemon that writes it out has died, or an older release has mounted it. */
+  readonly lacksWriteBack?: boolean;
   /** It was started with `writeThrough`, and `restore-barriers` has not run. */
   readonly skipsFlushes?: boolean;
   /** Why it should not skip flushes, although it was started with `writeThrough`. */

@@ -10,6 +10,7 @@ export const generators: Readonly<Record<string, readonly string[]>> = {
   programs: [
     'runtime/engines/images/{build.sh,tiny.c,tiny.ts,mover.c,mover.ts}',
     'runtime/engines/shared/{exchange.c,exchange.ts}',
+    'runtime/storage/replicated/{syncer.c,syncer.ts}',
   ],
   timezones: ['tools/timezones/*.ts', 'cluster/timezones/data.json'],
   kinds: ['tools/kinds/*.ts', 'cluster/api/kinds/*.json'],

@@ -29,6 +29,7 @@ export function attachmentTasks(view: View): readonly Task[] {
   return [
     ...writerTasks(view, record, attachment),
     ...barrierTasks(view, attachment),
+    ...writeBackTasks(view, attachment),
     ...deviceTasks(view, record, attachment),
   ];
 }
@@ -40,6 +41,14 @@ function barrierTasks({ status: { front, writer } }: View, attachment: Attachmen
   if (writer === null || front?.skipsFlushes !== true) return [];
   if (writesThrough(attachment) && front.writeThroughProblem === undefined) return [];
   return [{ key: `barriers ${attachment.id}`, command: { call: 'restore-barriers' } }];
+}
+
+/** The pause keeps a daemon that dies at once from being restarted in a tight loop. */
+function writeBackTasks({ status: { front } }: View, { id }: Attachment): readonly Task[] {
+  if (front?.lacksWriteBack !== true) return [];
+  return [
+    { key: `write-back ${id}`, command: { call: 'mount', grow: false }, intervalMs: replicatedLimits.activePollMs },
+  ];
 }
 
 /** The leader chooses the write mode from this measurement, which runs while the epoch is being prepared. */

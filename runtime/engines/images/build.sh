@@ -1,7 +1,7 @@
 #!/bin/sh
-# Compiles tiny.c, mover.c and ../shared/exchange.c for both architectures, each into a .ts file beside it. Needs gcc and
-# aarch64-linux-gnu-gcc (Debian's gcc-aarch64-linux-gnu). Only needed after a change of these sources: what it makes
-# is kept in the repository.
+# Compiles tiny.c, mover.c, ../shared/exchange.c and ../../storage/replicated/syncer.c for both architectures, each into
+# a .ts file beside it. Needs gcc and aarch64-linux-gnu-gcc (Debian's gcc-aarch64-linux-gnu). Only needed after a change
+# of these sources: what it makes is kept in the repository.
 set -eu
 cd "$(dirname "$0")"
 work=$(mktemp -d)
@@ -39,3 +39,8 @@ cd ../shared
   echo '// Made by ../images/build.sh from exchange.c: the static program that swaps two files, by architecture.'
   program exchange
 } > exchange.ts
+cd ../../storage/replicated
+{
+  echo '// Made by ../../engines/images/build.sh from syncer.c: the static program that writes out a volume, by architecture.'
+  program syncer
+} > syncer.ts

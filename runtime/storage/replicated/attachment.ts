@@ -24,6 +24,7 @@ import { forwardFlushes } from './local-flushes.ts';
 import { attachmentPaths } from './paths.ts';
 import type { AttachmentPaths, VolumePaths } from './paths.ts';
 import { patientTool, tool } from './tools.ts';
+import { isWritingBack, startWriteBack, stopWriteBack } from './write-back.ts';
 import { fatallyFailedNode, runningWriter } from './writer.ts';
 
 const stoppedByError = 'its file system has become read-only after an error';
@@ -50,6 +51,7 @@ export function frontStatus(paths: VolumePaths): FrontStatus | null {
     failure,
     isDamaged: failure === stoppedByError,
     path: phase === 'mounted' ? data : null,
+    lacksWriteBack: phase === 'mounted' && !isWritingBack(paths),
     ...writeThroughStatus(front),
   };
 }
@@ -89,8 +91,9 @@ export async function mount(paths: VolumePaths, grow: boolean, check?: FileSyste
   const front = requireDevice(paths);
   const { devicePath, attachment, phase, damage } = front;
   const where = attachmentPaths(paths, attachment);
-  if (phase === 'mounted') return;
+  if (phase === 'mounted') return startWriteBack(paths, devicePath, where.mount);
   if (phase === 'unmounting' || phase === 'removing') throw new Error('the volume is being detached');
+  await stopWriteBack(paths);
   await unmountWithin(where.mount);
   if (check !== undefined) {
     const { repair } = check;
@@ -102,6 +105,7 @@ export async function mount(paths: VolumePaths, grow: boolean, check?: FileSyste
   }
   await mountFilesystem(devicePath, where, { grow, barriers: !skipsFlushes(front) || isFuse(front) });
   if (check?.repair) await showLostFiles(where, check.repair);
+  await startWriteBack(paths, devicePath, where.mount);
   updateRecord<Front>(frontDaemon(paths), { phase: 'mounted' });
   await releaseLoop(where.disk);
 }
@@ -145,6 +149,7 @@ async function removeFront(paths: VolumePaths): Promise<void> {
   const front = recordedFront(paths);
   if (front === null) return;
   await killFront(paths);
+  await stopWriteBack(paths);
   await removeMountPoints(attachmentPaths(paths, front.attachment));
   await removeDaemon(frontDaemon(paths));
 }

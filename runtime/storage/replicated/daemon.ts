@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process';
 import { EventEmitter } from 'node:events';
 import { closeSync, existsSync, fstatSync, mkdirSync, openSync, readFileSync, readSync, rmSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import { toolEnvironment } from '../../host/launcher.ts';
@@ -80,7 +80,9 @@ export async function awaitStart(
     .join(' ')
     .replace(/--blockdev \S+ /, '');
   await killDaemon(daemon);
-  throw new Error(reason || (hasExited ? 'QEMU exited at its start' : 'QEMU did not start in time'));
+  throw new Error(
+    reason || `the ${basename(daemon)} daemon ${hasExited ? 'exited at its start' : 'did not start in time'}`,
+  );
 }
 
 export async function withMonitor<Result>(daemon: Daemon, use: (monitor: Monitor) => Promise<Result>): Promise<Result> {

@@ -48,7 +48,11 @@ withCompilers('the embedded programs are what their C sources compile to', () =>
       if (!file.endsWith('.ts')) cpSync(file, join(dir, file));
     }
     execFileSync('sh', [join(dir, 'runtime/engines/images/build.sh')]);
-    for (const file of ['runtime/engines/images/tiny.ts', 'runtime/engines/shared/exchange.ts']) {
+    for (const file of [
+      'runtime/engines/images/tiny.ts',
+      'runtime/engines/shared/exchange.ts',
+      'runtime/storage/replicated/syncer.ts',
+    ]) {
       assert.ok(read(join(dir, file)) === read(file), `${file} differs from its source; run \`npm run programs\``);
     }
   }),

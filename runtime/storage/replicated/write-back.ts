@@ -1,0 +1,45 @@
+// Runs the daemon that writes out a mounted volume every second, for programs that never sync. See syncer.c.
+
+import { writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { hostArchitecture } from '../../host/architecture.ts';
+import { unmountWithin } from '../volumes/mounts.ts';
+import { awaitStart, isRunning, readRecord, readText, removeDaemon, startDaemon } from './daemon.ts';
+import type { VolumePaths } from './paths.ts';
+import { syncerProgram } from './syncer.ts';
+import { tool } from './tools.ts';
+
+/** A write of two seconds ago must be on every copy. */
+export const writeBackMs = 1_000;
+const name = 'shoal-syncer';
+const daemonOf = ({ run }: VolumePaths): string => join(run, 'syncer');
+/** /run and the peer's directory may both be mounted `noexec`, so the program starts from a tmpfs of its own. */
+const programFolderOf = ({ run }: VolumePaths): string => join(run, 'programs');
+
+export const isWritingBack = (paths: VolumePaths): boolean => isRunning(daemonOf(paths));
+
+/** Does nothing if the daemon runs. Never touches the mount, so it doesn't wait for a stalled volume. */
+export async function startWriteBack(paths: VolumePaths, devicePath: string, mount: string): Promise<void> {
+  if (isWritingBack(paths)) return;
+  const base64 = syncerProgram[hostArchitecture()];
+  if (base64 === undefined) throw new Error(`replicated volumes can't be mounted on ${hostArchitecture()} processors`);
+  const daemon = daemonOf(paths);
+  const folder = programFolderOf(paths);
+  const program = join(folder, name);
+  await tool('mount', '-t', 'tmpfs', '-o', 'size=1m,mode=0700,X-mount.mkdir', 'tmpfs', folder);
+  try {
+    writeFileSync(program, Buffer.from(base64, 'base64'), { mode: 0o700 });
+    const counters = `/sys/block/${basename(devicePath)}/stat`;
+    startDaemon(daemon, [program, mount, devicePath, counters, String(writeBackMs)]);
+    await awaitStart(daemon, () => readText(`/proc/${readRecord(daemon)?.pid}/comm`) === `${name}\n`);
+  } finally {
+    await unmountWithin(folder);
+  }
+}
+
+/** The daemon can't end while it waits for the volume, so kill the front first if that may be stalled. */
+export async function stopWriteBack(paths: VolumePaths): Promise<void> {
+  await removeDaemon(daemonOf(paths));
+  // A peer that died during the start has left this.
+  await unmountWithin(programFolderOf(paths));
+}

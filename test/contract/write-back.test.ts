@@ -1,0 +1,116 @@
+// What a program writes without syncing reaches a copy's stable storage by itself. The copy lies on a disk with a
+// volatile cache, and each check recovers what a power cut would leave of it.
+
+import { execFile } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { isAlive } from '../../runtime/host/proc.ts';
+import { mountImageScript } from '../../runtime/storage/loop-mount.ts';
+import { stopReplicatedVolumes } from '../../runtime/storage/replicated.ts';
+import { killDaemon, readRecord, readText } from '../../runtime/storage/replicated/daemon.ts';
+import { recordedFront } from '../../runtime/storage/replicated/front.ts';
+import { completedWrites } from '../../runtime/storage/replicated/stall.ts';
+import { writeBackMs } from '../../runtime/storage/replicated/write-back.ts';
+import { until } from '../until.ts';
+import { loneVolume, obstacle } from './lone-volume.ts';
+import { mountVolatileDisk } from './volatile-disk.ts';
+
+const test = suite();
+if (obstacle !== null) console.log(`SKIP ${obstacle}`);
+/** Each test goes on where the one before has ended. */
+const step = obstacle === null ? test : test.skip;
+const run = promisify(execFile);
+/** Less than the 30 s after which Linux itself writes a page back. */
+const patienceMs = 25_000;
+let root;
+let disk;
+let volume;
+let data;
+
+const contents = (letter) => letter.repeat(20_000);
+const syncer = () => join(volume.paths.run, 'syncer');
+
+const recovery = `${mountImageScript('image', 'disk', 'barrier=0,noinit_itable,X-mount.mkdir')}
+  ${mountImageScript('disk/pvc-lone.copy.img', 'volume', 'barrier=0,noinit_itable,X-mount.mkdir')}
+  cat volume/data/upload || true`;
+
+async function afterPowerCut() {
+  const cwd = mkdtempSync(join(root, 'cut-'));
+  disk.cut(() => false)(join(cwd, 'image'));
+  const { stdout } = await run('unshare', ['--mount', 'sh', '-ec', recovery], { cwd });
+  rmSync(cwd, { recursive: true });
+  return stdout;
+}
+
+async function expectKept(letter, flag) {
+  await writeFile(join(data, 'upload'), contents(letter), { flag });
+  await until('the file on the disk', async () => (await afterPowerCut()) === contents(letter), patienceMs);
+}
+
+/** Resolves once the device has completed neither a write nor a flush for several rounds of the daemon. */
+function silence() {
+  const { device } = recordedFront(volume.paths);
+  let last = { count: -1, atMs: 0 };
+  function hasBeenSilent() {
+    const count = completedWrites(device);
+    if (count !== last.count) last = { count, atMs: performance.now() };
+    return performance.now() - last.atMs > 2.5 * writeBackMs;
+  }
+  return until('a silent device', hasBeenSilent, 60_000);
+}
+
+test.after(async () => {
+  if (root === undefined) return;
+  await stopReplicatedVolumes(join(root, 'a'), console.log);
+  await disk?.close();
+  rmSync(root, { recursive: true });
+});
+
+step('a new file that is never synced survives a power cut', async () => {
+  root = mkdtempSync(join(tmpdir(), 'shoal-write-back-'));
+  mkdirSync(join(root, 'a/volumes'), { recursive: true });
+  disk = await mountVolatileDisk(join(root, 'disk'), join(root, 'a/volumes'), 128 * 2 ** 20, 0);
+  volume = loneVolume(join(root, 'a'));
+  data = await volume.attach(false);
+  await expectKept('a', 'w');
+});
+
+step('an idle volume gets neither writes nor flushes', silence);
+
+step('an overwrite in place ends the silence, and survives too', () => expectKept('b', 'r+'));
+
+step(
+  'a mount that lacks the daemon, as one of release 0.6.0 does, says so and gets it from another mount call',
+  async () => {
+    await killDaemon(syncer());
+    volume = loneVolume(join(root, 'a'));
+    assert.is((await volume.status()).front.lacksWriteBack, true);
+    await volume.must('mount', { grow: false });
+    assert.is((await volume.status()).front.lacksWriteBack, false);
+    await expectKept('c', 'r+');
+  },
+);
+
+step('a stalled volume holds only the daemon, which a forced detach removes', async () => {
+  const daemon = readRecord(syncer());
+  await volume.must('stop-writer');
+  const writing = writeFile(join(data, 'upload'), contents('d'), { flag: 'r+' }).catch(() => undefined);
+  await until('the daemon to wait', () => readText(`/proc/${daemon.pid}/stat`).includes(') D '), patienceMs);
+  assert.is((await volume.status()).front.failure, null);
+  await volume.detach();
+  await writing;
+  assert.not.ok(isAlive(daemon));
+  assert.not.ok(readFileSync('/proc/self/mounts', 'utf8').includes(volume.paths.run));
+});
+
+step('with write-through, a file survives as well', async () => {
+  data = await volume.attach(true);
+  await expectKept('e', 'r+');
+});
+
+test.run();

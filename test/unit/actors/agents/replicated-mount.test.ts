@@ -1,0 +1,38 @@
+// What a node does for a replicated volume that is already mounted, as after an upgrade.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { attachmentTasks } from '../../../../actors/agents/replicated/attachment-tasks.ts';
+import { emptyMemory } from '../../../../actors/agents/replicated/view.ts';
+import { newRecord } from '../../../../cluster/objects/records/replicated-volume.ts';
+
+function callsFor(writeMode, front) {
+  const blank = newRecord('pvc-1', { sizeBytes: 1, wantedCopies: 1, requiredCopies: 1 }, { uid: 'u', nowWallMs: 0 });
+  const attachment = { id: 'a1', node: 'here', pods: ['pod'], report: null, writeMode };
+  const tasks = attachmentTasks({
+    node: 'here',
+    record: { ...blank, phase: 'open', epoch: 1, formattedBytes: 1, attachment },
+    status: {
+      store: null,
+      writer: { epoch: 1, stalledMs: 0, tickMs: 0, writes: 0, failedNodes: [] },
+      front: { attachment: 'a1', path: '/data', failure: null, ...front },
+    },
+    memory: emptyMemory,
+    nowMs: 0,
+    checksWrites: true,
+  });
+  return tasks.map(({ command }) => command.call);
+}
+
+test('a mount without write-back is mounted again, which only starts that', () => {
+  assert.equal(callsFor('flush', { lacksWriteBack: false }), []);
+  assert.equal(callsFor('flush', { lacksWriteBack: true }), ['mount']);
+});
+
+test("a front that can't skip flushes safely gets its barriers back without waiting for the leader", () => {
+  assert.equal(callsFor('through', { skipsFlushes: true }), []);
+  assert.equal(callsFor('through', { skipsFlushes: true, writeThroughProblem: 'too old' }), ['restore-barriers']);
+  assert.equal(callsFor('through', { skipsFlushes: false, writeThroughProblem: 'too old' }), []);
+});
+
+test.run();
