@@ -74,6 +74,7 @@ export const features = {
   'state-limit': { level: 4, help: "A limit of the state that follows the members' memory." },
   'volume-use': { level: 4, help: "Reports of volumes' used and free space." },
   wireguard: { level: 3, help: 'WireGuard.' },
+  'worker-addresses': { level: 7, help: 'On workers: ending connections to pods that are gone.' },
   'worker-patches': { level: 6, help: 'Compressed updates to workers, which carry only what changed.' },
   workers: { level: 3, help: 'Workers.' },
   'write-checks': { level: 5, help: 'Judging replicated volumes by their writes.' },

@@ -10,9 +10,11 @@ import { networkPolicies } from '../objects/kinds/network-policy.ts';
 import { keyOf, resources } from '../objects/objects.ts';
 import type { KubeObject } from '../objects/types.ts';
 import { lowerBound } from '../state/order.ts';
+import { addressRecords } from '../state/pod-addresses.ts';
 import { get, list } from '../state/query.ts';
 import { contentsOf } from '../state/state.ts';
 import type { State } from '../state/state.ts';
+import { addressRecordOf, changedAddressRecords, hasAddressRecords } from './address-records.ts';
 import { deflated } from './deflate.ts';
 import { rethrow } from './failed.ts';
 import type { Failed } from './failed.ts';
@@ -91,7 +93,15 @@ export function createSharedFeed(initial: State, failed: Failed = rethrow): Shar
         if ((before(key, pod) === null) !== (view(key, pod) === null)) keys.add(key);
       }
     }
-    if (keys.size > 0) append(keys, (key) => before(key, get(former, key)));
+    for (const key of changedAddressRecords(former, contents, changes, failed)) keys.add(key);
+    // Members notice a new level with their next changes, so another may not have sent the first records yet.
+    if (hasAddressRecords(contents) !== hasAddressRecords(former)) resumableFrom = contents.revision;
+    if (keys.size > 0) append(keys, (key) => sharedObject(former, before, key));
+  }
+
+  function sharedObject(state: State, slim: typeof view, key: ObjectKey): KubeObject | null {
+    const { resource, name } = splitKey(key);
+    return resource === addressRecords ? addressRecordOf(state, name, failed) : slim(key, get(state, key));
   }
 
   function keepBase(entry: Entry, object: KubeObject): void {
@@ -124,7 +134,7 @@ export function createSharedFeed(initial: State, failed: Failed = rethrow): Shar
 
     function* linesFrom(first: number, mayPatch: boolean): Generator<Line, void, void> {
       for (const [key, [earliest]] of Map.groupBy(entries.slice(first, end), (entry) => entry.key)) {
-        const object = slim(key, get(state, key)),
+        const object = sharedObject(state, slim, key),
           base = mayPatch && earliest && bases.get(earliest);
         yield base && object !== null ? [key, 'patched', patchBetween(base.object, object)] : [key, object];
       }
@@ -170,7 +180,7 @@ export function createSharedFeed(initial: State, failed: Failed = rethrow): Shar
 
 const isPolicy = (key: ObjectKey): boolean => splitKey(key).resource === networkPolicies;
 const isPatchable = (key: ObjectKey): boolean =>
-  [resources.nodes, resources.endpointSlices].includes(splitKey(key).resource);
+  [resources.nodes, resources.endpointSlices, addressRecords].includes(splitKey(key).resource);
 
 /** Encodes each chunk for its first reader, and keeps it for the others. */
 function encode(lines: Iterable<Line>, encoding: Encoding): Iterable<Uint8Array> {

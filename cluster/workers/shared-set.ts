@@ -13,8 +13,10 @@ import { isEnded } from '../objects/kinds/pod-state.ts';
 import { storageNodes } from '../objects/records/replicated-volume.ts';
 import { matchesSelector } from '../objects/selector.ts';
 import type { EndpointSlice, KubeObject, Node, ObjectMeta, Pod } from '../objects/types.ts';
+import { addressRecordKey } from '../state/pod-addresses.ts';
 import { list } from '../state/query.ts';
 import type { State } from '../state/state.ts';
+import { addressRecordOf } from './address-records.ts';
 import { rethrow } from './failed.ts';
 import type { Failed } from './failed.ts';
 import type { Line } from './lines.ts';
@@ -74,6 +76,10 @@ export function* sharedLines(state: State, failed: Failed = rethrow): Generator<
         slim = view(key, object);
       if (slim !== null) yield [key, slim];
     }
+  }
+  for (const { metadata } of list(state, resources.nodes)) {
+    const record = addressRecordOf(state, metadata.name, failed);
+    if (record !== null) yield [addressRecordKey(metadata.name), record];
   }
 }
 

@@ -14,6 +14,7 @@ import type { FaultPlan } from './faults/plan.ts';
 import type { Life, Machine, MachineWorld } from './machine.ts';
 import { keyOf, resources } from '../../cluster/objects/objects.ts';
 import type { Pod, Service } from '../../cluster/objects/types.ts';
+import { addressBookOf, addressesOf } from '../../cluster/state/pod-addresses.ts';
 import { list, podsOnNode } from '../../cluster/state/query.ts';
 import type { History } from './check/facts/history.ts';
 import type { Report } from './check/oracle.ts';
@@ -145,5 +146,15 @@ const answers: Readonly<Record<string, (state: State, node: string) => unknown>>
   'nodes to probe': (state) => probersIn(state).all,
 };
 
-const differingAnswer = (node: string, held: State, full: State): string | undefined =>
-  Object.entries(answers).find(([, answer]) => !isDeepStrictEqual(answer(held, node), answer(full, node)))?.[0];
+function differingAnswer(node: string, held: State, full: State): string | undefined {
+  if (!hasRightAddresses(held, full)) return 'pod addresses';
+  return Object.entries(answers).find(([, answer]) => !isDeepStrictEqual(answer(held, node), answer(full, node)))?.[0];
+}
+
+/** A worker has no records of addresses until the cluster has reached their feature level. */
+function hasRightAddresses(held: State, full: State): boolean {
+  return list(full, resources.nodes).every(({ metadata: { name } }) => {
+    const known = addressesOf(addressBookOf(held, true), name);
+    return known === 'unknown' || isDeepStrictEqual(known, addressesOf(addressBookOf(full), name));
+  });
+}

@@ -1,0 +1,146 @@
+// Which pod has which address, node by node. A member derives this from the pods. A worker holds few pods, so its member
+// sends it the result instead, as one record for each node (`cluster/workers/address-records.ts`).
+
+import { objectKey, resourceName, splitKey } from '../ids.ts';
+import type { ObjectKey } from '../ids.ts';
+import { memoize, memoizeLong } from '../memoize.ts';
+import { conditionOf } from '../objects/conditions.ts';
+import { isEnded, isTerminating } from '../objects/kinds/pod-state.ts';
+import { owningPeer, podSubnet } from '../objects/network/node-network.ts';
+import { resources } from '../objects/objects.ts';
+import type { KubeObject, Node, Pod } from '../objects/types.ts';
+import { contains } from '../objects/values/ipv4.ts';
+import type { Subnet } from '../objects/values/ipv4.ts';
+import { hashText } from '../random.ts';
+import { leaseTermsOf } from './fencing.ts';
+import { get, podsOnNode } from './query.ts';
+import { contentsOf } from './state.ts';
+import type { State } from './state.ts';
+import type { Tree } from './tree.ts';
+import type { Change } from './types.ts';
+
+export interface NodeAddresses {
+  readonly subnet: Subnet;
+  /** The leader has stopped hearing from the node. */
+  readonly isSilent: boolean;
+  /** The pods that have an address in the subnet, and have not ended. */
+  readonly holders: readonly Holder[];
+  /** Those among them that are being deleted. Empty unless the node is silent. */
+  readonly abandoned: readonly Holder[];
+  /** False while a pod has yet to report its address, which may be any free one. */
+  readonly isComplete: boolean;
+}
+
+/** The hash of the uid tells two pods at one address apart, and says nothing else about them. */
+export type Holder = readonly [ip: string, uidHash: number];
+
+/** `unknown`: a worker has no record of the node. Null: the node doesn't exist, or is not on the pod network. */
+export type KnownAddresses = NodeAddresses | 'unknown' | null;
+
+/** Exists only in what workers get, never in the cluster's state. */
+export interface AddressRecord extends KubeObject {
+  readonly addresses: NodeAddresses;
+  /** The result of `strandedAddresses`. */
+  readonly stranded: readonly string[];
+}
+
+export const addressRecords = resourceName('_shoal/podaddresses');
+export const addressRecordKey = (node: string): ObjectKey => objectKey(addressRecords, '', node);
+
+/** The parts of one version of the state that the addresses follow from. Keeping it doesn't keep the rest in memory. */
+export interface AddressBook {
+  readonly nodes: Tree<KubeObject>;
+  readonly podsByNode: Tree<Tree<Pod>>;
+  /** Null on a member. */
+  readonly records: Tree<KubeObject> | null;
+}
+
+export function addressBookOf(state: State, isWorker = false): AddressBook {
+  const { objects, podsByNode } = contentsOf(state);
+  return { nodes: objects.tree(resources.nodes), podsByNode, records: isWorker ? objects.tree(addressRecords) : null };
+}
+
+export const isSameBook = (a: AddressBook, b: AddressBook): boolean =>
+  a.nodes === b.nodes && a.podsByNode === b.podsByNode && a.records === b.records;
+
+export function addressesOf({ nodes, podsByNode, records }: AddressBook, name: string): KnownAddresses {
+  const node = nodes.get(objectKey(resources.nodes, '', name)) as Node | undefined;
+  const subnet = node === undefined ? null : routedSubnet(node);
+  if (node === undefined || subnet === null) return null;
+  if (records !== null) return (records.get(addressRecordKey(name)) as AddressRecord)?.addresses ?? 'unknown';
+  const pods = podsByNode.get(name)?.values() ?? noPods;
+  const known = derived(node);
+  const addresses = known.get(pods) ?? derive(subnet, isSilentNode(node), pods);
+  known.set(pods, addresses);
+  return addresses;
+}
+
+const noPods: readonly Pod[] = [];
+
+/** By Node, and then by its pods. Simulated peers share both, and so the result. */
+const derived = memoize((_: Node) => new WeakMap<readonly Pod[], NodeAddresses>());
+
+function derive(subnet: Subnet, isSilent: boolean, pods: readonly Pod[]): NodeAddresses {
+  const live = pods.filter((pod) => pod.spec.hostNetwork !== true && !isEnded(pod));
+  // An address outside the subnet is the host's, or one that a user wrote into the pod's status.
+  const addressed = live.filter((pod) => contains(subnet, addressOf(pod)));
+  const isAbandoned = (pod: Pod): boolean => isSilent && isTerminating(pod);
+  return {
+    subnet,
+    isSilent,
+    holders: addressed.map(holderOf),
+    abandoned: addressed.filter(isAbandoned).map(holderOf),
+    isComplete: live.every((pod) => contains(subnet, addressOf(pod)) || isAbandoned(pod)),
+  };
+}
+
+const addressOf = (pod: Pod): string => pod.status?.podIP ?? '';
+const holderOf = (pod: Pod): Holder => [addressOf(pod), hashText(pod.metadata.uid)];
+const routedSubnet = (node: Node): Subnet | null => (owningPeer(node) === null ? null : podSubnet(node));
+const isSilentNode = (node: Node): boolean => conditionOf(node.status?.conditions, 'Ready')?.status === 'Unknown';
+
+/**
+ * The addresses of a silent node's fenced pods, as `namespace/ip`. Such a pod stops unless its node returns in time.
+ * Pods on the host's network share an address, which is listed only if all of them in the namespace are fenced.
+ */
+export function strandedAddresses(state: State, name: string, isWorker = false): readonly string[] {
+  if (isWorker) return get<AddressRecord>(state, addressRecordKey(name))?.stranded ?? [];
+  const node = get<Node>(state, objectKey(resources.nodes, '', name));
+  if (node === null || !isSilentNode(node)) return [];
+  const pods = podsOnNode(state, name).filter((pod) => addressOf(pod) !== '' && !isEnded(pod));
+  return [...Map.groupBy(pods, (pod) => `${pod.metadata.namespace}/${addressOf(pod)}`)]
+    .filter(([, sharing]) => sharing.every((pod) => leaseTermsOf(state, pod) !== null))
+    .map(([address]) => address);
+}
+
+/** The nodes whose addresses these changes may affect. Most changes of a pod or a Node affect none. */
+export const nodesWithChangedAddresses = memoizeLong((changes: readonly Change[]): readonly string[] => {
+  const names = new Set<string>();
+  for (const change of changes) {
+    const { resource, name } = splitKey(change.key);
+    if (resource === addressRecords) names.add(name);
+    if (resource === resources.nodes && changesPart(change, nodePart)) names.add(name);
+    if (resource !== resources.pods || !changesPart(change, podPart)) continue;
+    for (const pod of [change.previous, change.object]) names.add((pod as Partial<Pod> | null)?.spec?.nodeName ?? '');
+  }
+  names.delete('');
+  return [...names];
+});
+
+/** Whether a node has fallen silent, or has ceased to be. */
+export const changesSilence = memoizeLong((changes: readonly Change[]): boolean =>
+  changes.some(({ type, key, object, previous }) => {
+    if (splitKey(key).resource !== resources.nodes) return false;
+    const wasSilent = previous !== null && isSilentNode(previous as Node);
+    return wasSilent !== (type !== 'DELETED' && isSilentNode(object as Node));
+  }),
+);
+
+function changesPart<T extends KubeObject>({ type, object, previous }: Change, part: (of: T) => string): boolean {
+  return type === 'DELETED' || previous === null || part(previous as T) !== part(object as T);
+}
+
+const nodePart = (node: Node): string => `${node.spec?.podCIDR} ${owningPeer(node)} ${isSilentNode(node)}`;
+
+const podPart = (pod: Pod): string =>
+  `${pod.metadata.uid} ${pod.spec?.nodeName} ${addressOf(pod)} ${isEnded(pod)} ${isTerminating(pod)}`;
