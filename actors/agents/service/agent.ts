@@ -1,5 +1,6 @@
 // Runs the Service actor once the state is complete. Until then the kernel keeps the rules of the previous run.
 
+import { changesSilence } from '../../../cluster/state/pod-addresses.ts';
 import type { PeerServices } from '../../core/services.ts';
 import type { Agent, Reachability } from '../agent.ts';
 import { createServiceActor } from './machine.ts';
@@ -13,8 +14,9 @@ export function createServiceAgent(services: PeerServices, paths?: Reachability)
     start() {
       actor = createServiceActor(services, viewpoint);
     },
-    changes(concerns) {
+    changes(concerns, changes) {
       if (concerns.nodes.has(services.self.name) && viewpoint.zoneChanged()) actor?.reset();
+      else if (concerns.nodes.size > 0 && changesSilence(changes)) actor?.reset();
       else actor?.changes(concerns);
     },
     liveness(peer) {

@@ -10,6 +10,8 @@ export interface Candidate {
   readonly backend: Backend;
   readonly ready: boolean;
   readonly zone: string | undefined;
+  /** It is neither ready nor draining, and gets connections only because no other endpoint does. */
+  readonly isFallback: boolean;
 }
 
 export type Preference = (candidate: Candidate) => boolean;
@@ -41,7 +43,7 @@ function endpointsOf(port: ServicePort, slices: readonly EndpointSlice[], withUn
       for (const ip of addresses.filter(isIpv4)) {
         const key = `${ip}:${target} ${nodeName}`;
         const backend = nodeName === undefined ? { ip, port: target } : { ip, port: target, node: nodeName };
-        if (ready || !found.has(key)) found.set(key, { backend, ready, zone });
+        if (ready || !found.has(key)) found.set(key, { backend, ready, zone, isFallback: withUnready });
       }
     }
   }

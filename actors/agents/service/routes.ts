@@ -52,11 +52,20 @@ export function routesOf(state: State, key: ObjectKey, from: Viewpoint = noNode)
     known = { of: slices, candidates, hosts: new Set(candidates.flat().map(({ backend }) => backend.node ?? backend.ip)) };
     made.set(service, known);
   }
-  const { candidates } = known;
+  const candidates = withoutStranded(known.candidates, service, from);
   const build = (): readonly Route[] => ports.map((port, at) => routeOf(service, port, candidates[at] ?? [], from));
-  const dependsOnNode = hasAny(known.hosts, from.down) || trafficDistribution !== undefined
+  const dependsOnNode = hasAny(known.hosts, from.down) || trafficDistribution !== undefined || candidates !== known.candidates
     || internalTrafficPolicy === 'Local' || externalTrafficPolicy === 'Local';
   return dependsOnNode ? build() : known.shared ??= build();
+}
+
+/** A fenced pod on a silent node is about to be replaced, so its clients had better fail at once than fill their pools. */
+function withoutStranded(byPort: Made['candidates'], { metadata }: Service, from: Viewpoint): Made['candidates'] {
+  const isStranded = ({ isFallback, backend: { node, ip } }: Candidate): boolean =>
+    isFallback && node !== undefined && from.stranded?.(node).includes(`${metadata.namespace}/${ip}`) === true;
+  // Either all of a port's candidates are a fallback, or none is.
+  if (!byPort.some((candidates) => candidates[0]?.isFallback === true && candidates.some(isStranded))) return byPort;
+  return byPort.map((candidates) => candidates.filter((candidate) => !isStranded(candidate)));
 }
 
 function hasAny(hosts: ReadonlySet<string>, down: Viewpoint['down']): boolean {

@@ -2,12 +2,14 @@
 
 import { objectKey } from '../../../cluster/ids.ts';
 import type { PeerId } from '../../../cluster/ids.ts';
+import { memoize } from '../../../cluster/memoize.ts';
 import { checksIn } from '../../../cluster/objects/records/node-checks.ts';
 import { internalAddress, zoneLabel } from '../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import type { Liveness } from '../../../cluster/protocol/gossip.ts';
 import { nodesOfPeer } from '../../../cluster/state/node-index.ts';
+import { strandedAddresses } from '../../../cluster/state/pod-addresses.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../core/services.ts';
 import type { Reachability } from '../agent.ts';
@@ -20,6 +22,8 @@ export interface Viewpoint {
    * whose pods this one can't reach counts as dead.
    */
   readonly down: ReadonlyMap<string, Liveness>;
+  /** The addresses of a node's fenced pods while it is silent, as `namespace/ip`. */
+  stranded?(node: string): readonly string[];
 }
 
 export interface ViewpointTracker {
@@ -57,7 +61,8 @@ export function trackViewpoint(services: PeerServices, paths?: Reachability): Vi
   return {
     current() {
       zone = ownZone();
-      return { node: name, zone, down: downNodes() };
+      const stranded = memoize((node: string) => strandedAddresses(services.state(), node, services.self.isWorker));
+      return { node: name, zone, down: downNodes(), stranded };
     },
     updateLiveness(peer) {
       const { status, stranger, beat } = services.liveness(peer);

@@ -1,11 +1,11 @@
 // Checks that pod addresses are unique and that Services send traffic only to pods that are ready for it.
 
-import { splitKey } from '../../../../cluster/ids.ts';
+import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import { resources, serviceNameLabel } from '../../../../cluster/objects/objects.ts';
 import type { EndpointSlice, Node } from '../../../../cluster/objects/types.ts';
 import type { SandboxFact } from '../../../../cluster/ports/containers.ts';
 import type { Route } from '../../../../cluster/ports/traffic.ts';
-import { list } from '../../../../cluster/state/query.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
 import type { Report } from '../oracle.ts';
@@ -51,15 +51,24 @@ export function sharedAddress(
   return null;
 }
 
+function fallsBack(state: State, { namespace = '', labels }: EndpointSlice['metadata']): boolean {
+  const service = get(state, objectKey(resources.services, namespace, labels?.[serviceNameLabel] ?? ''));
+  return service?.metadata.annotations?.['shoal.dev/unready-fallback'] === 'true';
+}
+
 /**
- * Names a backend that is neither ready nor draining in the state of the peer that routes to it, or returns null.
+ * Names a backend that is neither ready nor draining in the state of the peer that routes to it, or returns null. A
+ * Service may ask for a fallback to unready pods.
  * `counted-as-is` checks the other half: that an endpoint is ready only if its pod was.
  */
 export function unreadyBackend(state: State, routes: readonly Route[]): string | null {
   const allowed = new Set<string>();
   for (const { metadata, endpoints = [] } of list<EndpointSlice>(state, resources.endpointSlices)) {
+    const hasFallback = fallsBack(state, metadata);
     for (const { addresses, conditions } of endpoints) {
-      if (conditions?.ready === false && !(conditions.serving === true && conditions.terminating === true)) continue;
+      const isDraining = conditions?.serving === true && conditions.terminating === true;
+      const isFallback = hasFallback && conditions?.terminating !== true;
+      if (conditions?.ready === false && !isDraining && !isFallback) continue;
       for (const ip of addresses) allowed.add(`${metadata.namespace}/${metadata.labels?.[serviceNameLabel]} ${ip}`);
     }
   }
