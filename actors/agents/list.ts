@@ -4,6 +4,7 @@ import { createRecorder } from '../core/recorder.ts';
 import type { Recorder } from '../core/recorder.ts';
 import type { PeerServices } from '../core/services.ts';
 import type { AgentDefinition } from './agent.ts';
+import { createConnectionAgent } from './connections/agent.ts';
 import { createDnsAgent } from './dns/agent.ts';
 import { createFailureReport } from './failure-report.ts';
 import { createFencingAgent } from './fencing/agent.ts';
@@ -32,6 +33,7 @@ export const agentList = {
   dns: { create: createDnsAgent },
   'pod-network': { create: createPodNetworkAgent },
   services: { create: createServiceAgent },
+  connections: { create: createConnectionAgent },
   reclaimer: { create: createReclaimer },
   'claim-meter': { create: createClaimMeter },
   images: { create: createImageAgent },

@@ -1,6 +1,7 @@
 // The port for the pod network: this node's subnet, routes to other nodes, host ports and network policies.
 
 import type { NodeIpv6 } from '../objects/network/node-ipv6.ts';
+import type { AddressRange } from '../objects/values/address-ranges.ts';
 import type { Subnet } from '../objects/values/ipv4.ts';
 import type { NetworkAccess } from '../objects/network/network-access.ts';
 import type { NetworkConfig } from '../objects/network/network-config.ts';
@@ -25,6 +26,15 @@ export interface PodNetworkPort {
   listeningPorts?(): readonly string[] | null;
   /** Null until it is known, and while IPv6 is off. */
   ipv6?(): NodeIpv6 | null;
+  /** Absent where the peer can't program the kernel. */
+  readonly connections?: ConnectionsPort;
+}
+
+export interface ConnectionsPort {
+  /** Ends this node's TCP connections with these pod addresses, direct or through a Service. Later ones are left alone. */
+  end(lost: readonly AddressRange[]): void;
+  /** Answers packets to these pod addresses with a reset. Replaces the previous list. */
+  refuse(ips: readonly string[]): void;
 }
 
 export interface NetworkPlan {

@@ -6,17 +6,18 @@
 import { join } from 'node:path';
 import { sameContent } from '../../cluster/canonical.ts';
 import { podNetworkLimits } from '../../cluster/limits/pod-network.ts';
-import { isLoopback } from '../../cluster/objects/values/ipv4.ts';
+import { isIpv4, isLoopback } from '../../cluster/objects/values/ipv4.ts';
 import type { NetworkConfig } from '../../cluster/objects/network/network-config.ts';
 import { probeAddress } from '../../cluster/objects/network/node-network.ts';
 import type { Route, TrafficPort } from '../../cluster/ports.ts';
 import type { NetworkPlan, PodNetworkPort } from '../../cluster/ports/pod-network.ts';
+import { createConnectionEnder } from './connections.ts';
 import type { EngineReach } from './engine-reach.ts';
 import type { Bridge } from './podnetwork/bridge.ts';
 import { markRunning } from './podnetwork/cleanup.ts';
 import { isLinuxRoot, succeeds } from '../host/command.ts';
 import { hostAddresses, readRoutes } from './podnetwork/host.ts';
-import { hostAddresses as reachableAddresses } from '../host/interfaces.ts';
+import { hostAddresses as reachableAddresses, labelledAddresses } from '../host/interfaces.ts';
 import { replacingInBackground } from '../host/replace-file.ts';
 import { openLeases } from './podnetwork/leases.ts';
 import type { Leases } from './podnetwork/leases.ts';
@@ -95,6 +96,20 @@ export function createTraffic(options: TrafficOptions): Traffic {
   const withDeparted = rememberIsolation();
   // The relay binds its ports, so it can't take one that is in use.
   const listening = kernel === null || onLoopback ? null : watchListeners(update, warn);
+  let refused: readonly string[] = [];
+  const ender = createConnectionEnder(() => ({
+    podSubnet: leases === null ? null : kernel?.bridge?.subnet ?? plan.self?.subnet ?? null,
+    ipv6Prefix: plan.ipv6?.prefix ?? null,
+    hostAddresses: new Set(labelledAddresses().map(({ address }) => address)),
+    nodes: plan.nodes,
+    routes: kernel?.hostRoutes ?? [],
+  }), warn);
+
+  function refuse(ips: readonly string[]): void {
+    if (sameContent(ips, refused)) return;
+    refused = ips.filter(isIpv4);
+    update();
+  }
 
   function update(): void {
     if (given === null) return;
@@ -114,7 +129,7 @@ export function createTraffic(options: TrafficOptions): Traffic {
     const listeners = contestedListeners(routes, pods, claims);
     const guarded = withDeparted(pods, probeAddress(plan.self?.subnet ?? null));
     const ipv6Ports = listening?.ipv6Ports() ?? [];
-    kernel?.apply({ plan, routes, pods: guarded, bridged: leases !== null, listeners, ipv6Ports, shortcuts });
+    kernel?.apply({ plan, routes, pods: guarded, bridged: leases !== null, listeners, ipv6Ports, shortcuts, refused });
     const relayed = relayedRoutes(relayAddress, routes, pods);
     proxy.apply(isLoopback(relayAddress) ? relayed : forAllowedClients(relayed, plan));
     serveHealthChecks(routes);
@@ -145,6 +160,7 @@ export function createTraffic(options: TrafficOptions): Traffic {
     bridge: () => kernel?.bridge ?? null,
     usesBridge: () => leases !== null,
     podAt: (ip) => podUids.get(ip),
+    ...kernel === null ? {} : { connections: { end: ender.end, refuse } },
     ...listening === null ? {} : {
       listeningPorts: () => reportedPorts(listening.current(), plan.self?.address ?? hostIP, given ?? []),
     },
@@ -157,11 +173,14 @@ export function createTraffic(options: TrafficOptions): Traffic {
         return kernel.rulesLoaded();
       };
       return createSandboxNetwork(leases, {
-        subnet: () => plan.self?.subnet ?? null, bridgeFor: (uid) => kernel.bridgeFor(uid), loadRules,
+        subnet: () => plan.self?.subnet ?? null, bridgeFor: (uid) => kernel.bridgeFor(uid), loadRules, track: ender.track,
       });
     },
     onGateway: (listener) => void gatewayListeners.push(listener),
     async close() {
+      ender.close();
+      // A stopped peer would not learn that these addresses are in use again.
+      refused = [];
       given = given?.map((route) => withoutOwnApi(route, hostIP)) ?? null;
       update();
       given = null;

@@ -10,7 +10,7 @@ import { findingsOf } from './finding.ts';
 import type { Finding } from './finding.ts';
 import { checkFirewall } from './firewall.ts';
 import { localHost } from './host.ts';
-import { backendFor, checkPathMtu, checkWireguard, podRangeOf } from './pod-network.ts';
+import { backendFor, checkPathMtu, checkSockets, checkWireguard, podRangeOf } from './pod-network.ts';
 import { checkReplicatedVolumes, storePorts } from './replicated-volumes.ts';
 import { checkCgroups, checkClock, checkModules, checkRouteManager, checkTools } from './system.ts';
 import { neededPorts } from '../firewall/needs.ts';
@@ -33,6 +33,7 @@ export async function examine(dir: string, settings: Settings, member: string | 
     ? [
         checkTools(localHost),
         checkModules(localHost),
+        checkSockets(),
         checkWireguard(localHost, await backendFor(dir, settings)),
         checkReplicatedVolumes(dir, localHost),
         checkFirewall(localHost, { tcpPorts: [...ports('tcp'), ...storePorts(dir)], udpPorts: ports('udp'), podRange }),

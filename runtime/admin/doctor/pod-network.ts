@@ -2,6 +2,7 @@
 
 import type { PeerStatus } from '../../../actors/member/status/status.ts';
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
+import { messageOf } from '../../../cluster/error-message.ts';
 import { isLoopback } from '../../../cluster/objects/values/ipv4.ts';
 import {
   defaultNetworkConfig,
@@ -13,6 +14,7 @@ import type { NetworkBackend } from '../../../cluster/objects/network/network-co
 import type { ConfigMap } from '../../../cluster/objects/types.ts';
 import { openLocalClient } from '../../client/requests.ts';
 import { deviceOf } from '../../host/interfaces.ts';
+import { canEndSockets } from '../../network/connections/sockets.ts';
 import { vxlanOverhead } from '../../network/podnetwork/topology.ts';
 import { initialNetworkConfig } from '../../peer/network-settings.ts';
 import type { Settings } from '../../peer/settings.ts';
@@ -65,6 +67,21 @@ export async function checkWireguard(host: Host, backend: NetworkBackend | undef
       'install the package wireguard-go, or a kernel with the module wireguard',
     ),
   ];
+}
+
+/** Whether clients on this machine can be told at once that their server's pod is gone. */
+export async function checkSockets(tryEnding: () => Promise<boolean> = canEndSockets): Promise<Finding> {
+  const { ok, warn } = findingsOf('sockets');
+  const effect = "a client that is waiting for a lost pod's answer is not told, until it sends again";
+  try {
+    if (await tryEnding()) return ok('the kernel can end connections to lost pods');
+  } catch (error) {
+    return warn(`can't end sockets (${messageOf(error)}), so ${effect}`, 'install the package iproute2, which has ss');
+  }
+  return warn(
+    `the kernel can't end sockets, so ${effect}`,
+    'use a kernel with CONFIG_INET_DIAG_DESTROY and the module tcp_diag, or give clients a timeout or TCP keepalive',
+  );
 }
 
 /** The running cluster's, or else the flag's. */

@@ -7,7 +7,13 @@ import type { Host } from './host.ts';
 const tools = [
   { program: 'nft', flag: '--version', from: 'nftables', severity: 'fail', needs: 'Services and NetworkPolicies' },
   { program: 'ip', flag: '-V', from: 'iproute2', severity: 'fail', needs: 'pod addresses and routes' },
-  { program: 'conntrack', flag: '--version', from: 'conntrack', severity: 'warn', needs: 'UDP Services' },
+  {
+    program: 'conntrack',
+    flag: '--version',
+    from: 'conntrack',
+    severity: 'warn',
+    needs: 'UDP Services and the clients of lost pods',
+  },
 ] as const;
 
 export async function checkTools(host: Host): Promise<Finding[]> {

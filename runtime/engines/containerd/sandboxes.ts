@@ -3,6 +3,7 @@
 import { rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { SandboxFact, SandboxSpec } from '../../../cluster/ports.ts';
+import { openNetworkNamespace } from '../shared/container-process.ts';
 import { messageOf } from '../shared/errors.ts';
 import { podLabels, podOf } from '../shared/labels.ts';
 import type { Labels } from '../shared/labels.ts';
@@ -96,9 +97,11 @@ export class Sandboxes {
       const [bridge] = await Promise.all([network.prepare(lease), ensureCni(this.#cri, daemon)]);
       const networkLabels = { [label.podIP]: ip, [label.hostname]: spec.hostname };
       const target = spec.isOffline === true ? { ...bridge, name: '-' } : bridge;
-      return await withLink(target, { ...lease, dockerResolver: spec.dockerResolver }, () =>
+      const fact = await withLink(target, { ...lease, dockerResolver: spec.dockerResolver }, () =>
         this.#run(spec, { ...labels, ...networkLabels, ...users }),
       );
+      this.#track(fact.id, ip);
+      return fact;
     } finally {
       this.#reserved.delete(ip);
     }
@@ -144,7 +147,17 @@ export class Sandboxes {
   async adopt(sandbox: Sandbox): Promise<SandboxFact> {
     const fact = this.factOf(sandbox);
     const lease = fact.running ? leaseOf(sandbox) : null;
-    return lease !== null && this.#options.network?.adopt(lease) === false ? this.stop(sandbox.id) : fact;
+    if (lease === null) return fact;
+    if (this.#options.network?.adopt(lease) === false) return this.stop(sandbox.id);
+    this.#track(sandbox.id, lease.ip);
+    return fact;
+  }
+
+  #track(id: string, ip: string): void {
+    this.#options.network?.track(ip, async () => {
+      const pid = await nullIfGone(sandboxPid(this.#cri, id));
+      return pid === null ? null : openNetworkNamespace(pid, id);
+    });
   }
 
   factOf({ id, state, createdAtNs, labels }: Sandbox): SandboxFact {
@@ -201,6 +214,12 @@ export class Sandboxes {
       throw messageOf(error).includes('sandbox image') ? new Error(`${messageOf(error)}; ${advice}`) : error;
     }
   }
+}
+
+/** Null if the sandbox doesn't run. */
+export async function sandboxPid(cri: CriClient, id: string): Promise<number | null> {
+  const { info } = await cri.call('PodSandboxStatus', { id, verbose: true });
+  return (JSON.parse(info['info'] ?? '{}') as { pid?: number }).pid || null;
 }
 
 function leaseOf({ labels }: Sandbox): { uid: string; ip: string } | null {

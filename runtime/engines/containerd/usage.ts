@@ -12,6 +12,7 @@ import { filesOf } from './containers.ts';
 import { readDaemonConfig } from './daemon-config.ts';
 import { label } from './labels.ts';
 import { sandboxReady } from './messages.ts';
+import { sandboxPid } from './sandboxes.ts';
 import type { Stats } from './messages.ts';
 import { withResidentMemory } from '../shared/resident-memory.ts';
 
@@ -32,8 +33,7 @@ export async function containerdUsage(cri: CriClient, owner: string, detailed = 
   const sandboxes = [];
   for (const { id, state, labels } of detailed ? (await cri.call('ListPodSandbox', { filter })).sandboxes : []) {
     if (state !== sandboxReady || labels[label.podIP] === undefined) continue;
-    const status = await cri.call('PodSandboxStatus', { id, verbose: true }).catch(() => null);
-    const { pid } = JSON.parse(status?.info['info'] ?? '{}') as { pid?: number };
+    const pid = await sandboxPid(cri, id).catch(() => null);
     if (pid) sandboxes.push({ id, interfaces: await interfacesOf(pid) });
   }
   return { machine: machineUsage(), containers: await withResidentMemory(containers), ...(detailed && { sandboxes }) };

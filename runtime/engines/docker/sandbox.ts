@@ -13,7 +13,7 @@ import { containerName, sandboxFact } from './facts.ts';
 import { label, podLabels } from '../shared/labels.ts';
 import { createOrAdopt, ignoring, startIfStopped } from './idempotent.ts';
 import { allowedScore, sandboxScore } from '../../host/oom-score.ts';
-import { isInside } from '../shared/container-process.ts';
+import { isInside, openNetworkNamespace } from '../shared/container-process.ts';
 import { setNetworkSysctls, splitSysctls } from './sysctls.ts';
 import type { Sysctls } from './sysctls.ts';
 import { createPodCgroup, podCgroupPath } from '../shared/pod-cgroup.ts';
@@ -134,6 +134,7 @@ async function attach({ docker, network }: SandboxHost, info: Dockerode.Containe
       uid: labels[label.podUid] ?? '',
       ...(resolverLabel in labels && { dockerResolver: true }),
     });
+    network.track(ip, () => openNetworkNamespace(pid, id));
     const sysctls = labels[sysctlsLabel];
     // Once the pod has containers they were set, and a privileged one may have changed them since.
     if (sysctls !== undefined && (await isEmpty(docker, id)))

@@ -1,6 +1,8 @@
 // Checks a pid that an engine reports before it is signalled or its namespaces are entered.
 
 import { readFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import type { FileHandle } from 'node:fs/promises';
 
 /** Whether that number is, on this machine, a process of the container: the engine may be elsewhere. */
 export function isInside(pid: number, container: string): boolean {
@@ -9,4 +11,15 @@ export function isInside(pid: number, container: string): boolean {
   } catch {
     return false;
   }
+}
+
+/**
+ * Null unless the process is still the container's. The check comes after the namespace is open, so a number that another
+ * process takes over can't lead into that one's.
+ */
+export async function openNetworkNamespace(pid: number, container: string): Promise<FileHandle | null> {
+  const namespace = await open(`/proc/${pid}/ns/net`).catch(() => null);
+  if (namespace === null || isInside(pid, container)) return namespace;
+  await namespace.close();
+  return null;
 }

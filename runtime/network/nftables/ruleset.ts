@@ -41,6 +41,8 @@ export interface RulesetInput {
   /** Load balancers' floating addresses. They lead to their Service, and to nothing else on the host that holds them. */
   readonly balancerIPs?: readonly string[] | undefined;
   readonly shortcuts?: Shortcuts | undefined;
+  /** Pod addresses that are gone, on nodes that can't say so themselves. */
+  readonly refused?: readonly string[] | undefined;
   /** Set if the pods have IPv6. */
   readonly ipv6Prefix?: string | undefined;
 }
@@ -63,6 +65,7 @@ export function ruleset(input: RulesetInput): readonly TableObject[] {
     ),
     ...serviceObjects(routes),
     ...(input.balancerIPs === undefined ? [] : [set('balancer-ips', 'ipv4_addr', input.balancerIPs)]),
+    set('lost-pods', 'ipv4_addr', input.refused ?? []),
     ...podObjects(pods),
     ...natChains(input),
     ...filterChains(input),
@@ -156,10 +159,13 @@ function natChains(input: RulesetInput): readonly TableObject[] {
   ];
 }
 
-function filterChains({ hasTunnel, balancerIPs, access = defaultNetworkAccess }: RulesetInput): readonly TableObject[] {
+function filterChains(input: RulesetInput): readonly TableObject[] {
+  const { hasTunnel, balancerIPs, refused = [], access = defaultNetworkAccess } = input;
   // The cluster's DNS servers are not pods, so no policy could select them.
   const allowDns = `ip daddr @gateways meta l4proto { tcp, udp } th dport { 53, ${dnsServerPort} } accept`;
   const start = [
+    // Every packet passes this rule, so it is there only while it is needed.
+    ...(refused.length > 0 ? ['ip daddr @lost-pods ct direction original goto refuse'] : []),
     'ct state established,related accept',
     // A packet that still has a Service's address after NAT has no endpoint to go to.
     'ct state new ip daddr @cluster-ips goto refuse',

@@ -1,5 +1,6 @@
 // What a container runtime needs to put its sandboxes on the pod network.
 
+import type { FileHandle } from 'node:fs/promises';
 import { contains } from '../../../cluster/objects/values/ipv4.ts';
 import type { Subnet } from '../../../cluster/objects/values/ipv4.ts';
 import { connect, isConnected } from './bridge.ts';
@@ -17,7 +18,12 @@ export interface SandboxNetwork {
   prepare(lease: Lease): Promise<Bridge>;
   /** Records the address of such a sandbox. False if it no longer belongs to this node. */
   adopt(lease: Lease): boolean;
+  /** Says how to enter the running sandbox at an address, so that its connections to lost pods can be ended. */
+  track(ip: string, open: OpenNamespace): void;
 }
+
+/** Opens a sandbox's network namespace. Null if the sandbox is gone. */
+export type OpenNamespace = () => Promise<FileHandle | null>;
 
 export interface RunningSandbox extends Lease {
   readonly id: string;
@@ -32,6 +38,7 @@ export interface BridgeKeeper {
   bridgeFor(uid: string | null): Promise<Bridge | null>;
   /** Loads the rules for the current leases, or rejects. */
   loadRules(): Promise<void>;
+  readonly track?: SandboxNetwork['track'];
 }
 
 const outsideSubnet = (ip: string): Error => new Error(`${ip} is not in this node's pod subnet`);
@@ -66,6 +73,7 @@ export function createSandboxNetwork(leases: Leases, keeper: BridgeKeeper): Sand
   return {
     prepare,
     adopt,
+    track: (ip, open) => keeper.track?.(ip, open),
     settled: () => keeper.bridgeFor(null).catch(() => null),
     async allocate(uid, inUse) {
       const bridge = await keeper.bridgeFor(uid);

@@ -2,7 +2,7 @@
 //
 // NAT is decided by a flow's first packet. A steady UDP client would stay with a removed endpoint forever, or
 // with none if it started before the rule existed. A TCP client would keep sending its SYN to a dead node.
-// Established TCP connections are never touched.
+// Established TCP connections are left to `../connections.ts`.
 
 import { isLoopback } from '../../../cluster/objects/values/ipv4.ts';
 import { memoize } from '../../../cluster/memoize.ts';

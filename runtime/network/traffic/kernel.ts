@@ -48,6 +48,8 @@ export interface Wanted {
   /** The TCP ports that programs on the host listen on over IPv6. */
   readonly ipv6Ports?: readonly number[];
   readonly shortcuts?: Shortcuts;
+  /** Lost pod addresses, to which connections are refused. */
+  readonly refused?: readonly string[];
 }
 
 export interface KernelOptions {
@@ -315,6 +317,7 @@ export class Kernel {
       senders: this.#senders,
       balancerIPs,
       shortcuts: wanted.shortcuts,
+      refused: wanted.refused,
       ipv6Prefix: this.#ipv6.prefix(),
     };
     await this.#step('keep pods from evading NetworkPolicies (does the kernel have nf_tables_bridge?)', () =>

@@ -1,6 +1,7 @@
 // The pod network port of the simulator: a node's plan, and the addresses that it hands out.
 
 import { formatAddress, parseAddress, subnetAround } from '../../../cluster/objects/values/ipv4.ts';
+import { mergeRanges, rangesContain } from '../../../cluster/objects/values/address-ranges.ts';
 import { defaultNetworkConfig, networkConfigObject } from '../../../cluster/objects/network/network-config.ts';
 import type { Lan } from '../../../cluster/objects/network/node-lans.ts';
 import type { WireguardHost } from '../../../cluster/objects/network/node-wireguard.ts';
@@ -16,7 +17,14 @@ export interface SimPodNetwork {
    * a new address, which is the harder case for the kubelet and the endpoints.
    */
   allocate(inUse: ReadonlySet<string>): string | null;
+  /** Opens a connection from this node to a pod's address. Like a socket, it outlives the peer. */
+  connect(ip: string): SimConnection;
   powerOff(): void;
+}
+
+export interface SimConnection {
+  readonly ip: string;
+  state: 'open' | 'ended' | 'refused';
 }
 
 /** Has room for 16,384 nodes. */
@@ -31,6 +39,17 @@ const onRealHost = { usesBridge: () => true, listeningPorts: () => ['22/TCP', '6
 export function createSimPodNetwork(hasHost = false): SimPodNetwork {
   let plan: NetworkPlan | null = null,
     next = 0;
+  let refused: readonly string[] = [];
+  const open = new Set<SimConnection>();
+
+  function end(isLost: (ip: string) => boolean): void {
+    for (const connection of open) {
+      if (!isLost(connection.ip)) continue;
+      connection.state = 'ended';
+      open.delete(connection);
+    }
+  }
+
   return {
     port: {
       configure(given) {
@@ -38,6 +57,15 @@ export function createSimPodNetwork(hasHost = false): SimPodNetwork {
       },
       lans: () => lansIn(plan),
       wireguard: () => wireguardIn(plan),
+      connections: {
+        end(lost) {
+          const merged = open.size === 0 ? [] : mergeRanges(lost);
+          end((ip) => rangesContain(merged, ip));
+        },
+        refuse(ips) {
+          refused = ips;
+        },
+      },
       ...(hasHost && onRealHost),
     },
     plan: () => plan,
@@ -51,8 +79,15 @@ export function createSimPodNetwork(hasHost = false): SimPodNetwork {
       }
       return null;
     },
+    connect(ip) {
+      const connection: SimConnection = { ip, state: refused.includes(ip) ? 'refused' : 'open' };
+      if (connection.state === 'open') open.add(connection);
+      return connection;
+    },
     powerOff() {
       plan = null;
+      refused = [];
+      end(() => true);
     },
   };
 }

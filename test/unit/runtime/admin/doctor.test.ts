@@ -9,7 +9,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { judgeDisk } from '../../../../runtime/admin/doctor/disk.ts';
 import { checkFirewall } from '../../../../runtime/admin/doctor/firewall.ts';
-import { checkWireguard } from '../../../../runtime/admin/doctor/pod-network.ts';
+import { checkSockets, checkWireguard } from '../../../../runtime/admin/doctor/pod-network.ts';
 import { checkReplicatedVolumes } from '../../../../runtime/admin/doctor/replicated-volumes.ts';
 import {
   checkCgroups,
@@ -151,6 +151,16 @@ test('the command reads --config, reports a busy port as JSON, exits with 1 and 
     server.close();
     rmSync(dir, { recursive: true });
   }
+});
+
+test("the doctor says where sockets can't be ended, and why", async () => {
+  assert.is((await checkSockets(async () => true)).status, 'ok');
+  const [kernel, tool] = await Promise.all([
+    checkSockets(async () => false),
+    checkSockets(() => Promise.reject(new Error('ss: not found'))),
+  ]);
+  assert.match(`${kernel.status} ${kernel.fix}`, /^warn .*CONFIG_INET_DIAG_DESTROY/);
+  assert.match(`${tool.status} ${tool.message} ${tool.fix}`, /^warn .*ss: not found.*iproute2/);
 });
 
 test.run();

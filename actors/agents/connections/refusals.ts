@@ -1,0 +1,78 @@
+// Keeps the list of lost addresses to which this node refuses connections.
+//
+// A client whose connection was ended connects again at once, often to the address that it has cached. On a live node
+// that fails within seconds, but towards a silent or deleted one it would wait for minutes.
+
+import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
+import type { Subnet } from '../../../cluster/objects/values/ipv4.ts';
+import type { NodeAddresses } from '../../../cluster/state/pod-addresses.ts';
+import type { PeerServices } from '../../core/services.ts';
+import { presentHolders } from './lost-addresses.ts';
+
+export interface Refusals {
+  add(subnet: Subnet, ips: readonly string[]): void;
+  /** Stops refusing what may be in use on that node again. */
+  review(addresses: NodeAddresses, isOwn: boolean): void;
+  /** Passes the list on if it has changed. */
+  publish(): void;
+  stop(): void;
+}
+
+interface Refused {
+  readonly ips: readonly string[];
+  readonly untilMs: number;
+}
+
+export function createRefusals(
+  { clock, nowMs }: Pick<PeerServices, 'clock' | 'nowMs'>,
+  refuse: (ips: readonly string[]) => void,
+): Refusals {
+  /** By the subnet's first address, in the order in which they expire. */
+  const bySubnet = new Map<number, Refused>();
+  /** At first the port may still have the list of an agent that has failed. */
+  let hasChanged = true;
+  let timer: unknown;
+
+  function stop(): void {
+    if (timer !== undefined) clock.clearTimeout(timer);
+    timer = undefined;
+  }
+
+  function expire(): void {
+    for (const [base, { untilMs }] of bySubnet) if (untilMs <= nowMs()) bySubnet.delete(base);
+    hasChanged = true;
+    publish();
+  }
+
+  function publish(): void {
+    if (!hasChanged) return;
+    hasChanged = false;
+    refuse([...bySubnet.values()].flatMap(({ ips }) => ips).sort());
+    stop();
+    const [next] = bySubnet.values();
+    if (next !== undefined) timer = clock.setTimeout(expire, Math.max(1, next.untilMs - nowMs()));
+  }
+
+  return {
+    publish,
+    stop,
+    add({ base }, added) {
+      if (added.length === 0) return;
+      const ips = [...new Set([...(bySubnet.get(base)?.ips ?? []), ...added])];
+      bySubnet.delete(base);
+      if (bySubnet.size >= podNetworkLimits.refusedSubnetsMax) return;
+      bySubnet.set(base, { ips, untilMs: nowMs() + podNetworkLimits.refuseLostMs });
+      hasChanged = true;
+    },
+    review(addresses, isOwn) {
+      const { base } = addresses.subnet;
+      const refused = bySubnet.get(base);
+      if (refused === undefined) return;
+      const held = new Set(presentHolders(addresses, isOwn).map(([ip]) => ip));
+      const ips = addresses.isSilent && !isOwn ? refused.ips.filter((ip) => !held.has(ip)) : [];
+      hasChanged ||= ips.length < refused.ips.length;
+      if (ips.length === 0) bySubnet.delete(base);
+      else bySubnet.set(base, { ...refused, ips });
+    },
+  };
+}

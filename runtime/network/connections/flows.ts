@@ -1,0 +1,60 @@
+// Reads TCP connections from the kernel's connection table, which knows the pod behind each Service address.
+
+import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
+import { runTool } from '../../host/command.ts';
+
+export type Family = 'ipv4' | 'ipv6';
+
+export interface Address {
+  readonly ip: string;
+  readonly port: number;
+}
+
+/** A connection as one of its ends sees it. */
+export interface SocketPair {
+  readonly local: Address;
+  readonly peer: Address;
+}
+
+/** With NAT, each end sees other addresses. */
+export interface Flow {
+  readonly client: SocketPair;
+  readonly server: SocketPair;
+}
+
+/** The table may have a million entries, so `grep` keeps all but a few from the peer's thread. */
+const listScript = [
+  'family=$1; shift',
+  '{ conntrack -L -f "$family" -p tcp || echo failed; } | grep -v -e " TIME_WAIT " -e " CLOSE " | grep -F -e failed "$@"',
+  '[ $? -le 1 ]',
+].join('; ');
+
+/** The open connections that have an end whose address starts with one of the texts. A space ends an address. */
+export async function listFlows(family: Family, prefixes: readonly string[]): Promise<Flow[]> {
+  const wanted = prefixes.length > podNetworkLimits.flowFiltersMax ? [''] : prefixes;
+  const patterns = wanted.flatMap((prefix) => ['-e', `src=${prefix}`]);
+  const { ok, output, error } = await runTool('sh', ['-c', listScript, 'sh', family, ...patterns]);
+  if (!ok || output.endsWith('failed')) throw new Error(error.split('\n')[0] || 'conntrack failed');
+  return parseFlows(output);
+}
+
+const tuple = String.raw`src=([\da-f.:]+) dst=([\da-f.:]+) sport=(\d+) dport=(\d+)`;
+const entryPattern = new RegExp(`^tcp .*? ${tuple} .*?${tuple}\\b`, 'gm');
+
+export function parseFlows(listing: string): Flow[] {
+  const pairOf = ([source = '', destination = '', sourcePort, destinationPort]: readonly string[]): SocketPair => ({
+    local: { ip: source, port: Number(sourcePort) },
+    peer: { ip: destination, port: Number(destinationPort) },
+  });
+  return [...listing.matchAll(entryPattern)].map((match) => ({
+    client: pairOf(match.slice(1, 5)),
+    server: pairOf(match.slice(5, 9)),
+  }));
+}
+
+/** The client's next packet then counts as a new connection, which whoever gets it resets. */
+export async function forgetFlowsTo(ip: string): Promise<void> {
+  const family: Family = ip.includes(':') ? 'ipv6' : 'ipv4';
+  // This fails if the entries have expired in the meantime.
+  await runTool('sh', ['-c', 'conntrack -D -f "$1" -p tcp --reply-src "$2" >/dev/null', 'sh', family, ip]);
+}

@@ -1,0 +1,124 @@
+// Which connections members and workers end when a pod or its node is lost, and which they keep.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { clusterWithWorkers, core } from '../workers.ts';
+import { accepted, isReady } from '../world.ts';
+
+const [member, server, worker] = [1, 3, 4];
+const others = [1, 2, 4];
+
+/** A fenced database behind a Service that falls back to unready pods, and a pod that no Service selects. */
+function site() {
+  const scene = clusterWithWorkers({ workers: 1 });
+  const labels = { app: 'db' };
+  const preference = {
+    matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: [`peer-${server}`] }],
+  };
+  scene.create('/apis/apps/v1/namespaces/default/statefulsets', {
+    metadata: { name: 'db' },
+    spec: {
+      selector: { matchLabels: labels },
+      template: {
+        metadata: { labels, annotations: { 'shoal.dev/fenced-failover-seconds': '20' } },
+        spec: {
+          affinity: {
+            nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference }] },
+          },
+          containers: [{ name: 'db', image: 'shoal/db:1' }],
+        },
+      },
+    },
+  });
+  const bare = scene.run('bare', server).status.podIP;
+  const db = () => scene.pods().find((pod) => pod.metadata.name === 'db-0');
+  scene.until('a ready database', () => db() !== undefined && isReady(db()), 30_000);
+  assert.is(db().spec.nodeName, `peer-${server}`);
+  const connect = (ip) => [member, worker].map((number) => scene.world.machine(number).podNetwork.connect(ip));
+  const cut = (forMs) => scene.strike({ kind: 'partition', a: [server], b: others, direction: 'both', forMs });
+  const isSilent = () => scene.node(server).status.conditions.some(({ status }) => status === 'Unknown');
+  scene.pass(1_000);
+  return { scene, bare, db, connect, cut, isSilent };
+}
+
+const states = (connections) => connections.map(({ state }) => state).join(' ');
+const remove = (scene, name) => accepted(scene.call(2, 'DELETE', `${core}/pods/${name}`), 200);
+
+test("a failover ends the connections to the fenced pod, and refuses new ones until its node's return", () => {
+  const { scene, bare, db, connect, cut, isSilent } = site();
+  const { podIP } = db().status;
+  const toDatabase = connect(podIP);
+  const toBare = connect(bare);
+  cut(50_000);
+  scene.until('a silent node', isSilent, 15_000);
+  scene.pass(1_000);
+  assert.is(states(toDatabase), 'open open');
+  scene.until('the failover', () => db()?.status?.podIP !== podIP, 40_000);
+  scene.until('ended connections', () => states(toDatabase) === 'ended ended', 2_000);
+  assert.is(states(connect(podIP)), 'refused refused');
+  scene.until("the node's return", () => !isSilent(), 60_000);
+  scene.pass(1_000);
+  assert.is(states([...connect(podIP), ...toBare]), 'open open open open');
+});
+
+test('a short cut keeps all connections, and meanwhile the fallback skips only the fenced pod', () => {
+  const { scene, bare, db, connect, cut, isSilent } = site();
+  const annotations = { 'shoal.dev/unready-fallback': 'true' };
+  const services = { db: { app: 'db' }, bare: { app: 'bare' }, published: { app: 'db' } };
+  for (const [name, selector] of Object.entries(services)) {
+    const spec = { selector, ports: [{ port: 80 }], publishNotReadyAddresses: name === 'published' };
+    scene.create(`${core}/services`, { metadata: { name, annotations }, spec });
+  }
+  scene.pass(1_000);
+  const served = (number) =>
+    scene.world
+      .machine(number)
+      .traffic.routes()
+      .filter(({ name, backends }) => /^default\/.*:80$/.test(name) && backends.length > 0)
+      .map(({ name }) => name.slice('default/'.length, -':80'.length))
+      .join();
+  const serves = (names) => () => served(member) === names && served(worker) === names;
+  const connections = [...connect(db().status.podIP), ...connect(bare)];
+  assert.ok(serves('bare,db,published')());
+  cut(9_000);
+  scene.until('a silent node', isSilent, 9_000);
+  scene.until('no route to the fenced pod', serves('bare,published'), 2_000);
+  scene.until('the route again', serves('bare,db,published'), 20_000);
+  scene.pass(30_000);
+  assert.is(states(connections), 'open open open open');
+});
+
+test('a pod that is deleted on a silent node counts as gone, and is refused for a minute', () => {
+  const { scene, bare, connect, cut, isSilent } = site();
+  const connections = connect(bare);
+  cut(200_000);
+  scene.until('a silent node', isSilent, 15_000);
+  remove(scene, 'bare');
+  scene.until('ended connections', () => states(connections) === 'ended ended', 2_000);
+  assert.ok(scene.pods().some(({ metadata }) => metadata.name === 'bare'));
+  assert.is(states(connect(bare)), 'refused refused');
+  scene.pass(55_000);
+  assert.is(states(connect(bare)), 'refused refused');
+  scene.until('the end of the refusal', () => states(connect(bare)) === 'open open', 60_000);
+});
+
+for (const [how, fault] of [
+  ['down', { kind: 'crash', peers: [member, worker] }],
+  ['cut off', { kind: 'partition', a: [member, worker], b: [2, 3], direction: 'both' }],
+]) {
+  test(`a peer that was ${how} when a pod went ends the connections to it, and no others`, () => {
+    const { scene, bare, db, connect } = site();
+    const toBare = connect(bare);
+    const toDatabase = connect(db().status.podIP);
+    scene.strike({ ...fault, forMs: 20_000 });
+    scene.pass(6_000);
+    remove(scene, 'bare');
+    scene.until('the end of the pod', () => !scene.pods().some(({ metadata }) => metadata.name === 'bare'), 10_000);
+    assert.is(states(toBare), 'open open');
+    scene.until('ended connections', () => states(toBare) === 'ended ended', 60_000);
+    scene.pass(5_000);
+    assert.is(states(toDatabase), 'open open');
+  });
+}
+
+test.run();
