@@ -8,7 +8,7 @@ import { mergeRanges, rangeOfSubnet } from '../../cluster/objects/values/address
 import type { AddressRange } from '../../cluster/objects/values/address-ranges.ts';
 import { endingsOf, prefixesOf } from './connections/endings.ts';
 import type { Surroundings } from './connections/endings.ts';
-import { forgetFlowsTo, listFlows } from './connections/flows.ts';
+import { listFlows, resetFlowsTo } from './connections/flows.ts';
 import type { Flow, SocketPair } from './connections/flows.ts';
 import { endSockets } from './connections/sockets.ts';
 import type { OpenNamespace } from './podnetwork/sandboxes.ts';
@@ -29,10 +29,11 @@ export function createConnectionEnder(
   const sandboxes = new Map<string, OpenNamespace>();
   /** Sockets in sandboxes that the engine has yet to list, as after a restart of the peer. */
   const postponed = new Map<string, readonly SocketPair[]>();
-  const redirected = new Set<string>();
+  /** Lost addresses whose entries in the connection table have yet to be changed. */
+  const toReset = new Set<string>();
   let queued: readonly AddressRange[] = [];
   let isSweeping = false;
-  let isForgetting = false;
+  let isResetting = false;
   let isClosed = false;
 
   const complain = (error: unknown): void =>
@@ -63,8 +64,8 @@ export function createConnectionEnder(
     await endSockets(null, endings.onHost).catch(complain);
     for (const [ip, sockets] of endings.inPods) await endInPod(ip, sockets).catch(complain);
     // This comes last, because the resets of the ended sockets need the entries on their way.
-    for (const ip of endings.redirected) redirected.add(ip);
-    if (!isForgetting) void forgetRedirected();
+    for (const ip of endings.servers) toReset.add(ip);
+    if (!isResetting) void resetRemaining();
   }
 
   async function endInPod(ip: string, sockets: readonly SocketPair[]): Promise<void> {
@@ -77,14 +78,14 @@ export function createConnectionEnder(
     if (namespace !== null) await endSockets(namespace, sockets).finally(() => namespace.close());
   }
 
-  /** Each address takes a pass over the whole table, so this doesn't hold up the next sweep. */
-  async function forgetRedirected(): Promise<void> {
-    isForgetting = true;
-    for (const ip of redirected) {
-      redirected.delete(ip);
-      await forgetFlowsTo(ip);
+  /** Each address takes passes over the whole table, so this doesn't hold up the next sweep. */
+  async function resetRemaining(): Promise<void> {
+    isResetting = true;
+    for (const ip of toReset) {
+      toReset.delete(ip);
+      await resetFlowsTo(ip);
     }
-    isForgetting = false;
+    isResetting = false;
   }
 
   return {
@@ -103,7 +104,7 @@ export function createConnectionEnder(
     close() {
       isClosed = true;
       queued = [];
-      redirected.clear();
+      toReset.clear();
     },
   };
 }

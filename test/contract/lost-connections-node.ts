@@ -36,6 +36,7 @@ function echo(socket) {
 /** The real adapter, with one sandbox. */
 export async function serveTraffic(hostIP, dir) {
   const { createTraffic } = await import('../../runtime/network/traffic.ts');
+  const { resetFlowsTo } = await import('../../runtime/network/connections/flows.ts');
   const traffic = createTraffic({ owner: 'test', hostIP, log: console.error });
   const network = traffic.openBridge(dir);
   return serve({
@@ -44,6 +45,7 @@ export async function serveTraffic(hostIP, dir) {
     attach: network.attach,
     loaded: network.prepare,
     track: (ip, pid) => network.track(ip, () => open(`/proc/${pid}/ns/net`)),
+    resetFlowsTo,
     ...traffic.connections,
   });
 }

@@ -77,7 +77,7 @@ needingHosts(test, false)('connections to a lost address end, and those to its n
     const open = (client, name, ip, port = 80) =>
       client.call('connect', name, ip, port).then(() => client.sees(`${name} open`));
     // Java, for one, reaches IPv4 addresses through IPv6 sockets.
-    const doomed = { waiting: '10.96.0.5', sending: '10.96.0.5', direct: lost, mapped: `::ffff:${lost}` };
+    const doomed = { waiting: '10.96.0.5', sending: '10.96.0.5', direct: lost, idle: lost, mapped: `::ffff:${lost}` };
     const spared = { web: '10.96.0.6', neighbour: kept, node: far.ip };
     for (const client of [pod, host]) {
       await Promise.all(Object.entries({ ...doomed, ...spared }).map(([name, ip]) => open(client, name, ip)));
@@ -94,7 +94,8 @@ needingHosts(test, false)('connections to a lost address end, and those to its n
     const aborted = Object.keys(doomed).map((name) => `${name} ECONNABORTED`);
     await host.sees(...aborted);
     // The engine names the sandbox late, as after a restart of the peer. Until then only a client that sends is reset.
-    await pod.sees('sending ECONNRESET');
+    await pod.call('send', 'idle', 'lost');
+    await pod.sees('sending ECONNRESET', 'idle ECONNRESET');
     await peer.call('track', lease.ip, pod.pid);
     await pod.sees(...['waiting', 'direct', 'mapped', 'served'].map((name) => `${name} ECONNABORTED`));
     await outside.call('send', 'db', 'lost');
@@ -120,6 +121,11 @@ needingHosts(test, false)('connections to a lost address end, and those to its n
       await Promise.all(names.map((name) => client.call('send', name, 'echo')));
       await client.sees(...names.map((name) => `${name} echo`));
     }
+
+    // This step is all that works on a kernel that can't end sockets.
+    await peer.call('resetFlowsTo', kept);
+    await host.call('send', 'neighbour', 'lost');
+    await host.sees('neighbour ECONNRESET');
   } finally {
     // The pod is in a namespace of its own, which closing the hosts doesn't reach.
     for (const child of children) child.kill();

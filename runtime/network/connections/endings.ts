@@ -25,8 +25,8 @@ export interface Endings {
   readonly onHost: readonly SocketPair[];
   /** By the pod's IPv4 address. */
   readonly inPods: ReadonlyMap<string, readonly SocketPair[]>;
-  /** The lost addresses to which the kernel redirects a connection. */
-  readonly redirected: ReadonlySet<string>;
+  /** The lost addresses that have clients. */
+  readonly servers: ReadonlySet<string>;
 }
 
 /** `lost` must come from `mergeRanges`. */
@@ -35,7 +35,7 @@ export function endingsOf(flows: readonly Flow[], lost: readonly AddressRange[],
   const isLost = lostTest(lost, around);
   const onHost: SocketPair[] = [];
   const inPods = new Map<string, SocketPair[]>();
-  const redirected = new Set<string>();
+  const servers = new Set<string>();
 
   function endInPod(socket: SocketPair): void {
     const ip = podAddressOf(socket.local.ip, around);
@@ -51,13 +51,13 @@ export function endingsOf(flows: readonly Flow[], lost: readonly AddressRange[],
       else endInPod(client);
       // A pod that was deleted by force may still run here. Its reset also reaches an outside client that only waits.
       endInPod(server);
-      if (client.peer.ip !== server.local.ip) redirected.add(server.local.ip);
+      servers.add(server.local.ip);
     } else if (isLost(client.local.ip)) {
       // A database would keep the lost client's transaction open, and its locks.
       endInPod(server);
     }
   }
-  return { onHost, inPods, redirected };
+  return { onHost, inPods, servers };
 }
 
 /** A pod range may overlap a network that this host is on, and the hosts there are not pods. */

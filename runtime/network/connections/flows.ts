@@ -2,6 +2,7 @@
 
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
 import { runTool } from '../../host/command.ts';
+import { lostMark } from '../podnetwork/names.ts';
 
 export type Family = 'ipv4' | 'ipv6';
 
@@ -52,9 +53,17 @@ export function parseFlows(listing: string): Flow[] {
   }));
 }
 
-/** The client's next packet then counts as a new connection, which whoever gets it resets. */
-export async function forgetFlowsTo(ip: string): Promise<void> {
+/** Both commands fail if they find no entry. */
+const resetScript = [
+  'conntrack -D -f "$1" -p tcp --reply-src "$2" --dst-nat >/dev/null',
+  `conntrack -U -f "$1" -p tcp --reply-src "$2" --mark ${lostMark} >/dev/null`,
+].join('; ');
+
+/**
+ * Has the next packet of each connection to this address answered with a reset, for clients whose socket can't be ended.
+ * One that was redirected is forgotten, so it goes to whoever serves that port now. A direct one is marked for a rule.
+ */
+export async function resetFlowsTo(ip: string): Promise<void> {
   const family: Family = ip.includes(':') ? 'ipv6' : 'ipv4';
-  // This fails if the entries have expired in the meantime.
-  await runTool('sh', ['-c', 'conntrack -D -f "$1" -p tcp --reply-src "$2" >/dev/null', 'sh', family, ip]);
+  await runTool('sh', ['-c', resetScript, 'sh', family, ip]);
 }

@@ -6,7 +6,7 @@ import { defaultNetworkAccess } from '../../../cluster/objects/network/network-a
 import type { NetworkAccess } from '../../../cluster/objects/network/network-access.ts';
 import type { NetworkNode } from '../../../cluster/ports/pod-network.ts';
 import type { Route } from '../../../cluster/ports/traffic.ts';
-import { bridgePrefix, dnsMark, dnsServerPort, masqueradeMark, vxlanPort } from '../podnetwork/names.ts';
+import { bridgePrefix, dnsMark, dnsServerPort, lostMark, masqueradeMark, vxlanPort } from '../podnetwork/names.ts';
 import type { Sender } from '../podnetwork/senders.ts';
 import type { Listener } from '../podnetwork/listeners.ts';
 import { bridgePortObjects } from './bridge-ports.ts';
@@ -164,8 +164,10 @@ function filterChains(input: RulesetInput): readonly TableObject[] {
   // The cluster's DNS servers are not pods, so no policy could select them.
   const allowDns = `ip daddr @gateways meta l4proto { tcp, udp } th dport { 53, ${dnsServerPort} } accept`;
   const start = [
-    // Every packet passes this rule, so it is there only while it is needed.
+    // This costs every packet a lookup, so it is there only while it is needed.
     ...(refused.length > 0 ? ['ip daddr @lost-pods ct direction original goto refuse'] : []),
+    // The reset has the same mark, and goes the other way.
+    `ct mark ${lostMark} ct direction original goto refuse`,
     'ct state established,related accept',
     // A packet that still has a Service's address after NAT has no endpoint to go to.
     'ct state new ip daddr @cluster-ips goto refuse',

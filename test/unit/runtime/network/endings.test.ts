@@ -29,36 +29,44 @@ const entry = (client, dialled, server = dialled, seenAs = client) =>
   `src=${server} dst=${seenAs} sport=80 dport=1000 [ASSURED] mark=0 use=1`;
 
 const cases = [
-  ["a pod's connection to a lost pod", entry('10.244.0.2', '10.244.1.5'), '10.244.0.2 ends 10.244.1.5:80'],
+  [
+    "a pod's connection to a lost pod",
+    entry('10.244.0.2', '10.244.1.5'),
+    '10.244.0.2 ends 10.244.1.5:80, reset 10.244.1.5',
+  ],
   [
     'one through a Service',
     entry('10.244.0.2', '10.96.0.7', '10.244.1.5'),
-    '10.244.0.2 ends 10.96.0.7:80, forget 10.244.1.5',
+    '10.244.0.2 ends 10.96.0.7:80, reset 10.244.1.5',
   ],
-  ["the host's", entry('10.244.0.1', '10.244.1.5'), 'host ends 10.244.1.5:80'],
-  ["an outside client's", entry('198.51.100.1', '192.0.2.1', '10.244.1.5', '192.0.2.1'), 'forget 10.244.1.5'],
+  ["the host's", entry('10.244.0.1', '10.244.1.5'), 'host ends 10.244.1.5:80, reset 10.244.1.5'],
+  ["an outside client's", entry('198.51.100.1', '192.0.2.1', '10.244.1.5', '192.0.2.1'), 'reset 10.244.1.5'],
   ["a lost client's connection to a pod", entry('10.244.1.5', '10.244.0.2'), '10.244.0.2 ends 10.244.1.5:1000'],
   ["a lost client's connection to the node", entry('10.244.1.5', '192.0.2.1'), ''],
   ["a lost client's connection to the outside", entry('10.244.0.9', '198.51.100.1', '198.51.100.1', '192.0.2.1'), ''],
   ['a connection to a pod that is not lost', entry('10.244.0.2', '10.96.0.7', '10.244.1.50'), ''],
-  ["one to a deleted node's pod", entry('10.244.0.2', '10.244.10.2'), '10.244.0.2 ends 10.244.10.2:80'],
+  [
+    "one to a deleted node's pod",
+    entry('10.244.0.2', '10.244.10.2'),
+    '10.244.0.2 ends 10.244.10.2:80, reset 10.244.10.2',
+  ],
   ['one to a node whose address is in the pod range', entry('10.244.0.2', '10.244.8.8'), ''],
   ['one to a network that overlaps the pod range', entry('10.244.0.2', '10.244.9.3'), ''],
   [
     "an IPv6 visitor's connection to a lost pod of this node",
     entry('2001:db8::7', '2001:db8::1', 'fd00:1::af4:9'),
-    '10.244.0.9 ends 2001:db8::7:1000, forget fd00:1::af4:9',
+    '10.244.0.9 ends 2001:db8::7:1000, reset fd00:1::af4:9',
   ],
   ["an IPv6 address outside the pods' prefix", entry('fd00:1::af4:2', '2001:db8::af4:105'), ''],
 ];
 
 for (const [title, line, expected] of cases) {
   test(`${title}: ${expected || 'left alone'}`, () => {
-    const { onHost, inPods, redirected } = endingsOf(parseFlows(line), lost, around);
+    const { onHost, inPods, servers } = endingsOf(parseFlows(line), lost, around);
     const ended = [['host', onHost], ...inPods].flatMap(([place, sockets]) =>
       sockets.map(({ peer }) => `${place} ends ${peer.ip}:${peer.port}`),
     );
-    assert.is([...ended, ...[...redirected].map((ip) => `forget ${ip}`)].join(', '), expected);
+    assert.is([...ended, ...[...servers].map((ip) => `reset ${ip}`)].join(', '), expected);
   });
 }
 
