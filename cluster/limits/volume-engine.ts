@@ -16,6 +16,8 @@ export const volumeEngineLimits = {
   statusWaitMs: 200,
   /** Time for a program that works on a copy's file. The slowest reserves terabytes. */
   toolTimeoutMs: 10 * 60_000,
+  /** A mounted file system's cache is written back this often, so that a write of two seconds ago is on every copy. */
+  writeBackMs: 1_000,
   /** Time for a file system to write out its cache when its peer is removed. */
   writeOutMs: 5_000,
   /** Time for the kernel to release a device after its file system was unmounted. */

@@ -38,6 +38,8 @@ export interface SimReplication extends Pick<ReplicationCheck, 'synced' | 'isDis
   engineFor(name: string, id: PeerId, machine: () => Home): SimEngine;
   /** Pods write to the volumes that are mounted from now on, until then. They are idle by default. */
   writeUntil(untilMs: number): void;
+  /** On the volumes that are mounted from now on, pods also write files that they never sync. */
+  addUnsyncedFiles(): void;
   acknowledged(volume: string): number;
   /** Tells the checks that a user has forced the deletion of the volume's last copy. */
   givenUp(volume: string): void;
@@ -85,7 +87,8 @@ export function createReplication({
       }),
     );
   const reachableMs: Disks['reachableMs'] = (node) => replication.reachableMs(node);
-  const check = createReplicationCheck(report, { excuse, fileOf, filesOf, reachableMs, nowMs: scheduler.nowMs }),
+  const later = (ms: number, work: () => void): void => void scheduler.at(scheduler.nowMs() + ms, work);
+  const check = createReplicationCheck(report, { excuse, fileOf, filesOf, reachableMs, nowMs: scheduler.nowMs, later }),
     random = createRandom(hash32(seed, 0x7265706c));
   const checkHealth = createVolumeHealthCheck(report, (node, ...mount) =>
     nodes.get(node)?.engine.oldestRequest(...mount),
@@ -94,11 +97,12 @@ export function createReplication({
   const lurking = new Set<(record: VolumeRecord) => void>();
   let writeUntilMs = 0,
     damages = 0;
+  let hasUnsyncedFiles = false;
   const fabric: StorageFabric = {
     random,
     damaged: new Map(),
     nowMs: scheduler.nowMs,
-    later: (ms, work) => void scheduler.at(scheduler.nowMs() + ms, work),
+    later,
     host: (name) => nodes.get(name)?.engine,
     overwrites: check.overwrites,
     passes(from, to) {
@@ -259,6 +263,9 @@ export function createReplication({
     writeUntil(untilMs) {
       writeUntilMs = untilMs;
     },
+    addUnsyncedFiles() {
+      hasUnsyncedFiles = true;
+    },
     engineFor(name, id, machine) {
       const engine = createSimEngine({
         name,
@@ -274,6 +281,7 @@ export function createReplication({
             : random.chance(1, 2)
               ? random.between(5, 100)
               : random.between(100, 2_000),
+        hasUnsyncedFiles: () => hasUnsyncedFiles,
         witness: (volume, attachment) => check.witness(name, volume, attachment),
         deletes: (volume, copy, file) => check.deletes(history(), name, volume, copy, file),
       });

@@ -61,6 +61,14 @@ export const volumeMutants: readonly Mutant[] = [
     ],
   },
   {
+    name: 'write-back-waits',
+    area: 'controllers',
+    oracle: 'unsynced-writes-survive',
+    draw,
+    what: "files that are never synced stay in the page cache for Linux's default of 30 s, as in release 0.6.0",
+    edits: [{ file: 'cluster/limits/volume-engine.ts', find: 'writeBackMs: 1_000', replace: 'writeBackMs: 30_000' }],
+  },
+  {
     name: 'rollback-goes-unnoticed',
     area: 'controllers',
     oracle: 'promotes-in-sync-only',

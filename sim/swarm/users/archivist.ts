@@ -105,6 +105,7 @@ export function startArchivist(client: UserClient, world: World, port: SimVolume
     remove(`${tasks}/${allTasks(history.state).find((each) => !isFinished(each))?.metadata.name}`);
 
   world.replication.writeUntil(options.untilMs);
+  world.replication.addUnsyncedFiles();
   const isRead = readBack(client, world, namespace, () =>
     [...snapshots.slice(1), ...scheduled.filter(({ id }) => port.repository.has(id))].map((snapshot) => {
       const claim = `restored-${snapshot.id}`;

@@ -1,5 +1,5 @@
-// A user of replicated volumes: a StatefulSet and a Deployment whose pods write all the time, and are restarted,
-// rolled out and given more space. It also has copies compared.
+// A user of replicated volumes: a StatefulSet and a Deployment whose pods write all the time, with and without
+// syncing, and are restarted, rolled out and given more space. It also has copies compared.
 
 import { replicatedProvisioner } from '../../../cluster/objects/kinds/replicated-class.ts';
 import { volumeRecords } from '../../../cluster/objects/records/replicated-volume.ts';
@@ -58,6 +58,7 @@ export function startKeeper(client: UserClient, world: World, options: UserOptio
     plan.core !== undefined || plan.faults.some(({ kind }) => ['replace', 'leave', 'upgrade'].includes(kind));
   let gibibytes = 1;
   world.replication.writeUntil(options.untilMs);
+  world.replication.addUnsyncedFiles();
   const isRead = readBack(client, world, 'replicated');
   inProject(client, options, 'replicated', mayBeLost ? 'scratch' : 'kept', start, isRead);
 

@@ -117,6 +117,7 @@ export const oracles = {
   'data-is-not-invented': 'a volume whose data has gone missing is not created again, empty',
   'one-volume-writer': 'once a replicated volume is mounted anew, its earlier mount gets no new write acknowledged',
   'synced-writes-survive': 'a replicated volume keeps every synced write, and a mount reads what it has written',
+  'unsynced-writes-survive': 'a replicated volume that keeps up also keeps every write that is two seconds old',
   'promotes-in-sync-only': 'a copy counts as in sync, or becomes the primary, only if its disk holds every synced write',
   'copies-are-equal': 'writes resume only on enough copies, which a resync has made equal',
   'good-copies-win': 'a damaged block never overwrites a good copy while another good one is at hand',

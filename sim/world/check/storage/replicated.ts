@@ -16,6 +16,8 @@ import type { History } from '../facts/history.ts';
 import type { Report } from '../oracle.ts';
 import { currentFiles, filesAtHand, isTie, objectionToOpening } from './rollbacks.ts';
 import type { Circumstances, PlacedFile, Rollback } from './rollbacks.ts';
+import { watchUnsyncedWrites } from './unsynced-writes.ts';
+import type { CheckClock, UnsyncedWrites } from './unsynced-writes.ts';
 
 export interface ReplicationCheck {
   /** For a front that has just started. */
@@ -40,12 +42,11 @@ export interface ReplicationCheck {
   isBehind(volume: string, file: CopyFile | undefined): boolean;
 }
 
-export interface Disks extends Pick<Circumstances, 'reachableMs'> {
+export interface Disks extends Pick<Circumstances, 'reachableMs'>, CheckClock {
   readonly excuse: Excuse;
   fileOf(volume: string, copy: Copy): CopyFile | undefined;
   /** Every file of the volume, whatever its record says. */
   filesOf(volume: string): readonly PlacedFile[];
-  nowMs(): number;
 }
 
 /** Writes are numbered in order, so a later write to a block has a higher value. */
@@ -63,7 +64,12 @@ interface Ledger {
   /** By block: what has been written since the last mount. A crash may leave any of these above the floor. */
   written: Set<number>[];
   /** The witness of the latest mount, where that is, and the order in which its front started. */
-  owner: { readonly witness: DiskWitness; readonly where: string; readonly order: number } | null;
+  owner: {
+    readonly witness: DiskWitness;
+    readonly where: string;
+    readonly order: number;
+    readonly unsynced: UnsyncedWrites;
+  } | null;
 }
 
 /** A damaged block doesn't count as an old one. */
@@ -71,7 +77,7 @@ const lacks = (found = 0, wanted = 0): boolean => !isDamage(found) && found < wa
 
 export function createReplicationCheck(
   report: Report,
-  { excuse, fileOf, filesOf, reachableMs, nowMs }: Disks,
+  { excuse, fileOf, filesOf, reachableMs, nowMs, later }: Disks,
 ): ReplicationCheck {
   const ledgers = new Map<string, Ledger>();
   /** The copies whose files have existed. Only a fault can take one away unreported. */
@@ -104,6 +110,7 @@ export function createReplicationCheck(
     const order = (fronts += 1);
     /** By block: the last value that this attachment found or had acknowledged. */
     let known = allBlocks.map((block) => (block === coldBlock ? -Infinity : 0));
+    const unsynced = watchUnsyncedWrites({ nowMs, later });
     const own: DiskWitness = {
       formats() {
         if (ledger.owner !== null)
@@ -127,6 +134,13 @@ export function createReplicationCheck(
             `${where} found write ${found} in block ${block} of volume ${volume}, but write ${floor} was synced or read there`,
           );
         }
+        for (const [block, value] of ledger.owner?.unsynced.promised ?? []) {
+          if (!lacks(blocks[block], value)) continue;
+          report(
+            'unsynced-writes-survive',
+            `${where} found write ${blocks[block]} in block ${block} of volume ${volume}, but ${ledger.owner?.where} had cached write ${value} for two seconds while the volume kept up`,
+          );
+        }
         // A read can't tell damage, so that is judged only as it is copied, and after the last comparison.
         known = blocks
           .map((found, block) => (isDamage(found) ? (ledger.floor[block] ?? 0) : found))
@@ -134,7 +148,7 @@ export function createReplicationCheck(
         ledger.floor.splice(0, blocks.length, ...known);
         Object.assign(ledger, {
           written: allBlocks.map(() => new Set<number>()),
-          owner: { witness: own, where, order },
+          owner: { witness: own, where, order, unsynced },
         });
       },
       writes(block, value = lastValue + 1) {
@@ -143,6 +157,12 @@ export function createReplicationCheck(
         if (ledger.owner?.witness === own) ledger.written[block]?.add(value);
         return value;
       },
+      caches(block, isAttached) {
+        lastValue += 1;
+        unsynced.wrote(block, lastValue, isAttached);
+        return lastValue;
+      },
+      requests: unsynced.requests,
       acknowledged(block, value) {
         known[block] = value;
         ledger.acknowledged += 1;
@@ -188,6 +208,7 @@ export function createReplicationCheck(
   function giveUpWrites(volume: string, source: CopyFile | undefined, why: Parameters<Excuse>[0]): void {
     if (source === undefined) return;
     if (!isWhole(volume, source)) excuse(why);
+    ledgerOf(volume).owner?.unsynced.giveUp();
     // The copy may also hold unflushed writes of an earlier mount.
     source.blocks.forEach((value, block) => ledgerOf(volume).written[block]?.add(value));
     // What a damaged block should hold is no longer known, so any earlier write may come back to it.
@@ -225,6 +246,7 @@ export function createReplicationCheck(
     if (!isFromRollback || !isTie(rollback, loser, block, circumstancesOf(volume))) return;
     excuse('short-rollback');
     floor[block] = value;
+    ledgerOf(volume).owner?.unsynced.giveUp();
   }
 
   /** Whoever salvages a copy that isn't in sync gives up the writes that it lacks. */

@@ -62,6 +62,8 @@ export interface EngineOptions {
   runs(pod: string): boolean;
   /** The time until a program's next writes, or null if programs don't write any more. */
   pauseMs(): number | null;
+  /** Whether the programs on new mounts also write files that they never sync. */
+  hasUnsyncedFiles(): boolean;
   witness(volume: string, attachment: string): DiskWitness;
   deletes(volume: string, copy: string, file: CopyFile): void;
 }
@@ -291,7 +293,11 @@ export function createSimEngine(options: EngineOptions): SimEngine {
   function newDevice(volume: string, attachment: string, writeThrough: boolean): Device {
     const front = startFront(attachment, writeThrough, () => writers.get(volume) ?? null),
       pods = new Set<string>();
-    const program = { isRunning: () => [...pods].some(options.runs), pauseMs: options.pauseMs };
+    const program = {
+      isRunning: () => [...pods].some(options.runs),
+      pauseMs: options.pauseMs,
+      hasUnsyncedFiles: options.hasUnsyncedFiles(),
+    };
     return {
       front,
       pods,

@@ -1,9 +1,11 @@
 // The simulated file system on a replicated volume, and the program that uses it. Block 0 is the superblock. The
-// program writes other blocks, sometimes flushes, and reads back what it wrote.
+// program writes other blocks, sometimes flushes, and reads back what it wrote. It may also keep files that it never
+// syncs, whose writes go only to the page cache.
 
 import type { StorageReply } from '../../../../cluster/ports/replicated-storage.ts';
-import type { Front } from './device.ts';
+import type { DiskAnswer, DiskRequest, Front } from './device.ts';
 import type { StorageFabric } from './network.ts';
+import { createPageCache } from './page-cache.ts';
 import { coldBlock, dataBlocks } from './store.ts';
 
 /** Hears what one attachment asks of its disk and what it is told, in order to judge that. */
@@ -13,6 +15,10 @@ export interface DiskWitness {
   /** Returns the value to write, which is new unless one is given. */
   writes(block: number, value?: number): number;
   acknowledged(block: number, value: number): void;
+  /** Returns the new value for a write to the page cache. */
+  caches(block: number, isAttached: () => boolean): number;
+  /** Returns the function to call when a write or a flush is answered. */
+  requests(): () => void;
   /** Returns the function to call when the flush is acknowledged. */
   flushes(): () => void;
   /** Likewise for a read. */
@@ -24,7 +30,7 @@ export interface FileSystem {
   mount(path: string, reply: Reply): void;
   /** Writes these values to the program's blocks, and flushes. */
   fill(blocks: readonly number[], reply: Reply): void;
-  /** Waits for the writes under way, and flushes. */
+  /** Writes back the page cache, waits for the writes under way, and flushes. */
   sync(reply: Reply): void;
 }
 
@@ -32,22 +38,41 @@ type Reply = (reply: StorageReply) => void;
 
 const ioError: StorageReply = { ok: false, message: 'input/output error' };
 const superblock = 1;
+/** The data blocks from this one on hold the files that are never synced, if the program has any. */
+export const firstUnsyncedBlock = coldBlock - 4;
 
-/** `pauseMs` gives the time until the program's next burst, or null if it will never write again. */
+export interface Program {
+  isRunning(): boolean;
+  /** The time until its next burst, or null if it will never write again. */
+  pauseMs(): number | null;
+  readonly hasUnsyncedFiles: boolean;
+}
+
 export function createFileSystem(
   fabric: StorageFabric,
   front: Front,
   witness: DiskWitness,
-  program: { isRunning(): boolean; pauseMs(): number | null },
+  program: Program,
 ): FileSystem {
   const { random } = fabric;
   /** The blocks that are being written. A file system never has two writes to one block under way. */
   const busy = new Set<number>();
   const whenIdle: (() => void)[] = [];
+  const isWorking = (): boolean => front.failure === null;
+  const cache = createPageCache(fabric, { isWorking, store });
+  const lastSyncedBlock = (program.hasUnsyncedFiles ? firstUnsyncedBlock : coldBlock) - 1;
+
+  function submit(request: DiskRequest, done: (answer: DiskAnswer) => void): void {
+    const answered = witness.requests();
+    front.submit(request, (answer) => {
+      answered();
+      done(answer);
+    });
+  }
 
   function flush(reply: Reply): void {
     const flushed = witness.flushes();
-    front.submit({ type: 'flush' }, (answer) => {
+    submit({ type: 'flush' }, (answer) => {
       if (answer !== null) flushed();
       reply(answer === null ? ioError : { ok: true });
     });
@@ -57,7 +82,7 @@ export function createFileSystem(
     if (busy.has(block)) return;
     const value = witness.writes(block, given);
     busy.add(block);
-    front.submit({ type: 'write', block, value }, (answer) => {
+    submit({ type: 'write', block, value }, (answer) => {
       busy.delete(block);
       if (answer !== null) witness.acknowledged(block, value);
       if (answer !== null && random.chance(1, 3)) flush(() => {});
@@ -65,12 +90,29 @@ export function createFileSystem(
     });
   }
 
+  function store(values: ReadonlyMap<number, number>, done: () => void): void {
+    let open = values.size;
+    for (const [block, value] of values) {
+      witness.writes(block, value);
+      submit({ type: 'write', block, value }, (answer) => {
+        if (answer !== null) witness.acknowledged(block, value);
+        open -= 1;
+        if (open === 0) flush(done);
+      });
+    }
+  }
+
   function burst(): void {
     const pauseMs = program.pauseMs();
     if (pauseMs === null || front.failure !== null) return;
     fabric.later(pauseMs, burst);
-    if (!program.isRunning() || busy.size > 3) return;
-    for (let count = random.between(1, 2); count > 0; count -= 1) write(random.between(1, coldBlock - 1));
+    if (!program.isRunning()) return;
+    if (program.hasUnsyncedFiles && random.chance(1, 2)) {
+      const block = random.between(firstUnsyncedBlock, coldBlock - 1);
+      cache.put(block, witness.caches(block, isWorking));
+    }
+    if (busy.size > 3) return;
+    for (let count = random.between(1, 2); count > 0; count -= 1) write(random.between(1, lastSyncedBlock));
     if (!random.chance(1, 4)) return;
     const read = witness.reads();
     front.submit({ type: 'read' }, (blocks) => blocks !== null && read(blocks));
@@ -81,9 +123,11 @@ export function createFileSystem(
     else whenIdle.push(next);
   }
 
+  const afterAllWrites = (next: () => void): void => cache.writeBack(() => afterWrites(next));
+
   return {
     fill: (blocks, reply) =>
-      afterWrites(() => {
+      afterAllWrites(() => {
         for (const block of dataBlocks) write(block, blocks[block] ?? 0);
         afterWrites(() => flush(reply));
       }),
@@ -108,11 +152,12 @@ export function createFileSystem(
               witness.mounted(blocks);
               if (blocks[0] !== superblock) return reply({ ok: false, message: 'the device has no file system' });
               front.path = path;
+              if (program.hasUnsyncedFiles) cache.startTimer();
               burst();
               reply({ ok: true });
             }),
       );
     },
-    sync: (reply) => afterWrites(() => flush(reply)),
+    sync: (reply) => afterAllWrites(() => flush(reply)),
   };
 }

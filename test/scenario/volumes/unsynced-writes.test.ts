@@ -1,0 +1,50 @@
+// Files that a program never syncs. The world's check fails a scenario if a mount lacks a write that was two seconds old.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
+import { database } from './replicated.ts';
+
+/** The pod runs on peer 2. */
+const failures = {
+  'a cut': (scene) => scene.strike({ kind: 'partition', a: [2], b: [1, 3], direction: 'both', forMs: 60_000 }),
+  'a power loss of all nodes': (scene) => scene.strike({ kind: 'power', peers: [1, 2, 3], forMs: 3_000 }),
+  'a power loss while the peer is stopped': (scene) => {
+    scene.world.crash(2, false);
+    scene.pass(5_000);
+    scene.world.machine(2).engine.powerOff();
+  },
+};
+
+function failOver(fail) {
+  const scene = database({ prepare: ({ world }) => world.replication.addUnsyncedFiles() });
+  scene.pass(10_000);
+  const { id } = scene.record().attachment;
+  fail(scene);
+  const isMountedAgain = () => {
+    const { attachment } = scene.record();
+    return attachment?.id !== id && attachment?.report?.state === 'mounted';
+  };
+  scene.until('the next mount', isMountedAgain, 60_000);
+}
+
+for (const [name, fail] of Object.entries(failures)) {
+  test(`a write that is two seconds old survives ${name}`, () => {
+    assert.not.throws(() => failOver(fail));
+  });
+}
+
+test("with Linux's default delay of the write-back, the check finds the lost writes", () => {
+  const { writeBackMs } = volumeEngineLimits;
+  volumeEngineLimits.writeBackMs = 30_000;
+  try {
+    assert.throws(
+      () => failOver(failures['a cut']),
+      /unsynced-writes-survive: .* had cached write \d+ for two seconds/,
+    );
+  } finally {
+    volumeEngineLimits.writeBackMs = writeBackMs;
+  }
+});
+
+test.run();
