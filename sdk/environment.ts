@@ -1,5 +1,7 @@
 // What a controller needs from its surroundings. A real cluster and the simulator each implement this.
 
+import type { InspectionEvent } from 'xstate';
+
 export interface HttpRequest {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   /** With its query string. */
@@ -34,6 +36,8 @@ export interface Environment {
   /** In [0, 1). */
   readonly random: () => number;
   readonly log: (message: string) => void;
+  /** In a simulation: gets XState's inspection events of the controller's actors. */
+  readonly inspect?: ((event: InspectionEvent) => void) | undefined;
 }
 
 export const sleep = (clock: Clock, ms: number): Promise<void> => new Promise((wake) => clock.after(ms, wake));

@@ -26,7 +26,7 @@ export function startController(
   const context: ControllerContext = { client, random, log, now: () => clock.now(), sleep: (ms) => sleep(clock, ms) };
   const driver =
     'machine' in controller
-      ? createSupervisor(controller, context, clock, observer)
+      ? createSupervisor(controller, context, clock, observer, environment.inspect)
       : createReconciler(controller, context, clock, observer);
   const objects = new Map<string, KubeObject>();
 

@@ -5,7 +5,7 @@ import type { AnyActorRef } from 'xstate';
 import type { KubeObject } from '../cluster/objects/types.ts';
 import type { ControllerContext, ControllerObserver, Driver, MachineController } from './controller.ts';
 import { messageOf } from './environment.ts';
-import type { Cancel, Clock } from './environment.ts';
+import type { Cancel, Clock, Environment } from './environment.ts';
 import { retryDelayMs, sdkLimits } from './limits.ts';
 
 interface Child {
@@ -24,6 +24,7 @@ export function createSupervisor(
   context: ControllerContext,
   clock: Clock,
   observer?: ControllerObserver,
+  inspect?: Environment['inspect'],
 ): Driver {
   const children = new Map<string, Child>();
   const actorClock = {
@@ -34,7 +35,9 @@ export function createSupervisor(
   function start(child: Child): void {
     const startedMs = clock.now();
     const input = { ...context, object: structuredClone(child.object) };
-    child.actor = createActor(machine, { clock: actorClock, input });
+    const { namespace, name } = child.object.metadata;
+    const id = namespace ? `${namespace}/${name}` : name;
+    child.actor = createActor(machine, { id, clock: actorClock, input, ...(inspect && { inspect }) });
     const succeed = (): void => observer?.succeeded(child.object);
     const cancelSuccess = observer && clock.after(steadyMs + 2 * (child.failedAfterMs ?? 0), succeed);
     child.actor.subscribe({

@@ -90,6 +90,8 @@ export interface ActorClock {
   clearTimeout(id: unknown): void;
   /** Whoever looks on: told of each state that an actor on this clock comes to, null for its end. */
   readonly seen?: (id: string, state: string | null) => void;
+  /** See `TracePort.inspect`. */
+  readonly inspect?: (event: object) => void;
   /** The root actors that are running on this clock. */
   readonly actors?: Set<AnyActorRef>;
   /** On a supervised child's clock: functions that stop what must end with the child. */
@@ -213,6 +215,7 @@ function createTimers(ports: Ports): Timers {
       },
       clearTimeout(id) { if (typeof id === 'string') disarm(id); },
       ...ports.trace.actor === undefined ? {} : { seen: ports.trace.actor },
+      ...ports.trace.inspect === undefined ? {} : { inspect: ports.trace.inspect },
     },
   };
 }

@@ -25,7 +25,7 @@ function toldOf(seen: NonNullable<ActorClock['seen']>, id: string): (state: stri
   };
 }
 
-const stateOf = ({ value, status }: AnyMachineSnapshot): string | null =>
+export const stateOf = ({ value, status }: AnyMachineSnapshot): string | null =>
   status === 'active' ? pathOf(value) : null;
 
 /** A state's name, with those of the states within it: `running.waiting`; parallel ones side by side. */
@@ -54,10 +54,11 @@ export function startRoot<Machine extends AnyStateMachine>(
     clearTimeout: (id) => options.clock.clearTimeout(id),
   };
   const { id } = options;
+  const { inspect } = options.clock;
   const actor: Actor<Machine> =
     options.input === undefined
-      ? createActor(machine, { id, clock } as never)
-      : createActor(machine, { id, clock, input: options.input } as never);
+      ? createActor(machine, { id, clock, inspect } as never)
+      : createActor(machine, { id, clock, inspect, input: options.input } as never);
   let stopped = false;
   function release(): void {
     options.clock.actors?.delete(actor);

@@ -7,7 +7,9 @@ import type { FaultPlan } from '../world/faults/plan.ts';
 import { ranElsewhere } from '../swarm/mutants/launch.ts';
 import { eventText, noteLine, notesText, planText, verdictText } from '../world/reporting/report.ts';
 import { runPlan } from '../swarm/run.ts';
-import type { RunResult } from '../swarm/run.ts';
+import type { RunOptions, RunResult } from '../swarm/run.ts';
+import type { Inspect } from '../scenario/runner/actors.ts';
+import { withActorsFile } from './actors-file.ts';
 import { draw, drawFlags, range, seed, seedText, workersOption } from './options.ts';
 import type { DrawFlags } from './options.ts';
 import { outputFlags } from './outputs.ts';
@@ -17,6 +19,7 @@ import { swarm } from './swarm.ts';
 interface RunFlags extends DrawFlags, OutputFlags {
   readonly seed: number;
   readonly trace?: boolean;
+  readonly actors?: string;
   readonly twin?: boolean;
   readonly plan?: string;
   readonly save?: string;
@@ -28,7 +31,7 @@ interface RunFlags extends DrawFlags, OutputFlags {
 /** What peers said last, before a violation: so many lines. */
 const notesMax = 40;
 const scenarioOnlyFlags = ['--output', '--page', '--strict'];
-const scenarioFlags = ['--seed', '--seeds', '--keep-going', ...scenarioOnlyFlags];
+const scenarioFlags = ['--seed', '--seeds', '--keep-going', '--actors', ...scenarioOnlyFlags];
 
 export function runCommand(): Command {
   return drawFlags(outputFlags(new Command('run'))
@@ -36,6 +39,8 @@ export function runCommand(): Command {
     .argument('[scenario]', `a YAML file of nodes, manifests and faults; takes ${scenarioFlags.join(', ')}`)
     .option('--seed <n>', 'the random seed', seed, 1)
     .option('--trace', 'print a line per event')
+    .addOption(new Option('--actors <file>', "write each change of an actor's state to this file, as JSON lines")
+      .conflicts('seeds'))
     .option('--twin', 'also run without faults, and compare the final states')
     .addOption(new Option('--plan <file>', 'run the fault plan in this file instead of a random one')
       .conflicts(['seed', 'seeds', 'peers', 'minutes', 'classes', 'users']))
@@ -70,7 +75,8 @@ async function run(flags: RunFlags): Promise<void> {
   if (await ranElsewhere(recipe.mutant)) return;
   const again = flags.plan === undefined ? seedText(flags.seed, flags) : `--plan ${flags.plan}`;
   const rest = recipe.twin ? '--twin --trace' : '--trace';
-  const result = perform(recipe, flags.trace === true, `sim run ${again} ${rest}`);
+  const result = await withActorsFile(flags.actors, (inspect) =>
+    perform(recipe, flags.trace === true, `sim run ${again} ${rest}`, inspect));
   if (save !== undefined) writeArtefact(save, { ...recipe, ...result });
   process.exitCode = result.violation === null ? 0 : 1;
 }
@@ -83,14 +89,17 @@ const withFlags = (recipe: Recipe, { canary, mutant, twin }: RunFlags): Recipe =
 });
 
 /** Runs it in this process and prints everything. */
-export function perform({ plan, canary, twin }: Recipe, trace: boolean, again: string): RunResult {
+export function perform({ plan, canary, twin }: Recipe, trace: boolean, again: string, inspect?: Inspect): RunResult {
   console.log(planText(plan));
   const startedMs = performance.now();
   const traced = !trace ? {} : {
     onEvent: (line: Parameters<typeof eventText>[0]) => console.log(eventText(line)),
     onNote: (note: Parameters<typeof noteLine>[0]) => console.log(noteLine(note)),
   };
-  const result = runPlan(plan, { canary, ...traced, ...twin ? { twin } : {} });
+  const inspected: RunOptions = inspect === undefined ? {} : {
+    inspect: (node, event, timeMs) => inspect(event, { node, timeMs, elapsedMs: null }),
+  };
+  const result = runPlan(plan, { canary, ...traced, ...inspected, ...twin ? { twin } : {} });
   if (result.violation !== null && !trace) console.log(notesText(result, notesMax));
   console.log(verdictText(result, performance.now() - startedMs, again));
   return result;

@@ -7,6 +7,7 @@ import type { ScenarioResult } from '../scenario/runner/result.ts';
 import { runLoaded } from '../scenario/runner/run.ts';
 import type { RunProgress } from '../scenario/runner/run.ts';
 import { loadScenario } from '../scenario/load.ts';
+import { withActorsFile } from './actors-file.ts';
 import { writePage } from './outputs.ts';
 import type { OutputFlags } from './outputs.ts';
 import { bar, createProgressLine } from './progress.ts';
@@ -17,6 +18,7 @@ interface ScenarioFlags extends OutputFlags {
   readonly seeds?: readonly [number, number];
   readonly keepGoing?: boolean;
   readonly strict?: boolean;
+  readonly actors?: string;
 }
 
 /** Without a terminal, progress is printed about every ten seconds. */
@@ -25,7 +27,8 @@ const plainProgressTicks = 10;
 export async function runScenarioFile(file: string, flags: ScenarioFlags): Promise<void> {
   const scenario = await loadScenario(file);
   const wantsMeasures =
-    flags.output !== 'table' || [flags.page, flags.seed, flags.seeds, flags.strict].some((flag) => flag !== undefined);
+    flags.output !== 'table' ||
+    [flags.page, flags.seed, flags.seeds, flags.strict, flags.actors].some((flag) => flag !== undefined);
   if (scenario.program !== undefined && !wantsMeasures) {
     console.error('This scenario has a program, so it runs once as `shoal sim test --budget 0` would run it.');
     process.exit(
@@ -52,7 +55,9 @@ export async function runScenarioFile(file: string, flags: ScenarioFlags): Promi
       const done = runs + (elapsedMs ?? 0) / scenario.durationMs;
       progress.show(`${bar(done, last - first + 1)} ${text}`, ticks % plainProgressTicks === 0 ? text : null);
     };
-    const result = await runLoaded(scenario, { seed, onProgress }).finally(progress.end);
+    const result = await withActorsFile(flags.actors, (inspect) =>
+      runLoaded(scenario, { seed, onProgress, inspect }),
+    ).finally(progress.end);
     if (flags.output === 'json') console.log(JSON.stringify(result, null, flags.seeds === undefined ? 2 : 0));
     if (flags.output === 'csv') process.stdout.write(scenarioCsv([result], { header: runs === 0 }));
     if (failed.length === 0) shown = result;

@@ -2,6 +2,7 @@
 // the oracles look. What always holds: a world is a function of its plan; the trace hash is over every event
 // that was delivered, so two runs with one hash were one run.
 
+import type { InspectionEvent } from 'xstate';
 import { assert } from '../../cluster/assert.ts';
 import { votersFor } from '../../cluster/log/voters.ts';
 import type { LogMember } from '../../cluster/protocol/log.ts';
@@ -119,6 +120,8 @@ export interface WorldOptions {
   /** One line per delivered event. */
   readonly onEvent?: (line: EventLine) => void;
   readonly onNote?: (note: Note) => void;
+  /** Gets XState's inspection events of every peer. It must not throw. */
+  readonly inspect?: ((peer: string, event: InspectionEvent, nowMs: number) => void) | undefined;
   /** Told of the rest: messages that leave, processes that start and end. */
   readonly witness?: Witness;
   /** One for each peer of the plan. */
@@ -151,7 +154,8 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
     if (note.area === 'workers' && note.what === 'write-refused') report('workers-may-write', String(note.fields['message']));
     observer?.noted(note);
     options.onNote?.(note);
-  }, witness === null ? null : (peer, id, state) => witness.actor(peer, id, state));
+  }, witness === null ? null : (peer, id, state) => witness.actor(peer, id, state),
+  options.inspect && ((peer, event) => options.inspect?.(peer, event, heap.nowMs())));
   const hash = createRollingHash();
   let events = 0, violation: Violation | null = null, founders: readonly LogMember[] | null = null;
   let spoiled = options.canary !== 'spoil-state';

@@ -2,6 +2,7 @@
 // policy and timings and would cost much of the run time.
 
 import { EventEmitter } from 'node:events';
+import type { InspectionEvent } from 'xstate';
 import { assert, present } from '../../../cluster/assert.ts';
 import { quorum } from '../../../cluster/log/voters.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/records/scheduling-policy.ts';
@@ -83,8 +84,13 @@ export interface Setback {
   readonly pods?: readonly Pod[];
 }
 
+export interface InspectedSpec extends ClusterSpec {
+  /** Gets XState's inspection events, with no node for those of users' controllers. It must not throw. */
+  readonly inspect?: ((node: string | null, event: InspectionEvent, nowMs: number) => void) | undefined;
+}
+
 export interface Cluster {
-  readonly spec: ClusterSpec;
+  readonly spec: InspectedSpec;
   readonly world: World;
   readonly loop: Loop;
   readonly programs: Programs;
@@ -132,7 +138,7 @@ export interface LiveSetup {
 
 /** Starts the peers, and advances simulated time until `script` is done. */
 export async function withCluster<T>(
-  spec: ClusterSpec,
+  spec: InspectedSpec,
   script: (cluster: Cluster) => Promise<T>,
   live?: LiveSetup,
 ): Promise<T> {
@@ -154,7 +160,7 @@ export async function withCluster<T>(
   }
 }
 
-function createCluster(spec: ClusterSpec, policy: SchedulingPolicy, live: LiveSetup | undefined): Cluster {
+function createCluster(spec: InspectedSpec, policy: SchedulingPolicy, live: LiveSetup | undefined): Cluster {
   const events = new EventEmitter<ClusterEvents>().setMaxListeners(0);
   const offline = new Map<string, number>();
   let newest = createState();
@@ -205,6 +211,7 @@ function createCluster(spec: ClusterSpec, policy: SchedulingPolicy, live: LiveSe
     {
       nodes: nodes.sort((a, b) => Number(b.voter) - Number(a.voter)),
       createChecker: () => observer(follow),
+      inspect: spec.inspect,
       ...(spec.standIns && { csi: createSimCsi() }),
     },
   );

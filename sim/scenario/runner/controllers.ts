@@ -2,7 +2,7 @@
 
 import { createRandom, hash32, hashText } from '../../../cluster/random.ts';
 import { messageOf } from '../../../sdk/environment.ts';
-import type { Transport } from '../../../sdk/environment.ts';
+import type { Environment, Transport } from '../../../sdk/environment.ts';
 import { startController } from '../../../sdk/start.ts';
 import type { RunningController } from '../../../sdk/start.ts';
 import type { HostedController } from '../load.ts';
@@ -75,8 +75,11 @@ export function hostController(
     },
   };
 
+  const inspect: Environment['inspect'] =
+    cluster.spec.inspect && ((event) => cluster.spec.inspect?.(null, event, cluster.nowMs()));
+
   function start(): void {
-    running = startController(controller, { transport, clock: loop, random, log: note }, health);
+    running = startController(controller, { transport, clock: loop, random, log: note, inspect }, health);
   }
   start();
   return health.verdict;

@@ -9,10 +9,12 @@ import { BadInput } from '../../world/artefact.ts';
 import { scenarioLimits } from '../limits.ts';
 import { loadScenario } from '../load.ts';
 import type { Scenario, ScenarioSource } from '../load.ts';
+import { guardInspect } from './actors.ts';
+import type { Inspect } from './actors.ts';
 import { countReplicas, isReplica, listApplications, missingReason } from './applications.ts';
 import { applyManifests, isSkipped } from './apply.ts';
 import { withCluster } from './cluster.ts';
-import type { Cluster } from './cluster.ts';
+import type { Cluster, InspectedSpec } from './cluster.ts';
 import { hostController } from './controllers.ts';
 import { watchCheck, watchExpectation } from './expectations.ts';
 import type { Check } from './expectations.ts';
@@ -37,6 +39,8 @@ export interface RunOptions {
   readonly finally?: Readonly<Record<string, Check>>;
   /** Called about once a real second. */
   readonly onProgress?: (progress: RunProgress) => void;
+  /** Gets XState's inspection events of all actors. If it throws, the run goes on unwatched, and rejects at its end. */
+  readonly inspect?: Inspect | undefined;
 }
 
 export interface RunProgress {
@@ -61,8 +65,13 @@ export function runLoaded(scenario: Scenario, options: RunOptions): Promise<Scen
     );
   }
   let stopProgress = (): void => {};
-  return withCluster({ ...scenario, seed }, (cluster) => {
-    let originMs: number | null = null;
+  let originMs: number | null = null;
+  const guarded = options.inspect && guardInspect(options.inspect);
+  const inspect: InspectedSpec['inspect'] =
+    guarded &&
+    ((node, event, timeMs) =>
+      guarded.inspect(event, { node, timeMs, elapsedMs: originMs === null ? null : timeMs - originMs }));
+  return withCluster({ ...scenario, seed, inspect }, (cluster) => {
     const timer = setInterval(
       () =>
         options.onProgress?.({
@@ -75,7 +84,10 @@ export function runLoaded(scenario: Scenario, options: RunOptions): Promise<Scen
     return play(cluster, scenario, options, () => {
       originMs = cluster.nowMs();
     });
-  }).finally(() => stopProgress());
+  }).finally(() => {
+    stopProgress();
+    guarded?.rethrow();
+  });
 }
 
 async function play(

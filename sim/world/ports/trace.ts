@@ -1,6 +1,7 @@
 // The trace port of the simulator: what peers say of themselves, kept for the report of a violation.
 // What always holds: at most `keptMax` notes are kept; the newest stay.
 
+import type { InspectionEvent } from 'xstate';
 import type { TracePort } from '../../../cluster/ports.ts';
 
 export interface Note {
@@ -23,6 +24,7 @@ const keptMax = 400;
 export function createTrace(
   nowMs: () => number, show: ((note: Note) => void) | null,
   actor: ((peer: string, id: string, state: string | null) => void) | null = null,
+  inspect?: (peer: string, event: InspectionEvent) => void,
 ): SimTrace {
   let kept: Note[] = [];
   return {
@@ -34,6 +36,7 @@ export function createTrace(
         if (kept.length >= 2 * keptMax) kept = kept.slice(-keptMax);
       },
       ...actor === null ? {} : { actor: (id, state) => actor(peer, id, state) },
+      ...inspect === undefined ? {} : { inspect: (event) => inspect(peer, event as InspectionEvent) },
     }),
     notes: () => kept.slice(-keptMax),
   };

@@ -1,0 +1,74 @@
+// Lets users watch the actors of a simulation: XState's inspection events, and the changes of state among them.
+
+import { isMachineSnapshot } from 'xstate';
+import type { AnyActorRef, InspectionEvent } from 'xstate';
+import { stateOf } from '../../../actors/core/root.ts';
+
+/** Where and when an inspection event happened. */
+export interface InspectionContext {
+  /** Null for the actors of a user's controller, which runs beside the cluster. */
+  readonly node: string | null;
+  /** Simulated time since the first machine started. */
+  readonly timeMs: number;
+  /** Simulated time on the clock of a scenario's faults. Null while its applications start, and in a random run. */
+  readonly elapsedMs: number | null;
+}
+
+/** The event holds the actor's live data, Secrets included. Changing that, or sending to the actor, changes the run. */
+export type Inspect = (event: InspectionEvent, context: InspectionContext) => void;
+
+/** It names states and events, and holds none of their data. */
+export interface StateChange extends InspectionContext {
+  /** The actor's id. That of an invoked actor follows its parent's, after ` > `. */
+  readonly actor: string;
+  /** The id of its machine. */
+  readonly chart: string;
+  readonly event: string;
+  /** Null when the actor starts. */
+  readonly from: string | null;
+  /** Null when the actor ends. */
+  readonly to: string | null;
+}
+
+/** An `inspect` function that reports each change of state. The actors of a killed peer vanish without one. */
+export function onStateChange(listener: (change: StateChange) => void): Inspect {
+  const states = new WeakMap<object, string | null>();
+  return (inspected, context) => {
+    // Only microsteps show the states that an actor passes through, and only snapshots show its first state.
+    if (inspected.type !== '@xstate.microstep' && inspected.type !== '@xstate.snapshot') return;
+    const { actorRef, snapshot, event } = inspected;
+    if (!isMachineSnapshot(snapshot)) return;
+    const from = states.get(actorRef) ?? null;
+    const to = stateOf(snapshot);
+    if (to === from) return;
+    states.set(actorRef, to);
+    const actor = nameOf(actorRef as AnyActorRef);
+    listener({ ...context, actor, chart: snapshot.machine.id, event: event.type, from, to });
+  };
+}
+
+const nameOf = ({ id, _parent: parent }: AnyActorRef): string => (parent ? `${nameOf(parent)} > ${id}` : id);
+
+export interface GuardedInspect {
+  readonly inspect: Inspect;
+  /** Throws the first error that `inspect` threw, if there was one. */
+  rethrow(): void;
+}
+
+/** A throw inside an actor's step would count as that actor's failure, and so change the run. */
+export function guardInspect(inspect: Inspect): GuardedInspect {
+  let failure: { readonly error: unknown } | null = null;
+  return {
+    inspect(event, context) {
+      if (failure !== null) return;
+      try {
+        inspect(event, context);
+      } catch (error) {
+        failure = { error };
+      }
+    },
+    rethrow() {
+      if (failure !== null) throw failure.error;
+    },
+  };
+}
