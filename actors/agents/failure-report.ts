@@ -21,7 +21,7 @@ interface Publisher {
   publish(): void;
 }
 
-const reportMachine = setup({
+export const reportMachine = setup({
   types: {
     input: {} as Publisher,
     context: {} as Publisher,

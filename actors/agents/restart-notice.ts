@@ -33,7 +33,7 @@ type NoticeEvent =
 
 const publishAs = (phase: Phase) => ({ guard: 'mayWrite', actions: { type: 'publish', params: phase } }) as const;
 
-const noticeMachine = setup({
+export const noticeMachine = setup({
   types: {
     input: {} as Dependencies,
     context: {} as Dependencies & { readonly done?: () => void },

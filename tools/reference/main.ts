@@ -7,6 +7,7 @@ import type { Option } from 'commander';
 import { problemsPage } from './problems.ts';
 import { withLevels } from './levels.ts';
 import { labelsPage } from './labels.ts';
+import { statechartsPage } from './statecharts.ts';
 
 const isCheck = process.argv.includes('--check');
 
@@ -107,6 +108,7 @@ const pages = {
   'docs/reference/commands.md': commandsPage,
   'docs/reference/labels.md': labelsPage(),
   'docs/reference/problems.md': problemsPage(),
+  'docs/reference/statecharts.md': await statechartsPage(),
 };
 for (const [page, text] of Object.entries(pages)) {
   if (!isCheck) writeFileSync(page, text);

@@ -15,7 +15,7 @@ export interface AddressHolder {
   stop(kept: readonly string[], lifetimeSeconds: number): void;
 }
 
-const holdingMachine = setup({
+export const holdingMachine = setup({
   types: { events: {} as { readonly type: 'changed' } },
   guards: { holdsAny: () => false },
   actions: { apply: () => undefined },

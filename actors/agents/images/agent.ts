@@ -28,7 +28,7 @@ interface Rounds {
   pauseMs(): number;
 }
 
-const storeMachine = setup({
+export const storeMachine = setup({
   types: { input: {} as Rounds, context: {} as Rounds, events: {} as { readonly type: 'changed' | 'swept' | 'empty' } },
   actions: { sweep: ({ context }) => context.sweep() },
   delays: { pause: ({ context }) => context.pauseMs() },

@@ -19,7 +19,7 @@ import type { PodTest } from './policy.ts';
 import { createPortReport } from './port-report.ts';
 import { trackRouting } from './routing.ts';
 
-const podNetworkMachine = setup({
+export const podNetworkMachine = setup({
   types: { events: {} as { readonly type: 'start' | 'changed' | 'pod-added' } },
   actions: { configure: () => undefined },
 }).createMachine({

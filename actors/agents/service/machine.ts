@@ -57,7 +57,7 @@ export function createServiceActor(
   };
 }
 
-function routesMachine(table: Table, nowMs: () => number) {
+export function routesMachine(table: Table, nowMs: () => number) {
   return setup({
     types: { context: {} as ServiceActorContext, events: {} as ServiceActorEvent },
     delays: { settle: ({ context }) => Math.max(0, context.redrawnAtMs + limits.routesSettleMs - nowMs()) },

@@ -196,7 +196,7 @@ export function createController(
  * resting ⇄ turning ⇄ full, and ended for good when the term is over. One for all controllers, for
  * each new leader starts dozens.
  */
-const machine = setup({
+export const machine = setup({
   types: { context: {} as ControllerContext, events: {} as ControllerEvent, input: {} as ControllerInput },
   actions: {
     add: ({ context, event }) => {

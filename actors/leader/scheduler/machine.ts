@@ -110,7 +110,7 @@ export function createScheduler(services: PeerServices, term: Term, isRestart = 
 }
 
 /** resting ⇄ turning ⇄ full, and ended for good when the term is over. */
-function schedulerMachine(services: PeerServices, cycle: Cycle, view: ClusterView, profile: Profile, screen: Screen) {
+export function schedulerMachine(services: PeerServices, cycle: Cycle, view: ClusterView, profile: Profile, screen: Screen) {
   const now = (): number => services.nowMs();
   return setup({
     types: { context: {} as SchedulerContext, events: {} as SchedulerEvent },

@@ -40,7 +40,7 @@ interface Rounds {
   pauseMs(): number;
 }
 
-const meterMachine = setup({
+export const meterMachine = setup({
   types: {
     input: {} as Rounds,
     context: {} as Rounds,
