@@ -57,14 +57,14 @@ function transitionsOf({ eventType, guard, target = [] }: AnyTransitionDefinitio
 }
 
 /** XState's own events look like `xstate.after.500.pod.active` and `xstate.done.actor.launch`. */
-function eventName(type: string): string {
+export function eventName(type: string): string {
   const [prefix, kind = '', delay] = type.split('.');
   if (prefix !== 'xstate') return type;
   if (kind !== 'after') return kind;
   return Number.isNaN(Number(delay)) ? `after ${delay}` : `after ${Number(delay) / 1000} s`;
 }
 
-function guardName(guard: unknown, isOperand = false): string {
+export function guardName(guard: unknown, isOperand = false): string {
   if (guard === undefined || typeof guard === 'string') return guard ?? '';
   // `and`, `or` and `not` return functions of those names, which carry their operands.
   const { type, name, guards } = guard as { type?: string; name?: string; guards?: readonly unknown[] };

@@ -18,6 +18,12 @@ interface Flags extends DrawFlags {
   readonly unreached?: boolean;
 }
 
+// That report has flags of its own, and needs no profiler.
+if (process.argv.includes('--transitions')) {
+  await import('./transitions.ts');
+  process.exit();
+}
+
 // V8 counts blocks only in code that is compiled after this, so the simulator is imported below.
 const session = new Session();
 session.connect();
@@ -35,6 +41,7 @@ const command = new Command('sim:coverage')
   .option('--classes <list>', 'inject only these classes of fault', classes)
   .option('--users <list>', 'simulated users to run, or "all"', users)
   .option('--target <percent>', 'the share of lines to reach in each folder', integer(0, 100), 90)
+  .option('--transitions', 'report on the transitions of statecharts instead; see its own --help')
   .option('--files', 'also list each file')
   .option('--unreached', 'also print the code that never ran, between « and »')
   .parse();
