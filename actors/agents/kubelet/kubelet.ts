@@ -36,6 +36,7 @@ import type { PodActor } from './pod-actor.ts';
 import { pushedImage } from '../../../cluster/state/images.ts';
 import { createPuller } from './puller.ts';
 import { createRegistration } from './registration.ts';
+import { createServiceOutages } from './service-outages.ts';
 import { createUsageMeter } from './usage.ts';
 import type { UsageMeter } from './usage.ts';
 import { createVolumeManager } from '../pod/volumes/volume-manager.ts';
@@ -110,7 +111,8 @@ export function createKubelet(
   const volumes = createVolumeManager(services, recorder, puller.pull, supervised.servicesOf);
   const conditionsChanged = (): void => registration.changed(false);
   const evictions = createEvictionManager(services, { pods, volumes, recorder, conditionsChanged });
-  const lookup = stateLookup(services);
+  const outages = createServiceOutages(services);
+  const lookup = { ...stateLookup(services), endedOutages: outages.endedIn };
   const contexts = (): PodContext[] => [...pods.values()].map((actor) => actor.context());
   const usage = createUsageMeter(services, contexts);
   const page = createStatsPages(services, { volumes, recorder, pods: contexts, rates: usage.measure, claimUses });
@@ -282,11 +284,15 @@ export function createKubelet(
     volumes.changes(concerns);
     const isGone = nodes.get(nodeName);
     if (isGone !== undefined) registration.changed(isGone);
+    const returnedIn = outages.changed(concerns.services);
     if (!adopted) return;
     for (const change of ofPods.get(nodeName) ?? []) podChanged(change);
     if (ofPods.has(nodeName)) resize();
     if (isGone === false) for (const actor of pods.values()) actor.nodeChanged();
     for (const namespace of references) referenceChanged(namespace);
+    for (const actor of returnedIn.size === 0 ? [] : [...pods.values()]) {
+      if (returnedIn.has(actor.pod().metadata.namespace ?? '')) actor.serviceReturned();
+    }
   }
 
   function fact(event: ContainersEvent): void {
@@ -315,6 +321,7 @@ export function createKubelet(
 
   return {
     start() {
+      outages.start();
       evictions.start(registration.node());
       if (!isStale()) registration.start();
       machine.send({ type: 'start' });

@@ -53,6 +53,8 @@ export interface PodActor {
   shutDown(graceMs: number): void;
   /** A ConfigMap or a Secret of its namespace changed. */
   referencesChanged(): void;
+  /** A deployed service of its namespace has a ready pod again, which may end a back-off. */
+  serviceReturned(): void;
   /** This node's Node object changed, which may let the pod be reported as ready again. */
   nodeChanged(): void;
   gone(type: 'container-gone' | 'sandbox-gone', id: string): void;
@@ -158,6 +160,7 @@ export function createPodActor(
       const isWaiting = containersOf(facts.pod).some((container) => containers.view(container.name).launching);
       if (isWaiting) handle(() => {});
     }),
+    serviceReturned: () => handle(() => {}),
     nodeChanged: () => within(services, reporter.nodeChanged),
     gone(type, id) {
       const known = type === 'container-gone' ? facts.containers : facts.sandboxes;

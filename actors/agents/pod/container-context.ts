@@ -13,6 +13,7 @@ import type { ProbeInput, ProbeKind } from './probe-machine.ts';
 import { mayRestart, restartPolicyOf } from './restart-policy.ts';
 import type { CallInput } from './runtime-call.ts';
 import { isSuperseded } from './restart-all.ts';
+import { returnedServices } from './service-returns.ts';
 import { finishOnSuccessAnnotation, isMarked } from '../../../cluster/objects/records/compose-annotations.ts';
 
 export interface ContainerInput {
@@ -41,6 +42,8 @@ export interface ContainerContext extends ContainerInput {
   readonly stopCause: StopCause | null;
   /** Restarts since the last long run. */
   readonly backOffStep: number;
+  /** The services whose return has ended a back-off since the container last recovered. */
+  readonly restartedFor: readonly string[];
   /** The resources that were allocated when the last run was launched. */
   readonly launchedWith: ResourceRequirements | undefined;
   /** The run that has ended by itself for good, in a pod that finishes on success. */
@@ -63,6 +66,7 @@ export function initialContext(input: ContainerInput): ContainerContext {
     started: false,
     stopCause: null,
     backOffStep,
+    restartedFor: [],
     finishedId: null,
     stoppedId: state?.terminated?.containerID?.replace(/^[^:]*:\/\//, '') ?? null,
     failures: 0,
@@ -145,6 +149,11 @@ export function endedWithHost(context: ContainerContext): boolean {
 export function specChanged(context: ContainerContext): boolean {
   const { image, resources } = specOf(context);
   return latest(context)?.fact.image !== image || !sameContent(resources ?? {}, context.launchedWith ?? {});
+}
+
+/** The services whose return ends the current back-off. */
+export function newlyReturned({ deps, name, restartedFor }: ContainerContext): string[] {
+  return returnedServices(deps, name).filter((service) => !restartedFor.includes(service));
 }
 
 export function restartDelayMs(context: ContainerContext): number {

@@ -19,6 +19,7 @@ import { probeMachine } from './probe-machine.ts';
 import type { ProbeEvent, ProbeKind } from './probe-machine.ts';
 import { runtimeCall } from './runtime-call.ts';
 import type { CallEvent } from './runtime-call.ts';
+import { recoveredRunMs } from './service-returns.ts';
 import { words } from './words.ts';
 import { dueDifferences } from './resize.ts';
 
@@ -65,6 +66,7 @@ export const containerMachine = setup({
     restartIsDue: ({ context }) => container.restartDelayMs(context) === 0,
     imageChanged: ({ context }) => container.latest(context)?.fact.image !== container.specOf(context).image,
     specChanged: ({ context }) => container.specChanged(context),
+    serviceReturned: ({ context }) => container.newlyReturned(context).length > 0,
     endedWithHost: ({ context }) => container.endedWithHost(context),
     resizeNeedsRestart: ({ context }) =>
       dueDifferences(context.deps.facts).some(({ name, needsRestart }) => needsRestart && name === context.name),
@@ -103,9 +105,15 @@ export const containerMachine = setup({
     countFailure: assign({ failures: ({ context }) => context.failures + 1 }),
     countRestart: assign({ backOffStep: ({ context }) => context.backOffStep + 1 }),
     clearBackOff: assign({ backOffStep: 0 }),
+    // It counts as the first restart of a new row: the service may not accept connections yet.
+    countEarlyRestart: assign(({ context }) => ({
+      backOffStep: 1,
+      restartedFor: [...context.restartedFor, ...container.newlyReturned(context)],
+    })),
     noteResources: assign({ launchedWith: ({ context }) => container.specOf(context).resources }),
     forgiveLongRun: assign({
       backOffStep: ({ context }) => (clearsBackoff(container.ranMs(context)) ? 0 : context.backOffStep),
+      restartedFor: ({ context }) => (container.ranMs(context) >= recoveredRunMs ? [] : context.restartedFor),
     }),
     startGraceTimer: raise({ type: 'grace.expired' }, { id: 'grace', delay: 'graceLeft' }),
     cancelGraceTimer: cancel('grace'),
@@ -282,6 +290,7 @@ export const containerMachine = setup({
         { guard: 'mayFinish', target: 'finishing' },
         { guard: or(['specChanged', 'endedWithHost']), target: 'launching', actions: 'clearBackOff' },
         { guard: 'restartIsDue', target: 'launching', actions: 'countRestart' },
+        { guard: 'serviceReturned', target: 'launching', actions: 'countEarlyRestart' },
         { target: 'backOff' },
       ],
     },
@@ -292,7 +301,7 @@ export const containerMachine = setup({
     backOff: {
       entry: 'reportBackOff',
       after: { crashBackOff: { target: 'launching', actions: 'countRestart' } },
-      always: { guard: or([not('isWanted'), 'isRunning', 'specChanged']), target: 'deciding' },
+      always: { guard: or([not('isWanted'), 'isRunning', 'specChanged', 'serviceReturned']), target: 'deciding' },
     },
     finished: { always: { guard: or([not('isWanted'), 'isRunning']), target: 'deciding' } },
   },

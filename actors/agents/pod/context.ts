@@ -9,6 +9,7 @@ import type { ConfigMap, Container, ContainerStatus, Pod, Secret, Service } from
 import { initContainersOf, ephemeralContainersOf, containersOf } from '../../../cluster/objects/kinds/pod-containers.ts';
 import type { RuntimeClass } from '../../../cluster/objects/kinds/runtime-class.ts';
 import type { ProbeCount } from './probe-counts.ts';
+import type { ServiceOutage } from './service-returns.ts';
 
 export { initContainersOf, ephemeralContainersOf, sidecarsOf, containersOf } from '../../../cluster/objects/kinds/pod-containers.ts';
 
@@ -99,6 +100,8 @@ export interface Lookup {
   pushedDigest?(image: string): string | undefined;
   /** Sorted by name. */
   services(namespace: string): readonly Service[];
+  /** The latest outage of each deployed service in the namespace, if it is over. */
+  endedOutages?(namespace: string): readonly ServiceOutage[];
 }
 
 /** The newest attempt of a container, whether or not the runtime still has it. */

@@ -9,6 +9,7 @@ import { assign, fromCallback, sendParent, setup } from 'xstate';
 import type { EventObject } from 'xstate';
 import { probeLimits } from '../../../cluster/limits/probes.ts';
 import type { Probe } from '../../../cluster/objects/lifecycle-types.ts';
+import { composeServiceOf } from '../../../cluster/objects/records/project-runs.ts';
 import { newest } from './context.ts';
 import type { PodDependencies } from './dependencies.ts';
 import { runHandler } from './handler.ts';
@@ -34,6 +35,10 @@ export interface ProbeContext extends ProbeInput {
   readonly successes: number;
   readonly failures: number;
   readonly probedAtMs: number;
+  /** The last verdict. A ready container keeps its own period, so it turns unready no sooner than its probe says. */
+  readonly isPassing: boolean;
+  /** Until this time, a container that isn't ready is probed every second. */
+  readonly frequentUntilMs: number;
 }
 
 const titles = { startup: 'Startup', readiness: 'Readiness', liveness: 'Liveness' } as const;
@@ -62,6 +67,8 @@ export const probeMachine = setup({
     noteTime: assign({ probedAtMs: ({ context }) => context.deps.time().nowMs }),
     countSuccess: assign(({ context }) => ({ successes: context.successes + 1, failures: 0, eager: false })),
     countFailure: assign(({ context }) => ({ successes: 0, failures: context.failures + 1 })),
+    notePassing: assign({ isPassing: true }),
+    noteFailing: assign({ isPassing: false }),
     reportPassed: sendParent(({ context }) => ({ type: `${context.kind}.passed` })),
     reportFailed: sendParent(({ context }) => ({ type: `${context.kind}.failed` })),
     record: ({ context: { deps, kind, name, probedAtMs }, event }) => {
@@ -81,7 +88,14 @@ export const probeMachine = setup({
   },
 }).createMachine({
   id: 'probe',
-  context: ({ input }) => ({ ...input, successes: 0, failures: 0, probedAtMs: 0 }),
+  context: ({ input }) => ({
+    ...input,
+    successes: 0,
+    failures: 0,
+    probedAtMs: 0,
+    isPassing: !input.eager,
+    frequentUntilMs: frequentUntilMs(input),
+  }),
   initial: 'delayed',
   states: {
     delayed: { after: { initialDelay: 'probing' } },
@@ -105,8 +119,8 @@ export const probeMachine = setup({
     },
     judging: {
       always: [
-        { guard: 'hasPassed', target: 'waiting', actions: 'reportPassed' },
-        { guard: 'hasFailed', target: 'waiting', actions: 'reportFailed' },
+        { guard: 'hasPassed', target: 'waiting', actions: ['notePassing', 'reportPassed'] },
+        { guard: 'hasFailed', target: 'waiting', actions: ['noteFailing', 'reportFailed'] },
         { guard: 'keepsPassing', target: 'healthy' },
         { target: 'waiting' },
       ],
@@ -121,17 +135,28 @@ export const probeMachine = setup({
  * doesn't run in its first period unless it has a delay of its own: no program is up the moment it starts.
  */
 function initialDelayMs(context: ProbeContext): number {
-  const { deps, name, kind, probe } = context;
+  const { kind, probe } = context;
   const delayMs = (probe.initialDelaySeconds ?? 0) * 1000 || (kind === 'readiness' ? 0 : periodMs(context));
-  const ageMs = deps.time().wallMs - (newest(deps.facts, name)?.fact.startedAtMs ?? 0);
-  return Math.max(0, delayMs - Math.max(0, ageMs));
+  return Math.max(0, delayMs - ageMs(context));
+}
+
+const ageMs = ({ deps, name }: ProbeInput): number =>
+  Math.max(0, deps.time().wallMs - (newest(deps.facts, name)?.fact.startedAtMs ?? 0));
+
+/** A compose file's health check runs every 30 s by default, and an outage would last up to that much longer. */
+function frequentUntilMs(input: ProbeInput): number {
+  const { deps, kind } = input;
+  if (kind !== 'readiness' || composeServiceOf(deps.facts.pod) === undefined) return -Infinity;
+  return deps.time().nowMs - ageMs(input) + probeLimits.deployedStartMs;
 }
 
 const restOfPeriodMs = (context: ProbeContext): number =>
   Math.max(0, context.probedAtMs + periodMs(context) - context.deps.time().nowMs);
 
-function periodMs({ probe, eager, failures }: ProbeContext): number {
+function periodMs(context: ProbeContext): number {
+  const { probe, eager, failures } = context;
   const fullMs = (probe.periodSeconds || 10) * 1000;
   const shortMs = probeLimits.firstReadinessIntervalMs;
+  if (!context.isPassing && context.probedAtMs < context.frequentUntilMs) return shortMs;
   return eager && failures > 0 && failures * shortMs <= fullMs ? shortMs : fullMs;
 }

@@ -1,0 +1,62 @@
+// Remembers when each service of `shoal deploy` last had no ready pod, so that the containers which crashed meanwhile
+// can restart when it returns. It reads only Services and EndpointSlices, which workers have too.
+
+import { splitKey } from '../../../cluster/ids.ts';
+import type { ObjectKey } from '../../../cluster/ids.ts';
+import { keyOf, resources } from '../../../cluster/objects/objects.ts';
+import { composeServiceOf } from '../../../cluster/objects/records/project-runs.ts';
+import type { Service } from '../../../cluster/objects/types.ts';
+import { get, list } from '../../../cluster/state/query.ts';
+import { slicesOfService } from '../../../cluster/state/service-slices.ts';
+import type { PeerServices } from '../../core/services.ts';
+import type { ServiceOutage } from '../pod/service-returns.ts';
+
+export interface ServiceOutages {
+  /** Looks at every Service. Call it before the first `changed`. */
+  start(): void;
+  /** Returns the namespaces in which a service has returned. */
+  changed(keys: Iterable<ObjectKey>): ReadonlySet<string>;
+  /** The latest outage of each Service in the namespace, if it is over. */
+  endedIn(namespace: string): readonly ServiceOutage[];
+}
+
+export function createServiceOutages(services: Pick<PeerServices, 'state' | 'nowMs'>): ServiceOutages {
+  /** By Service. Null for one that has always had a ready pod. An outage that goes on ends at infinity. */
+  const outages = new Map<ObjectKey, ServiceOutage | null>();
+
+  /** Returns whether the Service has just returned. */
+  function review(key: ObjectKey): boolean {
+    const object = get<Service>(services.state(), key);
+    const service = object === null ? undefined : composeServiceOf(object);
+    if (object === null || service === undefined) {
+      outages.delete(key);
+      return false;
+    }
+    const last = outages.get(key);
+    const wasAway = last?.untilMs === Infinity;
+    if (!hasReadyPod(object)) {
+      // A Service that is first seen without a ready pod may never have had one.
+      const sinceMs = last === undefined ? -Infinity : services.nowMs();
+      if (!wasAway) outages.set(key, { service, sinceMs, untilMs: Infinity });
+      return false;
+    }
+    outages.set(key, wasAway ? { ...last, untilMs: services.nowMs() } : (last ?? null));
+    return wasAway;
+  }
+
+  function hasReadyPod(service: Service): boolean {
+    const endpoints = slicesOfService(services.state(), service).flatMap((slice) => slice.endpoints ?? []);
+    return endpoints.some(({ conditions }) => conditions?.ready !== false);
+  }
+
+  return {
+    start() {
+      for (const service of list(services.state(), resources.services)) review(keyOf(resources.services, service));
+    },
+    changed: (keys) => new Set([...keys].filter(review).map((key) => splitKey(key).namespace)),
+    endedIn: (namespace) =>
+      list(services.state(), resources.services, namespace)
+        .flatMap((service) => outages.get(keyOf(resources.services, service)) ?? [])
+        .filter(({ untilMs }) => untilMs < Infinity),
+  };
+}
