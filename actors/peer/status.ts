@@ -78,7 +78,7 @@ export interface PeerStatus {
 
 /** `reason` and `subject` identify a problem. They stay the same while it lasts, whichever member reports it. */
 export interface Problem {
-  readonly reason: Exclude<ProblemReason, 'NoQuorum'>;
+  readonly reason: Exclude<ProblemReason, 'NoQuorum' | 'SiteDown'>;
   /** What has the problem: `cluster`, `node/NAME`, `deployment/NAMESPACE/NAME`. */
   readonly subject: string;
   /** The cause, and what to do about it. */

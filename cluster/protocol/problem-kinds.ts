@@ -429,6 +429,14 @@ export const problemKinds = {
     fix: 'Spread the machines evenly over at least three of them.',
     page: 'operating/cluster.md',
   },
+  RepeatedlyFenced: {
+    severity: 'outage',
+    headline: '% keeps being fenced',
+    rest: more.applications,
+    meaning: "A pod was killed three times in a row, because its node couldn't renew its lease in time.",
+    fix: 'Remove the cause that the message gives, such as a slow disk or an overloaded node.',
+    page: 'guides/fencing.md',
+  },
   RolloutStuck: {
     severity: 'fault',
     headline: 'The rollout of % is stuck',
@@ -471,6 +479,14 @@ export const problemKinds = {
       'The cluster has three or more members, but a claim, an application or an address would not survive the failure of one node.',
     fix: 'Run the command that the message names, such as `shoal volume move`.',
     page: 'operating/health.md',
+  },
+  SiteDown: {
+    severity: 'outage',
+    headline: '% is down',
+    rest: more.domains,
+    meaning: "A domain doesn't serve its visitors. Only notifications use this reason, beside that of the cause.",
+    fix: 'See the other problems, and `shoal ingress domains`.',
+    page: 'operating/monitoring.md#sites',
   },
   StateFull: {
     severity: 'critical',

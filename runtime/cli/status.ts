@@ -2,6 +2,7 @@
 
 import pc from 'picocolors';
 import type { PeerStatus } from '../../actors/member/status/status.ts';
+import { sitesHeadline } from '../../cluster/protocol/sites.ts';
 import { describeBackups } from './status/backup-status.ts';
 import { certificateWarnings } from './certs/certs.ts';
 import { localWorker } from '../client/kubeconfig-choice.ts';
@@ -36,6 +37,7 @@ function page(found: PeerStatus): string {
   const certificates = (found.certificates ?? [])
     .map(({ secret, state, expiresAt, names }) => [secret, state, expiresAt ?? '-', names.join(' ')]);
   return [
+    ...siteLines(found),
     table(['NAME', 'ROLE', 'LIVENESS', 'APPLIED', 'ADDRESSES'], rows), '',
     ...ofWorkers.length > 0 ? [table(workerColumns, ofWorkers), ''] : [],
     ...found.floatingIPs?.length ? [table(floatingIpColumns, floatingIpRows(found)), ''] : [],
@@ -50,6 +52,12 @@ function page(found: PeerStatus): string {
     ...(found.problems ?? []).map(({ message, heldUntil }) =>
       heldUntil === undefined ? pc.yellow(`- ${message}`) : `- ${message} (No alarm before ${heldUntil}.)`),
   ].join('\n');
+}
+
+function siteLines({ domains = [], quorum, name }: PeerStatus): string[] {
+  const headline = sitesHeadline(domains);
+  if (headline === null) return [];
+  return [pc.red(quorum ? `${headline}.` : `${headline}, as far as ${name} can tell without a quorum.`), ''];
 }
 
 function versions(members: PeerStatus['members']): string {

@@ -176,6 +176,10 @@ step('it shows addresses, certificates, backups and pushed images, healthy and b
       await go(page, route);
       await sees(page, texts[at], `${state}-${route.slice(1) || 'cluster'}`);
     }
+    await go(page, '/');
+    await sees(page, texts[0]);
+    const headline = await page.getByRole('status').getByRole('heading').innerText();
+    assert.is(headline === 'shop.test is down', state === 'broken', headline);
     await page.unrouteAll({ behavior: 'wait' });
   }
 });

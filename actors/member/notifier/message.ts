@@ -1,6 +1,8 @@
 // The JSON that a webhook gets. Slack and Mattermost show `text`, and ignore the fields beside it.
 
 import { notificationLimits } from '../../../cluster/limits/notifications.ts';
+import { sitesCount, sitesHeadline } from '../../../cluster/protocol/sites.ts';
+import type { Site } from '../../../cluster/protocol/sites.ts';
 import type { Finding, Notice } from './changes.ts';
 
 const { messageCharsMax, problemsPerMessageMax, textCharsMax } = notificationLimits;
@@ -15,10 +17,30 @@ export interface Message {
   readonly omitted?: number;
 }
 
+export interface Preamble {
+  /** What the message says first. */
+  readonly text: string;
+  /** The problems that this text announces. They get no lines of their own. */
+  readonly notices?: readonly Notice[];
+}
+
+/** Empty for a cluster without sites. A domain's name may be what makes a receiver refuse a message, so `count` names none. */
+export function sitesText(sites: readonly Site[], style: 'names' | 'count', qualifier = ''): string {
+  if (sites.length === 0) return '';
+  const headline = style === 'names' ? sitesHeadline(sites) : sitesCount(sites);
+  return headline === null ? 'No site is known to be down. ' : `${headline}${qualifier}. `;
+}
+
 /** `current`: the problems that exist now. */
-export function messageOf(cluster: string, notices: readonly Notice[], current: readonly Finding[] = []): Message {
+export function messageOf(
+  cluster: string,
+  notices: readonly Notice[],
+  current: readonly Finding[] = [],
+  preamble: Preamble = { text: '' },
+): Message {
   const [only] = notices;
-  const problems = notices
+  const all = [...notices, ...(preamble.notices ?? [])];
+  const problems = all
     .slice(0, problemsPerMessageMax)
     .map(({ state, reason, subject, since, message }) => ({
       state,
@@ -28,7 +50,8 @@ export function messageOf(cluster: string, notices: readonly Notice[], current: 
       ...(message !== undefined && { message: shortened(message, messageCharsMax) }),
     }));
   const lines = only !== undefined && notices.length === 1 ? [lineOf(only, current)] : summaryOf(notices, current);
-  const omitted = notices.length - problems.length;
+  lines[0] = preamble.text + (lines[0] ?? '');
+  const omitted = all.length - problems.length;
   return { text: textOf(cluster, lines), cluster, problems, ...(omitted > 0 && { omitted }) };
 }
 

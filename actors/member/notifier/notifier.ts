@@ -63,7 +63,9 @@ function run(services: PeerServices, sources: NotifierSources & QuorumSources): 
     reviewQuorum(settings);
     if (reporter?.term !== term || reporter.webhookGeneration !== settings.webhookGeneration)
       reporter = term === null ? null : createReporter(services, term, settings.webhookGeneration);
-    reporter?.review(settings, sources.status().problems);
+    if (reporter === null) return;
+    const { problems, domains } = sources.status();
+    reporter.review(settings, problems, domains);
   }
 
   services.clock.setTimeout(review, notificationLimits.reviewMs);

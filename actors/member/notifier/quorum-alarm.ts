@@ -9,13 +9,13 @@ import type { PeerServices } from '../../core/services.ts';
 import type { PeerStatus } from '../../peer/status.ts';
 import type { Notice } from './changes.ts';
 import { createChannel } from './channel.ts';
-import { messageOf } from './message.ts';
+import { messageOf, sitesText } from './message.ts';
 import { isInMaintenance } from '../../../cluster/objects/records/outages.ts';
 import { nodeOf } from '../status/member-nodes.ts';
 
 export interface QuorumSources {
   hasLeader(): boolean;
-  status(): Pick<PeerStatus, 'members'>;
+  status(): Pick<PeerStatus, 'members' | 'domains'>;
   /** The start of the outage that this member has reported, or empty. */
   readonly reported: { get(): string; set(since: string): void };
 }
@@ -56,7 +56,9 @@ export function createQuorumAlarm(services: PeerServices, sources: QuorumSources
     if (webhook === '' || !isNews || services.nowMs() - last.atMs < notificationLimits.settleMs) return;
     const notice: Notice | null = hasLeader ? { ...identity, state: 'resolved', since } : start();
     if (notice === null || services.nowMs() < refusals.retryAtMs) return;
-    channel.call(webhook, messageOf(name, [notice]), (failure, isRefused) => {
+    const style = refusals.count === 0 ? 'names' : 'count';
+    const text = sitesText(sources.status().domains ?? [], style, hasLeader ? '' : `, as far as ${self} can tell`);
+    channel.call(webhook, messageOf(name, [notice], [], { text }), (failure, isRefused) => {
       const { retryMsMax, refusedRetryMs, refusedEndsMax } = notificationLimits;
       if (isRefused) refusals.retryAtMs = services.nowMs() + backoffMs(++refusals.count, retryMsMax, refusedRetryMs);
       // As with the leader's notices, a start is offered for as long as it is true, and an end only so often.

@@ -9,6 +9,7 @@ import {
   notificationRecordKey,
   notificationRecordName,
   notificationRecords,
+  refusedReason,
 } from '../../../cluster/objects/records/notifications.ts';
 import type {
   NotificationRecord,
@@ -17,6 +18,8 @@ import type {
   Sent,
 } from '../../../cluster/objects/records/notifications.ts';
 import { createOp, newborn, updateOp } from '../../../cluster/objects/objects.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
+import type { Site } from '../../../cluster/protocol/sites.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { Op } from '../../../cluster/state/types.ts';
 import type { PeerServices } from '../../core/services.ts';
@@ -25,13 +28,14 @@ import type { Problem } from '../../peer/status.ts';
 import { createChannel } from './channel.ts';
 import { idOf, nextMessage, openAfter, pendingChanges } from './changes.ts';
 import type { Change, Sending } from './changes.ts';
-import { messageOf } from './message.ts';
+import { messageOf, sitesText } from './message.ts';
 import { afterAcceptance, afterRefusal, isOwnerUninformed, nextRetry, superseded } from './set-aside.ts';
+import { newlyDown, stillDown } from './sites.ts';
 
 export interface Reporter {
   readonly term: Term;
   readonly webhookGeneration: number;
-  review(settings: NotifySettings, problems: readonly Problem[]): void;
+  review(settings: NotifySettings, problems: readonly Problem[], sites?: readonly Site[]): void;
 }
 
 export function createReporter(services: PeerServices, term: Term, webhookGeneration: number): Reporter {
@@ -83,27 +87,32 @@ export function createReporter(services: PeerServices, term: Term, webhookGenera
     });
   }
 
-  function compose(name: string, all: readonly Problem[]): void {
+  function compose(name: string, all: readonly Problem[], sites: readonly Site[]): void {
     // A problem that was reported before the maintenance began has not ended.
     const open = new Set(sent.open.map(idOf));
     const problems = all
       .filter(({ reason, subject }) => reason !== 'NotificationFailed' || subject !== 'webhook')
       .filter((problem) => problem.heldUntil === undefined || open.has(idOf(problem)));
-    changes = pendingChanges(changes, sent.open, problems, { ms: services.nowMs(), wallMs: services.wallMs() });
+    const findings = [...problems, ...stillDown(sites, sent.open)];
+    changes = pendingChanges(changes, sent.open, findings, { ms: services.nowMs(), wallMs: services.wallMs() });
     const batch = sent.outbox === null ? nextMessage(changes, recent, services.nowMs()) : null;
-    if (batch === null) return offerAgain(name, problems);
+    if (batch === null) return offerAgain(name, problems, sites);
+    const style = batch.changes.some(({ reason }) => reason === refusedReason) ? 'count' : 'names';
+    const named = style === 'names' ? newlyDown(sites, sent.open, rfc3339(services.wallMs())) : [];
+    const notices = [...batch.changes, ...named];
     sent = {
-      ...superseded(sent, batch.changes),
-      open: openAfter(sent.open, batch.changes),
-      outbox: messageOf(name, batch.changes, problems),
+      ...superseded(sent, notices),
+      open: openAfter(sent.open, notices),
+      outbox: messageOf(name, batch.changes, problems, { text: sitesText(sites, style), notices: named }),
     };
     changes = changes.filter((change) => !batch.changes.includes(change));
     recent = [...recent, { atMs: services.nowMs(), isStorm: batch.isStorm }].slice(-notificationLimits.singlesMax);
   }
 
-  function offerAgain(name: string, problems: readonly Problem[]): void {
+  function offerAgain(name: string, problems: readonly Problem[], sites: readonly Site[]): void {
     const notice = sent.outbox === null ? nextRetry(sent, services.nowMs() - offeredAtMs) : null;
-    if (notice !== null) sent = { ...sent, outbox: messageOf(name, [notice], problems) };
+    if (notice === null) return;
+    sent = { ...sent, outbox: messageOf(name, [notice], problems, { text: sitesText(sites, 'count') }) };
   }
 
   function beat(url: string): void {
@@ -118,11 +127,11 @@ export function createReporter(services: PeerServices, term: Term, webhookGenera
   return {
     term,
     webhookGeneration,
-    review(settings, problems) {
+    review(settings, problems, sites = []) {
       // A heartbeat promises that silence is good news, so there is none while a message waits.
       if (settings.heartbeat === '') setFailure('heartbeat', null);
       else if (sent.outbox === null && !isOwnerUninformed(sent)) beat(settings.heartbeat);
-      if (settings.webhook !== '') compose(settings.name, problems);
+      if (settings.webhook !== '') compose(settings.name, problems, sites);
       record(settings.webhook);
       deliver(settings.webhook);
     },

@@ -46,6 +46,7 @@ import type { WorkerLookup } from './workers.ts';
 import type { PeerServices } from '../../core/services.ts';
 import { attempt } from '../../core/supervisor.ts';
 import { withHolds } from '../status/maintenance.ts';
+import { withSiteOutages } from '../status/site-outages.ts';
 import { withSurvival } from '../status/survival.ts';
 
 export interface ApiServer {
@@ -111,6 +112,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     relays: (before) => withRelayProblems(before, core.ports.network.relayed?.() ?? []),
     'floating addresses': (before) => withFloatingIps(before, observer),
     survival: (before) => withSurvival(before, core.state, core.ports.clock.wallMs(), core.config.schedulingPolicy),
+    sites: (before) => withSiteOutages(before, core.state),
     maintenance: (before) => withHolds(before, core.state, core.ports.clock.wallMs()),
   };
   const fullStatus = (): PeerStatus =>

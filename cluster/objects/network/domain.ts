@@ -56,4 +56,9 @@ export interface DomainStatus {
   readonly nodes: readonly string[];
   /** The cause and the fix. A domain that is `Serving` has one only if IPv6 visitors miss it. */
   readonly message: string;
+  /**
+   * `partial`: some paths or nodes fail, or another service of its project has no ready pod. Absent if it serves, if its
+   * owner has stopped it, and before release 0.7.0.
+   */
+  readonly outage?: 'down' | 'partial';
 }

@@ -71,6 +71,8 @@ export function startSubscriber(client: UserClient, world: World, { untilMs, now
       (id) =>
         present.has(id) !== open.has(id) &&
         id !== 'NotificationFailed of webhook' &&
+        // It is not among the status's problems. `receive` checks that its starts and ends alternate.
+        !id.startsWith('SiteDown of ') &&
         !abridged.some((reason) => id.startsWith(reason)),
     );
     wrongSinceMs = new Map(wrong.map((id) => [id, wrongSinceMs.get(id) ?? nowMs()]));

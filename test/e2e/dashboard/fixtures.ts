@@ -34,6 +34,16 @@ export async function answerWithUpkeep(page, isBroken) {
         message: isBroken ? 'shop.test leads to 192.0.2.9, not to this cluster' : '',
       },
     ],
+    domains: [
+      {
+        host: 'shop.test',
+        namespaces: ['shop'],
+        isSecure: true,
+        ...(isBroken
+          ? { state: 'Failing', nodes: [], message: 'Its Service has no ready endpoint.', outage: 'down' }
+          : { state: 'Serving', nodes: ['peer-1', 'peer-2', 'peer-3'], message: '' }),
+      },
+    ],
     backups: [
       {
         owner: null,

@@ -5,6 +5,7 @@ import type { ClusterView, UsageView } from '../../../../cluster/protocol/dashbo
 import { byName, duration, plural } from '../data/format.ts';
 import { brokenNow } from '../data/problems.ts';
 import type { Dependency } from '../../../../cluster/protocol/dependencies.ts';
+import { sitesHeadline } from '../../../../cluster/protocol/sites.ts';
 import type { Marked, PageProps, Tone, View } from '../data/view.ts';
 import { NeedsAttention, SinglePoints } from '../parts/attention.tsx';
 import { Filters, matches } from '../parts/filters.tsx';
@@ -83,13 +84,7 @@ export function ClusterPage({ view, route }: PageProps): VNode {
 type Verdict = readonly [tone: Tone, title: string, explanation: string];
 
 function Headline({ view, broken, outlook }: { view: View; broken: readonly string[]; outlook: Verdict }): VNode {
-  const [first, ...others] = broken;
-  const more = others.length === 0 ? '' : `, and ${plural(others.length, 'more problem')}`;
-  const [tone, title, explanation]: Verdict = !view.quorum
-    ? ['bad', 'No quorum', 'Pods keep running unless they are fenced. Writes need a leader.']
-    : first === undefined
-      ? outlook
-      : ['bad', first + more, `${outlook[1]}. ${outlook[2]}`];
+  const [tone, title, explanation] = withSites(view, clusterVerdict(view, broken, outlook));
   return (
     <div role="status">
       <Heading tone={tone} title={title}>
@@ -97,6 +92,22 @@ function Headline({ view, broken, outlook }: { view: View; broken: readonly stri
       </Heading>
     </div>
   );
+}
+
+function clusterVerdict({ quorum }: View, [first, ...others]: readonly string[], outlook: Verdict): Verdict {
+  if (!quorum) return ['bad', 'No quorum', 'Pods keep running unless they are fenced. Writes need a leader.'];
+  if (first === undefined) return outlook;
+  const more = others.length === 0 ? '' : `, and ${plural(others.length, 'more problem')}`;
+  return ['bad', first + more, `${outlook[1]}. ${outlook[2]}`];
+}
+
+/** The sites that are down come first, and whatever else is broken then explains them. */
+function withSites({ cluster, quorum }: View, verdict: Verdict): Verdict {
+  const sites = sitesHeadline(cluster?.domains ?? []);
+  if (sites === null) return verdict;
+  const [tone, title, explanation] = verdict;
+  const cause = tone === 'bad' ? `${title}. ${explanation}` : 'The Network page says why.';
+  return ['bad', quorum ? sites : `${sites}, as far as is known`, cause];
 }
 
 function Summary({ view, cluster, usage }: { view: View; cluster: ClusterView; usage: UsageView | null }): VNode {

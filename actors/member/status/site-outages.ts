@@ -1,0 +1,98 @@
+// Marks the domains whose site is down, or lacks a part.
+//
+// Without a quorum the state stands still, and shows pods as ready that are gone. This peer then also counts what it
+// knows by itself: the members that it can't reach, and the fenced pods whose leases can't have been renewed.
+
+import { isReady } from '../../../cluster/objects/conditions.ts';
+import { at, fieldsOf, numberAt } from '../../../cluster/objects/fields.ts';
+import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
+import { workloads } from '../../../cluster/objects/kinds/workloads.ts';
+import type { DomainStatus } from '../../../cluster/objects/network/domain.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
+import { fenceLeaseKey } from '../../../cluster/objects/records/fencing.ts';
+import { composeServiceOf } from '../../../cluster/objects/records/project-runs.ts';
+import { matchesLabels } from '../../../cluster/objects/selector.ts';
+import type { Labels } from '../../../cluster/objects/selector.ts';
+import type { Deployment, KubeObject, Lease, Pod, Service } from '../../../cluster/objects/types.ts';
+import { backendOf, domainsIn, hasReadyEndpoint } from '../../../cluster/state/domains.ts';
+import type { Domain } from '../../../cluster/state/domains.ts';
+import { readyProxies } from '../../../cluster/state/ingress.ts';
+import { podsMatching } from '../../../cluster/state/pods-by-label.ts';
+import { get, list } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import type { PeerStatus } from '../../peer/status.ts';
+
+interface Knowledge {
+  readonly state: State;
+  /** The members that this peer can't reach. Empty with a quorum, where the state says what became of their pods. */
+  readonly lostNodes: ReadonlySet<string>;
+  /** How long no lease has been renewed. */
+  readonly leaderlessMs: number;
+}
+
+type RouteHealth = 'serving' | 'stopped' | 'failing';
+
+export function withSiteOutages(status: PeerStatus, state: State): PeerStatus {
+  if (status.domains === undefined) return status;
+  const lost = status.quorum ? [] : status.members.filter(({ liveness }) => liveness === 'dead');
+  const known: Knowledge = {
+    state,
+    lostNodes: new Set(lost.map(({ name }) => name)),
+    // A peer that has heard no leader since its start knows of no renewal at all.
+    leaderlessMs: status.leaderlessMs ?? Infinity,
+  };
+  const hasProxy = readyProxies(state, 'web').some(({ node }) => !known.lostNodes.has(node));
+  const domains = status.domains.map((domain) => {
+    const outage = outageOf(known, domain, hasProxy);
+    return outage === null ? domain : { ...domain, outage };
+  });
+  return { ...status, domains };
+}
+
+function outageOf(known: Knowledge, domain: DomainStatus, hasProxy: boolean): 'down' | 'partial' | null {
+  const { routes = [] } = domainsIn(known.state).get(domain.host) ?? {};
+  // The route with the shortest path serves the front page.
+  const byPath = routes.toSorted((a, b) => a.path.length - b.path.length).map((route) => routeHealth(known, route));
+  if (byPath.every((health) => health === 'stopped')) return null;
+  if (!hasProxy || byPath[0] === 'failing') return 'down';
+  if (byPath.includes('failing')) return 'partial';
+  // The visits have failed, or the domain lacks its certificate or its DNS records.
+  if (domain.state === 'Failing' && !byPath.includes('stopped')) return domain.nodes.length === 0 ? 'down' : 'partial';
+  return routes.some(({ ingress }) => lacksProjectService(known, ingress)) ? 'partial' : null;
+}
+
+function routeHealth(known: Knowledge, route: Domain['routes'][number]): RouteHealth {
+  const { namespace = '' } = route.ingress.metadata;
+  const service = backendOf(known.state, namespace, route);
+  if (typeof service === 'string') return 'failing';
+  if (!hasReadyEndpoint(known.state, service, route)) return isStopped(known.state, service) ? 'stopped' : 'failing';
+  const { selector = {} } = service.spec;
+  if (Object.keys(selector).length === 0) return 'serving';
+  const ready = podsMatching(known.state, namespace, { matchLabels: selector }).filter(isReady);
+  return ready.length > 0 && ready.every((pod) => isGone(known, pod)) ? 'failing' : 'serving';
+}
+
+/** Its owner has scaled every workload behind the Service to 0. */
+function isStopped(state: State, { metadata, spec }: Service): boolean {
+  const labelsOf = (workload: KubeObject): Labels => fieldsOf(at(workload, 'spec.template.metadata.labels')) as Labels;
+  const behind = [resources.deployments, workloads.statefulSets]
+    .flatMap((resource) => list(state, resource, metadata.namespace))
+    .filter((workload) => spec.selector !== undefined && matchesLabels(spec.selector, labelsOf(workload)));
+  return behind.length > 0 && behind.every((workload) => numberAt(workload, 'spec.replicas') === 0);
+}
+
+/** A deployed site usually stays ready while its database is away, and answers with errors. */
+function lacksProjectService(known: Knowledge, ingress: KubeObject): boolean {
+  const { namespace = '' } = ingress.metadata;
+  if (composeServiceOf(ingress) === undefined) return false;
+  const serves = (pod: Pod): boolean => isActive(pod) && isReady(pod) && !isGone(known, pod);
+  return list<Deployment>(known.state, resources.deployments, namespace)
+    .filter((deployment) => composeServiceOf(deployment) !== undefined && deployment.spec.replicas !== 0)
+    .some(({ spec }) => !podsMatching(known.state, namespace, spec.selector).some(serves));
+}
+
+function isGone({ state, lostNodes, leaderlessMs }: Knowledge, { metadata, spec }: Pod): boolean {
+  if (lostNodes.has(spec.nodeName ?? '')) return true;
+  const seconds = get<Lease>(state, fenceLeaseKey(metadata.uid))?.spec?.leaseDurationSeconds;
+  return seconds !== undefined && leaderlessMs >= seconds * 1000;
+}

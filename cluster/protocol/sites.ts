@@ -1,0 +1,36 @@
+// Says which sites are down. The status, the dashboard and notifications all begin with these words.
+
+import type { DomainStatus } from '../objects/network/domain.ts';
+
+export type Site = Pick<DomainStatus, 'host' | 'outage'>;
+
+/** More names would push everything else out of a headline. */
+export const sitesNamedMax = 3;
+
+export const downSites = (sites: readonly Site[]): string[] =>
+  sites.filter(({ outage }) => outage === 'down').map(({ host }) => host);
+
+const impairedSites = (sites: readonly Site[]): string[] =>
+  sites.filter(({ outage }) => outage === 'partial').map(({ host }) => host);
+
+/** Null if no site is known to be in trouble. It has no full stop. */
+export const sitesHeadline = (sites: readonly Site[]): string | null => headlineOf(sites, named);
+
+/** Like `sitesHeadline`, but it quotes nothing that users have chosen. */
+export const sitesCount = (sites: readonly Site[]): string | null =>
+  headlineOf(sites, ({ length }) => (length === 1 ? '1 site' : `${length} sites`));
+
+function headlineOf(sites: readonly Site[], describe: (hosts: readonly string[]) => string): string | null {
+  const down = downSites(sites);
+  const impaired = impairedSites(sites);
+  const clauses: string[] = [];
+  if (down.length > 0) clauses.push(`${describe(down)} ${down.length === 1 ? 'is' : 'are'} down`);
+  if (impaired.length > 0) clauses.push(`${describe(impaired)} may be failing`);
+  return clauses.length === 0 ? null : clauses.join('; ');
+}
+
+function named(hosts: readonly string[]): string {
+  const names = hosts.slice(0, sitesNamedMax);
+  if (hosts.length > names.length) names.push(`${hosts.length - names.length} more`);
+  return names.length === 1 ? names.join() : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
+}

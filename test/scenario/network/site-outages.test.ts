@@ -1,0 +1,96 @@
+// The status and every notification say first which sites are down.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { notifySecret } from '../../../cluster/objects/records/notifications.ts';
+import { sitesCount, sitesHeadline } from '../../../cluster/protocol/sites.ts';
+import { accepted, deploymentsPath } from '../world.ts';
+import { ingressCluster } from './ingress.ts';
+
+const deployed = (name) => ({ 'app.kubernetes.io/managed-by': 'shoal-deploy', 'app.kubernetes.io/name': name });
+
+/** A deployed site whose web server runs on peer 2, and its database on peer 3. Peer 1 leads. */
+function site() {
+  const { scene, call, enable } = ingressCluster();
+  enable();
+  const create = (path, object) => accepted(call('POST', path, object), 201);
+  const placedOn = (node) => ({ nodeSelector: { 'kubernetes.io/hostname': `peer-${node}` } });
+  for (const [name, node] of Object.entries({ web: 2, db: 3 })) {
+    const labels = deployed(name);
+    const spec = { ...placedOn(node), containers: [{ name, image: 'shoal/app:1' }] };
+    create(deploymentsPath, {
+      metadata: { name, labels },
+      spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+    });
+  }
+  const metadata = { name: 'web', labels: deployed('web') };
+  create('/api/v1/namespaces/default/services', {
+    metadata,
+    spec: { selector: deployed('web'), ports: [{ port: 80 }] },
+  });
+  const paths = [{ path: '/', pathType: 'Prefix', backend: { service: { name: 'web', port: { number: 80 } } } }];
+  create('/apis/networking.k8s.io/v1/namespaces/default/ingresses', {
+    metadata,
+    spec: { rules: [{ host: 'shop.example.com', http: { paths } }] },
+  });
+  const messages = [];
+  scene.world.servers.set('hooks.example:443', {
+    caBundle: null,
+    serverName: 'hooks.example',
+    serve({ body }) {
+      messages.push(JSON.parse(body));
+      return { status: 200, body: '' };
+    },
+  });
+  const stringData = { webhook: 'https://hooks.example/' };
+  create('/api/v1/namespaces/kube-system/secrets', { metadata: notifySecret, stringData });
+  scene.pass(5_000);
+  const isAbout = (line) => (message) => message.problems.some(({ state, reason }) => `${state} ${reason}` === line);
+  const change = (name, spec) => accepted(call('PATCH', `${deploymentsPath}/${name}`, { spec }), 200);
+  return {
+    ...scene,
+    change,
+    move: (name, node) => change(name, { template: { spec: placedOn(node) } }),
+    headline: (peer = 1) => sitesHeadline(scene.world.machine(peer).life.peer.status().domains),
+    hears(line) {
+      scene.until(line, () => messages.some(isAbout(line)) || void scene.pass(500), 120_000);
+      return messages.find(isAbout(line)).text;
+    },
+  };
+}
+
+test('the loss of a node names the site that it took down, and the return of the site is reported too', () => {
+  const scene = site();
+  assert.is(scene.headline(), null);
+  scene.world.crash(2, true);
+  assert.match(scene.hears('firing Unreachable'), /^Shoal: shop\(.\)example\(.\)com is down\. peer-2 is unreachable/);
+  assert.is(scene.headline(), 'shop.example.com is down');
+  scene.move('web', 3);
+  assert.match(scene.hears('resolved SiteDown'), /^Shoal: No site is known to be down\. Resolved: domain\/shop/);
+  assert.is(scene.headline(), null);
+});
+
+test('a site may be failing while a service of its project has no ready pod, and a stopped one is not down', () => {
+  const scene = site();
+  scene.world.crash(3, true);
+  scene.pass(10_000);
+  assert.is(scene.headline(), 'shop.example.com may be failing');
+  scene.change('web', { replicas: 0 });
+  scene.pass(3_000);
+  assert.is(scene.headline(), null);
+});
+
+test('without a quorum, a site whose pods are on lost members is down', () => {
+  const scene = site();
+  for (const peer of [2, 3]) scene.world.crash(peer, true);
+  assert.match(scene.hears('firing NoQuorum'), /^Shoal: shop\S+ is down, as far as peer-1 can tell\. peer-1 can't/);
+  assert.is(scene.headline(), 'shop.example.com is down');
+});
+
+test('a headline names three sites at most', () => {
+  const sites = [...'abcde'].map((host) => ({ host, outage: 'down' })).concat({ host: 'f', outage: 'partial' });
+  assert.is(sitesHeadline(sites), 'a, b, c and 2 more are down; f may be failing');
+  assert.is(sitesCount(sites), '5 sites are down; 1 site may be failing');
+});
+
+test.run();
