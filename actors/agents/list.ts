@@ -7,7 +7,7 @@ import type { AgentDefinition } from './agent.ts';
 import { createConnectionAgent } from './connections/agent.ts';
 import { createDnsAgent } from './dns/agent.ts';
 import { createFailureReport } from './failure-report.ts';
-import { createFencingAgent } from './fencing/agent.ts';
+import { createFencingAgent, fenceCause } from './fencing/agent.ts';
 import { createFloatingIpAgent } from './floating-ip/agent.ts';
 import { createImageAgent } from './images/agent.ts';
 import { createSpareAgent } from './images/spares.ts';
@@ -25,7 +25,12 @@ import { createVolumeTaskAgent } from './volume-tasks/agent.ts';
 export const agentList = {
   kubelet: {
     create: (services, { startFenced, claimUses }) =>
-      createKubelet(services, recorderOf(services), { startContainer: startFenced }, claimUses),
+      createKubelet(
+        services,
+        recorderOf(services),
+        { startContainer: startFenced, fenceCause: (pod, id) => fenceCause(services, pod, id) },
+        claimUses,
+      ),
   },
   'restart-notice': { create: createRestartNotice },
   fencing: { create: (services) => createFencingAgent(services, recorderOf(services)), isUrgent: true },

@@ -76,6 +76,11 @@ export interface PeerServices {
    * older than what is on the node, so nothing may be deleted just because the state doesn't list it.
    */
   isStale?(): boolean;
+  /**
+   * Only on a member: what may hold up its writes. `slowWriteMs` is the longest recent write to its own log, including
+   * one that hasn't finished.
+   */
+  logHealth?(): { readonly hasLeader: boolean; readonly slowWriteMs: number };
   /** Monotonic milliseconds. */
   nowMs(): number;
   wallMs(): number;

@@ -9,7 +9,7 @@ import type { Replication } from './replication/replication.ts';
 import type { WorkerServer } from './worker-serving/server.ts';
 
 export interface MemberSources {
-  readonly replication: Pick<Replication, 'commands' | 'gossip' | 'isFlapping'>;
+  readonly replication: Pick<Replication, 'commands' | 'gossip' | 'isFlapping' | 'log'>;
   readonly membership: Pick<Membership, 'has'>;
   readonly callouts: Callouts;
   readonly usage: NonNullable<PeerServices['usage']>;
@@ -27,5 +27,9 @@ export function memberServices({ config }: Core, sources: MemberSources): LinkSe
       workers?.liveness(peer) ?? { ...replication.gossip.liveness(peer), stranger: !membership.has(peer) },
     ping: replication.gossip.ask,
     isFlapping: replication.isFlapping,
+    logHealth: () => ({
+      hasLeader: replication.log.describe().leader !== null,
+      slowWriteMs: replication.log.slowWriteMs(),
+    }),
   };
 }

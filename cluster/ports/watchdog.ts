@@ -7,6 +7,8 @@
 export interface WatchdogPort {
   /** Replies once a running watchdog has the order. */
   guard(op: string, order: GuardOrder): void;
+  /** Whether the watchdog killed this container, even while no peer ran. It is true before the container has exited. */
+  hasKilled?(container: string): boolean;
 }
 
 export interface GuardOrder {

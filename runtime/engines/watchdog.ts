@@ -8,7 +8,15 @@ import type { GuardOrder, WatchdogPort } from '../../cluster/ports/watchdog.ts';
 import { createEnforcer } from './watchdog/enforcer.ts';
 import { createLauncher } from './watchdog/launcher.ts';
 import { mayKill, scanProcesses } from './watchdog/processes.ts';
-import { bootMs, readRecord, readRecords, removeRecord, writeRecord } from './watchdog/records.ts';
+import {
+  bootMs,
+  forgetKill,
+  readRecord,
+  readRecords,
+  removeRecord,
+  wasKilled,
+  writeRecord,
+} from './watchdog/records.ts';
 import { capabilitiesOf } from '../../cluster/ports/engine-capabilities.ts';
 
 export interface WatchdogOptions {
@@ -56,7 +64,10 @@ export function createWatchdog(options: WatchdogOptions): WatchdogPort & { close
     const deadlineMs = (renewed ? Math.max : Math.min)(known?.deadlineMs ?? orderedMs, orderedMs);
     const fronts = volumes.flatMap((handle) => options.frontRecord?.(handle) ?? []);
     const ids = bounded([...new Set([...(known?.ids ?? []), ...sandboxes, ...containers])], processDir);
+    // These are about to start. The process runtime may use the id of a container that was removed.
+    if (renewed) for (const id of containers) forgetKill(dir, id);
     writeRecord(dir, { podUid, deadlineMs, ids, processDir, fronts, writtenMs: bootMs() });
+    for (const id of known?.ids ?? []) if (!ids.includes(id)) forgetKill(dir, id);
     backupTimer ??= setInterval(backUp, fencingLimits.killMarginMs / 2);
     await confirm(bootMs());
   }
@@ -83,6 +94,7 @@ export function createWatchdog(options: WatchdogOptions): WatchdogPort & { close
           if (!closed.signal.aborted) options.deliver({ type: 'host', port: 'watchdog', op, event: { problem } });
         });
     },
+    hasKilled: (container) => wasKilled(dir, container),
     close() {
       closed.abort();
       clearInterval(backupTimer);
@@ -110,6 +122,8 @@ function removeOldRecords(dir: string): void {
   if (old.length === 0) return;
   const processes = scanProcesses();
   for (const { podUid, ids, processDir } of old) {
-    if (ids.every((id) => processes(id, processDir).length === 0)) removeRecord(dir, podUid);
+    if (ids.some((id) => processes(id, processDir).length > 0)) continue;
+    for (const id of ids) forgetKill(dir, id);
+    removeRecord(dir, podUid);
   }
 }

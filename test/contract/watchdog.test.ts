@@ -47,6 +47,7 @@ function withGuardedPod(runtime, body) {
       assert.ok(runs(id));
       await body({
         ...client,
+        id,
         port,
         guard,
         runs,
@@ -73,7 +74,8 @@ const registers = {
 
 for (const [runtime, register] of Object.entries(registers)) {
   register(`${runtime}: after kill -9 of peer and watchdog, the pod still dies and a late start fails`, () =>
-    withGuardedPod(runtime, async ({ create, call, port, guard, runs, watchdog, expire, killed }) => {
+    withGuardedPod(runtime, async ({ id, create, call, port, guard, runs, watchdog, expire, killed }) => {
+      assert.not(port.hasKilled(id));
       const late = await create({ command });
       assert.is(await guard({ containers: [late] }), null);
       port.close();
@@ -83,6 +85,7 @@ for (const [runtime, register] of Object.entries(registers)) {
       await until('the idle watchdog to exit', async () => !isAlive(watchdog()), patienceMs);
       await call({ call: 'start-container', id: late }).catch(() => {});
       assert.not(runs(late));
+      assert.equal([port.hasKilled(id), port.hasKilled(late)], [true, false]);
     }),
   );
 }

@@ -19,10 +19,16 @@ import type { Supervised } from '../../core/supervisor.ts';
 import type { Agent } from '../agent.ts';
 import { createLeaseHolder, refusal } from './holder.ts';
 import type { ContainerStart, Guarding, LeaseHolder } from './holder.ts';
+import { stoppedPeerCause } from './lapse.ts';
 
-export interface FencingAgent extends Agent {
+export interface KubeletFencing {
   /** The kubelet starts every container through this. It only delays those of fenced pods. */
   startContainer(pod: Pod, start: ContainerStart): void;
+  /** Why the watchdog killed this container, for its status. Null if it didn't. */
+  fenceCause(pod: Pod, container: string): string | null;
+}
+
+export interface FencingAgent extends Agent, Pick<KubeletFencing, 'startContainer'> {
   /** Lengthens the leases of pods with replicated volumes. Calls `done` when they are committed, or take too long. */
   prepareRestart(done: () => void): void;
 }
@@ -34,6 +40,13 @@ type Lease = Guarding & { readonly terms: LeaseTerms };
 
 /** By peer, and then by pod uid. It mirrors the watchdog, and so outlasts an agent that fails. */
 const leasesOfPeers = new WeakMap<PeerServices['self'], Map<string, Lease>>();
+
+/** It works while the agent is down, so that a fence is never taken for a crash. */
+export function fenceCause(services: PeerServices, pod: Pod, container: string): string | null {
+  if (services.host?.ports.watchdog?.hasKilled?.(container) !== true) return null;
+  const cause = leasesOfPeers.get(services.self)?.get(pod.metadata.uid)?.lapseCause?.();
+  return `its lease expired because ${cause ?? stoppedPeerCause(services.self.name)}`;
+}
 
 export function createFencingAgent(services: PeerServices, recorder: Recorder): FencingAgent {
   /** By pod uid. */

@@ -5,7 +5,7 @@
 // The Lease gets shorter again after a restart only once the watchdog has the earlier deadline.
 
 import { fencingLimits } from '../../../cluster/limits/fencing.ts';
-import { leaseSecondsOf } from '../../../cluster/objects/records/fencing.ts';
+import { fencedReason, leaseSecondsOf } from '../../../cluster/objects/records/fencing.ts';
 import type { LeaseTerms } from '../../../cluster/objects/records/fencing.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { GuardOrder } from '../../../cluster/ports/watchdog.ts';
@@ -13,6 +13,7 @@ import type { Recorder } from '../../core/recorder.ts';
 import { startRoot } from '../../core/root.ts';
 import type { PeerServices, RuntimeResult } from '../../core/services.ts';
 import type { ContainerStart } from '../agent.ts';
+import { createLapseDiagnosis } from './lapse.ts';
 import { leaseMachine } from './machine.ts';
 import type { Grant } from './machine.ts';
 import { isGranted, renewalOp } from './renewal.ts';
@@ -36,6 +37,8 @@ export interface Guarding {
   isAdopted: boolean;
   /** Set once the lease has been lengthened for a restart. A successor must not shorten it. */
   restartSeconds: number | null;
+  /** Why the lease last expired. Null if it hasn't. */
+  lapseCause?: () => string | null;
 }
 
 export function createLeaseHolder(
@@ -51,6 +54,9 @@ export function createLeaseHolder(
   /** The starts that haven't reached the engine, by container. */
   const starts = new Map<string, ContainerStart>();
   const prolonged: (() => void)[] = [];
+  const intervalMs = Math.min(leaseMs / fencingLimits.renewalsPerLease, fencingLimits.renewalIntervalMsMax);
+  const diagnosis = createLapseDiagnosis(services, intervalMs);
+  let lastCause = guarding.lapseCause?.() ?? null;
   let renewalsInFlight = 0;
   let isReleased = false;
 
@@ -58,23 +64,25 @@ export function createLeaseHolder(
     id: `lease/${namespace}/${name}/${podUid}`,
     clock,
     input: {
-      intervalMs: Math.min(leaseMs / fencingLimits.renewalsPerLease, fencingLimits.renewalIntervalMsMax),
+      intervalMs,
       nowMs: () => services.nowMs(),
       isStale: () => services.isStale?.() === true,
       isAdopted: () => guarding.isAdopted,
       adopt,
       sendRenewal,
       extend,
-      reportFenced: () =>
-        recorder.event(
-          pod,
-          'Warning',
-          'Fenced',
-          'The pod was killed because its node could not renew its lease in time',
-        ),
+      reportFenced,
     },
   });
   const currentDeadlineMs = (): number => actor.snapshot().context.deadlineMs ?? -Infinity;
+  const hasExpired = (): boolean => services.nowMs() >= (actor.snapshot().context.deadlineMs ?? Infinity);
+  guarding.lapseCause = () => (hasExpired() ? diagnosis.cause() : lastCause);
+
+  function reportFenced(): void {
+    lastCause = diagnosis.cause();
+    const message = 'The pod was killed because its node could not renew its lease in time';
+    recorder.event(pod, 'Warning', fencedReason, message);
+  }
 
   /** Containers may exist already, and a release without fencing may have started them. */
   function adopt(): void {
@@ -103,6 +111,7 @@ export function createLeaseHolder(
   function sendRenewal(): void {
     const sentMs = services.nowMs();
     const seconds = guarding.restartSeconds ?? terms.seconds;
+    diagnosis.renewing();
     renewalsInFlight += 1;
     services.submit([renewalOp(services, pod, { ...terms, seconds })], null, (outcome) => {
       renewalsInFlight -= 1;
@@ -117,6 +126,7 @@ export function createLeaseHolder(
   }
 
   function extend({ deadlineMs, seconds }: Grant): void {
+    diagnosis.renewed();
     guard({ deadlineMs, renewed: true, sandboxes: [], containers: [] }, (problem) => {
       if (problem !== null) fail(problem);
       if (seconds === guarding.restartSeconds) finishProlonging();

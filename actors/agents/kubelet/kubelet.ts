@@ -52,7 +52,7 @@ import type { StatsPages } from '../stats/pages.ts';
 import { newDistribution, observe } from '../../../cluster/metrics.ts';
 import type { Distribution } from '../../../cluster/metrics.ts';
 import type { ClaimUse } from '../agent.ts';
-import type { FencingAgent } from '../fencing/agent.ts';
+import type { KubeletFencing } from '../fencing/agent.ts';
 import { createDeviceManager } from './devices.ts';
 import type { DeviceManager } from './devices.ts';
 
@@ -94,7 +94,7 @@ export interface KubeletFigures {
 export const notListedReason = 'the container runtime has not listed its containers yet';
 
 export function createKubelet(
-  services: PeerServices, recorder: Recorder, fencing?: Pick<FencingAgent, 'startContainer'>,
+  services: PeerServices, recorder: Recorder, fencing?: KubeletFencing,
   claimUses: () => readonly ClaimUse[] = () => [],
 ): Kubelet {
   const supervised = createSupervisedPods(services, { create: createActor, failed: actorFailed });

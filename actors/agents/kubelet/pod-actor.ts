@@ -16,6 +16,7 @@ import { containersOf, currentSandbox, fieldPathOf, initContainersOf, isDeleted 
 import type { Lookup, PodContext, PodEvent, PodInput, Time, Trouble, Verdict } from '../pod/context.ts';
 import type { PodDependencies } from '../pod/dependencies.ts';
 import { newContext, recordEvent, recordPod } from '../pod/facts.ts';
+import { markFencedRuns } from '../pod/fenced-runs.ts';
 import { podMachine } from '../pod/machine.ts';
 import { recordResult } from '../pod/results.ts';
 import type { PodView } from '../pod/status.ts';
@@ -25,7 +26,7 @@ import { accessOf, readPullSecrets } from '../pod/pull-secrets.ts';
 import { createReporter } from './reporter.ts';
 import { createResizer } from '../pod/resizer.ts';
 import { countProbe } from '../pod/probe-counts.ts';
-import type { FencingAgent } from '../fencing/agent.ts';
+import type { KubeletFencing } from '../fencing/agent.ts';
 import { hasFeature } from '../../core/kubelet-settings.ts';
 import { hasRestartAllRule } from '../pod/restart-all.ts';
 import type { DeviceManager } from './devices.ts';
@@ -67,7 +68,7 @@ export interface PodActorParts {
   readonly volumes: VolumeManager;
   readonly lookup: Lookup;
   readonly devices?: DeviceManager;
-  readonly fencing?: Pick<FencingAgent, 'startContainer'> | undefined;
+  readonly fencing?: KubeletFencing | undefined;
   /** The object is gone and so is everything here: the actor may be forgotten. */
   readonly over: () => void;
 }
@@ -80,6 +81,8 @@ export function createPodActor(
 ): PodActor {
   const { namespace, name, uid } = input.pod.metadata;
   const facts = newContext({ ...input, time: timeOf(services) });
+  const fenceCause = (id: string): string | null => parts.fencing?.fenceCause(facts.pod, id) ?? null;
+  markFencedRuns(facts, fenceCause);
   const deps = dependencies(services, parts, facts, handle, () => stopped);
   const containers = createContainerActors(deps), cleaner = createCleaner(deps), resizer = createResizer(facts, deps);
   const machine = startRoot(podMachine, {
@@ -99,6 +102,7 @@ export function createPodActor(
     if (stopped || inputs.push(work) > 1) return;
     for (const next of inputs) {
       next();
+      markFencedRuns(facts, fenceCause);
       // The pod machine hears of this first, so that no container restarts into a dead sandbox.
       if (currentSandbox(facts)?.fact.running !== true) machine.send({ type: 'sandbox.died' });
       // Likewise, so that no container restarts alone when a rule restarts them all.

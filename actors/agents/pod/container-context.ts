@@ -2,6 +2,7 @@
 
 import { sameContent } from '../../../cluster/canonical.ts';
 import { probeLimits } from '../../../cluster/limits/probes.ts';
+import { fencedReason } from '../../../cluster/objects/records/fencing.ts';
 import type { Container, ContainerStatus, ResourceRequirements } from '../../../cluster/objects/types.ts';
 import { crashDelayMs } from './backoff.ts';
 import { containerNamed, currentSandbox, newest, nextAttempt, roleOf, storedStatus } from './context.ts';
@@ -57,7 +58,7 @@ export interface ContainerContext extends ContainerInput {
 export type StopCause = 'image' | 'resize' | 'postStart' | 'startup' | 'liveness';
 
 export function initialContext(input: ContainerInput): ContainerContext {
-  const { restartCount: backOffStep = 0, state } = storedStatus(input.deps.facts.pod, input.name) ?? {};
+  const { restartCount = 0, state, lastState } = storedStatus(input.deps.facts.pod, input.name) ?? {};
   return {
     ...input,
     wanted: false,
@@ -65,7 +66,7 @@ export function initialContext(input: ContainerInput): ContainerContext {
     id: '',
     started: false,
     stopCause: null,
-    backOffStep,
+    backOffStep: lastState?.terminated?.reason === fencedReason ? 0 : restartCount,
     restartedFor: [],
     finishedId: null,
     stoppedId: state?.terminated?.containerID?.replace(/^[^:]*:\/\//, '') ?? null,
@@ -144,6 +145,9 @@ export function endedWithHost(context: ContainerContext): boolean {
   const wasCrashing = storedStatus(facts.pod, context.name)?.state?.waiting?.reason === 'CrashLoopBackOff';
   return context.id === '' && !wasCrashing && latest(context)?.fact.sandbox !== currentSandbox(facts)?.fact.id;
 }
+
+/** The watchdog ended the last run, which is no crash either. */
+export const wasFenced = (context: ContainerInput): boolean => latest(context)?.cause === fencedReason;
 
 /** As in Kubernetes, a new image or new resources end a back-off, since either may be the fix. */
 export function specChanged(context: ContainerContext): boolean {

@@ -68,6 +68,7 @@ export const containerMachine = setup({
     specChanged: ({ context }) => container.specChanged(context),
     serviceReturned: ({ context }) => container.newlyReturned(context).length > 0,
     endedWithHost: ({ context }) => container.endedWithHost(context),
+    wasFenced: ({ context }) => container.wasFenced(context),
     resizeNeedsRestart: ({ context }) =>
       dueDifferences(context.deps.facts).some(({ name, needsRestart }) => needsRestart && name === context.name),
     needsPostStart: ({ context }) =>
@@ -288,7 +289,7 @@ export const containerMachine = setup({
       always: [
         { guard: not('mayRestart'), target: 'finished' },
         { guard: 'mayFinish', target: 'finishing' },
-        { guard: or(['specChanged', 'endedWithHost']), target: 'launching', actions: 'clearBackOff' },
+        { guard: or(['specChanged', 'endedWithHost', 'wasFenced']), target: 'launching', actions: 'clearBackOff' },
         { guard: 'restartIsDue', target: 'launching', actions: 'countRestart' },
         { guard: 'serviceReturned', target: 'launching', actions: 'countEarlyRestart' },
         { target: 'backOff' },

@@ -4,7 +4,7 @@ import type { SnapshotFrom } from 'xstate';
 import { startRoot } from '../../core/root.ts';
 import type { RootActor } from '../../core/root.ts';
 import { crashDelayMs } from './backoff.ts';
-import { latest, restarts } from './container-context.ts';
+import { latest, restarts, wasFenced } from './container-context.ts';
 import { containerMachine } from './container-machine.ts';
 import type { ContainerEvent } from './container-machine.ts';
 import type { Trouble } from './context.ts';
@@ -82,7 +82,7 @@ function troubleOf({ context, children, value }: Snapshot): Trouble | null {
   if (launch?.context.trouble) return launch.context.trouble;
   if (value !== 'launching' && value !== 'backOff') return null;
   const last = latest(context);
-  if (last?.fact.state !== 'exited' || !restarts(context)) return null;
+  if (last?.fact.state !== 'exited' || !restarts(context) || wasFenced(context)) return null;
   if (last.cause === 'ContainerCannotRun') return { reason: 'RunContainerError', message: last.fact.message };
   // A restart in progress has been counted already.
   const delayMs = crashDelayMs(value === 'launching' ? context.backOffStep - 1 : context.backOffStep);

@@ -30,7 +30,7 @@ export interface KnownContainer {
   /** Read from the pod's status, because the runtime had forgotten how it ended. */
   readonly restored?: true;
   /** Why it ended, where its exit code does not say. */
-  readonly cause: 'ContainerCannotRun' | 'ContainerStatusUnknown' | null;
+  readonly cause: 'ContainerCannotRun' | 'ContainerStatusUnknown' | 'Fenced' | null;
 }
 
 export interface Trouble { readonly reason: string; readonly message: string }

@@ -3,6 +3,7 @@
 // The runtime may have forgotten them: `docker system prune` removes exited containers, so does replacing a dead
 // sandbox, and a power cut can lose an exit code. Without the status, a restarted peer would run them again.
 
+import { fencedReason } from '../../../cluster/objects/records/fencing.ts';
 import { parseTime } from '../../../cluster/objects/values/time.ts';
 import type { ContainerState, ContainerStatus } from '../../../cluster/objects/types.ts';
 import { containersOf, currentSandbox, identityOf, isEphemeral, newest, storedStatus } from './context.ts';
@@ -10,6 +11,8 @@ import type { KnownContainer, PodContext, Time } from './context.ts';
 import { mayRestart } from './restart-policy.ts';
 
 type Termination = NonNullable<ContainerState['terminated']>;
+
+const causes = ['ContainerCannotRun', 'ContainerStatusUnknown', fencedReason] as const;
 
 /** Call this once `facts` has all that the runtime has listed. */
 export function finishedRuns(facts: PodContext, time: Time): KnownContainer[] {
@@ -77,7 +80,7 @@ function runOf(facts: PodContext, status: ContainerStatus, end: Termination, tim
     gone: true,
     stopped: false,
     restored: true,
-    cause: reason === 'ContainerCannotRun' || reason === 'ContainerStatusUnknown' ? reason : null,
+    cause: causes.find((cause) => cause === reason) ?? null,
   };
 }
 

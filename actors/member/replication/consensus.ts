@@ -80,6 +80,8 @@ export interface Consensus {
   disk(event: LogDiskEvent): void;
   describe(): LogDescription;
   families(): readonly Family[];
+  /** The longest recent write to the log's disk. */
+  slowWriteMs(): number;
   /** Known only on the leader: voters that lost entries and are being refilled, and voters that don't answer. */
   rolledBack(): readonly PeerId[];
   silent(): readonly PeerId[];
@@ -336,6 +338,7 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
       }
     },
     describe: () => describe(log, core.routineNow()),
+    slowWriteMs: writeTimes.slowWriteMs,
     families: () => [
       writeTimes.family(),
       single('shoal_election_timeout_seconds', 'gauge', 'Current timeout for a silent leader, after adapting to delays.',

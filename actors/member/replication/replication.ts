@@ -48,7 +48,10 @@ export type ReplicationMessage = Extract<
 >;
 
 export interface Replication {
-  readonly log: Pick<Consensus, 'feed' | 'disk' | 'describe' | 'durable' | 'isCaughtUp' | 'knownTo' | 'rolledBack'>;
+  readonly log: Pick<
+    Consensus,
+    'feed' | 'disk' | 'describe' | 'durable' | 'isCaughtUp' | 'knownTo' | 'rolledBack' | 'slowWriteMs'
+  >;
   readonly gossip: Pick<Spread, 'liveness' | 'live' | 'heldBy' | 'ask' | 'beatNow'>;
   readonly commands: Pick<Commands, 'submit'>;
   readonly reads: Pick<Reads, 'read' | 'waitFor' | 'alone'>;

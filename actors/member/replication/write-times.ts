@@ -9,15 +9,21 @@ import type { Core } from '../../core/core.ts';
 export interface WriteTimes {
   /** Call before the log learns that this token is persisted. */
   persisted(token: number): void;
+  /** The longest of the last slow write, if that was recent, and of the writes that still wait. */
+  slowWriteMs(): number;
   family(): Family;
 }
 
 /** In seconds, from 1 ms to 8 s, as in etcd's histogram of the same thing. */
 export const latencyBounds = Array.from({ length: 14 }, (_, power) => 2 ** power / 1_000);
 
+/** A slow write explains a delay for this long afterwards: about the length of a lease. */
+const recentMs = 10_000;
+
 export function createWriteTimes(core: Core, durable: Pick<Durable, 'writes'>): WriteTimes {
   const seconds = newDistribution(latencyBounds);
   let reportedMs = -Infinity;
+  let lastSlow = { atMs: -Infinity, tookMs: 0 };
   return {
     persisted(token) {
       // One sync covers many writes. The oldest has waited longest.
@@ -26,9 +32,15 @@ export function createWriteTimes(core: Core, durable: Pick<Durable, 'writes'>): 
       const nowMs = core.now(),
         tookMs = nowMs - oldest.sinceMs;
       observe(seconds, tookMs / 1_000);
+      if (tookMs >= limits.slowWriteMs) lastSlow = { atMs: nowMs, tookMs };
       if (tookMs < limits.slowWriteMs || nowMs - reportedMs < limits.slowWriteNoticeIntervalMs) return;
       reportedMs = nowMs;
       core.trace('disk', 'slow', { tookMs });
+    },
+    slowWriteMs() {
+      const nowMs = core.now();
+      const waitedMs = nowMs - (durable.writes[0]?.sinceMs ?? nowMs);
+      return Math.max(waitedMs, nowMs - lastSlow.atMs < recentMs ? lastSlow.tookMs : 0);
     },
     family: () => ({
       name: 'shoal_log_fsync_duration_seconds',

@@ -1,5 +1,5 @@
-// Remembers what the objects forget: how often a pod has lost its readiness, how often a workload's pods were evicted,
-// and a CronJob's last failed Job.
+// Remembers what the objects forget: how often a pod has lost its readiness or was fenced, how often a workload's pods
+// were evicted, and a CronJob's last failed Job.
 //
 // Every member records the changes that it applies, so a new leader knows as much as the old one and the log holds
 // nothing extra. There is at most one small record for each pod, workload and CronJob, and it goes with its object.
@@ -10,6 +10,7 @@ import { conditionOf, isReady } from '../../../cluster/objects/conditions.ts';
 import type { CronJob } from '../../../cluster/objects/kinds/job.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
+import { fencedReason } from '../../../cluster/objects/records/fencing.ts';
 import { parseTime } from '../../../cluster/objects/values/time.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import { workloads } from '../../../cluster/objects/kinds/workloads.ts';
@@ -27,12 +28,17 @@ export interface ApplicationHistory {
   flappingPods(state: State, nowMs: number): Pod[];
   /** One current pod of each workload whose pods keep being evicted, and the cause of the last eviction. */
   evictedAgain(state: State, nowMs: number): { readonly pod: Pod; readonly cause: string }[];
+  /** The pods that keep being fenced, and why their leases last expired. */
+  fencedAgain(state: State, nowMs: number): { readonly pod: Pod; readonly cause: string }[];
   /** The last Job that was deleted without having succeeded. */
   lastFailedJob(cronJob: KubeObject): Run | undefined;
 }
 
 /** A pod flaps once it has lost its readiness this often, and until it has gone this long without a loss. */
 const flap = { lossesMin: 3, calmMs: 600_000 };
+
+/** The containers of one pod that end within this time were killed by the same fence. */
+const sameFenceMs = 5_000;
 
 interface Streak {
   readonly count: number;
@@ -63,7 +69,19 @@ function evictionCause({ status }: Pod): string | null {
 export function createApplicationHistory(): ApplicationHistory {
   const losses = new Map<ObjectKey, Streak>();
   const evictions = new Map<ObjectKey, Streak & { readonly cause: string }>();
+  const fences = new Map<ObjectKey, Streak & { readonly endedMs: number; readonly cause: string }>();
   const failedJobs = new Map<ObjectKey, Run>();
+
+  function recordFence(key: ObjectKey, { status }: Pod, nowMs: number): void {
+    const [end] = (status?.containerStatuses ?? [])
+      .flatMap(({ state, lastState }) => state?.terminated ?? lastState?.terminated ?? [])
+      .filter(({ reason }) => reason === fencedReason);
+    if (end === undefined) return;
+    const endedMs = parseTime(end.finishedAt) ?? 0;
+    const last = fences.get(key);
+    if (last !== undefined && endedMs - last.endedMs < sameFenceMs) return;
+    fences.set(key, { ...extended(last, Math.min(endedMs, nowMs)), endedMs, cause: end.message ?? '' });
+  }
 
   function recordPod(key: ObjectKey, pod: Pod, previous: Pod): void {
     // A container that has ended is a crash, and a pod whose containers are ready was marked down with its node.
@@ -106,16 +124,18 @@ export function createApplicationHistory(): ApplicationHistory {
         if (type === 'DELETED') {
           losses.delete(key);
           evictions.delete(key);
+          fences.delete(key);
           failedJobs.delete(key);
           if (object.kind === 'Job') recordDeletion(state, object);
         } else if (previous !== null && key.startsWith(`${resources.pods}/`)) {
           recordPod(key, object as Pod, previous as Pod);
+          recordFence(key, object as Pod, nowMs);
           if (evictionCause(previous as Pod) === null) recordEviction(state, object as Pod, nowMs);
         }
       }
     },
     prune(state) {
-      for (const records of [losses, evictions, failedJobs])
+      for (const records of [losses, evictions, fences, failedJobs])
         for (const key of records.keys()) if (get(state, key) === null) records.delete(key);
     },
     flappingPods: (state, nowMs) =>
@@ -129,6 +149,11 @@ export function createApplicationHistory(): ApplicationHistory {
         const pods = owner === null ? [] : dependents(state, owner.metadata.uid).map(({ object }) => object as Pod);
         const pod = pods.find((each) => each.kind === 'Pod' && isActive(each));
         return pod === undefined ? [] : [{ pod, cause: streak.cause }];
+      }),
+    fencedAgain: (state, nowMs) =>
+      [...fences].flatMap(([key, streak]) => {
+        const pod = isFlapping(streak, nowMs) ? get<Pod>(state, key) : null;
+        return pod !== null && isActive(pod) ? [{ pod, cause: streak.cause }] : [];
       }),
     lastFailedJob: (cronJob) => failedJobs.get(cronJobKey(cronJob)),
   };

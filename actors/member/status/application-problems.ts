@@ -1,5 +1,5 @@
-// CronJobs that keep failing, and applications that crash in a loop, flap, have no ready pod, or are stuck in a
-// rollout. Each has at most one problem, the first of these.
+// CronJobs that keep failing, and applications that crash in a loop, keep being fenced, flap, have no ready pod, or
+// are stuck in a rollout. Each has at most one problem, the first of these.
 
 import type { ResourceName } from '../../../cluster/ids.ts';
 import { kubeletLimits } from '../../../cluster/limits/kubelet.ts';
@@ -7,6 +7,7 @@ import { conditionOf, isReady, isReadyNode } from '../../../cluster/objects/cond
 import { listAt, numberAt, textAt } from '../../../cluster/objects/fields.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
+import { fencedReason } from '../../../cluster/objects/records/fencing.ts';
 import { isAhead, parseTime } from '../../../cluster/objects/values/time.ts';
 import type { Condition, ContainerStatus, KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import { workloads } from '../../../cluster/objects/kinds/workloads.ts';
@@ -49,6 +50,7 @@ export function applicationProblems(
       return text === null ? null : problem('CronJobFailing', named(cronJob), text);
     }),
     ...from(restarted, (pod) => crashLoop(state, pod, nowMs)),
+    ...(history?.fencedAgain(state, nowMs) ?? []).map(({ pod, cause }) => fenced(state, pod, cause)),
     ...from(history?.flappingPods(state, nowMs) ?? [], (pod) => flapping(state, pod)),
     ...(history?.evictedAgain(state, nowMs) ?? []).map(({ pod, cause }) => evicted(state, pod, cause)),
     ...services.flatMap((resource) =>
@@ -95,6 +97,7 @@ function endedWithHost(state: State, pod: Pod, container: ContainerStatus): bool
 /** Between two crashes a container runs, and may be ready. Its loop is over once it has run twice as long as before. */
 function isLooping({ state, lastState, restartCount }: ContainerStatus, nowMs: number): boolean {
   if (state?.waiting !== undefined) return state.waiting.reason === 'CrashLoopBackOff';
+  if ((state?.terminated ?? lastState?.terminated)?.reason === fencedReason) return false;
   const { startedAt, finishedAt } = lastState?.terminated ?? {};
   const lastRunMs = (parseTime(finishedAt) ?? Infinity) - (parseTime(startedAt) ?? 0);
   const { containerBackoffResetMs: healthyMs } = kubeletLimits;
@@ -102,6 +105,13 @@ function isLooping({ state, lastState, restartCount }: ContainerStatus, nowMs: n
   if (state?.terminated !== undefined) return state.terminated.exitCode !== 0;
   const sinceMs = parseTime(state?.running?.startedAt) ?? 0;
   return !isAhead(sinceMs, nowMs) && nowMs - sinceMs < Math.min(healthyMs, Math.max(loop.runMsMin, 2 * lastRunMs));
+}
+
+function fenced(state: State, pod: Pod, cause: string): Problem {
+  const text =
+    `keeps being fenced: pod ${pod.metadata.name} is killed and restarted. The last time, ${cause}. ` +
+    "The application is not at fault. Check the nodes' disks, load and network with `shoal doctor`.";
+  return problem('RepeatedlyFenced', workloadOf(state, pod), text);
 }
 
 function flapping(state: State, pod: Pod): Problem {

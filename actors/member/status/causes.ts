@@ -3,6 +3,7 @@
 import { dashboardLimits } from '../../../cluster/limits/dashboard.ts';
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
 import { listAt } from '../../../cluster/objects/fields.ts';
+import { fencedReason } from '../../../cluster/objects/records/fencing.ts';
 import type { Condition, ContainerStatus, KubeObject, Pod } from '../../../cluster/objects/types.ts';
 
 /** Empty if the status gives no cause. */
@@ -20,6 +21,7 @@ export function podCause({ status }: Pod): string {
 function containerCause({ name = '', state, lastState, ready }: ContainerStatus): string {
   const { waiting } = state ?? {};
   const ended = state?.terminated ?? (waiting?.reason === 'CrashLoopBackOff' ? lastState?.terminated : undefined);
+  if (ended?.reason === fencedReason) return `container ${name} was fenced: ${ended.message ?? 'its lease expired'}`;
   if (ended !== undefined && ((ended.exitCode ?? 0) !== 0 || waiting !== undefined)) {
     const how = ended.reason === 'OOMKilled' ? 'ran out of memory' : `exited with code ${ended.exitCode ?? 0}`;
     return `container ${name} ${how}${ended.message ? `: ${ended.message}` : ''}`;

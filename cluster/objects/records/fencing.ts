@@ -16,6 +16,9 @@ export const fencedPodAnnotation = 'shoal.dev/fenced-pod';
 /** On a Lease: the handles of its pod's replicated volumes, separated by commas. */
 const fencedVolumesAnnotation = 'shoal.dev/fenced-volumes';
 
+/** The reason in the status of a container that the watchdog has killed. Its message says why the lease expired. */
+export const fencedReason = 'Fenced';
+
 /** What a pod's Lease covers. */
 export interface LeaseTerms {
   readonly seconds: number;

@@ -8,6 +8,7 @@ import {
   stoppedReplicasAnnotation,
 } from '../../../cluster/objects/records/compose-annotations.ts';
 import { conditionOf, isReady } from '../../../cluster/objects/conditions.ts';
+import { fencedReason } from '../../../cluster/objects/records/fencing.ts';
 import { endOf } from '../../../cluster/objects/kinds/job.ts';
 import type { Job } from '../../../cluster/objects/kinds/job.ts';
 import { controllerOf } from '../../../cluster/objects/objects.ts';
@@ -122,6 +123,8 @@ function podVerdict(pod: Pod, neighbours: readonly Pod[]): Verdict {
     return { state: 'waiting', text: `its node ${pod.spec.nodeName} is not ready; see \`shoal status\``, pod };
   const exit = exitOf(pod);
   if (exit !== undefined && state?.running === undefined) {
+    if ((state?.terminated ?? lastState?.terminated)?.reason === fencedReason)
+      return { state: 'waiting', text: `${exit}; restarting`, pod };
     const mayFinish = exit.endsWith(' code 0') && isMarked(pod, finishOnSuccessAnnotation);
     if (restartCount + 1 < restartsMax)
       return { state: 'waiting', text: mayFinish ? exit : `${exit}, restarting`, pod };
@@ -149,6 +152,7 @@ function exitOf({ status }: Pod): string | undefined {
     .find((each) => each?.exitCode);
   const end = state?.terminated ?? lastState?.terminated ?? failedInit;
   if (end === undefined) return undefined;
+  if (end.reason === fencedReason) return `it was fenced: ${end.message}`;
   if (end.reason === 'OOMKilled') return 'it ran out of memory';
   return `it exited with code ${end.exitCode}${end.message ? ` (${end.message.trim()})` : ''}`;
 }

@@ -2,6 +2,7 @@
 
 import { isReady } from '../../../cluster/objects/conditions.ts';
 import { at, listAt, numberAt, textAt } from '../../../cluster/objects/fields.ts';
+import { fencedReason } from '../../../cluster/objects/records/fencing.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import { listOneOffs, oneOffLabel } from '../../admin/compose/one-off-pod.ts';
 import { openProject, servicesOf } from '../../admin/compose/project.ts';
@@ -145,7 +146,8 @@ export function conditionOf(pod: Pod, nowMs = Date.now()): Condition {
   const end = state?.terminated ?? lastState?.terminated,
     hasEnded = pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed';
   const ExitCode = end?.exitCode ?? (hasEnded ? 137 : 0);
-  if (hasEnded) return { State: 'exited', Status: `Exited (${ExitCode})`, ExitCode };
+  const how = end?.reason === fencedReason ? 'fenced' : ExitCode;
+  if (hasEnded) return { State: 'exited', Status: `Exited (${how})`, ExitCode };
   if (pod.metadata.deletionTimestamp !== undefined) return { State: 'removing', Status: 'Stopping' };
   if (state?.running !== undefined) {
     const hasCheck = pod.spec.containers[0]?.readinessProbe?.exec !== undefined;
@@ -154,7 +156,7 @@ export function conditionOf(pod: Pod, nowMs = Date.now()): Condition {
     const age = ageText(nowMs - Date.parse(state.running.startedAt ?? ''));
     return { State: 'running', Health, Status: `Up ${age} (${notes.filter(Boolean).join(', ')})`.replace(' ()', '') };
   }
-  if (end !== undefined) return { State: 'restarting', Status: `Restarting (${ExitCode})`, ExitCode };
+  if (end !== undefined) return { State: 'restarting', Status: `Restarting (${how})`, ExitCode };
   return { State: 'created', Status: state?.waiting?.reason ?? 'Waiting for a node' };
 }
 

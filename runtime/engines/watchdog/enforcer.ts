@@ -4,7 +4,7 @@ import { fencingLimits } from '../../../cluster/limits/fencing.ts';
 import { send } from '../../host/proc.ts';
 import { blockStart, killRecorded, scanProcesses } from './processes.ts';
 import type { ProcessTable } from './processes.ts';
-import { readRecords } from './records.ts';
+import { noteKill, readRecords } from './records.ts';
 import type { PodRecord } from './records.ts';
 
 /** Returns a function that runs one round at the given time, and says whether any pod needs another. */
@@ -22,7 +22,7 @@ export function createEnforcer(dir: string): (nowMs: number) => boolean {
     for (const record of guarded.values()) {
       if (nowMs < record.deadlineMs) continue;
       processes ??= scanProcesses();
-      const killed = kill(record, processes);
+      const killed = kill(dir, record, processes);
       if (killed > 0 || nowMs < Math.max(record.deadlineMs, record.writtenMs) + fencingLimits.sweepMs) continue;
       guarded.delete(record.podUid);
       finished.add(JSON.stringify(record));
@@ -32,8 +32,11 @@ export function createEnforcer(dir: string): (nowMs: number) => boolean {
 }
 
 /** Returns how many processes were still there. */
-function kill({ ids, processDir, fronts = [] }: PodRecord, processes: ProcessTable): number {
-  const pids = ids.flatMap((id) => processes(id, processDir));
+function kill(dir: string, { ids, processDir, fronts = [] }: PodRecord, processes: ProcessTable): number {
+  const found = ids.map((id) => ({ id, pids: processes(id, processDir) }));
+  // The peer looks for the note as soon as it hears of the exit.
+  for (const each of found) if (each.pids.length > 0) noteKill(dir, each.id);
+  const pids = found.flatMap((each) => each.pids);
   for (const pid of pids) send(pid, 'SIGKILL');
   // A process that waits for a stalled write can't die before the write fails. A pod that has ended by itself has no
   // processes, so its volumes can still be unmounted, or used by its successor.

@@ -20,6 +20,8 @@ export function createLauncher(dir: string, signal: AbortSignal): (writtenMs: nu
   let supervisors = 0,
     launchedMs = -Infinity;
 
+  let hasUpgraded = false;
+
   function launch(): void {
     const mayBeStarting = supervisors > 0 && bootMs() - launchedMs < fencingLimits.watchdogSilenceMs;
     if (mayBeStarting || supervisors >= supervisorsMax) return;
@@ -45,6 +47,11 @@ export function createLauncher(dir: string, signal: AbortSignal): (writtenMs: nu
     for (;;) {
       const nowMs = bootMs(),
         heartbeat = readHeartbeat(dir);
+      // A watchdog outlives an upgrade of its peer. The old one exits once it sees the new one at work.
+      if (heartbeat !== null && heartbeat.notesKills !== true && !hasUpgraded) {
+        hasUpgraded = true;
+        launch();
+      }
       if (heartbeat !== null && heartbeat.roundMs > writtenMs) return;
       if (nowMs - writtenMs > fencingLimits.watchdogTimeoutMs) {
         throw new Error(`the watchdog does not start; run \`node ${program} ${dir}\` on the node to see why`);

@@ -20,16 +20,16 @@ for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'])
 
 for (let roundMs = bootMs(); enforce(terminating ? Infinity : roundMs) && !isReplaced(); roundMs = bootMs()) {
   try {
-    if (!terminating) writeHeartbeat(dir, { watchdog: self, roundMs });
+    if (!terminating) writeHeartbeat(dir, { watchdog: self, roundMs, notesKills: true });
   } catch {
     // The peer reports the missing heartbeat. The deadlines still have to be enforced.
   }
   await sleep(fencingLimits.watchdogIntervalMs);
 }
 
-/** Of two working watchdogs, the one with the higher pid stays. */
+/** Of two working watchdogs, the one with the higher pid stays. None makes way for one of an earlier release. */
 function isReplaced(): boolean {
   const other = readHeartbeat(dir);
   if (terminating || other === null || bootMs() - other.roundMs > 2 * fencingLimits.watchdogIntervalMs) return false;
-  return other.watchdog.pid > self.pid && isAlive(other.watchdog);
+  return other.notesKills === true && other.watchdog.pid > self.pid && isAlive(other.watchdog);
 }

@@ -1,9 +1,10 @@
 // The files through which a peer and its watchdog talk. Each is replaced atomically.
 //
 //     POD-UID.json   written by the peer: the pod's deadline, and what to kill
+//     ID.killed      written by an enforcer before it kills a container; it is empty
 //     heartbeat      written by the watchdog after each round
 
-import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { bootId } from '../../host/proc.ts';
@@ -28,6 +29,8 @@ export interface Heartbeat {
   readonly watchdog: ProcessIdentity;
   /** The watchdog has read every record written before this time. */
   readonly roundMs: number;
+  /** Absent before release 0.7.0, whose watchdog doesn't note what it kills. */
+  readonly notesKills?: true;
 }
 
 const boot = bootId();
@@ -37,6 +40,18 @@ export const readRecord = (dir: string, podUid: string): PodRecord | null => rea
 export const removeRecord = (dir: string, podUid: string): void => rmSync(join(dir, fileOf(podUid)), { force: true });
 export const readHeartbeat = (dir: string): Heartbeat | null => read(join(dir, 'heartbeat'));
 export const writeHeartbeat = (dir: string, heartbeat: Heartbeat): void => write(join(dir, 'heartbeat'), heartbeat);
+
+const killFile = (dir: string, id: string): string => join(dir, `${encodeURIComponent(id)}.killed`);
+export const wasKilled = (dir: string, id: string): boolean => existsSync(killFile(dir, id));
+export const forgetKill = (dir: string, id: string): void => rmSync(killFile(dir, id), { force: true });
+
+export function noteKill(dir: string, id: string): void {
+  try {
+    writeFileSync(killFile(dir, id), '');
+  } catch {
+    // The container must die all the same. Its exit then looks like a crash.
+  }
+}
 
 export function writeRecord(dir: string, record: PodRecord): void {
   mkdirSync(dir, { recursive: true, mode: 0o700 });

@@ -10,6 +10,7 @@ import type { SimScheduler } from './heap.ts';
 export interface SimWatchdog {
   /** The port for one run of the peer. */
   open(clock: Pick<ClockPort, 'nowMs'>, deliver: (event: HostEvent<'watchdog'>) => void): WatchdogPort;
+  hasKilled(container: string): boolean;
 }
 
 /** The deadline is in the world's time. */
@@ -26,6 +27,7 @@ export function createSimWatchdog(
   killFront: (handle: string) => void = () => {},
 ): SimWatchdog {
   const pods = new Map<string, GuardedPod>();
+  const killed = new Set<string>();
 
   function enforce({ deadlineMs, ids, volumes }: GuardedPod): void {
     if (scheduler.nowMs() < deadlineMs) return;
@@ -35,6 +37,7 @@ export function createSimWatchdog(
       sandboxes.some(({ id, running }) => ids.has(id) && running);
     for (const { id, state } of containers) {
       if (!ids.has(id)) continue;
+      if (state === 'running') killed.add(id);
       // A start that is still on its way must fail.
       if (state === 'created') host().lose(id);
       else host().exit(id, 137);
@@ -44,7 +47,9 @@ export function createSimWatchdog(
   }
 
   return {
+    hasKilled: (container) => killed.has(container),
     open: (clock, deliver) => ({
+      hasKilled: (container) => killed.has(container),
       guard(op, order) {
         const nowMs = scheduler.nowMs();
         const deadlineMs = nowMs + (order.deadlineMs - clock.nowMs()) / (1 + driftPpm() / 1e6);
@@ -52,6 +57,8 @@ export function createSimWatchdog(
         pods.set(order.podUid, pod);
         pod.deadlineMs = (order.renewed ? Math.max : Math.min)(pod.deadlineMs, deadlineMs);
         for (const id of [...order.sandboxes, ...order.containers]) pod.ids.add(id);
+        // It is about to start. Here, a container that was lost is made again under its old id.
+        if (order.renewed) for (const id of order.containers) killed.delete(id);
         const { watchdogIntervalMs } = fencingLimits;
         scheduler.at(Math.max(nowMs, pod.deadlineMs) + watchdogIntervalMs, () => enforce(pod));
         scheduler.at(nowMs + watchdogIntervalMs, () =>

@@ -7,6 +7,7 @@ import { isActive, isTerminating } from '../../../../cluster/objects/kinds/pod-s
 import { mebibytes } from '../../../../cluster/objects/kinds/volume-files.ts';
 import { controllerOf, resources } from '../../../../cluster/objects/objects.ts';
 import { memoryBytes } from '../../../../cluster/objects/quantity.ts';
+import { fencedReason } from '../../../../cluster/objects/records/fencing.ts';
 import { isReplaced } from '../../../../cluster/objects/records/outages.ts';
 import type { ServiceEnd } from '../../../../cluster/objects/records/project-runs.ts';
 import type { Container, Node, Pod } from '../../../../cluster/objects/types.ts';
@@ -22,6 +23,7 @@ export function exitOf(pod: Pod, container: Container): ServiceEnd | null {
   const limit = memoryBytes(container.resources?.limits ?? {});
   const because = (cause: string): ServiceEnd => ({ service: container.name, at: end.finishedAt ?? '', cause }),
     outOfMemory = `out of memory (${limit === 0 ? `no limit, on node ${pod.spec.nodeName}` : `limit ${mebibytes(limit)}`})`;
+  if (end.reason === fencedReason) return because(`fenced: ${end.message ?? 'its lease expired'}`);
   if (end.reason === 'OOMKilled') return because(outOfMemory);
   if (pod.status?.reason === 'Evicted') return because(`evicted from node ${pod.spec.nodeName}`);
   // On a busy host, the engine may miss the kernel's notice.
