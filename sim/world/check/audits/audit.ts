@@ -83,6 +83,8 @@ export interface SimNode {
   readonly run: number;
   /** Like `run`, but it also changes when this pod's actor fails. */
   runOf(pod: { readonly namespace: string; readonly name: string }): number;
+  /** Its watchdog has killed this container. */
+  wasFenced(container: string): boolean;
   /** It is down or cut off for good. */
   readonly lost: boolean;
   /** It is lost, or was destroyed with its disks. */

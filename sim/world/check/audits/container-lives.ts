@@ -4,14 +4,16 @@ import { objectKey } from '../../../../cluster/ids.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Container, Pod } from '../../../../cluster/objects/types.ts';
 import type { ContainerFact } from '../../../../cluster/ports.ts';
+import type { ProbeRequest } from '../../../../cluster/ports/probes.ts';
 import { isActive } from '../facts/phases.ts';
 import { versionsSince } from '../facts/seen.ts';
 import { firstFinding, lasting } from './audit.ts';
 import { usesReplicatedClaim } from '../../../../cluster/state/replicated-volumes.ts';
 import type { Audit, AuditContext, SimNode } from './audit.ts';
 import { resourcesOf } from './container-specs.ts';
+import { followServiceReturns } from './service-returns.ts';
 import { wrongEviction } from './evictions.ts';
-import { allContainers, conditionOf, nameOf, podOf } from '../facts/objects.ts';
+import { allContainers, conditionOf, deployedAs, nameOf, podOf } from '../facts/objects.ts';
 import { handlerOf, kindOf, record } from './probe-log.ts';
 import type { HandlerKind, Streak } from './probe-log.ts';
 
@@ -22,13 +24,16 @@ interface Life {
   readonly startedMs: number;
   readonly streaks: Map<HandlerKind, Streak>;
   /** Restarts in a row before this one, in the same sandbox and under the same run of the peer. */
-  readonly restarts: number;
+  restarts: number;
   endedMs: number | null;
   isStopping: boolean;
 }
 
 /** These make a peer time out on a probe whose result is known here. */
 const stalls = ['pause', 'hung-engine'] as const;
+
+/** For this long, a deployed container that isn't ready is probed every second. */
+const deployedStartMs = 300_000;
 
 export function auditContainerLives(context: AuditContext): Audit {
   const { report, excuse, nowMs, drift, hasTrueClocks, history, plan } = context;
@@ -37,6 +42,26 @@ export function auditContainerLives(context: AuditContext): Audit {
     latest = new Map<string, Life>();
   /** When each pod was bound, by uid. */
   const firstSeenMs = new Map<string, number>();
+
+  /** The run of the peer that began each probe. No other run hears its result. */
+  const probingRuns = new WeakMap<ProbeRequest, number>();
+  const returns = followServiceReturns();
+
+  /** The shortest and the longest time from one probe to the next, in seconds. */
+  function periodsOf(pod: Pod, life: Life, kind: HandlerKind, streak: Streak, own: number): [number, number] {
+    if (kind !== 'readinessProbe') return [own, own];
+    const isEager = streak.failures > 0 && !streak.hasPassed;
+    const isDeployedAndUnready = deployedAs(pod) !== undefined && streak.verdict !== 'passing';
+    const ageMs = streak.lastMs - life.startedMs;
+    const mayBeYoung = !hasTrueClocks || ageMs < deployedStartMs / (1 - drift) + 1_000;
+    const isYoung = hasTrueClocks && ageMs < deployedStartMs / (1 + drift) - 1_000;
+    // Without a verdict of its own, a restarted peer goes by the pod's status.
+    const isSure = streak.verdict === 'failing' || !streak.hasPassed;
+    return [
+      isEager || (isDeployedAndUnready && mayBeYoung) ? 1 : own,
+      isDeployedAndUnready && isYoung && isSure ? 1 : own,
+    ];
+  }
 
   function specOf(node: SimNode, { pod: identity, name }: ContainerFact): readonly [Pod, Container] | readonly [] {
     const pod = podOf(node.view(), identity),
@@ -47,7 +72,7 @@ export function auditContainerLives(context: AuditContext): Audit {
   function mistimedProbe(
     node: SimNode,
     life: Life,
-    container: Container,
+    [pod, container]: readonly [Pod, Container],
     kind: HandlerKind,
     streak: Streak,
   ): string | null {
@@ -64,18 +89,15 @@ export function auditContainerLives(context: AuditContext): Audit {
       if (hasTrueClocks) return `${Math.round(ageMs)} ms after its start; expected a delay of ${initialDelaySeconds} s`;
       excuse('wrong-clock');
     }
-    const isEager = kind === 'readinessProbe' && streak.failures > 0 && !streak.hasPassed;
-    if (
-      sinceLastMs < ((isEager ? 1 : periodSeconds) * 1_000) / (1 + drift) - 50 &&
-      node.runOf(life.fact.pod) === life.run
-    ) {
+    const [shortest, longest] = periodsOf(pod, life, kind, streak, periodSeconds);
+    if (sinceLastMs < (shortest * 1_000) / (1 + drift) - 50 && node.runOf(life.fact.pod) === life.run) {
       return `${Math.round(sinceLastMs)} ms after the last one; expected a period of ${periodSeconds} s`;
     }
     const { timeoutSeconds = 1 } = handlerOf(container, kind) ?? {};
     const isLate =
-      sinceLastMs < Infinity && sinceLastMs > (Math.max(periodSeconds, timeoutSeconds) * 1_000) / (1 - drift) + 500;
+      sinceLastMs < Infinity && sinceLastMs > (Math.max(longest, timeoutSeconds) * 1_000) / (1 - drift) + 500;
     return isLate && node.host.inspect().sandboxes.some(({ id, running }) => id === life.fact.sandbox && running)
-      ? `${Math.round(sinceLastMs)} ms after the last one; expected a period of ${periodSeconds} s`
+      ? `${Math.round(sinceLastMs)} ms after the last one; expected a period of ${longest} s`
       : null;
   }
 
@@ -132,6 +154,7 @@ export function auditContainerLives(context: AuditContext): Audit {
 
   return {
     committed(commit) {
+      returns.committed(commit);
       for (const { object: pod, before } of commit.of<Pod>(resources.pods)) {
         if (pod.spec.nodeName !== undefined && !firstSeenMs.has(pod.metadata.uid)) {
           firstSeenMs.set(pod.metadata.uid, nowMs());
@@ -193,6 +216,11 @@ export function auditContainerLives(context: AuditContext): Audit {
       if (restarts < 2 || specOf(node, fact)[0]?.metadata.generation !== 1 || waitedMs >= dueMs / (1 + drift) - 1_000) {
         return;
       }
+      // The return of another service of its project ends the back-off, which then begins again.
+      if (returns.spend(specOf(node, fact)[0], fact.name)) {
+        life.restarts = 1;
+        return;
+      }
       report(
         'backs-off',
         `${fact.id} is restart ${restarts} in a row and waited ${Math.round(waitedMs)} ms; expected a back-off of ` +
@@ -202,25 +230,34 @@ export function auditContainerLives(context: AuditContext): Audit {
     },
     probed(node, request, result) {
       const life = lives.get(request.container),
-        [, container] = life === undefined ? [] : specOf(node, life.fact);
+        [pod, container] = life === undefined ? [] : specOf(node, life.fact);
       const kind = container && kindOf(container, request),
         probe = kind && handlerOf(container, kind);
-      if (life === undefined || container === undefined || kind === undefined || probe === undefined) return;
+      if (life === undefined || pod === undefined || !container || kind === undefined || probe === undefined) return;
+      if (result === null) probingRuns.set(request, node.runOf(life.fact.pod));
+      else if (probingRuns.get(request) !== node.runOf(life.fact.pod)) return;
       const streak = life.streaks.get(kind) ?? {
         run: -1,
         failures: 0,
         successes: 0,
         lastMs: 0,
+        verdict: null,
         failedMs: null,
         hasPassed: false,
       };
       if (streak.run !== node.runOf(life.fact.pod)) {
-        Object.assign(streak, { run: node.runOf(life.fact.pod), failures: 0, successes: 0, lastMs: -Infinity });
+        Object.assign(streak, {
+          run: node.runOf(life.fact.pod),
+          failures: 0,
+          successes: 0,
+          lastMs: -Infinity,
+          verdict: null,
+        });
       }
       life.streaks.set(kind, streak);
       if (result !== null) return record(streak, kind, probe, result, nowMs());
       const isJudged = kind.endsWith('Probe') && life.endedMs === null;
-      const wrong = isJudged ? mistimedProbe(node, life, container, kind, streak) : null;
+      const wrong = isJudged ? mistimedProbe(node, life, [pod, container], kind, streak) : null;
       if (wrong !== null)
         report(
           'probes-as-told',

@@ -11,6 +11,7 @@ import { auditDaemonSets } from './daemon-sets.ts';
 import { auditDevices } from './devices.ts';
 import { auditEvictions } from './evictions.ts';
 import { auditFailover } from './failover.ts';
+import { auditFencedEnds } from './fenced-ends.ts';
 import { auditFencing } from './fencing.ts';
 import { auditFloatingIps } from './floating-ips.ts';
 import { auditIdentities } from './identities.ts';
@@ -35,6 +36,7 @@ export const auditFactories: readonly ((context: AuditContext) => Audit)[] = [
   auditAutoscalers,
   auditFailover,
   auditFencing,
+  auditFencedEnds,
   auditPlacement,
   auditServices,
   auditNetworkPolicies,

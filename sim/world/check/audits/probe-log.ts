@@ -6,12 +6,14 @@ import type { ProbeRequest, ProbeResult } from '../../../../cluster/ports/probes
 
 export type HandlerKind = 'startupProbe' | 'livenessProbe' | 'readinessProbe' | 'postStart' | 'preStop';
 
-/** One handler of one container. `failures`, `successes` and `lastMs` start over with each run of the peer. */
+/** One handler of one container. All but `failedMs` and `hasPassed` start over with each run of the peer. */
 export interface Streak {
   run: number;
   failures: number;
   successes: number;
   lastMs: number;
+  /** The threshold that was reached last. */
+  verdict: 'passing' | 'failing' | null;
   /** When the failures last reached the threshold, and whether the successes ever have. */
   failedMs: number | null;
   hasPassed: boolean;
@@ -41,5 +43,8 @@ export function record(streak: Streak, kind: HandlerKind, probe: Probe, { outcom
   streak.successes = outcome === 'success' ? streak.successes + 1 : 0;
   streak.failures = outcome === 'success' ? 0 : streak.failures + 1;
   if (streak.failures === (probe.failureThreshold ?? 1)) streak.failedMs = nowMs;
-  if (streak.successes >= (probe.successThreshold ?? 1)) streak.hasPassed = true;
+  if (streak.failures >= (probe.failureThreshold ?? 1)) streak.verdict = 'failing';
+  if (streak.successes < (probe.successThreshold ?? 1)) return;
+  streak.hasPassed = true;
+  streak.verdict = 'passing';
 }

@@ -141,3 +141,7 @@ export function isInRange(ip: string, cidr: string): boolean {
 
 /** These pods only keep a volume mounted for a task. */
 export const isHelperPod = (name: string): boolean => /^shoal-(move|restore)-/.test(name);
+
+/** The name of the compose service that `shoal deploy` made the object for. */
+export const deployedAs = ({ metadata: { labels = {} } }: KubeObject): string | undefined =>
+  labels['app.kubernetes.io/managed-by'] === 'shoal-deploy' ? labels['app.kubernetes.io/name'] : undefined;

@@ -4,9 +4,10 @@ import { nodeName, objectKey } from '../../../../cluster/ids.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import type { ContainerFact } from '../../../../cluster/ports.ts';
-import { get, podsOnNode } from '../../../../cluster/state/query.ts';
+import { get, list, podsOnNode } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Report } from '../oracle.ts';
+import { deployedAs } from '../facts/objects.ts';
 import { isOver } from '../facts/phases.ts';
 
 export interface ContainersOracle {
@@ -65,13 +66,13 @@ export function createContainersOracle(report: Report, nowMs: () => number = () 
     report('init-first', `${id} started on ${machine} before init container ${early.name} had succeeded`);
   }
 
-  function checkPace(machine: string, key: string, id: string): void {
+  function checkPace(machine: string, key: string, id: string, extraStarts: number): void {
     const now = nowMs(), known = starts.get(key);
     const recent = known?.machine === machine ? known.atMs.filter((atMs) => now - atMs < minuteMs) : [];
     starts.set(key, { machine, atMs: [...recent, now] });
-    if (recent.length < startsPerMinuteMax) return;
+    if (recent.length < startsPerMinuteMax + extraStarts) return;
     report('backs-off', `${id} is start ${recent.length + 1} of its container on ${machine} within a minute; back-off `
-      + `allows at most ${startsPerMinuteMax}`);
+      + `allows at most ${startsPerMinuteMax + extraStarts}`);
   }
 
   function end(machine: string, { id, pod, name }: ContainerFact): boolean {
@@ -117,7 +118,7 @@ export function createContainersOracle(report: Report, nowMs: () => number = () 
       checkTurn(machine, container, object);
       // A resize restarts a container without back-off, so each size counts for itself.
       const size = JSON.stringify(object?.spec.containers.find((each) => each.name === name)?.resources);
-      checkPace(machine, `${key} ${size}`, id);
+      checkPace(machine, `${key} ${size}`, id, object === null ? 0 : startsForReturns(state, object));
       live.set(key, { machine, container });
       if (home === undefined) pods.set(pod.uid, { machine, count: 1 });
       else home.count += 1;
@@ -136,6 +137,13 @@ export function createContainersOracle(report: Report, nowMs: () => number = () 
     homeOf: (podUid) => pods.get(podUid)?.machine ?? null,
     live: () => [...live.values()],
   };
+}
+
+/** The return of each other service of its project restarts a deployed container, and shortens its next back-off. */
+function startsForReturns(state: State, pod: Pod): number {
+  if (deployedAs(pod) === undefined) return 0;
+  const services = list(state, resources.services, pod.metadata.namespace).flatMap((each) => deployedAs(each) ?? []);
+  return 2 * new Set(services.filter((name) => name !== deployedAs(pod))).size;
 }
 
 function podOf(state: State, { pod }: ContainerFact): Pod | null {
