@@ -72,6 +72,10 @@ export const features = {
   'salvage-undo': { level: 7, help: 'Undoing the salvage of a volume from a copy that turns out to be lost.' },
   'spare-images': { level: 6, help: 'Spare images for a failover.' },
   'state-limit': { level: 4, help: "A limit of the state that follows the members' memory." },
+  'sync-after-write': {
+    level: 7,
+    help: 'Write-through that is safe on QEMU 10, also for mounted volumes, and that ends where a node lacks what it needs.',
+  },
   'volume-use': { level: 4, help: "Reports of volumes' used and free space." },
   wireguard: { level: 3, help: 'WireGuard.' },
   'worker-addresses': { level: 7, help: 'On workers: ending connections to pods that are gone.' },

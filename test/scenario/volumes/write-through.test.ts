@@ -64,22 +64,99 @@ test('a class overrides the measurement, and a claim the class, from the next mo
   assert.is(choiceOf(scene).enabled, true);
 });
 
+const everyCopy = ['peer-1', 'peer-2', 'peer-3'];
+
+function engineStatus(scene) {
+  const { attachment, metadata } = scene.record();
+  const { engine } = scene.world.machines.find((machine) => machine.engine.name === attachment.node);
+  return engine.statusOf(metadata.name);
+}
+
+/** The file system has its barriers back, and the writer no longer syncs each write. */
+function awaitFlushMode(scene) {
+  scene.until(
+    'the end of write-through',
+    () => {
+      const { front, writer } = engineStatus(scene);
+      return front?.skipsFlushes === false && writer?.syncsNeedlessly === false && scene.health() === 'Healthy';
+    },
+    60_000,
+  );
+  scene.writes();
+}
+
+/** Scenes don't inject the plan's faults. This one only selects the release to start on. */
+const onLevel = (previousLevel) => ({
+  faults: [{ kind: 'upgrade', atMs: 0, forMs: 1, order: [1], everyMs: 1, to: 'current' }],
+  setup: { previousLevel },
+});
+
+function upgrade(scene, n) {
+  scene.world.crash(n);
+  scene.world.machine(n).release = releases.current;
+  scene.world.start(n);
+  scene.pass(4_000);
+}
+
+test("a volume with a store that can't write through is mounted without it", () => {
+  const { className, prepare } = ofClass('always');
+  const scene = database({
+    className,
+    prepare(formed) {
+      formed.world.machine(3).engine.canWriteThrough = false;
+      prepare(formed);
+    },
+  });
+  assert.equal(choiceOf(scene), { enabled: false, reason: "on node peer-3, QEMU can't sync each write" });
+  assert.equal(scene.inSync(), everyCopy);
+});
+
+test('a mounted volume that loses write-through gets its barriers back, and keeps its pod and its copies', () => {
+  const scene = database(ofClass('always'));
+  const running = scene.running();
+  for (const n of [1, 3]) scene.world.machine(n).engine.canWriteThrough = false;
+  scene.world.machine(2).engine.kill('writer');
+  awaitFlushMode(scene);
+  assert.equal([choiceOf(scene).enabled, scene.running(), scene.inSync()], [false, running, everyCopy]);
+  assert.equal(
+    scene.record().copies.flatMap(({ fault }) => fault ?? []),
+    [],
+  );
+});
+
+test("so does one whose device can't skip flushes safely", () => {
+  const { className, prepare } = ofClass('always');
+  const scene = database({
+    className,
+    prepare(formed) {
+      for (const { engine } of formed.world.machines) engine.frontProblem = 'the device is too old';
+      prepare(formed);
+    },
+  });
+  awaitFlushMode(scene);
+  assert.equal(choiceOf(scene), { enabled: false, reason: 'on node peer-2, the device is too old' });
+  assert.equal(scene.inSync(), everyCopy);
+});
+
+test('the stores of a mounted volume sync after each write once the last node is upgraded, under the same pod', () => {
+  const scene = database({ ...ofClass('always'), peers: 4, workers: 1, plan: onLevel(6) });
+  for (const n of [1, 2, 3]) upgrade(scene, n);
+  scene.writes();
+  const running = scene.running();
+  assert.is(scene.record().syncsAfterWrite, undefined);
+  upgrade(scene, 4);
+  scene.until('the new stores', () => scene.record().syncsAfterWrite && scene.health() === 'Healthy', 60_000);
+  scene.writes();
+  assert.equal([scene.running(), choiceOf(scene).enabled], [running, true]);
+});
+
 test('even an override waits for the upgrade of the last worker, and then for the next mount', () => {
-  // Scenes don't inject the plan's faults. This one only selects the release to start on.
-  const faults = [{ kind: 'upgrade', atMs: 0, forMs: 1, order: [1], everyMs: 1, to: 'current' }];
-  const scene = database({ ...ofClass('always'), peers: 4, workers: 1, plan: { faults, setup: { previousLevel: 5 } } });
-  const { world } = scene;
-  function upgrade(n) {
-    world.crash(n);
-    world.machine(n).release = releases.current;
-    world.start(n);
-    scene.pass(4_000);
-  }
-  [1, 2, 3].forEach(upgrade);
+  const scene = database({ ...ofClass('always'), peers: 4, workers: 1, plan: onLevel(5) });
+  for (const n of [1, 2, 3]) upgrade(scene, n);
   remount(scene);
   assert.equal([supports(scene.state(), 'write-through'), choiceOf(scene).enabled], [false, false]);
   const running = scene.running();
-  upgrade(4);
+  upgrade(scene, 4);
   scene.until('the next level', () => supports(scene.state(), 'write-through'), 60_000);
   scene.writes();
   assert.equal([scene.running(), choiceOf(scene).enabled], [running, false]);

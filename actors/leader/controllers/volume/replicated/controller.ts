@@ -187,6 +187,7 @@ function factsOf(
     suffix,
     checksCopies: supports(state, 'checked-copies'),
     ...(supports(state, 'write-through') && { writeThrough: writeThroughOf(claim, volume) }),
+    syncsAfterWrite: supports(state, 'sync-after-write'),
     wallMs: nowWallMs,
     redundancy:
       typeof redundancy === 'string' ? { copies: record.wantedCopies, minCopies: record.requiredCopies } : redundancy,

@@ -10,6 +10,9 @@ import type { VolumeFacts } from './facts.ts';
 
 type Choice = Pick<Attachment, 'writeMode' | 'writeModeReason'>;
 
+/** A change of the feature level causes no review, so a volume that waits for one looks again this often. */
+const levelCheckMs = 5_000;
+
 /** For a new attachment. */
 export function initialWriteMode({ writeThrough }: VolumeFacts): Choice {
   if (writeThrough === undefined) return {};
@@ -21,7 +24,11 @@ export function initialWriteMode({ writeThrough }: VolumeFacts): Choice {
 export function reviewWriteMode(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const chosen = withChoice(record, facts);
   const { attachment } = chosen;
-  if (attachment?.writeMode !== 'through' || facts.syncsAfterWrite !== true) return chosen;
+  if (attachment?.writeMode !== 'through') return chosen;
+  if (facts.syncsAfterWrite !== true) {
+    facts.reviewAfter(levelCheckMs);
+    return chosen;
+  }
   const writeModeReason = obstacleOf(chosen, attachment);
   return writeModeReason === null
     ? chosen
