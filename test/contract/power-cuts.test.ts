@@ -252,7 +252,8 @@ step('nor one that is smaller than a sector of the disk', async () => {
   writeFileSync(source, small);
   await user.must('sync');
   await user.must('flush', { epoch });
-  await run('dd', [`if=${source}`, `of=${log}`, 'oflag=direct', 'conv=notrunc,fdatasync']);
+  await run('dd', [`if=${source}`, `of=${log}`, 'oflag=direct', 'conv=notrunc']);
+  await withFile(log, 'r', (file) => file.datasync());
   cut().save(image);
   assert.ok(readFileSync(image).includes(small));
 });
