@@ -9,13 +9,13 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { volumeEngineLimits } from '../../cluster/limits/volume-engine.ts';
 import { isAlive } from '../../runtime/host/proc.ts';
 import { mountImageScript } from '../../runtime/storage/loop-mount.ts';
 import { stopReplicatedVolumes } from '../../runtime/storage/replicated.ts';
 import { killDaemon, readRecord, readText } from '../../runtime/storage/replicated/daemon.ts';
 import { recordedFront } from '../../runtime/storage/replicated/front.ts';
 import { completedWrites } from '../../runtime/storage/replicated/stall.ts';
-import { writeBackMs } from '../../runtime/storage/replicated/write-back.ts';
 import { until } from '../until.ts';
 import { loneVolume, obstacle } from './lone-volume.ts';
 import { mountVolatileDisk } from './volatile-disk.ts';
@@ -59,7 +59,7 @@ function silence() {
   function hasBeenSilent() {
     const count = completedWrites(device);
     if (count !== last.count) last = { count, atMs: performance.now() };
-    return performance.now() - last.atMs > 2.5 * writeBackMs;
+    return performance.now() - last.atMs > 2.5 * volumeEngineLimits.writeBackMs;
   }
   return until('a silent device', hasBeenSilent, 60_000);
 }

@@ -2,6 +2,7 @@
 
 import { writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import { hostArchitecture } from '../../host/architecture.ts';
 import { unmountWithin } from '../volumes/mounts.ts';
 import { awaitStart, isRunning, readRecord, readText, removeDaemon, startDaemon } from './daemon.ts';
@@ -9,8 +10,6 @@ import type { VolumePaths } from './paths.ts';
 import { syncerProgram } from './syncer.ts';
 import { tool } from './tools.ts';
 
-/** A write of two seconds ago must be on every copy. */
-export const writeBackMs = 1_000;
 const name = 'shoal-syncer';
 const daemonOf = ({ run }: VolumePaths): string => join(run, 'syncer');
 /** /run and the peer's directory may both be mounted `noexec`, so the program starts from a tmpfs of its own. */
@@ -30,7 +29,7 @@ export async function startWriteBack(paths: VolumePaths, devicePath: string, mou
   try {
     writeFileSync(program, Buffer.from(base64, 'base64'), { mode: 0o700 });
     const counters = `/sys/block/${basename(devicePath)}/stat`;
-    startDaemon(daemon, [program, mount, devicePath, counters, String(writeBackMs)]);
+    startDaemon(daemon, [program, mount, devicePath, counters, String(volumeEngineLimits.writeBackMs)]);
     await awaitStart(daemon, () => readText(`/proc/${readRecord(daemon)?.pid}/comm`) === `${name}\n`);
   } finally {
     await unmountWithin(folder);
