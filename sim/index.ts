@@ -17,6 +17,7 @@ export type {
   SymptomKind,
   TrafficResult,
 } from './scenario/runner/result.ts';
+export type { Cause, CauseKind } from './scenario/runner/cause.ts';
 export { explore } from './scenario/explore/search.ts';
 export type { Exploration, ExploreOptions, Finding } from './scenario/explore/search.ts';
 export { findCapacity } from './scenario/runner/capacity.ts';

@@ -2,6 +2,8 @@
 // and searches again with each patch that may cure one.
 
 import { exploreThreads } from '../scenario/explore/search.ts';
+import { stepsOf } from '../scenario/runner/cause.ts';
+import type { Cause } from '../scenario/runner/cause.ts';
 import { runScenario } from '../scenario/runner/run.ts';
 import { idOf } from '../scenario/surroundings/objects.ts';
 import { isAtLeast, nameOf, severities } from './findings.ts';
@@ -9,11 +11,11 @@ import type { CheckFinding, CheckReport, Observation, Rule, Severity } from './f
 import { loadInput } from './inputs.ts';
 import type { CheckInput, Loaded } from './inputs.ts';
 import type { Plan, Versions } from './plans.ts';
-import { patched, remediesFor } from './remedies.ts';
-import type { Remedy } from './remedies.ts';
+import { patched } from './patches.ts';
+import type { Remedy } from './patches.ts';
+import { remediesFor } from './remedies.ts';
 import { search } from './search.ts';
 import type { Searched, SearchOptions } from './search.ts';
-import { stepsOf } from './wiring.ts';
 
 export interface CheckOptions extends CheckInput {
   /** The least severity of a new finding that fails the check. Default: `error`. */
@@ -51,13 +53,15 @@ export async function checkManifests(options: CheckOptions, only?: (plan: Plan) 
       : [];
     const judged = observations
       // Flaws of the released version come back with it.
-      .filter((each) => !(each.plan?.startsWith('the rollback') && isAmong(each, baseline)))
+      .filter((each) => !(each.planKind === 'rollback' && isAmong(each, baseline)))
       .map((each): CheckFinding => {
         const isKnown = isAmong(each, baseline);
         return { ...each, isKnown, fails: !isKnown && isAtLeast(each.severity, failOn) };
       });
     let findings = distinct(judged).map((each) => {
-      const waiver = waivers.get(nameOf(each));
+      const waiver = namesOf(each)
+        .map((name) => waivers.get(name))
+        .find(Boolean);
       return explained(
         { ...each, waiver, fails: each.fails && waiver === undefined },
         remediesFor(each, versions)[0],
@@ -72,7 +76,10 @@ export async function checkManifests(options: CheckOptions, only?: (plan: Plan) 
       const waiver = waivers.get(nameOf({ rule: 'not-checked', object: each.object ?? '' }));
       return { ...each, ...(waiver && { waiver }) };
     });
-    const names = [...findings, ...notChecked.map(({ object = '' }) => ({ rule: 'not-checked', object }))].map(nameOf);
+    const names = [
+      ...findings.flatMap(namesOf),
+      ...notChecked.map(({ object = '' }) => nameOf({ rule: 'not-checked', object })),
+    ];
     return {
       result: findings.some(({ fails }) => fails)
         ? 'failed'
@@ -91,39 +98,53 @@ export async function checkManifests(options: CheckOptions, only?: (plan: Plan) 
   }
 }
 
-/** Words that tell apart two mistakes with the same symptom, so that an old one doesn't excuse a new one. */
-const causeWords =
-  /Multi-Attach|anti-affinity|topology spread|free ports|Insufficient \w+|quota|PodSecurity|"[^"]+" not found|find key \S+|no port named|waits for Service \S+|no readiness probe|preempts|is refused: [\w.]+|removing|can't reach [^:]+|sends to [^,]+/;
-
-const causeOf = ({ message, story = [] }: Observation): string | undefined =>
-  causeWords.exec([message, ...story.map(({ text }) => text)].join('\n'))?.[0];
+/** An old mistake with the same symptom doesn't excuse a new one. A cause that isn't known can't be told from any. */
+const isSameCause = (one: Cause, other: Cause): boolean =>
+  one.kind === 'unknown' || (one.kind === other.kind && one.detail === other.detail);
 
 const isAmong = (one: Observation, others: readonly Observation[]): boolean =>
   others.some(
     (other) =>
-      nameOf(other) === nameOf(one) && causeOf(other) === causeOf(one) && isAtLeast(other.severity, one.severity),
+      other.rule === one.rule &&
+      namesOf(other).includes(nameOf(one)) &&
+      isSameCause(one.cause, other.cause) &&
+      isAtLeast(other.severity, one.severity),
   );
+
+/** Where several objects share the fault, the finding goes by the name of each. */
+const namesOf = ({ rule, object, cause }: Observation): string[] =>
+  [object, ...(cause.sharedWith ?? [])].map((each) => nameOf({ rule, object: each }));
 
 /** One mistake shows under each rule of a family, depending on the plan. */
 const families: Partial<Record<Rule, Rule>> = { rollout: 'replicas', budget: 'outage', cascade: 'outage' };
 
 /** Keeps the worst of each family for each object, and among equals that of the simplest plan. */
 function distinct(all: readonly CheckFinding[]): CheckFinding[] {
-  const rank = ({ fails, severity, rule }: CheckFinding): number =>
-    Number(!fails) * 100 + severities.indexOf(severity) * 10 + Number(rule === 'budget');
+  const rank = ({ fails, severity, isKnown, rule }: CheckFinding): number =>
+    Number(!fails) * 100 + severities.indexOf(severity) * 10 + Number(isKnown) * 2 + Number(rule === 'budget');
   const groups = Map.groupBy(
     all.toSorted((a, b) => rank(a) - rank(b)),
     ({ rule, object }) => nameOf({ rule: families[rule] ?? rule, object }),
   );
-  return [...groups.values()].flatMap(([worst]) => worst ?? []);
+  const worst = [...groups.values()].flatMap(([first]) => first ?? []);
+  return worst.filter((each) => !worst.some((other) => repeats(each, other)));
+}
+
+/** Whether a finding shows the mistake of another one from the side of a second object. */
+function repeats({ object, cause, severity }: CheckFinding, other: CheckFinding): boolean {
+  if (other.object === object || other.cause.kind !== cause.kind || !isAtLeast(other.severity, severity)) return false;
+  // The install blames a client for an address that the upgrade shows its Service to have dropped.
+  const isSameAddress = cause.kind === 'missing-port' && cause.detail === other.cause.detail;
+  return other.object === cause.object || (isSameAddress && other.fails && severity !== 'error');
 }
 
 function explained(finding: CheckFinding, remedy: Remedy | undefined, { manifests }: Loaded): CheckFinding {
+  const { cause } = finding;
   const [id, field] = remedy?.culprit
     ? [idOf(remedy.culprit[0]), stepsOf(remedy.culprit[1])]
-    : [finding.object, finding.field];
+    : [cause.object, cause.field ?? finding.field];
   const place = manifests.findLast(({ object }) => idOf(object) === id)?.placeOf?.(field ?? ['kind']);
-  return { ...finding, place, field, advice: remedy?.advice || undefined };
+  return { ...finding, place, field, advice: remedy?.advice };
 }
 
 /** Other findings that the patch cures too were the same mistake, and are dropped. */

@@ -28,13 +28,14 @@ export function checkSarif({ findings, notChecked, assumptions, platform }: Chec
       },
     ],
     properties: { platform },
-    results: findings.map((finding) => resultOf(finding, chart)),
+    // GitHub ignores `suppressions`, and would show a waived finding as an open alert.
+    results: findings.filter(({ waiver }) => waiver === undefined).map((finding) => resultOf(finding, chart)),
   };
   return `${JSON.stringify({ $schema: 'https://json.schemastore.org/sarif-2.1.0.json', version: '2.1.0', runs: [run] }, null, 2)}\n`;
 }
 
 function resultOf(finding: CheckFinding, chart: string | undefined): object {
-  const { rule, severity, object, place, isKnown, waiver } = finding;
+  const { rule, severity, object, place, isKnown } = finding;
   return {
     ruleId: rule,
     level: severity,
@@ -48,7 +49,7 @@ function resultOf(finding: CheckFinding, chart: string | undefined): object {
     ],
     partialFingerprints: { 'finding/v1': nameOf(finding) },
     baselineState: isKnown ? 'unchanged' : 'new',
-    suppressions: waiver === undefined ? [] : [{ kind: 'external', justification: waiver }],
+    suppressions: [],
   };
 }
 

@@ -4,9 +4,11 @@ import type { YamlPath } from '../../cluster/objects/values/yaml.ts';
 import type { ObjectInput } from '../../sdk/client.ts';
 import type { Platform } from '../../sdk/rehearsal.ts';
 import type { Place } from '../scenario/manifests.ts';
+import type { Cause } from '../scenario/runner/cause.ts';
 import type { StoryLine } from '../scenario/runner/result.ts';
 import type { NotChecked } from '../scenario/surroundings/caveats.ts';
 import { idOf } from '../scenario/surroundings/objects.ts';
+import type { Plan } from './plans.ts';
 
 export interface CheckReport {
   /** `incomplete`: nothing fails, but something was not checked. */
@@ -33,9 +35,11 @@ export interface Observation {
   /** Such as `default/Deployment/web`. */
   readonly object: string;
   readonly severity: Severity;
+  readonly cause: Cause;
   readonly message: string;
   /** The title of the plan that showed it. Absent if reading or rehearsing the manifests did. */
   readonly plan?: string;
+  readonly planKind?: Plan['kind'];
   readonly field?: YamlPath | undefined;
   readonly story?: readonly StoryLine[];
 }

@@ -179,11 +179,17 @@ function normalized(given: Manifest, namespace: string | undefined): Manifest {
 const keyOf = ({ object }: Manifest): string =>
   `${object.apiVersion.split('/')[0]} ${idOf(object)} ${hookEventsOf(object).join()}`;
 
-/** Of two objects with one name, the later counts, and a manifest counts before a dump. */
+/**
+ * Of two objects with one name, the later counts, and a manifest counts before a dump. The result is sorted, so that the order
+ * of the documents decides nothing else. A hook comes before an ordinary object of its name.
+ */
 function objectsOf(manifests: readonly Manifest[]): ObjectInput[] {
   const ordered = manifests.toSorted((a, b) => Number(isDumped(b)) - Number(isDumped(a)));
   const distinct = new Map(ordered.map((each) => [keyOf(each), each]));
-  return [...distinct.values()].map((each) => inline(each) as ObjectInput);
+  const rankOf = (each: Manifest): string =>
+    `${idOf(each.object)} ${Number(hookEventsOf(each.object).length === 0)} ${keyOf(each)}`;
+  const sorted = [...distinct.values()].sort((a, b) => (rankOf(a) < rankOf(b) ? -1 : 1));
+  return sorted.map((each) => inline(each) as ObjectInput);
 }
 
 function startupRule(flag: string): { match: string; startup: string } {

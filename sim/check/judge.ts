@@ -1,14 +1,19 @@
 // Decides what the symptoms of a run, and the outcomes of a rehearsal, say about the manifests, and how serious that is.
 
-import { at, fieldsOf, listAt, textAt } from '../../cluster/objects/fields.ts';
+import { at, fieldsOf, textAt } from '../../cluster/objects/fields.ts';
+import { tolerates } from '../../cluster/objects/kinds/taints.ts';
+import { taintUnreachable } from '../../actors/leader/node/lifecycle.ts';
 import { matchesLabels, matchesSelector } from '../../cluster/objects/selector.ts';
-import type { LabelSelector, Service } from '../../cluster/objects/types.ts';
+import type { LabelSelector, PodSpec, Service } from '../../cluster/objects/types.ts';
 import type { ObjectInput } from '../../sdk/client.ts';
 import { impactsOn, verdict } from '../../sdk/rehearsal.ts';
 import type { Rehearsal } from '../../sdk/rehearsal.ts';
 import { localDataAnnotation, runsDurableDatabase } from '../../cluster/objects/kinds/pod-data.ts';
+import { causeAt, findsNoNode } from '../scenario/runner/cause.ts';
+import type { Cause, CauseKind } from '../scenario/runner/cause.ts';
 import type { ScenarioResult, Symptom, SymptomKind } from '../scenario/runner/result.ts';
-import { annotationOf, idOf, namespaceOf, ofKind, templateOf, titleOf } from '../scenario/surroundings/objects.ts';
+import { annotationOf, namespaceOf, ofKind, templateOf, titleOf } from '../scenario/surroundings/objects.ts';
+import { withUsersClassName } from '../scenario/surroundings/storage.ts';
 import { byId, rules } from './findings.ts';
 import type { Observation, Rule, Severity } from './findings.ts';
 import type { Plan } from './plans.ts';
@@ -26,7 +31,16 @@ const renamed: Partial<Record<SymptomKind, Rule>> = {
   memory: 'cascade',
 };
 /** With two things wrong at once, or with everything down, these are to be expected. What stays broken is not. */
-const passing: readonly SymptomKind[] = ['outage', 'budget', 'cascade', 'dependency', 'endpoints', 'spread'];
+const passing: readonly SymptomKind[] = [
+  'outage',
+  'budget',
+  'cascade',
+  'dependency',
+  'endpoints',
+  'reference',
+  'network',
+  'spread',
+];
 
 export function observationsOf(plan: Plan, result: ScenarioResult, setting: Setting): Observation[] {
   const { objects } = setting;
@@ -34,16 +48,30 @@ export function observationsOf(plan: Plan, result: ScenarioResult, setting: Sett
   const all = result.symptoms
     .filter(({ kind, minor }) => !minor && !(isDisaster && passing.includes(kind)))
     .map((symptom): Observation => {
-      const { kind, object = symptom.subject, message, story, field } = symptom;
-      const rule = renamed[kind] ?? (kind in rules ? (kind as Rule) : 'unrest');
-      const severity = severityOf(rule, symptom, plan, setting);
-      return { rule, object, severity, message, plan: plan.title, story, field, ...webhookIn(message, objects) };
+      const { kind, object = symptom.subject, message, story, field, cause = { kind: 'unknown', object } } = symptom;
+      const rule = ruleOf(kind, cause);
+      const severity = severityOf(rule, { ...symptom, cause }, plan, setting);
+      const observation = {
+        rule,
+        object,
+        severity,
+        cause,
+        message,
+        plan: plan.title,
+        planKind: plan.kind,
+        story,
+        field,
+      };
+      // Every workload that a webhook keeps out has the same cause.
+      return cause.kind === 'webhook-down'
+        ? { ...observation, rule: 'webhook', object: cause.object, field: cause.field }
+        : observation;
     });
   // Whoever waits for a broken workload is not broken itself. Of a circle, the first stands for all.
   const isStuck = ({ rule }: Observation): boolean => ['replicas', 'rollout', 'webhook', 'refused'].includes(rule);
-  const isWaiting = (each: Observation): boolean => isStuck(each) && each.message.includes(' waits for Service ');
+  const isWaiting = (each: Observation): boolean => isStuck(each) && each.cause.kind === 'waits-for-service';
   const { waiting = [], own = [] } = Object.groupBy(
-    all.filter((each) => !missesDeletedClaim(each, all)),
+    all.filter((each) => !all.some((other) => followsFrom(each, other))),
     (each) => (isWaiting(each) ? 'waiting' : 'own'),
   );
   const circle = own.some(isStuck)
@@ -52,56 +80,61 @@ export function observationsOf(plan: Plan, result: ScenarioResult, setting: Sett
   return [...own, ...circle, ...(plan.kind === 'restart' && !plan.hasFault ? rolloutGaps(plan, result, objects) : [])];
 }
 
-const missesDeletedClaim = ({ message }: Observation, all: readonly Observation[]): boolean =>
-  all.some(
-    ({ rule, object }) => rule === 'data' && message.includes(`persistentvolumeclaim "${object.split('/')[2]}"`),
-  );
+function ruleOf(kind: SymptomKind, cause: Cause): Rule {
+  if (cause.kind === 'root-user') return 'replicas';
+  return renamed[kind] ?? (kind in rules ? (kind as Rule) : 'unrest');
+}
 
-function severityOf(
-  rule: Rule,
-  { object = '', message, story, kind }: Symptom,
-  plan: Plan,
-  { objects, hasRealNodes }: Setting,
-): Severity {
+/** Whether one observation only repeats another. */
+function followsFrom({ rule, object, cause }: Observation, other: Observation): boolean {
+  if (other.rule === 'data') return cause.kind === 'missing-object' && cause.detail === other.object;
+  // A change that was refused has moved no files.
+  return other.rule === 'refused' && rule === 'data' && object === other.object;
+}
+
+/** A rollback shows these whenever the upgrade changed a port or a policy, and no change to the new version avoids that. */
+const undoing: readonly CauseKind[] = [
+  'port-closed',
+  'port-unconfirmed',
+  'stray-pods',
+  'ingress-policy',
+  'egress-policy',
+  'address-withdrawn',
+  'scaled-to-zero',
+];
+
+function severityOf(rule: Rule, symptom: Symptom & { cause: Cause }, plan: Plan, setting: Setting): Severity {
+  const { object = '', kind, cause, neededReplicas } = symptom;
+  const { objects, hasRealNodes } = setting;
   const workload = byId(objects, object);
-  const lacksProbe = story.some(({ text }) => text.includes('no readiness probe'));
-  if (rule === 'outage' && lacksProbe && !message.includes('needs') && servicesOf(workload, objects).length === 0)
-    return 'note';
-  if (kind === 'spread') return 'note';
+  const isUnprobedWorker =
+    cause.kind === 'no-readiness-probe' && neededReplicas === 1 && servicesOf(workload, objects).length === 0;
+  const isIntended = cause.kind === 'path-removed' || cause.kind === 'workload-removed';
+  if (isUnprobedWorker || isIntended || kind === 'spread') return 'note';
   // Going back to a flawed release shows its flaws, which the change can't help.
-  if (plan.kind === 'rollback' || rule === 'placement' || rule === 'unrest') return 'warning';
+  if (plan.kind === 'rollback') return undoing.includes(cause.kind) ? 'note' : 'warning';
+  if (cause.inDoubt || rule === 'placement' || rule === 'unrest') return 'warning';
   // `maxUnavailable` only paces maintenance, but `minAvailable` states a need.
   if (rule === 'budget')
     return budgetsOf(workload, objects).some((each) => at(each, 'spec.minAvailable') !== undefined)
       ? 'error'
       : 'warning';
   const isAway = plan.hasFault || ['node', 'zone', 'drain'].includes(plan.kind);
-  if (rule === 'replicas' && isAway && message.includes('topology spread')) return 'warning';
-  if (!hasRealNodes && (plan.kind === 'zone' || (plan.kind === 'scale' && message.includes('nodes are available'))))
-    return 'warning';
-  return 'error';
-}
-
-/** Every workload that a webhook keeps out has the same cause. */
-function webhookIn(message: string, objects: readonly ObjectInput[]): Partial<Observation> {
-  const name = /failed calling webhook "([^"]+)"/.exec(message)?.[1];
-  for (const object of name === undefined ? [] : objects) {
-    const index = listAt(object, 'webhooks').findIndex((each) => textAt(each, 'name') === name);
-    if (index >= 0) return { rule: 'webhook', object: idOf(object), field: ['webhooks', index, 'failurePolicy'] };
-  }
-  return {};
+  if (rule === 'replicas' && isAway && cause.kind === 'topology-spread') return 'warning';
+  const needsMoreNodes = plan.kind === 'zone' || (plan.kind === 'scale' && findsNoNode(cause));
+  return needsMoreNodes && !hasRealNodes ? 'warning' : 'error';
 }
 
 /** A run takes the downtime of `Recreate`, or of a single replica, for intended. Behind a Service it may not be. */
 const rolloutGaps = (
-  { title }: Plan,
+  { title, kind: planKind }: Plan,
   { applications }: ScenarioResult,
   objects: readonly ObjectInput[],
 ): Observation[] =>
   applications.flatMap(({ namespace, kind, name, replicas, downtimeSeconds }) => {
     const object = `${namespace}/${kind}/${name}`;
     const workload = byId(objects, object);
-    if (downtimeSeconds === 0 || servicesOf(workload, objects).length === 0) return [];
+    if (workload === undefined || downtimeSeconds === 0 || servicesOf(workload, objects).length === 0) return [];
     const { maxUnavailable, maxSurge } = fieldsOf(at(workload, 'spec.strategy.rollingUpdate'));
     // A single pod with a claim or a host port has a reason to stop first.
     const isExclusive = /"(persistentVolumeClaim|hostPath|hostPort)":|"hostNetwork":true/.test(
@@ -114,7 +147,9 @@ const rolloutGaps = (
     const message = `${name} stops ${replicas > 1 ? 'all its replicas' : 'its only replica'} before a new one is ready, because ${why}`;
     // Recreate is how a program that must not run twice asks for this gap.
     const severity = isRecreated && replicas === 1 ? 'note' : 'warning';
-    return { rule: 'outage', severity, object, message, plan: title, field: ['spec', 'strategy'] };
+    const field = ['spec', 'strategy'];
+    const cause = causeAt('rollout-strategy', workload, field);
+    return { rule: 'outage', severity, object, cause, message, plan: title, planKind, field };
   });
 
 /** A rehearsal adds what the runs don't show: data that is left behind, and nodes that never return. */
@@ -124,27 +159,44 @@ export function rehearsed({ applications, trials }: Rehearsal, { objects, hasRea
     const spec = workload && templateOf(workload)?.spec;
     if (workload === undefined || spec === undefined || ready === 0 || workload.kind === 'Job') return [];
     return impactsOn(object, trials).flatMap(({ trial: { failure }, outcome }): Observation[] => {
-      const found = (rule: Rule, severity: Severity, what = `is ${verdict(outcome)}`): Observation[] => [
+      const found = (
+        rule: Rule,
+        severity: Severity,
+        kind: CauseKind,
+        what = `is ${verdict(outcome)}`,
+      ): Observation[] => [
         {
           rule,
           severity,
           object,
-          message: `${titleOf(workload)} ${what} when ${failure.title}: ${outcome.why.replace(/; whatever it keeps.*/, '')}`,
+          cause: causeAt(kind, workload),
+          message: `${titleOf(workload)} ${what} when ${failure.title}: ${withUsersClassName(outcome.why)}`,
         },
       ];
       if (outcome.losesData) {
         const isPrecious = annotationOf(workload, localDataAnnotation) === 'important' || runsDurableDatabase(spec);
-        return found('data', isPrecious ? 'error' : 'note', 'loses files');
+        return found('data', isPrecious ? 'error' : 'note', 'local-data', 'loses files');
       }
       if (failure.kind === 'zone') return [];
-      if (outcome.obstacle === 'room' && hasRealNodes) return found('replicas', 'error');
+      if (outcome.obstacle === 'room' && hasRealNodes) return found('replicas', 'error', 'no-room');
       if (failure.kind === 'drain') return [];
-      if (workload.kind === 'Deployment' && outcome.degradedSeconds === null && /they tolerate/.test(outcome.why))
-        return found('replicas', 'warning');
-      return replicas === 1 && outcome.why.includes('its only replica') ? found('single-replica', 'note') : [];
+      if (
+        workload.kind === 'Deployment' &&
+        outcome.degradedSeconds === null &&
+        outcome.obstacle === 'other' &&
+        staysOnDeadNode(spec)
+      )
+        return found('replicas', 'warning', 'tolerates-outage');
+      const isLost = outcome.timeline.some((sample) => sample.ready === 0);
+      return replicas === 1 && isLost ? found('single-replica', 'note', 'single-replica') : [];
     });
   });
 }
+
+const staysOnDeadNode = ({ tolerations = [] }: PodSpec): boolean =>
+  tolerations.some(
+    (each) => each.tolerationSeconds === undefined && tolerates(each, { key: taintUnreachable, effect: 'NoExecute' }),
+  );
 
 const labelsOf = (workload: ObjectInput): Readonly<Record<string, string>> | undefined =>
   templateOf(workload)?.metadata?.labels;

@@ -11,7 +11,7 @@ import type { Exercise } from '../scenario/steps.ts';
 import { claimsOf, ofKind } from '../scenario/surroundings/objects.ts';
 
 export interface Plan extends Pick<ScenarioInput, 'changes' | 'faults' | 'manifests'> {
-  readonly kind: Exercise | 'install' | 'upgrade' | 'rollback' | 'node' | 'zone';
+  readonly kind: Exercise | 'install' | 'definitions' | 'upgrade' | 'rollback' | 'node' | 'zone';
   readonly title: string;
   /** A node fails in the middle of it. */
   readonly hasFault?: boolean;
@@ -62,6 +62,7 @@ export function plansFor(
     faults: [{ at: '1s', kill: `${kind} ${name}`, for: `${Math.ceil(installed.repairSeconds)}s` }],
   });
   return [
+    ...definitionPlans({ objects, released }),
     ...[upgrade, restart, later, rollback].flatMap((plan) => plan ?? []),
     ...(has('PodDisruptionBudget') ? [exercise('evict', 'as many evictions at once as the budgets allow')] : []),
     ...drains,
@@ -79,6 +80,18 @@ export function plansFor(
     ...[upgrade ?? restart, rollback, ...drains, coldStart].flatMap((plan) =>
       plan ? victims.map((name) => withFault(plan, name)) : [],
     ),
+  ];
+}
+
+/** The other plans leave CustomResourceDefinitions out, because they take long to install. */
+function definitionPlans({ objects, released = [] }: Versions): Plan[] {
+  const [before = [], after = []] = [released, objects].map((each) => listOf(ofKind(each, 'CustomResourceDefinition')));
+  if (after.length === 0) return [];
+  const install: Plan = { kind: 'definitions', title: 'an install of the definitions', manifests: after };
+  if (before.length === 0) return [install];
+  return [
+    install,
+    { kind: 'definitions', title: 'an upgrade of the definitions', manifests: before, changes: [{ apply: after }] },
   ];
 }
 

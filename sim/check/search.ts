@@ -52,7 +52,8 @@ export async function search(
   function record(plan: Plan, result: ScenarioResult): void {
     played.add(plan);
     // A later plan begins with an install too, of this version or of the released one.
-    const symptoms = result.symptoms.filter(({ isFromSetUp }) => plan.kind === 'install' || !isFromSetUp);
+    const isInstall = plan.kind === 'install' || (plan.kind === 'definitions' && plan.changes === undefined);
+    const symptoms = result.symptoms.filter(({ isFromSetUp }) => isInstall || !isFromSetUp);
     observations.push(...observationsOf(plan, { ...result, symptoms }, setting));
     if (result.warnings.includes(unsettledWarning))
       notChecked.push({ message: `The outcome of ${plan.title}: ${unsettledWarning}.` });
@@ -100,7 +101,7 @@ export async function search(
   const jobs = ofKind(objects, 'Job', 'CronJob').filter(
     (each) => isReleased(each) && !at(each, 'spec.suspend') && !(each.kind === 'Job' && each.metadata.uid),
   );
-  const isConsequence = ({ object, plan }: Observation): boolean => broken.has(object) && plan !== install.title;
+  const isConsequence = ({ object, planKind }: Observation): boolean => broken.has(object) && planKind !== 'install';
   return {
     observations: [...observations, ...misfitsIn(versions)].filter((each) => !isConsequence(each)),
     notChecked,

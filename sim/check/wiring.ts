@@ -2,15 +2,13 @@
 // program minds. Whatever the cluster or an operator might supply is given the benefit of the doubt.
 
 import { distance } from 'fastest-levenshtein';
-import { securityOf } from '../../actors/agents/pod/security.ts';
 import { sameContent } from '../../cluster/canonical.ts';
-import { at, eachAt, listAt, numberAt, textAt } from '../../cluster/objects/fields.ts';
+import { at, numberAt, textAt } from '../../cluster/objects/fields.ts';
 import { tolerates } from '../../cluster/objects/kinds/taints.ts';
-import type { Service } from '../../cluster/objects/types.ts';
-import type { YamlPath } from '../../cluster/objects/values/yaml.ts';
 import type { ObjectInput } from '../../sdk/client.ts';
 import { startupEstimator, stopSecondsOf } from '../rehearse/copy/pod-times.ts';
-import { isEndpoint } from '../scenario/runner/symptoms/services.ts';
+import { causeAt, stepsOf } from '../scenario/runner/cause.ts';
+import type { CauseKind } from '../scenario/runner/cause.ts';
 import {
   asksForPods,
   containersOf,
@@ -28,124 +26,44 @@ import { prerequisitesOf } from '../scenario/surroundings/prerequisites.ts';
 import { byId } from './findings.ts';
 import type { Observation, Rule, Severity } from './findings.ts';
 import { budgetsOf, servicesOf } from './judge.ts';
-import { leftBehind } from './removals.ts';
-import { blockedTraffic } from './network.ts';
 import type { Versions } from './plans.ts';
 import { runsQuorum } from '../../cluster/objects/kinds/pod-data.ts';
 
-type Misfit = [rule: Rule, severity: Severity, field: string, text: string];
+type Misfit = [rule: Rule, severity: Severity, cause: CauseKind, field: string, text: string, sharedWith?: string[]];
 
 interface Context extends Versions {
   /** Those of the object's namespace. */
   readonly workloads: readonly ObjectInput[];
+  readonly ids: ReadonlySet<string>;
+  /** The ids of the objects that pods need. */
+  readonly used: ReadonlySet<string>;
 }
 
 export function misfitsIn(versions: Versions): Observation[] {
   const objects = versions.objects.filter(isReleased);
   const workloads = objects.filter((each) => templateOf(each) && !each.metadata.ownerReferences?.length);
+  const ids = new Set(objects.map(idOf));
+  const used = new Set(objects.flatMap(neededBy));
   const byNamespace = Map.groupBy(workloads, namespaceOf);
-  const found = objects.flatMap((object) => {
-    const context = { ...versions, objects, workloads: byNamespace.get(namespaceOf(object)) ?? [] };
+  return objects.flatMap((object) => {
+    const context = { ...versions, objects, ids, used, workloads: byNamespace.get(namespaceOf(object)) ?? [] };
     const readers = context.workloads.includes(object)
-      ? [references, deadlines, staleness, pruning, deregistration, startOrder, tolerance, rootUser]
+      ? [references, deadlines, staleness, pruning, deregistration, startOrder, tolerance]
       : (readersByKind.get(object.kind) ?? []);
     return readers
       .flatMap((read) => [...read(object, context)])
-      .map(([rule, severity, field, text]) => ({
+      .map(([rule, severity, kind, field, text, sharedWith]) => ({
         rule,
         severity,
         object: idOf(object),
         field: stepsOf(field),
+        cause: { ...causeAt(kind, object, stepsOf(field)), sharedWith },
         message: `${titleOf(object)} ${text}`,
       }));
   });
-  return [...found, ...blockedTraffic(workloads, objects), ...leftBehind(workloads, versions)];
 }
-
-export const stepsOf = (field: string): YamlPath =>
-  (field.match(/[^.[\]]+/g) ?? []).map((step) => (/^\d+$/.test(step) ? Number(step) : step));
 
 const isLasting = ({ kind }: ObjectInput): boolean => rollingKinds.includes(kind);
-const portsOf = (workload: ObjectInput): number[] => {
-  const spec = templateOf(workload)?.spec;
-  return (spec ? containersOf(spec) : []).flatMap(({ ports = [] }) => ports.map(({ containerPort }) => containerPort));
-};
-
-function* selection(object: ObjectInput, { objects, workloads }: Context): Generator<Misfit> {
-  const service = object as Service;
-  const { selector = {}, ports = [] } = service.spec ?? {};
-  if (Object.keys(selector).length === 0) return;
-  const selected = workloads.filter((each) => servicesOf(each, [service]).length > 0);
-  if (selected.length === 0) {
-    const meant = workloads.find((each) => isLasting(each) && servicesOf(each, objects).length === 0);
-    // A StatefulSet's pods get more labels at run time, such as their name or their role.
-    const mayBeLabelled = workloads.some(
-      (each) =>
-        each.kind === 'StatefulSet' &&
-        Object.keys(selector).some((key) => /role|pod-(name|index)|active|leader|primary|master/.test(key)),
-    );
-    // An operator gives the pods that it makes labels of its own.
-    const mayBeOperated =
-      objects.some(({ kind }) => kind === 'CustomResourceDefinition') &&
-      Object.keys(selector).some((key) => workloads.every((each) => !templateOf(each)?.metadata?.labels?.[key]));
-    if (mayBeLabelled || mayBeOperated || objects.some(asksForPods)) return;
-    if (meant !== undefined)
-      yield [
-        'endpoints',
-        'error',
-        'spec.selector',
-        `selects no pod, and no Service selects those of ${titleOf(meant)}`,
-      ];
-    else if (workloads.some(isLasting))
-      yield ['endpoints', 'warning', 'spec.selector', 'selects no pod of the manifests'];
-    return;
-  }
-  const templates = selected.flatMap((each) => templateOf(each) ?? []);
-  const declared = selected.flatMap(portsOf);
-  const targets = ports.map(({ port, targetPort = port }) => targetPort);
-  const isServed = (target: number | string): boolean =>
-    typeof target === 'string'
-      ? templates.some((each) => isEndpoint(service, target, each))
-      : declared.length === 0 || new RegExp(`\\b${target}\\b`).test(JSON.stringify(templates));
-  const [first] = targets;
-  if (first !== undefined && !targets.some(isServed) && service.spec.clusterIP !== 'None') {
-    // A program may listen on a number that it doesn't declare, but a name must be declared.
-    yield [
-      'endpoints',
-      typeof first === 'string' ? 'error' : 'warning',
-      'spec.ports[0].targetPort',
-      `sends to the port ${first}, which none of its pods declares`,
-    ];
-  } else if (service.spec.clusterIP !== 'None') {
-    const i = targets.findIndex((each) => typeof each === 'string' && !isServed(each));
-    if (i >= 0)
-      yield [
-        'endpoints',
-        'warning',
-        `spec.ports[${i}].targetPort`,
-        `sends to the port ${targets[i]}, which none of its pods declares`,
-      ];
-  }
-  const stray = selected.find(
-    (each) =>
-      portsOf(each).length === 0 && !templateOf(each)?.spec.containers.some(({ readinessProbe }) => readinessProbe),
-  );
-  if (stray !== undefined && declared.length > 0 && typeof first === 'number' && service.spec.clusterIP !== 'None')
-    yield [
-      'endpoints',
-      'warning',
-      'spec.selector',
-      `also sends requests to the pods of ${titleOf(stray)}, which declare no port`,
-    ];
-}
-
-/** The simulated cluster assigns addresses of its own, so its API doesn't see this change. */
-function* fixedAddress(service: ObjectInput, { released = [] }: Context): Generator<Misfit> {
-  const addresses = [byId(released, idOf(service)), service].map((each) => textAt(each, 'spec.clusterIP'));
-  const [before, after] = addresses;
-  if (before !== after && addresses.every((each) => each !== '' && each !== 'None'))
-    yield ['refused', 'error', 'spec.clusterIP', `is refused: its clusterIP may not change from ${before} to ${after}`];
-}
 
 function* coverage(budget: ObjectInput, { objects, workloads }: Context): Generator<Misfit> {
   const bare = workloads.find((each) => isLasting(each) && budgetsOf(each, objects).length === 0);
@@ -157,6 +75,7 @@ function* coverage(budget: ObjectInput, { objects, workloads }: Context): Genera
     yield [
       'reference',
       'error',
+      'budget-selects-nothing',
       'spec.selector',
       `selects no pod, so drains can evict all of ${titleOf(bare)} at once`,
     ];
@@ -166,49 +85,27 @@ function* target(scaler: ObjectInput, { objects, workloads }: Context): Generato
   const [, kind = '', name] = scaledId(scaler).split('/');
   const rival = objects.find((each) => each.kind === scaler.kind && scaledId(each) === scaledId(scaler));
   if (rollingKinds.includes(kind) && workloads.length > 0 && byId(objects, scaledId(scaler)) === undefined)
-    yield ['autoscaler', 'error', 'spec.scaleTargetRef', `scales ${kind} ${name}, which the manifests don't have`];
+    yield [
+      'autoscaler',
+      'error',
+      'missing-scale-target',
+      'spec.scaleTargetRef',
+      `scales ${kind} ${name}, which the manifests don't have`,
+    ];
   else if (rival !== undefined && rival !== scaler)
     yield [
       'autoscaler',
       'error',
+      'rival-autoscaler',
       'spec.scaleTargetRef',
       `scales the same pods as ${titleOf(rival)}, so Kubernetes stops both`,
+      [idOf(rival)],
     ];
 }
 
-function backends(ingress: ObjectInput, { objects, released = [] }: Context): Misfit[] {
-  const found: Misfit[] = [];
-  for (const path of ['spec.defaultBackend.service', 'spec.rules[].http.paths[].backend.service']) {
-    eachAt(ingress, path, (backend, field) => {
-      const name = textAt(backend, 'name');
-      const id = `${namespaceOf(ingress)}/Service/${name}`;
-      const wanted = numberAt(backend, 'port.number') ?? textAt(backend, 'port.name');
-      const ports = listAt(byId(objects, id), 'spec.ports').flatMap((port) => [at(port, 'port'), at(port, 'name')]);
-      if (name === '' || wanted === 'use-annotation') return;
-      if (byId(objects, id) === undefined)
-        found.push([
-          'reference',
-          byId(released, id) ? 'error' : 'warning',
-          field,
-          `sends to the Service ${name}, which the manifests don't have`,
-        ]);
-      else if (ports.length > 0 && !ports.includes(wanted))
-        found.push([
-          'reference',
-          'error',
-          `${field}.port`,
-          `sends to the port ${wanted}, which the Service ${name} doesn't have`,
-        ]);
-    });
-  }
-  return found;
-}
-
 const readersByKind = new Map<string, ((object: ObjectInput, context: Context) => Iterable<Misfit>)[]>([
-  ['Service', [selection, fixedAddress]],
   ['PodDisruptionBudget', [coverage]],
   ['HorizontalPodAutoscaler', [target]],
-  ['Ingress', [backends]],
 ]);
 
 const neededBy = (workload: ObjectInput): string[] =>
@@ -217,18 +114,18 @@ const neededBy = (workload: ObjectInput): string[] =>
   );
 
 /** What is missing gets a stand-in, which would hide a typo or a wrong namespace. */
-function* references(workload: ObjectInput, { objects }: Context): Generator<Misfit> {
-  for (const id of neededBy(workload).filter((each) => byId(objects, each) === undefined)) {
+function* references(workload: ObjectInput, { objects, ids, used }: Context): Generator<Misfit> {
+  for (const id of neededBy(workload).filter((each) => !ids.has(each))) {
     const [, kind, name = ''] = id.split('/');
-    const used = objects.flatMap(neededBy);
     const similar = objects.find(
-      (each) => each.kind === kind && !used.includes(idOf(each)) && distance(each.metadata.name ?? '', name) <= 2,
+      (each) => each.kind === kind && !used.has(idOf(each)) && distance(each.metadata.name ?? '', name) <= 2,
     );
     // An object without a namespace may be meant for any.
     if (similar !== undefined && !similar.metadata.namespace === !workload.metadata.namespace)
       yield [
         'reference',
         'warning',
+        'similar-name',
         podSpecPathOf(workload) ?? '',
         `needs the ${kind} ${name}, but the manifests only have ${titleOf(similar)}, which no pod uses`,
       ];
@@ -245,6 +142,7 @@ function* deadlines(workload: ObjectInput): Generator<Misfit> {
     yield [
       'timing',
       'warning',
+      'sleep-outlasts-grace',
       `${path}.terminationGracePeriodSeconds`,
       `is killed before it can shut down: its preStop hook sleeps ${sleep} s of a grace period of ${grace} s`,
     ];
@@ -253,6 +151,7 @@ function* deadlines(workload: ObjectInput): Generator<Misfit> {
     yield [
       'timing',
       'error',
+      'progress-deadline',
       'spec.progressDeadlineSeconds',
       `reports every rollout as failed: its probes take ${startup} s, which is beyond its progress deadline`,
     ];
@@ -265,6 +164,7 @@ function* deadlines(workload: ObjectInput): Generator<Misfit> {
       yield [
         'timing',
         'warning',
+        'impatient-liveness-probe',
         `${path}.containers[${i}].livenessProbe`,
         `may never start: the readiness probe of ${name} expects it to take ${expected} s, but its liveness probe restarts it within ${patience} s`,
       ];
@@ -288,6 +188,7 @@ function* staleness(workload: ObjectInput, { objects, released = [] }: Context):
       yield [
         'stale',
         'warning',
+        'rollout-held',
         hold,
         `keeps old pods after the upgrade, because ${hold} is ${String(at(workload, hold))}`,
       ];
@@ -307,6 +208,7 @@ function* staleness(workload: ObjectInput, { objects, released = [] }: Context):
       yield [
         'stale',
         'warning',
+        'stale-config',
         'spec.template',
         `keeps the old values of the ConfigMap ${name} until its pods restart, because its template doesn't change`,
       ];
@@ -322,6 +224,7 @@ function* pruning(workload: ObjectInput, { objects, released = [] }: Context): G
       yield [
         'reference',
         'warning',
+        'pruned-too-early',
         'spec.template',
         `can't restart or replace an old pod during the rollout, because the upgrade deletes ${titleOf(gone)} at once; keep it for one more release`,
       ];
@@ -337,6 +240,7 @@ function* deregistration(workload: ObjectInput, { objects }: Context): Generator
     yield [
       'timing',
       'warning',
+      'no-pre-stop',
       'spec.template.spec.containers',
       `is told to stop while the load balancer of ${titleOf(open)} still sends it requests; unless it keeps serving after SIGTERM, add a preStop sleep`,
     ];
@@ -358,25 +262,9 @@ function* tolerance(workload: ObjectInput): Generator<Misfit> {
     yield [
       'replicas',
       'warning',
+      'tolerates-closed-node',
       'spec.template.spec.tolerations',
       `can have its new pods scheduled onto a node that is ${states.join(' or ')}, because they tolerate its taint`,
-    ];
-}
-
-/** The simulated engine runs every container, whoever its user is. */
-function* rootUser(workload: ObjectInput): Generator<Misfit> {
-  const spec = templateOf(workload)?.spec;
-  if (spec === undefined) return;
-  const refused = containersOf(spec).find((container) => {
-    const { user, nonRoot } = securityOf({ spec }, container);
-    return nonRoot === true && user === 0;
-  });
-  if (refused !== undefined)
-    yield [
-      'replicas',
-      'error',
-      podSpecPathOf(workload) ?? '',
-      `never starts: the container ${refused.name} has both runAsNonRoot and runAsUser 0`,
     ];
 }
 
@@ -392,6 +280,7 @@ function* startOrder(set: ObjectInput): Generator<Misfit> {
     yield [
       'replicas',
       'warning',
+      'ordered-quorum',
       'spec.podManagementPolicy',
       'starts its members in order, so it never starts if its probes need a quorum',
     ];

@@ -8,6 +8,7 @@ import { votersFor } from '../../cluster/log/voters.ts';
 import { labelValueError } from '../../cluster/objects/values/names.ts';
 import type { YamlPath } from '../../cluster/objects/values/yaml.ts';
 import type { Timings } from '../../cluster/state/timings.ts';
+import type { ObjectInput } from '../../sdk/client.ts';
 import { controllerError } from '../../sdk/controller.ts';
 import type { Controller } from '../../sdk/controller.ts';
 import { messageOf } from '../../sdk/environment.ts';
@@ -73,6 +74,8 @@ export interface Scenario extends ClusterSpec {
   readonly untilSettled?: boolean;
   readonly caveats?: Caveats;
   readonly manifests: readonly Manifest[];
+  /** With stand-ins: all objects before they were adapted. */
+  readonly written?: readonly ObjectInput[];
   readonly controllers: readonly HostedController[];
   readonly program?: ProgramSpec | undefined;
   readonly exec: readonly ExecRule[];
@@ -176,17 +179,17 @@ function adapted(
   { platform, controllers }: ScenarioFile,
   given: readonly Manifest[],
   steps: readonly Step[],
-): Pick<Scenario, 'manifests' | 'changes' | 'caveats' | 'placements'> {
+): Pick<Scenario, 'manifests' | 'written' | 'changes' | 'caveats' | 'placements'> {
   const setting = { platform, hasControllers: controllers.length > 0, caveats: new Caveats() };
-  const manifests = adapt(given, [], setting);
+  const { manifests, written } = adapt(given, [], setting);
   let earlier = manifests;
   const changes = steps.map((step) => {
     if (!['apply', 'upgrade', 'rollback'].includes(step.action)) return step;
     const next = adapt(step.manifests, earlier, setting);
-    earlier = step.action === 'apply' ? [...earlier, ...next] : next;
-    return { ...step, manifests: next };
+    earlier = step.action === 'apply' ? [...earlier, ...next.manifests] : next.manifests;
+    return { ...step, ...next };
   });
-  return { manifests, changes, caveats: setting.caveats, placements: placementsOf(given) };
+  return { manifests, written, changes, caveats: setting.caveats, placements: placementsOf(given) };
 }
 
 function* mistakesIn(

@@ -5,6 +5,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { isAbsolute, join } from 'node:path';
 import { z } from 'zod';
+import { limits } from '../../cluster/limits.ts';
 import { at, fieldsOf, withAt, withoutAt } from '../../cluster/objects/fields.ts';
 import { decodeText } from '../../cluster/objects/values/text.ts';
 import type { YamlPath } from '../../cluster/objects/values/yaml.ts';
@@ -85,16 +86,22 @@ function readStandardInput(flag: string): Uint8Array {
 export function inline({ object, original = object, locate }: Manifest): { apiVersion: string; kind: string } {
   const copy = { ...original, $source: locate([]).split(': ')[0] };
   if (object.kind !== 'Secret') return copy;
+  const sizeOf = (field: string, encoding: 'base64' | 'utf8'): number =>
+    Object.values(fieldsOf(at(object, field))).reduce<number>(
+      (sum, value) => sum + Buffer.byteLength(String(value), encoding),
+      0,
+    );
+  // The API must still see that a Secret is too large.
+  const isTooLarge = sizeOf('data', 'base64') + sizeOf('stringData', 'utf8') > limits.configDataBytesMax;
   const digests = (field: string, encoding: 'base64' | 'utf8'): [string, string][] =>
     Object.entries(fieldsOf(at(object, field))).map(([key, value]) => {
       const digest = createHmac('sha256', digestKey)
         .update(String(value ?? ''), encoding)
         .digest('hex');
+      const bytes = Buffer.from(String(value), encoding);
       // Some types of Secret must hold JSON, so the digest is JSON only if the value is.
-      return [
-        key,
-        btoa(isJson(Buffer.from(String(value), encoding).toString()) ? JSON.stringify({ digest }) : `#${digest}`),
-      ];
+      const text = isJson(bytes.toString()) ? JSON.stringify({ digest }) : `#${digest}`;
+      return [key, btoa(isTooLarge ? text.padEnd(bytes.length) : text)];
     });
   const { 'kubectl.kubernetes.io/last-applied-configuration': _, ...annotations } = original.metadata.annotations ?? {};
   const data = Object.fromEntries([...digests('data', 'base64'), ...digests('stringData', 'utf8')]);

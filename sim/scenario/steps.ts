@@ -1,6 +1,7 @@
 // The steps of a scenario: what a user does to the cluster while it runs.
 
 import { z } from 'zod';
+import type { ObjectInput } from '../../sdk/client.ts';
 import { blow, nodeTargets } from './faults.ts';
 import type { Blow } from './faults.ts';
 import type { Locate } from './file.ts';
@@ -18,6 +19,8 @@ export type Step = StepAction & {
   readonly atMs: number | null;
   /** The objects to apply, patch or delete. Empty for other actions. */
   readonly manifests: readonly Manifest[];
+  /** With stand-ins: all objects before they were adapted. */
+  readonly written?: readonly ObjectInput[];
   readonly locate: Locate;
 };
 

@@ -27,6 +27,9 @@ function saved(name, content) {
 }
 const flaw = (name) => [...flaws, ...furtherFlaws].find((each) => each.name === name);
 const check = (options, title) => checkManifests(options, (plan) => plan.title === title);
+/** The errors and warnings of an install, and of an upgrade if there is one. */
+const played = async (input) =>
+  serious((await check({ ...input, nodes: '1', patches: false }, 'the upgrade')).findings);
 const failing = ({ findings }) => findings.filter(({ fails }) => fails);
 
 test('an upgrade that empties a Service is one finding, with its template and a patch', async () => {
@@ -58,6 +61,7 @@ test('a disk attaches to one node, and a waiver accepts that', async () => {
   const report = await check({ files: [flawed], waivers }, 'a rollout after a node has joined each zone');
   assert.equal([report.result, report.unusedWaivers], ['passed', ['drain Pod/x']]);
   assert.match(report.findings[0].message, 'Multi-Attach');
+  assert.not.match(JSON.stringify(JSON.parse(checkSarif(report)).runs[0].results), finding);
   assert.not.match(checkPage(report) + checkJunit(report), '<b>');
   assert.throws(
     () => loadInput({ files: [flawed], waivers: saved('bad.yaml', `- finding: ${finding}`) }),
@@ -101,15 +105,6 @@ test('no correction has objects that do not fit together, and each kind of misfi
   ))
     assert.equal(misfits(flawed, from), [finding]);
   for (const [name, right, wrong, expected] of [
-    ['egress-without-dns', 'protocol: UDP', 'protocol: TCP', 'network NetworkPolicy/front'],
-    [
-      'egress-without-dns',
-      'podSelector: {matchLabels: {app: back}',
-      'podSelector: {matchLabels: {app: b}',
-      'network NetworkPolicy/front',
-    ],
-    ['rollout-all-at-once', 'selector: {app: web}', 'selector: {app: www}', 'endpoints Service/web'],
-    ['rollout-all-at-once', 'targetPort: 8080', 'targetPort: https', 'endpoints Service/web'],
     [
       'budget-rounds-up',
       '1, selector: {matchLabels: {app:',
@@ -225,13 +220,10 @@ test('Recreate is a note for one replica, and a warning for several', async () =
   );
 });
 
-test("a chart's tests are no part of its release", () => {
-  const misfits = (object) =>
-    misfitsIn(loadInput({ files: [flaw('rollout-all-at-once').fixed, saved('test.json', [object])] }).versions).map(
-      nameOf,
-    );
-  assert.equal(misfits(job('smoke', 'web')), ['endpoints Service/web']);
-  assert.equal(misfits(annotated(job('smoke', 'web'), { 'helm.sh/hook': 'test' })), []);
+test("a chart's tests are no part of its release", async () => {
+  const beside = (object) => played({ files: [flaw('rollout-all-at-once').fixed, saved('test.json', [object])] });
+  assert.equal(await beside(job('smoke', 'web')), ['warning endpoints Service/web']);
+  assert.equal(await beside(annotated(job('smoke', 'web'), { 'helm.sh/hook': 'test' })), []);
 });
 
 test('input that would leave something out is refused or listed', () => {
@@ -281,7 +273,7 @@ test("Helm's log is skipped, and no object vanishes behind another", () => {
   loadInput({ files: [saved('mended.yaml', text('b'))], from: [join(folder, 'piped.yaml')] });
 });
 
-test('what an upgrade leaves behind is found, and only if it is needed', () => {
+test('what an upgrade leaves behind is found, and only if it is needed', async () => {
   const definition = (kind) =>
     object('apiextensions.k8s.io/v1', 'CustomResourceDefinition', kind, {
       spec: { group: 'example.com', names: { kind } },
@@ -292,8 +284,9 @@ test('what an upgrade leaves behind is found, and only if it is needed', () => {
   const hosts = object('v1', 'ConfigMap', 'hosts', { data: { web: 'http://web', cache: 'cache:6379' } });
   const both = [client, hosts, object('example.com/v1', 'Used', 'main')];
   const before = [
-    service('web', 'api'),
-    service('cache', 'api'),
+    workload('web', 1),
+    service('web', 'web'),
+    service('cache', 'cache'),
     definition('Used'),
     definition('Idle'),
     mounting('db', 'old'),
@@ -306,32 +299,29 @@ test('what an upgrade leaves behind is found, and only if it is needed', () => {
     mounting('cloned', 'copy'),
     claim('copy', { dataSource: { kind: 'PersistentVolumeClaim', name: 'old' } }),
   ];
-  assert.equal(serious(misfitsIn(loadInput(versions([...both, ...before], [...both, ...after])).versions)), [
+  assert.equal(await played(versions([...both, ...before], [...both, ...after])), [
+    'error data CustomResourceDefinition/Idle',
     'error data CustomResourceDefinition/Used',
     'error data Deployment/db',
     'error reference Service/web',
     'warning data Cache/main',
-    'warning data CustomResourceDefinition/Idle',
   ]);
 });
 
-test('every Service and every named port must lead to a pod', () => {
+test('every Service and every named port must lead to a pod', async () => {
   const ports = [
     { name: 'a', port: 80 },
     { name: 'b', port: 443, targetPort: 'https' },
   ];
   const file = saved('ports.json', [workload('web', 1), service('web', 'web', ports), service('public', 'wbe')]);
-  assert.equal(serious(misfitsIn(loadInput({ files: [file] }).versions)), [
-    'warning endpoints Service/public',
-    'warning endpoints Service/web',
-  ]);
+  assert.equal(await played({ files: [file] }), ['warning endpoints Service/public', 'warning endpoints Service/web']);
   const operator = saved('operator.json', [
     workload('manager', 1),
     object('apiextensions.k8s.io/v1', 'CustomResourceDefinition', 'engines'),
-    service('engines', '', [], { selector: { 'example.com/component': 'engine' } }),
+    service('engines', '', undefined, { selector: { 'example.com/component': 'engine' } }),
     service('manager', 'manger'),
   ]);
-  assert.equal(serious(misfitsIn(loadInput({ files: [operator] }).versions)), ['error endpoints Service/manager']);
+  assert.equal(await played({ files: [operator] }), ['error endpoints Service/manager']);
 });
 
 test('an upgrade renews hooks and deletes owned claims, and an old refusal excuses no new one', async () => {
@@ -412,21 +402,22 @@ test('the values of Secrets never reach a scenario', () => {
   assert.not.match(JSON.stringify(copy) + atob(copy.data.a), /hunter2|aHVudGVy/);
 });
 
-test('a dropped port, a changed address and a forbidden root user are errors', () => {
+test('a dropped port, a changed address and a forbidden root user are errors', async () => {
   const client = (name, value) => workload(name, 1, {}, { container: { env: [{ name: 'URL', value }] } });
   const release = (port, clusterIP) => [
     workload('web', 1),
-    service('web', 'web', [{ port }], { clusterIP }),
+    service('web', 'web', [{ port }]),
+    service('fixed', 'web', undefined, { clusterIP }),
     service('kept', 'web', [{ port }]),
     client('stale', 'http://web.default.svc:80/'),
     client('updated', `http://kept:${port}/`),
   ];
   const user = (name, runAsUser) =>
     workload(name, 1, { securityContext: { runAsNonRoot: true } }, { container: { securityContext: { runAsUser } } });
-  const input = loadInput(versions(release(80, '10.0.0.8'), [...release(81, '10.0.0.9'), user('a', 0), user('b', 1)]));
-  assert.equal(serious(misfitsIn(input.versions)), [
+  const input = versions(release(80, '10.0.0.8'), [...release(81, '10.0.0.9'), user('a', 0), user('b', 1)]);
+  assert.equal(await played(input), [
     'error reference Service/web',
-    'error refused Service/web',
+    'error refused Service/fixed',
     'error replicas Deployment/a',
   ]);
 });
@@ -446,6 +437,49 @@ test("a class named like Shoal's, a queued Job and an unrelated StatefulSet are 
     'the upgrade',
   );
   assert.equal([report.result, serious(report.findings)], ['passed', []]);
+  assert.match(checkText(report), /storage classes: replicated\.$/m);
+});
+
+test('the API judges the size of a Secret and the schema of a definition', async () => {
+  const names = { kind: 'Queue', plural: 'queues' };
+  const definition = object('apiextensions.k8s.io/v1', 'CustomResourceDefinition', 'queues.example.com', {
+    spec: { group: 'example.com', scope: 'Namespaced', names, versions: [{ name: 'v1', served: true, storage: true }] },
+  });
+  const secret = object('v1', 'Secret', 'large', { stringData: { a: 'x'.repeat(2 ** 20), b: 'x' } });
+  const file = saved('invalid.json', [workload('web', 1), definition, secret]);
+  const report = await check({ files: [file], nodes: '1', patches: false }, 'an install of the definitions');
+  assert.equal(serious(report.findings), [
+    'error refused CustomResourceDefinition/queues.example.com',
+    'error refused Secret/large',
+  ]);
+});
+
+test('a workload without pods may name any scheduler', async () => {
+  const file = saved('placeholder.json', [workload('web', 1), workload('spare', 0, { schedulerName: 'packer' })]);
+  assert.is((await check({ files: [file], nodes: '1' }, 'none')).result, 'passed');
+});
+
+test('a Deployment that is a hook is one error, with a patch that removes the annotation', async () => {
+  const readinessProbe = { tcpSocket: { port: 80 } };
+  const site = (image) => [
+    annotated(workload('web', 2, {}, { container: { image, readinessProbe } }), {
+      'helm.sh/hook': 'post-install,post-upgrade',
+    }),
+    service('web', 'web'),
+  ];
+  const [finding, ...others] = failing(
+    await check({ ...versions(site('web:1'), site('web:2')), nodes: '1' }, 'the upgrade'),
+  );
+  assert.equal([finding.cause.kind, finding.field, others], ['hook-recreated', ['metadata', 'annotations'], []]);
+  assert.equal(finding.patch[0].metadata.annotations, { 'helm.sh/hook': null });
+});
+
+test('a waiver may name any of the policies that isolate a pod', async () => {
+  const deny = (name) => object('networking.k8s.io/v1', 'NetworkPolicy', name, { spec: { podSelector: {} } });
+  const file = saved('denied.json', [workload('web', 1), service('web', 'web'), deny('a'), deny('b')]);
+  const waivers = saved('policy.yaml', '- {finding: network NetworkPolicy/b, reason: closed}');
+  const report = await check({ files: [file], nodes: '1', waivers, failOn: 'warning' }, 'none');
+  assert.equal([report.result, report.unusedWaivers], ['passed', []]);
 });
 
 test.run();

@@ -27,7 +27,7 @@ import type { Change } from '../../../cluster/state/types.ts';
 export type PolicyCompiler = (pod: Pod, type: PolicyType) => readonly AllowRule[] | null;
 
 /** All of a rule's `from` or `to`. */
-interface PeerGroup {
+export interface PeerGroup {
   readonly peers: readonly Subnet[];
   /** The pods at these addresses, for resolving the port names of egress rules. */
   pods(): readonly Pod[];
@@ -47,12 +47,13 @@ export type PodTest = (pod: Pod) => boolean;
  * The compiler is valid until the state changes. It evaluates each rule's selectors once, and adds a test for each
  * to `tests`. So that a policy costs the sum of its addresses and ports, all that come from one of its rules share
  * one `peers` array, and pods with the same policies and named ports share one result. The policies whose keys
- * are `leftOut` allow nothing.
+ * are `leftOut` allow nothing. `peersOf` lets a caller ask about peers that are no pods of the state.
  */
 export function createPolicyCompiler(
   state: State,
   tests: PodTest[] = [],
   leftOut?: ReadonlySet<string>,
+  peersOf = (namespace: string, rule: PolicyRule): PeerGroup => peerGroup(state, namespace, rule, tests),
 ): PolicyCompiler {
   const compiled = new Map<string, readonly CompiledRule[]>();
   const results = new Map<string, readonly AllowRule[]>();
@@ -62,7 +63,7 @@ export function createPolicyCompiler(
     const rules =
       compiled.get(key) ??
       ((type === 'Ingress' ? spec?.ingress : spec?.egress) ?? []).map((rule) =>
-        compileRule(peerGroup(state, metadata.namespace ?? '', rule, tests), rule.ports ?? [], type),
+        compileRule(peersOf(metadata.namespace ?? '', rule), rule.ports ?? [], type),
       );
     compiled.set(key, rules);
     return rules;

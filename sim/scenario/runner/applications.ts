@@ -127,11 +127,15 @@ function desiredReplicas(cluster: Cluster, workload: Workload, pods: readonly Po
   return current.spec.replicas ?? 1;
 }
 
-/** Why a replica is missing, in the words of the scheduler, kubelet or controller. */
-export function missingReason(cluster: Cluster, workload: Workload): string {
-  const pod = podsOf(cluster.state(), workload).find(
+/** A replica that isn't ready, or a Job's pod that hasn't ended. */
+export const missingPod = (cluster: Cluster, workload: Workload): Pod | undefined =>
+  podsOf(cluster.state(), workload).find(
     (each) => isReplica(each) && (runsToCompletion(each) || !isAvailable(cluster, each)),
   );
+
+/** Why a replica is missing, in the words of the scheduler, kubelet or controller. */
+export function missingReason(cluster: Cluster, workload: Workload): string {
+  const pod = missingPod(cluster, workload);
   if (pod === undefined) {
     const conditions = currentVersion(cluster.state(), workload)?.status?.conditions;
     return (
@@ -143,7 +147,7 @@ export function missingReason(cluster: Cluster, workload: Workload): string {
   return (
     accountRefusal(cluster, pod) ??
     conditionOf(conditions, 'PodScheduled')?.message ??
-    cluster.programs.waitOf(pod) ??
+    cluster.programs.waitOf(pod)?.text ??
     // It says more than the kubelet's complaint that follows it.
     (pod.status?.phase === 'Pending' ? lastWarning(cluster, pod, 'FailedAttachVolume') : undefined) ??
     waiting?.state?.waiting?.message ??

@@ -11,7 +11,12 @@ import { scenarioLimits } from '../limits.ts';
 import type { Manifest } from '../manifests.ts';
 import { checkSize } from '../size.ts';
 import { isWorkload } from './applications.ts';
+import { causeAt } from './cause.ts';
+import type { Cause, CauseKind } from './cause.ts';
 import type { Cluster } from './cluster.ts';
+import { blamesDuplicateKey, webhookCause } from './obstacles.ts';
+import { selectObjects } from './select.ts';
+import { namespaceOf } from '../surroundings/objects.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 import { fieldAtFault } from '../surroundings/validate.ts';
 
@@ -96,9 +101,21 @@ export async function writeManifest(
       kind: 'refused',
       object,
       field,
+      cause: refusalCause(cluster, object, error, field),
       text: `is refused: ${why.replace(/\{.{120,}\}/, '{…}')}`,
     });
   }
+}
+
+function refusalCause(cluster: Cluster, object: ObjectInput, error: ApiError, field: YamlPath): Cause {
+  const webhook = webhookCause(cluster, error.message);
+  if (webhook !== undefined) return webhook;
+  const cause = (kind: CauseKind): Cause => ({ ...causeAt(kind, object, field), detail: field.join('.') });
+  if (error.reason === 'NoKindMatch')
+    return cause(/v\d+(alpha|beta)\d*$/.test(object.apiVersion) ? 'unstable-api' : 'invalid');
+  if (blamesDuplicateKey(error.message)) return cause('duplicate-key');
+  const query = { ...object, namespace: namespaceOf(object), name: object.metadata.name ?? '' };
+  return cause(selectObjects(cluster.state(), query)?.length === 1 ? 'change-refused' : 'invalid');
 }
 
 function withoutField(value: unknown, [step, ...rest]: YamlPath): unknown {

@@ -13,7 +13,7 @@ import type { State } from '../../../cluster/state/state.ts';
 import type { Change } from '../../../cluster/state/types.ts';
 import { changesSince } from '../../../cluster/state/watch.ts';
 import { createClient } from '../../../sdk/client.ts';
-import type { Client } from '../../../sdk/client.ts';
+import type { Client, ObjectInput } from '../../../sdk/client.ts';
 import { sleep } from '../../../sdk/environment.ts';
 import { observer } from '../../world/check/no-checks.ts';
 import type { Observed } from '../../world/check/checker.ts';
@@ -39,6 +39,7 @@ import { createSimCsi } from '../../world/ports/csi.ts';
 import { Caveats } from '../surroundings/caveats.ts';
 import type { Identity } from '../surroundings/objects.ts';
 import { controlPlane, machinesOf, placingAsGiven } from './platform.ts';
+import type { Cause } from './cause.ts';
 import type { SymptomKind } from './result.ts';
 import { provideStorage } from './storage-driver.ts';
 import { createWaits } from './waits.ts';
@@ -72,7 +73,13 @@ interface ClusterEvents {
   /** `offline` or `degraded` changed, or machines are being added. */
   reachability: [];
   setback: [setback: Setback];
+  /** Before and after writes that belong together, such as those of a release. */
+  writing: [isBeginning: boolean];
+  /** A release has written and pruned its objects. Just before `writing` ends. */
+  released: [written: readonly ObjectInput[], verb: ReleaseVerb];
 }
+
+export type ReleaseVerb = 'install' | 'upgrade' | 'rollback';
 
 /** A symptom that a step sees for itself, such as a write that is refused. */
 export interface Setback {
@@ -81,6 +88,7 @@ export interface Setback {
   /** Follows the object's name. */
   readonly text: string;
   readonly field?: YamlPath;
+  readonly cause: Cause;
   readonly pods?: readonly Pod[];
 }
 
@@ -111,6 +119,8 @@ export interface Cluster {
   readonly paths: Map<string, Set<string>>;
   /** The manifests that were last installed, upgraded or rolled back to. */
   release: readonly Manifest[];
+  /** Those as the user wrote them, with the kinds that aren't played. There are none without stand-ins. */
+  written: readonly ObjectInput[];
   /** Whether the applications have had their time to start. */
   isSetUp: boolean;
   /** What turned out during the run, besides those of the scenario. */
@@ -248,6 +258,7 @@ function createCluster(spec: InspectedSpec, policy: SchedulingPolicy, live: Live
 
   const cluster: Cluster = {
     release: [],
+    written: [],
     isSetUp: false,
     caveats: new Caveats(),
     spec,

@@ -10,10 +10,12 @@ import type { Exercise } from '../steps.ts';
 import { rollingKinds } from '../surroundings/objects.ts';
 import { applicationOf, countReplicas, listApplications, missingReason, podsOf } from './applications.ts';
 import type { Workload } from './applications.ts';
+import { causeAt } from './cause.ts';
 import type { Cluster } from './cluster.ts';
 import { evict, podsToDrain } from './drain.ts';
 import { createInjector } from './inject.ts';
 import { budgetsOf } from './measure.ts';
+import { obstacleOf, webhookCause } from './obstacles.ts';
 import { injectPodFault } from './pod-faults.ts';
 import { release } from './release.ts';
 import { awaitOutcome } from './setup.ts';
@@ -57,14 +59,16 @@ async function drainInTurn(cluster: Cluster): Promise<void> {
       const refusal = await evict(cluster, pod).then(() => null, messageOf);
       const object = applicationOf(cluster.state(), pod) ?? pod;
       const { ready, desired } = countReplicas(cluster, object as Workload);
-      const cause = ready < desired ? ` A replica is missing: ${missingReason(cluster, object as Workload)}` : '';
-      if (refusal !== null)
-        cluster.events.emit('setback', {
-          kind: 'drain',
-          object,
-          text: `blocks the drain of ${node}: ${refusal}${cause}`,
-          pods: [pod],
-        });
+      if (refusal === null) continue;
+      const why = ready < desired ? ` A replica is missing: ${missingReason(cluster, object as Workload)}` : '';
+      const cause = ready < desired ? obstacleOf(cluster, object as Workload) : causeAt('budget-blocks', object);
+      cluster.events.emit('setback', {
+        kind: 'drain',
+        object,
+        text: `blocks the drain of ${node}: ${refusal}${why}`,
+        cause: webhookCause(cluster, refusal) ?? cause,
+        pods: [pod],
+      });
     }
     await cluster.sleep(rebootMs);
     uncordon();
@@ -110,7 +114,12 @@ async function scale(cluster: Cluster): Promise<void> {
     const { ready, desired } = countReplicas(cluster, workload);
     const text = `reaches only ${ready} of the ${desired} replicas that its autoscaler may ask for: ${missingReason(cluster, workload)}`;
     if (ready < desired && autoscalersOf(cluster, workload).length > 0)
-      cluster.events.emit('setback', { kind: 'replicas', object: workload, text });
+      cluster.events.emit('setback', {
+        kind: 'replicas',
+        object: workload,
+        text,
+        cause: obstacleOf(cluster, workload),
+      });
   }
-  await release(cluster, cluster.release, 'upgrade');
+  await release(cluster, { manifests: cluster.release, written: cluster.written }, 'upgrade');
 }

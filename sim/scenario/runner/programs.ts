@@ -33,7 +33,7 @@ export interface Programs {
   setLoad(load: ProgramLoad): void;
   setWaits(waits: Waits): void;
   /** What one of its running containers waits for. */
-  waitOf(pod: Pod): string | undefined;
+  waitOf(pod: Pod): ProgramWait | undefined;
   /** The longest time from a pod's placement until a container of this image serves, or has done its work. */
   startMs(image: string): number;
   /** What a running container uses now. The kubelet sees the last value that was asked for. */
@@ -46,8 +46,17 @@ export interface Programs {
 
 /** Each says what a container is waiting for, if anything. */
 export interface Waits {
-  beforeExit(pod: Pod, container: string): string | undefined;
-  inProbe(pod: Pod, container: string, action: ProbeAction): string | undefined;
+  beforeExit(pod: Pod, container: string): ProgramWait | undefined;
+  inProbe(pod: Pod, container: string, action: ProbeAction): ProgramWait | undefined;
+}
+
+export interface ProgramWait {
+  readonly kind: 'waits-for-service' | 'never-exits';
+  readonly text: string;
+  /** The field of the pod's spec that has the container. */
+  readonly list: 'containers' | 'initContainers';
+  /** The id of the Service that it waits for. */
+  readonly service?: string;
 }
 
 export interface ProgramLoad extends ContainerLoad {
@@ -130,10 +139,10 @@ export function createPrograms(rules: readonly ImageRule[], dependencies: Progra
       waitOf({ pod: identity, name }, request) {
         const pod = waits && podOf(identity);
         if (!pod) return undefined;
-        if (request === undefined) return waits?.beforeExit(pod, name);
+        if (request === undefined) return waits?.beforeExit(pod, name)?.text;
         const wait = waits?.inProbe(pod, name, request.action);
         if (wait !== undefined) heldProbes.set(`${identity.uid}/${name}`, request.action);
-        return wait;
+        return wait?.text;
       },
       pullMs: (image, cached) => (cached ? 0 : busyFor(settingOf(image, 'pull') ?? defaultTimesMs.pull)),
       observe(what, container) {

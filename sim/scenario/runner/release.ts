@@ -2,7 +2,7 @@
 // longer wanted, and hooks again. Where Helm would give up, this reports a setback and carries on, so the rest is still checked.
 
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
-import { at, listAt, numberAt, textAt, withAt } from '../../../cluster/objects/fields.ts';
+import { at, numberAt, textAt, withAt } from '../../../cluster/objects/fields.ts';
 import type { ObjectInput } from '../../../sdk/client.ts';
 import { isDumped } from '../manifests.ts';
 import type { Manifest } from '../manifests.ts';
@@ -16,23 +16,33 @@ import {
   isRenewed,
   isWebhookConfiguration,
   namespaceOf,
+  ownsClaims,
   scaledId,
   templateOf,
 } from '../surroundings/objects.ts';
 import { currentVersion, missingReason, podsOf, runsToCompletion } from './applications.ts';
 import type { Workload } from './applications.ts';
 import { applyManifests, writeManifest } from './apply.ts';
-import type { Cluster } from './cluster.ts';
+import { causeAt } from './cause.ts';
+import type { Cluster, ReleaseVerb } from './cluster.ts';
+import { obstacleOf } from './obstacles.ts';
 import { selectObjects } from './select.ts';
 import { awaitOutcome } from './setup.ts';
 import { autoscalersOf } from './symptoms/requirements.ts';
 
-type Verb = 'install' | 'upgrade' | 'rollback';
+interface Release {
+  readonly manifests: readonly Manifest[];
+  readonly written?: readonly ObjectInput[];
+}
 
 /** A finished Job that expires sooner is taken to be gone before anything else happens. */
 const lastingTtlSecondsMin = 3_600;
 
-export async function release(cluster: Cluster, manifests: readonly Manifest[], verb: Verb): Promise<void> {
+export async function release(
+  cluster: Cluster,
+  { manifests, written = [] }: Release,
+  verb: ReleaseVerb,
+): Promise<void> {
   const previous = cluster.release;
   cluster.release = manifests;
   const {
@@ -46,12 +56,16 @@ export async function release(cluster: Cluster, manifests: readonly Manifest[], 
   });
   await applyManifests(cluster, given);
   await runHooks(cluster, hooks, `pre-${verb}`);
+  cluster.events.emit('writing', true);
   const changed = await prepare(cluster, rest, previous);
   await applyManifests(cluster, changed);
   // Helm creates webhooks last, so the first pods usually get in before them.
   if (verb === 'install' && webhooks.length > 0) await awaitOutcome(cluster);
   await applyManifests(cluster, webhooks);
   await prune(cluster, previous, manifests);
+  cluster.written = written;
+  cluster.events.emit('released', written, verb);
+  cluster.events.emit('writing', false);
   await runHooks(cluster, hooks, `post-${verb}`);
   await awaitOutcome(cluster);
   for (const manifest of changed) await awaitJob(cluster, manifest);
@@ -115,7 +129,9 @@ function withReplicas(cluster: Cluster, manifest: Manifest, old: Manifest, live:
         ? 'removing `replicas` from a manifest resets it once'
         : 'its manifest sets `replicas`, which overrules its autoscaler';
     const text = `is scaled down from ${running} to ${replicas} when it is applied: ${why}`;
-    cluster.events.emit('setback', { kind: 'reset', object: live, text, field: ['spec', 'replicas'] });
+    const field = ['spec', 'replicas'];
+    const cause = causeAt(stated === undefined ? 'replicas-removed' : 'replicas-overrule', live, field);
+    cluster.events.emit('setback', { kind: 'reset', object: live, text, field, cause });
   }
   return { ...manifest, object: withAt(manifest.object, 'spec.replicas', replicas) };
 }
@@ -125,30 +141,15 @@ async function prune(cluster: Cluster, previous: readonly Manifest[], next: read
     next.map(({ object }) => object),
     idOf,
   );
-  const known = new Set(previous.map(({ object }) => idOf(object)));
-  const hasClaims = (object: ObjectInput): boolean => listAt(object, 'spec.volumeClaimTemplates').length > 0;
-  const newSets = next.map(({ object }) => object).filter((each) => hasClaims(each) && !known.has(idOf(each)));
   for (const manifest of previous) {
     const { object, isStandIn } = manifest;
     // Helm doesn't count hooks as part of a release, so it deletes an object that has become one.
     const isWanted = wanted.get(idOf(object))?.some((each) => !isHelmHook(each) || isDumped(manifest));
     if (isWanted || isStandIn || isKept(object) || liveOf(cluster, object) === undefined) continue;
     await writeManifest(cluster, manifest, 'delete');
-    // It was either renamed or moved to another namespace.
-    const successor = newSets.find(
-      (each) => namespaceOf(each) === namespaceOf(object) || each.metadata.name === object.metadata.name,
-    );
-    const ownsClaims =
-      hasClaims(object) && at(object, 'spec.persistentVolumeClaimRetentionPolicy.whenDeleted') === 'Delete';
-    if (ownsClaims || object.kind === 'PersistentVolumeClaim' || object.kind === 'Namespace') {
-      cluster.events.emit('setback', {
-        kind: 'data',
-        object,
-        text: 'is deleted with all that it holds, because the manifests no longer have it',
-      });
-    } else if (hasClaims(object) && successor !== undefined) {
-      const text = `starts with empty volumes: the data stays in the claims of ${object.metadata.name}, which is deleted`;
-      cluster.events.emit('setback', { kind: 'data', object: successor, text, field: ['metadata', 'name'] });
+    if (ownsClaims(object) || object.kind === 'PersistentVolumeClaim' || object.kind === 'Namespace') {
+      const text = 'is deleted with all that it holds, because the manifests no longer have it';
+      cluster.events.emit('setback', { kind: 'data', object, text, cause: causeAt('store-deleted', object) });
     }
   }
 }
@@ -161,12 +162,22 @@ async function runHooks(cluster: Cluster, hooks: readonly Manifest[], event: str
   const due = hooks.filter(({ object }) => hookEventsOf(object).includes(event));
   for (const hook of due.sort((a, b) => weightOf(a) - weightOf(b) || isJob(a) - isJob(b))) {
     const { object } = hook;
+    cluster.events.emit('writing', true);
     if ((templateOf(object) !== undefined || isRenewed(object)) && liveOf(cluster, object) !== undefined) {
       const text = 'is deleted with all that it holds, because it is a hook, which each release creates anew';
+      const field = ['metadata', 'annotations'];
       if (object.kind !== 'PersistentVolumeClaim') await writeManifest(cluster, hook, 'delete');
-      else cluster.events.emit('setback', { kind: 'data', object, text, field: ['metadata', 'annotations'] });
+      else
+        cluster.events.emit('setback', {
+          kind: 'data',
+          object,
+          text,
+          field,
+          cause: causeAt('store-is-hook', object, field),
+        });
     }
     await applyManifests(cluster, [hook]);
+    cluster.events.emit('writing', false);
     await awaitJob(cluster, hook, event);
   }
   await deleteSucceeded(
@@ -211,7 +222,8 @@ async function awaitJob(cluster: Cluster, { object, locate }: Manifest, hook?: s
   const isStuck = !isComplete() && !isWorking();
   if (isStuck) {
     const text = `never finishes${hook === undefined ? '' : ` as a ${hook} hook`}: ${missingReason(cluster, job)}`;
-    cluster.events.emit('setback', { kind: 'job', object, text, pods: podsOf(cluster.state(), job) });
+    const cause = obstacleOf(cluster, job, object);
+    cluster.events.emit('setback', { kind: 'job', object, text, cause, pods: podsOf(cluster.state(), job) });
   }
   // The pods of a finished Job stay, and a budget that selects them counts them.
   const isBrief = (numberAt(job, 'spec.ttlSecondsAfterFinished') ?? Infinity) < lastingTtlSecondsMin;

@@ -3,6 +3,7 @@
 import type { FaultAction } from '../faults.ts';
 import type { Interval, Sample } from '../../../sdk/rehearsal.ts';
 import type { NotChecked } from '../surroundings/caveats.ts';
+import type { Cause } from './cause.ts';
 
 export interface ScenarioResult {
   readonly name: string;
@@ -69,6 +70,8 @@ export type SymptomKind =
   | 'growth'
   | 'traffic'
   | 'endpoints'
+  | 'reference'
+  | 'network'
   | 'dependency'
   | 'refused'
   | 'job'
@@ -82,11 +85,15 @@ export interface Symptom {
   /** It was there before the first step or fault. */
   readonly isFromSetUp?: true;
   readonly kind: SymptomKind;
-  /** An application, another object or a client. A run has one symptom of each kind for each. */
+  /** An application, another object or a client. A run has one symptom of each kind for each, and one for each path that never works. */
   readonly subject: string;
   /** Such as `default/Deployment/web`, and the field at fault if that is known. */
   readonly object?: string;
   readonly field?: readonly (string | number)[];
+  /** Absent if nothing in the cluster records one. */
+  readonly cause?: Cause;
+  /** Of an outage: how many replicas must be ready. */
+  readonly neededReplicas?: number;
   readonly message: string;
   readonly at: number;
   readonly story: readonly StoryLine[];

@@ -98,9 +98,7 @@ async function play(
 ): Promise<ScenarioResult> {
   const causes = traceCauses(cluster);
   await prepareNodes(cluster);
-  await (scenario.standIns
-    ? release(cluster, scenario.manifests, 'install')
-    : applyManifests(cluster, scenario.manifests));
+  await (scenario.standIns ? release(cluster, scenario, 'install') : applyManifests(cluster, scenario.manifests));
   cluster.release = scenario.manifests;
   const judges = [
     ...scenario.expect.map((each, i) =>

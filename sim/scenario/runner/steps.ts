@@ -39,7 +39,7 @@ export function startStep(cluster: Cluster, step: UserStep): RunningStep {
         return applyManifests(cluster, step.manifests).then(() => null);
       case 'upgrade':
       case 'rollback':
-        return release(cluster, step.manifests, step.action).then(() => null);
+        return release(cluster, step, step.action).then(() => null);
       case 'exercise':
         return exercise(cluster, step.exercise).then(() => null);
       case 'sleep':

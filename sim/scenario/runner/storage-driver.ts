@@ -16,6 +16,7 @@ import type { ObjectInput } from '../../../sdk/client.ts';
 import { hostnameLabel, zoneLabel, zonesOf } from '../nodes.ts';
 import { builtInClasses, diskDriver, reachOf, shareDriver, zonalDisks } from '../surroundings/storage.ts';
 import { retrying } from './apply.ts';
+import { causeAt } from './cause.ts';
 import type { Cluster } from './cluster.ts';
 
 /** Time for the cluster to bind a claim to a volume that is already there. */
@@ -41,7 +42,14 @@ export function provideStorage(cluster: Cluster): void {
     const isDisk = provisioner !== diskDriver && zonalDisks.test(provisioner) && !/vsphere|openebs/.test(provisioner);
     if (isDisk && claim.spec.accessModes?.includes('ReadWriteMany') && textAt(claim, 'spec.volumeMode') !== 'Block') {
       const text = `is never provisioned: the disks of ${provisioner} can't be ReadWriteMany`;
-      cluster.events.emit('setback', { kind: 'refused', object: claim, text, field: ['spec', 'accessModes'] });
+      const field = ['spec', 'accessModes'];
+      cluster.events.emit('setback', {
+        kind: 'refused',
+        object: claim,
+        text,
+        field,
+        cause: causeAt('invalid', claim, field),
+      });
     }
     const volume = volumeFor(cluster, claim, storageClass, provisioned.size);
     later(provisionMs, () => client.apply(volume));

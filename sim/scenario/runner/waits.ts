@@ -8,11 +8,12 @@ import { matchesLabels } from '../../../cluster/objects/selector.ts';
 import type { Container, Pod, Service } from '../../../cluster/objects/types.ts';
 import type { ProbeAction } from '../../../cluster/ports/probes.ts';
 import { list } from '../../../cluster/state/query.ts';
-import { dependsOnAnnotation, hostsInText, serviceResolver } from '../surroundings/dependencies.ts';
-import { containersOf, namespaceOf, pathOf, titleOf } from '../surroundings/objects.ts';
+import { hostsInText } from '../surroundings/addresses.ts';
+import { dependsOnAnnotation, serviceResolver } from '../surroundings/dependencies.ts';
+import { containersOf, idOf, namespaceOf, pathOf, titleOf } from '../surroundings/objects.ts';
 import { isAvailable } from './applications.ts';
 import type { Cluster } from './cluster.ts';
-import type { Waits } from './programs.ts';
+import type { ProgramWait, Waits } from './programs.ts';
 
 const waitLoop = /\buntil\b|\bwhile\s+(!|\[)|wait-for|\s-wait\b/;
 const mayGiveUp = /\bbreak\b|\bexit 0|\|\| *(true|:)/;
@@ -30,12 +31,12 @@ export function createWaits(cluster: Cluster): Waits {
     return known.serviceAt(namespaceOf(pod), host);
   }
 
-  function missing(pod: Pod, hosts: readonly string[], script: string): string | undefined {
+  function missing(pod: Pod, hosts: readonly string[], script: string): Service | undefined {
     for (const host of hosts) {
       const service = serviceAt(pod, host);
       if (service?.spec?.selector === undefined) continue;
       if (matchesLabels(service.spec.selector, pod.metadata.labels) && hasBranches.test(script)) continue;
-      if (!answers(cluster, service, host, looksUp.test(script))) return `${titleOf(service)}, which has no ready pod`;
+      if (!answers(cluster, service, host, looksUp.test(script))) return service;
     }
     return undefined;
   }
@@ -46,24 +47,35 @@ export function createWaits(cluster: Cluster): Waits {
       if (container === undefined) return undefined;
       const isMain = pod.spec.containers.includes(container);
       if (isMain && pod.spec.restartPolicy === 'Always') return undefined;
-      if (isMain && isSidecar(pod, container)) return `its container ${name} is a server, and never exits`;
+      if (isMain && isSidecar(pod, container))
+        return { kind: 'never-exits', list: 'containers', text: `its container ${name} is a server, and never exits` };
       const script = expanded([...(container.command ?? []), ...(container.args ?? [])].join(' '), container);
       const hosts = [
         ...(waitLoop.test(script) && !mayGiveUp.test(script) ? hostsInText(script) : []),
         ...(isMain ? addressesOf(pod, container) : []),
       ];
       const service = missing(pod, hosts, script);
-      return service && `its ${isMain ? '' : 'init '}container ${name} waits for ${service}`;
+      return (
+        service &&
+        waitFor(service, `its ${isMain ? '' : 'init '}container ${name}`, isMain ? 'containers' : 'initContainers')
+      );
     },
     inProbe(pod, name, action: ProbeAction) {
       const container = containersOf(pod.spec).find((each) => each.name === name);
       const script = action.type === 'exec' ? expanded(action.command.join(' '), container) : '';
       if (mayGiveUp.test(script) || !isActive(pod)) return undefined;
       const service = missing(pod, action.type === 'exec' ? hostsInText(script) : [action.host], script);
-      return service && `a probe of its container ${name} waits for ${service}`;
+      return service && waitFor(service, `a probe of its container ${name}`, 'containers');
     },
   };
 }
+
+const waitFor = (service: Service, who: string, list: ProgramWait['list']): ProgramWait => ({
+  kind: 'waits-for-service',
+  text: `${who} waits for ${titleOf(service)}, which has no ready pod`,
+  list,
+  service: idOf(service),
+});
 
 const expanded = (script: string, container: Container | undefined): string =>
   script

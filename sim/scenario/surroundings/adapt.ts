@@ -14,8 +14,9 @@ import type { Caveats } from './caveats.ts';
 import { restorable } from './dump.ts';
 import { asksForPods, idOf, isReleased, isWebhookConfiguration, namespaceOf, ofKind, pathOf } from './objects.ts';
 import { podSpecPathOf, scaledId, templateOf, titleOf } from './objects.ts';
+import { backendFieldsOf } from './routes.ts';
 import { withStandIns } from './stand-ins.ts';
-import { builtInClasses, diskDriver, fileShares, shareDriver } from './storage.ts';
+import { builtInClasses, diskDriver, fileShares, replicatedAlias, shareDriver } from './storage.ts';
 import { wellFormed } from './validate.ts';
 
 export interface Setting {
@@ -25,26 +26,36 @@ export interface Setting {
   readonly caveats: Caveats;
 }
 
-type Context = Setting & { readonly objects: readonly ObjectInput[] };
+interface Context extends Setting {
+  readonly objects: readonly ObjectInput[];
+  readonly earlier: readonly Manifest[];
+}
+
+export interface Adapted {
+  readonly manifests: Manifest[];
+  /** The release as it was given, with the kinds that are left out. */
+  readonly written: readonly ObjectInput[];
+}
 
 /** `earlier` is what the cluster was given before. */
-export function adapt(given: readonly Manifest[], earlier: readonly Manifest[], setting: Setting): Manifest[] {
-  const manifests = restorable(given, setting.caveats)
-    .map(wellFormed)
+export function adapt(given: readonly Manifest[], earlier: readonly Manifest[], setting: Setting): Adapted {
+  const restored = restorable(given, setting.caveats).map(wellFormed);
+  const manifests = restored
     .map((each) => (setting.platform === 'kubernetes' ? withoutShoalsClass(each) : each))
     .map((each, _, all) => (setting.hasControllers ? each : asAutoscaler(each, all)));
-  const context = { ...setting, objects: [...earlier, ...manifests].map(({ object }) => object) };
+  const context = { ...setting, earlier, objects: [...earlier, ...manifests].map(({ object }) => object) };
   const { played = [], left = [] } = Object.groupBy(manifests, ({ object }) =>
     isPlayed(object, context) ? 'played' : 'left',
   );
   const adapted = played.map((each) => ({ ...each, isAdapted: true, object: adaptObject(each.object, context) }));
-  return withStandIns(adapted, { ...setting, earlier, left });
+  const written = restored.map(({ object }) => object).filter(isReleased);
+  return { manifests: withStandIns(adapted, { ...setting, earlier, left }), written };
 }
 
 /** On Kubernetes, `replicated` names an ordinary class, which must not get Shoal's volumes and their failover. */
 function withoutShoalsClass(manifest: Manifest): Manifest {
   const { object } = manifest;
-  const [name, alias] = ['replicated', 'replicated-storage'];
+  const [name, alias] = ['replicated', replicatedAlias];
   if (object.kind === 'StorageClass' && object.metadata.name === name)
     return { ...manifest, object: withAt(object, 'metadata.name', alias) };
   if (!JSON.stringify(object).includes(`"storageClassName":"${name}"`)) return manifest;
@@ -79,13 +90,15 @@ function isPlayed(object: ObjectInput, { platform, hasControllers, caveats, obje
   }
   if (kind === 'StorageClass' && builtInClasses.includes(object.metadata.name ?? '')) return false;
   const needsDefinitions = hasControllers || platform === 'shoal';
-  if (apiVersion === 'apiextensions.k8s.io/v1') return needsDefinitions;
+  // Definitions are slow to install. Unless something uses them, they are played only when they are all that is given.
+  if (apiVersion === 'apiextensions.k8s.io/v1') return needsDefinitions || objects.every((each) => each.kind === kind);
   if (meansBuiltIn(object) && kind !== 'APIService') return true;
   const isKept =
     needsDefinitions &&
     ofKind(objects, 'CustomResourceDefinition').some((each) => textAt(each, 'spec.names.kind') === kind);
   if (asksForPods(object) && !(isKept && hasControllers))
     caveats.skip(object, "its operator doesn't run here, so its pods are missing");
+  else if (backendFieldsOf(object).length > 0) caveats.assume('The cluster serves the routes of these kinds', kind);
   else if (!isKept) caveats.assume('These kinds are left out, and are assumed to run no pods', kind);
   return isKept;
 }
@@ -110,8 +123,7 @@ function adaptObject(object: ObjectInput, context: Context): ObjectInput {
     case 'Service':
       return without(object, [
         ...(context.platform === 'kubernetes' ? ['spec.ipFamilies', 'spec.ipFamilyPolicy'] : []),
-        // The addresses belong to the other cluster's range.
-        ...(at(object, 'spec.clusterIP') === 'None' ? [] : ['spec.clusterIP', 'spec.clusterIPs']),
+        ...(keepsAddress(object, context) ? [] : ['spec.clusterIP', 'spec.clusterIPs']),
       ]);
     case 'HorizontalPodAutoscaler':
       if (listAt(object, 'spec.metrics').some((metric) => !textAt(metric, 'type').endsWith('Resource')))
@@ -146,6 +158,14 @@ function adaptObject(object: ObjectInput, context: Context): ObjectInput {
   }
 }
 
+/** A Service's address belongs to the other cluster's range, so it is left out, unless the API must see that it changes. */
+function keepsAddress(service: ObjectInput, { earlier }: Context): boolean {
+  const address = textAt(service, 'spec.clusterIP');
+  if (address === '' || address === 'None') return address === 'None';
+  const before = textAt(earlier.find(({ object }) => idOf(object) === idOf(service))?.original, 'spec.clusterIP');
+  return !['', 'None', address].includes(before);
+}
+
 const without = <T extends object>(object: T, paths: readonly string[]): T => paths.reduce(withoutAt, object);
 
 const playedVolumeFields = [
@@ -163,10 +183,13 @@ const sharedVolumeTypes = ['csi', 'nfs', 'cephfs', 'azureFile', 'image'];
 
 function adaptPodSpec(spec: PodSpec, owner: ObjectInput, { caveats }: Context): object {
   const { schedulerName = 'default-scheduler' } = spec;
+  const skip = (reason: string): void => {
+    // Without pods, nothing goes unchecked.
+    if (numberAt(owner, 'spec.replicas') !== 0) caveats.skip(owner, reason);
+  };
   if (schedulerName !== 'default-scheduler' && schedulerName !== '')
-    caveats.skip(owner, `the default scheduler stood in for ${schedulerName}`);
-  if (listAt(spec, 'resourceClaims').length > 0)
-    caveats.skip(owner, 'the devices of its resourceClaims are not simulated');
+    skip(`the default scheduler stood in for ${schedulerName}`);
+  if (listAt(spec, 'resourceClaims').length > 0) skip('the devices of its resourceClaims are not simulated');
   const gates = ['schedulingGates', 'readinessGates'];
   if (gates.some((field) => listAt(spec, field).length > 0))
     caveats.assume('A controller opens the scheduling and readiness gates of these at once', titleOf(owner));
@@ -174,7 +197,7 @@ function adaptPodSpec(spec: PodSpec, owner: ObjectInput, { caveats }: Context): 
     const type = Object.keys(volume).find((field) => !playedVolumeFields.includes(field));
     if (type === undefined) return withoutAt(volume, 'hostPath.type');
     if (sharedVolumeTypes.includes(type)) caveats.assume('Every node can mount inline volumes of these types', type);
-    else caveats.skip(owner, `its ${type} volume ${volume.name} is not simulated`);
+    else skip(`its ${type} volume ${volume.name} is not simulated`);
     // A rehearsal would take an emptyDir for a place where data is lost.
     return { name: volume.name, downwardAPI: {} };
   });

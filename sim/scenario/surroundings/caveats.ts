@@ -2,6 +2,7 @@
 
 import { idOf, titleOf } from './objects.ts';
 import type { Identity } from './objects.ts';
+import { withUsersClassName } from './storage.ts';
 
 export interface NotChecked {
   /** Such as `default/Prometheus/main`. Absent if it concerns the whole search. */
@@ -15,12 +16,12 @@ export class Caveats {
 
   /** Names with the same statement are listed in one sentence. */
   assume(statement: string, name: string): void {
-    this.#assumed.set(statement, [...(this.#assumed.get(statement) ?? []), name]);
+    this.#assumed.set(statement, [...(this.#assumed.get(statement) ?? []), withUsersClassName(name)]);
   }
 
   skip(object: Identity, reason: string): void {
-    const message = `${titleOf(object)}: ${reason}.`;
-    this.#skipped.set(message, { object: idOf(object), message });
+    const message = withUsersClassName(`${titleOf(object)}: ${reason}.`);
+    this.#skipped.set(message, { object: withUsersClassName(idOf(object)), message });
   }
 
   get assumptions(): string[] {

@@ -59,6 +59,11 @@ export const claimsOf = (object: ObjectInput): readonly unknown[] =>
         ),
       ];
 
+/** A StatefulSet whose claims are deleted with it. */
+export const ownsClaims = (object: ObjectInput): boolean =>
+  listAt(object, 'spec.volumeClaimTemplates').length > 0 &&
+  at(object, 'spec.persistentVolumeClaimRetentionPolicy.whenDeleted') === 'Delete';
+
 /** The id of the workload that an autoscaler scales. */
 export const scaledId = (scaler: ObjectInput): string =>
   `${namespaceOf(scaler)}/${textAt(scaler, 'spec.scaleTargetRef.kind')}/${textAt(scaler, 'spec.scaleTargetRef.name')}`;

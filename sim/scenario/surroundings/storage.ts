@@ -8,6 +8,11 @@ export const shareDriver = 'file.csi.shoal.dev';
 
 export const builtInClasses = ['local', 'replicated'];
 
+/** On Kubernetes, a class named `replicated` is played under this name, so that it doesn't get Shoal's volumes. */
+export const replicatedAlias = 'replicated.played-as-ordinary';
+
+export const withUsersClassName = (text: string): string => text.replaceAll(replicatedAlias, 'replicated');
+
 export const zonalDisks =
   /ebs|gce-pd|pd\.csi|azure-disk|disk\.csi|cinder|dobs|hetzner|linodebs|diskplugin|blockvolume|scaleway|vsphere/;
 export const networkDisks = /replicated\.shoal|longhorn|rbd|portworx|pxd|linstor|mayastor|iscsi|trident/;

@@ -300,6 +300,10 @@ export function createSimHost(options: SimHostOptions): SimHost {
 
   function createContainer(spec: ContainerSpec, answer: Answer): void {
     const id = `container-${spec.pod.uid}-${spec.name}-${spec.attempt}`;
+    if (spec.security?.nonRoot === true && spec.security.user === 0) {
+      const message = `container's runAsUser breaks non-root policy (container: ${spec.name})`;
+      return answer({ failure: { reason: 'CreateContainerConfigError', message, retry: true } });
+    }
     const failed = strikes('create-fails', id, faults.createFails);
     const message = !images.has(spec.image) ? `no such image: ${spec.image}`
       : sandboxes.get(spec.sandbox)?.running !== true ? `sandbox ${spec.sandbox} is not running`

@@ -121,7 +121,7 @@ function portsOf(service: Service, pod: Pod): SlicePorts {
 /**
  * A number is itself; a name is looked up among the pod's container ports. 0 and '' mean the Service's own.
  */
-function targetOf(pod: Pod, target: number | string, protocol: string): number | null {
+export function targetOf(pod: Pod, target: number | string, protocol: string): number | null {
   if (typeof target === 'number') return target;
   if (/^[0-9]+$/.test(target)) return Number(target);
   return namedPort(pod, target, protocol);

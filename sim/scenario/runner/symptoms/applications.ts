@@ -10,19 +10,23 @@ import { applicationId, applicationOf, countReplicas, currentVersion } from '../
 import { isAvailable, listApplications, podsOf } from '../applications.ts';
 import type { Workload } from '../applications.ts';
 import type { Cluster } from '../cluster.ts';
+import { causeAt } from '../cause.ts';
+import type { Cause } from '../cause.ts';
 import { budgetsOf } from '../measure.ts';
 import { shortageAt } from '../memory.ts';
 import { displayName } from '../result.ts';
 import type { Symptom, SymptomKind } from '../result.ts';
 import type { Causes, PodHistory } from './causes.ts';
-import { ancestry } from './story.ts';
+import { ancestry, lossCauseOf } from './story.ts';
 import type { Happening } from './story.ts';
 import { brokenRequirements, isRecreated, neededReplicas } from './requirements.ts';
 import type { Broken } from './requirements.ts';
 
 /** A later report of the same kind and subject replaces the earlier one only if it is `worse`. */
 export type Report = (
-  found: Pick<Symptom, 'kind' | 'subject' | 'object' | 'field'> & {
+  found: Pick<Symptom, 'kind' | 'subject' | 'object' | 'field' | 'cause' | 'neededReplicas'> & {
+    /** Keeps it apart from others of its kind and subject. */
+    variant?: string;
     text: string;
     atMs: number;
     isFromSetUp?: boolean;
@@ -59,6 +63,11 @@ const cascadeLossesMin = 3;
 const podSpecOf = ({ spec }: Workload): Pod['spec'] => spec.template?.spec ?? (spec as Pod['spec']);
 const dependsOnOthers = (workload: Workload): boolean =>
   (podSpecOf(workload).affinity ?? podSpecOf(workload).topologySpreadConstraints) !== undefined;
+
+function causeOfLoss(workload: Workload, ends: readonly (Happening | undefined)[]): Cause {
+  const kind = lossCauseOf(ends) ?? 'unknown';
+  return causeAt(kind, workload, kind === 'hook-recreated' ? ['metadata', 'annotations'] : undefined);
+}
 
 export function watchApplications(cluster: Cluster, causes: Causes, report: Report): ApplicationWatch {
   const { events, nowMs } = cluster;
@@ -99,7 +108,12 @@ export function watchApplications(cluster: Cluster, causes: Causes, report: Repo
     for (const pod of lost) {
       const { nodeName = '' } = pod.spec;
       const fault = cluster.offline.has(nodeName)
-        ? causes.note(`${displayName(pod.metadata)} is lost with ${nodeName}`, [causes.faultOn(nodeName)], 'victim')
+        ? causes.note(
+            `${displayName(pod.metadata)} is lost with ${nodeName}`,
+            [causes.faultOn(nodeName)],
+            'victim',
+            'node-lost',
+          )
         : undefined;
       tracked.losses.push({ history: histories.get(pod), fault });
     }
@@ -114,7 +128,14 @@ export function watchApplications(cluster: Cluster, causes: Causes, report: Repo
     const { workload, available } = tracked;
     const ends = endsOf(tracked),
       story = ancestry(ends);
-    const found = { subject: nameOf(tracked), object: applicationId(workload), atMs: nowMs(), worse: -available.size };
+    const cause = causeOfLoss(workload, ends);
+    const found = {
+      subject: nameOf(tracked),
+      object: applicationId(workload),
+      atMs: nowMs(),
+      worse: -available.size,
+      cause,
+    };
     if (available.size < tracked.worst.ready) tracked.worst = { ready: available.size, ends };
     const victims = ends.filter(({ kind }) => kind === 'victim').length;
     const faults = story.filter(({ kind }) => kind === 'fault').length;
@@ -126,7 +147,7 @@ export function watchApplications(cluster: Cluster, causes: Causes, report: Repo
       (faults === 0 && isRecreated(workload));
     if (available.size < needed && desired > 1 && !isBound) {
       const text = `has ${available.size || 'none'} of its ${desired} replicas ready${needed > 1 ? `, and needs ${needed}` : ''}`;
-      report({ ...found, kind: 'outage', text }, ends);
+      report({ ...found, kind: 'outage', text, neededReplicas: needed }, ends);
     }
     for (const budget of victims === ends.length ? [] : budgetsOf(cluster.state(), workload)) {
       const healthy = list<Pod>(cluster.state(), resources.pods, workload.metadata.namespace).filter(
@@ -194,10 +215,14 @@ export function watchApplications(cluster: Cluster, causes: Causes, report: Repo
           ...pods.flatMap((pod) => [causes.of(pod)?.last, causes.faultOn(pod.spec.nodeName)]),
           ...objects.map(causes.lastWrite),
         ];
+        // A container that its probe keeps killing has no complaint of its own.
+        const isKilled = broken.cause?.kind === 'unknown' && ends.some((each) => each?.cause === 'probe-kills');
+        const cause = isKilled ? causeAt('probe-kills', tracked.workload) : broken.cause;
         report(
           {
             kind,
             text,
+            ...(cause && { cause }),
             subject: nameOf(tracked),
             object: applicationId(tracked.workload),
             atMs: brokenMs,
@@ -228,11 +253,12 @@ export function watchApplications(cluster: Cluster, causes: Causes, report: Repo
     const subject = displayName((applicationOf(cluster.state(), pod) ?? pod).metadata);
     const wait = exitCode > 128 && isActive(pod) && !causes.faultOn(pod.spec.nodeName) && cluster.programs.waitOf(pod);
     if (wait) {
-      const object = applicationId(applicationOf(cluster.state(), pod) ?? pod);
-      report({ kind: 'cascade', subject, object, text: `is restarted: ${wait}`, atMs: nowMs() }, [
-        causes.triggers.last(),
-        causes.of(pod)?.last,
-      ]);
+      const application = applicationOf(cluster.state(), pod) ?? pod;
+      const cause = { ...causeAt(wait.kind, application), detail: wait.service };
+      report(
+        { kind: 'cascade', subject, object: cause.object, cause, text: `is restarted: ${wait.text}`, atMs: nowMs() },
+        [causes.triggers.last(), causes.of(pod)?.last],
+      );
     }
     const isEvicted = exitCode > 128 && shortageAt(cluster, pod) === 'memory' && !causes.faultOn(pod.spec.nodeName);
     if ((oomKilled || isEvicted) && isActive(pod))

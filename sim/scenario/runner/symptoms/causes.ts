@@ -12,6 +12,7 @@ import { list } from '../../../../cluster/state/query.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
 import { describeDegradation } from '../../degradation.ts';
 import { scenarioLimits } from '../../limits.ts';
+import type { Manifest } from '../../manifests.ts';
 import { applicationId, applicationOf, podsOf } from '../applications.ts';
 import type { Workload } from '../applications.ts';
 import type { Cluster, Setback } from '../cluster.ts';
@@ -22,7 +23,7 @@ import type { Happening, Note } from './story.ts';
 import { createTriggers, peers } from './triggers.ts';
 import type { Triggers } from './triggers.ts';
 import { at, fieldsOf } from '../../../../cluster/objects/fields.ts';
-import { idOf } from '../../surroundings/objects.ts';
+import { hookEventsOf, idOf, rollingKinds } from '../../surroundings/objects.ts';
 import type { Identity } from '../../surroundings/objects.ts';
 
 export interface Causes {
@@ -30,6 +31,8 @@ export interface Causes {
   of(pod: Pod): PodHistory | undefined;
   /** The last write to this object that wasn't one to its status. */
   lastWrite(object: Identity): Happening | undefined;
+  /** The write that deleted the application with this uid. */
+  deletionOf(uid: string | undefined): Happening | undefined;
   /** The fault that is in force on this node. */
   faultOn(node: string | undefined): Happening | undefined;
   /** Those so far, the set-up's included, with what led to each. */
@@ -44,6 +47,8 @@ export interface Causes {
 /** It outlives its pod for whoever holds on to it. */
 export interface PodHistory {
   readonly created: Happening;
+  /** The uid of its application, which may be deleted before it. */
+  readonly application: string | undefined;
   last: Happening;
   /** A fault or a shortage of memory that is about to end it, or one of its containers. */
   blow?: Happening | undefined;
@@ -69,6 +74,8 @@ export function traceCauses(cluster: Cluster): Causes {
   const vacancies = new Map<string, { pod: Pod; history: PodHistory }[]>();
   /** By application: the last of its pods' troubles. */
   const troubles = new Map<string, Happening>();
+  /** By uid. */
+  const deletions = new Map<string | undefined, Happening>();
   const triggers = createTriggers();
   let removing: string | undefined;
 
@@ -100,7 +107,7 @@ export function traceCauses(cluster: Cluster): Causes {
       const isNew = history !== undefined && history.last === history.created;
       if (!isNew || !isActive(other) || !isReady(other) || cluster.programs.isServing(other)) continue;
       const text = `${nameOf(other)} counts as ready while it starts up, because it has no readiness probe`;
-      return (history.premature ??= note(text, [history.created]));
+      return (history.premature ??= note(text, [history.created], 'other', 'no-readiness-probe'));
     }
     return undefined;
   }
@@ -125,7 +132,11 @@ export function traceCauses(cluster: Cluster): Causes {
     ].join('');
     const rank = isRanked ? writes.get(idOf({ kind: 'PriorityClass', metadata: { name } })) : undefined;
     const created = note(text, [before?.history.last ?? ownerCause(pod), rank]);
-    pods.set(pod.metadata.uid, { created, last: created });
+    pods.set(pod.metadata.uid, {
+      created,
+      last: created,
+      application: applicationOf(cluster.state(), pod)?.metadata.uid,
+    });
   }
 
   function podLeft(pod: Pod, history: PodHistory, changes: readonly Change[]): void {
@@ -139,14 +150,16 @@ export function traceCauses(cluster: Cluster): Causes {
         .find(({ status }) => status?.nominatedNodeName === node);
       const who = winner === undefined ? 'a more important pod' : `${nameOf(winner)} (priority ${priorityOf(winner)})`;
       const cause = pods.get(winner?.metadata.uid ?? '')?.created;
-      befall(pod, `${who} preempts ${name} (priority ${priorityOf(pod)}) on ${node}`, [cause], 'loss');
+      befall(pod, `${who} preempts ${name} (priority ${priorityOf(pod)}) on ${node}`, [cause], 'loss', 'preempted');
     } else if (reason === 'EvictionByEvictionAPI') {
-      befall(pod, `${name} is evicted from ${node}`, [faultOn(node)], 'loss');
+      befall(pod, `${name} is evicted from ${node}`, [faultOn(node)], 'loss', 'evicted');
     } else if (reason !== undefined) {
       const kind = cluster.offline.has(node ?? '') ? 'victim' : 'loss';
       befall(pod, `${name} is evicted from ${node}: ${message ?? reason}`, [history.blow ?? nodeCause(node)], kind);
     } else if (history.blow?.kind === 'fault') {
       befall(pod, `${name} is deleted`, [history.blow], 'victim');
+    } else if (deletions.has(history.application)) {
+      return befall(pod, `${name} is deleted with its owner`, [deletions.get(history.application)], 'loss');
     } else {
       // Its owner wanted that, so it leaves no vacancy.
       return befall(
@@ -154,6 +167,7 @@ export function traceCauses(cluster: Cluster): Causes {
         `${name} ${pod.status?.phase === 'Failed' ? 'fails' : 'is removed by its controller'}`,
         [ownerCause(pod), prematureSuccessor(pod)],
         'loss',
+        pod.status?.phase === 'Failed' ? undefined : 'rollout-strategy',
       );
     }
     leaveVacancy(pod, history);
@@ -209,7 +223,8 @@ export function traceCauses(cluster: Cluster): Causes {
       return befall(pod, `${subject} is stopped while ${node} is short of ${shortage}`, [nodeCause(node)], 'loss');
     const isProbed = exitCode > 128 && (spec?.livenessProbe ?? spec?.startupProbe) !== undefined;
     const what = isProbed ? 'is stopped after failing its probe' : `exits with code ${exitCode}`;
-    befall(pod, `${subject} ${what}`, [history.last, faultOn(node), ...(isProbed ? loadCauses(pod) : [])], 'loss');
+    const earlier = [history.last, faultOn(node), ...(isProbed ? loadCauses(pod) : [])];
+    befall(pod, `${subject} ${what}`, earlier, 'loss', isProbed ? 'probe-kills' : undefined);
   }
 
   function nodeChanged(node: Node, before: Node): void {
@@ -236,16 +251,25 @@ export function traceCauses(cluster: Cluster): Causes {
     vacancies.clear();
   }
 
+  function noteDeletion(workload: KubeObject): void {
+    const write = writes.get(idOf(workload));
+    if (write !== undefined) deletions.set(workload.metadata.uid, write);
+  }
+
   events.on('write', ({ object, locate }, verb) => {
     const verbs = { apply: 'applies', create: 'creates', patch: 'patches', delete: 'deletes' };
     const [place] = locate([]).split(': ');
     const isRollout =
       verb === 'patch' && 'shoal.dev/rollout' in fieldsOf(at(object, 'spec.template.metadata.annotations'));
+    const isHook = (each: Manifest): boolean =>
+      idOf(each.object) === idOf(object) && hookEventsOf(each.object).length > 0;
     const write = note(
       isRollout
         ? `a rollout of ${object.kind} ${nameOf(object)} begins`
         : `${place === 'scenario' ? 'the scenario' : place} ${verbs[verb]} ${object.kind} ${nameOf(object)}`,
       [],
+      'other',
+      verb === 'delete' && cluster.release.some(isHook) ? 'hook-recreated' : undefined,
     );
     triggers.add(write, [idOf(object)]);
     writes.set(idOf(object), write);
@@ -309,6 +333,7 @@ export function traceCauses(cluster: Cluster): Causes {
     for (const change of changes) {
       const { type, object, previous } = change;
       const isWrite = previous === null || type === 'DELETED' || !sameContent(specOf(object), specOf(previous));
+      if (type === 'DELETED' && asked.has(idOf(object)) && rollingKinds.includes(object.kind)) noteDeletion(object);
       if (object.kind === 'Pod') podChanged(change, changes);
       else if (object.kind === 'Node' && previous !== null) nodeChanged(object as Node, previous as Node);
       if (!isWrite || asked.delete(idOf(object)) || previous === null || type === 'DELETED') continue;
@@ -320,6 +345,7 @@ export function traceCauses(cluster: Cluster): Causes {
     note,
     setbacks,
     faultOn,
+    deletionOf: (uid) => deletions.get(uid),
     of: (pod) => pods.get(pod.metadata.uid),
     lastWrite: (object) => writes.get(idOf(object)),
     triggers,

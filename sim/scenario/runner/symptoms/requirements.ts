@@ -10,7 +10,10 @@ import { list } from '../../../../cluster/state/query.ts';
 import { matchesNodeAffinity } from '../../../../cluster/objects/kinds/node-affinity.ts';
 import { countReplicas, currentVersion, isAvailable, isReplica, missingReason } from '../applications.ts';
 import type { Workload } from '../applications.ts';
+import { causeAt } from '../cause.ts';
+import type { Cause } from '../cause.ts';
 import type { Cluster } from '../cluster.ts';
+import { blamesSpreading, causeOfComplaint, obstacleOf } from '../obstacles.ts';
 import { budgetsOf } from '../measure.ts';
 import type { SymptomKind } from '../result.ts';
 import { selectObjects } from '../select.ts';
@@ -23,6 +26,7 @@ export interface Broken {
   readonly kind: SymptomKind;
   /** Follows the application's name. */
   readonly text: string;
+  readonly cause?: Cause | undefined;
   /** The pods and objects whose history explains it. */
   readonly pods: readonly Pod[];
   readonly objects?: readonly KubeObject[];
@@ -66,11 +70,17 @@ const progress: Rule = (cluster, workload, pods) => {
   const isRolling = !isHeld && updated < pods.length - (spec.updateStrategy?.rollingUpdate?.partition ?? 0);
   if (ready >= desired && !isRolling) return undefined;
   const why = `${ready} of ${desired} replicas ready: ${missingReason(cluster, workload)}`;
+  const cause = obstacleOf(cluster, workload);
   if (isRolling)
-    return { kind: 'rollout', text: `is stuck in a rollout${strategyOf(workload)}, with ${why}`, pods: examples };
+    return {
+      kind: 'rollout',
+      text: `is stuck in a rollout${strategyOf(workload)}, with ${why}`,
+      cause,
+      pods: examples,
+    };
   const isPending = unready.some(({ spec: { nodeName } }) => nodeName === undefined);
   const despiteFaults = unready.some(isHeldBySpreading);
-  return { kind: isPending ? 'pending' : 'replicas', text: `stays at ${why}`, pods: examples, despiteFaults };
+  return { kind: isPending ? 'pending' : 'replicas', text: `stays at ${why}`, cause, pods: examples, despiteFaults };
 };
 
 function strategyOf(workload: Workload): string {
@@ -87,7 +97,7 @@ export function neededReplicas(cluster: Cluster, workload: Workload, desired: nu
 
 /** Spreading is meant to survive a fault, and the scheduler blames it only on nodes that work and have room. */
 const isHeldBySpreading = ({ status }: Pod): boolean =>
-  conditionOf(status?.conditions, 'PodScheduled')?.message?.includes('topology spread constraints') === true;
+  blamesSpreading(conditionOf(status?.conditions, 'PodScheduled')?.message ?? '');
 
 /** Its owner accepts that a rollout takes it down. */
 export const isRecreated = ({ spec }: Workload): boolean =>
@@ -105,7 +115,8 @@ const drain: Rule = (cluster, workload, pods) => {
       ? `the budget ${names} allows no eviction`
       : `the budgets ${names} overlap, and a pod with several can't be evicted`;
   const text = `blocks the drain of ${stuck[0]?.spec.nodeName}: ${why}`;
-  return objects.length === 0 ? undefined : { kind: 'drain', text, pods: stuck, objects, despiteFaults: true };
+  const cause = causeAt('budget-blocks', workload);
+  return objects.length === 0 ? undefined : { kind: 'drain', text, cause, pods: stuck, objects, despiteFaults: true };
 };
 
 /** For each domain that the pod could use, the pods there that the selector matches. */
@@ -206,7 +217,14 @@ const autoscaling: Rule = (cluster, workload) => {
         : limited?.status === 'True' && limited.reason === 'TooManyReplicas'
           ? "has reached its autoscaler's maximum, and is still above the target"
           : null;
-    if (text !== null) return { kind: 'autoscaler', text, pods: [], objects: [scaler] };
+    if (text === null) continue;
+    return {
+      kind: 'autoscaler',
+      text,
+      cause: causeOfComplaint(cluster, active?.message ?? '', workload),
+      pods: [],
+      objects: [scaler],
+    };
   }
   return undefined;
 };

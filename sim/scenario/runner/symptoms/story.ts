@@ -1,6 +1,8 @@
 // Chains of causes, and how they are told. A happening is kept only as long as something later refers to it.
 
 import { scenarioLimits } from '../../limits.ts';
+import { lossCauses } from '../cause.ts';
+import type { LossCause } from '../cause.ts';
 import { toSeconds } from '../result.ts';
 import type { StoryLine } from '../result.ts';
 
@@ -14,13 +16,20 @@ export interface Happening {
   readonly depth: number;
   /** `fault`: the scenario injects one. `victim`: a fault hits a pod. `loss`: the cluster ends a pod or a container. */
   readonly kind: 'fault' | 'victim' | 'loss' | 'other';
+  /** How it explains the loss of a pod, if it does. */
+  readonly cause: LossCause | undefined;
 }
 
-export type Note = (text: string, causes: readonly (Happening | undefined)[], kind?: Happening['kind']) => Happening;
+export type Note = (
+  text: string,
+  causes: readonly (Happening | undefined)[],
+  kind?: Happening['kind'],
+  cause?: LossCause,
+) => Happening;
 
 export function createNotes(nowMs: () => number): Note {
   let count = 0;
-  return (text, given, kind = 'other') => {
+  return (text, given, kind = 'other', cause = undefined) => {
     // An endless loop would keep every turn, so its middle is left out.
     const causes = given.flatMap((each) =>
       each === undefined
@@ -30,7 +39,7 @@ export function createNotes(nowMs: () => number): Note {
           : ancestry([each]).slice(0, headLines),
     );
     const depth = 1 + Math.max(0, ...causes.map((each) => each.depth));
-    return { number: (count += 1), atMs: nowMs(), text, causes, depth, kind };
+    return { number: (count += 1), atMs: nowMs(), text, causes, depth, kind, cause };
   };
 }
 
@@ -39,6 +48,12 @@ export function ancestry(ends: readonly Happening[]): Happening[] {
   const all = new Set(ends);
   for (const { causes } of all) for (const cause of causes) all.add(cause);
   return [...all].sort((a, b) => a.number - b.number);
+}
+
+/** Of all that led to these happenings, the cause that explains the most. */
+export function lossCauseOf(ends: readonly (Happening | undefined)[]): LossCause | undefined {
+  const found = ancestry(ends.filter((each) => each !== undefined)).map(({ cause }) => cause);
+  return lossCauses.find((cause) => found.includes(cause));
 }
 
 /** A long story keeps its beginning, which has the trigger and the first turn of any loop, and its end. */

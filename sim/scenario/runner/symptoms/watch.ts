@@ -16,7 +16,9 @@ import { tell } from './story.ts';
 import type { Happening } from './story.ts';
 import { peers } from './triggers.ts';
 import { watchUnrest } from './unrest.ts';
-import { watchServices } from './services.ts';
+import { watchData } from './data/watch.ts';
+import { watchReachability } from './reachability/watch.ts';
+import { withUsersClassName } from '../../surroundings/storage.ts';
 import { idOf as objectId, rollingKinds, titleOf } from '../../surroundings/objects.ts';
 import { watchChurn } from './churn.ts';
 
@@ -37,7 +39,8 @@ export interface SymptomWatch {
 export function watchSymptoms(cluster: Cluster, causes: Causes, durationMs: number): SymptomWatch {
   const originMs = cluster.nowMs();
   const found = new Map<string, { symptom: Symptom; worse: number }>();
-  const worded = cluster.spec.platform === 'kubernetes' ? withoutControlPlane : String;
+  const worded = (text: string): string =>
+    cluster.spec.platform === 'kubernetes' ? withUsersClassName(withoutControlPlane(text)) : text;
   const storyOf = (ends: Parameters<Report>[1]): Symptom['story'] =>
     tell(
       ends.filter((each) => each !== undefined),
@@ -45,10 +48,23 @@ export function watchSymptoms(cluster: Cluster, causes: Causes, durationMs: numb
     ).map((line) => ({ ...line, text: worded(line.text) }));
 
   const report: Report = (
-    { kind, subject, text, atMs, minor, worse = 0, object, field, isFromSetUp = atMs < originMs },
+    {
+      kind,
+      subject,
+      text,
+      atMs,
+      minor,
+      worse = 0,
+      object,
+      field,
+      cause,
+      neededReplicas,
+      variant,
+      isFromSetUp = atMs < originMs,
+    },
     ends,
   ) => {
-    const key = `${kind} ${subject}`,
+    const key = `${kind} ${subject} ${variant}`,
       known = found.get(key);
     if (known === undefined ? found.size >= scenarioLimits.symptomsMax : worse <= known.worse) return;
     const at = toSeconds(Math.max(0, atMs - originMs));
@@ -56,21 +72,24 @@ export function watchSymptoms(cluster: Cluster, causes: Causes, durationMs: numb
       worse,
       symptom: {
         kind,
-        subject,
-        message: `${subject} ${worded(text)}`,
+        subject: worded(subject),
+        message: worded(`${subject} ${text}`),
         at,
         story: storyOf(ends),
         ...(minor && { minor }),
         ...(isFromSetUp && { isFromSetUp }),
-        ...(object && { object }),
+        ...(object && { object: worded(object) }),
         ...(field && { field }),
+        ...(cause && { cause: { ...cause, object: worded(cause.object) } }),
+        ...(neededReplicas && { neededReplicas }),
       },
     });
   };
   const applications = watchApplications(cluster, causes, report);
   const finishUnrest = watchUnrest(cluster, causes, durationMs, report);
   const finishLoad = watchLoad(cluster, causes, report);
-  watchServices(cluster, causes, report);
+  const finishReachability = watchReachability(cluster, causes, report);
+  watchData(cluster, causes, report);
   watchChurn(cluster, causes, report);
 
   const explain: SymptomWatch['explain'] = (measures, expectations) => {
@@ -79,6 +98,7 @@ export function watchSymptoms(cluster: Cluster, causes: Causes, durationMs: numb
       report({ ...setback, subject, object: objectId(object) }, ends);
     }
     finishUnrest();
+    finishReachability();
     const timeOf = (seconds: number): number => originMs + seconds * 1000;
     const { triggers } = causes;
     const clients = measures.traffic?.clients ?? [];

@@ -1,0 +1,23 @@
+// Reports the applications that say they depend on a Service, when it loses its last ready pod.
+
+import type { Pod, Service } from '../../../../cluster/objects/types.ts';
+import { dependencyFinder, dependsOnAnnotation } from '../../surroundings/dependencies.ts';
+import { annotationOf, idOf, namespaceOf, titleOf } from '../../surroundings/objects.ts';
+import { listApplications } from '../applications.ts';
+import type { Cluster } from '../cluster.ts';
+import { displayName } from '../result.ts';
+import type { Report } from './applications.ts';
+import type { Causes } from './causes.ts';
+
+export function reportDependents(cluster: Cluster, causes: Causes, report: Report, service: Service, lost: Pod): void {
+  // With most nodes down, nobody expects an answer.
+  if (cluster.offline.size * 2 > cluster.nodes.size) return;
+  const find = dependencyFinder([service]);
+  for (const user of listApplications(cluster.state())) {
+    const declared = annotationOf(user, dependsOnAnnotation);
+    if (declared === undefined || find(namespaceOf(user), user as Pod, declared).found.length === 0) continue;
+    const text = `is down, because ${titleOf(service)}, which it depends on, has no ready pod`;
+    const found = { subject: displayName(user.metadata), object: idOf(user), text, atMs: cluster.nowMs() };
+    report({ ...found, kind: 'dependency' }, [causes.faultOn(lost.spec.nodeName) ?? causes.of(lost)?.last]);
+  }
+}

@@ -1,0 +1,177 @@
+// Finds the paths of one version that never work, or that work only for some pods. It sends each request to the templates
+// of the workloads, so Jobs count too, and so do workloads whose pods don't start.
+
+import { servedPorts } from '../../../../../cluster/objects/kinds/served-ports.ts';
+import { matchesLabels } from '../../../../../cluster/objects/selector.ts';
+import type { Service } from '../../../../../cluster/objects/types.ts';
+import { podsMatching } from '../../../../../cluster/state/pods-by-label.ts';
+import type { ObjectInput } from '../../../../../sdk/client.ts';
+import { asksForPods, idOf, namespaceOf, ofKind, rollingKinds } from '../../../surroundings/objects.ts';
+import { templateOf, titleOf } from '../../../surroundings/objects.ts';
+import { dataFinder } from '../../../surroundings/settings.ts';
+import { deadEndFault, inDoubt, podsText, policyFault, refusalFault, serviceFault, serviceNamedBy } from './faults.ts';
+import type { Fault } from './faults.ts';
+import { isOpaque, progressOf, routeOf, send } from './hops.ts';
+import type { Answer, Refusal, Route } from './hops.ts';
+import type { Server } from './listening.ts';
+import { podFrom } from './paths.ts';
+import type { Path } from './paths.ts';
+import { dnsBlockadeOf } from './policies.ts';
+import type { Network } from './policies.ts';
+
+export interface Version {
+  readonly objects: readonly ObjectInput[];
+  readonly ids: ReadonlySet<string>;
+  readonly templates: readonly Server[];
+}
+
+export function versionOf(objects: readonly ObjectInput[]): Version {
+  const dataIn = dataFinder(objects);
+  const templates = objects.flatMap((workload) => {
+    const template = templateOf(workload);
+    return template ? { workload, pod: podFrom(workload, template), dataOf: dataIn(namespaceOf(workload)) } : [];
+  });
+  return { objects, ids: new Set(objects.map(idOf)), templates };
+}
+
+export function faultsAtRest(network: Network, version: Version, paths: readonly Path[]): Fault[] {
+  const faults = paths.flatMap((path) => faultOf(network, version, path) ?? []);
+  return [...faults, ...dnsFaults(network, version, paths)];
+}
+
+interface Reply {
+  readonly server: Server;
+  readonly outcome: Answer | Refusal;
+}
+
+/** The replies of the workloads that the Service selects, from the one that gets furthest. */
+export function repliesTo(network: Network, { templates }: Version, route: Route): Reply[] {
+  return templates
+    .map((server) => ({ server, outcome: send(network, route, server) }))
+    .filter(({ outcome }) => outcome.hop !== 'selector')
+    .sort((a, b) => progressOf(b.outcome) - progressOf(a.outcome));
+}
+
+function faultOf(network: Network, version: Version, path: Path): Fault | undefined {
+  const { client } = path;
+  const isInManifests = version.ids.has(idOf(serviceNamedBy(path)));
+  const route = routeOf(network.state, path);
+  // If the manifests have it, the API has refused it. A workload may well name a Service of another release.
+  if (route === 'missing-service')
+    return client.type === 'gateway' && !isInManifests ? inDoubt(deadEndFault(path, route, false)) : undefined;
+  if (!isInManifests) return undefined;
+  const cutOff = certainBlockade(network, version, path);
+  if (cutOff !== undefined) return cutOff;
+  if (route === 'missing-port') {
+    const isIngress = client.type === 'gateway' && client.object.kind === 'Ingress';
+    return inDoubt(deadEndFault(path, route, false), !isIngress);
+  }
+  if (isOpaque(route.service)) return undefined;
+  const replies = repliesTo(network, version, route);
+  return policyFaultOf(network, version, route, replies) ?? serviceFaultOf(network, version, route, replies);
+}
+
+/** A workload is cut off from a Service that it names, whichever port it means and whatever the cluster is like. */
+function certainBlockade(network: Network, version: Version, path: Path): Fault | undefined {
+  if (path.client.type !== 'workload' || path.client.isOwn) return undefined;
+  const route = routeOf(network.state, { ...path, port: undefined });
+  if (typeof route === 'string') return undefined;
+  const [best] = repliesTo({ ...network, mayMatch: () => true, mayHoldPods: () => true }, version, route);
+  return best?.outcome.hop === 'policy' ? refusalFault(route, best.outcome, podsText(best.server.workload)) : undefined;
+}
+
+function policyFaultOf(network: Network, version: Version, route: Route, replies: readonly Reply[]): Fault | undefined {
+  const blockedIn = (all: readonly Reply[], proviso: string): Fault | undefined => {
+    const { server, outcome } = all.find((each) => each.outcome.hop === 'policy') ?? {};
+    if (server === undefined || outcome?.hop !== 'policy') return undefined;
+    const fault = refusalFault(route, outcome, podsText(server.workload));
+    return inDoubt({ ...fault, text: fault.text + proviso });
+  };
+  const blocked = blockedIn(replies, '');
+  // A chart that brings its own ingress controller may run it beside its other pods.
+  if (blocked || route.path.client.type !== 'gateway' || ofKind(version.objects, 'IngressClass').length > 0)
+    return blocked;
+  const fromElsewhere = repliesTo({ ...network, mayShareNamespace: false }, version, route);
+  return blockedIn(fromElsewhere, ', unless it comes from a pod in the same namespace');
+}
+
+/** The Service's own faults are the same for all its clients, so they are found for the unknown one. */
+function serviceFaultOf(
+  network: Network,
+  version: Version,
+  route: Route,
+  replies: readonly Reply[],
+): Fault | undefined {
+  const { service, path } = route;
+  if (path.client.type !== 'unknown') return undefined;
+  const [best] = replies;
+  if (best === undefined) return selectorFault(network, version, service);
+  if (best.outcome.hop !== 'answer') {
+    const fault = refusalFault(route, best.outcome, podsText(best.server.workload));
+    // A program may listen on a number that it doesn't declare, but a name must be declared.
+    const [anyPort] = repliesTo(network, version, { ...route, ports: service.spec.ports ?? [] });
+    const isUseless = anyPort?.outcome.hop === 'port-name' || anyPort?.outcome.hop === 'port-closed';
+    const isFirstPort = route.ports[0] === service.spec.ports?.[0];
+    return inDoubt(fault, !(best.outcome.hop === 'port-name' && isFirstPort && isUseless));
+  }
+  const stray = replies.find((reply) => isStray(reply, replies));
+  if (stray !== undefined) {
+    const { workload } = stray.server;
+    const text = `also sends requests for its port ${path.port} to ${podsText(workload)}, which don't declare it`;
+    return inDoubt(serviceFault('stray-pods', service, ['spec', 'selector'], text, idOf(workload)));
+  }
+  const isOnEveryNode = replies.some(({ server }) => server.workload.kind === 'DaemonSet');
+  if (service.spec.internalTrafficPolicy !== 'Local' || isOnEveryNode) return undefined;
+  const text = `answers only clients on the nodes of ${podsText(best.server.workload)}`;
+  return inDoubt(serviceFault('node-local', service, ['spec', 'internalTrafficPolicy'], text));
+}
+
+/** Beside pods that declare the port, one with neither a port nor a readiness probe is hardly a server. */
+function isStray({ server, outcome }: Reply, all: readonly Reply[]): boolean {
+  if (outcome.hop !== 'answer') return outcome.hop === 'port-closed';
+  const isProbed = server.pod.spec.containers.some(({ readinessProbe }) => readinessProbe !== undefined);
+  return outcome.evidence === 'assumed' && !isProbed && all.some((each) => servedPorts(each.server.pod).length > 0);
+}
+
+/** Labels that a StatefulSet's pods get at run time, such as their name or their role. */
+const runTimeLabel = /role|pod-(name|index)|active|leader|primary|master/;
+
+function selectorFault({ state }: Network, { objects, templates }: Version, service: Service): Fault | undefined {
+  const { selector = {} } = service.spec;
+  const namespace = namespaceOf(service);
+  if (podsMatching(state, namespace, { matchLabels: selector }).length > 0) return undefined;
+  const keys = Object.keys(selector);
+  const neighbours = templates.filter(({ workload }) => namespaceOf(workload) === namespace);
+  const lasting = neighbours.filter(({ workload }) => rollingKinds.includes(workload.kind));
+  const mayBeLabelled =
+    lasting.some(({ workload }) => workload.kind === 'StatefulSet') && keys.some((key) => runTimeLabel.test(key));
+  // An operator gives the pods that it makes labels of its own.
+  const mayBeOperated =
+    ofKind(objects, 'CustomResourceDefinition').length > 0 &&
+    keys.some((key) => neighbours.every(({ pod }) => !pod.metadata.labels?.[key]));
+  if (lasting.length === 0 || mayBeLabelled || mayBeOperated || objects.some(asksForPods)) return undefined;
+  const services = ofKind<Service>(objects, 'Service').filter((each) => namespaceOf(each) === namespace);
+  const meant = lasting.find(
+    ({ pod }) => !services.some(({ spec }) => matchesLabels(spec?.selector, pod.metadata.labels)),
+  );
+  const text = meant
+    ? `selects no pod, and no Service selects those of ${titleOf(meant.workload)}`
+    : 'selects no pod of the manifests';
+  return inDoubt(serviceFault('selector', service, ['spec', 'selector'], text), meant === undefined);
+}
+
+function dnsFaults({ state }: Network, { templates, ids }: Version, paths: readonly Path[]): Fault[] {
+  const namesService = new Set(
+    paths.flatMap((path) => {
+      const { client } = path;
+      return client.type === 'workload' && !client.isOwn && ids.has(idOf(serviceNamedBy(path))) ? client.object : [];
+    }),
+  );
+  return templates.flatMap(({ workload, pod }) => {
+    const blockade = dnsBlockadeOf(state, pod);
+    if (blockade === undefined) return [];
+    const client = { type: 'gateway', object: workload, field: [] } as const;
+    const fault = policyFault('dns-policy', blockade, client, "the cluster's DNS, on UDP port 53", idOf(workload));
+    return inDoubt(fault, !namesService.has(workload));
+  });
+}

@@ -1,0 +1,86 @@
+// Follows one request: to its Service, to a port of that, and through the policies to a pod that listens.
+
+import { targetOf } from '../../../../../actors/leader/controllers/endpoints/endpointslice.ts';
+import { objectKey } from '../../../../../cluster/ids.ts';
+import { resources } from '../../../../../cluster/objects/objects.ts';
+import { matchesLabels } from '../../../../../cluster/objects/selector.ts';
+import type { Service, ServicePort } from '../../../../../cluster/objects/types.ts';
+import { get } from '../../../../../cluster/state/query.ts';
+import type { State } from '../../../../../cluster/state/state.ts';
+import { evidenceOf } from './listening.ts';
+import type { Evidence, Port, Server } from './listening.ts';
+import type { Path } from './paths.ts';
+import { blockadeOf } from './policies.ts';
+import type { Blockade, Network } from './policies.ts';
+
+/** A path whose Service and port exist. */
+export interface Route {
+  readonly path: Path;
+  readonly service: Service;
+  /** Those that the path may mean. There are none if it may mean any port of the pods. */
+  readonly ports: readonly ServicePort[];
+}
+
+export type DeadEnd = 'missing-service' | 'missing-port';
+
+export type Answer = { readonly hop: 'answer'; readonly port?: Port; readonly evidence?: Evidence };
+
+export type Refusal =
+  | { readonly hop: 'selector' }
+  | { readonly hop: 'port-name'; readonly via: ServicePort }
+  | { readonly hop: 'port-closed'; readonly via: ServicePort; readonly port: Port }
+  | { readonly hop: 'policy'; readonly blockade: Blockade; readonly port?: Port };
+
+export function routeOf(state: State, path: Path): Route | DeadEnd {
+  const service = serviceOf(state, path);
+  if (service === null) return 'missing-service';
+  const { type, clusterIP, ports = [] } = service.spec;
+  const { port, protocol, client } = path;
+  // A pod that looks up a headless Service gets the addresses of pods, whichever ports the Service lists.
+  if (clusterIP === 'None' && client.type !== 'gateway')
+    return { path, service, ports: typeof port === 'number' ? [{ port }] : [] };
+  if (port === undefined || ports.length === 0) return { path, service, ports };
+  const meant = ports.filter(
+    (each) => (each.port === port || each.name === port) && (protocol === undefined || each.protocol === protocol),
+  );
+  const isDirect = type === 'ExternalName' && client.type !== 'gateway';
+  return meant.length > 0 || isDirect ? { path, service, ports: meant } : 'missing-port';
+}
+
+/** An alias of another Service in the cluster stands for that. */
+function serviceOf(state: State, { namespace, service: name }: Path): Service | null {
+  const service = get<Service>(state, objectKey(resources.services, namespace, name));
+  const [, alias, aliasNamespace] = /^([^.]+)\.([^.]+)\.svc\b/.exec(service?.spec.externalName ?? '') ?? [];
+  if (alias === undefined || aliasNamespace === undefined) return service;
+  return get<Service>(state, objectKey(resources.services, aliasNamespace, alias)) ?? service;
+}
+
+/** Something other than a selector gives it endpoints, so a request can be followed no further. */
+export const isOpaque = ({ spec }: Service): boolean =>
+  spec.type === 'ExternalName' || Object.keys(spec.selector ?? {}).length === 0;
+
+/** What this pod does with the request, if it is ready. Of several ports, the one that gets furthest counts. */
+export function send(network: Network, { path, service, ports }: Route, server: Server): Answer | Refusal {
+  const { pod } = server;
+  const isSelected = pod.metadata.namespace === service.metadata.namespace;
+  if (!isSelected || !matchesLabels(service.spec.selector, pod.metadata.labels)) return { hop: 'selector' };
+  if (ports.length === 0) {
+    const blockade = blockadeOf(network, path.client, pod);
+    return blockade ? { hop: 'policy', blockade } : { hop: 'answer' };
+  }
+  const outcomes = ports.map((via): Answer | Refusal => {
+    const { protocol = 'TCP' } = via;
+    const number = targetOf(pod, via.targetPort ?? via.port, protocol);
+    if (number === null) return { hop: 'port-name', via };
+    const port = { number, protocol };
+    const evidence = evidenceOf(server, port);
+    if (evidence === undefined) return { hop: 'port-closed', via, port };
+    const blockade = blockadeOf(network, path.client, pod, port);
+    return blockade ? { hop: 'policy', blockade, port } : { hop: 'answer', port, evidence };
+  });
+  return outcomes.reduce((best, each) => (progressOf(each) > progressOf(best) ? each : best));
+}
+
+const hops = ['selector', 'port-name', 'port-closed', 'policy', 'answer'] as const;
+
+export const progressOf = ({ hop }: Answer | Refusal): number => hops.indexOf(hop);

@@ -1,0 +1,73 @@
+// Infers the ports on which a pod listens. No image is run, and declaring a port is optional, so this weighs the evidence.
+
+import { canonicalText } from '../../../../../cluster/canonical.ts';
+import { sidecarsOf } from '../../../../../cluster/objects/kinds/pod-containers.ts';
+import { namedPort, servedPorts } from '../../../../../cluster/objects/kinds/served-ports.ts';
+import type { Container, Pod } from '../../../../../cluster/objects/types.ts';
+import { settingsOf, valuesIn } from '../../../surroundings/settings.ts';
+import type { DataOf, Setting } from '../../../surroundings/settings.ts';
+import type { ObjectInput } from '../../../../../sdk/client.ts';
+
+/** A pod, or a workload's template in the shape of one. */
+export interface Server {
+  readonly pod: Pod;
+  readonly workload: ObjectInput;
+  /** The configuration with which it started. */
+  readonly dataOf: DataOf;
+}
+
+export interface Port {
+  readonly number: number;
+  readonly protocol: string;
+}
+
+/** From the strongest. `assumed`: the pod declares no port, so it may listen on any. */
+export type Evidence = 'declared' | 'probed' | 'configured' | 'assumed';
+
+/** Undefined if the pod refuses connections to this port. */
+export function evidenceOf(server: Server, { number, protocol }: Port): Evidence | undefined {
+  const declared = servedPorts(server.pod);
+  const sameNumber = declared.filter(({ containerPort }) => containerPort === number);
+  if (sameNumber.some((each) => (each.protocol ?? 'TCP') === protocol)) return 'declared';
+  if (protocol === 'TCP' && probedPorts(server.pod).includes(number)) return 'probed';
+  // A port that is declared for another protocol explains why the settings have its number.
+  const isConfigured = sameNumber.length === 0 && portSettingsOf(server).some(({ value }) => Number(value) === number);
+  if (isConfigured) return 'configured';
+  return declared.length === 0 ? 'assumed' : undefined;
+}
+
+/** With the same images, settings and probes, two pods listen on the same ports, whatever they declare. */
+export function isSameProgram(a: Server, b: Server): boolean {
+  const textOf = (server: Server): string =>
+    canonicalText([runningIn(server.pod).map(({ image }) => image), settingsIn(server), probedPorts(server.pod)]);
+  return textOf(a) === textOf(b);
+}
+
+/** The setting that gave the old pod this port, and gives the new pod another. */
+export function movedSetting(before: Server, after: Server, port: number): { key: string; value: string } | undefined {
+  const old = portSettingsOf(before);
+  const keys = old.filter(({ key, value }) => key !== '' && Number(value) === port).map(({ key }) => key);
+  return portSettingsOf(after).find(
+    ({ key, value }, _, all) =>
+      keys.includes(key) &&
+      !old.some((each) => each.key === key && each.value === value) &&
+      !all.some((each) => each.key === key && Number(each.value) === port),
+  );
+}
+
+const runningIn = (pod: Pod): Container[] => [...pod.spec.containers, ...sidecarsOf(pod)];
+
+const settingsIn = ({ pod, dataOf }: Server): Setting[] => settingsOf(pod.spec, runningIn(pod), dataOf);
+
+/** A number on its own, or after a local address. After another host's name, it is that host's port. */
+const portPattern = /(?<=(?:^|[\s"'=,[]|\blocalhost:|\b0\.0\.0\.0:|\]:|[\s"'=/]:|^:|[*+"]:))\d{2,5}(?![\w.-])/g;
+
+const portSettingsOf = (server: Server): { key: string; value: string }[] =>
+  settingsIn(server).flatMap((setting) => valuesIn(setting, portPattern));
+
+function probedPorts(pod: Pod): number[] {
+  return runningIn(pod)
+    .flatMap(({ startupProbe, readinessProbe, livenessProbe }) => [startupProbe, readinessProbe, livenessProbe])
+    .flatMap((probe) => probe?.httpGet?.port ?? probe?.tcpSocket?.port ?? probe?.grpc?.port ?? [])
+    .flatMap((port) => (typeof port === 'number' ? port : (namedPort(pod, port, 'TCP') ?? [])));
+}

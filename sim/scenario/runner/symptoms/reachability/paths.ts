@@ -1,0 +1,164 @@
+// Lists the paths that requests take: who sends them, and to which port of which Service.
+
+import { at, eachAt, numberAt, textAt } from '../../../../../cluster/objects/fields.ts';
+import { matchesLabels } from '../../../../../cluster/objects/selector.ts';
+import type { Pod, PodTemplateSpec, Service } from '../../../../../cluster/objects/types.ts';
+import type { YamlPath } from '../../../../../cluster/objects/values/yaml.ts';
+import type { ObjectInput } from '../../../../../sdk/client.ts';
+import { addressesIn } from '../../../surroundings/addresses.ts';
+import type { Address } from '../../../surroundings/addresses.ts';
+import { dependsOnAnnotation, serviceResolver } from '../../../surroundings/dependencies.ts';
+import { annotationOf, idOf, namespaceOf, templateOf } from '../../../surroundings/objects.ts';
+import { backendFieldsOf } from '../../../surroundings/routes.ts';
+import { dataFinder, settingsOf } from '../../../surroundings/settings.ts';
+import type { DataOf } from '../../../surroundings/settings.ts';
+import { stepsOf } from '../../cause.ts';
+
+export interface Path {
+  readonly client: Client;
+  /** Where the client keeps the address. It stays the same when an upgrade changes the address. */
+  readonly slot: string;
+  readonly namespace: string;
+  readonly service: string;
+  /** Absent if any port of the Service may be meant. */
+  readonly port?: number | string | undefined;
+  readonly protocol?: string | undefined;
+}
+
+export type Client =
+  /** Every Service has one, since programs also know addresses that no manifest shows. */
+  | { readonly type: 'unknown' }
+  /** It comes through a load balancer or a node's port, so it is no pod. */
+  | { readonly type: 'outside' }
+  /** Whatever serves an Ingress, a route or a webhook configuration. Its namespace and labels are unknown. */
+  | { readonly type: 'gateway'; readonly object: ObjectInput; readonly field: YamlPath }
+  | WorkloadClient;
+
+export interface WorkloadClient {
+  readonly type: 'workload';
+  readonly object: ObjectInput;
+  readonly pod: Pod;
+  /** The setting is certain to be an address. */
+  readonly isAddress: boolean;
+  /** The Service selects the client itself, which may only be telling others its address. */
+  readonly isOwn: boolean;
+  mentions(port: number): boolean;
+}
+
+export const serviceKeyOf = ({ namespace, service }: Path): string => `${namespace}/${service}`;
+
+export const pathKeyOf = (path: Path): string => `${path.slot} ${serviceKeyOf(path)}:${path.port}/${path.protocol}`;
+
+export const isExposed = ({ spec }: Service): boolean => spec.type === 'LoadBalancer' || spec.type === 'NodePort';
+
+/** The paths that a Service offers to clients that no manifest shows. A headless one leads to any port of its pods. */
+export function pathsInto(service: Service): Path[] {
+  const target = { namespace: namespaceOf(service), service: service.metadata.name };
+  const types = isExposed(service) ? (['unknown', 'outside'] as const) : (['unknown'] as const);
+  const { clusterIP, ports = [] } = service.spec;
+  const entries = clusterIP === 'None' || ports.length === 0 ? [{ port: undefined, protocol: undefined }] : ports;
+  return types.flatMap((type) =>
+    entries.map(({ port, protocol }) => ({ ...target, client: { type }, slot: type, port, protocol })),
+  );
+}
+
+/** The paths that the manifests name. `services` are all that an address may mean, deleted ones included. */
+export function namedPaths(objects: readonly ObjectInput[], services: readonly Service[]): Path[] {
+  const serviceAt = serviceResolver(services);
+  const dataIn = dataFinder(objects);
+  const all = objects.flatMap((object) => {
+    const template = templateOf(object);
+    return template === undefined
+      ? gatewayPaths(object)
+      : workloadPaths(object, template, serviceAt, dataIn(namespaceOf(object)));
+  });
+  return [...new Map(all.map((path) => [pathKeyOf(path), path])).values()];
+}
+
+/** A pod that stands for all that the workload will make. Policies need it to have some address. */
+export function podFrom(workload: ObjectInput, template: PodTemplateSpec): Pod {
+  const metadata = {
+    namespace: namespaceOf(workload),
+    name: workload.metadata.name,
+    labels: template.metadata?.labels,
+  };
+  return { apiVersion: 'v1', kind: 'Pod', metadata, spec: template.spec, status: { podIP: '192.0.2.1' } } as Pod;
+}
+
+function gatewayPaths(object: ObjectInput): Path[] {
+  const paths: Path[] = [];
+  for (const pattern of backendFieldsOf(object)) {
+    eachAt(object, pattern, (backend, field) => {
+      const target = targetOf(backend, namespaceOf(object));
+      if (target === undefined) return;
+      const client = { type: 'gateway', object, field: stepsOf(field) } as const;
+      paths.push({ ...target, client, slot: `${idOf(object)} ${ruleOf(object, client.field)}` });
+    });
+  }
+  return paths;
+}
+
+/** Reads a reference to a Service, in the spellings of all kinds that have one. */
+function targetOf(backend: unknown, ownNamespace: string): Pick<Path, 'namespace' | 'service' | 'port'> | undefined {
+  const isService = (textAt(backend, 'kind') || 'Service') === 'Service' && textAt(backend, 'group') === '';
+  const host = localServiceOf(ownNamespace, textAt(backend, 'host'));
+  const service = host?.service ?? textAt(backend, 'name');
+  const port = numberAt(backend, 'port.number') ?? at(backend, 'port.name') ?? at(backend, 'port');
+  // AWS's load balancer controller takes such a backend from an annotation, and Traefik's own have an @.
+  if (!isService || service === '' || service.includes('@') || port === 'use-annotation') return undefined;
+  const namespace = host?.namespace ?? (textAt(backend, 'namespace') || ownNamespace);
+  return { namespace, service, port: typeof port === 'number' || typeof port === 'string' ? port : undefined };
+}
+
+/** What the rules around a backend match. Unlike their position, that survives a new rule before them. */
+function ruleOf(object: ObjectInput, field: YamlPath): string {
+  const conditions: unknown[] = [];
+  let value: unknown = object;
+  for (const step of field.slice(0, -1)) {
+    value = (value as Record<string, unknown> | undefined)?.[step];
+    conditions.push(...['host', 'path', 'match', 'matches'].flatMap((key) => at(value, key) ?? []));
+  }
+  return JSON.stringify(conditions);
+}
+
+/** The Service that a host can only be, whether or not it exists. */
+function localServiceOf(namespace: string, host: string): Pick<Path, 'namespace' | 'service'> | undefined {
+  const match = /^([a-z](?:[a-z0-9-]*[a-z0-9])?)(?:\.([a-z0-9-]+)\.svc(?:\..*)?)?$/.exec(host);
+  if (match?.[1] === undefined || host === 'localhost') return undefined;
+  return { namespace: match[2] ?? namespace, service: match[1] };
+}
+
+function workloadPaths(
+  object: ObjectInput,
+  template: PodTemplateSpec,
+  serviceAt: ReturnType<typeof serviceResolver>,
+  dataOf: DataOf,
+): Path[] {
+  const namespace = namespaceOf(object);
+  const pod = podFrom(object, template);
+  const mentions = (port: number): boolean =>
+    settingsOf(pod.spec, pod.spec.containers, dataOf).some(({ value }) => new RegExp(`\\b${port}\\b`).test(value));
+
+  function pathTo({ slot, host, port, form }: Address): Path[] {
+    const service = serviceAt(namespace, host);
+    const unknown = form === 'word' ? undefined : localServiceOf(namespace, host);
+    const target = service ? { namespace: namespaceOf(service), service: service.metadata.name } : unknown;
+    if (target === undefined) return [];
+    const isOwn = target.namespace === namespace && matchesLabels(service?.spec?.selector, pod.metadata.labels);
+    const client = { type: 'workload', object, pod, isAddress: form === 'address', isOwn, mentions } as const;
+    return [{ ...target, client, port, slot: `${idOf(object)} ${slot}` }];
+  }
+
+  const inferred = addressesIn(template, dataOf).flatMap(pathTo);
+  const hasPort = (path: Path, other: Path): boolean =>
+    other.port !== undefined && other.slot === path.slot && serviceKeyOf(other) === serviceKeyOf(path);
+  const paths = inferred.filter((path) => path.port !== undefined || !inferred.some((other) => hasPort(path, other)));
+  const annotation = annotationOf(object, dependsOnAnnotation);
+  if (annotation === undefined) return paths;
+  // The annotation has the last word on which Services are needed, and the settings add their ports.
+  const declared = annotation
+    .split(/[\s,]+/)
+    .flatMap((name) => pathTo({ slot: 'annotation', host: name.split('/').reverse().join('.'), form: 'word' }));
+  const keys = declared.map(serviceKeyOf);
+  return [...declared, ...paths.filter((path) => keys.includes(serviceKeyOf(path)))];
+}

@@ -1,0 +1,211 @@
+// Compares what a request meets now with what it met when it last worked, and says which change broke it.
+
+import { numberAt } from '../../../../../cluster/objects/fields.ts';
+import type { Service } from '../../../../../cluster/objects/types.ts';
+import { idOf, titleOf } from '../../../surroundings/objects.ts';
+import { programOf } from '../../../surroundings/settings.ts';
+import { causeAt } from '../../cause.ts';
+import type { CauseKind } from '../../cause.ts';
+import { isRecreated } from '../requirements.ts';
+import type { Workload } from '../../applications.ts';
+import { clientText, deadEndFault, inDoubt, podsText, refusalFault, serviceFault, targetField } from './faults.ts';
+import type { Fault } from './faults.ts';
+import { send } from './hops.ts';
+import type { Answer, DeadEnd, Refusal, Route } from './hops.ts';
+import { evidenceOf, isSameProgram, movedSetting } from './listening.ts';
+import type { Server } from './listening.ts';
+import { isExposed, serviceKeyOf } from './paths.ts';
+import type { Path } from './paths.ts';
+import type { Network } from './policies.ts';
+
+/** The last time that a path worked. */
+export interface Success {
+  readonly route: Route;
+  readonly server: Server;
+  readonly answer: Answer;
+}
+
+/** What has become of the workload that answered. */
+export interface Fate {
+  /** Its template now. Absent if it is deleted. */
+  readonly template: Server | undefined;
+  /** The template from which the pod that answered was made. */
+  readonly oldTemplate: Server | undefined;
+  readonly isRenewedHook: boolean;
+}
+
+/** Why no ready pod answers. Undefined if the pods are merely down, which is their application's symptom. */
+export function lossOf(network: Network, route: Route, last: Success, fate: Fate): Fault | undefined {
+  const { service } = route;
+  const { workload } = last.server;
+  const { template, oldTemplate } = fate;
+  const now = send(network, route, last.server);
+  if (now.hop !== 'answer') return lossOfOldPods(network, route, last, now, template);
+  const blame = (kind: CauseKind, field: string[], text: string): Fault => ({
+    kind: 'endpoints',
+    subject: service,
+    text: `loses all its endpoints: ${titleOf(workload)} ${text}`,
+    cause: causeAt(kind, workload, field),
+  });
+  if (fate.isRenewedHook)
+    return blame(
+      'hook-recreated',
+      ['metadata', 'annotations'],
+      'is a hook, which each release deletes and creates anew',
+    );
+  if (template === undefined) {
+    const text = 'is deleted before other pods are ready';
+    return workload.kind === 'Pod' ? undefined : blame('workload-deleted', ['metadata', 'name'], text);
+  }
+  if (numberAt(template.workload, 'spec.replicas') === 0)
+    return inDoubt(blame('scaled-to-zero', ['spec', 'replicas'], 'is scaled to 0'), !isNamed(route.path));
+  const lasting = send(network, route, template);
+  // A Service that missed the old template too selects labels that pods get at run time.
+  if (lasting.hop === 'answer' || !oldTemplate || send(network, route, oldTemplate).hop !== 'answer') return undefined;
+  const wasStated = last.answer.evidence === 'declared' || last.answer.evidence === 'probed';
+  const mayListen = lasting.hop === 'port-closed' && (!wasStated || isSameProgram(last.server, template));
+  return inDoubt(refusalFault(route, lasting, podsText(workload, 'new')), mayListen || mayBeHarmless(route, lasting));
+}
+
+/** The Service or a policy has changed, so that the pod that answered would no longer do so. */
+function lossOfOldPods(
+  network: Network,
+  route: Route,
+  last: Success,
+  refusal: Refusal,
+  template: Server | undefined,
+): Fault | undefined {
+  const { workload } = last.server;
+  if (template === undefined || send(network, route, template).hop !== 'answer')
+    return inDoubt(refusalFault(route, refusal, podsText(workload)), mayBeHarmless(route, refusal));
+  const isEndpoint = refusal.hop === 'port-closed' || refusal.hop === 'policy';
+  if (isEndpoint && stopsFirst(template.workload as Workload)) return undefined;
+  const fault = refusalFault(route, refusal, podsText(workload, 'old'));
+  const mayListen = refusal.hop === 'port-closed' && isSameProgram(last.server, template);
+  return inDoubt(
+    { ...fault, text: `${fault.text}. That lasts until a new pod is ready` },
+    mayListen || mayBeHarmless(route, refusal),
+  );
+}
+
+/** Such a workload has a gap in every rollout. */
+const stopsFirst = (workload: Workload): boolean =>
+  isRecreated(workload) || (workload.kind === 'StatefulSet' && workload.spec.replicas === 1);
+
+const isNamed = ({ client }: Path): boolean =>
+  client.type === 'gateway' || (client.type === 'workload' && !client.isOwn);
+
+/** A pod that names its own Service may never call it. The peers behind a headless one do call each other. */
+function mayBeHarmless({ path: { client }, service }: Route, { hop }: Refusal): boolean {
+  const isHeadless = service.spec.clusterIP === 'None';
+  if (client.type !== 'workload') return false;
+  return hop === 'policy' ? client.isOwn && !isHeadless : hop === 'port-closed' && isHeadless;
+}
+
+/** A pod answers as far as the manifests show, but they also suggest that its program won't. */
+export function suspicionOf(before: Success, now: Success, fate: Fate): Fault | undefined {
+  const { service, ports } = now.route;
+  const { workload } = now.server;
+  if (idOf(workload) !== idOf(before.server.workload)) return takeover(before, now, fate);
+  const [via] = ports;
+  const oldPort = before.answer.port;
+  const { port } = now.answer;
+  if (via === undefined || port === undefined || oldPort === undefined) return undefined;
+  const suspect = (why: string): Fault => {
+    const text = `sends to the port ${port.number}, but ${why}`;
+    return inDoubt(serviceFault('port-unconfirmed', service, targetField(service, via), text, String(port.number)));
+  };
+  if (port.number === oldPort.number) {
+    const moved = movedSetting(before.server, now.server, port.number);
+    return moved && suspect(`${moved.key} in ${titleOf(workload)} changes from that to ${moved.value}`);
+  }
+  const wasKnown = (evidenceOf(before.server, port) ?? 'assumed') !== 'assumed';
+  if (wasKnown || !isSameProgram(before.server, fate.template ?? now.server)) return undefined;
+  return suspect(`${titleOf(workload)} listened on ${oldPort.number}, and its image and settings are the same`);
+}
+
+/** The Service leaves pods that still run for those of another program. */
+function takeover(before: Success, { route, server }: Success, { template }: Fate): Fault | undefined {
+  const programs = server.pod.spec.containers.map(programOf);
+  const isSame = before.server.pod.spec.containers.some((each) => programs.includes(programOf(each)));
+  const isStillSelected = Object.entries(route.service.spec.selector ?? {}).every(
+    ([key, value]) => template?.pod.metadata.labels?.[key] === value,
+  );
+  if (template === undefined || isSame || isStillSelected) return undefined;
+  const text = `now selects ${podsText(server.workload)}, which run another program than ${podsText(template.workload)}`;
+  return inDoubt(serviceFault('stray-pods', route.service, ['spec', 'selector'], text, idOf(server.workload)));
+}
+
+/** A client that the manifests show names a Service or a port that isn't there. */
+export function deadEndOf(path: Path, end: DeadEnd, former: Service | undefined, fate?: Fate): Fault | undefined {
+  const { client, port } = path;
+  const hadPort = former?.spec.ports?.some((each) => each.port === port || each.name === port) === true;
+  if (end === 'missing-service' ? former !== undefined : hadPort) return deadEndFault(path, end, true);
+  // What remains is an address that was changed. If its old server is gone, it has moved out of the release.
+  if (fate === undefined || (end === 'missing-service' && fate.template === undefined)) return undefined;
+  return inDoubt(deadEndFault(path, end, false), client.type === 'workload' && !client.isAddress);
+}
+
+/** The named paths into one Service, before the release and now. */
+export interface Clients {
+  readonly before: readonly Path[];
+  readonly now: readonly Path[];
+}
+
+/** A Service or a port that is gone. Whether that matters depends on who used it, and whether the pods still serve it. */
+export function withdrawalOf(last: Success, service: Service | null, clients: Clients, fate: Fate): Fault | undefined {
+  const { path, service: former, ports } = last.route;
+  const [via] = ports;
+  const usesIt = ({ port }: Path): boolean =>
+    service === null || (port !== undefined && (port === via?.port || port === via?.name));
+  // Such a client has a finding of its own.
+  if (clients.now.some((each) => usesIt(each) && (service === null || !hasPort(service, each.port)))) return undefined;
+  const what = service === null ? 'is deleted' : `loses its port ${path.port}`;
+  const fault = (kind: CauseKind, text: string): Fault => ({
+    kind: 'reference',
+    subject: former,
+    text: `${what}${text}`,
+    cause: { ...causeAt(kind, former, service ? ['spec', 'ports'] : undefined), detail: serviceKeyOf(path) },
+  });
+  const stranded = service && strandedClient(former, service, clients.now);
+  if (stranded) return fault('address-withdrawn', `, and ${clientText(stranded.client)} is told of no other`);
+  const { port } = last.answer;
+  const isServed = fate.template !== undefined && (port === undefined || evidenceOf(fate.template, port) !== undefined);
+  const isRenumbered = service?.spec.ports?.some(({ name }) => name === via?.name) === true;
+  if (!isServed && !isRenumbered) return fault('path-removed', ', along with what served it');
+  if (former.spec.type === 'LoadBalancer')
+    return inDoubt(fault('address-withdrawn', ', so clients outside the cluster lose it'), service === null);
+  if (clients.before.some((each) => usesIt(each) && isNamed(each)))
+    return fault('path-removed', ', and no client in the manifests still names that');
+  return inDoubt(fault('address-withdrawn', ', so any client that still uses it fails'));
+}
+
+const hasPort = ({ spec }: Service, port: Path['port']): boolean =>
+  spec.ports?.some((each) => each.port === port || each.name === port) === true;
+
+/** A workload that names only the host must have known one of the ports, and all of those are gone. */
+function strandedClient(former: Service, service: Service, paths: readonly Path[]): Path | undefined {
+  if (former.spec.ports?.some(({ port }) => hasPort(service, port))) return undefined;
+  return paths.find(({ client, port }) => {
+    if (client.type !== 'workload' || port !== undefined || client.isOwn || !client.isAddress) return false;
+    return !service.spec.ports?.some((each) => client.mentions(each.port));
+  });
+}
+
+/** The Service still has the port, but no longer offers it outside the cluster in the same way. */
+export function exposureLossOf(before: Route, now: Route, hasGateway: boolean): Fault | undefined {
+  const { service } = now;
+  const { type } = before.service.spec;
+  const fault = (field: string, text: string): Fault => ({
+    kind: 'reference',
+    subject: service,
+    text,
+    cause: causeAt('address-withdrawn', service, ['spec', field]),
+  });
+  const isKept = type === 'LoadBalancer' ? service.spec.type === type : isExposed(service);
+  if (!isExposed(before.service) || (!isKept && hasGateway)) return undefined;
+  if (!isKept) return inDoubt(fault('type', `is no longer a ${type}, so clients outside the cluster lose it`));
+  const [from, to] = [before, now].map(({ ports }) => ports[0]?.nodePort);
+  if (type !== 'NodePort' || from === to) return undefined;
+  return fault('ports', `moves its node port from ${from} to ${to}, so clients outside the cluster lose it`);
+}
