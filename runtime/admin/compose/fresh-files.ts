@@ -9,7 +9,7 @@ import { amended, readHistory, writeHistory } from '../deploy/history.ts';
 import { findIn, kinds, write } from '../deploy/installed.ts';
 import { localEdits } from '../deploy/local-edits.ts';
 import { askCluster, surroundingsOf } from '../deploy/surroundings.ts';
-import { hashOf, objectName, selectorOf } from '../deploy/translate/context.ts';
+import { hashOf, liveWorkloadOf, selectorOf } from '../deploy/translate/context.ts';
 import type { Manifest } from '../deploy/translate/context.ts';
 import { containerIn, copyMountsOf, notesOf, viewsOf, volumesPath } from '../deploy/translate/deployed.ts';
 import { translate } from '../deploy/translate/translate.ts';
@@ -39,11 +39,7 @@ export async function prepareFreshFiles(
     surroundings = await surroundingsOf(compose, all, facts);
   const { plan, refusals } = translate(
     { ...all, name: namespace },
-    {
-      ...surroundings,
-      configOf: (service) =>
-        notesOf(surroundings.workloads?.find(({ metadata }) => metadata.name === objectName(service)))?.config,
-    },
+    { ...surroundings, configOf: (service) => notesOf(liveWorkloadOf(surroundings, service))?.config },
   );
   const wanted = plan.units.flatMap(({ workload }) => viewsOf(workload)),
     secrets = plan.units.flatMap((unit) => unit.secrets);

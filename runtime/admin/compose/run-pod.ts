@@ -6,25 +6,23 @@
 import { finishOnSuccessAnnotation } from '../../../cluster/objects/records/compose-annotations.ts';
 import { at, fieldsOf, listAt, textAt } from '../../../cluster/objects/fields.ts';
 import type { ImageConfig } from '../../../cluster/objects/records/image-config.ts';
-import type { ObjectInput } from '../../../sdk/client.ts';
 import { inspectLocal } from '../deploy/local-images.ts';
 import { podKind } from '../deploy/installed.ts';
 import { literal } from '../deploy/translate/container.ts';
-import { managedByLabel, manager, runOfLabel, sourceAnnotation } from '../deploy/translate/context.ts';
+import { managedByLabel, manager, runOfLabel } from '../deploy/translate/context.ts';
 import type { Manifest } from '../deploy/translate/context.ts';
 import { containersPath, notesOf } from '../deploy/translate/deployed.ts';
 import { moverInstaller, moverMount, moverPath, moverVolume } from '../deploy/translate/mover.ts';
 import { oneOffLabel } from './one-off-pod.ts';
+import { runVolumesOf } from './run-volumes.ts';
+import type { VolumeFacts } from './run-volumes.ts';
 
 export interface RunSettings {
   readonly name: string;
   readonly namespace: string;
   /** The value of the service's label. */
   readonly service: string;
-  /** The claims of unnamed volumes. As in Compose, a new container doesn't share those of the service. */
-  readonly privateClaims: readonly string[];
-  /** Where it has unnamed volumes. One may be a claim that it took over from an earlier version of the file. */
-  readonly unnamedTargets: readonly string[];
+  readonly storage: Omit<VolumeFacts, 'isSeeded'>;
   /** The Job that would fill the service's new volumes with the image's files. */
   readonly seed?: Manifest | undefined;
   /** The service's image as the user's Docker names it. */
@@ -51,17 +49,7 @@ export async function runPodOf(workload: unknown, settings: RunSettings): Promis
     ),
   );
   const seeding = listAt(settings.seed, containersPath);
-  const volumes = listAt(spec, 'volumes').flatMap((each) => {
-    if (!settings.privateClaims.includes(textAt(each, 'persistentVolumeClaim.claimName'))) return each;
-    return seeding.length > 0 ? { name: textAt(each, 'name'), emptyDir: {} } : [];
-  });
-  const volumeMounts = listAt(own, 'volumeMounts').filter((mount) =>
-    volumes.some(
-      (each) =>
-        textAt(each, 'name') === textAt(mount, 'name') &&
-        !(at(each, 'persistentVolumeClaim') && settings.unnamedTargets.includes(textAt(mount, 'mountPath'))),
-    ),
-  );
+  const { volumes, volumeMounts } = runVolumesOf(workload, { ...settings.storage, isSeeded: seeding.length > 0 });
   let command = entrypoint?.map(literal) ?? (own['command'] as string[] | undefined),
     args =
       settings.command.length > 0 || entrypoint ? settings.command.map(literal) : (own['args'] as string[] | undefined);
@@ -117,9 +105,6 @@ export async function runPodOf(workload: unknown, settings: RunSettings): Promis
     },
   };
 }
-
-export const isPrivate = ({ metadata }: ObjectInput): boolean =>
-  metadata.annotations?.[sourceAnnotation]?.startsWith('anonymous:') === true;
 
 export const guestCannotRun = (service: string): string =>
   `${service} uses another service's network, which a new container can't join; use \`shoal compose exec ${service}\``;

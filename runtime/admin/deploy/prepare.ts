@@ -14,7 +14,7 @@ import { settleClass } from './storage-class.ts';
 import type { ClassChoice } from './storage-class.ts';
 import { askCluster, surroundingsOf } from './surroundings.ts';
 import type { ClusterFacts } from './surroundings.ts';
-import { objectName } from './translate/context.ts';
+import { liveWorkloadOf, objectName } from './translate/context.ts';
 import type { Surroundings } from './translate/context.ts';
 import { claimsNamedBy, notesOf } from './translate/deployed.ts';
 import { accountsNeeded } from './translate/security.ts';
@@ -70,14 +70,14 @@ export async function lookAround(
 ): Promise<Pick<Prepared, 'facts' | 'readImage' | 'warnings' | 'choices'> & { surroundings: Surroundings }> {
   const draft = given ?? (await draftOf(client, request));
   const { images, ...rest } = await resolveImages(client, request, draft.facts, draft.plan);
-  const live = (service: string): unknown =>
-    draft.surroundings.workloads?.find(({ metadata }) => metadata.name === objectName(service));
   const surroundings: Surroundings = {
     ...draft.surroundings,
     imageOf: (service) => images.get(service)?.image ?? draft.surroundings.imageOf(service),
     configOf: (service) => {
       const found = images.get(service);
-      return found === undefined || found.problem !== undefined ? notesOf(live(service))?.config : found.config;
+      return found === undefined || found.problem !== undefined
+        ? notesOf(liveWorkloadOf(draft.surroundings, service))?.config
+        : found.config;
     },
     isDraft:
       request.push === undefined &&

@@ -1,23 +1,40 @@
 // Gives each service an image that the nodes can get, pinned by its digest, with its configuration.
+// It builds, then pins, then reads. This file asks and acts; `image-decisions.ts` and `images.ts` decide.
 
+import { messageOf } from '../../../cluster/error-message.ts';
 import { levelSupports } from '../../../cluster/features.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
+import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { Client } from '../../../sdk/client.ts';
-import { afterPull, merged, repositoryOf } from './choices.ts';
+import { merged, repositoryOf } from './choices.ts';
 import type { Choices } from './choices.ts';
 import { withAllProfiles } from './compose.ts';
 import { lastDeployed, readHistory } from './history.ts';
 import { createImageReader } from './image-configs.ts';
 import type { ImageReader, ReadImage } from './image-configs.ts';
+import {
+  buildActionOf,
+  buildsEverything,
+  choicesForTag,
+  digestOf,
+  findingOf,
+  hasTag,
+  warning,
+} from './image-decisions.ts';
+import type { Finding } from './image-decisions.ts';
+import { createImagePusher, unknownDigest } from './image-pusher.ts';
+import type { ImagePusher } from './image-pusher.ts';
 import { foreignPlatform, hasMovingTag, imageNameOf, knownImagesOf, pin, storedImagesFor } from './images.ts';
+import type { ImageSources } from './images.ts';
 import { workloadsIn } from './installed.ts';
-import { inspectLocal, isInRegistry, withLocalCopy } from './local-images.ts';
+import { inspectLocal, isInRegistry } from './local-images.ts';
+import { once } from './once.ts';
 import { refuse } from './request.ts';
 import type { Request } from './request.ts';
 import type { ClusterFacts } from './surroundings.ts';
 import { objectName } from './translate/context.ts';
+import type { Manifest } from './translate/context.ts';
 import { containerIn, imageIn, notesOf, viewsOf } from './translate/deployed.ts';
-import type { Project } from './translate/project.ts';
 import { accountsNeeded } from './translate/security.ts';
 import type { Plan } from './translate/translate.ts';
 import { runsIn } from './translate/workload.ts';
@@ -31,8 +48,33 @@ export interface ResolvedImages {
   readonly warnings: readonly string[];
 }
 
-/** Stands for the digest of an image that a dry run doesn't push. */
-const unknownDigest = `sha256:${'0'.repeat(64)}`;
+/** What the steps of one resolution share. They add to `choices` and `findings`. */
+interface Resolution {
+  readonly client: Client;
+  readonly request: Request;
+  readonly facts: ClusterFacts;
+  readonly isDryRun: boolean;
+  /** A workload for each service that is in the cluster. */
+  readonly live: readonly KubeObject[];
+  /** Those, and then the workloads of the last deployment. */
+  readonly recorded: readonly unknown[];
+  readonly remembered: Choices;
+  readonly sources: Omit<ImageSources, 'running'>;
+  readonly pusher: ImagePusher;
+  readonly readImage: ImageReader;
+  isStored(digest: string): boolean;
+  readonly choices: Choices[];
+  readonly findings: Finding[];
+}
+
+/** A service whose image is about to be read. */
+interface PinnedService {
+  readonly name: string;
+  readonly image: string;
+  /** Undefined if the draft has none for it. */
+  readonly workload: Manifest | undefined;
+  readonly isBuildable: boolean;
+}
 
 /** `draft` says where each service may run. */
 export async function resolveImages(
@@ -41,180 +83,209 @@ export async function resolveImages(
   facts: ClusterFacts,
   draft: Plan,
 ): Promise<ResolvedImages> {
-  const { compose, project, namespace, services, readAccounts, pull = false, timeoutMs, step } = request;
-  const isReal = request.push !== undefined,
-    nodesCanPin = levelSupports(facts.level, 'compose-pods');
-  const stored = await storedImagesFor(client, namespace),
-    live = workloadsIn(facts.installed).flatMap(viewsOf);
-  const isStored = (digest?: string): boolean =>
-    stored.some((each) => each.digest === digest && each.copies.length > 0);
-  // The store drops a pushed image once no workload names it.
-  const earlier = lastDeployed(await readHistory(client, namespace))
-    .flatMap(({ workload }) => viewsOf(workload))
-    .filter((each) => notesOf(each)?.config?.id === undefined || isStored(imageIn(each).split('@')[1]));
-  const remembered = merged(facts.choices, request.choices ?? {}),
-    knownTo = (name: string): string[] => knownImagesOf(objectName(name), remembered, [...live, ...earlier]);
-  const readImage = createImageReader(client, facts, { pull, mustPull: isReal, timeoutMs, step });
-  const warnings = new Set<string>(),
-    refusals: string[] = [],
-    pushed = new Map<string, ReadImage>();
-  let choices: Choices = {};
+  const resolution = await begin(client, request, facts);
+  const buildable = await buildableServices(resolution);
+  const builtTags = await buildImages(resolution, buildable);
 
-  /** `source` is the name that `tag` has in the user's Docker. Returns the digest. */
-  const push = once(async (source: string, tag: string = source): Promise<string> => {
-    const local = await inspectLocal(source);
-    // An administrator's push and a colleague's give one image two digests, which is no reason for a restart.
-    const running = imageIn(live.find((each) => local !== null && notesOf(each)?.config?.id === local.id)).split(
-      '@',
-    )[1];
-    const digest = (isStored(running) ? running : ((await request.push?.(source)) ?? running)) ?? unknownDigest;
-    const { platforms = [] } = (await storedImagesFor(client, namespace)).find((each) => each.digest === digest) ?? {};
-    const [architecture, other] = new Set(platforms.flatMap((each) => /^linux\/(amd64|arm64)/.exec(each)?.[1] ?? []));
-    const image = `${tag}@${digest}`;
-    pushed.set(
-      image,
-      local === null
-        ? { image, problem: 'it has not been built yet' }
-        : { image, config: { ...local.config, id: local.id, architecture: other ? undefined : architecture } },
-    );
-    return digest;
-  });
-  const pushInstead = once((pinned: string) =>
-    withLocalCopy(pinned, async (source) => {
-      const [tag = ''] = pinned.split('@');
-      step(`no node could pull ${tag}, so it is copied from this computer`);
-      return pushed.get(`${tag}@${await push(source, tag)}`);
-    }),
+  const services: PinnedService[] = [];
+  for (const name of request.services) {
+    const image = await pinImage(resolution, name, builtTags);
+    const workload = draft.units.find((unit) => runsIn(unit, objectName(name)))?.workload;
+    services.push({ name, image, workload, isBuildable: buildable.includes(name) });
+  }
+  const images = await Promise.all(
+    services.map(async (service) => [service.name, await read(resolution, service)] as const),
   );
+
+  const { refusal: refusals = [], warning: warnings = [] } = Object.groupBy(
+    resolution.findings,
+    ({ severity }) => severity,
+  );
+  refuse(refusals.map(({ text }) => text));
+  return {
+    images: new Map(images),
+    readImage: resolution.readImage,
+    choices: resolution.choices.reduce(merged, {}),
+    warnings: [...new Set(warnings.map(({ text }) => text))],
+  };
+}
+
+async function begin(client: Client, request: Request, facts: ClusterFacts): Promise<Resolution> {
+  const { compose, namespace, pull = false, timeoutMs, step } = request;
+  const isDryRun = request.push === undefined;
+  const stored = await storedImagesFor(client, namespace);
+  const isStored = (digest: string): boolean => stored.some((each) => each.digest === digest && each.copies.length > 0);
+
+  const live = workloadsIn(facts.installed).flatMap(viewsOf);
+  const earlier = lastDeployed(await readHistory(client, namespace)).flatMap(({ workload }) => viewsOf(workload));
+  // The store drops a pushed image once no workload names it.
+  const isDropped = (workload: Manifest): boolean =>
+    notesOf(workload)?.config?.id !== undefined && !isStored(digestOf(imageIn(workload)));
+  const recorded = [...live, ...earlier.filter((workload) => !isDropped(workload))];
+
+  const remembered = merged(facts.choices, request.choices ?? {});
+  const pusher = createImagePusher(client, request, live, isStored);
+  const readImage = createImageReader(client, facts, { pull, mustPull: !isDryRun, timeoutMs, step });
+  const findings: Finding[] = [];
   const sources = {
     stored,
     pull,
-    nodesCanPin,
-    push,
+    nodesCanPin: levelSupports(facts.level, 'compose-pods'),
+    push: pusher.push,
     superseded: remembered.superseded,
     local: once((image: string) => inspectLocal(image)),
     isInRegistry: once(isInRegistry),
     registryDigest: once(compose.digestOf),
-    warn: (text: string) => void warnings.add(text),
+    warn: (text: string) => void findings.push(warning(text)),
   };
+  return {
+    client,
+    request,
+    facts,
+    isDryRun,
+    live,
+    recorded,
+    remembered,
+    sources,
+    pusher,
+    readImage,
+    isStored,
+    choices: [],
+    findings,
+  };
+}
 
-  /** Whether a service that isn't being deployed has this tag, and no image of its own for it yet. */
-  function isWaitingFor(tag: string, name: string, all: Project): boolean {
-    const workloads = [...live, ...earlier].filter((each) => textAt(containerIn(each), 'name') === objectName(name));
-    const own = [remembered.images?.[objectName(name)] ?? '', ...workloads.map(imageIn)];
-    return (
-      all.services[name]?.image === tag && !services.includes(name) && !own.some((each) => each.startsWith(`${tag}@`))
-    );
-  }
+const knownImages = ({ remembered, recorded }: Resolution, service: string): string[] =>
+  knownImagesOf(objectName(service), remembered, recorded);
 
-  async function read(name: string, image: string): Promise<ReadImage> {
-    const service = project.services[name] ?? {},
-      key = `services.${name}.image`;
-    const workload = draft.units.find((unit) => runsIn(unit, objectName(name)))?.workload;
-    if (workload === undefined) return { image };
-    let found = pushed.get(image) ?? (await readImage(image, workload));
-    // A registry that is down doesn't stop a deployment that keeps the image.
-    const isNew = isReal && nodesCanPin && !live.some((each) => imageIn(each) === image);
-    if (!pushed.has(image) && found.image.includes('@') && hasMovingTag(imageNameOf(project, name))) {
-      const [all, local] = [await withAllProfiles(compose, project), await sources.local(imageNameOf(project, name))];
-      if (pull || service.pull_policy === 'always')
-        choices = merged(choices, afterPull(all.services, found.image, local?.id));
-      else if (isNew && !isStored(found.image.split('@')[1])) {
-        // No workload will record it for these, and in Docker the tag would keep this meaning for them.
-        const idle = Object.keys(all.services).filter((each) =>
-          each === name ? name === request.oneOff : isWaitingFor(imageNameOf(project, name), each, all),
-        );
-        choices = merged(choices, { images: Object.fromEntries(idle.map((each) => [objectName(each), found.image])) });
-      }
-    }
-    if (found.problem !== undefined && isNew) found = (await pushInstead(image)) ?? found;
-    if (found.problem !== undefined && isNew) refusals.push(`${key}: ${found.problem}`);
-    else if (found.problem !== undefined)
-      warnings.add(`${key}: its volumes and health check are not checked: ${found.problem}`);
-    else if (buildable.includes(name) && !isReal)
-      warnings.add(`services.${name}.build: a dry run builds nothing, so this plan is for the last build`);
-    else if (found.config !== undefined && !found.image.includes('@'))
-      warnings.add(`${key}: it has no digest, so a rollback may not bring it back`);
+/** Whether the cluster knows a digest for the service's tag. */
+function knowsTag(resolution: Resolution, service: string): boolean {
+  const tag = imageNameOf(resolution.request.project, service);
+  return knownImages(resolution, service).some((image) => hasTag(image, tag));
+}
 
-    const wanted = accountsNeeded(service, found.config?.user);
-    if (
-      found.config === undefined ||
-      wanted.length === 0 ||
-      !readAccounts ||
-      !nodesCanPin ||
-      image.endsWith(unknownDigest)
-    )
-      return found;
-    const accounts =
-      live
-        .map((each) => (imageIn(each) === found.image && notesOf(each)?.config?.accounts) || {})
-        .find((noted) => wanted.every((each) => each in noted)) ??
-      (await readAccounts(facts.trialNamespace, { ...found, workload }, wanted).catch((error: Error) => {
-        if (isReal) refusals.push(`${key}: can't read its users: ${error.message}`);
-        else warnings.add(`${key}: its users are not checked: ${error.message}`);
-      }));
-    return accounts ? { ...found, config: { ...found.config, accounts } } : found;
-  }
-
-  /** Many applications' files have `build` for their developers, and everyone else runs the published image. */
-  async function isPublished(name: string): Promise<boolean> {
-    const image = imageNameOf(project, name);
-    if (!remembered.published?.[repositoryOf(image)]) return false;
-    if (request.build === 'always' || project.services[name]?.pull_policy === 'build') return false;
-    if (knownTo(name).some((each) => each.startsWith(`${image}@`))) return true;
-    return sources.registryDigest(image).then(Boolean, () => false);
-  }
-
+async function buildableServices(resolution: Resolution): Promise<string[]> {
+  const { services, project } = resolution.request;
   const buildable: string[] = [];
-  for (const name of services.filter((each) => project.services[each]?.build !== undefined)) {
-    if (await isPublished(name))
-      warnings.add(
-        `services.${name}.build: not built, since its image was pulled; \`shoal compose up --build\` builds it`,
-      );
-    else buildable.push(name);
-  }
-  const built = await buildImages(client, { ...request, services: buildable }, knownTo),
-    pinned = new Map<string, string>();
-  for (const image of built) choices = merged(choices, { published: { [repositoryOf(image)]: undefined } });
   for (const name of services) {
-    const image = imageNameOf(project, name),
-      { build: _own, ...service } = project.services[name] ?? {};
-    pinned.set(
-      name,
-      await pin(image, built.has(image) ? { build: {} } : service, { ...sources, running: knownTo(name) }),
-    );
+    if (project.services[name]?.build === undefined) continue;
+    if (await usesPublishedImage(resolution, name)) {
+      const text = `services.${name}.build: not built, since its image was pulled; \`shoal compose up --build\` builds it`;
+      resolution.findings.push(warning(text));
+    } else buildable.push(name);
   }
-  const images = await Promise.all([...pinned].map(async ([name, image]) => [name, await read(name, image)] as const));
-  refuse(refusals);
-  return { images: new Map(images), readImage, choices, warnings: [...warnings] };
+  return buildable;
 }
 
-/** Returns the names of the images that come from a build on this computer. A service without `build` may use one too. */
-async function buildImages(
-  client: Client,
-  request: Request,
-  knownTo: (service: string) => string[],
-): Promise<Set<string>> {
-  const { compose, project, services, build = true, pull = false } = request;
-  const images = new Set<string>(),
-    due: string[] = [],
-    buildsAll = build === true || build === 'always';
-  for (const name of services) {
-    const image = imageNameOf(project, name),
-      isMissing = !buildsAll && (await inspectLocal(image)) === null;
-    if (isMissing && knownTo(name).some((each) => each.startsWith(`${image}@`))) continue;
-    images.add(image);
-    if (buildsAll || (build === 'missing' && isMissing)) due.push(name);
-  }
-  if (due.length > 0 && request.push !== undefined)
-    await compose.build(due, { platform: await foreignPlatform(client), pull });
-  return images;
+/** Many applications' files have `build` for their developers, and everyone else runs the published image. */
+async function usesPublishedImage(resolution: Resolution, service: string): Promise<boolean> {
+  const { request, remembered, sources } = resolution;
+  const tag = imageNameOf(request.project, service);
+  const wasPulled = remembered.published?.[repositoryOf(tag)] === true;
+  const mustBuild = request.build === 'always' || request.project.services[service]?.pull_policy === 'build';
+  if (!wasPulled || mustBuild) return false;
+  if (knowsTag(resolution, service)) return true;
+  return sources.registryDigest(tag).then(Boolean, () => false);
 }
 
-/** Services that share an image share the answers about it. */
-function once<Rest extends unknown[], T>(
-  ask: (image: string, ...rest: Rest) => T,
-): (image: string, ...rest: Rest) => T {
-  const answers = new Map<string, T>();
-  return (image, ...rest) => (answers.has(image) ? answers : answers.set(image, ask(image, ...rest))).get(image) as T;
+/** Returns the tags whose images come from a build on this computer. A service without `build` may use one too. */
+async function buildImages(resolution: Resolution, services: readonly string[]): Promise<Set<string>> {
+  const { compose, project, build = true, pull = false } = resolution.request;
+  const tags = new Set<string>();
+  const due: string[] = [];
+  for (const name of services) {
+    const tag = imageNameOf(project, name);
+    // Docker is asked only if its answer matters.
+    const isLocal = !buildsEverything(build) && (await inspectLocal(tag)) !== null;
+    const action = buildActionOf({ build, isLocal, isKnown: knowsTag(resolution, name) });
+    if (action !== 'keep') tags.add(tag);
+    if (action === 'build') due.push(name);
+  }
+  if (due.length > 0 && !resolution.isDryRun)
+    await compose.build(due, { platform: await foreignPlatform(resolution.client), pull });
+  for (const tag of tags) resolution.choices.push({ published: { [repositoryOf(tag)]: undefined } });
+  return tags;
+}
+
+function pinImage(resolution: Resolution, name: string, builtTags: ReadonlySet<string>): Promise<string> {
+  const { project } = resolution.request;
+  const tag = imageNameOf(project, name);
+  const { build: _build, ...withoutBuild } = project.services[name] ?? {};
+  const service = builtTags.has(tag) ? { build: {} } : withoutBuild;
+  return pin(tag, service, { ...resolution.sources, running: knownImages(resolution, name) });
+}
+
+async function read(resolution: Resolution, service: PinnedService): Promise<ReadImage> {
+  const { isDryRun, live, sources, pusher } = resolution;
+  const { name, image, workload } = service;
+  if (workload === undefined) return { image };
+  const isRunning = live.some((each) => imageIn(each) === image);
+  const isNew = !isDryRun && sources.nodesCanPin === true && !isRunning;
+
+  let found = pusher.pushed.get(image);
+  if (found === undefined) {
+    found = await resolution.readImage(image, workload);
+    await rememberTag(resolution, name, found.image, isNew);
+  }
+  if (found.problem !== undefined && isNew) found = (await pusher.pushInstead(image)) ?? found;
+
+  const finding = findingOf({ service: name, found, isNew, skipsBuild: isDryRun && service.isBuildable });
+  if (finding !== null) resolution.findings.push(finding);
+  const isUnpushed = image.endsWith(unknownDigest);
+  return isUnpushed ? found : withAccounts(resolution, service, found);
+}
+
+async function rememberTag(resolution: Resolution, service: string, pinned: string, isNew: boolean): Promise<void> {
+  const { request, sources, recorded, remembered } = resolution;
+  const tag = imageNameOf(request.project, service);
+  if (digestOf(pinned) === '' || !hasMovingTag(tag)) return;
+  function ownImagesOf(name: string): string[] {
+    const workloads = recorded.filter((each) => textAt(containerIn(each), 'name') === objectName(name));
+    return [remembered.images?.[objectName(name)] ?? '', ...workloads.map(imageIn)];
+  }
+  const { services } = await withAllProfiles(request.compose, request.project);
+  const local = await sources.local(tag);
+  const isPulled = sources.pull || request.project.services[service]?.pull_policy === 'always';
+  const isNewFromRegistry = isNew && !resolution.isStored(digestOf(pinned));
+  resolution.choices.push(
+    choicesForTag({
+      service,
+      tag,
+      pinned,
+      isPulled,
+      isNewFromRegistry,
+      localId: local?.id,
+      services,
+      request,
+      ownImagesOf,
+    }),
+  );
+}
+
+/** Adds the numbers of the users and groups that the service names, from a running workload or else from the image. */
+async function withAccounts(
+  resolution: Resolution,
+  { name, workload }: PinnedService,
+  found: ReadImage,
+): Promise<ReadImage> {
+  const { request, facts, live, sources } = resolution;
+  const { config } = found;
+  const wanted = accountsNeeded(request.project.services[name] ?? {}, config?.user);
+  if (config === undefined || wanted.length === 0) return found;
+  if (request.readAccounts === undefined || sources.nodesCanPin !== true) return found;
+
+  const noted = live
+    .filter((each) => imageIn(each) === found.image)
+    .map((each) => notesOf(each)?.config?.accounts ?? {})
+    .find((accounts) => wanted.every((account) => account in accounts));
+  try {
+    const accounts = noted ?? (await request.readAccounts(facts.trialNamespace, { ...found, workload }, wanted));
+    return { ...found, config: { ...config, accounts } };
+  } catch (error) {
+    const key = `services.${name}.image`;
+    if (resolution.isDryRun)
+      resolution.findings.push(warning(`${key}: its users are not checked: ${messageOf(error)}`));
+    else resolution.findings.push({ severity: 'refusal', text: `${key}: can't read its users: ${messageOf(error)}` });
+    return found;
+  }
 }

@@ -17,8 +17,7 @@ import {
 } from '../../admin/compose/project.ts';
 import type { LiveProject, ProjectFlags } from '../../admin/compose/project.ts';
 import { parseRunMount, withRunMounts } from '../../admin/compose/run-mounts.ts';
-import { unnamedTargetsOf } from '../../admin/deploy/translate/volumes.ts';
-import { guestCannotRun, isPrivate, runPodOf } from '../../admin/compose/run-pod.ts';
+import { guestCannotRun, runPodOf } from '../../admin/compose/run-pod.ts';
 import { readAccounts } from '../../admin/compose/image-accounts.ts';
 import { kinds, serviceOf } from '../../admin/deploy/installed.ts';
 import { mayRun } from '../../admin/deploy/stop.ts';
@@ -75,8 +74,7 @@ export async function run(name: string, command: readonly string[], flags: RunFl
   const { items: claims } = await client.list(kinds.claim, { namespace });
   const plain = await runPodOf(workload, {
     service: label,
-    privateClaims: [...claims, ...planned].filter(isPrivate).map(({ metadata }) => metadata.name),
-    unnamedTargets: unnamedTargetsOf(project.file?.services[name], workload),
+    storage: { service: project.file?.services[name], claims: [...claims, ...planned] },
     seed: unit?.seed?.job,
     name: `${label}-run-${randomUUID().slice(0, 8)}`,
     namespace,

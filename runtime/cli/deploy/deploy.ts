@@ -5,7 +5,8 @@ import { stringify } from 'yaml';
 import { createClient } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { readAccounts } from '../../admin/compose/image-accounts.ts';
-import { guestCannotRun, isPrivate } from '../../admin/compose/run-pod.ts';
+import { guestCannotRun } from '../../admin/compose/run-pod.ts';
+import { isUnnamedClaim } from '../../admin/compose/run-volumes.ts';
 import { openCompose } from '../../admin/deploy/compose.ts';
 import type { Compose, ComposeFlags } from '../../admin/deploy/compose.ts';
 import { exportOf } from '../../admin/deploy/exports.ts';
@@ -90,7 +91,7 @@ export function prepareRun(
         plan.units.filter(({ name }) => name !== unit.name),
       );
       const isNeeded = (claim: Manifest): boolean =>
-        needed.claims.includes(claim) || (!isPrivate(claim) && findIn(facts.installed, claim) === undefined);
+        needed.claims.includes(claim) || (!isUnnamedClaim(claim) && findIn(facts.installed, claim) === undefined);
       await releaseIt({ ...needed, claims: plan.claims.filter(isNeeded) });
       for (const secret of unit.secrets) await write(client, secret);
       return { unit: needsSeed(unit, facts.installed) ? unit : { ...unit, seed: undefined }, claims: plan.claims };

@@ -144,3 +144,9 @@ export function metadataOf({ project, name }: ServiceContext, suffix = ''): Mani
 /** For optional fields: undefined, which leaves the field out, unless the list or map has something in it. */
 export const unlessEmpty = <T extends object>(value: T | null | undefined): T | undefined =>
   Object.values(value ?? {}).some((each) => each !== undefined) ? (value ?? undefined) : undefined;
+
+/** The service's workload in the cluster, if it has one. */
+export const liveWorkloadOf = (
+  { workloads }: Pick<Surroundings, 'workloads'>,
+  service: string,
+): KubeObject | Manifest | undefined => workloads?.find(({ metadata }) => metadata.name === objectName(service));

@@ -3,7 +3,7 @@
 
 import { posix, resolve } from 'node:path';
 import { listAt, numberAt, textAt } from '../../../../cluster/objects/fields.ts';
-import { hashOf, metadataOf, objectName, unlessEmpty } from './context.ts';
+import { hashOf, liveWorkloadOf, metadataOf, unlessEmpty } from './context.ts';
 import type { LocalFile, Manifest, ServiceContext } from './context.ts';
 import { mountTargetsOf, volumesPath } from './deployed.ts';
 import type { Notes } from './deployed.ts';
@@ -98,7 +98,7 @@ export function filesOf(context: ServiceContext): Mounted {
 
 /** Release 0.5.0 added no mount points. Where the engine has done without them, they are not worth a restart. */
 function runsWith({ name, surroundings }: ServiceContext, { objects }: Mounted, targets: readonly string[]): boolean {
-  const live = surroundings.workloads?.find(({ metadata }) => metadata.name === objectName(name));
+  const live = liveWorkloadOf(surroundings, name);
   return (
     !surroundings.renews &&
     targets.every((each) => mountTargetsOf(live).map(cleanPath).includes(each)) &&

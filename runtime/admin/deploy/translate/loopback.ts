@@ -1,7 +1,7 @@
 // Ports on 127.0.0.1. They are published only for a service on the host's network, such as a proxy in front of the others.
 
 import { at, listAt } from '../../../../cluster/objects/fields.ts';
-import { objectName } from './context.ts';
+import { liveWorkloadOf, objectName } from './context.ts';
 import type { ServiceContext } from './context.ts';
 import { containerIn } from './deployed.ts';
 import { nodeOf } from './placement.ts';
@@ -15,7 +15,7 @@ export interface HostPort {
 
 export function loopbackPortsOf(context: ServiceContext): HostPort[] {
   const { name, project, service, surroundings } = context;
-  const live = surroundings.workloads?.find(({ metadata }) => metadata.name === objectName(name)),
+  const live = liveWorkloadOf(surroundings, name),
     hasThem = listAt(containerIn(live), 'ports').some((each) => at(each, 'hostPort'));
   // A service of another profile may still be running.
   const services = { ...project.services, ...(hasThem && surroundings.otherServices) };

@@ -1,7 +1,7 @@
 // A service's user and privileges as a container's security context.
 
 import { at } from '../../../../cluster/objects/fields.ts';
-import { objectName, unlessEmpty } from './context.ts';
+import { liveWorkloadOf, unlessEmpty } from './context.ts';
 import type { ServiceContext } from './context.ts';
 import { containerIn } from './deployed.ts';
 import type { KnownConfig } from './deployed.ts';
@@ -68,8 +68,8 @@ export function securityContextOf(context: ServiceContext): object | undefined {
  * instead, and that is not worth a restart.
  */
 function namelessUserOf(context: ServiceContext): 0 | undefined {
-  const { workloads, renews, configOf } = context.surroundings;
-  const live = workloads?.find(({ metadata }) => metadata.name === objectName(context.name));
+  const { renews, configOf } = context.surroundings;
+  const live = liveWorkloadOf(context.surroundings, context.name);
   if (live === undefined || renews || at(containerIn(live), 'securityContext.runAsUser') !== undefined) return 0;
   if (!/^(0|root|)(:|$)/.test(configOf?.(context.name)?.user ?? ''))
     context.warn('user', "an empty name means root, but the service keeps the image's user until --force-recreate");

@@ -4,7 +4,7 @@ import { textAt } from '../../../../cluster/objects/fields.ts';
 import { replicatedClassName } from '../../../../cluster/objects/kinds/replicated-class.ts';
 import { claimName } from './claims.ts';
 import { containerOf, drainSeconds, lifecycleOf, readinessOf, stopSignalOf } from './container.ts';
-import { hashOf, mayUse, metadataOf, objectName, selectorOf, unlessEmpty } from './context.ts';
+import { hashOf, liveWorkloadOf, mayUse, metadataOf, objectName, selectorOf, unlessEmpty } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 import { loopbackPortsOf, withHostPorts } from './loopback.ts';
 import { isNamed, mountsOf } from './mounts.ts';
@@ -52,7 +52,7 @@ const retriesDefault = 3;
 
 export function unitsOf(context: ServiceContext, claims: readonly Manifest[]): Unit[] {
   const { ownVolumes = [], volumes = [], deploy, scale } = context.service;
-  const before = context.surroundings.workloads?.find(({ metadata }) => metadata.name === objectName(context.name));
+  const before = liveWorkloadOf(context.surroundings, context.name);
   // Without a number in the file, one that was set by hand stays.
   const replicas = deploy?.replicas ?? scale ?? (notesOf(before)?.replicasAreFromFile && 1);
   if (ownVolumes.length === 0) return [unitOf(context, claims, { index: 0, replicas, isAlone: (replicas ?? 1) <= 1 })];

@@ -9,7 +9,7 @@ import * as assert from 'uvu/assert';
 import { afterPull, merged } from '../../../../../runtime/admin/deploy/choices.ts';
 import { knownImagesOf, pin } from '../../../../../runtime/admin/deploy/images.ts';
 import { findIn } from '../../../../../runtime/admin/deploy/installed.ts';
-import { withIncidentalsOf } from '../../../../../runtime/admin/deploy/kept-pods.ts';
+import { withIncidentalsOf } from '../../../../../runtime/admin/deploy/incidentals.ts';
 import { overlaps } from '../../../../../runtime/admin/deploy/nested-claims.ts';
 import { surroundingsOf } from '../../../../../runtime/admin/deploy/surroundings.ts';
 import { copyTargetsOf, dataMountsOf } from '../../../../../runtime/admin/deploy/translate/deployed.ts';

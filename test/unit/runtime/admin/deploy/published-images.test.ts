@@ -1,7 +1,8 @@
-// When a service with both `image` and `build` is built.
+// When a service with both `image` and `build` is built, and which image a service of another profile gets later.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { imageInspectedReason } from '../../../../../cluster/objects/records/compose-annotations.ts';
 import { resolveImages } from '../../../../../runtime/admin/deploy/resolve-images.ts';
 
 const [published, built] = ['a', 'b'].map((digit) => `sha256:${digit.repeat(64)}`);
@@ -35,6 +36,45 @@ test('it is built if it was never pulled, if the user asks, or if the registry l
   assert.is(await digestFor(service('1'), pulled, 'always'), built);
   assert.is(await digestFor(service('1', { pull_policy: 'build' }), pulled), built);
   assert.is(await digestFor(service('mine'), pulled), built);
+});
+
+/** An empty cluster whose nodes can read any image. */
+function clusterThatReadsImages() {
+  const pods = [];
+  async function create({ metadata: { name } }) {
+    const waiting = { reason: imageInspectedReason, message: JSON.stringify({ config: {} }) };
+    const metadata = { ownerReferences: [{ kind: 'Job', name, controller: true }] };
+    pods.push({ metadata, status: { containerStatuses: [{ state: { waiting } }] } });
+  }
+  const nothing = async () => null;
+  return {
+    create,
+    get: nothing,
+    delete: nothing,
+    list: async () => ({ items: pods }),
+    request: async () => ({ items: [] }),
+  };
+}
+
+test('a service of an inactive profile gets the image that its tag meant when another service was deployed', async () => {
+  const image = 'registry.invalid/chat:1';
+  const services = { app: { image }, tool: { image } };
+  const client = clusterThatReadsImages();
+  function resolve(name, newest, choices) {
+    const compose = {
+      digestOf: async () => newest,
+      allServices: async () => Object.keys(services),
+      read: async () => ({ name: 'chat', services }),
+    };
+    const project = { name: 'chat', services: { [name]: services[name] } };
+    const request = { compose, project, namespace: 'chat', services: [name], push: async () => built, step() {} };
+    const draft = { units: [{ name, workload: { metadata: { name } } }] };
+    const facts = { installed: [], pods: [], choices, level: 6 };
+    return resolveImages(client, request, facts, draft);
+  }
+  const { choices } = await resolve('app', published, {});
+  const { images } = await resolve('tool', `sha256:${'c'.repeat(64)}`, choices);
+  assert.is(images.get('tool').image, `${image}@${published}`);
 });
 
 test.run();

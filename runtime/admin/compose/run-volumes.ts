@@ -1,0 +1,44 @@
+// Decides which of a service's volumes the pod of `shoal compose run` gets. As in Compose, a new container shares the
+// named ones, and none of the unnamed ones.
+
+import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
+import type { ObjectInput } from '../../../sdk/client.ts';
+import { sourceAnnotation } from '../deploy/translate/context.ts';
+import { containerIn, volumesPath } from '../deploy/translate/deployed.ts';
+import type { ComposeService } from '../deploy/translate/project.ts';
+import { unnamedTargetsOf } from '../deploy/translate/volumes.ts';
+
+export interface RunVolumes {
+  readonly volumes: readonly unknown[];
+  readonly volumeMounts: readonly unknown[];
+}
+
+export interface VolumeFacts {
+  /** Undefined without the compose file. */
+  readonly service: ComposeService | undefined;
+  /** The project's claims, and those that it is about to get. */
+  readonly claims: readonly ObjectInput[];
+  /** Whether an init container copies the image's files into new volumes. */
+  readonly isSeeded: boolean;
+}
+
+export function runVolumesOf(workload: unknown, { service, claims, isSeeded }: VolumeFacts): RunVolumes {
+  const unnamedClaims = claims.filter(isUnnamedClaim).map(({ metadata }) => metadata.name);
+  const volumes = listAt(workload, volumesPath).flatMap((volume) => {
+    if (!unnamedClaims.includes(textAt(volume, 'persistentVolumeClaim.claimName'))) return [volume];
+    return isSeeded ? [{ name: textAt(volume, 'name'), emptyDir: {} }] : [];
+  });
+  // An unnamed volume may have taken over a named claim from an earlier version of the file. The claim may still be
+  // mounted by its name elsewhere, so only the mount is left out, and only the file tells which one that is.
+  const unnamedTargets = unnamedTargetsOf(service, workload);
+  const volumeMounts = listAt(containerIn(workload), 'volumeMounts').filter((mount) => {
+    const volume = volumes.find((each) => textAt(each, 'name') === textAt(mount, 'name'));
+    if (volume === undefined) return false;
+    const isClaim = at(volume, 'persistentVolumeClaim') !== undefined;
+    return !isClaim || !unnamedTargets.includes(textAt(mount, 'mountPath'));
+  });
+  return { volumes, volumeMounts };
+}
+
+export const isUnnamedClaim = ({ metadata }: ObjectInput): boolean =>
+  metadata.annotations?.[sourceAnnotation]?.startsWith('anonymous:') === true;

@@ -1,0 +1,108 @@
+// The decisions of `resolve-images.ts`: what is built, what is remembered for later, and what is refused.
+// Which digest a tag means is decided in `images.ts`.
+
+import { afterPull } from './choices.ts';
+import type { Choices } from './choices.ts';
+import type { ReadImage } from './image-configs.ts';
+import type { Request } from './request.ts';
+import { objectName } from './translate/context.ts';
+import type { Project } from './translate/project.ts';
+
+/** Empty for an image that isn't pinned. */
+export const digestOf = (image: string): string => image.split('@')[1] ?? '';
+
+export const hasTag = (pinned: string, tag: string): boolean => pinned.startsWith(`${tag}@`);
+
+export interface BuildFacts {
+  readonly build: NonNullable<Request['build']>;
+  /** The user's Docker has an image with the service's tag. */
+  readonly isLocal: boolean;
+  /** The cluster knows a digest for that tag. */
+  readonly isKnown: boolean;
+}
+
+/**
+ * - `build`: build it, and push the result.
+ * - `push`: push what the user's Docker has.
+ * - `keep`: stay with the digest that the cluster knows.
+ */
+export type BuildAction = 'build' | 'push' | 'keep';
+
+export const buildsEverything = (build: BuildFacts['build']): boolean => build === true || build === 'always';
+
+/** For a service with `build` in its file, unless its published image is used. */
+export function buildActionOf({ build, isLocal, isKnown }: BuildFacts): BuildAction {
+  if (buildsEverything(build)) return 'build';
+  if (isLocal) return 'push';
+  if (isKnown) return 'keep';
+  return build === 'missing' ? 'build' : 'push';
+}
+
+export interface TagFacts {
+  readonly service: string;
+  readonly tag: string;
+  /** `TAG@DIGEST`, as the service is about to get it. */
+  readonly pinned: string;
+  /** The user or the file has asked for the registry's newest image. */
+  readonly isPulled: boolean;
+  /** It is about to run for the first time, and comes from a registry rather than from the cluster's store. */
+  readonly isNewFromRegistry: boolean;
+  /** The ID of the image with this tag in the user's Docker. */
+  readonly localId: string | undefined;
+  /** Those of every profile. */
+  readonly services: Project['services'];
+  readonly request: Pick<Request, 'services' | 'oneOff'>;
+  /** The images that a service runs, last ran, or is remembered to get. */
+  ownImagesOf(service: string): readonly string[];
+}
+
+/** In Docker, a tag means one image for all services. Returns what to remember so that it does here too. */
+export function choicesForTag(facts: TagFacts): Choices {
+  const { services, pinned } = facts;
+  if (facts.isPulled) return afterPull(services, pinned, facts.localId);
+  if (!facts.isNewFromRegistry) return {};
+  const unrecorded = Object.keys(services).filter((name) => lacksRecord(name, facts));
+  return { images: Object.fromEntries(unrecorded.map((name) => [objectName(name), pinned])) };
+}
+
+/** Whether the service has the tag, but no workload that would record the tag's digest. */
+function lacksRecord(name: string, { service, tag, services, request, ownImagesOf }: TagFacts): boolean {
+  if (name === service) return name === request.oneOff;
+  if (services[name]?.image !== tag || request.services.includes(name)) return false;
+  return !ownImagesOf(name).some((image) => hasTag(image, tag));
+}
+
+export interface Finding {
+  readonly severity: 'refusal' | 'warning';
+  readonly text: string;
+}
+
+export interface FindingFacts {
+  readonly service: string;
+  readonly found: ReadImage;
+  /** It is about to run for the first time. */
+  readonly isNew: boolean;
+  /** It would have been built, were this not a dry run. */
+  readonly skipsBuild: boolean;
+}
+
+/** An image that can't be read is refused only if it is new, so that a registry's outage doesn't stop other changes. */
+export function findingOf({ service, found, isNew, skipsBuild }: FindingFacts): Finding | null {
+  const key = `services.${service}.image`;
+  if (found.problem !== undefined && isNew) return { severity: 'refusal', text: `${key}: ${found.problem}` };
+  if (found.problem !== undefined)
+    return warning(`${key}: its volumes and health check are not checked: ${found.problem}`);
+  if (skipsBuild)
+    return warning(`services.${service}.build: a dry run builds nothing, so this plan is for the last build`);
+  if (found.config !== undefined && digestOf(found.image) === '')
+    return warning(`${key}: it has no digest, so a rollback may not bring it back`);
+  return null;
+}
+
+export const warning = (text: string): Finding => ({ severity: 'warning', text });
+
+/** Undefined unless the platforms have exactly one of the architectures that nodes may have. */
+export function soleArchitecture(platforms: readonly string[]): string | undefined {
+  const [only, other] = new Set(platforms.flatMap((platform) => /^linux\/(amd64|arm64)/.exec(platform)?.[1] ?? []));
+  return other === undefined ? only : undefined;
+}
