@@ -19,8 +19,12 @@ export interface ClusterFacts {
   readonly policy?: SchedulingPolicy | undefined;
 }
 
-/** What depends on this node or, without one, on any single node. Data comes first. */
-export function dependenciesOf({ state, members, policy }: ClusterFacts, node?: string): Dependency[] {
+/** What depends on this node or, without one, on any single node. Data comes first. `others` go away with the node. */
+export function dependenciesOf(
+  { state, members, policy }: ClusterFacts,
+  node?: string,
+  others: readonly string[] = [],
+): Dependency[] {
   return [
     ...localDataDependencies(state),
     ...replicaDependencies(state),
@@ -30,7 +34,7 @@ export function dependenciesOf({ state, members, policy }: ClusterFacts, node?: 
     ...pushedImageDependencies(state),
     ...spareImageDependencies(state, node),
     ...addressDependencies(state),
-    ...grantDependencies(state),
+    ...grantDependencies(state, node === undefined ? [] : [node, ...others]),
   ].filter((each) => node === undefined || each.node === node);
 }
 

@@ -17,12 +17,15 @@ import { floatingIpsOf, peerNodes } from '../../../cluster/state/floating-ips.ts
 import { list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 
-export function grantDependencies(state: State): Dependency[] {
+/** A grant that leads only to nodes that are `leaving` together is listed for the first of those. */
+export function grantDependencies(state: State, leaving: readonly string[]): Dependency[] {
   return grantAccounts(state).flatMap((account): Dependency | [] => {
     const { name } = account.metadata;
-    const [node, ...others] = nodesReachedBy(state, account) ?? [];
-    if (node === undefined || others.length > 0) return [];
-    const message = `The kubeconfig of ${name} leads only to ${node}.`;
+    const reached = nodesReachedBy(state, account) ?? [];
+    const [node] = reached;
+    const keepsANode = reached.length > 1 && reached.some((each) => !leaving.includes(each));
+    if (node === undefined || keepsANode) return [];
+    const message = `The kubeconfig of ${name} leads only to ${reached.join(', ')}.`;
     return { node, kind: 'grant', subject: `grant/${name}`, message, fix: renewalAdvice(name), isChosen: false };
   });
 }

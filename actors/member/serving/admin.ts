@@ -18,6 +18,7 @@ import type { Caller } from '../notifier/calls.ts';
 import { serveTestCall } from '../notifier/test-call.ts';
 import { describeCertificates, renewCertificate, rotateCertificates } from './certificates.ts';
 import { rotateTokenKeys } from './rotation.ts';
+import { everyValue } from '../../../cluster/api/model/query.ts';
 import { dependenciesOf } from '../dependencies/dependencies.ts';
 import { givenUpText, leaveRefusal } from '../dependencies/leaving.ts';
 import type { LeaveConsent } from '../dependencies/leaving.ts';
@@ -60,11 +61,17 @@ export interface AdminHooks {
 /** True where the request was one of these. */
 export type Admin = (request: ApiRequest, respond: (response: ApiResponse) => void) => boolean;
 
+/** The other nodes that go away together with the one that is asked about. */
+function companionsIn(query: string): string[] {
+  return everyValue(query, 'with').flatMap((names) => names.split(','));
+}
+
 export function createAdmin(core: Core, hooks: AdminHooks): Admin {
   const { loop } = core.config;
 
-  const dependenciesOn = (node: string): Dependency[] =>
-    dependenciesOf({ state: core.state, members: hooks.status().members, policy: core.config.schedulingPolicy }, node);
+  const dependenciesOn = (node: string, query: string): Dependency[] =>
+    dependenciesOf({ state: core.state, members: hooks.status().members, policy: core.config.schedulingPolicy }, node,
+      companionsIn(query));
 
   /** Null if the request must be decided again, once `write` has committed. */
   function leave(name: string, fresh: boolean, consent: LeaveConsent, write: (op: Op, then?: ApiResponse) => void): ApiResponse | null {
@@ -133,7 +140,7 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
       if (Object.values(consentIn(request.body)).includes(true)) respond(failure(403, 'Forbidden', 'only an administrator may pass --force; run this on a member'));
       else answerLeave(worker, consentIn(null), respond);
     } else if (dependent !== null && (dependent === workerOf(request.user) || request.user.groups.includes('system:masters'))) {
-      hooks.fresh(() => respond(json({ items: dependenciesOn(dependent) }, 200)));
+      hooks.fresh(() => respond(json({ items: dependenciesOn(dependent, request.query) }, 200)));
     } else if (!request.user.groups.includes('system:masters') && !mayObserve(core.state, request)) {
       respond(failure(403, 'Forbidden', `forbidden: User ${JSON.stringify(request.user.name)} cannot `
         + `${request.method.toLowerCase()} path ${JSON.stringify(request.path)}`));

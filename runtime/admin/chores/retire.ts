@@ -1,15 +1,11 @@
 // Plans the removal of nodes: what depends on them is moved or named, their pods move, and then they leave.
 
-import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts';
-import { isReadyNode } from '../../../cluster/objects/conditions.ts';
-import type { Node } from '../../../cluster/objects/types.ts';
 import type { Dependency } from '../../../cluster/protocol/dependencies.ts';
-import { volumeText } from '../../../cluster/state/last-copies.ts';
-import type { VolumeSummary } from '../../../cluster/state/volume-listing.ts';
 import { nullIfMissing } from '../../../sdk/client.ts';
-import { budgetWarnings, drain, predatesDrain } from './drain.ts';
+import { budgetWarnings, drain } from './drain.ts';
+import { decideRetirement } from './retirement.ts';
+import type { RetirementFacts, RetirementFlags, Shrinking } from './retirement.ts';
 import {
-  claimsAmong,
   clause,
   dependenciesOn,
   insist,
@@ -25,9 +21,7 @@ import type { Step } from './steps.ts';
 import { lowerMinimums, moveClaims } from './volumes.ts';
 import { markNode } from './maintenance.ts';
 
-export interface RetireOptions {
-  readonly force?: boolean | undefined;
-  readonly moveClaims?: boolean | undefined;
+export interface RetireOptions extends RetirementFlags {
   readonly lowerMinCopies?: boolean | undefined;
   move(claim: string): Promise<void>;
   /** Takes the node out of the cluster, once its copies have been handed over. */
@@ -47,83 +41,56 @@ export async function planRetirement(
   names: readonly string[],
   options: RetireOptions,
 ): Promise<Retirement> {
-  const nodes = await nodesOf(site);
-  const { members, workers = [] } = await statusOf(site);
-  if (members.every(({ name }) => names.includes(name)))
-    throw new Error(
-      'nothing was changed: the last member cannot leave; to end the cluster, run `shoal uninstall` there',
-    );
-  const isUp = (name: string): boolean =>
-    [...members, ...workers].some((peer) => peer.name === name && peer.liveness === 'alive') &&
-    nodes.some((node) => node.metadata.name === name && isReadyNode(node));
-  const remaining = nodes.filter((node) => isReadyNode(node) && !names.includes(node.metadata.name));
-  const answers = await Promise.all(names.map((name) => dependenciesOn(site, name)));
-  const isForced = options.force === true;
-  const { volumes } = await volumesOf(site);
-  const dependencies = [
-    ...(answers.includes(null) ? await localDataOn(site, names) : answers.flatMap((items) => items ?? [])),
-    ...(isForced ? volumes.flatMap((volume) => lastCopiesAmong(names, volume)) : []),
-  ];
+  const decision = decideRetirement(await factsOf(site, names), options);
+  const { refusal, claimsToMove, lost, drained, stopsPods, shrinking } = decision;
+  if (refusal !== null) throw new Error(refusal);
+  // A drain adds the pods that the user agrees to stop.
+  const warnings = [...decision.warnings];
 
-  const movable = dependencies.filter(
-    ({ kind, node, volume }) =>
-      kind === 'local-data' &&
-      isUp(node) &&
-      (!isForced || options.moveClaims === true) &&
-      volumes.some(({ name, claim }) => name === volume?.name && claim !== null),
-  );
-  const isHandedOver = ({ kind, node }: Dependency): boolean => kind === 'last-copy' && isUp(node) && !isForced;
-  const lost = dependencies.filter((each) => isOnlyCopy(each) && !movable.includes(each) && !isHandedOver(each));
-  if (lost.length > 0 && !isForced)
-    throw new Error(
-      `nothing was changed. ${lost.map(({ node, message, fix }) => (isUp(node) ? `${message} ${fix}`.trim() : message)).join(' ')} To give that data up, pass --force.`,
-    );
-
-  const claims = claimsAmong(movable);
-  const need = `the only copy of ${claims.join(', ')} would leave the cluster, which takes --force`;
-  const drains = (name: string): boolean =>
-    isUp(name) && !isForced && !members.some(predatesDrain) && remaining.some(takesPods);
-  const warnings = dependencies.filter((each) => ['pod', 'address', 'image', 'grant'].includes(each.kind));
-  const budgets = await Promise.all(
-    names.map(async (node) => (drains(node) ? budgetWarnings(site, { node, staying: [] }) : [])),
-  );
-  const removals = names.map((name, index): Step => ({
-    lines: [
-      ...(drains(name) ? [`move the pods and the volumes' copies of ${name} to other nodes`] : []),
-      `remove ${name} permanently${drains(name) ? '' : ', along with its pods'}`,
-      ...lost.filter(({ node }) => node === name).map(({ message }) => `give up data: ${message}`),
-      ...(budgets[index] ?? []),
-      ...warnings.filter(({ node }) => node === name).map(({ message, fix }) => `warning: ${message} ${fix}`),
-    ],
-    async run() {
-      if (drains(name)) return drainAndRemove(site, name, names, warnings, options);
-      if (isForced) await insist(site, () => unplannedLoss(site, name, lost));
+  async function removalOf(name: string): Promise<Step> {
+    const isDrained = drained.includes(name);
+    const isHere = ({ node }: Dependency): boolean => node === name;
+    const actions = isDrained
+      ? [`move the pods and the volumes' copies of ${name} to other nodes`, `remove ${name} permanently`]
+      : [`remove ${name} permanently, along with its pods`];
+    const lines = [
+      ...actions,
+      ...lost.filter(isHere).map(({ message }) => `give up data: ${message}`),
+      ...(isDrained ? await budgetWarnings(site, { node: name, staying: [] }) : []),
+      ...warnings.filter(isHere).map(({ message, fix }) => `warning: ${message} ${fix}`),
+    ];
+    async function run(): Promise<void> {
+      if (isDrained) return drainAndRemove(site, name, names, warnings, options);
+      if (options.force === true) await insist(site, () => unplannedLoss(site, name, lost));
       return options.remove(name);
-    },
-  }));
+    }
+    return { lines, run };
+  }
+
+  const need = `the only copy of ${claimsToMove.join(', ')} would leave the cluster, which takes --force`;
   return {
     steps: [
-      ...moveClaims(claims, options.move, options.moveClaims, need),
-      ...(await shrinkVolumes(site, remaining, claims, options.lowerMinCopies, !isForced && names.some(isUp))),
-      ...removals,
+      ...moveClaims(claimsToMove, options.move, options.moveClaims, need),
+      ...shrinkVolumes(site, shrinking, options.lowerMinCopies),
+      ...(await Promise.all(names.map(removalOf))),
     ],
-    mayStop: (subject) =>
-      isForced ||
-      names.some((name) => isUp(name) && !drains(name)) ||
-      warnings.some(
-        (each) => each.subject === subject || (subject.startsWith('domain/') && ['pod', 'address'].includes(each.kind)),
-      ),
+    mayStop: (subject) => stopsPods || warnings.some((warning) => warnsOf(warning, subject)),
   };
 }
 
-/** The cluster answers for one node at a time, so it doesn't name a volume whose good copies all leave together. */
-function lastCopiesAmong(leaving: readonly string[], volume: VolumeSummary): Dependency[] {
-  const nodes = volume.copies.filter(({ state }) => state === 'InSync').map(({ node }) => node);
-  const [node, other] = nodes;
-  if (node === undefined || other === undefined || !nodes.every((each) => leaving.includes(each))) return [];
-  const subject = volumeText(volume).replace(' ', '/');
-  const message = `The ${volumeText(volume)} has good copies only on ${nodes.join(', ')}.`;
-  return [{ node, kind: 'last-copy', subject, message, fix: '', isChosen: false }];
+/** Nothing says which pods or addresses a domain relies on, so a warning about any of them covers every domain. */
+function warnsOf(warning: Dependency, subject: string): boolean {
+  if (warning.subject === subject) return true;
+  return subject.startsWith('domain/') && (warning.kind === 'pod' || warning.kind === 'address');
+}
+
+async function factsOf(site: Site, leaving: readonly string[]): Promise<RetirementFacts> {
+  const nodes = await nodesOf(site);
+  const status = await statusOf(site);
+  const answers = await Promise.all(leaving.map((node) => dependenciesOn(site, node, leaving)));
+  const isTooOld = answers.includes(null);
+  const dependencies = isTooOld ? await localDataOn(site, leaving) : answers.flatMap((items) => items ?? []);
+  return { leaving, nodes, status, dependencies, storage: await volumesOf(site) };
 }
 
 /** The cluster lets a forced node take anything along, such as a claim that was moved to it after the plan. */
@@ -153,23 +120,10 @@ export async function localDataOn(site: Site, nodes: readonly string[]): Promise
   });
 }
 
-async function shrinkVolumes(
-  site: Site,
-  remaining: readonly Node[],
-  moving: readonly string[],
-  isGiven: boolean | undefined,
-  isNeeded: boolean,
-): Promise<Step[]> {
-  const { volumes, nodes: reports = [] } = await volumesOf(site);
-  const unable = new Set(reports.filter(({ problem }) => problem !== null).map(({ name }) => name));
-  const copies = Math.max(1, remaining.filter(({ metadata }) => !unable.has(metadata.name)).length);
-  const claims = [
-    ...volumes.filter(({ requiredCopies }) => requiredCopies > copies).map(({ claim, name }) => claim ?? name),
-    ...(replicatedLimits.minCopiesDefault > copies ? moving : []),
-  ].join(', ');
-  if (claims === '') return [];
-  const action = `let ${claims} take writes with ${copies === 1 ? 'one copy' : `${copies} copies`}`;
-  const need = isNeeded ? 'the remaining ready nodes would hold too few copies for writes' : undefined;
+function shrinkVolumes(site: Site, { copies, claims, isRequired }: Shrinking, isGiven: boolean | undefined): Step[] {
+  if (claims.length === 0) return [];
+  const action = `let ${claims.join(', ')} take writes with ${copies === 1 ? 'one copy' : `${copies} copies`}`;
+  const need = isRequired ? 'the remaining ready nodes would hold too few copies for writes' : undefined;
   return [
     {
       lines: [`${action}, until \`shoal add\` brings more machines`],

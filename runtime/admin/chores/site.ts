@@ -81,9 +81,15 @@ export async function volumesOf({ api }: Site): Promise<VolumeList> {
   return (await api.request<VolumeList>('GET', volumesPath).catch(nullIfMissing)) ?? { volumes: [], tasks: [] };
 }
 
-/** Null if the member that answers is older than release 0.6.0. */
-export async function dependenciesOn({ api }: Site, node: string): Promise<readonly Dependency[] | null> {
-  const answer = api.request<{ items: Dependency[] }>('GET', `${dependenciesPath}/${encodeURIComponent(node)}`);
+/** Null if the member that answers is older than release 0.6.0. `leaving` names all the nodes that go away with it. */
+export async function dependenciesOn(
+  { api }: Site,
+  node: string,
+  leaving: readonly string[] = [],
+): Promise<readonly Dependency[] | null> {
+  const others = leaving.filter((each) => each !== node);
+  const query = others.length === 0 ? '' : `?${new URLSearchParams({ with: others.join(',') })}`;
+  const answer = api.request<{ items: Dependency[] }>('GET', `${dependenciesPath}/${encodeURIComponent(node)}${query}`);
   return (await answer.catch(nullIfMissing))?.items ?? null;
 }
 

@@ -1,0 +1,130 @@
+// Decides what the removal of some nodes means for their data, their pods and the volumes that remain.
+// `retire.ts` gathers the facts and turns the decision into steps.
+
+import type { PeerStatus } from '../../../actors/peer/status.ts';
+import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts';
+import { isReadyNode } from '../../../cluster/objects/conditions.ts';
+import type { Node } from '../../../cluster/objects/types.ts';
+import type { Dependency } from '../../../cluster/protocol/dependencies.ts';
+import { volumeText } from '../../../cluster/state/last-copies.ts';
+import type { VolumeList, VolumeSummary } from '../../../cluster/state/volume-listing.ts';
+import { predatesDrain } from './drain.ts';
+import { claimsAmong, isOnlyCopy, takesPods } from './site.ts';
+
+export interface RetirementFacts {
+  readonly leaving: readonly string[];
+  readonly nodes: readonly Node[];
+  readonly status: Pick<PeerStatus, 'members' | 'workers'>;
+  readonly storage: Pick<VolumeList, 'volumes' | 'nodes'>;
+  /** What depends on any of the leaving nodes. */
+  readonly dependencies: readonly Dependency[];
+}
+
+export interface RetirementFlags {
+  readonly force?: boolean | undefined;
+  readonly moveClaims?: boolean | undefined;
+}
+
+export interface RetirementDecision {
+  /** Why nothing may be done, or null. */
+  readonly refusal: string | null;
+  /** The local claims to replicate first, as `namespace/name`. */
+  readonly claimsToMove: readonly string[];
+  /** The data that leaves the cluster for good. */
+  readonly lost: readonly Dependency[];
+  /** What may stop working, although no data is lost. */
+  readonly warnings: readonly Dependency[];
+  /** The nodes whose pods move before they leave. The others take their pods along. */
+  readonly drained: readonly string[];
+  /** Whether pods stop without having been moved, so that any application may be affected. */
+  readonly stopsPods: boolean;
+  readonly shrinking: Shrinking;
+}
+
+export interface Shrinking {
+  /** How many copies the remaining nodes can hold. */
+  readonly copies: number;
+  /** The claims that need more copies than that for writes. */
+  readonly claims: readonly string[];
+  /** Whether the cluster would refuse the removal until their minimum is lowered. */
+  readonly isRequired: boolean;
+}
+
+type DataFate = 'moved' | 'handed-over' | 'lost';
+
+const warningKinds: readonly Dependency['kind'][] = ['pod', 'address', 'image', 'grant'];
+
+export function decideRetirement(facts: RetirementFacts, flags: RetirementFlags): RetirementDecision {
+  const { leaving, nodes, status, storage, dependencies } = facts;
+  const isForced = flags.force === true;
+  const remaining = nodes.filter((node) => isReadyNode(node) && !leaving.includes(node.metadata.name));
+  const up = leaving.filter((node) => isUp(facts, node));
+
+  const onlyCopies = dependencies.filter(isOnlyCopy);
+  // Without --force, each node hands its copies over before the next one leaves.
+  if (isForced) onlyCopies.push(...storage.volumes.flatMap((volume) => lastCopiesAmong(leaving, volume)));
+  const { moved = [], lost = [] } = Object.groupBy(onlyCopies, (data) => fateOf(data, facts, flags));
+  const claimsToMove = claimsAmong(moved);
+
+  const canDrain = !isForced && !status.members.some(predatesDrain) && remaining.some(takesPods);
+  return {
+    refusal: refusalOf(facts, isForced ? [] : lost),
+    claimsToMove,
+    lost,
+    warnings: dependencies.filter(({ kind }) => warningKinds.includes(kind)),
+    drained: canDrain ? up : [],
+    stopsPods: isForced || (up.length > 0 && !canDrain),
+    shrinking: { ...shortOfCopies(storage, remaining, claimsToMove), isRequired: !isForced && up.length > 0 },
+  };
+}
+
+function isUp({ status: { members, workers = [] }, nodes }: RetirementFacts, name: string): boolean {
+  const isAlive = [...members, ...workers].some((peer) => peer.name === name && peer.liveness === 'alive');
+  return isAlive && nodes.some((node) => node.metadata.name === name && isReadyNode(node));
+}
+
+/** What becomes of data whose only copy is on a leaving node. */
+function fateOf(data: Dependency, facts: RetirementFacts, { force, moveClaims }: RetirementFlags): DataFate {
+  if (!isUp(facts, data.node)) return 'lost';
+  if (data.kind === 'last-copy') return force === true ? 'lost' : 'handed-over';
+  // Only a claim can be moved: neither a pod's own files, nor a volume that no claim uses.
+  const hasClaim = facts.storage.volumes.some(({ name, claim }) => name === data.volume?.name && claim !== null);
+  if (!hasClaim) return 'lost';
+  return force === true && moveClaims !== true ? 'lost' : 'moved';
+}
+
+function refusalOf(facts: RetirementFacts, lostUnasked: readonly Dependency[]): string | null {
+  if (facts.status.members.every(({ name }) => facts.leaving.includes(name)))
+    return 'nothing was changed: the last member cannot leave; to end the cluster, run `shoal uninstall` there';
+  if (lostUnasked.length === 0) return null;
+  // A fix needs the node, so it is useless while that is down.
+  const sentences = lostUnasked.map(({ node, message, fix }) =>
+    isUp(facts, node) ? `${message} ${fix}`.trim() : message,
+  );
+  return `nothing was changed. ${sentences.join(' ')} To give that data up, pass --force.`;
+}
+
+/** The cluster answers for one node at a time, so it doesn't name a volume whose good copies all leave together. */
+function lastCopiesAmong(leaving: readonly string[], volume: VolumeSummary): Dependency[] {
+  const nodes = volume.copies.filter(({ state }) => state === 'InSync').map(({ node }) => node);
+  const [node, other] = nodes;
+  if (node === undefined || other === undefined || !nodes.every((each) => leaving.includes(each))) return [];
+  const subject = volumeText(volume).replace(' ', '/');
+  const message = `The ${volumeText(volume)} has good copies only on ${nodes.join(', ')}.`;
+  return [{ node, kind: 'last-copy', subject, message, fix: '', isChosen: false }];
+}
+
+function shortOfCopies(
+  { volumes, nodes: reports = [] }: RetirementFacts['storage'],
+  remaining: readonly Node[],
+  claimsToMove: readonly string[],
+): Omit<Shrinking, 'isRequired'> {
+  const unable = new Set(reports.filter(({ problem }) => problem !== null).map(({ name }) => name));
+  const copies = Math.max(1, remaining.filter(({ metadata }) => !unable.has(metadata.name)).length);
+  const claims = volumes
+    .filter(({ requiredCopies }) => requiredCopies > copies)
+    .map(({ claim, name }) => claim ?? name);
+  // A claim that is moved gets the default minimum.
+  if (replicatedLimits.minCopiesDefault > copies) claims.push(...claimsToMove);
+  return { copies, claims };
+}

@@ -1,0 +1,107 @@
+// What the removal of nodes means for their data, their pods and the volumes that remain.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { decideRetirement } from '../../../../runtime/admin/chores/retirement.ts';
+
+const on = (kind, subject, volume) => ({
+  node: 'c',
+  kind,
+  subject,
+  volume: { name: volume },
+  message: 'Here.',
+  fix: 'Fix.',
+});
+const localClaim = on('local-data', 'claim/shop/db', 'local');
+const lastCopy = on('last-copy', 'claim/shop/rows', 'replicated');
+const podFiles = on('local-data', 'deployment/shop/web');
+
+const replicatedOn = (...nodes) => ({
+  name: 'replicated',
+  claim: 'shop/rows',
+  requiredCopies: 2,
+  copies: nodes.map((node) => ({ node, state: 'InSync' })),
+});
+
+/** Of the members a, b and c, node c leaves. */
+function decide({ leaving = ['c'], dead = [], cordoned = [], maxLevel, dependencies = [], volumes = [], ...flags }) {
+  const names = ['a', 'b', 'c'];
+  const nodes = names.map((name) => ({
+    metadata: { name },
+    spec: { unschedulable: cordoned.includes(name) },
+    status: { conditions: [{ type: 'Ready', status: dead.includes(name) ? 'Unknown' : 'True' }] },
+  }));
+  const members = names.map((name) => ({ name, maxLevel, liveness: dead.includes(name) ? 'dead' : 'alive' }));
+  const storage = { volumes: [{ name: 'local', claim: 'shop/db', requiredCopies: 1, copies: [] }, ...volumes] };
+  const decision = decideRetirement({ leaving, nodes, status: { members }, storage, dependencies }, flags);
+  const subjects = (items) => items.map(({ subject }) => subject);
+  return { ...decision, lost: subjects(decision.lost), warnings: subjects(decision.warnings) };
+}
+
+const refused = (text) => `nothing was changed. ${text} To give that data up, pass --force.`;
+const both = ['b', 'c'];
+
+const cases = [
+  ['a live node is drained', {}, { refusal: null, drained: ['c'], stopsPods: false }],
+  ['a dead node has no pods left to stop', { dead: ['c'] }, { drained: [], stopsPods: false }],
+  ['a forced node takes its pods along', { force: true }, { drained: [], stopsPods: true }],
+  ['nothing is drained if no other node takes pods', { cordoned: ['a', 'b'] }, { drained: [], stopsPods: true }],
+  ['nothing is drained while a member is too old for it', { maxLevel: 5 }, { drained: [], stopsPods: true }],
+  ['a local claim is moved', { dependencies: [localClaim] }, { refusal: null, claimsToMove: ['shop/db'], lost: [] }],
+  [
+    '--force gives a local claim up',
+    { dependencies: [localClaim], force: true },
+    { refusal: null, claimsToMove: [], lost: ['claim/shop/db'] },
+  ],
+  [
+    '--move-claims wins over --force',
+    { dependencies: [localClaim], force: true, moveClaims: true },
+    { claimsToMove: ['shop/db'], lost: [] },
+  ],
+  [
+    "a dead node's claim is refused, without advice that needs the node",
+    { dependencies: [localClaim], dead: ['c'] },
+    { refusal: refused('Here.') },
+  ],
+  [
+    "a pod's own files can't be moved, so they are refused",
+    { dependencies: [podFiles] },
+    { refusal: refused('Here. Fix.') },
+  ],
+  ['a live node hands its last copy over', { dependencies: [lastCopy] }, { refusal: null, lost: [] }],
+  ["a dead node's last copy is refused", { dependencies: [lastCopy], dead: ['c'] }, { refusal: refused('Here.') }],
+  ['--force gives a last copy up', { dependencies: [lastCopy], force: true }, { lost: ['claim/shop/rows'] }],
+  [
+    '--force gives up a volume whose good copies all leave',
+    { leaving: both, volumes: [replicatedOn('b', 'c')], force: true },
+    { lost: ['claim/shop/rows'] },
+  ],
+  [
+    'grants and pods are warnings, and a vote is not',
+    { dependencies: [on('grant', 'grant/ada'), on('pod', 'pod/shop/x'), on('vote', 'cluster')] },
+    { refusal: null, warnings: ['grant/ada', 'pod/shop/x'] },
+  ],
+  [
+    'one remaining node requires a lower minimum, also for moved claims',
+    { leaving: both, volumes: [replicatedOn('a', 'b', 'c')], dependencies: [localClaim] },
+    { shrinking: { copies: 1, claims: ['shop/rows', 'shop/db'], isRequired: true } },
+  ],
+  [
+    'dead nodes may leave without a lower minimum',
+    { leaving: both, dead: both, volumes: [replicatedOn('a')] },
+    { shrinking: { copies: 1, claims: ['shop/rows'], isRequired: false } },
+  ],
+];
+
+for (const [title, given, expected] of cases) {
+  test(title, () => {
+    const decision = decide(given);
+    for (const [field, value] of Object.entries(expected)) assert.equal(decision[field], value, field);
+  });
+}
+
+test('the last member cannot leave, even by force', () => {
+  assert.match(decide({ leaving: ['a', 'b', 'c'], force: true }).refusal, 'the last member cannot leave');
+});
+
+test.run();
