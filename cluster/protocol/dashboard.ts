@@ -146,6 +146,8 @@ export interface ApplicationView {
   readonly name: string;
   /** Null if the kind has no replica count, or the user may not read it. */
   readonly desired: number | null;
+  /** With fewer ready pods than this it is down. Absent if one is enough. */
+  readonly needed?: number;
   /** How a Job ended. */
   readonly outcome?: 'Completed' | 'Failed' | null;
   /** Why it can't create pods, or has failed; otherwise empty. */

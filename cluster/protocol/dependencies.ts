@@ -1,6 +1,8 @@
 // What depends on a node, as the status and the commands that take a node away learn it.
 //
 //     GET /shoal/v1/dependencies/NODE    → {items: Dependency[]}
+//
+// With `?with=NODE,NODE` the answer also names the grants that lead only to the nodes that go away together.
 
 export const dependenciesPath = '/shoal/v1/dependencies';
 
@@ -30,6 +32,8 @@ export interface Dependency {
   readonly fix: string;
   /** The owner asked for it, so it raises no alarm. */
   readonly isChosen: boolean;
+  /** The claim belongs to one replica of an application, which has enough others to serve without this node. */
+  readonly hasReplicas?: true;
 }
 
 /** Whether the applications and their data outlast the failure of any one node. */

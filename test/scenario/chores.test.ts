@@ -12,6 +12,9 @@ import { claims, claimSpec, cluster, workload } from './volumes/replicated.ts';
 import { accepted, deployment, deploymentsPath, isReady } from './world.ts';
 import { thisRelease } from '../../cluster/release.ts';
 import { planUpkeep } from '../../runtime/admin/chores/upkeep.ts';
+import { operatorDatabase } from './operator-database.ts';
+import { internalAddress } from '../../cluster/objects/network/node-network.ts';
+import { grantAddressesAnnotation, grantsNamespace, personLabel } from '../../cluster/objects/records/grants.ts';
 import { markNode } from '../../runtime/admin/chores/maintenance.ts';
 
 async function fails(promise, pattern) {
@@ -35,7 +38,9 @@ function stage(peers, className) {
   scene.pass(2_000);
 
   const podsOf = (app) => scene.pods().filter(({ metadata }) => metadata.labels?.app === app);
-  const seen = { printed: [], rebooted: [], databases: new Set(), webGaps: 0 };
+  // The first pod counts even if a chore evicts it before its first wait.
+  const databases = new Set(podsOf('db').map(({ metadata }) => metadata.uid));
+  const seen = { printed: [], rebooted: [], databases, webGaps: 0 };
   async function sleep(ms) {
     for (let left = ms; left > 0; left -= 100) {
       scene.pass(100);
@@ -139,6 +144,29 @@ test('local data needs consent, and a reboot stops at a budget and at a machine 
   assert.equal([seen.rebooted, seen.databases.size], [[3, 1], 1]);
 });
 
+test("a reboot waits for each replica of an operator's database, and needs no consent while the others serve", async () => {
+  const { scene, site, seen, reboot } = stage(3);
+  const database = operatorDatabase(scene, { needs: 'majority' });
+  database.untilReady(3);
+  // The operator is slow: it deletes the pod of a machine that has gone down, and replaces it some time later.
+  const { sleep } = site.clock;
+  const readyAtReboot = [];
+  let replaceAtMs = Infinity;
+  site.clock.sleep = async (ms) => {
+    await sleep(ms);
+    if (seen.rebooted.length > database.removed.length && scene.world.machines.every(({ life }) => life !== null)) {
+      database.remove(seen.rebooted.at(-1));
+      replaceAtMs = scene.nowMs() + 8_000;
+    } else if (scene.nowMs() >= replaceAtMs) {
+      database.create(seen.rebooted.at(-1));
+      replaceAtMs = Infinity;
+    }
+  };
+  await reboot({ command: 'patch', run: async () => readyAtReboot.push(database.ready()) });
+  assert.equal([readyAtReboot, database.removed.length, database.ready()], [[3, 3, 3], 3, 3]);
+  assert.match(seen.printed.join('\n'), 'Waiting, because Database default/orders has 2 of 3 pods ready');
+});
+
 test('shrinking lowers the minimum of copies only with consent, and growing restores it', async () => {
   const { scene, site, seen, dialogue, retire } = stage(3);
   await fails(retire(['peer-2', 'peer-3']), 'Pass --lower-min-copies to let default/data take writes with one copy');
@@ -201,6 +229,22 @@ test('nodes that leave together ask before they stop a pod that fits only on the
   await fails(retire([home, home === 'peer-4' ? 'peer-5' : 'peer-4']), `${home} was not removed`);
   assert.match(seen.printed.at(-1), /default\/render runs only on peer-., and it fits on no other node/);
   assert.equal([podsOf('render').some(isReady), await marks()], [true, []]);
+});
+
+test('the plan names a grant that leads only to nodes that leave together', async () => {
+  const { scene, site } = stage(4);
+  const addresses = (await nodesOf(site)).slice(2).map(internalAddress);
+  const labels = { [personLabel]: 'ada' };
+  const annotations = { [grantAddressesAnnotation]: addresses.join(',') };
+  accepted(scene.call(1, 'POST', '/api/v1/namespaces', { metadata: { name: grantsNamespace } }), 201);
+  const account = { metadata: { name: 'ada', labels, annotations } };
+  accepted(scene.call(1, 'POST', `/api/v1/namespaces/${grantsNamespace}/serviceaccounts`, account), 201);
+  async function warningsFor(...names) {
+    const { steps } = await planRetirement(site, names, {});
+    return steps.flatMap(({ lines }) => lines).flatMap((line) => /The kubeconfig of .*?\./.exec(line) ?? []);
+  }
+  assert.equal(await warningsFor('peer-4', 'peer-3'), ['The kubeconfig of ada leads only to peer-3, peer-4.']);
+  assert.equal(await warningsFor('peer-2', 'peer-3'), []);
 });
 
 test('forced nodes give up only the data that the plan names, also if they hold it between them', async () => {

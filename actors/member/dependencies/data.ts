@@ -24,8 +24,13 @@ import { allVolumeHealth } from '../../../cluster/state/replicated-volumes.ts';
 import type { VolumeHealth } from '../../../cluster/state/replicated-volumes.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
+import { needsAnnotation } from '../../../cluster/objects/kinds/needs.ts';
+import { replicationFinder } from './own-claims.ts';
+
+const replicasAdvice = `If its pod's replicas hold the same data, say how many must be ready, with a disruption budget or \`${needsAnnotation}\`.`;
 
 export function localDataDependencies(state: State): Dependency[] {
+  const replicationOf = replicationFinder(state);
   return list<PersistentVolume>(state, storage.volumes).flatMap((volume): Dependency | [] => {
     const { claimRef, persistentVolumeReclaimPolicy: policy } = volume.spec;
     const node = homeOf(volume) ?? hostOfPath(state, volume);
@@ -41,6 +46,11 @@ export function localDataDependencies(state: State): Dependency[] {
         : [];
     if (controllerOf(claim)?.kind === 'Pod' || claim.metadata.labels?.[taskLabel] !== undefined) return [];
     const isBuiltIn = localVolumeOf(volume) !== null;
+    const wantsCopies = claim.metadata.annotations?.[singleCopyAnnotation] === 'false';
+    const replication = wantsCopies ? 'none' : replicationOf(claim, node);
+    const fix = isBuiltIn
+      ? `Replicate it with \`shoal volume move ${name} -n ${namespace}\`.`
+      : 'Copy its files to a claim of the class `replicated`.';
     return {
       node,
       kind: 'local-data',
@@ -48,10 +58,9 @@ export function localDataDependencies(state: State): Dependency[] {
       namespace,
       volume: { name: volume.metadata.name, copiesElsewhere: 0 },
       message: `The claim ${namespace}/${name} has its only copy on ${node}.`,
-      fix: isBuiltIn
-        ? `Replicate it with \`shoal volume move ${name} -n ${namespace}\`.`
-        : 'Copy its files to a claim of the class `replicated`.',
-      isChosen: !isBuiltIn || isLocalByChoice(state, claim),
+      fix: replication === 'presumed' ? `${fix} ${replicasAdvice}` : fix,
+      isChosen: !isBuiltIn || replication !== 'none' || isLocalByChoice(state, claim),
+      ...(replication === 'sufficient' && { hasReplicas: true }),
     };
   });
 }

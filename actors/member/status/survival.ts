@@ -60,7 +60,9 @@ export function withSurvival(
 
 /** Those that the owner chose come last. */
 function exceptionsOf(facts: ClusterFacts): Dependency[] {
-  const losses = dependenciesOf(facts).filter(({ kind }) => kind !== 'vote' && kind !== 'grant');
+  const losses = dependenciesOf(facts).filter(
+    ({ kind, hasReplicas }) => kind !== 'vote' && kind !== 'grant' && hasReplicas !== true,
+  );
   const keyOf = ({ subject, node }: Dependency): string => `${subject} ${node}`;
   const named = new Set(losses.map(keyOf));
   for (const each of failureOnlyDependencies(facts.state, facts.policy)) {

@@ -2,6 +2,7 @@
 
 import { shoalKey } from '../keys.ts';
 import type { KubeObject, PodTemplateSpec } from '../types.ts';
+import { isBuiltIn } from './applications.ts';
 import { runsMajorityVote, runsQuorum } from './pod-data.ts';
 
 /** A number, or `majority`. */
@@ -59,9 +60,11 @@ function statedNeed({ object, pods }: Replicated): string | undefined {
 function impliedNeeds({ kind, object, pods, replicas, budgetMinimums = [] }: Replicated): Needs {
   const budgeted = Math.max(0, ...budgetMinimums);
   if (budgeted > 0) return { replicas: budgeted, source: 'budget' };
-  const spec = (pods[0] ?? object?.spec?.template)?.spec;
+  // An operator's resource may have anything under that name.
+  const template = object && isBuiltIn(object) ? object.spec?.template : undefined;
+  const spec = (pods[0] ?? template)?.spec;
   const mayVote = replicas > 1 && !kindsWithoutQuorum.has(kind);
-  if (!mayVote || spec?.containers === undefined || !runsQuorum(spec)) return { replicas: 1, source: 'default' };
+  if (!mayVote || spec === undefined || !runsQuorum(spec)) return { replicas: 1, source: 'default' };
   return { replicas: runsMajorityVote(spec) ? majorityOf(replicas) : 1, source: 'image' };
 }
 

@@ -1,51 +1,60 @@
 // Checks that the applications and domains that worked before a chore work after it.
 
-import type { KubeObject } from '../../../cluster/objects/types.ts';
+import { subjectOf } from '../../../cluster/objects/kinds/applications.ts';
+import type { ControllerName } from '../../../cluster/objects/kinds/applications.ts';
 import { describeDomain } from '../../client/domains.ts';
 import { clause, statusOf, waitFor } from './site.ts';
 import type { Site } from './site.ts';
+import { countWorkloads } from './workloads.ts';
 
 /** A workload with its pods, or a domain, which counts as one. */
 interface Part {
   readonly ready: number;
   readonly wanted: number;
+  /** With fewer ready pods it is down. */
+  readonly needed: number;
   readonly description: string;
+  /** Absent for a domain. */
+  readonly workload?: ControllerName;
 }
 
 /** By subject, as in a problem: `deployment/NAMESPACE/NAME` or `domain/HOST`. */
 export type Applications = ReadonlyMap<string, Part>;
 
-/** How many ready pods a subject must have, if it wants that many. */
-export type Expectation = (subject: string) => number;
+/** How many ready pods a subject must have, if it wants that many. It serves with `needed`. */
+export type Expectation = (subject: string, needed: number) => number;
 
-export const everything: Expectation = () => 1;
+export const everything: Expectation = (_, needed) => needed;
 export const nothing: Expectation = () => 0;
 
+/** What served before must serve again. */
 export const asBefore =
-  (before: Applications, podsMax: number = 1): Expectation =>
+  (before: Applications): Expectation =>
+  (subject, needed) =>
+    Math.min(needed, before.get(subject)?.ready ?? 0);
+
+/** Every pod that was ready before must be ready again. */
+export const everyPodAsBefore =
+  (before: Applications): Expectation =>
   (subject) =>
-    Math.min(podsMax, before.get(subject)?.ready ?? 0);
+    before.get(subject)?.ready ?? 0;
 
-interface Workload extends KubeObject {
-  readonly spec: { readonly replicas?: number };
-  readonly status?: Partial<Record<'readyReplicas' | 'numberReady' | 'desiredNumberScheduled', number>>;
-}
-
-export async function applicationsOf(site: Site): Promise<Applications> {
+/** With `before`, the pods that an operator has lost since then count as missing. */
+export async function applicationsOf(site: Site, before?: Applications | null): Promise<Applications> {
+  const known = [...(before?.values() ?? [])].flatMap(({ workload, ...part }) =>
+    workload === undefined ? [] : { ...part, workload },
+  );
   const parts = new Map<string, Part>();
-  for (const kind of ['Deployment', 'StatefulSet', 'DaemonSet']) {
-    for (const { metadata, spec, status } of (await site.api.list<Workload>({ apiVersion: 'apps/v1', kind })).items) {
-      const name = `${metadata.namespace}/${metadata.name}`;
-      const ready = status?.readyReplicas ?? status?.numberReady ?? 0;
-      const wanted = spec.replicas ?? status?.desiredNumberScheduled ?? 0;
-      const description = `${kind} ${name} has ${ready} of ${wanted} pods ready.`;
-      if (wanted > 0) parts.set(`${kind.toLowerCase()}/${name}`, { ready, wanted, description });
-    }
+  for (const count of await countWorkloads(site, known)) {
+    const { kind, namespace, name } = count.workload;
+    const description = `${kind} ${namespace}/${name} has ${count.ready} of ${count.wanted} pods ready.`;
+    parts.set(subjectOf(count.workload), { ...count, description });
   }
   for (const domain of (await statusOf(site)).domains ?? []) {
     parts.set(`domain/${domain.host}`, {
       ready: Number(domain.state === 'Serving'),
       wanted: Number(domain.state !== 'NotChecked'),
+      needed: 1,
       description: describeDomain(domain),
     });
   }
@@ -53,16 +62,24 @@ export async function applicationsOf(site: Site): Promise<Applications> {
 }
 
 export function shortfallOf(applications: Applications, expected: Expectation): string | null {
-  const short = [...applications].find(([subject, { ready, wanted }]) => ready < Math.min(wanted, expected(subject)));
+  const short = [...applications].find(
+    ([subject, { ready, wanted, needed }]) => ready < Math.min(wanted, expected(subject, needed)),
+  );
   return short?.[1].description ?? null;
 }
 
 const linesMax = 20;
 
 /** Prints what works and what doesn't, and rejects if something that is expected doesn't come back. */
-export async function checkApplications(site: Site, expected: Expectation): Promise<void> {
+export async function checkApplications(
+  site: Site,
+  expected: Expectation,
+  before?: Applications | null,
+): Promise<void> {
   let found: Applications = new Map();
-  const shortfall = await waitFor(site, async () => shortfallOf((found = await applicationsOf(site)), expected));
+  const shortfall = await waitFor(site, async () =>
+    shortfallOf((found = await applicationsOf(site, before)), expected),
+  );
   const { domains = [], workloads = [] } = Object.groupBy(found, ([subject]) =>
     subject.startsWith('domain/') ? 'domains' : 'workloads',
   );

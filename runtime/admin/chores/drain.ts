@@ -4,6 +4,7 @@
 import { drainGuardLabel } from '../../../cluster/api/admission/drain-guard.ts';
 import type { PodDisruptionBudget } from '../../../cluster/api/verbs/budget.ts';
 import { conditionOf, isReady } from '../../../cluster/objects/conditions.ts';
+import { isServingPod, subjectOf, workloadController } from '../../../cluster/objects/kinds/applications.ts';
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
 import { controllerOf } from '../../../cluster/objects/objects.ts';
@@ -120,21 +121,19 @@ export async function budgetObstacle(
 }
 
 async function groupsOn(site: Site, { node, staying }: Drain): Promise<Group[]> {
-  const stays = (kind: string, { metadata }: Pod, name: string): boolean =>
-    staying.some(({ subject }) => subject === `${kind.toLowerCase()}/${metadata.namespace}/${name}`);
+  const claimStays = (claim: string): boolean => staying.some(({ subject }) => subject === `claim/${claim}`);
   const active = (await podsOn(site, node)).filter(isActive);
   const movable = active.filter(
     (pod) =>
-      ![undefined, 'DaemonSet', 'Job', 'Node'].includes(controllerOf(pod)?.kind) &&
-      !claimNamesOf(pod).some((claim) => stays('claim', pod, claim)),
+      ![undefined, 'DaemonSet', 'Job', 'Node'].includes(controllerOf(pod)?.kind) && !claimsOf(pod).some(claimStays),
   );
   const groups: Group[] = [];
   for (const pods of Map.groupBy(movable, (pod) => controllerOf(pod)?.uid).values()) {
     const [pod] = pods as [Pod];
     const set = await ownerOf<ReplicaSet>(site, pod);
     const deployment = set && (await ownerOf<Deployment>(site, set));
-    const workload = deployment ?? set;
-    if (workload !== null && stays(workload.kind, pod, workload.metadata.name)) continue;
+    const workload = subjectOf(workloadController(pod, () => set));
+    if (staying.some(({ subject }) => subject === workload)) continue;
     const maxSurge = Number.parseInt(`${deployment?.spec.strategy?.rollingUpdate?.maxSurge}`);
     groups.push({ pods, set, surges: maxSurge > 0 && (await canRunTwice(site, pod)) });
   }
@@ -159,12 +158,16 @@ async function canRunTwice({ api }: Site, pod: Pod): Promise<boolean> {
   return true;
 }
 
-const mayShareClaim = ({ pods, set }: Group): boolean =>
-  pods.some((pod) => claimNamesOf(pod).length > 0) && (pods.length === 1 || set?.kind !== 'StatefulSet');
+/** Several replicas that each have their own claims can move one by one. */
+function mayShareClaim({ pods, set }: Group): boolean {
+  const claims = pods.flatMap(claimsOf);
+  const haveOwnClaims = set === null ? new Set(claims).size === claims.length : set.kind === 'StatefulSet';
+  return claims.length > 0 && (pods.length === 1 || !haveOwnClaims);
+}
 
 async function moveOneByOne(site: Site, request: Drain, { pods, set, surges }: Group): Promise<void> {
   for (const pod of pods) {
-    if (set === null || !isReady(pod)) {
+    if (!isReady(pod) || !isServingPod(pod)) {
       await evict(site, request, pod);
       continue;
     }
@@ -190,25 +193,29 @@ async function moveOneByOne(site: Site, request: Drain, { pods, set, surges }: G
 /** Longer than the waits for the replacement and for the eviction together. */
 const surgeMs = 15 * 60_000;
 
-/** The returned obstacle ends once the set has a new available pod in place of `old`, or no node has room for one. */
+/** The returned obstacle ends once the controller has a new available pod in place of `old`, or no node has room for one. */
 async function watchReplacement(
   { api, clock }: Site,
-  set: ReplicaSet,
+  set: ReplicaSet | null,
   old: Pod,
 ): Promise<() => Promise<string | null>> {
-  const selection = { namespace: set.metadata.namespace, labelSelector: formatSelector(set.spec.selector) };
+  const { namespace } = old.metadata;
+  const selection = set === null ? { namespace } : { namespace, labelSelector: formatSelector(set.spec.selector) };
+  // An operator's resource has no known selector.
+  const isSibling = (pod: Pod): boolean => set !== null || controllerOf(pod)?.uid === controllerOf(old)?.uid;
   const siblings = async (): Promise<Pod[]> =>
     (await api.list<Pod>(podKind, selection)).items.filter(
-      (pod) => isActive(pod) && pod.metadata.uid !== old.metadata.uid,
+      (pod) => isActive(pod) && isSibling(pod) && pod.metadata.uid !== old.metadata.uid,
     );
   const readyBefore = (await siblings()).filter(isReady).length;
   let readySinceMs = Infinity;
   return async () => {
     const pods = await siblings();
-    const wanted = Math.min(readyBefore + 1, (await api.get<ReplicaSet>(set))?.spec.replicas ?? 0);
+    const replicas = set === null ? Infinity : (await api.get<ReplicaSet>(set))?.spec.replicas;
+    const wanted = Math.min(readyBefore + 1, replicas ?? 0);
     const nowMs = clock.nowMs();
     readySinceMs = pods.filter(isReady).length >= wanted ? Math.min(readySinceMs, nowMs) : Infinity;
-    if (nowMs - readySinceMs >= (set.spec.minReadySeconds ?? 0) * 1000) return null;
+    if (nowMs - readySinceMs >= (set?.spec.minReadySeconds ?? 0) * 1000) return null;
     const hasNoRoom = pods.some(
       ({ status }) => conditionOf(status?.conditions, 'PodScheduled')?.reason === 'Unschedulable',
     );

@@ -6,7 +6,14 @@ import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
 import type { Dependency } from '../../../cluster/protocol/dependencies.ts';
 import type { VolumeSummary } from '../../../cluster/state/volume-listing.ts';
-import { applicationsOf, asBefore, checkApplications, everything, shortfallOf } from './applications.ts';
+import {
+  applicationsOf,
+  asBefore,
+  checkApplications,
+  everyPodAsBefore,
+  everything,
+  shortfallOf,
+} from './applications.ts';
 import type { Applications } from './applications.ts';
 import { budgetObstacle, budgetWarnings, drain, podsOn, unfinishedWork } from './drain.ts';
 import { markNode, progressOf } from './maintenance.ts';
@@ -101,7 +108,7 @@ export async function rebootHosts(site: Site, hosts: readonly Host[], options: R
     if (hasBegun) await Promise.allSettled(names.map((node) => markNode(site, node, released)));
     throw error;
   }
-  await checkApplications(site, asBefore(round.applications));
+  await checkApplications(site, asBefore(round.applications), round.applications);
   for (const node of names) await markNode(site, node, { ...released, progress: null });
 }
 
@@ -137,15 +144,20 @@ async function planTurn(site: Site, host: Host): Promise<Turn> {
   const hasBegun = progressOf((await site.api.get<Node>(nodeNamed(node))) ?? undefined).hasCordoned === true;
   const rank = problemOf(status, node) === null && !hasBegun ? withClaims.length * 2 + Number(leads) : -1;
   const outages = await outagesOf(site, node);
-  return { host, rank, outages, warnings: await budgetWarnings(site, { node, staying: outages }) };
+  return { host, rank, outages, warnings: await budgetWarnings(site, { node, staying: await stayingOn(site, node) }) };
 }
 
 /** A drain fetches the images that it needs while the node is still up, and data that no claim uses stops nothing. */
-async function outagesOf(site: Site, node: string): Promise<Dependency[]> {
+async function stayingOn(site: Site, node: string): Promise<Dependency[]> {
   return ((await dependenciesOn(site, node)) ?? []).filter(
     ({ kind, subject }) =>
       kind !== 'grant' && kind !== 'image' && !(kind === 'local-data' && subject.startsWith('volume/')),
   );
+}
+
+/** A replica that stays with its claim causes no outage while enough others are ready. */
+async function outagesOf(site: Site, node: string): Promise<Dependency[]> {
+  return (await stayingOn(site, node)).filter(({ hasReplicas }) => hasReplicas !== true);
 }
 
 function stepOf(round: Round, turn: Turn): Step {
@@ -173,8 +185,8 @@ async function takeTurn({ site, options, run, applications, volumes }: Round, tu
     throw new Error(`${work}; try again later, or pass --allow-outage to stop it.`);
   if (drains) {
     report('moving its pods');
-    await drain(site, { node, staying: await outagesOf(site, node) });
-    await insist(site, async () => shortfallOf(await applicationsOf(site), asBefore(applications)));
+    await drain(site, { node, staying: await stayingOn(site, node) });
+    await insist(site, async () => shortfallOf(await applicationsOf(site, applications), asBefore(applications)));
   }
   const obstacle = async (): Promise<string | null> =>
     (await newRisk(site, turn)) ?? budgetObstacle(site, await podsOn(site, node));
@@ -193,7 +205,8 @@ async function takeTurn({ site, options, run, applications, volumes }: Round, tu
   await insist(
     site,
     async () =>
-      (await missingCopy(site, volumes)) ?? shortfallOf(await applicationsOf(site), asBefore(applications, Infinity)),
+      (await missingCopy(site, volumes)) ??
+      shortfallOf(await applicationsOf(site, applications), everyPodAsBefore(applications)),
   );
   await markNode(site, node, released);
   report(`${node} is back`);

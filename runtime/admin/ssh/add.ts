@@ -95,7 +95,7 @@ export async function addMachines(destinations: readonly string[], options: AddO
   if (working === null) await runSteps(await upkeepSteps(session, site, []), dialogue);
   if (confirmation !== undefined) await settle(site, options);
   const wasDown = backup !== undefined || planned.some(({ plan }) => (plan.reunion ?? []).length > 0);
-  await checkApplications(site, before !== null ? asBefore(before) : wasDown ? everything : nothing);
+  await checkApplications(site, before !== null ? asBefore(before) : wasDown ? everything : nothing, before);
   return { ...access, status: await cluster.status() };
 }
 

@@ -89,7 +89,11 @@ export async function retire(given: readonly string[], flags: RetireFlags): Prom
   await runSteps([...steps, ...uninstalls], { print: console.log, ask, confirm });
   if (!hasAccess) return;
   if (!isPlain) await waitFor(site, () => missingCopy(site), addLimits.settleMs * 3);
-  await checkApplications(site, (subject) => (mayStop(subject) ? 0 : asBefore(before)(subject)));
+  await checkApplications(
+    site,
+    (subject, needed) => (mayStop(subject) ? 0 : asBefore(before)(subject, needed)),
+    before,
+  );
   console.log(describeOutcome(await statusOf(site)));
   if (unknown.length > 0) console.log(`Not found in the cluster, and so not removed: ${unknown.join(', ')}.`);
 }

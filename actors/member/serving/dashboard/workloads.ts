@@ -19,6 +19,8 @@ import type { ApplicationView, PodView, Workloads } from '../../../../cluster/pr
 import { boundVolumesOf, needsAttachment } from '../../../../cluster/state/csi.ts';
 import { leaseTermsOf } from '../../../../cluster/state/fencing.ts';
 import { mobilityOf } from '../../../../cluster/state/mobility.ts';
+import { needsIn, servingWorkloads } from '../../../../cluster/state/applications.ts';
+import { replicasToServe } from '../../../../cluster/objects/kinds/needs.ts';
 import { projectRunsOf } from '../../../../cluster/state/project-runs.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -102,6 +104,8 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList, f
     (resource: ResourceName): boolean =>
       mayList(resource, metadata.namespace ?? '');
   const summaries = attempt({ failures }, { name: 'dashboard', key: 'volumes' }, () => volumeSummaries(state)) ?? [];
+  const shownPods = visible<Pod>(resources.pods).slice(0, dashboardLimits.objectsMax);
+  const needs = attempt({ failures }, { name: 'dashboard', key: 'needs' }, () => neededById(state, shownPods));
   const volumes = new Map(summaries.map((volume) => [volume.name, volume]));
   // The right to list all pods reveals only those namespaces that have some.
   const hidesEmpty = mayList(resources.pods, '') && !mayList(resources.namespaces, '');
@@ -110,7 +114,7 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList, f
     pods,
     namespaces: allowed(resources.pods).filter((each) => !hidesEmpty || list(state, resources.pods, each).length > 0),
     applications: [...applications.values()]
-      .map((each) => ({ ...each, images: [...(images.get(each.id) ?? [])] }))
+      .map((each) => ({ ...each, ...needs?.get(each.id), images: [...(images.get(each.id) ?? [])] }))
       .sort((a, b) => (a.id < b.id ? -1 : 1)),
     services: shown(resources.services, (service: Service) => serviceView(state, service, beside(service))),
     ingresses: shown(ingresses, (ingress) => ingressView(state, ingress, beside(ingress))),
@@ -119,6 +123,17 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList, f
     ),
     omitted,
   };
+}
+
+/** For the applications that need more than one ready pod. */
+function neededById(state: State, pods: readonly Pod[]): Map<string, Pick<ApplicationView, 'needed'>> {
+  const found = new Map<string, Pick<ApplicationView, 'needed'>>();
+  for (const serving of servingWorkloads(state, pods)) {
+    const { namespace, kind, name } = serving.workload;
+    const needed = replicasToServe(needsIn(state, serving));
+    if (needed > 1) found.set(`${namespace}/${kind}/${name}`, { needed });
+  }
+  return found;
 }
 
 export function findWorkload(state: State, namespace: string, kind: string, name: string): KubeObject | null {

@@ -95,7 +95,8 @@ function withHealth(application: ApplicationView, pods: readonly ShownPod[], wor
   }
   if (application.kind === 'Pod' && pods[0]?.status === 'Completed')
     return { ...shown('Completed', 'idle'), ready: '–' };
-  if (desired > 0 && ready >= desired) return shown('Healthy', 'good');
+  const needed = application.needed ?? 1;
+  if (ready >= Math.max(desired, needed)) return shown('Healthy', 'good');
   if (workloads.omitted > 0 || !workloads.namespaces.includes(application.namespace)) {
     return { ...shown('Unknown', 'idle'), ready: '–' };
   }
@@ -103,5 +104,5 @@ function withHealth(application: ApplicationView, pods: readonly ShownPod[], wor
   if (application.kind.endsWith('Job')) {
     return shown(pods.some(({ health }) => health === 'failing') ? 'Has failed pods' : 'Starting', 'warn');
   }
-  return ready > 0 ? shown('Degraded', 'warn') : shown('Down', 'bad');
+  return ready >= needed ? shown('Degraded', 'warn') : shown('Down', 'bad');
 }

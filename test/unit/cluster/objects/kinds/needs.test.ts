@@ -8,7 +8,12 @@ const annotated = (value) => ({ annotations: value === undefined ? {} : { 'shoal
 
 function needs({ kind = 'StatefulSet', image = 'app', replicas = 5, own, template, pod, budgetMinimums }) {
   const spec = { containers: [{ image }] };
-  const object = { metadata: annotated(own), spec: { template: { metadata: annotated(template), spec } } };
+  const object = {
+    apiVersion: 'apps/v1',
+    kind,
+    metadata: annotated(own),
+    spec: { template: { metadata: annotated(template), spec } },
+  };
   return needsOf({ kind, object, pods: [{ metadata: annotated(pod), spec }], replicas, budgetMinimums });
 }
 

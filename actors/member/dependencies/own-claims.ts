@@ -1,0 +1,66 @@
+// Recognises the claims of replicas that copy their data themselves, as the members of a database do.
+
+import { isReady } from '../../../cluster/objects/conditions.ts';
+import { isBuiltIn } from '../../../cluster/objects/kinds/applications.ts';
+import { isStated } from '../../../cluster/objects/kinds/needs.ts';
+import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
+import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import { needsIn, servingWorkloads, subjectOf } from '../../../cluster/state/applications.ts';
+import type { ServingWorkload } from '../../../cluster/state/applications.ts';
+import { list } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+
+/**
+ * - `none`: no other replica has a claim of its own.
+ * - `presumed`: others have, but nothing says that they hold the same data, or too few of them are ready elsewhere.
+ * - `sufficient`: the workload says how many replicas it needs, and that many are ready on other nodes.
+ */
+export type Replication = 'none' | 'presumed' | 'sufficient';
+
+/** `node` is the one that holds the claim's data. */
+export type ReplicationFinder = (claim: PersistentVolumeClaim, node: string) => Replication;
+
+/** The workloads of one namespace, each with only those of its pods that have a claim to themselves. */
+interface Replicas {
+  readonly byClaim: ReadonlyMap<string, ServingWorkload>;
+  readonly bySubject: ReadonlyMap<string, ServingWorkload>;
+}
+
+/** The returned function reads the pods of each namespace only once. */
+export function replicationFinder(state: State): ReplicationFinder {
+  const namespaces = new Map<string, Replicas>();
+  return (claim, node) => {
+    const { namespace = '', name } = claim.metadata;
+    const replicas = namespaces.get(namespace) ?? replicasIn(state, namespace);
+    namespaces.set(namespace, replicas);
+    // While an operator replaces a pod, only the claim's owner tells where the claim belongs.
+    const owner = controllerOf(claim);
+    const ownersWorkload = owner === null ? undefined : replicas.bySubject.get(subjectOf({ ...owner, namespace }));
+    const workload = replicas.byClaim.get(name) ?? ownersWorkload;
+    const others = workload?.pods.filter((pod) => !claimNamesOf(pod).includes(name)) ?? [];
+    if (workload === undefined || others.length === 0) return 'none';
+    const needs = needsIn(state, workload);
+    const readyElsewhere = others.filter((pod) => isReady(pod) && pod.spec.nodeName !== node);
+    return isStated(needs) && readyElsewhere.length >= needs.replicas ? 'sufficient' : 'presumed';
+  };
+}
+
+function replicasIn(state: State, namespace: string): Replicas {
+  const byClaim = new Map<string, ServingWorkload>();
+  const bySubject = new Map<string, ServingWorkload>();
+  const withClaims = list<Pod>(state, resources.pods, namespace).filter((pod) => claimNamesOf(pod).length > 0);
+  for (const { workload, pods } of servingWorkloads(state, withClaims)) {
+    // The pods of other built-in workloads differ in their claims only during a rollout.
+    if (isBuiltIn(workload) && workload.kind !== 'StatefulSet') continue;
+    const uses = Map.groupBy(pods.flatMap(claimNamesOf), (claim) => claim);
+    const ownClaimsOf = (pod: Pod): string[] => claimNamesOf(pod).filter((claim) => uses.get(claim)?.length === 1);
+    const [first, ...rest] = pods.filter((pod) => ownClaimsOf(pod).length > 0);
+    if (first === undefined) continue;
+    const replicas: ServingWorkload = { workload, pods: [first, ...rest] };
+    bySubject.set(subjectOf(workload), replicas);
+    for (const claim of replicas.pods.flatMap(ownClaimsOf)) byClaim.set(claim, replicas);
+  }
+  return { byClaim, bySubject };
+}
