@@ -361,7 +361,8 @@ export const problemKinds = {
     severity: 'outage',
     headline: '% has no ready pod',
     rest: more.applications,
-    meaning: 'A Deployment, StatefulSet or DaemonSet has no ready pod, and its pods have had a minute to start.',
+    meaning:
+      "A workload, such as a Deployment or an operator's database, has no ready pod, and its pods have had a minute to start.",
     fix: 'Fix the cause that the message gives. `kubectl describe pod POD` says more.',
     page: 'operating/health.md#applications',
   },
@@ -511,6 +512,15 @@ export const problemKinds = {
     meaning: 'The cluster has fewer than three members, so one failure can stop writes.',
     fix: 'Add machines with `shoal add` or `shoal join`.',
     page: 'operating/adding-machines.md',
+  },
+  TooFewReadyPods: {
+    severity: 'outage',
+    headline: '% has too few ready pods',
+    rest: more.applications,
+    meaning:
+      'A workload has fewer ready pods than its annotation `shoal.dev/needs-replicas` asks for, and a pod has been unready for a minute.',
+    fix: 'Fix the cause that the message gives. `kubectl describe pod POD` says more.',
+    page: 'operating/health.md#applications',
   },
   TooFewVoters: {
     severity: 'advice',

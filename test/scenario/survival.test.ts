@@ -2,6 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { workloadsOf } from '../../actors/member/serving/dashboard/workloads.ts';
 import { statusFor } from '../../actors/member/serving/observers.ts';
 import { describeRedundancy } from '../../runtime/cli/redundancy.ts';
 import { claims, claimSpec, cluster, database, sets, workload } from './volumes/replicated.ts';
@@ -10,6 +11,7 @@ import { dependenciesOf } from '../../actors/member/dependencies/dependencies.ts
 import { storage, volumeKey } from '../../cluster/objects/kinds/storage.ts';
 import { place } from '../../cluster/state/indexes.ts';
 import { list } from '../../cluster/state/query.ts';
+import { operatorDatabase } from './operator-database.ts';
 import { contentsOf } from '../../cluster/state/state.ts';
 
 const statusOf = (scene) => scene.call(1, 'GET', '/shoal/v1/status').object;
@@ -144,6 +146,47 @@ test('pods that fit nowhere else are an alarm, and pods that stay by their own d
   accepted(scene.call(1, 'PATCH', `${deploymentsPath}/pair`, { metadata: { annotations } }), 200);
   scene.pass(1_000);
   assert.is(alarms(scene).filter((alarm) => alarm.endsWith('/pair')).length, 1);
+});
+
+test("an operator's replicas with their own claims raise no alarm, and survive once they say what they need", () => {
+  const scene = cluster();
+  const database = operatorDatabase(scene);
+  database.untilReady(3);
+  scene.pass(2_000);
+  const { exceptions } = statusOf(scene).survival;
+  assert.equal([alarms(scene), exceptions.map(({ isChosen }) => isChosen)], [[], [true, true, true]]);
+
+  const annotations = { 'shoal.dev/needs-replicas': 'majority' };
+  accepted(scene.call(1, 'PATCH', database.path, { metadata: { annotations } }), 200);
+  assert.is(statusOf(scene).survival.verdict, 'yes');
+  assert.match(leave(scene, 'peer-2').object.message, 'it holds the only copy of claim default/orders-2');
+
+  database.remove(3);
+  assert.equal([statusOf(scene).survival.verdict, alarms(scene)], ['no', []]);
+});
+
+test("an operator's database is an outage while it has too few ready pods, but not while it has no pods", () => {
+  const scene = cluster();
+  const database = operatorDatabase(scene, { needs: '2' });
+  const outages = () => alarms(scene).filter((alarm) => alarm.endsWith('database/default/orders'));
+  function replace(replica, options) {
+    database.remove(replica);
+    database.create(replica, options);
+  }
+  database.untilReady(3);
+  replace(1, { isBroken: true });
+  replace(2, { isBroken: true });
+  assert.equal(outages(), []);
+  scene.pass(61_000);
+  assert.equal(outages(), ['TooFewReadyPods database/default/orders']);
+  const [shown] = workloadsOf(scene.state(), 'default', () => true).applications;
+  assert.equal([shown.id, shown.needed], ['default/Database/orders', 2]);
+
+  database.remove(3);
+  assert.equal(outages(), ['NoReadyPod database/default/orders']);
+  database.remove(2);
+  database.remove(1);
+  assert.equal(outages(), []);
 });
 
 test.run();

@@ -1,5 +1,5 @@
-// CronJobs that keep failing, and applications that crash in a loop, keep being fenced, flap, have no ready pod, or
-// are stuck in a rollout. Each has at most one problem, the first of these.
+// CronJobs that keep failing, and applications that crash in a loop, keep being fenced, flap, have too few ready pods,
+// or are stuck in a rollout. Each has at most one problem, the first of these.
 
 import type { ResourceName } from '../../../cluster/ids.ts';
 import { kubeletLimits } from '../../../cluster/limits/kubelet.ts';
@@ -19,7 +19,10 @@ import type { Problem } from '../../peer/status.ts';
 import type { ApplicationHistory } from './application-history.ts';
 import { podCause, workloadCause } from './causes.ts';
 import { cronJobFailure } from './cron-job-failure.ts';
-import { subjectOf, workloadOf } from '../../../cluster/state/applications.ts';
+import { needsIn, servingWorkloads, subjectOf, workloadOf } from '../../../cluster/state/applications.ts';
+import type { ServingWorkload } from '../../../cluster/state/applications.ts';
+import { groupKindOf } from '../../../cluster/objects/kinds/applications.ts';
+import { replicasToServe } from '../../../cluster/objects/kinds/needs.ts';
 import type { WorkloadName } from '../../../cluster/objects/kinds/applications.ts';
 import { nodeOf } from './member-nodes.ts';
 
@@ -31,6 +34,8 @@ const progressDeadlineMs = 600_000;
 const loop = { restartsMin: 3, runMsMin: 30_000 };
 
 const services: readonly ResourceName[] = [resources.deployments, workloads.statefulSets, workloads.daemonSets];
+/** `outage` judges these kinds, also while they have no pods. */
+const serviceKinds = new Set(['apps/Deployment', 'apps/StatefulSet', 'apps/DaemonSet']);
 
 export function applicationProblems(
   state: State,
@@ -44,6 +49,7 @@ export function applicationProblems(
       return attempt({ failures }, { name: 'status', key, object: () => object }, () => find(object)) ?? [];
     });
   const restarted = list<Pod>(state, resources.pods).filter((pod) => isActive(pod) && containersOf(pod).some(hasEnded));
+  const builtIn = services.map((resource) => list(state, resource));
   const all = [
     ...from(list(state, resources.cronJobs), (cronJob) => {
       const text = cronJobFailure(state, cronJob, nowMs, history?.lastFailedJob(cronJob));
@@ -53,9 +59,9 @@ export function applicationProblems(
     ...(history?.fencedAgain(state, nowMs) ?? []).map(({ pod, cause }) => fenced(state, pod, cause)),
     ...from(history?.flappingPods(state, nowMs) ?? [], (pod) => flapping(state, pod)),
     ...(history?.evictedAgain(state, nowMs) ?? []).map(({ pod, cause }) => evicted(state, pod, cause)),
-    ...services.flatMap((resource) =>
-      from(list(state, resource), (workload) => outage(state, workload, nowMs) ?? stuckRollout(state, workload, nowMs)),
-    ),
+    ...builtIn.flatMap((objects) => from(objects, (workload) => outage(state, workload, nowMs))),
+    ...ailingWorkloads(state, nowMs).flatMap((each) => from([each.pods[0]], () => shortage(state, each))),
+    ...builtIn.flatMap((objects) => from(objects, (workload) => stuckRollout(state, workload, nowMs))),
   ];
   return [...Map.groupBy(all, ({ subject }) => subject).values()].flatMap((same) => same.slice(0, 1));
 }
@@ -141,6 +147,32 @@ function outage(state: State, workload: KubeObject, nowMs: number): Problem | nu
   ];
   if (!since.some((time) => ageMs(time, nowMs) >= startMs)) return null;
   return problem('NoReadyPod', named(workload), `has no ready pod${explain(workload, pods)}.`);
+}
+
+/** The workloads of any kind with a pod that has had its time to start, and isn't ready. */
+function ailingWorkloads(state: State, nowMs: number): ServingWorkload[] {
+  const isLate = (pod: Pod): boolean => !isReady(pod) && ageMs(unreadySince(pod), nowMs) >= startMs;
+  const late = list<Pod>(state, resources.pods).filter((pod) => isActive(pod) && isLate(pod));
+  const namespaces = new Set(late.map(({ metadata }) => metadata.namespace));
+  return [...namespaces]
+    .flatMap((namespace) => servingWorkloads(state, list<Pod>(state, resources.pods, namespace)))
+    .filter(({ workload, pods }) => workload.kind !== 'Pod' && pods.some(isLate));
+}
+
+/** Goes by the pods alone, because nothing in an operator's resource is known to say how many are ready. */
+function shortage(state: State, serving: ServingWorkload): Problem | null {
+  const { workload, pods } = serving;
+  const unready = pods.filter((pod) => !isReady(pod));
+  const ready = pods.length - unready.length;
+  if (ready === 0 && serviceKinds.has(groupKindOf(workload))) return null;
+  if (ready === 0) return problem('NoReadyPod', workload, `has no ready pod${explain(pods[0], unready)}.`);
+  const needed = replicasToServe(needsIn(state, serving));
+  if (ready >= needed) return null;
+  return problem(
+    'TooFewReadyPods',
+    workload,
+    `has ${ready} of the ${needed} ready pods that it needs${explain(pods[0], unready)}.`,
+  );
 }
 
 function stuckRollout(state: State, workload: KubeObject, nowMs: number): Problem | null {

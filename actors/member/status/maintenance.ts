@@ -38,6 +38,7 @@ export function withHolds(status: PeerStatus, state: State, nowWallMs: number): 
       case 'VolumeUnavailable':
         return volumes.has(subject);
       case 'NoReadyPod':
+      case 'TooFewReadyPods':
         return applications.has(subject);
       // The others have less room to spare meanwhile.
       case 'SinglePointOfFailure':
