@@ -24,6 +24,8 @@ export { findCapacity } from './scenario/runner/capacity.ts';
 export type { Capacity, CapacityOptions } from './scenario/runner/capacity.ts';
 export { runScenario } from './scenario/runner/run.ts';
 export type { RunOptions } from './scenario/runner/run.ts';
+export { onStateChange } from './scenario/runner/actors.ts';
+export type { Inspect, InspectionContext, StateChange } from './scenario/runner/actors.ts';
 export type { ScenarioSource } from './scenario/load.ts';
 export { scenarioJsonSchema } from './scenario/schema.ts';
 export { rehearsalCsv, rehearsalPage, rehearsalText } from './rehearse/output.ts';
