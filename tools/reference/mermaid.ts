@@ -6,7 +6,7 @@ import type { ChartState, ChartTransition } from '../../cluster/protocol/dashboa
 export function mermaidOf(chart: ChartState): string {
   const states = chart.type === 'parallel' ? declaration(chart) : contents(chart);
   const anyState =
-    chart.type !== 'parallel' && chart.transitions.length > 0 ? [`state "any state" as ${idOf('')}`] : [];
+    chart.type !== 'parallel' && chart.transitions.length > 0 ? [`state "any state" as ${idOf(chart.path)}`] : [];
   return ['stateDiagram-v2', ...indented([...states, ...anyState, ...arrows(chart)])].join('\n');
 }
 

@@ -1,6 +1,7 @@
 // The page of statecharts: every machine of `actors/` as a Mermaid diagram, and what is not an actor.
 
 import { chartOf } from '../../actors/node-api/statecharts.ts';
+import type { ChartState } from '../../cluster/protocol/dashboard.ts';
 import { findMachines } from './machines.ts';
 import type { FoundMachine } from './machines.ts';
 import { mermaidOf } from './mermaid.ts';
@@ -76,6 +77,13 @@ export async function statechartsPage(): Promise<string> {
 }
 
 function section({ file, machine }: FoundMachine, summary: string): string {
-  const diagram = ['```mermaid', mermaidOf(chartOf(machine.root)), '```'].join('\n');
-  return `### ${machine.id}\n\n${summary}The source is \`${file}\`.\n\n${diagram}`;
+  const chart = chartOf(machine.root);
+  // Mermaid fails to lay out an outermost box that no arrow touches, so such regions get a diagram each.
+  const diagrams =
+    chart.type === 'parallel' && chart.transitions.length === 0
+      ? chart.states.map((region) => `The parallel region \`${region.path}\`:\n\n${diagramOf(region)}`)
+      : [diagramOf(chart)];
+  return [`### ${machine.id}`, `${summary}The source is \`${file}\`.`, ...diagrams].join('\n\n');
 }
+
+const diagramOf = (chart: ChartState): string => ['```mermaid', mermaidOf(chart), '```'].join('\n');
