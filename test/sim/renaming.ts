@@ -24,7 +24,8 @@ function shuffled(items, random) {
 }
 
 function renamer(objects, random) {
-  const names = [...new Set(objects.map(({ metadata }) => metadata.name))];
+  // Objects without a namespace are in `default`, so that name has a meaning.
+  const names = [...new Set(objects.map(({ metadata }) => metadata.name))].filter((name) => name !== 'default');
   const replacements = shuffled(words, random);
   const pattern = new RegExp(`(?<![\\w-])(${names.map(RegExp.escape).join('|')})(?=$|[^\\w-]|-\\d)`, 'g');
   const rename = (value) => {
