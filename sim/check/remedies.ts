@@ -206,17 +206,14 @@ function* webhook({ subject, objects, cause }: Case): Generator<Remedy> {
   const hooks = listAt(subject, 'webhooks');
   const service = at(hooks[Number(cause.field?.[1])], 'clientConfig.service');
   const namespace = textAt(service, 'namespace');
-  const excluding = (selector: string, key: string, value: unknown, advice: string): Remedy => {
+  const excluding = (selector: string, key: string, values: unknown[], advice: string): Remedy => {
     const changes = hooks
       .filter((hook) => textAt(hook, 'failurePolicy') !== 'Ignore')
       .map((hook) => ({
         name: at(hook, 'name'),
         [selector]: {
           ...fieldsOf(at(hook, selector)),
-          matchExpressions: [
-            ...listAt(hook, `${selector}.matchExpressions`),
-            { key, operator: 'NotIn', values: [value] },
-          ],
+          matchExpressions: [...listAt(hook, `${selector}.matchExpressions`), { key, operator: 'NotIn', values }],
         },
       }));
     return { advice, patch: [patchOf(subject, 'webhooks', changes)] };
@@ -228,14 +225,26 @@ function* webhook({ subject, objects, cause }: Case): Generator<Remedy> {
     yield excluding(
       'namespaceSelector',
       'kubernetes.io/metadata.name',
-      namespace,
+      [namespace],
       "Exempt the webhook's own namespace, so that its pods can start while it is down.",
     );
   else if (label !== undefined)
     yield excluding(
       'objectSelector',
-      ...label,
+      label[0],
+      [label[1]],
       "Exempt the webhook's own pods. Any pod with that label then bypasses it, so a namespace of its own is safer.",
+    );
+  const others = objects
+    .flatMap((each) => listAt(each, 'webhooks'))
+    .map((hook) => textAt(hook, 'clientConfig.service.namespace'))
+    .filter((each) => !['', 'default', namespace].includes(each));
+  if (others.length > 0)
+    yield excluding(
+      'namespaceSelector',
+      'kubernetes.io/metadata.name',
+      [...new Set(others)],
+      "Exempt the namespaces of the other webhooks, so that they don't wait for each other.",
     );
 }
 
