@@ -1,5 +1,5 @@
 // The features that wait until every node can follow them, and the level that turns each on. Code asks
-// `supports(state, feature)`, and the manual's table of levels is generated from this one.
+// `supports(state, feature)`, and the manual's page of levels is generated from this one.
 
 import { finishUpgradeHint } from './release.ts';
 import type { featureLevels } from './release.ts';
@@ -7,7 +7,7 @@ import type { featureLevels } from './release.ts';
 interface Gate {
   /** For a new feature, the level of the release in development. A released level gains no features. */
   readonly level: (typeof featureLevels)[keyof typeof featureLevels];
-  /** Links are relative to docs/operating/. */
+  /** Links are relative to docs/reference/. */
   readonly help: string;
 }
 
@@ -33,7 +33,7 @@ export const features = {
   'dns-test': { level: 6, help: 'The daily test of the DNS credential.' },
   'dns-zone': { level: 5, help: 'The [DNS zone](../guides/rented-servers.md).' },
   'domain-checks': { level: 5, help: 'The record of domains, and their checks through each node.' },
-  drills: { level: 5, help: '[Drills](drills.md).' },
+  drills: { level: 5, help: '[Drills](../operating/drills.md).' },
   'exclusive-claims': { level: 4, help: 'Pods that take turns on a replicated claim.' },
   fencing: { level: 2, help: 'Fenced failover.' },
   'foreign-volume-backups': { level: 5, help: 'Backups of hostPath, NFS and CSI claims.' },
@@ -64,7 +64,7 @@ export const features = {
   'refusal-codes': { level: 5, help: 'Codes that say why the leader refused a write.' },
   'replace-first': {
     level: 5,
-    help: 'Replicas that [stay until their replacement is ready](failures.md#when-the-node-returns).',
+    help: 'Replicas that [stay until their replacement is ready](../operating/failures.md#when-the-node-returns).',
   },
   'replicated-volumes': { level: 3, help: 'Replicated volumes, and backing up and moving volumes.' },
   'reserve-shares': { level: 5, help: "Shares of the state's reserves by account." },

@@ -26,7 +26,7 @@ const shareSalt = 0x63686b;
 
 export function checkCommand(): Command {
   return drawFlags(new Command('check')
-    .description('check determinism: run a sample of seeds twice and compare every event')
+    .description('check determinism: run a sample of seeds twice and compare every event; for manifests, use `shoal check`')
     .requiredOption('--seeds <a..b>', 'range of seeds, inclusive', range)
     .option('--share <p>', 'fraction to sample, such as 10% or 0.1 (at least one seed)', share, shareDefault)
     .option(...workersOption))

@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { Command } from 'commander';
 import type { Option } from 'commander';
 import { problemsPage } from './problems.ts';
-import { withLevels } from './levels.ts';
+import { levelsPage } from './levels.ts';
 import { labelsPage } from './labels.ts';
 import { statechartsPage } from './statecharts.ts';
 
@@ -104,8 +104,8 @@ const commandsPage = `${[
 
 const read = (page: string): string => readFileSync(page, 'utf8').replaceAll('\r\n', '\n');
 const pages = {
-  'docs/operating/upgrading.md': withLevels(read('docs/operating/upgrading.md')),
   'docs/reference/commands.md': commandsPage,
+  'docs/reference/feature-levels.md': levelsPage(),
   'docs/reference/labels.md': labelsPage(),
   'docs/reference/problems.md': problemsPage(),
   'docs/reference/statecharts.md': await statechartsPage(),

@@ -7,7 +7,7 @@ import type { PeerStatus } from '../../../actors/member/status/status.ts';
 import { secretFromToken, tokenFromSecret } from '../../../cluster/join.ts';
 import type { Secret } from '../../../cluster/objects/types.ts';
 import { humanDuration } from '../../../cluster/objects/values/time.ts';
-import { featureLevels, finishUpgradeHint } from '../../../cluster/release.ts';
+import { levelSupports, neededLevel } from '../../../cluster/features.ts';
 import { workerTokenIn, workerTokenSecret } from '../../../cluster/workers/tokens.ts';
 import { joinTokenText, readJoinToken } from '../../peer/join-token.ts';
 import { WrongCall } from '../terminal/arguments.ts';
@@ -21,8 +21,8 @@ const alphabet = 'abcdefghijklmnopqrstuvwxyz0123456789';
 export async function createToken(flags: ClientFlags & { readonly ttl: number; readonly worker?: boolean }): Promise<void> {
   // Only administrators may read the status.
   const client = openClient(flags), status = await client.json<PeerStatus>('GET', '/shoal/v1/status').catch(() => null);
-  if (flags.worker === true && status !== null && (status.upgrade?.level ?? 0) < featureLevels.nodeHealth) {
-    throw new Error(`workers need feature level ${featureLevels.nodeHealth}; ${finishUpgradeHint}`);
+  if (flags.worker === true && status !== null && !levelSupports(status.upgrade?.level ?? 0, 'workers')) {
+    throw new Error(`workers need ${neededLevel('workers')}`);
   }
   const token = await makeToken(client, flags.ttl, flags.worker), address = status && virtualJoinAddress(status);
   // Scripts take the token from the standard output.
