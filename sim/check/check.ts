@@ -135,6 +135,9 @@ function repeats({ object, cause, severity }: CheckFinding, other: CheckFinding)
   if (other.object === object || other.cause.kind !== cause.kind || !isAtLeast(other.severity, severity)) return false;
   // The install blames a client for an address that the upgrade shows its Service to have dropped.
   const isSameAddress = cause.kind === 'missing-port' && cause.detail === other.cause.detail;
+  // Likewise, only the upgrade shows which of several policies has changed.
+  const isShared = other.cause.sharedWith?.includes(object) === true && other.fails;
+  if (isShared && (severity !== 'error' || !cause.sharedWith?.includes(other.object))) return true;
   return other.object === cause.object || (isSameAddress && other.fails && severity !== 'error');
 }
 

@@ -76,7 +76,25 @@ const settings = (address) => [
 ];
 const blocked = 'network NetworkPolicy/wall ingress-policy';
 
+const denyAll = object('networking.k8s.io/v1', 'NetworkPolicy', 'deny-all', { spec: { podSelector: {} } });
+const foreignRoute = {
+  ...route(80),
+  spec: { ...route(80).spec, parentRefs: [{ name: 'public', namespace: 'gateways' }] },
+};
+
 table('policies', [
+  [
+    'the policy that no longer applies is at fault, and not the one that stays',
+    [...site, denyAll, policy({ ingress: [{}] })],
+    [...site, denyAll, policy({ ingress: [{}] }, 'www')],
+    `error ${blocked}`,
+  ],
+  [
+    "a rule for the namespace's pods admits no gateway of another",
+    [...site, foreignRoute],
+    [...site, foreignRoute, policy(from('proxy'))],
+    `error ${blocked}`,
+  ],
   ['a policy that admits nobody cuts off the unknown client', site, [...site, policy({})], `error ${blocked}`],
   [
     "a policy names the pod's port, and not the Service's",
@@ -208,7 +226,7 @@ table('ports', [
   [
     'a workload that stops first has its gap anyway',
     [server(), service(80, 8080)],
-    [server(9090, {}, { strategy: { type: 'Recreate' } }), service(80, 9090)],
+    [server(9090, { image: 'web:2' }, { strategy: { type: 'Recreate' } }), service(80, 9090)],
   ],
   [
     'new pods leave the port behind',
@@ -226,6 +244,12 @@ table('ports', [
     'a setting moves the port that the Service still uses',
     [server(8080, { args: ['--listen=:8080'] }), service()],
     [server(8080, { args: ['--listen=:9090'] }), service()],
+    'warning endpoints Service/web port-unconfirmed',
+  ],
+  [
+    'an unchanged program is unlikely to follow its port',
+    site,
+    [server(9090), service()],
     'warning endpoints Service/web port-unconfirmed',
   ],
   ['a pod without ports listens on any', [], [workload('web', 1), service(80, 1234)]],
@@ -281,6 +305,11 @@ table('data', [
     'a mount may move with the variable that names it',
     [database({}, told('/var/data/pg'))],
     [database({ mountPath: '/srv' }, told('/srv/pg'))],
+  ],
+  [
+    'a subPath may come from a variable',
+    [database({ subPath: 'a' })],
+    [database({ subPathExpr: '$(PART)' }, { env: env({ PART: 'a' }) })],
   ],
   ['a subPath may become part of the path', [database({ subPath: 'data' })], [database({ mountPath: '/var' })]],
   [

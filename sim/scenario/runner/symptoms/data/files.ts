@@ -54,8 +54,9 @@ export function lossAt(mark: Mark, before: Reader, after: Reader, stores: Stores
   const newPath = holder && joined(holder.path, folder.slice(holder.folder.length));
   if (newPath !== undefined && isToldOf(newPath, mark, before, after)) return undefined;
   if (found !== undefined && stores.holds(found.store, store)) {
-    const what = store.type === 'host' ? 'hostPath' : 'subPath';
-    const text = `no longer finds its files at ${path}: its ${what} leads to ${found.folder} in ${store.title}, and they are in ${folder}`;
+    const what =
+      store.type === 'claim' || store.type === 'claim-template' ? 'mountPath and subPath' : 'volume and its mount';
+    const text = `no longer finds its files at ${path}: its ${what} lead to ${found.folder} in ${store.title}, and they are in ${folder}`;
     return loss('folder-changed', text, false);
   }
   if (newPath !== undefined && found?.store === undefined) {
@@ -65,7 +66,7 @@ export function lossAt(mark: Mark, before: Reader, after: Reader, stores: Stores
   }
   if (found === undefined && mark.isReadOnly) return undefined;
   const mayBeFilled = stores.mayBeFilled(found?.store);
-  const what = mayBeFilled ? `reads ${path} from ${found?.store?.title}` : `starts with an empty ${path}`;
+  const what = found?.store ? `reads ${path} from ${found.store.title}` : `starts with an empty ${path}`;
   return loss('volume-replaced', `${what}: the data stays in ${store.title}`, mayBeFilled);
 }
 
@@ -129,6 +130,13 @@ export function settingLosses(marks: readonly Mark[], before: Reader, after: Rea
       const isLeftToDefault = dataFolderKey.test(key) && path !== mark.path && !current.some(leadsThere);
       return isLeftToDefault ? loss(named, `may not find its files in ${path}: ${key} no longer names it`, true) : [];
     }
+    const cover = successor.path === path ? resolve(after.mounts, path) : undefined;
+    if (cover !== undefined)
+      return loss(
+        named,
+        `no longer finds its files in ${path}: the volume ${cover.volume} is mounted over them`,
+        !dataKey.test(key),
+      );
     const isCertain = source !== 'file' && dataKey.test(key) && successor.path !== path;
     const text = `is told by ${key} to use ${successor.path}, which doesn't have the files that it wrote to ${path}`;
     return loss(named, text, !isCertain);

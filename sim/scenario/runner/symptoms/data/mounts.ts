@@ -1,6 +1,7 @@
 // Works out where a path in a container really lies: in which lasting store, and in which folder of it.
 
 import { posix } from 'node:path';
+import { expand } from '../../../../../actors/agents/pod/env.ts';
 import { canonicalText } from '../../../../../cluster/canonical.ts';
 import { at, listAt, numberAt, textAt } from '../../../../../cluster/objects/fields.ts';
 import { isOnEveryNode, isPersistent } from '../../../../../cluster/objects/kinds/pod-data.ts';
@@ -28,11 +29,18 @@ export interface Mount extends Location {
   readonly isReadOnly: boolean;
 }
 
-export function mountsOf(workload: ObjectInput, { volumeMounts = [] }: Pick<Container, 'volumeMounts'>): Mount[] {
+export function mountsOf(workload: ObjectInput, { volumeMounts = [], env = [] }: Container): Mount[] {
+  const valueOf = (variable: string): string | undefined => env.findLast(({ name }) => name === variable)?.value;
   return volumeMounts.map(({ name, mountPath, subPath, subPathExpr, readOnly }) => {
     const { store, folder } = locationOf(workload, name);
     const isReadOnly = readOnly === true || at(volumeOf(workload, name), 'persistentVolumeClaim.readOnly') === true;
-    return { store, folder: joined(folder, subPath || subPathExpr), volume: name, path: joined(mountPath), isReadOnly };
+    return {
+      store,
+      folder: joined(folder, subPath || expand(subPathExpr ?? '', valueOf)),
+      volume: name,
+      path: joined(mountPath),
+      isReadOnly,
+    };
   });
 }
 

@@ -79,17 +79,21 @@ export function refusalFault({ path, service }: Route, refusal: Refusal, pods: s
   }
   const { via } = refusal;
   const target = via.targetPort ?? via.port;
+  const protocol = via.protocol === undefined || via.protocol === 'TCP' ? '' : `${via.protocol} `;
   const text =
     refusal.hop === 'port-name'
-      ? `has no endpoints for its port ${via.port}: ${pods} have no port named ${target}`
-      : `sends to the port ${refusal.port.number}, which ${pods} don't declare`;
+      ? `has no endpoints for its port ${via.port}: ${pods} have no ${protocol}port named ${target}`
+      : `sends to the ${protocol}port ${refusal.port.number}, which ${pods} don't declare`;
   return serviceFault(refusal.hop, service, targetField(service, via), text, String(target));
 }
 
 export function policyFault(kind: CauseKind, blockade: Blockade, client: Client, what: string, detail: string): Fault {
-  const [first, ...others] = blockade.policies.toSorted((a, b) => blameOf(b, blockade) - blameOf(a, blockade));
-  const policy = first as NetworkPolicy;
-  const text = `cuts ${clientText(client)} off from ${what}: no policy in the manifests allows that traffic`;
+  const { lapsed, policies } = blockade;
+  const ranked = policies.toSorted((a, b) => blameOf(b, blockade) - blameOf(a, blockade));
+  const policy = lapsed ?? (ranked[0] as NetworkPolicy);
+  const others = ranked.filter((each) => each !== policy);
+  const who = lapsed ? `no longer applies, so ${titleOf(others[0] ?? policy)} cuts` : 'cuts';
+  const text = `${who} ${clientText(client)} off from ${what}: no policy in the manifests allows that traffic`;
   const sharedWith = others.length > 0 ? others.map(idOf) : undefined;
   return { kind: 'network', subject: policy, text, cause: { ...causeAt(kind, policy, ['spec']), detail, sharedWith } };
 }

@@ -36,12 +36,16 @@ export function evidenceOf(server: Server, { number, protocol }: Port): Evidence
   return declared.length === 0 ? 'assumed' : undefined;
 }
 
-/** With the same images, settings and probes, two pods listen on the same ports, whatever they declare. */
+/** With the same images and settings, two pods are likely to listen on the same ports, whatever they declare. */
 export function isSameProgram(a: Server, b: Server): boolean {
   const textOf = (server: Server): string =>
-    canonicalText([runningIn(server.pod).map(({ image }) => image), settingsIn(server), probedPorts(server.pod)]);
+    canonicalText([runningIn(server.pod).map(({ image }) => image), settingsIn(server)]);
   return textOf(a) === textOf(b);
 }
+
+/** If a probe leaves a port too, either the program has left it, or its pods never become ready. */
+export const listensAsBefore = (a: Server, b: Server): boolean =>
+  isSameProgram(a, b) && probedPorts(a.pod).join() === probedPorts(b.pod).join();
 
 /** The setting that gave the old pod this port, and gives the new pod another. */
 export function movedSetting(before: Server, after: Server, port: number): { key: string; value: string } | undefined {

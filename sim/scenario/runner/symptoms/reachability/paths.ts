@@ -1,6 +1,6 @@
 // Lists the paths that requests take: who sends them, and to which port of which Service.
 
-import { at, eachAt, numberAt, textAt } from '../../../../../cluster/objects/fields.ts';
+import { at, eachAt, listAt, numberAt, textAt } from '../../../../../cluster/objects/fields.ts';
 import { matchesLabels } from '../../../../../cluster/objects/selector.ts';
 import type { Pod, PodTemplateSpec, Service } from '../../../../../cluster/objects/types.ts';
 import type { YamlPath } from '../../../../../cluster/objects/values/yaml.ts';
@@ -8,7 +8,7 @@ import type { ObjectInput } from '../../../../../sdk/client.ts';
 import { addressesIn } from '../../../surroundings/addresses.ts';
 import type { Address } from '../../../surroundings/addresses.ts';
 import { dependsOnAnnotation, serviceResolver } from '../../../surroundings/dependencies.ts';
-import { annotationOf, idOf, namespaceOf, templateOf } from '../../../surroundings/objects.ts';
+import { annotationOf, idOf, isWebhookConfiguration, namespaceOf, templateOf } from '../../../surroundings/objects.ts';
 import { backendFieldsOf } from '../../../surroundings/routes.ts';
 import { dataFinder, settingsOf } from '../../../surroundings/settings.ts';
 import type { DataOf } from '../../../surroundings/settings.ts';
@@ -30,9 +30,17 @@ export type Client =
   | { readonly type: 'unknown' }
   /** It comes through a load balancer or a node's port, so it is no pod. */
   | { readonly type: 'outside' }
-  /** Whatever serves an Ingress, a route or a webhook configuration. Its namespace and labels are unknown. */
-  | { readonly type: 'gateway'; readonly object: ObjectInput; readonly field: YamlPath }
+  | GatewayClient
   | WorkloadClient;
+
+/** Whatever serves an Ingress, a route or a webhook configuration. Its namespace and labels are unknown. */
+export interface GatewayClient {
+  readonly type: 'gateway';
+  readonly object: ObjectInput;
+  readonly field: YamlPath;
+  /** It is known not to run in the Service's namespace. */
+  readonly isElsewhere?: boolean;
+}
 
 export interface WorkloadClient {
   readonly type: 'workload';
@@ -87,12 +95,16 @@ export function podFrom(workload: ObjectInput, template: PodTemplateSpec): Pod {
 
 function gatewayPaths(object: ObjectInput): Path[] {
   const paths: Path[] = [];
+  const isApiServer = isWebhookConfiguration(object) || object.kind === 'APIService';
+  const parents = listAt(object, 'spec.parentRefs').map((each) => textAt(each, 'namespace') || namespaceOf(object));
   for (const pattern of backendFieldsOf(object)) {
     eachAt(object, pattern, (backend, field) => {
       const target = targetOf(backend, namespaceOf(object));
       if (target === undefined) return;
-      const client = { type: 'gateway', object, field: stepsOf(field) } as const;
-      paths.push({ ...target, client, slot: `${idOf(object)} ${ruleOf(object, client.field)}` });
+      const isElsewhere = isApiServer || (parents.length > 0 && !parents.includes(target.namespace));
+      const client = { type: 'gateway', object, field: stepsOf(field), isElsewhere } as const;
+      const port = target.port ?? (isApiServer ? 443 : undefined);
+      paths.push({ ...target, port, client, slot: `${idOf(object)} ${ruleOf(object, client.field)}` });
     });
   }
   return paths;

@@ -27,6 +27,8 @@ export interface Blockade {
   readonly type: PolicyType;
   /** All that isolate the pod. None of them allows the request. */
   readonly policies: readonly NetworkPolicy[];
+  /** One with rules that applied when the request last passed, and no longer does. */
+  readonly lapsed?: NetworkPolicy | undefined;
 }
 
 /** `port` is absent if any will do. */
@@ -40,7 +42,7 @@ export function blockadeOf(network: Network, client: Client, server: Pod, port?:
   return blockadeAt(server, 'Ingress', request, (own, peer) => {
     if (sender !== undefined) return selects(network, own, peer, sender);
     if (client.type === 'outside') return peer.ipBlock !== undefined;
-    const isForeign = client.type === 'gateway' && !network.mayShareNamespace;
+    const isForeign = client.type === 'gateway' && (client.isElsewhere || !network.mayShareNamespace);
     return !isForeign || (peer.ipBlock ?? peer.namespaceSelector) !== undefined;
   });
 }

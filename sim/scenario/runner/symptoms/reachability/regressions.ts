@@ -1,6 +1,7 @@
 // Compares what a request meets now with what it met when it last worked, and says which change broke it.
 
 import { numberAt } from '../../../../../cluster/objects/fields.ts';
+import type { NetworkPolicy, PolicyType } from '../../../../../cluster/objects/kinds/network-policy.ts';
 import type { Service } from '../../../../../cluster/objects/types.ts';
 import { idOf, titleOf } from '../../../surroundings/objects.ts';
 import { programOf } from '../../../surroundings/settings.ts';
@@ -12,7 +13,7 @@ import { clientText, deadEndFault, inDoubt, podsText, refusalFault, serviceFault
 import type { Fault } from './faults.ts';
 import { send } from './hops.ts';
 import type { Answer, DeadEnd, Refusal, Route } from './hops.ts';
-import { evidenceOf, isSameProgram, movedSetting } from './listening.ts';
+import { evidenceOf, isSameProgram, listensAsBefore, movedSetting } from './listening.ts';
 import type { Server } from './listening.ts';
 import { isExposed, serviceKeyOf } from './paths.ts';
 import type { Path } from './paths.ts';
@@ -23,6 +24,8 @@ export interface Success {
   readonly route: Route;
   readonly server: Server;
   readonly answer: Answer;
+  /** Those that applied to either end. */
+  readonly policies: Readonly<Record<PolicyType, readonly NetworkPolicy[]>>;
 }
 
 /** What has become of the workload that answered. */
@@ -40,7 +43,7 @@ export function lossOf(network: Network, route: Route, last: Success, fate: Fate
   const { workload } = last.server;
   const { template, oldTemplate } = fate;
   const now = send(network, route, last.server);
-  if (now.hop !== 'answer') return lossOfOldPods(network, route, last, now, template);
+  if (now.hop !== 'answer') return lossOfOldPods(network, route, last, withLapsedPolicy(now, last), template);
   const blame = (kind: CauseKind, field: string[], text: string): Fault => ({
     kind: 'endpoints',
     subject: service,
@@ -63,8 +66,20 @@ export function lossOf(network: Network, route: Route, last: Success, fate: Fate
   // A Service that missed the old template too selects labels that pods get at run time.
   if (lasting.hop === 'answer' || !oldTemplate || send(network, route, oldTemplate).hop !== 'answer') return undefined;
   const wasStated = last.answer.evidence === 'declared' || last.answer.evidence === 'probed';
-  const mayListen = lasting.hop === 'port-closed' && (!wasStated || isSameProgram(last.server, template));
-  return inDoubt(refusalFault(route, lasting, podsText(workload, 'new')), mayListen || mayBeHarmless(route, lasting));
+  const mayListen = lasting.hop === 'port-closed' && (!wasStated || listensAsBefore(last.server, template));
+  return inDoubt(
+    refusalFault(route, withLapsedPolicy(lasting, last), podsText(workload, 'new')),
+    mayListen || mayBeHarmless(route, lasting),
+  );
+}
+
+function withLapsedPolicy(refusal: Refusal, last: Success): Refusal {
+  if (refusal.hop !== 'policy') return refusal;
+  const { type, policies } = refusal.blockade;
+  const hasRules = ({ spec }: NetworkPolicy): boolean =>
+    Boolean((type === 'Ingress' ? spec?.ingress : spec?.egress)?.length);
+  const lapsed = last.policies[type].find((each) => hasRules(each) && !policies.map(idOf).includes(idOf(each)));
+  return { ...refusal, blockade: { type, policies, lapsed } };
 }
 
 /** The Service or a policy has changed, so that the pod that answered would no longer do so. */
@@ -81,7 +96,7 @@ function lossOfOldPods(
   const isEndpoint = refusal.hop === 'port-closed' || refusal.hop === 'policy';
   if (isEndpoint && stopsFirst(template.workload as Workload)) return undefined;
   const fault = refusalFault(route, refusal, podsText(workload, 'old'));
-  const mayListen = refusal.hop === 'port-closed' && isSameProgram(last.server, template);
+  const mayListen = refusal.hop === 'port-closed' && listensAsBefore(last.server, template);
   return inDoubt(
     { ...fault, text: `${fault.text}. That lasts until a new pod is ready` },
     mayListen || mayBeHarmless(route, refusal),

@@ -1,6 +1,7 @@
 // The invariant that what was reachable stays reachable. Each path remembers the pod that last answered it, and is followed
 // again when that pod, its Service or a policy changes. The writes of one release count as a single step.
 
+import { policiesFor } from '../../../../../actors/agents/podnetwork/policy.ts';
 import { objectKey } from '../../../../../cluster/ids.ts';
 import { resources } from '../../../../../cluster/objects/objects.ts';
 import { matchesLabels } from '../../../../../cluster/objects/selector.ts';
@@ -98,16 +99,18 @@ export function watchReachability(cluster: Cluster, causes: Causes, report: Repo
     const state = cluster.state();
     const { metadata, spec } = route.service;
     for (const pod of podsMatching(state, metadata.namespace ?? '', { matchLabels: spec.selector ?? {} })) {
-      if (!isAvailable(cluster, pod)) continue;
+      // A Job's pods end without being replaced.
+      if (!isAvailable(cluster, pod) || pod.spec.restartPolicy !== 'Always') continue;
       const known = last?.server.workload;
       const owner = applicationOf(state, pod) ?? known ?? pod;
-      // A Job's pods end without being replaced.
-      if (pod.spec.restartPolicy !== 'Always') continue;
       // The workload stays as it was when it began to answer, for comparison with the version that replaces it.
       const workload = known !== undefined && known.metadata.uid === owner.metadata.uid ? known : owner;
       const server = { pod, workload, dataOf: startedWith.get(pod.metadata.uid) ?? dataIn(namespaceOf(pod)) };
       const answer = send(network(), route, server);
-      if (answer.hop === 'answer') return { route, server, answer };
+      if (answer.hop !== 'answer') continue;
+      const { client } = route.path;
+      const Egress = client.type === 'workload' ? policiesFor(state, client.pod, 'Egress') : [];
+      return { route, server, answer, policies: { Ingress: policiesFor(state, pod, 'Ingress'), Egress } };
     }
     return undefined;
   }
