@@ -8,8 +8,11 @@ interface RecordKind {
   readonly restore: 'keep' | 'drop';
   /** Whether the nodes' agents hear of changes. */
   readonly wakesAgents: boolean;
-  /** Which workers get a record. With `some`, the types ask for a rule in `cluster/workers/own-set.ts`. */
-  readonly workers: 'none' | 'some' | 'all';
+  /**
+   * Which workers get a record. With `some`, the types ask for a rule in `cluster/workers/own-set.ts`.
+   * A `derived` record is not in the cluster's state: each member computes it for all of its workers.
+   */
+  readonly workers: 'none' | 'some' | 'all' | 'derived';
 }
 
 /** In alphabetical order. */
@@ -26,6 +29,7 @@ const recordKinds = {
   images: { restore: 'drop', wakesAgents: true, workers: 'some' },
   imagetags: { restore: 'drop', wakesAgents: false, workers: 'some' },
   notifications: { restore: 'drop', wakesAgents: false, workers: 'none' },
+  podaddresses: { restore: 'drop', wakesAgents: true, workers: 'derived' },
   projectruns: { restore: 'drop', wakesAgents: false, workers: 'none' },
   replicatedvolumes: { restore: 'drop', wakesAgents: true, workers: 'some' },
   secrets: { restore: 'drop', wakesAgents: false, workers: 'some' },

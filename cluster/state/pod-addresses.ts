@@ -1,13 +1,14 @@
 // Which pod has which address, node by node. A member derives this from the pods. A worker holds few pods, so its member
 // sends it the result instead, as one record for each node (`cluster/workers/address-records.ts`).
 
-import { objectKey, resourceName, splitKey } from '../ids.ts';
+import { objectKey, splitKey } from '../ids.ts';
 import type { ObjectKey } from '../ids.ts';
 import { memoize, memoizeLong } from '../memoize.ts';
 import { conditionOf } from '../objects/conditions.ts';
 import { isEnded, isTerminating } from '../objects/kinds/pod-state.ts';
 import { owningPeer, podSubnet } from '../objects/network/node-network.ts';
 import { resources } from '../objects/objects.ts';
+import { recordResource } from '../objects/record-kinds.ts';
 import type { KubeObject, Node, Pod } from '../objects/types.ts';
 import { contains } from '../objects/values/ipv4.ts';
 import type { Subnet } from '../objects/values/ipv4.ts';
@@ -44,7 +45,7 @@ export interface AddressRecord extends KubeObject {
   readonly stranded: readonly string[];
 }
 
-export const addressRecords = resourceName('_shoal/podaddresses');
+export const addressRecords = recordResource('podaddresses');
 export const addressRecordKey = (node: string): ObjectKey => objectKey(addressRecords, '', node);
 
 /** The parts of one version of the state that the addresses follow from. Keeping it doesn't keep the rest in memory. */
