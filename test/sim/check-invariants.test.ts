@@ -69,6 +69,7 @@ const policy = (spec, app = 'web') =>
 const from = (app) => ({ ingress: [{ from: [{ podSelector: { matchLabels: { app } } }] }] });
 const site = [server(), service()];
 const caller = client({ WEB_URL: 'http://web' });
+const advertising = server(8080, { env: env({ PUBLIC_URL: 'http://web' }) });
 const balanced = (port) => service(port, 'http', { type: 'LoadBalancer' });
 const settings = (address) => [
   object('v1', 'ConfigMap', 'settings', { data: { 'app.conf': `upstream = ${address}` } }),
@@ -101,6 +102,11 @@ table('policies', [
     site,
     [...site, policy({ ingress: [{ ports: [{ port: 80 }] }] })],
     `error ${blocked}`,
+  ],
+  [
+    'a pod that advertises its own address is no client',
+    [advertising, service()],
+    [advertising, service(), policy(from('other'))],
   ],
   ['a policy may name the port', site, [...site, policy({ ingress: [{ ports: [{ port: 'http' }] }] })]],
   ['a rule for some pods could admit the unknown client', site, [...site, policy(from('other'))]],

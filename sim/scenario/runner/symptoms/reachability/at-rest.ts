@@ -66,9 +66,7 @@ function faultOf(network: Network, version: Version, path: Path): Fault | undefi
     const isIngress = client.type === 'gateway' && client.object.kind === 'Ingress';
     return inDoubt(deadEndFault(path, route, false), !isIngress);
   }
-  // A pod that names its own Service mostly advertises it. The peers behind a headless one do call each other.
-  const isAdvertised = client.type === 'workload' && client.isOwn && route.service.spec.clusterIP !== 'None';
-  if (isOpaque(route.service) || isAdvertised) return undefined;
+  if (isOpaque(route.service)) return undefined;
   const replies = repliesTo(network, version, route);
   return policyFaultOf(network, version, route, replies) ?? serviceFaultOf(network, version, route, replies);
 }

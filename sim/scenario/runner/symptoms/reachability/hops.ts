@@ -9,7 +9,7 @@ import { get } from '../../../../../cluster/state/query.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
 import { evidenceOf } from './listening.ts';
 import type { Evidence, Port, Server } from './listening.ts';
-import type { Path } from './paths.ts';
+import type { Client, Path } from './paths.ts';
 import { blockadeOf } from './policies.ts';
 import type { Blockade, Network } from './policies.ts';
 
@@ -64,8 +64,11 @@ export function send(network: Network, { path, service, ports }: Route, server: 
   const { pod } = server;
   const isSelected = pod.metadata.namespace === service.metadata.namespace;
   if (!isSelected || !matchesLabels(service.spec.selector, pod.metadata.labels)) return { hop: 'selector' };
+  // A pod that names its own Service mostly advertises it to others. The peers behind a headless one do call each other.
+  const isAdvertised = path.client.type === 'workload' && path.client.isOwn && service.spec.clusterIP !== 'None';
+  const client: Client = isAdvertised ? { type: 'unknown' } : path.client;
   if (ports.length === 0) {
-    const blockade = blockadeOf(network, path.client, pod);
+    const blockade = blockadeOf(network, client, pod);
     return blockade ? { hop: 'policy', blockade } : { hop: 'answer' };
   }
   const outcomes = ports.map((via): Answer | Refusal => {
@@ -75,7 +78,7 @@ export function send(network: Network, { path, service, ports }: Route, server: 
     const port = { number, protocol };
     const evidence = evidenceOf(server, port);
     if (evidence === undefined) return { hop: 'port-closed', via, port };
-    const blockade = blockadeOf(network, path.client, pod, port);
+    const blockade = blockadeOf(network, client, pod, port);
     return blockade ? { hop: 'policy', blockade, port } : { hop: 'answer', port, evidence };
   });
   return outcomes.reduce((best, each) => (progressOf(each) > progressOf(best) ? each : best));

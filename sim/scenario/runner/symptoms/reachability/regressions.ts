@@ -110,12 +110,9 @@ const stopsFirst = (workload: Workload): boolean =>
 const isNamed = ({ client }: Path): boolean =>
   client.type === 'gateway' || (client.type === 'workload' && !client.isOwn);
 
-/** A pod that names its own Service may never call it. The peers behind a headless one do call each other. */
-function mayBeHarmless({ path: { client }, service }: Route, { hop }: Refusal): boolean {
-  const isHeadless = service.spec.clusterIP === 'None';
-  if (client.type !== 'workload') return false;
-  return hop === 'policy' ? client.isOwn && !isHeadless : hop === 'port-closed' && isHeadless;
-}
+/** Through a headless Service, a client may well name a port that the pods don't declare. */
+const mayBeHarmless = ({ path, service }: Route, { hop }: Refusal): boolean =>
+  hop === 'port-closed' && path.client.type === 'workload' && service.spec.clusterIP === 'None';
 
 /** A pod answers as far as the manifests show, but they also suggest that its program won't. */
 export function suspicionOf(before: Success, now: Success, fate: Fate): Fault | undefined {
