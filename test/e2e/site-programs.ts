@@ -9,6 +9,7 @@ const programs = [
   'docker-compose',
   'docker-registry',
   'pebble',
+  'pgbouncer',
   'restic',
   'sshd',
   'sudo',

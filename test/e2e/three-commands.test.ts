@@ -1,22 +1,24 @@
-// The README's headline: a compose file with a database is served over HTTPS from three machines, and loses no row when
-// the database's machine and the registry are cut off. `npm run trial three-commands` repeats that, and judges the times.
+// The README's headline: a compose file with a database is served over HTTPS from three machines, and keeps its rows, its
+// unsynced files and a working pool of connections when the database's machine and the registry are cut off.
+// `npm run trial three-commands` repeats that, and judges the times.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { startGuestbook } from '../trials/guestbook/stage.ts';
+import { unsyncedMsMaxUnderLoad } from '../trials/volumes/unsynced.ts';
 import { needingMachines } from './site-programs.ts';
 
 const onMachines = needingMachines(test);
 
 onMachines('three commands serve a site that survives the loss of its database host', async () => {
-  const guestbook = await startGuestbook([]);
+  const guestbook = await startGuestbook([], unsyncedMsMaxUnderLoad);
   try {
     await guestbook.deploy();
     const [victim] = [...(await guestbook.healthyRoles())].find(([, roles]) => roles.includes('db'));
     const ms = await guestbook.recoveryMs(victim);
     assert.ok(Number.isFinite(ms), 'the site came back');
     console.log(`FIGURE the site answered again after ${(ms / 1000).toFixed(1)} s`);
-    await guestbook.expectRows(`without ${victim.name}`);
+    await guestbook.expectIntact(`without ${victim.name}`);
     assert.is(guestbook.orders(), 1, 'the number of orders');
   } catch (error) {
     await guestbook.printLogs();

@@ -1,5 +1,6 @@
 // A site lives through a seeded sequence of chores, deployments, power cuts and lost machines. After each step it must
-// serve every acknowledged row over HTTPS, let a colleague in and take a backup. Where it says "survives", it must.
+// serve every acknowledged row and its unsynced file over HTTPS, let a colleague in and take a backup. Where it says
+// "survives", it must.
 //
 //     npm run trial life -- [--seed 1] [--length 8] [--release FOLDER] [--from FOLDER] [STEP…]
 //

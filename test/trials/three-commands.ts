@@ -1,6 +1,6 @@
 // Three commands put a web application with PostgreSQL on HTTPS on three fresh machines, and the database's machine is
 // then cut off, again and again, while the registry is off. Each time the application must answer again within 25 s, with
-// every row and the same certificate.
+// every row, whole pools of connections and the same certificate. It syncs no file, and may lose only those of the last 2 s.
 //
 //     npm run trial three-commands -- [RELEASE_FOLDER] [--cuts 3] [--role db|web|leader] [--image-store classic|containerd]
 //
@@ -15,6 +15,7 @@ import { until } from '../e2e/cluster.ts';
 import { newerPrograms } from '../newer/programs.ts';
 import { say, startGuestbook } from './guestbook/stage.ts';
 import type { Machine } from './hosts/machines.ts';
+import { unsyncedMsMax } from './volumes/unsynced.ts';
 
 const recoveryMsMax = 25_000;
 const { values, positionals } = parseArgs({
@@ -29,6 +30,7 @@ const imageStore = values['image-store'];
 assert.ok([undefined, 'classic', 'containerd'].includes(imageStore), `no image store is named ${imageStore}`);
 const guestbook = await startGuestbook(
   imageStore ? [] : ['qemu-system-common', 'qemu-utils', 'restic', 'iputils-arping'],
+  unsyncedMsMax,
   imageStore && { folder: join(newerPrograms(), 'engines'), imageStore },
 );
 
@@ -52,8 +54,8 @@ try {
   await guestbook.deploy(positionals[0] && resolve(positionals[0]));
   const servers = [...(await guestbook.healthyRoles()).keys()],
     pulls = guestbook.pulls();
-  // One node reads the image for `shoal deploy`, and another may get the pod.
-  assert.ok(pulls.postgres <= 2, `PostgreSQL was pulled ${pulls.postgres} times`);
+  // Three pods use the image: to read it, to fill the volume, and to run it. Other nodes copy it from the first one's.
+  assert.is(pulls.postgres, 1, `PostgreSQL was pulled ${pulls.postgres} times`);
   await Promise.all(servers.map(pruneSpares));
   const rows: string[][] = [];
   let longestMs = 0;
@@ -66,14 +68,18 @@ try {
       seconds = (ms / 1000).toFixed(1);
     assert.ok(Number.isFinite(ms), `the application did not come back without ${victim.name}`);
     say(`it answered again after ${seconds} s`);
-    await guestbook.expectRows(`without ${victim.name}`);
-    rows.push([victim.name, held, seconds, String(guestbook.rows()), loadavg()[0].toFixed(1)]);
+    const files = await guestbook.expectIntact(`without ${victim.name}`);
+    rows.push([victim.name, held, seconds, String(guestbook.rows()), String(files), loadavg()[0].toFixed(1)]);
     longestMs = Math.max(longestMs, ms);
     victim.heal();
   }
   await guestbook.healthyRoles();
-  await guestbook.expectRows('after the last machine came back');
-  printTable('Recovery', ['cut off', 'it held', 'answers after (s)', 'rows, all kept', 'load'], rows);
+  await guestbook.expectIntact('after the last machine came back');
+  printTable(
+    'Recovery',
+    ['cut off', 'it held', 'answers after (s)', 'rows, all kept', 'files judged, all whole', 'load'],
+    rows,
+  );
   say(`pulls from the registry: ${JSON.stringify(guestbook.pulls())}`);
   assert.equal(guestbook.pulls(), pulls, 'spares and failovers pull nothing');
   assert.is(guestbook.orders(), 1, 'the number of orders');

@@ -1,10 +1,8 @@
 services:
   web:
     build: .
-    environment:
-      PGHOST: db
-      PGUSER: postgres
-      PGPASSWORD: example
+    # With two, one pool outlives the database's host.
+    deploy: {replicas: 2}
     depends_on:
       db: {condition: service_healthy}
     x-shoal: {domain: guestbook.example.test, port: 8080}
@@ -12,6 +10,10 @@ services:
     image: postgres
     environment:
       POSTGRES_PASSWORD: example
+      # PostgreSQL syncs this folder when it recovers, so the site's files lie beside it.
+      PGDATA: /var/lib/postgresql/data/main
+    # As in the official image. After SIGTERM, PostgreSQL would wait for the pools to disconnect.
+    stop_signal: SIGINT
     volumes: ['data:/var/lib/postgresql/data']
     healthcheck:
       test: [CMD, pg_isready, -U, postgres]

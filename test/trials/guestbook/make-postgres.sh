@@ -1,9 +1,10 @@
 #!/bin/sh
 # Makes the image `postgres` of Debian's programs. It starts as the official image does, and has the table `rows`.
+# It also holds PgBouncer, for the guestbook's web service.
 set -eu
 root=$(mktemp -d) home=$(ls -d /usr/lib/postgresql/* | tail -n 1)
 trap 'rm -rf "$root"' EXIT
-programs="$home/bin/postgres $home/bin/initdb $home/bin/psql $home/bin/pg_isready $home/lib/plpgsql.so $home/lib/dict_snowball.so"
+programs="$home/bin/postgres $home/bin/initdb $home/bin/psql $home/bin/pg_isready $home/lib/plpgsql.so $home/lib/dict_snowball.so /usr/sbin/pgbouncer"
 # shellcheck disable=SC2046,SC2086 — lists of words
 cp -RL --parents $programs $(ldd $programs | grep -o '/[^ ]* ' | sort -u) /bin/busybox "/usr/share/postgresql/${home##*/}"/[!m]* "$root"
 cd "$root"
@@ -14,7 +15,7 @@ printf 'root:x:0:0::/:/bin/sh\npostgres:x:999:999::/tmp:/bin/sh\n' >etc/passwd
 cat >entrypoint <<'END'
 set -e
 if [ "$(id -u)" = 0 ]; then
-  chown postgres "$PGDATA"; chmod 700 "$PGDATA"
+  mkdir -p "$PGDATA"; chown postgres /var/lib/postgresql/data "$PGDATA"; chmod 700 "$PGDATA"
   exec su postgres -c "PATH=$PATH exec sh /entrypoint"
 fi
 if [ ! -f "$PGDATA/PG_VERSION" ]; then
@@ -28,5 +29,5 @@ fi
 exec postgres -h '*'
 END
 chmod 755 .
-tar --owner=0 --group=0 -c . | docker import -c "ENV PATH=$home/bin:/bin PGDATA=/var/lib/postgresql/data" \
+tar --owner=0 --group=0 -c . | docker import -c "ENV PATH=$home/bin:/bin:/usr/sbin PGDATA=/var/lib/postgresql/data" \
   -c 'ENTRYPOINT ["sh", "/entrypoint"]' -c 'EXPOSE 5432' - postgres

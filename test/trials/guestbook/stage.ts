@@ -20,6 +20,8 @@ import type { Engine, Machine } from '../hosts/machines.ts';
 import { startHub } from '../registry/hub.ts';
 import { startWebhook } from '../hosts/webhook.ts';
 import { buildRelease } from '../hosts/release.ts';
+import { expectFiles } from './files.ts';
+import type { Entry } from './files.ts';
 
 const virtualIP = '10.88.0.100',
   domain = 'guestbook.example.test';
@@ -27,6 +29,12 @@ const virtualIP = '10.88.0.100',
 const steadyMs = 15_000,
   requestEveryMs = 500,
   patienceMs = 120_000;
+
+/** As in compose.yaml and pgbouncer.ini. */
+const replicas = 2;
+const poolSize = 3;
+/** Each cut waits until this many new files are old enough to have to survive it. */
+const filesAtStakeMin = 5;
 
 interface Answer {
   readonly body: string;
@@ -36,26 +44,27 @@ interface Answer {
 export const say = (text: string): void =>
   console.log(`${(performance.now() / 1000).toFixed(0).padStart(4)} s  ${text}`);
 
-/** The servers lack the `removed` packages, so `shoal add` has to install them. */
-export async function startGuestbook(removed: readonly string[], engine?: Engine) {
+/** Runs a command in a project's folder on the laptop, and shows it and its output as the user would see them. */
+export async function typeOn(laptop: Machine, folder: string, command: string): Promise<void> {
+  say(`$ ${command}`);
+  const child = laptop.spawn(laptop.shell(`cd ${folder}; ${command} 2>&1`, 'you'));
+  const closed = once(child, 'close');
+  for await (const line of createInterface({ input: child.stdout })) say(`    ${line}`);
+  assert.is((await closed)[0], 0, `the exit code of ${command}`);
+}
+
+/** The servers lack the `removed` packages, so `shoal add` has to install them. A cut may damage the last `unsyncedMs` of files. */
+export async function startGuestbook(removed: readonly string[], unsyncedMs: number, engine?: Engine) {
   const machines = await startMachines(['a', 'b', 'c'], removed, engine);
   const { servers, laptop, router } = machines;
   const pebble = await startPebble(router, { ports: [14000, 15000, 53, 8055] });
   const hub = await startHub(machines);
   const onLaptop = (script: string): Promise<string> => laptop.ok(laptop.shell(script, 'you'));
-  const acknowledged: string[] = [];
+  const acknowledged: Entry[] = [];
+  const cutsMs: number[] = [];
   let certificate = '';
 
-  /** Shows the command and its output, as the user would see them. */
-  async function type(command: string): Promise<void> {
-    say(`$ ${command}`);
-    const child = laptop.spawn(laptop.shell(`cd guestbook; ${command} 2>&1`, 'you')),
-      closed = once(child, 'close');
-    for await (const line of createInterface({ input: child.stdout })) say(`    ${line}`);
-    assert.is((await closed)[0], 0, `the exit code of ${command}`);
-  }
-
-  async function request(method: 'GET' | 'POST'): Promise<Answer> {
+  async function request(method: 'GET' | 'POST', page = 'rows'): Promise<Answer> {
     const curl = [
       'curl',
       '-sS',
@@ -67,7 +76,7 @@ export async function startGuestbook(removed: readonly string[], engine?: Engine
       '--resolve',
       `${domain}:443:${virtualIP}`,
     ];
-    const output = await router.ok([...curl, '-X', method, '-w', '|%{certs}', `https://${domain}/cgi-bin/rows`]);
+    const output = await router.ok([...curl, '-X', method, '-w', '|%{certs}', `https://${domain}/cgi-bin/${page}`]);
     return {
       body: output.slice(0, output.indexOf('|')).trim(),
       certificate: new X509Certificate(output.slice(output.indexOf('-----BEGIN'))).fingerprint256,
@@ -99,51 +108,80 @@ export async function startGuestbook(removed: readonly string[], engine?: Engine
       ...(floatingIPs?.some(({ holder }) => holder === name) ? ['virtual IP'] : []),
       ...(members.some((member) => member.name === name && member.leader) ? ['leader'] : []),
     ];
-    return new Map(servers.map((server) => [server, rolesOf(server)]));
+    const roles = new Map(servers.map((server) => [server, rolesOf(server)]));
+    const hasDistantPool = [...roles.values()].some((held) => held.includes('web') && !held.includes('db'));
+    assert.ok(hasDistantPool, `no pool would outlive the database's host:\n${pods}`);
+    return roles;
+  }
+
+  /** Also opens any connection that a pool doesn't have yet. */
+  async function expectWholePools(): Promise<void> {
+    const whole = new Set<string>();
+    async function areWhole(): Promise<boolean> {
+      const [replica, connections] = (await request('GET', 'pool')).body.split(' ');
+      if (Number(connections) === poolSize) whole.add(replica);
+      return whole.size === replicas;
+    }
+    await until(`${poolSize} working connections in the pool of each replica`, areWhole, patienceMs);
   }
 
   /** Adds rows at a steady rate, from before the cut until the application is steady again. Returns when it came back. */
   async function recoveryMs(victim: Machine): Promise<number> {
+    await expectWholePools();
     await hub.turn('off');
-    const calls: { startMs: number; endMs: number; answer: Answer | null }[] = [],
-      running: Promise<unknown>[] = [];
-    const cutMs = performance.now() + 2_000,
-      lastFailureMs = (): number =>
-        Math.max(cutMs, ...calls.filter(({ answer }) => answer === null).map(({ startMs }) => startMs));
+    const calls: { startMs: number; endMs: number; answer: Answer | null }[] = [];
+    const running: Promise<unknown>[] = [];
     const reasons = new Map<string, number>();
-    setTimeout(victim.cut, cutMs - performance.now());
-    while (performance.now() < Math.min(lastFailureMs() + steadyMs, cutMs + patienceMs)) {
+    async function visit(): Promise<void> {
       const startMs = performance.now();
-      running.push(
-        request('POST')
-          .catch((error: Error) => {
-            const reason = /curl: \(\d+\) \D*(\d{3}$)?/m.exec(error.message)?.[0] ?? error.message;
-            reasons.set(reason, (reasons.get(reason) ?? 0) + 1);
-            return null;
-          })
-          .then((answer) => calls.push({ startMs, endMs: performance.now(), answer })),
-      );
-      await sleep(requestEveryMs);
+      const answer = await request('POST').catch((error: Error) => {
+        const reason = /curl: \(\d+\) \D*(\d{3}$)?/m.exec(error.message)?.[0] ?? error.message;
+        reasons.set(reason, (reasons.get(reason) ?? 0) + 1);
+        return null;
+      });
+      calls.push({ startMs, endMs: performance.now(), answer });
+    }
+    const visitor = setInterval(() => running.push(visit()), requestEveryMs);
+    let cutMs = Infinity;
+    const lastFailureMs = (): number =>
+      Math.max(cutMs, ...calls.filter(({ answer }) => answer === null).map(({ startMs }) => startMs));
+    try {
+      const hasWritten = (): boolean => calls.filter(({ answer }) => answer !== null).length >= filesAtStakeMin;
+      await until('the files that must survive the cut', hasWritten, patienceMs);
+      await sleep(unsyncedMs);
+      victim.cut();
+      cutMs = performance.now();
+      cutsMs.push(cutMs);
+      while (performance.now() < Math.min(lastFailureMs() + steadyMs, cutMs + patienceMs)) await sleep(requestEveryMs);
+    } finally {
+      clearInterval(visitor);
     }
     await Promise.all(running);
     await hub.turn('on');
     for (const [reason, count] of reasons) say(`${count} requests failed: ${reason}`);
-    for (const answer of calls.flatMap((call) => call.answer ?? [])) {
+    for (const { startMs, endMs, answer } of calls) {
+      if (answer === null) continue;
       assert.is(answer.certificate, certificate, `the certificate without ${victim.name}`);
-      acknowledged.push(answer.body);
+      acknowledged.push({ id: answer.body, startMs, endMs });
     }
     const later = calls.filter(({ startMs }) => startMs > lastFailureMs());
     return Math.min(...later.map(({ endMs }) => endMs)) - cutMs;
   }
 
-  async function expectRows(when: string): Promise<void> {
+  /** Judges the rows, the files and the pools. Returns how many files had to be whole. */
+  async function expectIntact(when: string): Promise<number> {
+    const ids = acknowledged.map(({ id }) => id);
     const stored = new Set((await until('the rows', () => request('GET'), patienceMs)).body.split('\n'));
-    assert.is(new Set(acknowledged).size, acknowledged.length, `a row's number was given out twice ${when}`);
+    assert.is(new Set(ids).size, ids.length, `a row's number was given out twice ${when}`);
     assert.equal(
-      acknowledged.filter((id) => !stored.has(id)),
+      ids.filter((id) => !stored.has(id)),
       [],
       `rows were lost ${when}`,
     );
+    const { body } = await until('the files', () => request('GET', 'files'), patienceMs);
+    const files = expectFiles(body, acknowledged, cutsMs, unsyncedMs);
+    await expectWholePools();
+    return files;
   }
 
   /** Without a folder that holds a release, it builds one. */
@@ -159,7 +197,9 @@ export async function startGuestbook(removed: readonly string[], engine?: Engine
     const messages = [];
     startWebhook(router, (message) => messages.push(message));
     for (const command of readFileSync('docs/first-site.md', 'utf8').match(/(?<=^ {4})shoal .*/gm))
-      await type(
+      await typeOn(
+        laptop,
+        'guestbook',
         command
           .replace('ADDRESS', `${virtualIP} --release ${release} --yes`)
           .replace(/--acme \S+/, `$& ${pebble.flags.join(' ')}`)
@@ -189,7 +229,7 @@ export async function startGuestbook(removed: readonly string[], engine?: Engine
     deploy,
     healthyRoles,
     recoveryMs,
-    expectRows,
+    expectIntact,
     rows,
     orders: pebble.orders,
     pulls: hub.pulls,

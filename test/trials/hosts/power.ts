@@ -1,5 +1,5 @@
 // Test machines that can lose power, reboot, move to another network and get a new disk. A power cut ends every process
-// at once, but keeps what they had written, synced or not.
+// at once, but keeps what they had written to the machine's disk, synced or not, unless that is one of disks.ts.
 
 import { execFileSync } from 'node:child_process';
 import { existsSync, rmSync } from 'node:fs';
@@ -23,8 +23,13 @@ export function withPower(first: Machine) {
   const machine = {
     name,
     docker,
-    cut,
+    cut() {
+      cut();
+      machine.faultsMs.push(performance.now());
+    },
     heal,
+    /** When it was cut off or lost power. */
+    faultsMs: [],
     log: first.log,
     /** From its next boot on. The router must have .254 in that network. */
     ip: first.ip,
@@ -36,6 +41,7 @@ export function withPower(first: Machine) {
       const { init, isRunning } = running;
       running = null;
       ip(hub, `link delete ${port}`);
+      machine.faultsMs.push(performance.now());
       if (isRunning()) process.kill(init, 'SIGKILL');
       await until(`${name} is off`, () => !isRunning());
       // Its rules, routes and connections go with the namespace.

@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import { until } from '../../until.ts';
+import { expectFiles } from '../guestbook/files.ts';
 import { say } from '../guestbook/stage.ts';
 
 const patienceMs = 180_000;
@@ -12,7 +13,7 @@ const patiently = (what, look) =>
   until(what, () => look().catch((error) => sleep(2_000).then(() => Promise.reject(error))), patienceMs);
 
 export async function checkSite(site) {
-  await checkRows(site);
+  await checkData(site);
   // The owner renews a grant only when told to.
   const { problems } = await patiently('a status', site.status);
   if (problems.some(({ subject }) => subject === 'grant/ada')) await site.grant();
@@ -21,7 +22,7 @@ export async function checkSite(site) {
   await site.type('shoal backup schedule --now');
 }
 
-async function checkRows(site) {
+async function checkData(site) {
   site.visits.push(await patiently('a new row', () => site.request('POST')));
   const acknowledged = site.visits.filter((row) => row !== null);
   const stored = new Set((await patiently('the rows', () => site.request('GET'))).split('\n'));
@@ -31,6 +32,11 @@ async function checkRows(site) {
     [],
     'rows were lost',
   );
+  const entries = [...site.entries];
+  const faultsMs = site.servers.flatMap((server) => server.faultsMs).sort((a, b) => a - b);
+  const listing = await patiently('the files', () => site.request('GET', 'files'));
+  const files = expectFiles(listing, entries, faultsMs, site.unsyncedMs);
+  say(`all ${acknowledged.length} rows are kept, and all ${files} files that had to be are whole`);
 }
 
 const checkColleague = (site) =>
@@ -51,17 +57,21 @@ function awaitCalm(site, ignored = []) {
   });
 }
 
-/** Takes the status at its word. Half of the cuts hit the database's machine. */
-export async function checkSurvival(site, random) {
+/** Takes the status at its word. Half of the cuts hit the database's machine, or all of them with `hitsDatabase`. */
+export async function checkSurvival(site, random, hitsDatabase = false) {
   await awaitCalm(site);
+  // The last backup has synced the volume, so the cut needs newer files.
+  const sinceMs = performance.now();
+  const isAtStake = ({ startMs, endMs }) => startMs > sinceMs && endMs < performance.now() - site.unsyncedMs;
+  await until('a file that must survive the cut', () => site.entries.some(isAtStake), patienceMs);
   const pods = await site.ask('kubectl -n guestbook get pods -o wide');
   const drawn = site.members[random.below(site.members.length)];
   const database = site.members.find(({ name }) => new RegExp(`^db-.* Running .* ${name} `, 'm').test(pods));
-  const victim = random.chance(1, 2) ? (database ?? drawn) : drawn;
+  const victim = hitsDatabase || random.chance(1, 2) ? (database ?? drawn) : drawn;
   say(`the status says "survives", so ${victim.name} is cut off${victim === database ? ' with the database' : ''}`);
   victim.cut();
   try {
-    await checkRows(site);
+    await checkData(site);
     await checkColleague(site);
   } finally {
     victim.heal();

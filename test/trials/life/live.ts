@@ -4,13 +4,18 @@ import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { printTable } from '../../../bench/figures.ts';
 import { say } from '../guestbook/stage.ts';
+import { unsyncedMsMax } from '../volumes/unsynced.ts';
 import { checkSite } from './checks.ts';
 import { openSite } from './site.ts';
 import { steps } from './steps.ts';
 
 /** `release` and `from` are folders with release archives. Without the first, one is built. */
-export async function live(life, random, { release, from } = {}) {
-  const site = await openSite(['a', 'b', 'c', ...(life.some((step) => step.startsWith('swap')) ? ['d'] : [])], release);
+export async function live(life, random, { release, from, unsyncedMs = unsyncedMsMax } = {}) {
+  const site = await openSite(
+    ['a', 'b', 'c', ...(life.some((step) => step.startsWith('swap')) ? ['d'] : [])],
+    unsyncedMs,
+    release,
+  );
   const rows = [];
   try {
     await site.moveIn(from);

@@ -1,5 +1,5 @@
 // A site with everything on: the guestbook over HTTPS, scheduled backups, notifications and a colleague. A visitor adds
-// a row each second. Needs root on Debian, and what `.ci/run --install` installs.
+// a row and a file each second. Needs root on Debian, and what `.ci/run --install` installs.
 
 import { once } from 'node:events';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ import { traefikImage } from '../../../runtime/admin/ingress/images.ts';
 
 const domain = 'guestbook.example.test';
 
-export async function openSite(names: readonly string[], given?: string) {
+export async function openSite(names: readonly string[], unsyncedMs: number, given?: string) {
   const machines = await startMachines(names, []);
   const { laptop, router } = machines;
   const servers = machines.servers.map(withPower);
@@ -40,6 +40,10 @@ export async function openSite(names: readonly string[], given?: string) {
     isVisited: false,
     /** The row that each request was given, or null if it failed. */
     visits: [],
+    /** The requests that were acknowledged, with their times. */
+    entries: [],
+    /** How long before a fault a file must have been written to survive it. */
+    unsyncedMs,
     alarms: [],
 
     ask: (script) => laptop.ok(laptop.shell(`cd guestbook; ${script}`, 'you')),
@@ -60,9 +64,9 @@ export async function openSite(names: readonly string[], given?: string) {
       assert.is(code ?? signal, after.length > 0 ? 'SIGKILL' : 0, `${command} ended with ${code ?? signal}`);
     },
 
-    request(method) {
+    request(method, page = 'rows') {
       const curl = ['curl', '-sSf', '-m', '5', '--cacert', pebble.rootFile, '-X', method];
-      return router.ok([...curl, '--resolve', `${domain}:443:${site.address}`, `https://${domain}/cgi-bin/rows`]);
+      return router.ok([...curl, '--resolve', `${domain}:443:${site.address}`, `https://${domain}/cgi-bin/${page}`]);
     },
 
     async stopVisits() {
@@ -147,11 +151,14 @@ export async function openSite(names: readonly string[], given?: string) {
 
   const visitor = setInterval(() => {
     if (!site.isVisited) return;
+    const startMs = performance.now();
     const visit = site
       .request('POST')
       .catch(() => null)
       .then((row) => {
-        site.visits.push(/^\d+$/.test(row) ? row : null);
+        const isAcknowledged = /^\d+$/.test(row);
+        site.visits.push(isAcknowledged ? row : null);
+        if (isAcknowledged) site.entries.push({ id: row, startMs, endMs: performance.now() });
         pending.delete(visit);
       });
     pending.add(visit);

@@ -18,6 +18,17 @@ async function retire(site, chore, leaving, flags = '') {
   await each(leaving, 'powerOff');
 }
 
+async function containersWithVolumes(site) {
+  const { items } = JSON.parse(await site.ask('kubectl -n guestbook get pods -o json'));
+  const containers = items
+    .filter(
+      ({ spec, status }) => status.phase === 'Running' && spec.volumes?.some((each) => each.persistentVolumeClaim),
+    )
+    .flatMap(({ status }) => status.containerStatuses.map(({ containerID }) => containerID));
+  assert.ok(containers.length > 0, 'no pod with a volume is running');
+  return containers;
+}
+
 /**
  * `from` lists the numbers of members with which a step can begin, and `to` is the number that it leaves. `stages` are
  * the words of its command, in order, after which it can be interrupted. It always prints the last of them.
@@ -99,13 +110,15 @@ export const steps = {
       site.isVisited = true;
     },
   },
-  /** Only the first step of a life that began on another release. */
+  /** Only for a life that began on another release. */
   upgrade: {
     from: [],
     stages: ['installing', 'restarting the peer', 'is healthy'],
     async run(site, chore) {
+      const before = await containersWithVolumes(site);
       await site.install(site.release);
       await chore(add(site, site.members));
+      assert.equal(await containersWithVolumes(site), before, 'the upgrade restarted a pod with a volume');
       const images = "kubectl -n shoal-ingress get pods -o 'jsonpath={.items[*].spec.containers[0].image}'";
       assert.match(await site.ask(images), traefikImage);
     },
@@ -118,7 +131,8 @@ export const steps = {
       await chore('shoal deploy');
     },
   },
-  /** These two are never drawn. */
+  /** These three are never drawn. */
+  'cut-database': { from: [], run: (site, _, random) => checkSurvival(site, random, true) },
   churn: { from: [], run: churn },
   rest: { from: [], run: rest },
   blackout: {
