@@ -6,7 +6,10 @@ import { dirname, join } from 'node:path';
 
 /** EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH: nothing more reaches the device, not even the journal. */
 const shutDown =
-  'import fcntl, os, struct, sys; fcntl.ioctl(os.open(sys.argv[1], os.O_RDONLY), 0x8004587D, struct.pack("I", 2))';
+  'import fcntl, os, struct, sys\nfor dir in sys.argv[1:]: fcntl.ioctl(os.open(dir, os.O_RDONLY), 0x8004587D, struct.pack("I", 2))';
+
+/** One program cuts them all, so that no peer has time to act on the others' failure. */
+export const cutPowerOf = (dirs: readonly string[]) => execFileSync('python3', ['-c', shutDown, ...dirs]);
 
 /** Call it before the peer first starts. Closing the hosts unmounts the disk, which must be thawed by then. */
 export function mountDisk(peer, size = '1G') {
@@ -21,7 +24,7 @@ export function mountDisk(peer, size = '1G') {
     freeze: () => execFileSync('fsfreeze', ['--freeze', dir]),
     thaw: () => spawnSync('fsfreeze', ['--unfreeze', dir]),
     /** Whatever was not synced is lost. */
-    cutPower: () => execFileSync('python3', ['-c', shutDown, dir]),
+    cutPower: () => cutPowerOf([dir]),
     /** Whatever used the disk must have exited. */
     powerOn() {
       execFileSync('umount', ['--recursive', dir]);

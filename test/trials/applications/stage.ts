@@ -1,0 +1,134 @@
+// Three machines that serve WordPress and Gitea over HTTPS. Each keeps Shoal's data on a disk that can lose power.
+
+import { execFile } from 'node:child_process';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import * as assert from 'uvu/assert';
+import { hostArchitecture } from '../../../runtime/host/architecture.ts';
+import { until } from '../../until.ts';
+import { startPebble } from '../acme/pebble.ts';
+import { makeTraefik } from '../acme/traefik.ts';
+import { typeOn } from '../guestbook/stage.ts';
+import { cutPowerOf, mountDisk } from '../hosts/disks.ts';
+import { startMachines } from '../hosts/machines.ts';
+import { withPower } from '../hosts/power.ts';
+import { buildRelease } from '../hosts/release.ts';
+import { domains } from './sites.ts';
+import type { Curl } from './sites.ts';
+
+export type Stage = Awaited<ReturnType<typeof openStage>>;
+
+/** Folders that hold what would otherwise be built. */
+export interface Prebuilt {
+  readonly release?: string;
+  readonly images?: string;
+}
+
+export const services = ['wordpress', 'mariadb', 'gitea'];
+const virtualIP = '10.88.0.100';
+const patienceMs = 300_000;
+const run = promisify(execFile);
+
+export async function openStage() {
+  const machines = await startMachines(['a', 'b', 'c'], []);
+  const { laptop, router } = machines;
+  const servers = machines.servers.map(withPower);
+  const pebble = await startPebble(router, { ports: [14000, 15000, 53, 8055] });
+  const disks: ReturnType<typeof mountDisk>[] = [];
+  const ask = (script: string): Promise<string> => laptop.ok(laptop.shell(script, 'you'));
+  const type = (command: string): Promise<void> => typeOn(laptop, 'project', command);
+  const curlCommand = ['curl', '-sS', '-m', '10', '--cacert', pebble.rootFile, '--resolve', `*:443:${virtualIP}`];
+  const curl: Curl = (args, input) => router.ok([...curlCommand, '--fail-with-body', ...args], input);
+
+  async function prepareServer({ dir }, index: number): Promise<void> {
+    await servers[index].powerOff();
+    disks[index] = mountDisk({ dir, kubeconfig: join(dir, 'data/var/lib/shoal/kubeconfig') }, '8G');
+    await servers[index].powerOn();
+    await makeTraefik(servers[index].docker);
+  }
+
+  async function prepareImages(folder = join(router.dir, 'images')): Promise<void> {
+    if (!existsSync(join(folder, 'gitea.tar'))) await run(join(import.meta.dirname, 'make-images.sh'), [folder]);
+    for (const name of services) await ask(`docker import ${folder}/${name}.tar ${name}`);
+    await ask(`cp -R ${import.meta.dirname}/project .`);
+  }
+
+  async function deploy(prebuilt: Prebuilt): Promise<void> {
+    const release = prebuilt.release ?? join(router.dir, 'release');
+    await Promise.all([
+      prebuilt.release ?? buildRelease(release),
+      prepareImages(prebuilt.images),
+      ...machines.servers.map(prepareServer),
+      ...domains.map((domain) => pebble.point(domain, virtualIP)),
+    ]);
+    await laptop.ok(laptop.shell(`dpkg -i ${release}/shoal_*_${hostArchitecture()}.deb`));
+    await type(`shoal add you@a you@b you@c --virtual-ip ${virtualIP} --release ${release} --yes`);
+    await type(`shoal ingress enable --acme you@example.com ${pebble.flags.join(' ')}`);
+    await type('shoal deploy');
+  }
+
+  /** Waits until the status says that the applications survive a failure, and returns each service's machine. */
+  function settledHosts(): Promise<Map<string, (typeof servers)[number]>> {
+    async function look() {
+      await sleep(2_000);
+      const { survival, problems } = JSON.parse(await ask('shoal status -o json'));
+      assert.is(survival.verdict, 'yes', JSON.stringify({ survival, problems }));
+      const volumes = await ask('shoal volume');
+      assert.is(volumes.match(/replicated .* 3\/3/g)?.length, services.length, volumes);
+      const pods = await ask('kubectl -n applications get pods -o wide');
+      const hosts = services.map((service) => {
+        const host = servers.find(({ name }) => new RegExp(`^${service}-.* Running .* ${name} `, 'm').test(pods));
+        assert.ok(host, pods);
+        return [service, host];
+      });
+      return new Map(hosts);
+    }
+    return until('a settled cluster', look, patienceMs);
+  }
+
+  /** Returns each body, whatever its status. Throws if a site is away. */
+  async function download(urls: readonly string[]): Promise<string[]> {
+    const files = urls.map((_, index) => join(router.dir, `download-${index}`));
+    for (const file of files) writeFileSync(file, '');
+    const transfers = urls.flatMap((url, index) => ['-o', files[index], url]);
+    const statuses = await router.ok([...curlCommand, '--fail-early', '-w', '%{http_code} ', ...transfers]);
+    assert.not.match(statuses, /50[234]/, `the statuses are ${statuses}`);
+    return files.map((file) => readFileSync(file, 'utf8'));
+  }
+
+  /** Cuts the power of all machines, and boots them again. A file that was never synced proves that the cache is lost. */
+  async function blackOut(): Promise<void> {
+    for (const { dir } of disks) writeFileSync(join(dir, 'unsynced'), 'in the page cache');
+    cutPowerOf(disks.map(({ dir }) => dir));
+    await Promise.all(servers.map((server) => server.powerOff()));
+    for (const disk of disks) {
+      disk.powerOn();
+      const file = join(disk.dir, 'unsynced');
+      assert.is.not(
+        readFileSync(file, { encoding: 'utf8', flag: 'a+' }),
+        'in the page cache',
+        'the disk kept its cache',
+      );
+      rmSync(file);
+    }
+    await Promise.all(servers.map((server) => server.powerOn()));
+  }
+
+  async function printLogs(): Promise<void> {
+    for (const { name, log } of servers) console.log(`\n── ${name} ──\n${log().slice(-4_000)}`);
+    const kubectl = 'kubectl --request-timeout=10s -n applications';
+    const logs = services.map((service) => `${kubectl} logs --tail=30 deployment/${service}`);
+    for (const command of ['shoal status', 'shoal volume', `${kubectl} get pods,events -o wide`, ...logs])
+      console.log(await ask(command).catch(String));
+  }
+
+  async function close(): Promise<void> {
+    pebble.close();
+    await Promise.allSettled(servers.map((server) => server.close()));
+    await machines.close();
+  }
+
+  return { servers, curl, download, deploy, settledHosts, blackOut, printLogs, close };
+}
