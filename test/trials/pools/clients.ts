@@ -1,0 +1,49 @@
+// clients.ts HOST: three kinds of clients of PostgreSQL, on node-postgres with its default settings.
+// Each line of the output names a kind, one of its workers, and when a query began that has now been answered.
+
+import { createRequire } from 'node:module';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+// It is no dependency of Shoal's, and only `require` looks in NODE_PATH.
+const { Client, Pool } = createRequire(import.meta.url)('pg');
+const settings = { host: process.argv[2], user: 'postgres', password: 'example' };
+const insert = 'insert into rows select from pg_sleep(0.25) returning id';
+const pauseMs = 500;
+const ignore = (): void => undefined;
+
+async function ask(kind: string, worker: number, database, query: string): Promise<void> {
+  const startMs = Date.now();
+  const { rows } = await database.query(query);
+  console.log(JSON.stringify({ kind, worker, startMs, id: rows[0].id }));
+}
+
+async function withConnection(use: (client) => Promise<void>): Promise<void> {
+  const client = new Client(settings).on('error', ignore);
+  try {
+    await client.connect();
+    await use(client);
+  } finally {
+    void client.end();
+  }
+}
+
+async function repeat(step: () => Promise<void>): Promise<void> {
+  for (;;) {
+    await step().catch(ignore);
+    await sleep(pauseMs);
+  }
+}
+
+// A new connection for each request, whatever has become of the earlier ones.
+setInterval(() => withConnection((client) => ask('fresh', 0, client, insert)).catch(ignore), pauseMs);
+
+// It is nearly always in the middle of a query, so it sends nothing that could draw a reset.
+void repeat(() =>
+  withConnection(async (client) => {
+    for (;;) await ask('waiting', 0, client, 'select pg_sleep(1)');
+  }),
+);
+
+// With a worker for each connection, one dead connection stops one worker for good.
+const pool = new Pool(settings).on('error', ignore);
+for (let worker = 0; worker < pool.options.max; worker++) void repeat(() => ask('node-postgres', worker, pool, insert));
