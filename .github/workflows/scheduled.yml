@@ -80,14 +80,19 @@ jobs:
         with:
           init-shell: none
       - name: Install what the trials need
-        run: sudo env "PATH=$PATH" .ci/run --install
-      - name: Check out 0.5.0, for the rolling upgrade
         run: |
-          git worktree add --detach ../previous 3de8268c
+          sudo env "PATH=$PATH" .ci/run --install
+          sudo apt-get install -y python3-sqlalchemy python3-psycopg2
+          npm install --prefix ../drivers pg
+          micromamba create --yes --quiet --prefix "$RUNNER_TEMP/gitea" --channel conda-forge --no-deps gitea
+          sudo install "$RUNNER_TEMP/gitea/bin/gitea" /usr/local/bin/
+      - name: Check out 0.6.0, for the rolling upgrades
+        run: |
+          git worktree add --detach ../previous de9df752
           cd ../previous && npm ci
       - name: Take external-dns out of its pinned image
         run: |
           image=$(grep -rhoE '[a-z0-9.]+/external-dns/external-dns:v[0-9.]+' runtime cluster | head -n 1)
           id=$(docker create "$image")
           sudo docker cp "$id:$(docker inspect -f '{{.Path}}' "$id")" /usr/local/bin/external-dns
-      - run: sudo env "PATH=$PATH" SHOAL_PROGRAMS=required "SHOAL_PREVIOUS=$PWD/../previous" npm run trial
+      - run: sudo env "PATH=$PATH" SHOAL_PROGRAMS=required "SHOAL_PREVIOUS=$PWD/../previous" "NODE_PATH=$PWD/../drivers/node_modules" npm run trial

@@ -14,9 +14,9 @@ export async function buildRelease(folder: string, { npm = false } = {}): Promis
 }
 
 /** Builds in one checkout share `lib/`, so they take turns. A build writes its checksums last. */
-async function buildOnce(folder: string, npm: boolean): Promise<void> {
+export async function buildOnce(folder: string, npm: boolean, checkout = '.'): Promise<void> {
   const build = ['npm', 'run', 'release', '--', '--arch', hostArchitecture(), '--out', folder];
   if (npm) build.push('--npm');
   const unlessBuilt = ['sh', '-c', '[ -f "$0/SHA256SUMS" ] || exec "$@"', folder];
-  await promisify(execFile)('flock', ['package.json', ...unlessBuilt, ...build]);
+  await promisify(execFile)('flock', ['package.json', ...unlessBuilt, ...build], { cwd: checkout });
 }
