@@ -20,7 +20,7 @@ import { parseArgs } from 'node:util';
 import { affectedTests, changedSince, readSources } from './runner/changed.ts';
 import { costSeconds, parseShard, saveTimes, shardOf, slowestFirst, usualSeconds } from './runner/order.ts';
 import { openRecords, recordsFile, treeHash } from './runner/records.ts';
-import { shareRelease } from './runner/shared-release.ts';
+import { prepareRelease } from './runner/shared-release.ts';
 import { createReport } from './runner/report.ts';
 import { runJob } from './runner/job.ts';
 import { runAll } from './runner/schedule.ts';
@@ -61,10 +61,10 @@ const jobs = slowestFirst(all.filter((job) => !done.includes(job)), secondsOf);
 
 // Builds the command's bundle once, and not within the time limit of a test.
 spawnSync(process.execPath, ['runtime/cli/shoal.ts', '--version']);
-shareRelease();
 const report = createReport(all);
 for (const job of done) report.add(job, { ...records.passed(job), isEarlier: true });
 async function run(job, slot) {
+  await prepareRelease(job);
   const result = await runJob(job, slot);
   records.add(job, result);
   report.add(job, result);

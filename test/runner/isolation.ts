@@ -6,6 +6,7 @@ import { chmodSync, chownSync, mkdirSync, mkdtempSync, readFileSync, rmSync } fr
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { hostsObstacle, startHosts } from '../e2e/hosts.ts';
+import { releaseTests } from './shared-release.ts';
 
 const direct = {
   spawn: ([program, ...args]) => spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] }),
@@ -13,12 +14,7 @@ const direct = {
 };
 
 /** These download packages, so they need the real network. They isolate their peers themselves. */
-const needUplink = [
-  'test/e2e/check-workflow.test.ts',
-  'test/e2e/life.test.ts',
-  'test/e2e/package.test.ts',
-  'test/e2e/three-commands.test.ts',
-];
+const needUplink = releaseTests;
 
 export const canIsolate = hostsObstacle() === null;
 

@@ -1,13 +1,31 @@
-// Gives a run one folder for the release files, so that only the first test that needs them builds them.
+// Builds the release files once for all jobs of a run, and outside their time limits.
 
-import { mkdtempSync, rmSync } from 'node:fs';
+import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { endWithUs } from '../ending.ts';
+import { buildOnce } from '../trials/hosts/release.ts';
 
-export function shareRelease() {
+/** These install the release. */
+export const releaseTests = ['check-workflow', 'life', 'package', 'three-commands'].map(
+  (name) => `test/e2e/${name}.test.ts`,
+);
+
+let building = null;
+
+export async function prepareRelease({ files }) {
+  if (!releaseTests.includes(files[0])) return;
+  building ??= build();
+  await building;
+}
+
+async function build() {
   const folder = mkdtempSync(join(tmpdir(), 'shoal-run-release-'));
-  process.env['SHOAL_TEST_RELEASE'] = folder;
   const remove = () => rmSync(folder, { recursive: true, force: true });
   endWithUs({ close: async () => remove(), kill: remove });
+  // The tests' copies get this mode, and an ordinary user reads them.
+  chmodSync(folder, 0o755);
+  process.env['SHOAL_TEST_RELEASE'] = folder;
+  // After a failure, each test either skips itself, or builds again and reports the error.
+  await buildOnce(folder, true).catch(() => {});
 }
