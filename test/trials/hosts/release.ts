@@ -14,7 +14,7 @@ export async function buildRelease(folder: string, { npm = false } = {}): Promis
 }
 
 /** Builds in one checkout share `lib/`, so they take turns. A build writes its checksums last. */
-export export async function buildOnce(folder: string, npm: boolean, checkout = '.'): Promise<void> {
+export async function buildOnce(folder: string, npm: boolean, checkout = '.'): Promise<void> {
   const build = ['npm', 'run', 'release', '--', '--arch', hostArchitecture(), '--out', folder];
   if (npm) build.push('--npm');
   const unlessBuilt = ['sh', '-c', '[ -f "$0/SHA256SUMS" ] || exec "$@"', folder];
