@@ -143,12 +143,16 @@ playing('a pull request that breaks the upgrade fails, until the finding is waiv
 });
 
 playing('a pull request that repairs a chart passes, and what was not checked only warns', async () => {
-  const unchecked = `apiVersion: v1
-kind: Pod
+  const unchecked = `apiVersion: apps/v1
+kind: Deployment
 metadata: {name: trainer}
 spec:
-  schedulerName: volcano
-  containers: [{name: main, image: trainer:1}]
+  selector: {matchLabels: {app: trainer}}
+  template:
+    metadata: {labels: {app: trainer}}
+    spec:
+      schedulerName: volcano
+      containers: [{name: main, image: trainer:1}]
 `;
   const checkout = pullRequest(chart('app', '{{ broken'), chart('app', `${released}\n---\n${unchecked}`));
   const { code, output } = await checkOnlyChart(checkout);

@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { compileCacheDir } from '../../runtime/host/compile-cache.ts';
 import { nodeArguments } from './batches.ts';
 import { placeFor } from './isolation.ts';
+import { releaseTests } from './shared-release.ts';
 
 const minute = 60_000;
 const ticksPerSecond = 100;
@@ -12,8 +13,8 @@ const ticksPerSecond = 100;
 export async function runJob({ files, kind, user }, slot) {
   const startMs = performance.now(),
     place = await placeFor(files, user);
-  // A simulation gets hardly any CPU time until the last cluster has stopped, so its limit covers the whole run.
-  const [priority, timeoutMs] = kind === 'simulation' ? [['nice', '-n', '15'], 60 * minute] : [[], 15 * minute];
+  const priority = kind === 'simulation' ? ['nice', '-n', '15'] : [];
+  const timeoutMs = timeLimitMs(files, kind);
   const env = [
     ...(user ? [] : [`NODE_COMPILE_CACHE=${compileCacheDir()}`]),
     `SHOAL_TEST_SLOT=${slot}`,
@@ -53,6 +54,14 @@ export async function runJob({ files, kind, user }, slot) {
     }
   }
   return { ...counts, output, cpuSeconds, seconds: (performance.now() - startMs) / 1000 };
+}
+
+/** The limit only ends jobs that hang. */
+function timeLimitMs(files, kind) {
+  // A simulation gets hardly any CPU time until the last cluster has stopped, so its limit covers the whole run.
+  if (kind === 'simulation') return 60 * minute;
+  // These install packages, and as the slowest jobs they all start together.
+  return releaseTests.includes(files[0]) ? 25 * minute : 15 * minute;
 }
 
 /** The CPU time of a process and of the children that it has waited for. Undefined without Linux's /proc. */
