@@ -69,6 +69,7 @@ export const features = {
   'replicated-volumes': { level: 3, help: 'Replicated volumes, and backing up and moving volumes.' },
   'reserve-shares': { level: 5, help: "Shares of the state's reserves by account." },
   resize: { level: 2, help: 'In-place resize. Quotas charge a resized pod for what it still holds.' },
+  'restore-points': { level: 7, help: 'Restore points, and keeping backups by hours, days and weeks.' },
   'salvage-undo': { level: 7, help: 'Undoing the salvage of a volume from a copy that turns out to be lost.' },
   'spare-images': { level: 6, help: 'Spare images for a failover.' },
   'state-limit': { level: 4, help: "A limit of the state that follows the members' memory." },

@@ -32,6 +32,7 @@ const recordKinds = {
   podaddresses: { restore: 'drop', wakesAgents: true, workers: 'derived' },
   projectruns: { restore: 'drop', wakesAgents: false, workers: 'none' },
   replicatedvolumes: { restore: 'drop', wakesAgents: true, workers: 'some' },
+  restorepoints: { restore: 'drop', wakesAgents: false, workers: 'none' },
   secrets: { restore: 'drop', wakesAgents: false, workers: 'some' },
   settings: { restore: 'drop', wakesAgents: false, workers: 'none' },
   spareimages: { restore: 'drop', wakesAgents: true, workers: 'some' },

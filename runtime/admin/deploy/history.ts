@@ -20,6 +20,12 @@ export interface History {
   readonly takenDown?: readonly Unit[] | undefined;
   /** A later deployment has failed or was interrupted. */
   readonly isUnfinished?: boolean;
+  /** What that deployment tried to run, if it has a restore point. Undoing a rollback of the data leads there. */
+  readonly attempted?: readonly Unit[] | undefined;
+  /** The restore point that was taken when the deployment with this hash was left. */
+  readonly left?: { readonly hash: string; readonly point: string } | undefined;
+  /** A rollback of the data is unfinished. `undoPoint` has the data that it replaces. */
+  readonly returning?: { readonly hasSwitched: boolean; readonly undoPoint?: string | undefined } | undefined;
 }
 
 const recordIn = (namespace: string): Manifest => ({
@@ -115,9 +121,14 @@ export const begun = (history: History, plan: Plan): History =>
   isSame(history.current, recorded(plan)) ? history : { ...history, isUnfinished: true };
 
 /** Services that are not `inFile` are forgotten. */
-export function finished({ current, previous, takenDown }: History, plan: Plan, inFile?: readonly string[]): History {
+export function finished(
+  { current, previous, takenDown, left }: History,
+  plan: Plan,
+  inFile?: readonly string[],
+): History {
   const units = recorded(plan);
   return {
+    ...(left && { left }),
     current: units,
     previous: isSame(current, units) ? previous : current,
     takenDown: missingFrom(units, takenDown).filter(({ name }) => inFile?.includes(name) ?? true),
@@ -139,3 +150,43 @@ export const lastDeployed = ({ current = [], takenDown }: History): readonly Uni
 
 export const rollbackTarget = ({ current, previous, isUnfinished }: History): readonly Unit[] | undefined =>
   isUnfinished === true ? current : previous;
+
+/** Notes the restore point, or the lack of one, with which the project sets out for `plan`. */
+export function leaving({ returning, ...history }: History, plan: Plan, point: string | undefined): History {
+  const { current, isUnfinished } = history;
+  const units = recorded(plan);
+  if (current === undefined || isSame(current, units)) return history;
+  // After a failed deployment, the data may already be migrated. The earlier point stays the way back.
+  const hasLeft = isUnfinished === true && returning?.hasSwitched !== true;
+  const taken = point === undefined ? undefined : { hash: hashOf(current), point };
+  const left = hasLeft ? history.left : taken;
+  return { ...history, left, attempted: left && units };
+}
+
+/** The name of the point that has the data of `rollbackTarget`. */
+export function rollbackPoint(history: History): string | undefined {
+  const target = rollbackTarget(history);
+  return target !== undefined && history.left?.hash === hashOf(target) ? history.left.point : undefined;
+}
+
+/** The claims have the data of `rollbackTarget` again, and its services are still to be started. */
+export function dataReturned(history: History): History {
+  const previous = history.isUnfinished === true ? history.attempted : history.current;
+  const point = history.returning?.undoPoint;
+  return {
+    current: rollbackTarget(history),
+    previous,
+    takenDown: history.takenDown,
+    isUnfinished: true,
+    left: previous && point !== undefined ? { hash: hashOf(previous), point } : undefined,
+    returning: { hasSwitched: true },
+  };
+}
+
+/** The last line of a failed deployment's message. */
+export function wayBackText(history: History): string {
+  if (rollbackTarget(history) === undefined) return 'Fix it and deploy again.';
+  if (rollbackPoint(history) === undefined)
+    return 'Fix it and deploy again, or go back with `shoal deploy --rollback`.';
+  return 'Fix it and deploy again, or go back with `shoal deploy --rollback --data`. Without --data, only the services go back.';
+}

@@ -1,0 +1,44 @@
+// What a project's owner exchanges with a peer about restore points. Every request is safe to repeat.
+//
+//     GET  /shoal/v1/points/NAMESPACE          → PointList
+//     POST /shoal/v1/points/NAMESPACE/take     PointRequest
+//     POST /shoal/v1/points/NAMESPACE/abandon  {name}: fails a point whose snapshots are still being taken
+//     POST /shoal/v1/points/NAMESPACE/restore  {name}: fills new volumes from a point
+//     POST /shoal/v1/points/NAMESPACE/switch   gives the claims those volumes
+//     POST /shoal/v1/points/NAMESPACE/open     lets pods use them
+//     POST /shoal/v1/points/NAMESPACE/cancel   ends a restore that hasn't switched
+
+import type { RestorePoint } from '../objects/records/restore-points.ts';
+
+export const pointsPath = '/shoal/v1/points';
+
+export interface PointList {
+  /** Newest first. */
+  readonly points: readonly PointSummary[];
+  /** Why no point can be taken, and what to do about it. */
+  readonly obstacle: string | null;
+  /** The latest restore of a point, unless it has succeeded. */
+  readonly restore: PointRestore | null;
+}
+
+export interface PointSummary extends RestorePoint {
+  readonly claims: readonly string[];
+  readonly bytes: number;
+}
+
+export interface PointRestore {
+  readonly point: string;
+  readonly phase: 'filling' | 'filled' | 'switching' | 'switched' | 'failed';
+  /** Why it failed, or why a download is being tried again. */
+  readonly message: string;
+  /** The most attempts that one of its downloads has begun. */
+  readonly attempts: number;
+}
+
+export interface PointRequest extends Pick<RestorePoint, 'name' | 'reason'> {
+  readonly claims: readonly string[];
+  /** Pods may then be paused for as long as the schedule allows. */
+  readonly isRequired?: boolean | undefined;
+  /** A point that this one must not replace. */
+  readonly keep?: string | undefined;
+}
