@@ -44,6 +44,7 @@ export const features = {
     help: "Reading the logs of a compose project's ended containers, and why each service last ended.",
   },
   'layer-receipts': { level: 6, help: 'A confined namespace must upload the layers of its images.' },
+  'memory-estimates': { level: 7, help: 'Estimates of the memory that workloads and nodes use.' },
   'namespace-images': { level: 5, help: "A namespace's own images." },
   'namespace-restores': {
     level: 5,

@@ -28,6 +28,7 @@ const recordKinds = {
   imagealiases: { restore: 'drop', wakesAgents: false, workers: 'some' },
   images: { restore: 'drop', wakesAgents: true, workers: 'some' },
   imagetags: { restore: 'drop', wakesAgents: false, workers: 'some' },
+  nodememory: { restore: 'drop', wakesAgents: false, workers: 'none' },
   notifications: { restore: 'drop', wakesAgents: false, workers: 'none' },
   podaddresses: { restore: 'drop', wakesAgents: true, workers: 'derived' },
   projectruns: { restore: 'drop', wakesAgents: false, workers: 'none' },
@@ -40,6 +41,7 @@ const recordKinds = {
   tokenkeys: { restore: 'drop', wakesAgents: true, workers: 'some' },
   volumetasks: { restore: 'drop', wakesAgents: true, workers: 'some' },
   workers: { restore: 'drop', wakesAgents: false, workers: 'some' },
+  workloadmemory: { restore: 'drop', wakesAgents: false, workers: 'none' },
   zones: { restore: 'drop', wakesAgents: false, workers: 'none' },
 } as const satisfies Record<string, RecordKind>;
 

@@ -2,8 +2,9 @@
 // so the scheduler does no work for policies that don't.
 
 import type { Pod } from '../../../cluster/objects/types.ts';
-import type { PolicyPlacedPod } from '../../../cluster/objects/records/scheduling-policy.ts';
+import type { PolicyNodeMemory, PolicyPlacedPod } from '../../../cluster/objects/records/scheduling-policy.ts';
 import { candidateOf } from '../../../cluster/objects/kinds/requests.ts';
+import { memoryOn } from './memory.ts';
 import { isLeaving } from './pod-index.ts';
 import type { ClusterView, NodeView, Weight } from './view.ts';
 
@@ -16,6 +17,11 @@ export const nodePrototype = {
     const node = this as NodeView,
       counted = countedPods(node[viewOfNode], node.name);
     return node.trial === null ? counted : withTrial(counted, node.trial);
+  },
+  get memory(): PolicyNodeMemory | null {
+    const node = this as NodeView;
+    const view = node[viewOfNode];
+    return view.memory.nodes.has(node.name) ? memoryOn(view, node) : null;
   },
 };
 

@@ -5,6 +5,7 @@
 import { csiResources } from '../../../cluster/objects/kinds/csi.ts';
 import { storageNodes, volumeRecords } from '../../../cluster/objects/records/replicated-volume.ts';
 import type { VolumeRecord } from '../../../cluster/objects/records/replicated-volume.ts';
+import { nodeMemories, workloadMemories } from '../../../cluster/objects/records/memory-estimates.ts';
 import { spareImages } from '../../../cluster/objects/records/spare-images.ts';
 import { storage } from '../../../cluster/objects/kinds/storage.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
@@ -26,6 +27,7 @@ import type { ClusterView } from './view.ts';
 import { isResized } from '../../../cluster/objects/kinds/requests.ts';
 
 const watched = [
+  workloadMemories, nodeMemories,
   resources.nodes, resources.namespaces, storage.classes, storage.volumes, storage.claims, storageNodes, volumeRecords,
   ...Object.values(csiResources), spareImages, resources.pods,
 ];
@@ -99,6 +101,7 @@ function applyChange(view: ClusterView, change: Change): ClusterEvent | 'nodeAdd
     if (type === 'DELETED') return { type: 'nodeDeleted' };
     return previous === null ? 'nodeAdded' : { type: 'nodeUpdated', node: object as Node, before: previous as Node };
   }
+  if (resource === workloadMemories || resource === nodeMemories) return { type: 'estimateChanged' };
   if (resource === spareImages) return null;
   if (resource === volumeRecords && sameContent((object as VolumeRecord).cutOff ?? [], (previous as VolumeRecord | null)?.cutOff ?? [])) return null;
   return { type: resource === resources.namespaces ? 'namespaceChanged' : 'storageChanged' };

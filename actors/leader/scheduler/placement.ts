@@ -5,8 +5,9 @@ import { schedulerLimits } from '../../../cluster/limits/scheduler.ts';
 import type { Candidate } from '../../../cluster/objects/kinds/requests.ts';
 import { searchCached } from './cached-search.ts';
 import type { Shortlist } from './cached-search.ts';
+import { explainWait, measuredMemoryFilter } from './memory-fit.ts';
 import type { Filter, PreparedFilter } from './plugin.ts';
-import { defaultProfile, policyPlugin } from './profile.ts';
+import { defaultProfile, policyPlugin, profileIn } from './profile.ts';
 import type { Profile } from './profile.ts';
 import { sampleOf } from './sample.ts';
 import { pickBest } from './ties.ts';
@@ -22,7 +23,8 @@ export type Placement =
     };
 
 /** Throws a PolicyError if the profile's policy fails. */
-export function placePod(candidate: Candidate, view: ClusterView, profile: Profile = defaultProfile): Placement {
+export function placePod(candidate: Candidate, view: ClusterView, given: Profile = defaultProfile): Placement {
+  const profile = profileIn(view, given);
   const count = view.ordered.length;
   if (count === 0) return { node: null, message: 'no nodes available to schedule pods', filters: [] };
   const checks = prepareChecks(candidate, view, profile);
@@ -35,8 +37,11 @@ export function placePod(candidate: Candidate, view: ClusterView, profile: Profi
   if (placement !== null && placement.node !== null) return placement;
   const shortlist = promised.size === 0 ? searchCached(candidate, view, profile, checks) : null;
   const best = shortlist === null ? null : bestOf(candidate, view, profile, shortlist);
+  if (best !== null) return { node: best.name };
   // Only the plain scan can say why a pod fits nowhere.
-  return best === null ? search(view.ordered) : { node: best.name };
+  const scanned = search(view.ordered);
+  if (scanned.node !== null || !scanned.filters.includes(measuredMemoryFilter.name)) return scanned;
+  return { ...scanned, message: scanned.message + explainWait(candidate, view, checks) };
 }
 
 /** The node where room was made for the pod, or the only one that its affinity allows, as for a DaemonSet. */

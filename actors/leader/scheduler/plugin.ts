@@ -78,7 +78,7 @@ export type ClusterEvent =
   | { readonly type: 'nodeUpdated'; readonly node: Node; readonly before: Node }
   /** A pod was bound, or a bound pod was relabelled or began to terminate. */
   | { readonly type: 'podChanged' }
-  | { readonly type: 'nodeDeleted' | 'roomFreed' | 'namespaceChanged' | 'storageChanged' };
+  | { readonly type: 'nodeDeleted' | 'roomFreed' | 'namespaceChanged' | 'storageChanged' | 'estimateChanged' };
 
 export const sameLabels = (a: KubeObject, b: KubeObject): boolean =>
   a.metadata.labels === b.metadata.labels || sameContent(a.metadata.labels ?? {}, b.metadata.labels ?? {});

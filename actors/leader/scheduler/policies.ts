@@ -83,6 +83,7 @@ const fieldRules: Readonly<Record<keyof SchedulingPolicy, readonly [string, (val
     `a list drawn from ${optionalFilters.join(', ')}`,
     (value) => Array.isArray(value) && value.every((name) => optionalFilters.includes(name)),
   ],
+  memoryEstimates: ['true or false', (value) => typeof value === 'boolean'],
   ties: [`one of ${tieRules.join(', ')}`, (value) => tieRules.some((rule) => rule === value)],
   percentageOfNodesToScore: [
     'a number from 1 to 100',

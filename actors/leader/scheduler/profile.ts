@@ -3,11 +3,14 @@
 
 import { messageOf } from '../../../cluster/error-message.ts';
 import { schedulerLimits } from '../../../cluster/limits/scheduler.ts';
+import { memoize } from '../../../cluster/memoize.ts';
 import type { Candidate } from '../../../cluster/objects/kinds/requests.ts';
 import { filters } from './filters.ts';
+import { measuredMemoryFilter, scoresWithEstimates, usesEstimates } from './memory-fit.ts';
+import { hasEstimates, memoryOf } from './memory.ts';
 import { content } from './plugin.ts';
 import type { Filter, Score } from './plugin.ts';
-import type { SchedulingPolicy, Verdict } from '../../../cluster/objects/records/scheduling-policy.ts';
+import type { PolicyPod, SchedulingPolicy, Verdict } from '../../../cluster/objects/records/scheduling-policy.ts';
 import { scores } from './scores.ts';
 import type { ClusterView, NodeView } from './view.ts';
 
@@ -36,7 +39,11 @@ export function profileOf(policy: SchedulingPolicy = {}): Profile {
   const weightOf = ({ name, weight }: Score): number =>
     weights[name] ?? (evaluate !== null && replacedScores.has(name) ? 0 : weight);
   return {
-    filters: [...filters.filter(({ name }) => !disabledFilters.includes(name)), filterOf(policy)],
+    filters: [
+      ...filters.filter(({ name }) => !disabledFilters.includes(name)),
+      ...(usesEstimates(policy) ? [measuredMemoryFilter] : []),
+      filterOf(policy),
+    ],
     scores: scores.map((score) => ({ ...score, weight: weightOf(score) })).filter(({ weight }) => weight !== 0),
     evaluate,
     ties,
@@ -44,6 +51,19 @@ export function profileOf(policy: SchedulingPolicy = {}): Profile {
       Math.max(schedulerLimits.scoredNodesMin, Math.ceil((nodes * (percentage ?? defaultPercentage(nodes))) / 100)),
   };
 }
+
+/** The profile to place pods with in this view. Its scores count estimates if there are any, and the policy allows it. */
+export const profileIn = (view: ClusterView, profile: Profile): Profile =>
+  hasEstimates(view) ? withEstimates(profile) : profile;
+
+const withEstimates = memoize((profile: Profile) =>
+  profile.filters.includes(measuredMemoryFilter)
+    ? { ...profile, scores: scoresWithEstimates(profile.scores) }
+    : profile,
+);
+
+const policyPodOf = (candidate: Candidate, view: ClusterView): PolicyPod =>
+  hasEstimates(view) ? { ...candidate, memory: memoryOf(view, candidate) } : candidate;
 
 /** Large clusters get Kubernetes' adaptive share: 10% at 5,000 nodes, and never less than 5%. */
 const defaultPercentage = (nodes: number): number =>
@@ -56,8 +76,9 @@ function filterOf({ filter, onError }: SchedulingPolicy): Filter {
     name: policyPlugin,
     room: true,
     helpedBy: () => true,
-    prepare(pod, view) {
+    prepare(candidate, view) {
       if (filter === undefined) return null;
+      const pod = policyPodOf(candidate, view);
       const cluster = { nodes: view.ordered };
       return (node) =>
         guarded(onError, () => {
@@ -72,8 +93,9 @@ function filterOf({ filter, onError }: SchedulingPolicy): Filter {
 
 function evaluatorOf({ score, evaluate, onError }: SchedulingPolicy, weight: number): Profile['evaluate'] {
   if (score === undefined && evaluate === undefined) return null;
-  return (pod, nodes, view) =>
+  return (candidate, nodes, view) =>
     guarded(onError, () => {
+      const pod = policyPodOf(candidate, view);
       const cluster = { nodes: view.ordered };
       const verdicts: unknown =
         score === undefined ? evaluate?.(pod, nodes, cluster) : nodes.map((node) => score(pod, node, cluster));

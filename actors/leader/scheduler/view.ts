@@ -22,7 +22,10 @@ import { isForScheduler } from './bind.ts';
 import { anyAddress, isResized, othersOf, requestOf } from '../../../cluster/objects/kinds/requests.ts';
 import type { Candidate, HostPort, PodRequest } from '../../../cluster/objects/kinds/requests.ts';
 import type { Labels } from '../../../cluster/objects/selector.ts';
-import type { PolicyPlacedPod } from '../../../cluster/objects/records/scheduling-policy.ts';
+import { nodeMemories, workloadMemories } from '../../../cluster/objects/records/memory-estimates.ts';
+import type { PolicyNodeMemory, PolicyPlacedPod } from '../../../cluster/objects/records/scheduling-policy.ts';
+import { createMemoryView, updateMemoryView } from './memory.ts';
+import type { MemoryView } from './memory.ts';
 import { nodePrototype, viewOfNode } from './node-pods.ts';
 import { sameLabels } from './plugin.ts';
 import { PodIndex, isLeaving } from './pod-index.ts';
@@ -58,6 +61,7 @@ export interface NodeView {
   gpus: readonly number[] | null;
   /** Computed when it is read; see node-pods.ts. */
   readonly pods: readonly PolicyPlacedPod[];
+  readonly memory: PolicyNodeMemory | null;
   readonly [viewOfNode]: ClusterView;
 }
 
@@ -97,6 +101,7 @@ export interface ClusterView {
   readonly index: PodIndex;
   readonly namespaces: Map<string, Labels>;
   readonly storage: StorageView;
+  readonly memory: MemoryView;
   readonly topologies: TopologyIndex;
 }
 
@@ -104,6 +109,7 @@ export const createView = (): ClusterView => ({
   nodes: new Map(), ordered: [], pods: new Map(), podsByNode: new Map(), nominated: new Map(),
   index: new PodIndex(), namespaces: new Map(), storage: createStorageView(), topologies: new TopologyIndex(),
   owners: new Map(), podsCounted: 0, versions: [], lastVersion: 0, podCounts: [], runtimes: new Map(), softTaints: 0,
+  memory: createMemoryView(),
 });
 
 /** Takes in one applied change. */
@@ -119,6 +125,8 @@ export function updateView(view: ClusterView, { type, key, object }: Change): vo
   } else if (resource === resources.namespaces) {
     if (type === 'DELETED') view.namespaces.delete(object.metadata.name);
     else view.namespaces.set(object.metadata.name, object.metadata.labels ?? {});
+  } else if (resource === nodeMemories || resource === workloadMemories) {
+    updateMemoryView(view, { type, key, object });
   } else updateStorageView(view.storage, key, type === 'DELETED' ? null : object);
 }
 
@@ -191,7 +199,7 @@ function seeNode(view: ClusterView, node: Node): void {
   }
 }
 
-const nodeView = (fields: Omit<NodeView, 'pods'>): NodeView => Object.setPrototypeOf(fields, nodePrototype);
+const nodeView = (fields: Omit<NodeView, 'pods' | 'memory'>): NodeView => Object.setPrototypeOf(fields, nodePrototype);
 
 export const sameTopology = (a: Node, b: Node): boolean =>
   sameLabels(a, b) && sameContent(a.spec?.taints ?? [], b.spec?.taints ?? []);

@@ -3,6 +3,7 @@
 import { limits } from '../../limits.ts';
 import type { Resource } from '../model/resource.ts';
 import type { ConfigMap, KubeObject, StatusCause } from '../../objects/types.ts';
+import { memorySettingError } from '../../state/memory-estimates.ts';
 import { isTimingsConfigMap, timingError } from '../../state/timings.ts';
 import { decodeBase64 } from './shared/base64.ts';
 import { ageColumn, count, nameColumn } from './shared/columns.ts';
@@ -36,6 +37,8 @@ function validate(object: KubeObject, old: KubeObject | null): readonly StatusCa
   for (const [key, value] of sortedEntries(data)) {
     const badTiming = isTimingsConfigMap(object) ? timingError(key, value) : null;
     if (badTiming !== null) invalid(errors, `data[${key}]`, value, badTiming);
+    const badSetting = memorySettingError(object, key, value);
+    if (badSetting !== null) invalid(errors, `data[${key}]`, value, badSetting);
     if (binaryData !== undefined && Object.hasOwn(binaryData, key)) {
       invalid(errors, `data[${key}]`, key, 'duplicate of key present in binaryData');
     }

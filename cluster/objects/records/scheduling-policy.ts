@@ -9,6 +9,8 @@ export interface SchedulingPolicy {
   /** Weights of scores by name; 0 turns one off. The policy's own score is called `Policy`. */
   readonly weights?: Readonly<Record<string, number>>;
   readonly disabledFilters?: readonly string[];
+  /** Whether measured memory steers placement. By default it does unless the policy has a filter, a score or weights. */
+  readonly memoryEstimates?: boolean;
   /** Among nodes with equal scores: the one with the fewest pods (the default), the first by name, or any. */
   readonly ties?: 'fewest-pods' | 'name' | 'random';
   /** Stop searching once this share of all nodes has been found feasible. */
@@ -25,7 +27,31 @@ export interface SchedulingPolicy {
 
 export type Verdict = number | string;
 
-export type PolicyPod = Candidate;
+export interface PolicyPod extends Candidate {
+  /** Set once the cluster has estimates. */
+  readonly memory?: PolicyPodMemory;
+}
+
+interface MemoryAmounts {
+  /** The larger of request and measured peak. */
+  readonly peakBytes: number;
+  /** The same with a margin on the peak. A container with neither counts as 200 MiB. */
+  readonly estimatedBytes: number;
+  /** The peak alone, as full members or the pod's own node measured it. Before any measurement, the request. */
+  readonly confirmedBytes: number;
+}
+
+export interface PolicyPodMemory extends MemoryAmounts {
+  readonly isMeasured: boolean;
+}
+
+/** The amounts are sums over the node's pods. */
+export interface PolicyNodeMemory extends MemoryAmounts {
+  /** What pods can use together before the node evicts one. */
+  readonly roomBytes: number;
+  /** The figures are a worker's own word. */
+  readonly isWorker: boolean;
+}
 
 export interface PolicyNode {
   readonly name: string;
@@ -34,6 +60,8 @@ export interface PolicyNode {
   readonly allocatable: PolicyResources;
   /** The requests of the pods on the node, without the pod being placed. */
   readonly used: PolicyResources;
+  /** Null until the node has been measured. */
+  readonly memory?: PolicyNodeMemory | null;
   /** Pods on the node by the uid of their controller. */
   readonly owners: ReadonlyMap<string, number>;
   /** Free thousandths of each GPU. Only `shoal lab` accounts for single devices; elsewhere this is null. */

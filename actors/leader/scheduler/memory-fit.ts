@@ -1,0 +1,145 @@
+// The filter and the scores that put a pod where there is room for the memory that it really uses.
+
+import { estimateLimits } from '../../../cluster/limits/memory-estimates.ts';
+import { isReady } from '../../../cluster/objects/conditions.ts';
+import { matchesNodeAffinity } from '../../../cluster/objects/kinds/node-affinity.ts';
+import { isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
+import type { Candidate } from '../../../cluster/objects/kinds/requests.ts';
+import { volumeKey } from '../../../cluster/objects/kinds/storage.ts';
+import { controllerOf } from '../../../cluster/objects/objects.ts';
+import { estimateNameOf, wholeMebibytes } from '../../../cluster/objects/records/memory-estimates.ts';
+import type { SchedulingPolicy } from '../../../cluster/objects/records/scheduling-policy.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import { homeOf, pinnedNodeOf } from '../../../cluster/state/mobility.ts';
+import { isCritical } from '../../agents/pressure/conditions.ts';
+import { hasEstimates, memoryOf, memoryOn, missingBytes } from './memory.ts';
+import { content } from './plugin.ts';
+import type { Filter, PreparedFilter, Score } from './plugin.ts';
+import { claimKeysOf } from './storage-view.ts';
+import type { ClusterView, NodeView, Weight } from './view.ts';
+
+/** It doesn't declare `room`, because an estimate is no reason to preempt. */
+export const measuredMemoryFilter: Filter = {
+  name: 'MeasuredMemory',
+  cacheKey: (candidate, view) => memoryOf(view, candidate).confirmedBytes,
+  helpedBy: ({ type }) => type === 'roomFreed' || type === 'estimateChanged' || type === 'nodeDeleted',
+  prepare(candidate, view) {
+    if (!hasEstimates(view) || candidate.request.memoryBytes > 0) return null;
+    const { confirmedBytes } = memoryOf(view, candidate);
+    if (confirmedBytes === 0 || isCritical(candidate.pod) || isTiedToNode(candidate.pod, view)) return null;
+    const reasons = ['node(s) had too little free memory'];
+    return (node) => (confirmedBytes > unusedBytes(view, node) ? reasons : content);
+  },
+};
+
+/** As in Kubernetes, memory that is requested but unused keeps no pod without a request away. */
+function unusedBytes(view: ClusterView, node: NodeView): number {
+  if (!view.memory.nodes.has(node.name)) return Infinity;
+  const { roomBytes, confirmedBytes } = memoryOn(view, node);
+  return roomBytes - confirmedBytes;
+}
+
+/** Whether the pod has only one node to go to, so that waiting for another would be pointless. */
+export function isTiedToNode(pod: Pod, view: ClusterView): boolean {
+  const { spec } = pod;
+  if (controllerOf(pod)?.kind === 'DaemonSet' || pinnedNodeOf(spec) !== null || hasLocalVolume(pod, view)) return true;
+  // In a cluster of one node, only a further replica can wait.
+  if (view.ordered.length === 1) return readyReplicaOf(pod, view, view.ordered) === undefined;
+  const matches = ({ node }: NodeView): boolean => matchesNodeAffinity(spec, node);
+  return view.ordered.find(matches) === view.ordered.findLast(matches);
+}
+
+function hasLocalVolume(pod: Pod, { storage }: ClusterView): boolean {
+  return claimKeysOf(pod).some((key) => {
+    const volume = storage.volumes.get(volumeKey(storage.claims.get(key)?.spec.volumeName ?? ''));
+    return volume !== undefined && homeOf(volume) !== null;
+  });
+}
+
+/** A full cluster may have many waiting pods, and each gets a message, so the search for their replicas is bounded. */
+const searchedNodesMax = 50;
+
+/** Prefers one of another revision. */
+function readyReplicaOf(pod: Pod, view: ClusterView, nodes: readonly NodeView[]): Weight | undefined {
+  const name = estimateNameOf(pod);
+  const replicas = nodes
+    .slice(0, searchedNodesMax)
+    .flatMap((node) => [...(view.podsByNode.get(node.name) ?? [])].flatMap((key) => view.pods.get(key) ?? []))
+    .filter((each) => estimateNameOf(each.pod) === name && isReady(each.pod) && !isTerminating(each.pod));
+  return replicas.find(({ owner }) => owner !== controllerOf(pod)?.uid) ?? replicas[0];
+}
+
+/** The nodes that no other filter rejects. */
+export function nodesButForMemory(view: ClusterView, checks: readonly PreparedFilter[]): NodeView[] {
+  const others = checks.filter(({ filter }) => filter !== measuredMemoryFilter);
+  return view.ordered.filter((node) => others.every(({ check }) => check(node).length === 0));
+}
+
+/** The figures and the ways out, for a pod that the filter has rejected. Empty if memory is not what it waits for. */
+export function explainWait(candidate: Candidate, view: ClusterView, checks: readonly PreparedFilter[]): string {
+  const nodes = nodesButForMemory(view, checks);
+  if (nodes.length === 0) return '';
+  const roomiest = nodes.reduce((best, node) => (unusedBytes(view, node) > unusedBytes(view, best) ? node : best));
+  const { confirmedBytes } = memoryOf(view, candidate);
+  const missing = confirmedBytes - unusedBytes(view, roomiest);
+  if (missing <= 0) return '';
+  const figures = `Its measured peak is ${wholeMebibytes(confirmedBytes)}, and ${roomiest.name}, which has the most room, lacks ${wholeMebibytes(missing)}.`;
+  return ` ${figures} ${adviceFor(candidate, view)}`;
+}
+
+function adviceFor({ pod, owner }: Candidate, view: ClusterView): string {
+  const replica = readyReplicaOf(pod, view, view.ordered);
+  const general = 'Free some memory, add a node, or give it a memory request (`mem_reservation` in a compose file).';
+  if (replica === undefined)
+    return `${general} With no replica ready, it starts anyway after ${estimateLimits.waitMsMax / 60_000} minutes.`;
+  if (replica.owner === owner) return general;
+  return (
+    'The update has no room for both the old pod and the new one. To stop the old one first, set `maxUnavailable: 1`, ' +
+    'or `deploy.update_config.order: stop-first` in a compose file.'
+  );
+}
+
+/** Outweighs all other scores together: no preference is worth a node that runs out of memory. */
+const memoryFitScore: Score = {
+  name: 'MemoryFit',
+  weight: 40,
+  cacheKey: (candidate, view) => memoryOf(view, candidate).peakBytes,
+  rate(candidate, nodes, view) {
+    const { peakBytes } = memoryOf(view, candidate);
+    return nodes.map((node) => {
+      const missing = missingBytes(view, candidate, node);
+      return missing === 0 ? 100 : Math.floor((50 * peakBytes) / (peakBytes + missing));
+    });
+  },
+};
+
+/** Takes the place of `LeastAllocated`. Memory weighs more here, because it is measured and CPU is often assumed. */
+const leastUsedScore: Omit<Score, 'weight'> = {
+  name: 'LeastUsed',
+  cacheKey: (candidate, view) => [candidate.request.scoredCpuMilli, memoryOf(view, candidate).estimatedBytes],
+  rate(candidate, nodes, view) {
+    const own = memoryOf(view, candidate);
+    return nodes.map((node) => {
+      const { roomBytes, estimatedBytes } = memoryOn(view, node);
+      const memory = freeShare(roomBytes, estimatedBytes + own.estimatedBytes);
+      const cpu = freeShare(node.allocatable.cpuMilli, node.used.scoredCpuMilli + candidate.request.scoredCpuMilli);
+      // Margins often add up to more than a small node has, and the less overdrawn node is still the better one.
+      return Math.floor(20 + 60 * Math.max(-1 / 3, memory) + 20 * Math.max(0, cpu));
+    });
+  },
+};
+
+const freeShare = (offered: number, taken: number): number => 1 - taken / Math.max(1, offered);
+
+/** The scores for a cluster that has estimates. */
+export function scoresWithEstimates(scores: readonly Score[]): Score[] {
+  const replaced = scores.map((each) =>
+    each.name === 'LeastAllocated' ? { ...leastUsedScore, weight: each.weight } : each,
+  );
+  return [...replaced, memoryFitScore];
+}
+
+/** A custom policy was written for placement by requests, so it has to ask for more. */
+export function usesEstimates({ memoryEstimates, filter, score, evaluate, weights = {} }: SchedulingPolicy): boolean {
+  return memoryEstimates ?? (!filter && !score && !evaluate && Object.keys(weights).length === 0);
+}

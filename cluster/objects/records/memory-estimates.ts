@@ -1,0 +1,85 @@
+// What the cluster has learned about memory: one record for each workload, and one for each node. The leader writes them.
+
+import { objectKey } from '../../ids.ts';
+import type { ObjectKey } from '../../ids.ts';
+import { estimateLimits } from '../../limits/memory-estimates.ts';
+import type { ControllerName, WorkloadName } from '../kinds/applications.ts';
+import { requestOf } from '../kinds/requests.ts';
+import { controllerOf } from '../objects.ts';
+import { memoryBytes } from '../quantity.ts';
+import { recordResource } from '../record-kinds.ts';
+import type { Container, KubeObject, Pod } from '../types.ts';
+
+/** The most memory that was in use, without page cache and without a margin. */
+export interface Peak {
+  readonly bytes: number;
+  /** Set while all measurements are well below it. */
+  readonly lowSinceMs?: number;
+}
+
+export interface WorkloadFigures {
+  /** Of its largest pod. */
+  readonly peak: Peak;
+  /** The same, as far as full members measured it. Only this can make a pod wait. */
+  readonly confirmed: Peak;
+}
+
+export interface NodeFigures {
+  /** What pods can use together: the machine's memory, less what is used outside pods and the eviction threshold. */
+  readonly roomBytes: number;
+  readonly isWorker: boolean;
+  /** By uid. A pod that is not listed counts as its workload does. */
+  readonly pods: Readonly<Record<string, Peak>>;
+}
+
+export interface WorkloadMemory extends KubeObject, WorkloadFigures {
+  readonly workload: ControllerName;
+}
+
+export interface NodeMemory extends KubeObject, NodeFigures {}
+
+export const workloadMemories = recordResource('workloadmemory');
+export const nodeMemories = recordResource('nodememory');
+
+export const workloadMemoryKey = (name: string): ObjectKey => objectKey(workloadMemories, '', name);
+export const nodeMemoryKey = (node: string): ObjectKey => objectKey(nodeMemories, '', node);
+
+export const estimateName = ({ kind, namespace, name }: WorkloadName): string => `${namespace}.${kind}.${name}`;
+
+/** The name of the record that the pod shares with its replicas, in all revisions. Null if it has no controller. */
+export function estimateNameOf(pod: Pod): string | null {
+  const workload = estimatedWorkloadOf(pod);
+  return workload === null ? null : estimateName(workload);
+}
+
+/** Goes by the names that controllers give, because the scheduler's view holds neither ReplicaSets nor Jobs. */
+export function estimatedWorkloadOf(pod: Pod): ControllerName | null {
+  const owner = controllerOf(pod);
+  // A pod's author chooses the reference, so it may be anything.
+  if (owner === null || !/^\w{1,63}$/.test(owner.kind) || !/^[\w.-]{1,253}$/.test(owner.name)) return null;
+  const { apiVersion, kind, name } = owner;
+  const { namespace = '', labels } = pod.metadata;
+  const hashSuffix = `-${labels?.['pod-template-hash']}`;
+  if (kind === 'ReplicaSet' && name.endsWith(hashSuffix))
+    return { apiVersion, kind: 'Deployment', namespace, name: name.slice(0, -hashSuffix.length) };
+  const cronJob = kind === 'Job' ? /^(.+)-\d{8}$/.exec(name)?.[1] : undefined;
+  if (cronJob !== undefined) return { apiVersion, kind: 'CronJob', namespace, name: cronJob };
+  return { apiVersion, kind, namespace, name };
+}
+
+/** Infinity if some container can use any amount. */
+export function memoryLimitOf(pod: Pod): number {
+  const { spec } = pod;
+  const ofPod = memoryBytes(spec.resources?.limits);
+  if (ofPod > 0) return ofPod;
+  const { containers, initContainers = [] } = spec;
+  if ([...containers, ...initContainers].some(({ resources }) => memoryBytes(resources?.limits) === 0)) return Infinity;
+  // Limits add up over init containers and sidecars as requests do.
+  const atLimit = (each: Container): Container => ({ ...each, resources: { requests: each.resources?.limits ?? {} } });
+  return requestOf({ spec: { containers: containers.map(atLimit), initContainers: initContainers.map(atLimit) } })
+    .memoryBytes;
+}
+
+export const withMargin = (peakBytes: number): number => Math.ceil(peakBytes * (1 + estimateLimits.marginShare));
+
+export const wholeMebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;

@@ -1,0 +1,75 @@
+// Reads what the cluster has learned about memory, and the setting that turns the learning off.
+
+import type { WorkloadName } from '../objects/kinds/applications.ts';
+import { requestOf } from '../objects/kinds/requests.ts';
+import { keyOf, resources } from '../objects/objects.ts';
+import {
+  estimateName,
+  estimateNameOf,
+  memoryLimitOf,
+  withMargin,
+  workloadMemoryKey,
+} from '../objects/records/memory-estimates.ts';
+import type { WorkloadMemory } from '../objects/records/memory-estimates.ts';
+import type { ConfigMap, Pod } from '../objects/types.ts';
+import type { UsageFound } from '../usage.ts';
+import { supports } from './level.ts';
+import { get } from './query.ts';
+import type { State } from './state.ts';
+
+/** Each figure is that of the largest replica, without page cache. Null if it is unknown, or nothing is requested. */
+export interface MemorySummary {
+  readonly useBytes: number | null;
+  readonly peakBytes: number | null;
+  /** A request that covers the peak with a margin, within the limit. */
+  readonly suggestedBytes: number | null;
+  readonly requestBytes: number | null;
+}
+
+const suggestionStepBytes = 16 * 2 ** 20;
+
+export function workloadMemory(
+  state: State,
+  workload: WorkloadName,
+  pods: readonly Pod[],
+  usage?: UsageFound,
+): MemorySummary {
+  const measured = pods.map(({ spec, metadata }) =>
+    usage?.get(spec.nodeName ?? '')?.pods.find(({ uid }) => uid === metadata.uid),
+  );
+  const useBytes = largest(
+    measured.map((each) => each?.containers.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0)),
+  );
+  const peakBytes = largest([storedPeak(state, estimateName(workload))]);
+  const limitBytes = largest(pods.map(memoryLimitOf)) ?? Infinity;
+  const roundedBytes = Math.ceil(withMargin(peakBytes ?? 0) / suggestionStepBytes) * suggestionStepBytes;
+  return {
+    useBytes,
+    peakBytes,
+    suggestedBytes: peakBytes === null ? null : Math.min(roundedBytes, limitBytes),
+    requestBytes: largest(pods.map((pod) => requestOf(pod).memoryBytes)),
+  };
+}
+
+const largest = (amounts: readonly (number | undefined)[]): number | null =>
+  amounts.reduce<number>((most, each) => Math.max(most, each ?? 0), 0) || null;
+
+const storedPeak = (state: State, name: string): number =>
+  get<WorkloadMemory>(state, workloadMemoryKey(name))?.peak.bytes ?? 0;
+
+/** The peak of the pod's workload, or 0 if it is unknown. */
+export const learnedPeakOf = (state: State, pod: Pod): number => storedPeak(state, estimateNameOf(pod) ?? '');
+
+export const memorySettingsKey = keyOf(resources.configMaps, {
+  metadata: { namespace: 'kube-system', name: 'shoal-memory' },
+});
+
+export const learnsMemory = (state: State): boolean =>
+  supports(state, 'memory-estimates') && get<ConfigMap>(state, memorySettingsKey)?.data?.['estimates'] !== 'off';
+
+/** Why the API rejects this entry of a ConfigMap. Null if it is valid, or if the ConfigMap is another one. */
+export function memorySettingError(object: ConfigMap, key: string, value: string): string | null {
+  if (keyOf(resources.configMaps, object) !== memorySettingsKey) return null;
+  if (key !== 'estimates') return 'unknown setting; the only one is estimates';
+  return value === 'on' || value === 'off' ? null : 'must be "on" or "off"';
+}
