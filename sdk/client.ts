@@ -72,8 +72,13 @@ interface Page<T> {
 
 const mergePatch = 'application/merge-patch+json';
 
-export function createClient(transport: Transport, fieldManager: string): Client {
-  const discovered = new Map<string, readonly Discovered[]>();
+/** `known` lists resources by their group's path, such as `/apis/apps/v1`. They are used without asking the server. */
+export function createClient(
+  transport: Transport,
+  fieldManager: string,
+  known: Readonly<Record<string, readonly Discovered[]>> = {},
+): Client {
+  const discovered = new Map(Object.entries(known));
   const writeQuery = new URLSearchParams({ fieldManager, fieldValidation: 'Strict' });
 
   async function request<T>(

@@ -143,7 +143,10 @@ export function addCompose(program: Command, clientFlags: (command: Command) => 
   const lifecycle = {
     stop: ofServices('stop', 'stop services until `start` or `up`'),
     start: ofServices('start', 'start services that have stopped, and wait until they are ready'),
-    restart: ofServices('restart', 'stop and start services, with their mounted files as they are now'),
+    restart: ofServices('restart', 'stop and start services, with their mounted files as they are now').option(
+      '--no-deps',
+      'leave out the services that depend on them with `restart: true`',
+    ),
     down: ofServices('down', 'stop and remove services; their volumes stay')
       .option('-v, --volumes', "also delete the file's volumes, but no folder's and no external one")
       .option('--remove-orphans', 'also remove the services that have left the file'),

@@ -3,6 +3,7 @@
 import { setInterval } from 'node:timers/promises';
 import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
 import { isMarked } from '../../../cluster/objects/records/compose-annotations.ts';
+import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { moverImage } from '../../engines/images/archive.ts';
 import { kinds, podKind } from '../deploy/installed.ts';
 import { managedByLabel, manager } from '../deploy/translate/context.ts';
@@ -75,8 +76,12 @@ export async function withClaimPlace<T>(
 }
 
 /** Removes what an import has left in the volumes of these workloads, as when it lost its node. It needs the lock. */
-export async function removePartialCopies(project: Cluster, workloads: readonly unknown[]): Promise<void> {
-  const { items } = await project.client.list(kinds.claim, { namespace: project.namespace });
+export async function removePartialCopies(
+  project: Cluster,
+  workloads: readonly unknown[],
+  installed: readonly KubeObject[],
+): Promise<void> {
+  const items = installed.filter(({ kind }) => kind === kinds.claim.kind);
   const existing = new Set(items.map(({ metadata }) => metadata.name));
   for (const {
     metadata: { name: claim },

@@ -7,7 +7,7 @@ import type { Job } from '../../../cluster/objects/kinds/job.ts';
 import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
 import { nullIfMissing } from '../../../sdk/client.ts';
 import { readHistory } from '../deploy/history.ts';
-import { podKind, replicaSetKind, write } from '../deploy/installed.ts';
+import { kinds, podKind, replicaSetKind, write } from '../deploy/installed.ts';
 import { mayRun, podsOf, startWorkload, stopWorkload } from '../deploy/stop.ts';
 import type { Manifest } from '../deploy/translate/context.ts';
 import type { Unit } from '../deploy/translate/workload.ts';
@@ -106,6 +106,17 @@ export async function withDependencies(project: LiveProject, services: readonly 
   return (await servicesOf(project)).filter(({ label }) => labels.has(label));
 }
 
+/** These services, and the running ones that `restart: true` ties to them, directly or through others. */
+export async function withFollowers(project: LiveProject, services: readonly LiveService[]): Promise<LiveService[]> {
+  const [after, all] = await Promise.all([dependenciesOf(project), servicesOf(project)]);
+  const labels = new Set(services.map(({ label }) => label));
+  const running = all.filter(({ pods }) => pods.some(mayRun));
+  for (const label of labels)
+    for (const other of running)
+      if (after(other.label).some(({ name, restarts }) => restarts && name === label)) labels.add(other.label);
+  return all.filter(({ label }) => labels.has(label));
+}
+
 /** Resolves once each is ready. A one-off runs again, and is waited for only if another service needs it complete. */
 export async function startServices(
   project: LiveProject,
@@ -113,9 +124,11 @@ export async function startServices(
   done: (text: string) => void,
 ): Promise<void> {
   await refuseUnfinishedImports(project, services);
+  const { items: claims } = await project.client.list(kinds.claim, { namespace: project.namespace });
   await removePartialCopies(
     project,
     services.flatMap(({ workloads }) => workloads),
+    claims,
   );
   const after = await dependenciesOf(project);
   const needs = (service: LiveService, other: LiveService): boolean =>

@@ -2,20 +2,19 @@
 
 import { withAt } from '../../../cluster/objects/fields.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
-import { createClient } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { endpointOf } from '../../client/kubeconfig.ts';
 import type { Endpoint } from '../../client/kubeconfig.ts';
 import { remoteCommand } from '../../client/remote-command.ts';
 import type { ContainerName } from '../../client/remote-command.ts';
 import type { ClientFlags } from '../../client/requests.ts';
-import { createHttpTransport } from '../../client/transport.ts';
+import { projectClient } from '../deploy/client.ts';
 import { openCompose } from '../deploy/compose.ts';
 import type { Compose, ComposeFlags } from '../deploy/compose.ts';
 import { namespaceFor } from '../deploy/history.ts';
 import { kinds, podKind, serviceOf, workloadsIn } from '../deploy/installed.ts';
 import { podsOf } from '../deploy/stop.ts';
-import { manager, objectName } from '../deploy/translate/context.ts';
+import { objectName } from '../deploy/translate/context.ts';
 import { claimsNamedBy, guestsOf } from '../deploy/translate/deployed.ts';
 import type { Project } from '../deploy/translate/project.ts';
 import { unfinishedImportOf } from './import-marks.ts';
@@ -48,7 +47,7 @@ export interface LiveService {
 /** As in Compose, `-p` without `-f` names a project whatever files there are, unless `needsFile`. */
 export async function openProject(flags: ProjectFlags, needsFile = false): Promise<LiveProject> {
   const endpoint = endpointOf(flags),
-    client = createClient(createHttpTransport(endpoint), manager);
+    client = projectClient(endpoint);
   const isNamed = !needsFile && flags.projectName !== undefined && flags.file === undefined;
   const compose = isNamed ? null : await openCompose(flags),
     file = (await compose?.read()) ?? null;

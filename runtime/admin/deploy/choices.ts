@@ -36,9 +36,12 @@ export async function readChoices(client: Client, namespace: string): Promise<Ch
 /** An entry that is undefined is forgotten. */
 export async function remember(client: Client, namespace: string, changes: Choices): Promise<void> {
   const before = await readChoices(client, namespace);
-  const [old, choices] = [{}, changes].map((each) => JSON.stringify(merged(before, each)));
-  if (choices !== old) await client.apply({ ...recordIn(namespace), data: { choices } });
+  if (!isNews(before, changes)) return;
+  await client.apply({ ...recordIn(namespace), data: { choices: JSON.stringify(merged(before, changes)) } });
 }
+
+export const isNews = (before: Choices, changes: Choices): boolean =>
+  JSON.stringify(merged(before, changes)) !== JSON.stringify(merged(before, {}));
 
 export const merged = (a: Choices, b: Choices): Choices => ({
   ...a,

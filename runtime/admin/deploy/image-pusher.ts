@@ -1,6 +1,7 @@
 // Copies images from the user's Docker to the cluster's store, each at most once, and remembers their configurations.
 
 import type { KubeObject } from '../../../cluster/objects/types.ts';
+import type { ImageList } from '../../../cluster/protocol/image-store.ts';
 import type { Client } from '../../../sdk/client.ts';
 import type { ReadImage } from './image-configs.ts';
 import { digestOf, soleArchitecture } from './image-decisions.ts';
@@ -14,6 +15,8 @@ import { imageIn, notesOf } from './translate/deployed.ts';
 export interface ImagePusher {
   /** Returns the image's digest in the store. */
   push(tag: string): Promise<string>;
+  /** Pushes these ahead of `push`, and exports the layers that they share only once. */
+  pushTogether(tags: readonly string[]): Promise<void>;
   /** For a `TAG@DIGEST` that no node could pull. Undefined if the user's Docker can't get it either. */
   pushInstead(pinned: string): Promise<ReadImage | undefined>;
   /** By `TAG@DIGEST`. */
@@ -23,35 +26,54 @@ export interface ImagePusher {
 /** Stands for the digest of an image that a dry run doesn't push. */
 export const unknownDigest = `sha256:${'0'.repeat(64)}`;
 
-/** `live` has a workload for each running service, and `isStored` says whether the store has a copy of a digest. */
+export const hasCopy = (stored: ImageList['items'], digest: string): boolean =>
+  stored.some((each) => each.digest === digest && each.copies.length > 0);
+
+/** `live` has a workload for each running service, and `storedBefore` is what the store had when the command began. */
 export function createImagePusher(
   client: Client,
   request: Request,
   live: readonly KubeObject[],
-  isStored: (digest: string) => boolean,
+  storedBefore: ImageList['items'],
 ): ImagePusher {
   const pushed = new Map<string, ReadImage>();
+  /** By the name in the user's Docker. */
+  const digests = new Map<string, string | undefined>();
+  const inspect = once((source: string) => inspectLocal(source));
 
-  async function store(source: string, local: LocalImage | null): Promise<string> {
+  function runningDigestOf(local: LocalImage | null): string {
     const user = local === null ? undefined : live.find((each) => notesOf(each)?.config?.id === local.id);
-    const running = digestOf(imageIn(user));
+    return digestOf(imageIn(user));
+  }
+
+  async function pushTogether(sources: readonly string[]): Promise<void> {
+    if (request.push === undefined) return;
+    const images = await Promise.all(sources.map(async (source) => ({ source, local: await inspect(source) })));
     // An administrator's push and a colleague's give one image two digests, which is no reason for a restart.
-    if (isStored(running)) return running;
-    if (request.push !== undefined) return request.push(source);
-    return running || unknownDigest;
+    const due = images.filter(
+      ({ source, local }) => !digests.has(source) && !hasCopy(storedBefore, runningDigestOf(local)),
+    );
+    // Unrelated images would only make the temporary file larger.
+    for (const group of Map.groupBy(due, ({ source, local }) => local?.baseLayer ?? source).values()) {
+      const names = group.map(({ source }) => source);
+      const results = await request.push(names);
+      names.forEach((name, index) => digests.set(name, results[index]));
+    }
   }
 
   async function describe(image: string, local: LocalImage | null): Promise<ReadImage> {
     if (local === null) return { image, problem: 'it has not been built yet' };
-    const stored = await storedImagesFor(client, request.namespace);
+    const wasStored = hasCopy(storedBefore, digestOf(image));
+    const stored = wasStored ? storedBefore : await storedImagesFor(client, request.namespace);
     const platforms = stored.find(({ digest }) => digest === digestOf(image))?.platforms ?? [];
     return { image, config: { ...local.config, id: local.id, architecture: soleArchitecture(platforms) } };
   }
 
   /** `source` is the name that the image has in the user's Docker, and `tag` its name in the file. */
   const pushAs = once(async (source: string, tag: string): Promise<string> => {
-    const local = await inspectLocal(source);
-    const digest = await store(source, local);
+    await pushTogether([source]);
+    const local = await inspect(source);
+    const digest = digests.get(source) ?? (runningDigestOf(local) || unknownDigest);
     const image = `${tag}@${digest}`;
     pushed.set(image, await describe(image, local));
     return digest;
@@ -66,5 +88,5 @@ export function createImagePusher(
     }),
   );
 
-  return { push: (tag) => pushAs(tag, tag), pushInstead, pushed };
+  return { push: (tag) => pushAs(tag, tag), pushTogether, pushInstead, pushed };
 }

@@ -2,7 +2,7 @@
 // other services or from Shoal's release, and not from the service's own part of the file.
 
 import { sameContent } from '../../../cluster/canonical.ts';
-import { at, numberAt, withAt } from '../../../cluster/objects/fields.ts';
+import { at, fieldsOf, numberAt } from '../../../cluster/objects/fields.ts';
 import { readyPortsAnnotation } from '../../../cluster/objects/records/compose-annotations.ts';
 import type { KubeObject, PodSpec, PodTemplateSpec } from '../../../cluster/objects/types.ts';
 import { claimsIn } from './situation.ts';
@@ -70,8 +70,11 @@ export function withIncidentalsOf(live: KubeObject, wanted: Manifest, plan: Plan
     metadata: { ...after.metadata, annotations: unlessEmpty(annotations) },
     spec: { ...after.spec, volumes: unlessEmpty(volumes), affinity: unlessEmpty(affinity), nodeSelector },
   };
+  // This matters only to new pods. Changing it alone would count as a deployment, and use up the rollback.
+  const minReadySeconds = at(live, 'spec.minReadySeconds');
+  const spec = { ...fieldsOf(wanted['spec']), minReadySeconds, template };
   // The round trip drops undefined fields, so that the result can be compared with other manifests.
-  return JSON.parse(JSON.stringify(withAt(wanted, 'spec.template', template))) as Manifest;
+  return JSON.parse(JSON.stringify({ ...wanted, spec })) as Manifest;
 }
 
 type Volumes = NonNullable<PodSpec['volumes']>;

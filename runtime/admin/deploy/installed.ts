@@ -1,7 +1,7 @@
 // What a project has in the cluster, and the writes that change it. Objects that others made are never touched.
 
 import { sameContent } from '../../../cluster/canonical.ts';
-import { at, fieldsOf, textAt, withAt } from '../../../cluster/objects/fields.ts';
+import { at, fieldsOf, textAt, withAt, withoutAt } from '../../../cluster/objects/fields.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { ApiError } from '../../../sdk/client.ts';
 import type { Client, Kind } from '../../../sdk/client.ts';
@@ -53,13 +53,16 @@ export async function write(client: Client, object: Manifest): Promise<KubeObjec
   return client.apply(object);
 }
 
-/** Has the cluster check a write without doing it. `namespace` stands in for one that doesn't exist yet. */
+/**
+ * Has the cluster check a write without doing it, and returns whether it would change `existing`.
+ * `namespace` stands in for one that doesn't exist yet.
+ */
 export async function tryWrite(
   client: Client,
   object: Manifest,
   existing: KubeObject | undefined,
   namespace: string,
-): Promise<void> {
+): Promise<boolean> {
   const collection = await client.pathOf(object, namespace),
     query = `fieldManager=${manager}&fieldValidation=Strict&dryRun=All`;
   if (existing === undefined || object.kind === 'Job') {
@@ -68,14 +71,15 @@ export async function tryWrite(
       .catch((error: unknown) => {
         if (!(error instanceof ApiError && error.reason === 'AlreadyExists')) throw error;
       });
-  } else if (object.kind === 'Deployment') await replaceSpec(client, object, existing, '&dryRun=All');
-  else
-    await client.request(
-      'PATCH',
-      `${collection}/${object.metadata.name}?${query}&force=true`,
-      object,
-      'application/apply-patch+yaml',
-    );
+    return true;
+  }
+  const url = `${collection}/${object.metadata.name}?${query}&force=true`;
+  const written =
+    object.kind === 'Deployment'
+      ? await replaceSpec(client, object, existing, '&dryRun=All')
+      : await client.request<KubeObject>('PATCH', url, object, 'application/apply-patch+yaml');
+  // The status and the version count too, so an object that has changed since it was read is written again.
+  return !sameContent(withoutAt(written, 'metadata.managedFields'), withoutAt(existing, 'metadata.managedFields'));
 }
 
 /** Whether writing this Deployment would replace its pods. The cluster fills in the defaults. */

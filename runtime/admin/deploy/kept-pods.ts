@@ -26,18 +26,20 @@ export async function keepingPods(
   facts: ClusterFacts,
 ): Promise<readonly Unit[]> {
   const oldWorkloads = workloadsAsOfRelease04(project, surroundings);
-  let { units } = plan;
-  for (const unit of plan.units) {
-    if (unit.workload.kind !== 'Deployment') continue;
+  const candidates = plan.units.flatMap((unit) => {
+    if (unit.workload.kind !== 'Deployment') return [];
     const live = findIn(workloadsIn(facts.installed), unit.workload);
-    if (live === undefined) continue;
+    if (live === undefined) return [];
     const isOfRelease04 = notesOf(live) === undefined;
     const wanted = isOfRelease04 ? findIn(oldWorkloads, unit.workload) : unit.workload;
-    if (wanted === undefined) continue;
-
+    if (wanted === undefined) return [];
     const workload = withIncidentalsOf(live, wanted, plan, facts);
-    if (sameContent(workload, unit.workload)) continue;
-    if (!(await keepsItsPods(client, workload, live))) continue;
+    return sameContent(workload, unit.workload) ? [] : { unit, workload, live, isOfRelease04 };
+  });
+  const keeps = await Promise.all(candidates.map(({ workload, live }) => keepsItsPods(client, workload, live)));
+
+  let { units } = plan;
+  for (const { unit, workload, isOfRelease04 } of candidates.filter((_each, index) => keeps[index])) {
     if (isOfRelease04) units = withOldWorkload(units, unit, workload);
     else units = units.map((each) => (each === unit ? { ...unit, workload } : each));
   }

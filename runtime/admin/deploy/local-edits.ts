@@ -24,8 +24,10 @@ export async function localEdits(
 ): Promise<string[]> {
   const mounted = workloads.flatMap(claimsIn).map(({ claim }) => claim);
   if (mounted.length === 0) return [];
-  const { items } = await client.list<KubeObject>(kinds.claim, { namespace }),
-    { editsSeenMs = {} } = await readChoices(client, namespace);
+  const [{ items }, { editsSeenMs = {} }] = await Promise.all([
+    client.list<KubeObject>(kinds.claim, { namespace }),
+    readChoices(client, namespace),
+  ]);
   const copied = workloads
     .flatMap((each) => Object.values(notesOf(each)?.copies ?? {}))
     .map((path) => resolve(directory, path));

@@ -13,6 +13,7 @@ export interface LocalImage {
   readonly digests: readonly string[];
   /** Undefined on the containerd image store, where a local build has a digest too. */
   readonly isFromRegistry: boolean | undefined;
+  readonly baseLayer?: unknown;
   readonly taggedAtMs: number;
   /** The project for which Compose built it. */
   readonly builtFor?: unknown;
@@ -37,6 +38,7 @@ export function localImageOf(image: string, facts: unknown): LocalImage {
     config: imageConfigOf(at(facts, 'Config')),
     digests: isInContainerd ? [id] : listed,
     isFromRegistry: isInContainerd ? undefined : listed.length > 0,
+    baseLayer: listAt(facts, 'RootFS.Layers')[0],
     taggedAtMs: Date.parse(textAt(facts, 'Metadata.LastTagTime')) || 0,
     builtFor: fieldsOf(at(facts, 'Config.Labels'))['com.docker.compose.project'],
   };

@@ -8,7 +8,7 @@ import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { textAt } from '../../../cluster/objects/fields.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
-import { ApiError } from '../../../sdk/client.ts';
+import { ApiError, nullIfMissing } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { managedByLabel, manager } from './translate/context.ts';
 
@@ -41,6 +41,8 @@ export async function withProjectLock<T>(
   };
   let renewedMs = 0,
     renewal: Promise<void> | undefined;
+  /** The Lease as this command last wrote it. */
+  let written: KubeObject | null = null;
 
   /** False if another command wrote first. */
   async function claim(seen: KubeObject | null, holderIdentity: string): Promise<boolean> {
@@ -48,7 +50,7 @@ export async function withProjectLock<T>(
       renewTime = new Date().toISOString().replace('Z', '000Z');
     const spec = { holderIdentity, renewTime, leaseDurationSeconds: Math.ceil(durationMs / 1000) };
     try {
-      await (seen === null ? client.create({ ...lease, spec }) : client.update({ ...seen, spec }));
+      written = await (seen === null ? client.create({ ...lease, spec }) : client.update({ ...seen, spec }));
     } catch (error) {
       if (error instanceof ApiError && error.code === 409) return false;
       throw error;
@@ -70,6 +72,8 @@ export async function withProjectLock<T>(
   }
 
   async function handTo(next: string): Promise<void> {
+    if (holderOf(written) === identity && (await claim(written, next).catch(nullIfMissing))) return;
+    // A renewal may have taken effect although its answer was lost.
     const seen = await client.get(lease);
     if (holderOf(seen) === identity && (await claim(seen, next))) return;
     renewedMs = -Infinity;

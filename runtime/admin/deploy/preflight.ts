@@ -12,17 +12,42 @@ import { addressesTakenBy, namespaceOf, objectsOf, originOf } from './translate/
 import type { Plan } from './translate/translate.ts';
 import { unplaceable } from './unplaceable.ts';
 
+interface Facts extends DeployFacts {
+  readonly installed: readonly KubeObject[];
+  readonly trialNamespace: string;
+}
+
+export interface Trial {
+  readonly refusals: string[];
+  /** The plan's objects that the cluster already has exactly so. */
+  readonly unchanged: readonly Manifest[];
+}
+
 /** Returns the refusals. */
-export async function preflight(
+export const preflight = async (client: Client, plan: Plan, facts: Facts): Promise<string[]> =>
+  (await tryPlan(client, plan, facts)).refusals;
+
+export async function tryPlan(
   client: Client,
   plan: Plan,
-  { installed, takenPorts }: DeployFacts & { readonly installed: readonly KubeObject[] },
-): Promise<string[]> {
-  const namespace = await client.get(namespaceOf(plan));
+  { installed, takenPorts, trialNamespace }: Facts,
+): Promise<Trial> {
+  async function attempt(object: Manifest): Promise<{ object: Manifest; changes: boolean; complaint?: string }> {
+    try {
+      return { object, changes: await tryWrite(client, object, findIn(installed, object), trialNamespace) };
+    } catch (error) {
+      if (error instanceof ApiError && error.code < 500) return { object, changes: true, complaint: error.message };
+      throw error;
+    }
+  }
+  const [namespace, taken, nodes, attempts] = await Promise.all([
+    client.get(namespaceOf(plan)),
+    addressesInUse(client, plan.namespace),
+    listIfAllowed(client, nodeKind),
+    Promise.all(objectsOf(plan).map(attempt)),
+  ]);
   if (namespace?.metadata.deletionTimestamp !== undefined)
-    return [`name: the namespace ${plan.namespace} is being deleted; try again later`];
-  const taken = await addressesInUse(client, plan.namespace),
-    nodes = await listIfAllowed(client, nodeKind);
+    return { refusals: [`name: the namespace ${plan.namespace} is being deleted; try again later`], unchanged: [] };
   const refusals = nodes === null ? [] : unplaceable(plan, nodes, installed);
   // A service on the host's network may be that program.
   const usesHosts = [...installed, ...objectsOf(plan)].some(
@@ -52,19 +77,13 @@ export async function preflight(
       (await listIfAllowed(client, storageClassKind))?.every(({ metadata }) => metadata.name !== className)
     )
       return `there is no StorageClass "${className}"; set x-shoal.class to one of \`kubectl get storageclass\``;
-    return tryWrite(client, object, existing, namespace === null ? 'default' : plan.namespace).then(
-      () => undefined,
-      (error: unknown) => {
-        if (error instanceof ApiError && error.code < 500) return error.message;
-        throw error;
-      },
-    );
+    return undefined;
   }
-  for (const object of objectsOf(plan)) {
-    const objection = await objectionTo(object);
+  for (const { object, complaint } of attempts) {
+    const objection = (await objectionTo(object)) ?? complaint;
     if (objection !== undefined) refusals.push(`${originOf(object)}: ${objection}`);
   }
-  return refusals;
+  return { refusals, unchanged: attempts.filter(({ changes }) => !changes).map(({ object }) => object) };
 }
 
 const storageClassKind = { apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass' };

@@ -6,7 +6,7 @@ import type { Choices } from './choices.ts';
 import type { ImageReader } from './image-configs.ts';
 import { findIn } from './installed.ts';
 import { keepingPods } from './kept-pods.ts';
-import { preflight } from './preflight.ts';
+import { preflight, tryPlan } from './preflight.ts';
 import { refuse } from './request.ts';
 import type { Request } from './request.ts';
 import { resolveImages } from './resolve-images.ts';
@@ -15,7 +15,7 @@ import type { ClassChoice } from './storage-class.ts';
 import { askCluster, surroundingsOf } from './surroundings.ts';
 import type { ClusterFacts } from './surroundings.ts';
 import { liveWorkloadOf, objectName } from './translate/context.ts';
-import type { Surroundings } from './translate/context.ts';
+import type { Manifest, Surroundings } from './translate/context.ts';
 import { claimsNamedBy, notesOf } from './translate/deployed.ts';
 import { accountsNeeded } from './translate/security.ts';
 import { translate } from './translate/translate.ts';
@@ -27,6 +27,8 @@ export interface Prepared {
   /** Only the services that were asked for. */
   readonly plan: Plan;
   readonly whole: Plan;
+  /** The plan's objects that need no write. */
+  readonly unchanged: readonly Manifest[];
   readonly warnings: readonly string[];
   readonly readImage: ImageReader;
   /** To remember once the deployment begins. */
@@ -132,8 +134,17 @@ export async function prepare(client: Client, request: Request): Promise<Prepare
     ? translation.plan
     : withUnits(translation.plan, await keepingPods(client, project, settled, translation.plan, facts));
   const plan = askedPart(whole, request);
-  refuse(await preflight(client, plan, facts));
-  return { ...rest, facts, choice, plan, whole, warnings: [...translation.warnings.filter(isAsked), ...warnings] };
+  const { refusals, unchanged } = await tryPlan(client, plan, facts);
+  refuse(refusals);
+  return {
+    ...rest,
+    facts,
+    choice,
+    plan,
+    whole,
+    unchanged,
+    warnings: [...translation.warnings.filter(isAsked), ...warnings],
+  };
 }
 
 function askedPart(whole: Plan, { services, oneOff }: Request): Plan {

@@ -22,7 +22,7 @@ import {
   warning,
 } from './image-decisions.ts';
 import type { Finding } from './image-decisions.ts';
-import { createImagePusher, unknownDigest } from './image-pusher.ts';
+import { createImagePusher, hasCopy, unknownDigest } from './image-pusher.ts';
 import type { ImagePusher } from './image-pusher.ts';
 import { foreignPlatform, hasMovingTag, imageNameOf, knownImagesOf, pin, storedImagesFor } from './images.ts';
 import type { ImageSources } from './images.ts';
@@ -50,7 +50,8 @@ export interface ResolvedImages {
 
 /** What the steps of one resolution share. They add to `choices` and `findings`. */
 interface Resolution {
-  readonly client: Client;
+  /** What to build for, unless it is this computer's platform. */
+  readonly platform: string | undefined;
   readonly request: Request;
   readonly facts: ClusterFacts;
   readonly isDryRun: boolean;
@@ -86,6 +87,7 @@ export async function resolveImages(
   const resolution = await begin(client, request, facts);
   const buildable = await buildableServices(resolution);
   const builtTags = await buildImages(resolution, buildable);
+  await resolution.pusher.pushTogether([...builtTags].filter(hasMovingTag));
 
   const services: PinnedService[] = [];
   for (const name of request.services) {
@@ -113,18 +115,22 @@ export async function resolveImages(
 async function begin(client: Client, request: Request, facts: ClusterFacts): Promise<Resolution> {
   const { compose, namespace, pull = false, timeoutMs, step } = request;
   const isDryRun = request.push === undefined;
-  const stored = await storedImagesFor(client, namespace);
-  const isStored = (digest: string): boolean => stored.some((each) => each.digest === digest && each.copies.length > 0);
+  const [stored, history, platform] = await Promise.all([
+    storedImagesFor(client, namespace),
+    readHistory(client, namespace),
+    foreignPlatform(client),
+  ]);
+  const isStored = (digest: string): boolean => hasCopy(stored, digest);
 
   const live = workloadsIn(facts.installed).flatMap(viewsOf);
-  const earlier = lastDeployed(await readHistory(client, namespace)).flatMap(({ workload }) => viewsOf(workload));
+  const earlier = lastDeployed(history).flatMap(({ workload }) => viewsOf(workload));
   // The store drops a pushed image once no workload names it.
   const isDropped = (workload: Manifest): boolean =>
     notesOf(workload)?.config?.id !== undefined && !isStored(digestOf(imageIn(workload)));
   const recorded = [...live, ...earlier.filter((workload) => !isDropped(workload))];
 
   const remembered = merged(facts.choices, request.choices ?? {});
-  const pusher = createImagePusher(client, request, live, isStored);
+  const pusher = createImagePusher(client, request, live, stored);
   const readImage = createImageReader(client, facts, { pull, mustPull: !isDryRun, timeoutMs, step });
   const findings: Finding[] = [];
   const sources = {
@@ -139,7 +145,7 @@ async function begin(client: Client, request: Request, facts: ClusterFacts): Pro
     warn: (text: string) => void findings.push(warning(text)),
   };
   return {
-    client,
+    platform,
     request,
     facts,
     isDryRun,
@@ -201,8 +207,7 @@ async function buildImages(resolution: Resolution, services: readonly string[]):
     if (action !== 'keep') tags.add(tag);
     if (action === 'build') due.push(name);
   }
-  if (due.length > 0 && !resolution.isDryRun)
-    await compose.build(due, { platform: await foreignPlatform(resolution.client), pull });
+  if (due.length > 0 && !resolution.isDryRun) await compose.build(due, { platform: resolution.platform, pull });
   for (const tag of tags) resolution.choices.push({ published: { [repositoryOf(tag)]: undefined } });
   return tags;
 }

@@ -20,12 +20,15 @@ import type { Plan } from './translate/translate.ts';
 import type { Unit } from './translate/workload.ts';
 import { jobVerdict, patienceMs, rolloutVerdict, withOldPods } from './verdict.ts';
 import type { Expectation, Verdict } from './verdict.ts';
-import { startWorkload, stopWorkload } from './stop.ts';
+import { mayRun, podsOf, startWorkload, stoppedReplicasOf, stopWorkload } from './stop.ts';
 import { messageOf } from '../../../cluster/error-message.ts';
 
 export interface RolloutOptions extends Pick<Changes, 'stopFirst' | 'growing'> {
   /** The namespace's objects before the first write. */
   readonly installed: readonly KubeObject[];
+  readonly pods: readonly Pod[];
+  /** The plan's objects that need no write. */
+  readonly unchanged: readonly Manifest[];
   /** The names of the Deployments whose pods are replaced even if nothing has changed. */
   readonly forced: readonly string[];
   /** For each service. */
@@ -55,7 +58,10 @@ interface Task {
   stateSinceMs: number;
 }
 
-const pollMs = 500;
+/** Most services are ready within seconds, and then each pause counts. A slow one is asked about less often. */
+const earlyPollMs = 200;
+const earlyMs = 15_000;
+const latePollMs = 500;
 /** The copy of an image's files is safe to repeat, and may fail for a passing reason, such as a lost node. */
 const seedAttemptsMax = 3;
 /** Outlasts an election, or the loss of the peer that was asked. */
@@ -85,6 +91,20 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
     options.stopFirst.get(unit.workload.metadata.name) ?? [];
   const stopped = new Set<string>();
 
+  const needsWrite = (object: Manifest): boolean => findIn(options.unchanged, object) === undefined;
+
+  function dependenciesOf(task: Task): Task[] {
+    const found = new Set([task]);
+    for (const { unit } of found)
+      for (const other of tasks) if (unit.after.some(({ name }) => name === other.unit.name)) found.add(other);
+    return [...found].slice(1);
+  }
+
+  function finish(task: Task, { text }: Verdict): void {
+    task.phase = 'done';
+    options.done(`${task.unit.workload.metadata.name}: ${text}`);
+  }
+
   async function enter(task: Task): Promise<void> {
     const { secrets, network, workload, seed } = task.unit;
     if (task.needsSeed && seed) await runJob(seed.job);
@@ -94,10 +114,10 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
         await stopWorkload(client, other, options.timeoutMs);
         stopped.add(other.metadata.name);
       }
-      for (const object of [...secrets, ...network]) await write(client, object);
+      for (const object of [...secrets, ...network].filter(needsWrite)) await write(client, object);
       // Left until the end, an outdated policy would keep the service's new clients from becoming ready.
-      const policy = findIn(options.installed, { ...kinds.policy, metadata: { name: workload.metadata.name } });
-      if (policy !== undefined && isOurs(policy) && !findIn(network, policy)) await client.delete(policy);
+      const policy = outdatedPolicyOf(task.unit, options.installed);
+      if (policy !== undefined) await client.delete(policy);
       await (workload.kind === 'Job' ? runJob(workload) : runDeployment(workload));
       stopped.delete(workload.metadata.name);
     }
@@ -135,10 +155,13 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
         unit.name === name && unit.workload.kind === 'Deployment' && findIn(options.installed, unit.workload),
     );
     if (isSiblingBusy || obstaclesOf(task).some((each) => taskOf(each)?.phase === 'rolling')) return false;
+    // New connections no longer reach a pod that is stopping. But it may still write, which a migration must not meet.
+    const isJob = task.unit.workload.kind === 'Job';
+    if (isJob && dependenciesOf(task).some(isStopping)) return false;
     return after.every(({ name: needed, needsHealth }) =>
-      tasks.every(
-        (other) => other.unit.name !== needed || other.phase === 'done' || (!needsHealth && hasStarted(other)),
-      ),
+      tasks
+        .filter((other) => other.unit.name === needed)
+        .every((other) => other.phase === 'done' || isStopping(other) || (!needsHealth && hasStarted(other))),
     );
   }
 
@@ -189,19 +212,22 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
         task.stateSinceMs = performance.now();
       task.verdict = verdict;
       if (seed && seeding) await followSeed(task, seed);
-      else if (verdict.state === 'done' || hasWaitedForOldPod(task, options.timeoutMs)) {
-        task.phase = 'done';
-        options.done(`${workload.metadata.name}: ${verdict.text}`);
-      }
+      else if (verdict.state === 'done' || hasWaitedForOldPod(task, options.timeoutMs)) finish(task, verdict);
     }
     return inPhase('seeding', 'rolling').find((task) => hasFailed(task, options.timeoutMs));
   }
 
   for (const claim of plan.claims) {
     await writeExport(client, plan, claim, options.warn);
-    await write(client, claim);
+    if (needsWrite(claim)) await write(client, claim);
   }
-  for (let answeredMs = performance.now(); ; await sleep(pollMs)) {
+  // A service whose dependency changes is judged after that change.
+  const settled = new Map(tasks.map((task) => [task, settledVerdict(task, options)]));
+  for (const [task, verdict] of settled)
+    if (verdict !== null && dependenciesOf(task).every((other) => settled.get(other) !== null)) finish(task, verdict);
+  if (inPhase('pending').length === 0) return null;
+
+  for (let answeredMs = performance.now(); ;) {
     try {
       const failed = await advance();
       if (failed !== undefined)
@@ -218,6 +244,8 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
           `${unit.workload.metadata.name}: ${phase === 'seeding' ? 'preparing volumes, ' : ''}${verdict.text}`,
       );
       if (lines.length > 0) options.step(lines.join('; '));
+      const isEarly = tasks.some(({ phaseSinceMs }) => answeredMs - phaseSinceMs < earlyMs);
+      if (!inPhase('pending').some(mayStart)) await sleep(isEarly ? earlyPollMs : latePollMs);
     } catch (error) {
       if (
         error instanceof LockLost ||
@@ -226,8 +254,31 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
       )
         throw error;
       options.step(`waiting for the cluster: ${messageOf(error)}`);
+      await sleep(latePollMs);
     }
   }
+}
+
+/** Its new pods are available, and only the end of the old ones is missing. */
+const isStopping = ({ phase, verdict }: Task): boolean => phase === 'rolling' && verdict.state === 'stopping';
+
+/** Null unless the service needs no write, and is known to be ready without another request. */
+function settledVerdict(task: Task, { installed, pods, unchanged, forced, stopFirst }: RolloutOptions): Verdict | null {
+  const { workload, secrets, network } = task.unit;
+  const { name } = workload.metadata;
+  if (![workload, ...secrets, ...network].every((object) => findIn(unchanged, object))) return null;
+  if (task.needsSeed || forced.includes(name) || stopFirst.get(name)?.length) return null;
+  if (outdatedPolicyOf(task.unit, installed) !== undefined) return null;
+  // A Job is never unchanged.
+  const live = findIn(installed, workload) as Deployment;
+  if (stoppedReplicasOf(live) !== undefined || !podsOf(live, pods).every(mayRun)) return null;
+  const verdict = withOldPods(rolloutVerdict(live, [], pods), live, pods);
+  return verdict.state === 'done' ? verdict : null;
+}
+
+function outdatedPolicyOf({ workload, network }: Unit, installed: readonly KubeObject[]): KubeObject | undefined {
+  const policy = findIn(installed, { ...kinds.policy, metadata: { name: workload.metadata.name } });
+  return policy !== undefined && isOurs(policy) && !findIn(network, policy) ? policy : undefined;
 }
 
 function withTimeToInitialize(unit: Unit, { claims }: Plan, installed: readonly KubeObject[]): Unit {

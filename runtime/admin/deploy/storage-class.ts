@@ -26,17 +26,19 @@ const reportWaitMs = 60_000;
 
 /** With fewer nodes than copies, a replicated volume would always be degraded, and stop with either of two nodes. */
 export async function chooseClass(client: Client): Promise<ClassChoice> {
-  const reports = await client.request<VolumeList>('GET', volumesPath).then(
-    (list) => list.nodes,
-    (error: Error) => error.message,
-  );
+  const [reports, nodes] = await Promise.all([
+    client.request<VolumeList>('GET', volumesPath).then(
+      (list) => list.nodes,
+      (error: Error) => error.message,
+    ),
+    listIfAllowed<Node>(client, nodeKind),
+  ]);
   if (reports === undefined)
     return { whyNot: 'the peer is too old to say which nodes can hold copies', isOldRelease: true };
   if (typeof reports === 'string') return { whyNot: reports };
   const { copiesDefault } = replicatedLimits,
     able = reports.filter(({ problem }) => problem === null).length;
-  const nodes = (await listIfAllowed<Node>(client, nodeKind)) ?? [];
-  const silent = nodes.filter(
+  const silent = (nodes ?? []).filter(
     (node) => isReadyNode(node) && !reports.some(({ name }) => name === node.metadata.name),
   ).length;
   if (able + silent >= copiesDefault) return { className: replicatedClassName, isTentative: able < copiesDefault };

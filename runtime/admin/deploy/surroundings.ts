@@ -44,10 +44,9 @@ export interface ClusterFacts extends DeployFacts {
 }
 
 export async function askCluster(client: Client, namespace: string): Promise<ClusterFacts> {
-  const installed = await listInstalled(client, namespace);
-  const exists = (await client.get({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } })) !== null;
-  const trialNamespace = exists ? namespace : 'default';
-  const [choice, taken, pods, nodes, told, choices, original] = await Promise.all([
+  const [installed, existing, choice, taken, pods, nodes, told, choices, original] = await Promise.all([
+    listInstalled(client, namespace),
+    client.get({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } }),
     chooseClass(client),
     addressesInUse(client, namespace),
     client.list<Pod>(podKind, { namespace }),
@@ -67,7 +66,7 @@ export async function askCluster(client: Client, namespace: string): Promise<Clu
     hasOneNode: nodes?.length === 1,
     // Only a node with a pod network reports its LANs.
     isRelayed: nodes?.some((node) => lansOf(node) === null) === true,
-    trialNamespace,
+    trialNamespace: existing === null ? 'default' : namespace,
   };
 }
 

@@ -49,11 +49,11 @@ export async function openArchive(path: string, onRead: (bytes: number) => void)
   }
 }
 
-export async function openFromDocker(image: string, onRead: (bytes: number) => void): Promise<Source> {
+export async function openFromDocker(images: readonly string[], onRead: (bytes: number) => void): Promise<Source> {
   try {
-    return await indexed(await spool(dockerSave(image), onRead));
+    return await indexed(await spool(dockerSave(images), onRead));
   } catch (error) {
-    throw new Error(`can't get ${image} from Docker: ${explain(error)}`);
+    throw new Error(`can't get ${images.join(', ')} from Docker: ${explain(error)}`);
   }
 }
 
@@ -112,16 +112,16 @@ export async function unpacked(stream: Chunks): Promise<Chunks> {
   return decompressed(whole(), compressionOf(head));
 }
 
-/** Docker's own client knows the user's contexts, including those over SSH. Without it, the local socket is used. */
-async function* dockerSave(image: string): AsyncGenerator<Buffer> {
-  const child = spawn('docker', ['image', 'save', '--', image], { stdio: ['ignore', 'pipe', 'pipe'] });
+/** Docker's own client knows the user's contexts, including those over SSH. Without it, the local socket gives the first image. */
+async function* dockerSave(images: readonly string[]): AsyncGenerator<Buffer> {
+  const child = spawn('docker', ['image', 'save', '--', ...images], { stdio: ['ignore', 'pipe', 'pipe'] });
   if (
     !(await once(child, 'spawn').then(
       () => true,
       () => false,
     ))
   )
-    return yield* saveThroughSocket(image);
+    return yield* saveThroughSocket(images[0] ?? '');
   const complaint = text(child.stderr),
     exited = once(child, 'close');
   try {

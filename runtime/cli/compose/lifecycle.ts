@@ -5,7 +5,7 @@ import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import { refuseContainerLosses } from '../../admin/compose/container-data.ts';
 import { prepareFreshFiles } from '../../admin/compose/fresh-files.ts';
-import { startServices, stopServices, withDependencies } from '../../admin/compose/lifecycle.ts';
+import { startServices, stopServices, withDependencies, withFollowers } from '../../admin/compose/lifecycle.ts';
 import { listOneOffs, removePod } from '../../admin/compose/one-off-pod.ts';
 import { isOwnedVolume } from '../../admin/compose/owned-volumes.ts';
 import { labelsOf, openProject, refuseUnfinishedImports, servicesOf } from '../../admin/compose/project.ts';
@@ -95,8 +95,9 @@ export const start = (names: readonly string[], flags: ProjectFlags): Promise<vo
     await startServices(project, all, done);
   });
 
-export const restart = (names: readonly string[], flags: StopFlags): Promise<void> =>
-  changing('restart', names, flags, async (project, services) => {
+export const restart = (names: readonly string[], flags: StopFlags & { readonly deps?: boolean }): Promise<void> =>
+  changing('restart', names, flags, async (project, named) => {
+    const services = flags.deps === false ? named : await withFollowers(project, named);
     await refuseUnfinishedImports(project, services);
     const refresh = await prepareFreshFiles(project, services, warn);
     await halt(project, services, flags);

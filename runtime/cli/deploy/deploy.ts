@@ -2,11 +2,11 @@
 
 import { once } from 'node:events';
 import { stringify } from 'yaml';
-import { createClient } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { readAccounts } from '../../admin/compose/image-accounts.ts';
 import { guestCannotRun } from '../../admin/compose/run-pod.ts';
 import { isUnnamedClaim } from '../../admin/compose/run-volumes.ts';
+import { projectClient } from '../../admin/deploy/client.ts';
 import { openCompose } from '../../admin/deploy/compose.ts';
 import type { Compose, ComposeFlags } from '../../admin/deploy/compose.ts';
 import { exportOf } from '../../admin/deploy/exports.ts';
@@ -28,7 +28,7 @@ import { selectServices } from '../../admin/deploy/selection.ts';
 import type { SelectionFlags } from '../../admin/deploy/selection.ts';
 import { askCluster, surroundingsOf } from '../../admin/deploy/surroundings.ts';
 import type { ClusterFacts } from '../../admin/deploy/surroundings.ts';
-import { manager, objectName } from '../../admin/deploy/translate/context.ts';
+import { objectName } from '../../admin/deploy/translate/context.ts';
 import type { Manifest } from '../../admin/deploy/translate/context.ts';
 import { claimsNamedBy, guestsOf, notesOf } from '../../admin/deploy/translate/deployed.ts';
 import type { KnownConfig } from '../../admin/deploy/translate/deployed.ts';
@@ -37,7 +37,6 @@ import type { Plan } from '../../admin/deploy/translate/translate.ts';
 import type { Unit } from '../../admin/deploy/translate/workload.ts';
 import { endpointOf } from '../../client/kubeconfig.ts';
 import type { ClientFlags } from '../../client/requests.ts';
-import { createHttpTransport } from '../../client/transport.ts';
 import { WrongCall } from '../terminal/arguments.ts';
 import { pushUntagged } from '../image/image-push.ts';
 import { createProgress } from '../terminal/progress.ts';
@@ -58,7 +57,7 @@ export interface DeployFlags extends ClientFlags, ComposeFlags, SelectionFlags {
   readonly timeout: number;
 }
 
-const clientFor = (flags: ClientFlags): Client => createClient(createHttpTransport(endpointOf(flags)), manager);
+const clientFor = (flags: ClientFlags): Client => projectClient(endpointOf(flags));
 
 export async function deploy(flags: DeployFlags): Promise<void> {
   if (flags.rollback === true) return rollBack(flags);
@@ -108,8 +107,13 @@ async function withPrepared<T>(
 ): Promise<T> {
   const { project, services } = await selectServices(compose, flags),
     isForRun = oneOff !== undefined;
-  const client = clientFor(flags),
-    namespace = await namespaceFor(client, project.name);
+  const client = clientFor(flags);
+  const usualName = objectName(project.name);
+  const [namespace, usualNamespace] = await Promise.all([
+    namespaceFor(client, project.name),
+    client.get(namespaceOf({ namespace: usualName })).catch(() => null),
+  ]);
+  const isKnownToExist = namespace === usualName && usualNamespace !== null;
   const request: Request = {
     compose,
     project,
@@ -118,7 +122,8 @@ async function withPrepared<T>(
     push:
       flags.dryRun === true
         ? undefined
-        : (image) => pushUntagged(image, flags, namespace, createProgress(isForRun ? process.stderr : process.stdout)),
+        : (images) =>
+            pushUntagged(images, flags, namespace, createProgress(isForRun ? process.stderr : process.stdout)),
     build: flags.build ?? true,
     oneOff,
     readAccounts: (where, ...args) => readAccounts({ client, endpoint: endpointOf(flags), namespace: where }, ...args),
@@ -129,7 +134,7 @@ async function withPrepared<T>(
     step: console.error,
   };
   const target = namespaceOf({ namespace });
-  if (flags.dryRun !== true && (await client.get(target)) === null) {
+  if (flags.dryRun !== true && !isKnownToExist && (await client.get(target)) === null) {
     await checkDraft(client, request);
     await client.apply(target);
   }
@@ -286,7 +291,7 @@ async function print(compose: Compose, flags: DeployFlags): Promise<void> {
   }
   console.log(
     [namespaceOf(plan), ...plan.claims.flatMap((claim) => exportOf(plan, claim) ?? []), ...objectsOf(plan)]
-      .map((object) => stringify(object, { version: '1.1' }))
+      .map((object) => stringify(object, { version: '1.1', compat: 'core' }))
       .join('---\n')
       .trimEnd(),
   );

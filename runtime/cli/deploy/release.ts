@@ -7,7 +7,7 @@ import { unfinishedImportOf, unmark } from '../../admin/compose/import-marks.ts'
 import { disown } from '../../admin/compose/owned-volumes.ts';
 import { changesOf } from '../../admin/deploy/changes.ts';
 import type { Changes } from '../../admin/deploy/changes.ts';
-import { remember } from '../../admin/deploy/choices.ts';
+import { isNews, merged, remember } from '../../admin/deploy/choices.ts';
 import { pathsInContainers } from '../../admin/deploy/container-data.ts';
 import { amended, begun, finished, lastDeployed, readHistory, writeHistory } from '../../admin/deploy/history.ts';
 import type { History } from '../../admin/deploy/history.ts';
@@ -23,6 +23,7 @@ import {
 import { leftoversOf, supersededIn, unusedClaims } from '../../admin/deploy/leftovers.ts';
 import type { Prepared } from '../../admin/deploy/prepare.ts';
 import { refuse } from '../../admin/deploy/request.ts';
+import { followersOf } from '../../admin/deploy/restarts.ts';
 import { rollOut } from '../../admin/deploy/rollout.ts';
 import { claimsIn } from '../../admin/deploy/situation.ts';
 import { stopWorkload } from '../../admin/deploy/stop.ts';
@@ -34,10 +35,11 @@ import { endpointOf } from '../../client/kubeconfig.ts';
 import { createProgress } from '../terminal/progress.ts';
 import type { DeployFlags } from './deploy.ts';
 import { askConsent, printPlan } from './plan.ts';
-import { failureText } from './report.ts';
+import { failureText, warn } from './report.ts';
 
 export interface Release extends Pick<Prepared, 'plan' | 'whole' | 'facts' | 'readImage' | 'choices'> {
   readonly project: Project;
+  readonly unchanged?: Prepared['unchanged'];
   /** The services that are in the file, whatever their profile. */
   readonly inFile: readonly string[];
   /** Those that were found outside the project's namespace. */
@@ -51,12 +53,12 @@ export async function release(client: Client, next: Release, flags: DeployFlags)
     { namespace } = plan;
   const before = await readHistory(client, namespace);
   // As in Compose, dependencies are not recreated for the services that were named.
-  const forced = plan.units
+  const recreated = plan.units
     .filter(
       ({ name }) => flags.forceRecreate && (!flags.services?.length || flags.services.map(objectName).includes(name)),
     )
     .map(({ workload }) => workload.metadata.name);
-  const changes = await compare(client, next, before, forced, flags),
+  const changes = await compare(client, next, before, recreated, flags),
     mounted = plan.units.flatMap(({ workload }) => claimsNamedBy(workload));
   const halfFilled = facts.installed.filter((each) => mounted.includes(each.metadata.name) && unfinishedImportOf(each));
   const risks = [...next.risks, ...changes.risks, ...halfFilled.flatMap((claim) => unfinishedImportOf(claim) ?? [])];
@@ -69,8 +71,9 @@ export async function release(client: Client, next: Release, flags: DeployFlags)
   await removePartialCopies(
     { client, namespace, endpoint: endpointOf(flags) },
     plan.units.map(({ workload }) => workload),
+    facts.installed,
   );
-  await remember(client, namespace, next.choices);
+  if (isNews(facts.choices, next.choices)) await remember(client, namespace, next.choices);
   const used = plan.units.flatMap(({ workload }) => claimsIn(workload).map(({ claim }) => claim));
   const external = facts.installed.filter((each) => used.includes(each.metadata.name) && !findIn(plan.claims, each));
   if (flags.rollback !== true) for (const claim of external) await disown(client, claim);
@@ -80,13 +83,14 @@ export async function release(client: Client, next: Release, flags: DeployFlags)
   );
   const recorded = { ...plan, units: [...plan.units, ...others] },
     during = begun(before, recorded);
-  await writeHistory(client, namespace, project.name, during);
+  if (during !== before) await writeHistory(client, namespace, project.name, during);
   const out = isForRun ? process.stderr : process.stdout,
     progress = createProgress(out);
   const failure = await rollOut(client, plan, {
     ...changes,
     installed: facts.installed,
-    forced,
+    pods: facts.pods,
+    unchanged: next.unchanged ?? [],
     timeoutMs: flags.timeout,
     done: isQuiet ? () => undefined : progress.done,
     // A line that wraps can't be rewritten.
@@ -100,7 +104,8 @@ export async function release(client: Client, next: Release, flags: DeployFlags)
     );
   }
   const deployed = plan.units.flatMap(({ name, workload }) => [name, ...guestsOf(workload)]);
-  await remember(client, namespace, { images: Object.fromEntries(deployed.map((name) => [name, undefined])) });
+  const usedUp = { images: Object.fromEntries(deployed.map((name) => [name, undefined])) };
+  if (isNews(merged(facts.choices, next.choices), usedUp)) await remember(client, namespace, usedUp);
   if (isForRun) return writeHistory(client, namespace, project.name, amended(before, recorded));
   const history = finished(before, recorded, flags.rollback === true ? undefined : inFile);
   // The history is written last, so that an interrupted rollback goes to the same deployment when it is run again.
@@ -112,17 +117,19 @@ async function compare(
   client: Client,
   next: Release,
   before: History,
-  forced: readonly string[],
+  recreated: readonly string[],
   flags: DeployFlags,
-): Promise<Changes> {
-  const { plan, facts, project, readImage, inFile } = next,
+): Promise<Changes & { forced: readonly string[] }> {
+  const { plan, facts, project, readImage, inFile, unchanged = [] } = next,
     live = workloadsIn(facts.installed);
-  const restarting = new Set(forced);
-  for (const { workload } of plan.units) {
-    const existing = workload.kind === 'Deployment' ? findIn(live, workload) : undefined;
-    if (existing !== undefined && (await wouldRestart(client, workload, existing)))
-      restarting.add(workload.metadata.name);
-  }
+  const restarting = new Set(recreated);
+  await Promise.all(
+    plan.units.map(async ({ workload }) => {
+      const existing = findIn(live, workload);
+      if (workload.kind !== 'Deployment' || existing === undefined || findIn(unchanged, workload)) return;
+      if (await wouldRestart(client, workload, existing)) restarting.add(workload.metadata.name);
+    }),
+  );
   const isTouched = (workload: KubeObject): boolean =>
     !inFile.includes(serviceOf(workload) ?? '') || plan.units.some(({ name }) => name === serviceOf(workload));
   const looker = { endpoint: endpointOf(flags), pods: facts.pods, readImage };
@@ -134,14 +141,21 @@ async function compare(
     }),
   );
   const prune = flags.prune === true;
-  return changesOf({
+  const situation = {
     ...next,
     ...facts,
     before: lastDeployed(before),
     restarting,
     inContainers: inContainers.flat(),
     prune,
-  });
+  };
+  const forced = [...recreated];
+  for (const { workload, dependency, isInPlan } of followersOf(situation, before.isUnfinished === true)) {
+    if (isInPlan) forced.push(workload);
+    else
+      warn(`services.${workload}.depends_on: it doesn't restart with ${dependency}, since this command leaves it out`);
+  }
+  return { ...changesOf({ ...situation, restarting: new Set([...restarting, ...forced]) }), forced };
 }
 
 /** `histories` may still name Secrets. */
@@ -152,13 +166,18 @@ async function clearUp(
   flags: DeployFlags,
 ): Promise<void> {
   const { namespace } = plan;
+  const removed: KubeObject[] = [];
   async function remove(objects: readonly KubeObject[]): Promise<void> {
     // Its object goes last, so that a command that is run again still sees the pods that are stopping.
     await Promise.all(workloadsIn(objects).map((workload) => stopWorkload(client, workload, flags.timeout)));
     for (const object of objects) await client.delete(object);
+    removed.push(...objects);
   }
-  const revisions = await Promise.all([replicaSetKind, podKind].map((kind) => client.list(kind, { namespace })));
-  const { outdated, departed } = leftoversOf(plan, await listInstalled(client, namespace), [revisions, histories]);
+  const [installed, revisions] = await Promise.all([
+    listInstalled(client, namespace),
+    Promise.all([replicaSetKind, podKind].map((kind) => client.list(kind, { namespace }))),
+  ]);
+  const { outdated, departed } = leftoversOf(plan, installed, [revisions, histories]);
   await remove(outdated);
   for (const [service, objects] of [...departed].filter(([name]) => !inFile.includes(name))) {
     await remove(flags.prune === true ? objects : supersededIn(plan, objects));
@@ -168,6 +187,7 @@ async function clearUp(
         : `${service} is no longer part of the project, but still there; --prune removes it`,
     );
   }
-  for (const name of unusedClaims(await listInstalled(client, namespace), lastDeployed(histories[1])))
+  const remaining = installed.filter((object) => !removed.includes(object));
+  for (const name of unusedClaims(remaining, lastDeployed(histories[1])))
     console.log(`No service mounts the volume ${name}. It keeps its data.`);
 }

@@ -2,7 +2,7 @@
 
 import pc from 'picocolors';
 import { runtimeOf } from '../../../actors/agents/pod/runtime-fit.ts';
-import { fullName, shortName } from '../../../cluster/objects/records/image-name.ts';
+import { fullName, parseImageName, shortName } from '../../../cluster/objects/records/image-name.ts';
 import type { ImageName } from '../../../cluster/objects/records/image-name.ts';
 import { buildFor } from '../../../cluster/objects/records/stored-images.ts';
 import type { Build } from '../../../cluster/objects/records/stored-images.ts';
@@ -73,20 +73,25 @@ export async function push(sources: readonly string[], flags: PushFlags): Promis
   }
 }
 
-/** Pushes an image of the user's Docker without moving a tag, and returns its digest. A colleague's is for `namespace` only. */
+/** Pushes images of the user's Docker without moving a tag, and returns their digests. A colleague's are for `namespace` only. */
 export async function pushUntagged(
-  image: string,
+  images: readonly string[],
   flags: ClientFlags,
   namespace: string,
   progress = createProgress(),
-): Promise<string> {
+): Promise<string[]> {
   const tick = throttled(progress);
-  const onRead = (bytes: number): void => tick(`reading ${image}: ${megabytes(bytes)}`);
-  const source = await openFromDocker(shortName(fullName(imageName(image))), onRead);
-  try {
-    const builds = source.images.flatMap((each) => each.builds).filter(({ platform }) => platform.startsWith('linux/'));
+  const onRead = (bytes: number): void => tick(`reading ${images.join(', ')}: ${megabytes(bytes)}`);
+  const nodes = await nodesOf(flags);
+  const source = await openFromDocker(
+    images.map((image) => shortName(fullName(imageName(image)))),
+    onRead,
+  );
+
+  async function pushOne(image: string, archived: Source['images']): Promise<string> {
+    const builds = archived.flatMap((each) => each.builds).filter(({ platform }) => platform.startsWith('linux/'));
     if (builds.length === 0) throw new Error(`${image} is not a Linux image`);
-    checkNodes(image, builds, await nodesOf(flags), (text) => progress.note(pc.yellow(`warning: ${text}`)));
+    checkNodes(image, builds, nodes, (text) => progress.note(pc.yellow(`warning: ${text}`)));
     const { digest } = await pushImage(endpointOf(flags), {
       names: [{ ...imageName(image), tag: null }],
       namespace: await imageScope(flags, 'create', imageName(image).repository, namespace),
@@ -96,9 +101,26 @@ export async function pushUntagged(
     });
     progress.done(`pushed ${image}@${digest}`);
     return digest;
+  }
+
+  try {
+    const digests: string[] = [];
+    for (const image of images) {
+      const named = source.images.filter(({ names }) => names.some((name) => isNameOf(image, name)));
+      if (images.length === 1) digests.push(await pushOne(image, source.images));
+      else if (named.length > 0) digests.push(await pushOne(image, named));
+      // An engine may spell the name differently, as Podman does with `localhost/`.
+      else digests.push(...(await pushUntagged([image], flags, namespace, progress)));
+    }
+    return digests;
   } finally {
     await source.close();
   }
+}
+
+function isNameOf(image: string, spelling: string): boolean {
+  const name = parseImageName(spelling);
+  return name !== null && fullName(name) === fullName(imageName(image));
 }
 
 /** `name` is null if the archive's own names apply. */
@@ -113,7 +135,7 @@ async function open(
   const name = renamed ?? (given?.digest === null ? given : null);
   if (name === null) throw new WrongCall(`${argument} has no tag; give it one with --as NAME:TAG`);
   // Without a tag, Docker would save every tag of the repository.
-  return { source: await openFromDocker(given === null ? argument : shortName(fullName(given)), onRead), name };
+  return { source: await openFromDocker([given === null ? argument : shortName(fullName(given))], onRead), name };
 }
 
 /** `renamed` replaces the archive's own names. Images without a name are left out. */

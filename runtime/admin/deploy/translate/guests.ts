@@ -13,7 +13,7 @@ import { containerIn, containersPath, guestsOf, notesAnnotation, notesOf, volume
 import { networkOwnerOf } from './project.ts';
 import type { Project } from './project.ts';
 import type { Seed } from './seed.ts';
-import { runsIn } from './workload.ts';
+import { minReadySeconds, runsIn } from './workload.ts';
 import type { Unit } from './workload.ts';
 
 /** What a pod has only once. */
@@ -90,6 +90,7 @@ function joined(owner: Unit, guest: Unit): Unit {
     'metadata.annotations': { [notesAnnotation]: JSON.stringify(notes) },
     // Two pods would both hold the tunnel or the identity that the owner is there for.
     'spec.strategy': { type: 'Recreate' },
+    'spec.minReadySeconds': minReadySeconds,
     [annotationsPath]: {
       ...added,
       ...own,

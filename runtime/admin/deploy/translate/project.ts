@@ -51,7 +51,7 @@ export interface ComposeService {
   readonly annotations?: Named<string>;
   readonly restart?: string;
   readonly scale?: number;
-  readonly depends_on?: Named<{ readonly condition: string; readonly required?: boolean }>;
+  readonly depends_on?: Named<{ readonly condition: string; readonly required?: boolean; readonly restart?: boolean }>;
   readonly healthcheck?: Healthcheck;
   readonly stop_signal?: string;
   readonly stop_grace_period?: string;

@@ -1,6 +1,6 @@
 // A service as a Deployment, or as a Job if it is meant to end.
 
-import { textAt } from '../../../../cluster/objects/fields.ts';
+import { at, textAt } from '../../../../cluster/objects/fields.ts';
 import { replicatedClassName } from '../../../../cluster/objects/kinds/replicated-class.ts';
 import { claimName } from './claims.ts';
 import { containerOf, drainSeconds, lifecycleOf, readinessOf, stopSignalOf } from './container.ts';
@@ -32,7 +32,7 @@ export interface Unit {
   readonly workload: Manifest;
   readonly secrets: readonly Manifest[];
   readonly network: readonly Manifest[];
-  readonly after: readonly { readonly name: string; readonly needsHealth: boolean }[];
+  readonly after: readonly Dependency[];
   readonly unhealthyAfterSeconds?: number | undefined;
   readonly seed?: Seed | undefined;
   /** The file asks for restarts, so the program may count on them while it waits for another. */
@@ -41,12 +41,19 @@ export interface Unit {
   readonly node?: string | undefined;
 }
 
+export interface Dependency {
+  readonly name: string;
+  readonly needsHealth: boolean;
+  /** The dependent service restarts when this one is updated or restarted. */
+  readonly restarts?: true | undefined;
+}
+
 /** Whether the service with this label runs in the unit's pods. */
 export const runsIn = ({ name, workload }: Unit, service: string | undefined): boolean =>
   name === service || guestsOf(workload).includes(service ?? '');
 
 /** A pod that exits right after it has become ready must not replace one that works. */
-const minReadySeconds = 3;
+export const minReadySeconds = 3;
 /** Docker's `on-failure` has no limit, but a deployment has to end. */
 const retriesDefault = 3;
 
@@ -112,6 +119,7 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
     ...(hasFeatures && { [dockerResolverAnnotation]: 'true' }),
     ...(finishes && !isOneOff && { [finishOnSuccessAnnotation]: 'true' }),
   });
+  const lifecycle = lifecycleOf(context, { warmUp: overlaps && probe === undefined, drain: overlaps });
   const template = {
     metadata: { labels: selectorOf(context.name), annotations },
     spec: {
@@ -121,7 +129,7 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
           ...container,
           ports: unlessEmpty(withHostPorts(reach.containerPorts, hostPorts)),
           readinessProbe: probe,
-          lifecycle: lifecycleOf(context, { warmUp: overlaps && probe === undefined, drain: overlaps }),
+          lifecycle,
           volumeMounts: unlessEmpty(mounted.mounts),
         },
       ],
@@ -152,19 +160,33 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
           apiVersion: 'apps/v1',
           kind: 'Deployment',
           metadata,
-          spec: { replicas, selector, minReadySeconds, strategy: strategy.value, template },
+          spec: {
+            replicas,
+            selector,
+            minReadySeconds: minReadySecondsOf(lifecycle),
+            strategy: strategy.value,
+            template,
+          },
         },
     secrets: [...objects, ...mounted.objects],
     network: networkObjectsOf(context, reach),
     after: Object.entries(service.depends_on ?? {})
       .filter(([name]) => name in project.services)
-      .map(([name, { condition }]) => ({ name: objectName(name), needsHealth: condition !== 'service_started' })),
+      .map(([name, { condition, restart }]) => ({
+        name: objectName(name),
+        needsHealth: condition !== 'service_started',
+        restarts: restart || undefined,
+      })),
     unhealthyAfterSeconds,
     seed: seedOf(context, name),
     expectsRestarts: !/^(no|none)$/.test(policy) || undefined,
     node: nodeOf(service),
   };
 }
+
+/** A pod that has outlasted its warm-up has already run for longer. */
+const minReadySecondsOf = (lifecycle: object | undefined): number | undefined =>
+  at(lifecycle, 'postStart.sleep') === undefined ? minReadySeconds : undefined;
 
 /** `restart: "no"` is also Compose's default, so it marks a one-off only where it is spelled out. */
 function endsByItself(context: ServiceContext, hasPorts: boolean): boolean {

@@ -16,7 +16,7 @@ async function digestFor(app, choices, build = true) {
   };
   const client = { get: async () => null, list: async () => ({ items: [] }), request: async () => ({ items: [] }) };
   const project = { name: 'chat', services: { app } };
-  const request = { compose, project, namespace: 'chat', services: ['app'], build, push: async () => built };
+  const request = { compose, project, namespace: 'chat', services: ['app'], build, push: async () => [built] };
   const { images } = await resolveImages(
     client,
     request,
@@ -67,7 +67,7 @@ test('a service of an inactive profile gets the image that its tag meant when an
       read: async () => ({ name: 'chat', services }),
     };
     const project = { name: 'chat', services: { [name]: services[name] } };
-    const request = { compose, project, namespace: 'chat', services: [name], push: async () => built, step() {} };
+    const request = { compose, project, namespace: 'chat', services: [name], push: async () => [built], step() {} };
     const draft = { units: [{ name, workload: { metadata: { name } } }] };
     const facts = { installed: [], pods: [], choices, level: 6 };
     return resolveImages(client, request, facts, draft);

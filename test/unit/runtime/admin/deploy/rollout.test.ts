@@ -32,7 +32,15 @@ async function rollOutWith(failures: object[], needsShell = false, installed = [
   };
   const seed = { job: job('app-seed'), claims: ['data'], needsShell };
   const units = [{ name: 'app', workload: job('app'), secrets: [], network: [], after: [], seed }];
-  const options = { installed, forced: [], stopFirst: new Map(), growing: [], timeoutMs: 60_000 };
+  const options = {
+    installed,
+    pods: [],
+    unchanged: [],
+    forced: [],
+    stopFirst: new Map(),
+    growing: [],
+    timeoutMs: 60_000,
+  };
   const reports = { step() {}, done() {}, warn: (text) => warnings.push(text) };
   const failure = await rollOut(client, { namespace: 'shop', claims: [], units }, { ...options, ...reports });
   if (failure !== null) return { started, failure: failure.verdict.text };

@@ -1,0 +1,43 @@
+// Decides which services restart although they haven't changed, because of `restart: true` under `depends_on`.
+
+import { sameContent } from '../../../cluster/canonical.ts';
+import { at } from '../../../cluster/objects/fields.ts';
+import { findIn } from './installed.ts';
+import { isActive, liveOf } from './situation.ts';
+import type { Situation } from './situation.ts';
+import { notesOf } from './translate/deployed.ts';
+import type { Unit } from './translate/workload.ts';
+
+export interface Follower {
+  readonly workload: string;
+  /** The updated service that it depends on. */
+  readonly dependency: string;
+  /** False if the command names only other services. As in Compose, it is then left alone. */
+  readonly isInPlan: boolean;
+}
+
+/**
+ * As in Compose, an update restarts only direct dependents. `wasUnfinished`: the deployment before may have updated a
+ * dependency, and ended before it reached them.
+ */
+export function followersOf(situation: Situation, wasUnfinished: boolean): Follower[] {
+  const { plan, whole, before, restarting } = situation;
+  const recorded = before.map(({ workload }) => workload);
+  function isUpdated({ workload }: Unit): boolean {
+    if (restarting.has(workload.metadata.name)) return true;
+    const last = findIn(recorded, workload);
+    if (last === undefined) return false;
+    if (workload.kind === 'Job') return notesOf(last)?.hash !== notesOf(workload)?.hash;
+    return wasUnfinished && !sameContent(at(last, 'spec.template'), at(workload, 'spec.template'));
+  }
+  const updated = plan.units.filter(isUpdated).map(({ name }) => name);
+  return whole.units.flatMap((unit) => {
+    const { workload, after } = unit;
+    if (workload.kind !== 'Deployment' || !isActive(liveOf(situation, workload))) return [];
+    if (restarting.has(workload.metadata.name)) return [];
+    const cause = after.find(({ name, restarts }) => restarts && updated.includes(name));
+    if (cause === undefined) return [];
+    const isInPlan = plan.units.some(({ name }) => name === unit.name);
+    return { workload: workload.metadata.name, dependency: cause.name, isInPlan };
+  });
+}
