@@ -3,6 +3,7 @@
 import { chmod, mkdir, realpath, rename, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { unreachable } from '../../../cluster/assert.ts';
+import { nfsOptions } from './nfs-options.ts';
 import type { SetUpCall, VolumeSource } from '../../../cluster/ports/volumes.ts';
 import { podMarker, podUidPattern } from '../../host/data-layout.ts';
 import { writeAtomically } from './atomic-writer.ts';
@@ -101,8 +102,9 @@ async function setUpNfs(storage: NodeStorage, call: SetUpCall, source: Source<'n
   await requireMounts(storage, 'an nfs volume');
   await mkdir(path, { recursive: true });
   const server = /^[^[].*:/.test(source.server) ? `[${source.server}]` : source.server;
-  const options = source.options.length === 0 ? [] : ['-o', source.options.join(',')];
-  await mount('-t', 'nfs', ...options, '--', `${server}:${source.path}`, path).catch((error: Error) => {
+  const options = await nfsOptions(source.server, source.options);
+  const flags = options.length === 0 ? [] : ['-o', options.join(',')];
+  await mount('-t', 'nfs', ...flags, '--', `${server}:${source.path}`, path).catch((error: Error) => {
     throw new Error(`${error.message} (check the export, and that this node has nfs-common or nfs-utils installed)`);
   });
   return path;

@@ -1,0 +1,18 @@
+// The mount options of an NFS volume, on nodes with and without the NFS client's package.
+
+import { lookup } from 'node:dns/promises';
+import { existsSync } from 'node:fs';
+
+/**
+ * `mount.nfs` tells the kernel the server's address. Without that program the peer does, as Docker does, so a volume
+ * that worked under Compose needs no package here either. The package would also open rpcbind's port on every node.
+ */
+export async function nfsOptions(
+  server: string,
+  options: readonly string[],
+  hasHelper: boolean = existsSync('/sbin/mount.nfs'),
+): Promise<readonly string[]> {
+  if (hasHelper || options.some((option) => option.startsWith('addr='))) return options;
+  const { address } = await lookup(server.replace(/^\[(.*)]$/, '$1'), { order: 'ipv4first' });
+  return [...options, `addr=${address}`];
+}
