@@ -13,6 +13,8 @@ export interface DnsProvider {
   readonly replacesChallenges?: boolean;
   /** The most records that external-dns can rewrite at once within the provider's rate limit. */
   readonly recordsMax?: number;
+  /** Time between two readings of the zone, where the usual 15 s would use up the provider's rate limit. */
+  readonly pollSeconds?: number;
   /** For a provider that external-dns lacks: the image of its webhook, which then gets the credential instead. */
   readonly webhookImage?: string;
   /** For external-dns. */
@@ -31,6 +33,8 @@ export const dnsProviders: Readonly<Record<DnsProviderName, DnsProvider>> = {
   hetzner: {
     variables: { HETZNER_API_TOKEN: 'HETZNER_TOKEN' },
     ttlSeconds: 60,
+    // Each reading costs one request for every zone of the project, and an hour allows 3,600.
+    pollSeconds: 120,
     webhookImage: 'docker.io/hetzner/external-dns-hetzner-webhook:v0.3.4',
     flags: () => ['--provider=webhook', '--webhook-provider-url=http://127.0.0.1:8888'],
   },

@@ -69,7 +69,7 @@ export const dnsAccess: readonly Manifest[] = [
 
 /** A new `credentialVersion` replaces the pod. */
 export function dnsProgram(settings: ZoneSettings, image: string, credentialVersion: string): Manifest {
-  const { variables, flags, webhookImage } = dnsProviders[settings.provider];
+  const { variables, flags, webhookImage, pollSeconds = 15 } = dnsProviders[settings.provider];
   const credential = Object.entries(variables).flatMap(([key, variable]) =>
     variable === null ? [] : { name: variable, valueFrom: { secretKeyRef: { name: zoneNames.settings, key } } },
   );
@@ -87,7 +87,7 @@ export function dnsProgram(settings: ZoneSettings, image: string, credentialVers
       ...ownershipFlags,
       '--events',
       // Its watch may pause for a minute after a member's loss.
-      '--interval=15s',
+      `--interval=${pollSeconds}s`,
       ...flags(settings),
     ],
     env: [...(webhookImage ? [] : credential), ...quickPings],
