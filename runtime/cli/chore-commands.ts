@@ -66,6 +66,7 @@ function defineReboot(reboot: Command): void {
   reboot
     .description('patch and reboot machines over ssh, one at a time, moving their pods first')
     .argument('<machine...>', machineHelp)
+    .option('--upgrade', "upgrade each machine's packages and kernel with apt or dnf before its reboot")
     .option('--run <command>', 'run this as root on each machine before its reboot, and stop if it fails', single)
     .option(
       '--allow-outage',
@@ -77,7 +78,7 @@ function defineReboot(reboot: Command): void {
         .argParser(duration)
         .default(duration('10m'), '10m'),
     )
-    .addHelpText('after', examplesText(["reboot you@a you@b you@c --run 'apt-get update && apt-get -y upgrade'"]));
+    .addHelpText('after', examplesText(['reboot you@a you@b you@c --upgrade']));
   clusterFlags(reboot).action(async (machines: string[]) =>
     (await import('./host/reboot.ts')).reboot(machines, reboot.opts()),
   );

@@ -76,8 +76,10 @@ function stage(peers, className) {
         node: `peer-${number}`,
         boot: boot(),
         clockAheadMs: 0,
-        report() {},
+        report: dialogue.print,
         run,
+        upgrade: async () => dialogue.print(`upgraded ${number}`),
+        kernel: async () => `6.${boot()}`,
         async reboot() {
           seen.rebooted.push(number);
           scene.strike({ kind: 'shutdown', peer: number, forMs: downMs });
@@ -162,7 +164,10 @@ test("a reboot waits for each replica of an operator's database, and needs no co
       replaceAtMs = Infinity;
     }
   };
-  await reboot({ command: 'patch', run: async () => readyAtReboot.push(database.ready()) });
+  await reboot({ upgrade: true, command: 'patch', run: async () => readyAtReboot.push(database.ready()) });
+  const steps = seen.printed.filter((line) => /^(upgraded|rebooting|its kernel)/.test(line));
+  const stepsOf = (number) => [`upgraded ${number}`, 'rebooting', 'its kernel was 6.0, and is now 6.1'];
+  assert.equal(steps, seen.rebooted.flatMap(stepsOf));
   assert.equal([readyAtReboot, database.removed.length, database.ready()], [[3, 3, 3], 3, 3]);
   assert.match(seen.printed.join('\n'), 'Waiting, because Database default/orders has 2 of 3 pods ready');
 });

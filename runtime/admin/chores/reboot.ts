@@ -27,7 +27,9 @@ import type { Node } from '../../../cluster/objects/types.ts';
 import { maintenanceAnnotation } from '../../../cluster/objects/records/outages.ts';
 
 export interface RebootOptions extends Dialogue {
-  /** Runs as root on each machine, after its drain. */
+  /** Upgrades each machine's packages, after its drain. */
+  readonly upgrade?: boolean | undefined;
+  /** Runs as root on each machine, after its drain and its upgrade. */
   readonly command?: string | undefined;
   readonly allowOutage?: boolean | undefined;
   /** How long a machine may take to come back. */
@@ -43,6 +45,9 @@ export interface Host {
   readonly clockAheadMs: number;
   report(line: string): void;
   run(command: string): Promise<void>;
+  upgrade(): Promise<void>;
+  /** The release of the running kernel. */
+  kernel(): Promise<string>;
   reboot(): Promise<void>;
   /** Null while it doesn't answer. */
   currentBoot(): Promise<string | null>;
@@ -71,6 +76,7 @@ export async function rebootHosts(site: Site, hosts: readonly Host[], options: R
   const names = hosts.map(({ node }) => node).sort();
   const run = createHash('sha256')
     .update(JSON.stringify([names, options.command]))
+    .update(options.upgrade === true ? 'upgrade' : '')
     .digest('hex')
     .slice(0, 12);
   const remaining = await resume(site, hosts, run, options);
@@ -161,9 +167,10 @@ async function outagesOf(site: Site, node: string): Promise<Dependency[]> {
 }
 
 function stepOf(round: Round, turn: Turn): Step {
-  const { command } = round.options;
+  const { command, upgrade } = round.options;
   const lines = [
     'move the pods that can run elsewhere',
+    ...(upgrade === true ? ['upgrade its packages, including the kernel'] : []),
     ...(command === undefined ? [] : [`run: ${command}`]),
     "reboot, and wait for its node and its volumes' copies",
     ...turn.warnings,
@@ -190,6 +197,11 @@ async function takeTurn({ site, options, run, applications, volumes }: Round, tu
   }
   const obstacle = async (): Promise<string | null> =>
     (await newRisk(site, turn)) ?? budgetObstacle(site, await podsOn(site, node));
+  const oldKernel = options.upgrade === true ? await host.kernel() : null;
+  if (options.upgrade === true) {
+    await insist(site, obstacle);
+    await host.upgrade();
+  }
   if (options.command !== undefined) {
     await insist(site, obstacle);
     await host.run(options.command);
@@ -201,6 +213,7 @@ async function takeTurn({ site, options, run, applications, volumes }: Round, tu
   });
   await refuseOtherReboot(site, node);
   await reboot(site, host, options.timeoutMs);
+  if (oldKernel !== null) report(describeKernel(oldKernel, await host.kernel()));
   await awaitNode(site, node, options.timeoutMs);
   await insist(
     site,
@@ -211,6 +224,9 @@ async function takeTurn({ site, options, run, applications, volumes }: Round, tu
   await markNode(site, node, released);
   report(`${node} is back`);
 }
+
+const describeKernel = (before: string, after: string): string =>
+  before === after ? `its kernel is still ${after}` : `its kernel was ${before}, and is now ${after}`;
 
 /** A machine that was told to reboot may still look healthy for this long. */
 const shutdownMs = 120_000;

@@ -20,7 +20,7 @@ export interface Connection {
   readonly hostname: string;
   /** Resolves with the script's output, or rejects with its errors. It runs under `set -e`. */
   run(script: string, options?: Streams): Promise<string>;
-  /** Logs in again, as after a reboot. Returns whether that worked. */
+  /** Logs in again, as after a reboot. Returns false if that fails, or if the last try was too recent for a firewall's limit. */
   reconnect(): boolean;
   close(): void;
 }
@@ -82,7 +82,10 @@ export async function connect(
       stdio: 'ignore',
     });
   }
+  let lastTryMs = -Infinity;
   function reconnect(): boolean {
+    if (performance.now() - lastTryMs < addLimits.loginIntervalMs) return false;
+    lastTryMs = performance.now();
     disconnect();
     const quick = ['ConnectTimeout=5', 'ServerAliveInterval=3'].flatMap((option) => ['-o', option]);
     return (

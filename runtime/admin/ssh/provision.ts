@@ -51,11 +51,23 @@ export async function installService(
   });
 }
 
-const commandLog = '/var/log/shoal-reboot.log';
-
-/** It writes to a file, so that a lost connection doesn't stop a package manager halfway. */
 export async function runUsersCommand(machine: Connection, command: string, report: Report): Promise<void> {
   report(`running ${command}`);
+  await runBeforeReboot(machine, command, '/var/log/shoal-reboot.log', report);
+}
+
+export async function upgradePackages(machine: Connection, script: string, report: Report): Promise<void> {
+  report('upgrading its packages');
+  await runBeforeReboot(machine, script, '/var/log/shoal-upgrade.log', report);
+}
+
+/** The command writes to a file, so that a lost connection doesn't stop a package manager halfway. */
+async function runBeforeReboot(
+  machine: Connection,
+  command: string,
+  commandLog: string,
+  report: Report,
+): Promise<void> {
   const script = `(umask 077; : >${commandLog})
     DEBIAN_FRONTEND=noninteractive nohup flock -o ${lockFile} sh -c ${shellWord(command)} </dev/null >>${commandLog} 2>&1 &
     tail -n +1 -s 0.2 --pid $! -f ${commandLog}

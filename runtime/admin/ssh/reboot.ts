@@ -4,10 +4,11 @@ import { insist, statusOf } from '../chores/site.ts';
 import type { Site } from '../chores/site.ts';
 import type { ClusterStatus } from '../chores/health.ts';
 import { hasJoined } from './plan.ts';
-import { runUsersCommand } from './provision.ts';
+import { runUsersCommand, upgradePackages } from './provision.ts';
 import { nodeOf, openSession, refuseMixedClusters, requireSite } from './session.ts';
 import type { Machine, SessionOptions } from './session.ts';
 import { identityScript, ownIdentity } from './survey.ts';
+import { upgradeScript } from './system-upgrade.ts';
 import { rebootHosts } from '../chores/reboot.ts';
 import type { Host, RebootOptions } from '../chores/reboot.ts';
 import { predatesDrain } from '../chores/drain.ts';
@@ -24,6 +25,8 @@ export async function rebootMachines(
     if (survey.identity === ownIdentity())
       throw new Error(`${connection.destination} is this computer; run the command on another one`);
   }
+  // Refuse before the first machine is touched.
+  if (options.upgrade === true) machines.forEach(requireUpgradeScript);
   const site = await requireSite(session);
   await refuseUnfitCluster(site, machines);
   await rebootHosts(site, machines.map(hostOf), options);
@@ -39,6 +42,12 @@ async function refuseUnfitCluster(site: Site, machines: readonly Machine[]): Pro
   await insist(site, async () => ((await statusOf(site)).quorum ? null : 'the cluster has no quorum'));
 }
 
+function requireUpgradeScript({ connection, survey }: Machine): string {
+  const script = upgradeScript(survey.has);
+  if (script !== null) return script;
+  throw new Error(`${connection.destination} has neither apt-get nor dnf; upgrade it with --run instead`);
+}
+
 function hostOf(machine: Machine): Host {
   const { connection, survey, report } = machine;
   return {
@@ -48,6 +57,8 @@ function hostOf(machine: Machine): Host {
     clockAheadMs: survey.clockAheadMs,
     report,
     run: (command) => runUsersCommand(connection, command, report),
+    upgrade: () => upgradePackages(connection, requireUpgradeScript(machine), report),
+    kernel: () => connection.run('uname -r'),
     async reboot() {
       await connection.run('systemctl reboot').catch((error: Error) => {
         if (!error.message.startsWith('the connection was lost')) throw error;

@@ -1,6 +1,7 @@
 // What a machine needs installed, and the scripts that install it. Each can be cut off anywhere and run again.
 
 import { shellWord } from '../../../cluster/shell-word.ts';
+import { finishDpkg, patientAptGet } from './apt.ts';
 
 export type Format = 'deb' | 'archive';
 
@@ -51,7 +52,7 @@ export interface Packages {
   readonly script: string;
 }
 
-const managerOf = (has: ReadonlySet<string>): Manager | undefined => managers.find((name) => has.has(name));
+export const managerOf = (has: ReadonlySet<string>): Manager | undefined => managers.find((name) => has.has(name));
 
 function packagesFor(needs: readonly Need[], has: ReadonlySet<string>): string[] {
   const missing = needs.filter((need) => !has.has(need));
@@ -73,16 +74,19 @@ export function missingPackages(has: ReadonlySet<string>, runtime: string): Pack
     .filter((names) => names.length > 0);
   if (required.length + optional.length === 0) return null;
   // Docker needs what it recommends, such as AppArmor's parser. wireguard-tools would bring a kernel.
-  const plain = required.filter((name) => name !== 'docker.io'),
-    install = manager === 'dnf' ? 'dnf install -y' : `${aptGet} install --no-install-recommends`;
+  const plain = required.filter((name) => name !== 'docker.io');
+  const install = (names: readonly string[]): string =>
+    manager === 'dnf'
+      ? `dnf install -y ${names.join(' ')}`
+      : patientAptGet(`install --no-install-recommends ${names.join(' ')}`);
   const [daemon] = engine,
     startsEngine = daemon !== undefined && !has.has(daemon);
   const commands = [
-    ...(manager === 'dnf' ? [] : [finishDpkg, `${aptGet} update || true`]),
-    ...(plain.length > 0 ? [`${install} ${plain.join(' ')}`] : []),
-    ...(required.includes('docker.io') ? [`${aptGet} install docker.io`] : []),
+    ...(manager === 'dnf' ? [] : [finishDpkg, `${patientAptGet('update')} || true`]),
+    ...(plain.length > 0 ? [install(plain)] : []),
+    ...(required.includes('docker.io') ? [patientAptGet('install docker.io')] : []),
     ...(startsEngine ? [`systemctl enable --now ${daemon === 'dockerd' ? 'docker' : daemon}`] : []),
-    ...optional.map((names) => `${install} ${names.join(' ')} || true`),
+    ...optional.map((names) => `${install(names)} || true`),
   ];
   return { names: [...required, ...optional.flat()], script: logged(commands) };
 }
@@ -120,7 +124,9 @@ export function installScript(format: Format, sha256: string | null): string {
   const file = `"$work/shoal.${format === 'deb' ? 'deb' : 'tar.gz'}"`;
   const check = sha256 === null ? `gzip -t ${file}` : `[ "$(sha256sum <${file})" = "${sha256}  -" ]`;
   return logged(
-    format === 'deb' ? [finishDpkg, `${aptGet} install --no-install-recommends --reinstall ${file}`] : unpack(file),
+    format === 'deb'
+      ? [finishDpkg, patientAptGet(`install --no-install-recommends --reinstall ${file}`)]
+      : unpack(file),
     `cat >${file}\n${check} || { echo "the release arrived damaged" >&2; exit 1; }`,
   );
 }
@@ -135,10 +141,6 @@ const unpack = (file: string): string[] => [
   'mv /opt/.shoal-new /opt/shoal; rm -rf /opt/.shoal-old',
   `ln -sfn ${installPaths.archive} /usr/local/bin/shoal`,
 ];
-
-const aptGet = 'apt-get -y -o DPkg::Lock::Timeout=300 -o Dpkg::Options::=--force-confold';
-/** After a power cut in the middle of an installation, apt refuses to work until this has run. */
-const finishDpkg = '[ -z "$(ls /var/lib/dpkg/updates)" ] || dpkg --configure -a || true';
 
 /** The output goes to a file, so that a lost connection can't kill the package manager halfway. */
 const logged = (commands: readonly string[], before = ''): string => `

@@ -6,14 +6,15 @@ import { describeOutcome, sessionOptions } from './chore.ts';
 import type { ChoreFlags } from './chore.ts';
 
 export interface RebootFlags extends ChoreFlags {
+  readonly upgrade?: boolean;
   readonly run?: string;
   readonly allowOutage?: boolean;
   readonly timeout: number;
 }
 
 export async function reboot(destinations: readonly string[], flags: RebootFlags): Promise<void> {
-  const { run: command, allowOutage, timeout: timeoutMs } = flags;
+  const { run: command, upgrade, allowOutage, timeout: timeoutMs } = flags;
   if (command?.trim() === '') throw new WrongCall('--run needs a command');
-  const options = { ...sessionOptions(destinations, flags), command, allowOutage, timeoutMs };
+  const options = { ...sessionOptions(destinations, flags), command, upgrade, allowOutage, timeoutMs };
   console.log(describeOutcome(await rebootMachines(destinations, options)));
 }

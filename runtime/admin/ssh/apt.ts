@@ -1,0 +1,26 @@
+// Shell commands that run apt unattended, on a machine where another apt may be at work.
+
+import { addLimits } from '../../../cluster/limits/add.ts';
+
+/** It waits for dpkg's lock, and keeps configuration files that the owner has edited. */
+const aptGet = `apt-get -y -o DPkg::Lock::Timeout=${addLimits.packageLockSeconds} -o Dpkg::Options::=--force-confold`;
+
+/** After a power cut in the middle of an installation, apt refuses to work until this has run. */
+export const finishDpkg = '[ -z "$(ls /var/lib/dpkg/updates)" ] || dpkg --force-confold --configure -a || true';
+
+const retrySeconds = 2;
+
+/**
+ * Runs apt-get again while another process holds the lock of the package lists or of the downloads. apt has no option
+ * to wait for those two, and no exit code for them, so its message is matched in the C locale.
+ */
+export const patientAptGet = (words: string): string => `(
+  output=$(mktemp); trap 'rm -f "$output" "$output.failed"' EXIT
+  deadline=$(($(date +%s) + ${addLimits.packageLockSeconds}))
+  while true; do
+    { LC_ALL=C ${aptGet} ${words} 2>&1 || : >"$output.failed"; } | tee "$output"
+    [ -e "$output.failed" ] || exit 0
+    grep -q '^E: Could not get lock' "$output" && [ "$(date +%s)" -lt $deadline ] || exit 100
+    rm "$output.failed"; sleep ${retrySeconds}
+  done
+)`;
