@@ -52,6 +52,10 @@ export const features = {
   },
   'network-settings': { level: 3, help: 'Further pod ranges and floating addresses.' },
   'node-health': { level: 3, help: "Nodes' self-checks, and the timing and preparation of elections." },
+  'operator-timings': {
+    level: 7,
+    help: "Kubernetes' [delays for operators' pods](failure-signals.md) when a node is lost.",
+  },
   'path-probes': { level: 3, help: 'Probes of the paths between nodes.' },
   'pod-profiles': {
     level: 2,

@@ -11,7 +11,22 @@ export function conditionOf(
   return conditions?.find((condition) => condition.type === type) ?? null;
 }
 
-export const isReady = (pod: Pod): boolean => conditionOf(pod.status?.conditions, 'Ready')?.status === 'True';
+/** On an operator's pod, from the loss of its node until that returns. See `state/operated-pods.ts`. */
+export const nodeLostCondition = 'shoal.dev/NodeLost';
+
+const holds = (pod: Pod, type: string): boolean => conditionOf(pod.status?.conditions, type)?.status === 'True';
+
+export const isReady = (pod: Pod): boolean => holds(pod, 'Ready') && !holds(pod, nodeLostCondition);
+
+/** Whether the pod is unready to Shoal, but still Ready to its operator. */
+export const hidesNodeLoss = (pod: Pod): boolean => holds(pod, nodeLostCondition) && holds(pod, 'Ready');
+
+/** Operators read the counts in a workload's status too, so those are made from pods in this form. */
+export function asOperatorsSeeIt(pod: Pod): Pod {
+  if (!holds(pod, nodeLostCondition)) return pod;
+  const conditions = (pod.status?.conditions ?? []).filter(({ type }) => type !== nodeLostCondition);
+  return { ...pod, status: { ...pod.status, conditions } };
+}
 
 /**
  * Replaces a condition, or appends it. Keeps `lastTransitionTime` where the status stays the same, and gives

@@ -187,6 +187,10 @@ export const keyTable = {
     is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
     help: 'Its recent internal errors.',
   },
+  'fast-failover': {
+    is: 'annotation', on: ['workload'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
+    help: "An operator's pods [show a lost node at once](failure-signals.md).",
+  },
   'fenced-failover-seconds': {
     is: 'annotation', on: ['Pod'], setBy: 'user', value: count, restore: 'keep', needs: 'fencing',
     help: 'The lease of [fenced failover](../guides/fencing.md).',

@@ -55,5 +55,5 @@ export function operatorDatabase(scene, { needs } = {}) {
     accepted(call('POST', claims, { metadata: metadataOf(replica), spec }), 201);
     create(replica);
   }
-  return { path: `${path}/orders`, create, remove, removed, ready, untilReady };
+  return { path: `${path}/orders`, ownerReferences, create, remove, removed, ready, untilReady };
 }

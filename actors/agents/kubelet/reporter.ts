@@ -5,7 +5,7 @@
 // final (Succeeded, Failed) is never changed again.
 
 import { keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
-import { conditionOf } from '../../../cluster/objects/conditions.ts';
+import { conditionOf, nodeLostCondition } from '../../../cluster/objects/conditions.ts';
 import { failedChecksOf } from '../../../cluster/objects/records/node-checks.ts';
 import type { Node, Pod, PodStatus } from '../../../cluster/objects/types.ts';
 import { objectKey, uid as asUid } from '../../../cluster/ids.ts';
@@ -130,9 +130,12 @@ function newStatus(services: PeerServices, view: PodView, stored: Pod): PodStatu
 /** The leader takes pods out of their Services while this node fails a check. Their state may be unknown here, too. */
 function keepingDoubt(services: PeerServices, stored: Pod, status: PodStatus): PodStatus {
   const doubt = conditionOf(stored.status?.conditions, 'Ready');
-  if (doubt?.reason !== 'NodeNotReady') return status;
+  if (doubt?.reason !== 'NodeNotReady' && conditionOf(status.conditions, nodeLostCondition) === null) return status;
   const node = get<Node>(services.state(), objectKey(resources.nodes, '', services.self.name));
-  if (node === null || failedChecksOf(node).length === 0) return status;
+  if (node === null || failedChecksOf(node).length === 0) {
+    return { ...status, conditions: (status.conditions ?? []).filter(({ type }) => type !== nodeLostCondition) };
+  }
+  if (doubt?.reason !== 'NodeNotReady') return status;
   return { ...status, conditions: (status.conditions ?? []).map((one) => (one.type === 'Ready' ? doubt : one)) };
 }
 

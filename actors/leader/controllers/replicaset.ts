@@ -4,7 +4,7 @@
 // What always holds: pods are made or deleted before the status is counted again, and a burst is bounded by
 // `replicaSetBurstMax`; pods that are over or on their way out do not count as replicas.
 
-import { isReady, withCondition } from '../../../cluster/objects/conditions.ts';
+import { asOperatorsSeeIt, isReady, withCondition } from '../../../cluster/objects/conditions.ts';
 import { splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { controllerUser } from '../../../cluster/api/admission/own.ts';
@@ -114,7 +114,7 @@ const creationOf = (state: State, set: ReplicaSet, context: ReconcileContext): C
 type Status = NonNullable<ReplicaSet['status']>;
 
 function statusOf(set: ReplicaSet, pods: readonly Pod[], surplus: number, context: ReconcileContext): Status {
-  const ready = pods.filter(isReady);
+  const ready = pods.map(asOperatorsSeeIt).filter(isReady);
   const minReady = set.spec.minReadySeconds ?? 0;
   const available = ready.filter((pod) => availableInMs(pod, minReady, context.nowWallMs) === 0);
   const template = { matchLabels: set.spec.template.metadata?.labels ?? {} };

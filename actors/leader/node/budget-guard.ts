@@ -3,7 +3,7 @@
 
 import { budgetsOf } from '../../../cluster/api/verbs/budget.ts';
 import { limits } from '../../../cluster/limits.ts';
-import { conditionOf, isReady } from '../../../cluster/objects/conditions.ts';
+import { conditionOf, hidesNodeLoss, isReady } from '../../../cluster/objects/conditions.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import { isReplaced } from '../../../cluster/objects/records/outages.ts';
@@ -42,4 +42,4 @@ export function createBudgetGuard(services: Pick<PeerServices, 'state' | 'nowMs'
 const wouldBeHealthy = (pod: Pod): boolean =>
   isActive(pod) &&
   !isReplaced(pod) &&
-  (isReady(pod) || conditionOf(pod.status?.conditions, 'Ready')?.reason === 'NodeNotReady');
+  (isReady(pod) || hidesNodeLoss(pod) || conditionOf(pod.status?.conditions, 'Ready')?.reason === 'NodeNotReady');

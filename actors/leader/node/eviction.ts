@@ -38,6 +38,7 @@ import { countNotReady } from './failed-checks.ts';
 import { createFailover } from './failover.ts';
 import type { Failover } from './failover.ts';
 import { taintNotReady, taintUnreachable } from './lifecycle.ts';
+import { staysForOperator } from './operator-delays.ts';
 import { replacesFirst, stopsEvictions, toleratedSeconds } from './eviction-rules.ts';
 
 export { tolerates };
@@ -107,6 +108,7 @@ export function evict(
   const cameMs = arrivalOf(pod, nowWallMs), dueMs = evictionDueMs(pod, taints, nowWallMs, cameMs);
   if (node === null || dueMs === null) return nothing;
   if (dueMs > nowWallMs) return { steps: [], requeueAfterMs: dueMs - nowWallMs };
+  if (staysForOperator(state, pod, taints, nowWallMs)) return { steps: [], requeueAfterMs: limits.evictionRetryMs };
   const forSilence = taints.every((taint) => taint.key === taintNotReady || taint.key === taintUnreachable);
   if (forSilence && (isDisrupted(state) || failover?.sharesFault(node) === true)) {
     return { steps: [], requeueAfterMs: limits.evictionRetryMs };

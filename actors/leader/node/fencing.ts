@@ -6,7 +6,7 @@
 import { deletion } from '../../../cluster/api/verbs/deletion.ts';
 import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
-import { disrupted, isReadyNode } from '../../../cluster/objects/conditions.ts';
+import { disrupted, hidesNodeLoss, isReadyNode } from '../../../cluster/objects/conditions.ts';
 import {
   alwaysFencedAnnotation,
   failoverWaitMs,
@@ -36,6 +36,8 @@ import type { ControllerDefinition, ReconcileContext, Reconciliation, Step } fro
 import { warningOf } from '../controllers/steps.ts';
 import { createLeaseAges } from './lease-ages.ts';
 import type { LeaseAges } from './lease-ages.ts';
+import { notReady } from './lifecycle.ts';
+import { revealLoss } from './operator-delays.ts';
 
 export function createFencingController(
   services: Pick<PeerServices, 'nowMs'>,
@@ -60,7 +62,10 @@ export function createFencingController(
     if (node !== null && isReadyNode(node)) return nothing;
     // The node may have been rolled back since it took the lease, and run the pod unguarded.
     if (!supports(state, 'fencing') && releaseOfNode(node) !== null) return nothing;
-    if (node !== null && !isTerminating(pod) && !failsOver(pod)) return nothing;
+    if (node !== null && !isTerminating(pod) && !failsOver(pod)) {
+      if (!hidesNodeLoss(pod)) return nothing;
+      return leftMs > 0 ? { steps: [], requeueAfterMs: leftMs } : { steps: [revealLoss(pod, context.nowWallMs)] };
+    }
     return leftMs > 0 ? { steps: [], requeueAfterMs: leftMs } : { steps: [failOver(pod, lease, context)] };
   }
 
@@ -127,6 +132,7 @@ function failOver(pod: Pod, lease: Lease, { nowWallMs }: ReconcileContext): Step
   const reason = 'FencedFailover',
     message = `The pod has stopped: its lease on node ${pod.spec.nodeName} expired`;
   const { generation = 1, deletionTimestamp = rfc3339(nowWallMs) } = pod.metadata;
+  const unready = hidesNodeLoss(pod) ? notReady(pod, nowWallMs) : pod;
   const failed: Pod = {
     ...pod,
     metadata: {
@@ -135,7 +141,7 @@ function failOver(pod: Pod, lease: Lease, { nowWallMs }: ReconcileContext): Step
       deletionGracePeriodSeconds: 0,
       generation: isTerminating(pod) ? generation : generation + 1,
     },
-    status: { ...disrupted(pod, reason, message, nowWallMs).status, phase: 'Failed', reason, message },
+    status: { ...disrupted(unready, reason, message, nowWallMs).status, phase: 'Failed', reason, message },
   };
   return {
     ops: [deleteOp(resources.leases, lease), updateOp(resources.pods, pod, failed)],

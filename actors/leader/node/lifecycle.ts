@@ -151,6 +151,7 @@ function withTaints(spec: NonNullable<Node['spec']>, taints: readonly Taint[]): 
 /** What to write for one node: the node itself, and its pods' readiness where nobody else can any more. */
 export function lifecycleSteps(
   node: Node, pods: readonly Pod[], phase: NodePhase, beat: Beat | null, nowWallMs: number,
+  withoutReadiness: (pod: Pod) => Pod = (pod) => notReady(pod, nowWallMs),
 ): readonly Step[] {
   const next = nodeAsSeen(node, phase, beat, nowWallMs);
   const steps: Step[] = [];
@@ -162,7 +163,7 @@ export function lifecycleSteps(
   for (let at = 0; at < stale.length; at += limits.podsPerCommandMax) {
     const some = stale.slice(at, at + limits.podsPerCommandMax);
     steps.push({
-      ops: some.map((pod) => updateOp(resources.pods, pod, notReady(pod, nowWallMs))),
+      ops: some.map((pod) => updateOp(resources.pods, pod, withoutReadiness(pod))),
       notes: some.map((pod) => ({
         object: pod,
         type: 'Warning',
@@ -174,7 +175,7 @@ export function lifecycleSteps(
   return steps;
 }
 
-function notReady(pod: Pod, nowWallMs: number): Pod {
+export function notReady(pod: Pod, nowWallMs: number): Pod {
   const conditions = withCondition(pod.status?.conditions, {
     type: 'Ready', status: 'False', reason: 'NodeNotReady', message: 'Node is not ready',
   }, rfc3339(nowWallMs));

@@ -7,7 +7,7 @@ import { limits } from '../../../cluster/limits.ts';
 import { failoverLimits } from '../../../cluster/limits/failover.ts';
 import { checksIn, failedChecksOf } from '../../../cluster/objects/records/node-checks.ts';
 import { deleteOp, keyOf, resources } from '../../../cluster/objects/objects.ts';
-import type { Node } from '../../../cluster/objects/types.ts';
+import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import { objectKey, peerId, splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey, PeerId, Term } from '../../../cluster/ids.ts';
 import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
@@ -28,6 +28,7 @@ import { hasReadyReplicaElsewhere, trustedForMs } from './last-replicas.ts';
 import { lifecycleSteps, peerIdAnnotation, readyStatus } from './lifecycle.ts';
 import { nodeMachine } from './machine.ts';
 import type { NodePhase } from './machine.ts';
+import { revealDueLosses, withoutReadiness } from './operator-delays.ts';
 import { isRenewal } from './renewals.ts';
 
 export interface NodeActors {
@@ -176,7 +177,8 @@ function lifecycleController(
   services: PeerServices,
   phaseOf: (name: string) => NodePhase | null,
 ): ControllerDefinition {
-  const settledMs = services.nowMs() + failoverLimits.electionSettleMs;
+  const electedMs = services.nowMs();
+  const settledMs = electedMs + failoverLimits.electionSettleMs;
   return {
     name: 'node-lifecycle',
     component: 'node-controller',
@@ -190,18 +192,22 @@ function lifecycleController(
       const peer = peerOf(node), known = peer === null ? null : services.liveness(peer);
       if (known?.stranger === true) return { steps: [{ ops: [deleteOp(resources.nodes, node)] }] };
       const beat: Beat | null = known?.beat ?? null;
+      const unready = (pod: Pod): Pod => withoutReadiness(state, pod, nowWallMs);
+      const revealed = readyStatus(node) === 'True' ? nothing
+        : revealDueLosses(state, node, nowWallMs, services.nowMs() - electedMs);
+      if (revealed.steps.length > 0) return revealed;
       if (phase === 'ready' && beat !== null) {
         const isOldNews = services.nowMs() < settledMs && checksIn(beat.reason).join() === 'log';
         if (isOldNews) return { steps: lifecycleSteps(node, [], phase, null, nowWallMs), requeueAfterMs: settledMs - services.nowMs() };
-        const steps = lifecycleSteps(node, podsInDoubt(state, node), phase, beat, nowWallMs);
+        const steps = lifecycleSteps(node, podsInDoubt(state, node), phase, beat, nowWallMs, unready);
         // A pod can be spared once its replacement elsewhere is ready.
         return failedChecksOf(node).length === 0 ? { steps } : { steps, requeueAfterMs: limits.evictionRetryMs };
       }
       const pods = phase === 'unreachable' || phase === 'lost' ? podsOnNode(state, node.metadata.name) : [];
       const trustedMs = pods.length === 0 ? 0 : trustedForMs(node, nowWallMs);
       const doubted = trustedMs === 0 ? pods : pods.filter((pod) => hasReadyReplicaElsewhere(state, pod));
-      const steps = lifecycleSteps(node, doubted, phase, beat, nowWallMs);
-      return trustedMs === 0 ? { steps } : { steps, requeueAfterMs: trustedMs };
+      const steps = lifecycleSteps(node, doubted, phase, beat, nowWallMs, unready);
+      return trustedMs === 0 ? { ...revealed, steps } : { steps, requeueAfterMs: trustedMs };
     },
   };
 }

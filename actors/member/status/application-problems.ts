@@ -3,7 +3,7 @@
 
 import type { ResourceName } from '../../../cluster/ids.ts';
 import { kubeletLimits } from '../../../cluster/limits/kubelet.ts';
-import { conditionOf, isReady, isReadyNode } from '../../../cluster/objects/conditions.ts';
+import { nodeLostCondition, conditionOf, isReady, isReadyNode } from '../../../cluster/objects/conditions.ts';
 import { listAt, numberAt, textAt } from '../../../cluster/objects/fields.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
@@ -217,7 +217,9 @@ const conditionsOf = (workload: KubeObject): readonly Condition[] =>
   listAt(workload, 'status.conditions') as readonly Condition[];
 
 const unreadySince = ({ metadata, status }: Pod): string | undefined =>
-  conditionOf(status?.conditions, 'Ready')?.lastTransitionTime ?? metadata.creationTimestamp;
+  conditionOf(status?.conditions, nodeLostCondition)?.lastTransitionTime ??
+  conditionOf(status?.conditions, 'Ready')?.lastTransitionTime ??
+  metadata.creationTimestamp;
 
 const ageMs = (time: string | undefined, nowMs: number): number => nowMs - (parseTime(time) ?? nowMs);
 

@@ -25,9 +25,15 @@ export function keyWarnings(object: KubeObject, old: KubeObject | null, template
     }
   }
   // A rehearsal also reads a workload's keys from its pods.
-  check('', templatePath === '' && object.kind !== 'Pod' ? [object.kind] : [object.kind, 'workload']);
+  const isWorkload = templatePath !== '' || object.kind === 'Pod' || isCustom(object);
+  check('', isWorkload ? [object.kind, 'workload'] : [object.kind]);
   if (templatePath !== '') check(templatePath, ['Pod', 'workload']);
   return warnings.slice(0, warningsMax);
+}
+
+/** A custom resource may be the workload of an operator's pods. */
+function isCustom({ apiVersion }: KubeObject): boolean {
+  return apiVersion.includes('.') && !apiVersion.includes('.k8s.io/');
 }
 
 function mistakeIn(key: string, value: string, field: string, kinds: readonly string[]): string | null {

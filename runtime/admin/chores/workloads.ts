@@ -1,6 +1,6 @@
 // Counts the ready pods of every workload through the API, whatever kind of controller it has.
 
-import { isReady } from '../../../cluster/objects/conditions.ts';
+import { hidesNodeLoss, isReady } from '../../../cluster/objects/conditions.ts';
 import {
   groupKindOf,
   isServingPod,
@@ -67,9 +67,10 @@ async function countBuiltIn({ api }: Site, groups: ReadonlyMap<string, Group>): 
     for (const object of (await api.list<Workload>({ apiVersion: 'apps/v1', kind })).items) {
       const { namespace = '', name } = object.metadata;
       const workload = { apiVersion: 'apps/v1', kind, namespace, name };
-      const ready = object.status?.readyReplicas ?? object.status?.numberReady ?? 0;
+      const reported = object.status?.readyReplicas ?? object.status?.numberReady ?? 0;
       const wanted = replicasOf(object) ?? object.status?.desiredNumberScheduled ?? 0;
       const pods = groups.get(subjectOf(workload))?.pods ?? [];
+      const ready = Math.max(0, reported - pods.filter(hidesNodeLoss).length);
       counts.push({ workload, ready, wanted, needed: neededBy(object, pods, wanted) });
     }
   }

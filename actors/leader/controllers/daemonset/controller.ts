@@ -6,7 +6,7 @@ import { splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { workloadLimits } from '../../../../cluster/limits/workloads.ts';
 import type { Change } from '../../../../cluster/objects/commands.ts';
-import { isReady } from '../../../../cluster/objects/conditions.ts';
+import { asOperatorsSeeIt, isReady } from '../../../../cluster/objects/conditions.ts';
 import { isDeleting } from '../../../../cluster/objects/finalizers.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { isActive, isTerminating } from '../../../../cluster/objects/kinds/pod-state.ts';
@@ -95,7 +95,7 @@ function podSteps(
 /** A node counts by its oldest pod, so it is up to date only once a surge has removed the old one. */
 function countNodes(set: DaemonSet, slots: readonly Slot[], hash: string, nowWallMs: number): DaemonSetStatus {
   const wanted = slots.filter((slot) => slot.wanted);
-  const pods = wanted.flatMap((slot) => slot.pods.find(isActive) ?? slot.pods[0] ?? []);
+  const pods = wanted.flatMap((slot) => slot.pods.find(isActive) ?? slot.pods[0] ?? []).map(asOperatorsSeeIt);
   const numberAvailable = pods.filter((pod) => isAvailable(set, pod, nowWallMs)).length;
   return {
     desiredNumberScheduled: wanted.length,

@@ -2,7 +2,7 @@
 // Source: Kubernetes API reference v1.36, JobStatus; "Jobs: Terminal Job conditions", "Suspending a Job".
 // What always holds: the last condition, Complete or Failed, comes once no pod is left that runs or counts.
 
-import { conditionOf, isReady, withCondition } from '../../../../cluster/objects/conditions.ts';
+import { asOperatorsSeeIt, conditionOf, isReady, withCondition } from '../../../../cluster/objects/conditions.ts';
 import type { Job, JobStatus } from '../../../../cluster/objects/kinds/job.ts';
 import { isAhead, parseTime, rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import type { Condition, Pod } from '../../../../cluster/objects/types.ts';
@@ -45,7 +45,7 @@ export function statusAfter(
   };
   const status: JobStatus = {
     ...Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0)),
-    ready: active.filter(isReady).length, terminating, uncountedTerminatedPods: {},
+    ready: active.map(asOperatorsSeeIt).filter(isReady).length, terminating, uncountedTerminatedPods: {},
     ...completed === '' ? {} : { completedIndexes: completed },
     ...isPerIndex(job) ? { failedIndexes: textOf(tally.failedIndexes) } : {},
     ...startTime === undefined ? {} : { startTime }, ...hasSucceeded ? { completionTime: now } : {},

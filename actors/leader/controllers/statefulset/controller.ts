@@ -5,7 +5,7 @@ import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { workloadLimits } from '../../../../cluster/limits/workloads.ts';
 import type { Change, Op } from '../../../../cluster/objects/commands.ts';
-import { isReady } from '../../../../cluster/objects/conditions.ts';
+import { asOperatorsSeeIt, isReady } from '../../../../cluster/objects/conditions.ts';
 import { isDeleting } from '../../../../cluster/objects/finalizers.ts';
 import { keyOf, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import { isTerminating } from '../../../../cluster/objects/kinds/pod-state.ts';
@@ -110,14 +110,15 @@ const countOn = (pods: readonly Pod[], revision: string): number =>
   pods.filter((pod) => !isTerminating(pod) && revisionOfPod(pod) === revision).length;
 
 function countPods(set: StatefulSet, pods: readonly Pod[], versions: Versions, nowWallMs: number): StatefulSetStatus {
-  const readyReplicas = pods.filter(isReady).length;
+  const shown = pods.map(asOperatorsSeeIt);
+  const readyReplicas = shown.filter(isReady).length;
   const updateRevision = versions.update.name;
   const updatedReplicas = countOn(pods, updateRevision);
   const isRolledOut = [pods.length, readyReplicas, updatedReplicas].every((count) => count === set.spec.replicas);
   const currentRevision = isRolledOut ? updateRevision : versions.current.name;
   return {
     replicas: pods.length,
-    availableReplicas: pods.filter((pod) => isAvailable(set, pod, nowWallMs)).length,
+    availableReplicas: shown.filter((pod) => isAvailable(set, pod, nowWallMs)).length,
     ...withoutZeros({ readyReplicas, updatedReplicas, currentReplicas: countOn(pods, currentRevision) }),
     currentRevision,
     updateRevision,

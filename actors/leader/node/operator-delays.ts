@@ -1,0 +1,62 @@
+// Shows operators the loss of a node no sooner than Kubernetes would. Until then their pods stay Ready, with a
+// condition that makes Shoal itself treat them as unready, so traffic still leaves them at once.
+
+import { limits } from '../../../cluster/limits.ts';
+import { conditionOf, hidesNodeLoss, nodeLostCondition, withCondition } from '../../../cluster/objects/conditions.ts';
+import { resources, updateOp } from '../../../cluster/objects/objects.ts';
+import { fenceLeaseKey } from '../../../cluster/objects/records/fencing.ts';
+import { isOutageKey } from '../../../cluster/objects/records/outages.ts';
+import type { Node, Pod, Taint } from '../../../cluster/objects/types.ts';
+import { isAhead, parseTime, rfc3339 } from '../../../cluster/objects/values/time.ts';
+import { keepsKubernetesTimings, kubernetesLagMs } from '../../../cluster/state/operated-pods.ts';
+import { get, podsOnNode } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import type { Reconciliation, Step } from '../controllers/controller.ts';
+import { defaultTolerationsOf } from './default-tolerations.ts';
+import { toleratedSeconds } from './eviction-rules.ts';
+import { notReady } from './lifecycle.ts';
+
+/** What to write for a ready pod whose node has just been lost. */
+export function withoutReadiness(state: State, pod: Pod, nowWallMs: number): Pod {
+  if (kubernetesLagMs(state) === 0 || !keepsKubernetesTimings(state, pod)) return notReady(pod, nowWallMs);
+  const message = 'The pod gets no traffic, but stays Ready for as long as it would on Kubernetes';
+  const lost = { type: nodeLostCondition, status: 'True', reason: 'NodeNotReady', message } as const;
+  const conditions = withCondition(pod.status?.conditions, lost, rfc3339(nowWallMs));
+  return { ...pod, status: { ...pod.status, conditions } };
+}
+
+/**
+ * Makes those of the node's pods unready whose delay is over. The fencing controller does that for pods with a lease.
+ * An earlier leader's clock may have been behind, so a new leader waits the whole delay again, as on Kubernetes.
+ */
+export function revealDueLosses(state: State, node: Node, nowWallMs: number, leadingForMs: number): Reconciliation {
+  const steps: Step[] = [];
+  let requeueAfterMs = Infinity;
+  for (const pod of podsOnNode(state, node.metadata.name).filter(hidesNodeLoss)) {
+    if (get(state, fenceLeaseKey(pod.metadata.uid)) !== null) continue;
+    const lostAtMs = parseTime(conditionOf(pod.status?.conditions, nodeLostCondition)?.lastTransitionTime) ?? 0;
+    const lostForMs = isAhead(lostAtMs, nowWallMs) ? Infinity : nowWallMs - lostAtMs;
+    const leftMs = kubernetesLagMs(state) - Math.min(lostForMs, leadingForMs);
+    if (leftMs <= 0) steps.push(revealLoss(pod, nowWallMs));
+    else requeueAfterMs = Math.min(requeueAfterMs, leftMs);
+  }
+  return requeueAfterMs === Infinity ? { steps } : { steps, requeueAfterMs };
+}
+
+export const revealLoss = (pod: Pod, nowWallMs: number): Step => ({
+  ops: [updateOp(resources.pods, pod, notReady(pod, nowWallMs))],
+});
+
+/** Whether Kubernetes would still leave this operator's pod on a node with these NoExecute taints. */
+export function staysForOperator(state: State, pod: Pod, taints: readonly Taint[], nowWallMs: number): boolean {
+  if (!keepsKubernetesTimings(state, pod)) return false;
+  const defaults = defaultTolerationsOf(state, pod);
+  const tolerations = pod.spec.tolerations?.map((toleration) =>
+    defaults.includes(toleration) ? { ...toleration, tolerationSeconds: limits.defaultTolerationSeconds } : toleration,
+  );
+  return taints.every((taint) => {
+    const lagMs = isOutageKey(taint.key) ? kubernetesLagMs(state) : 0;
+    const staysMs = lagMs + (toleratedSeconds(tolerations, taint) ?? 0) * 1000;
+    return nowWallMs < (parseTime(taint.timeAdded) ?? nowWallMs) + staysMs;
+  });
+}

@@ -1,0 +1,26 @@
+// An operator may take a pod's unreadiness or eviction as proof that it has stopped, and promote another. That is safe
+// only after Kubernetes' delays, so the pods of controllers that Shoal doesn't know keep those delays.
+
+import { failoverLimits } from '../limits/failover.ts';
+import { shoalKey } from '../objects/keys.ts';
+import { isBuiltIn } from '../objects/kinds/applications.ts';
+import type { KubeObject, Pod } from '../objects/types.ts';
+import { applicationOf, findController, workloadOf } from './applications.ts';
+import { supports } from './level.ts';
+import type { State } from './state.ts';
+import { timingsOf } from './timings.ts';
+
+/** Whether the pod's topmost controller is an operator's resource, and no annotation asks for Shoal's speed. */
+export function keepsKubernetesTimings(state: State, pod: Pod): boolean {
+  const application = applicationOf(state, pod);
+  if (isBuiltIn(application) || !supports(state, 'operator-timings')) return false;
+  const owners = [workloadOf(state, pod), application].map((each) => findController(state, each));
+  return ![pod, ...owners].some(asksForFastFailover);
+}
+
+export const asksForFastFailover = (object: KubeObject | null): boolean =>
+  object?.metadata.annotations?.[shoalKey('fast-failover')] === 'true';
+
+/** How much later than this cluster Kubernetes would notice a silent node. */
+export const kubernetesLagMs = (state: State): number =>
+  Math.max(0, failoverLimits.kubernetesNodeGraceMs - timingsOf(state).nodeGraceSeconds * 1000);

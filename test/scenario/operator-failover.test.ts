@@ -1,0 +1,101 @@
+// An operator learns of a lost node no sooner than on Kubernetes, while traffic leaves its pods at once.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { operatorDatabase } from './operator-database.ts';
+import { cluster, sets, workload } from './volumes/replicated.ts';
+import { accepted, deploymentsPath, isReady } from './world.ts';
+
+const core = '/api/v1/namespaces/default';
+
+function site() {
+  const scene = cluster();
+  const database = operatorDatabase(scene);
+  const service = { metadata: { name: 'orders' }, spec: { selector: { app: 'orders' }, ports: [{ port: 5432 }] } };
+  accepted(scene.call(1, 'POST', `${core}/services`, service), 201);
+  database.untilReady(3);
+  scene.pass(1_000);
+  const read = (path) => scene.call(1, 'GET', path).object;
+  const podsOf = (name) => scene.pods().filter(({ metadata }) => metadata.name.startsWith(name));
+  return {
+    scene,
+    database,
+    read,
+    podsOf,
+    endpoints: () => read(`${core}/endpoints/orders`).subsets[0].addresses.length,
+    cut: (forMs) => scene.strike({ kind: 'partition', a: [3], b: [1, 2], direction: 'both', forMs }),
+    /** Creates a workload of the operator's, with one pod on peer 3. */
+    addWorkload(path, name, annotations = {}) {
+      const spec = workload(3, [{ name: 'data', emptyDir: {} }]);
+      spec.template.metadata.annotations = annotations;
+      accepted(
+        scene.call(1, 'POST', path, { metadata: { name, ownerReferences: database.ownerReferences }, spec }),
+        201,
+      );
+      scene.until('its pod', () => podsOf(name).some(isReady), 30_000);
+      assert.is(podsOf(name)[0].spec.nodeName, 'peer-3');
+    },
+  };
+}
+
+/**
+ * Plays an operator that promotes a standby once the primary's pod is unready and its lease of 15 s is over.
+ * A primary that is cut off stops itself after 30 s. Returns for how long both took writes.
+ */
+function twoPrimariesMs({ scene, podsOf, cut }) {
+  cut(70_000);
+  const unreadyAfterMs = scene.until('an unready primary', () => !podsOf('orders-3').some(isReady), 60_000);
+  const promotedAfterMs = Math.max(unreadyAfterMs, 15_000);
+  return Math.max(0, 30_000 - promotedAfterMs);
+}
+
+test('an operator promotes a standby only after the cut-off primary has stopped itself', () => {
+  const each = site();
+  assert.is(twoPrimariesMs(each), 0);
+  each.database.untilReady(3);
+  each.scene.pass(1_000);
+  assert.is(each.endpoints(), 3);
+});
+
+test('the same operator gets two primaries if its resource asks for fast failover', () => {
+  const each = site();
+  const annotations = { 'shoal.dev/fast-failover': 'true' };
+  const answer = each.scene.call(1, 'PATCH', each.database.path, { metadata: { annotations } });
+  assert.equal([answer.status, answer.warning], [200, '']);
+  assert.is(twoPrimariesMs(each), 15_000);
+});
+
+test('endpoints and budgets drop the pod at once, and take it back after a short cut', () => {
+  const { scene, database, cut, endpoints, read } = site();
+  const budgets = '/apis/policy/v1/namespaces/default/poddisruptionbudgets';
+  const spec = { minAvailable: 2, selector: { matchLabels: { app: 'orders' } } };
+  accepted(scene.call(1, 'POST', budgets, { metadata: { name: 'orders' }, spec }), 201);
+  const counts = () => [database.ready(), endpoints(), read(`${budgets}/orders`).status.currentHealthy];
+  cut(10_000);
+  scene.pass(8_000);
+  assert.equal(counts(), [3, 2, 2]);
+  scene.pass(12_000);
+  assert.equal(counts(), [3, 3, 3]);
+});
+
+test("an operator's Deployment counts its pod as ready for 50 s, and replaces it after 350 s", () => {
+  const { scene, cut, read, podsOf, addWorkload } = site();
+  addWorkload(deploymentsPath, 'pooler');
+  const counts = () => [read(`${deploymentsPath}/pooler`).status.readyReplicas ?? 0, podsOf('pooler').length];
+  cut(400_000);
+  scene.pass(50_000);
+  assert.equal(counts(), [1, 1]);
+  scene.pass(300_000);
+  assert.equal(counts(), [0, 1]);
+  scene.until('a replacement', () => podsOf('pooler').some(isReady), 30_000);
+});
+
+test("an operator's fenced pod stays ready until its lease and margin end", () => {
+  const { scene, cut, podsOf, addWorkload } = site();
+  addWorkload(sets, 'fenced', { 'shoal.dev/fenced-failover-seconds': '20' });
+  cut(60_000);
+  const unreadyAfterMs = scene.until('an unready pod', () => !podsOf('fenced').some(isReady), 30_000);
+  assert.ok(unreadyAfterMs > 20_000, `${unreadyAfterMs} ms`);
+});
+
+test.run();
