@@ -8,7 +8,7 @@ import type { KubeObject, Pod } from '../objects/types.ts';
 import { applicationOf, findController, workloadOf } from './applications.ts';
 import { supports } from './level.ts';
 import type { State } from './state.ts';
-import { timingsOf } from './timings.ts';
+import type { Timings } from './timings.ts';
 
 /** Whether the pod's topmost controller is an operator's resource, and no annotation asks for Shoal's speed. */
 export function keepsKubernetesTimings(state: State, pod: Pod): boolean {
@@ -22,5 +22,5 @@ export const asksForFastFailover = (object: KubeObject | null): boolean =>
   object?.metadata.annotations?.[shoalKey('fast-failover')] === 'true';
 
 /** How much later than this cluster Kubernetes would notice a silent node. */
-export const kubernetesLagMs = (state: State): number =>
-  Math.max(0, failoverLimits.kubernetesNodeGraceMs - timingsOf(state).nodeGraceSeconds * 1000);
+export const kubernetesLagMs = ({ nodeGraceSeconds }: Timings): number =>
+  Math.max(0, failoverLimits.kubernetesNodeGraceMs - nodeGraceSeconds * 1000);

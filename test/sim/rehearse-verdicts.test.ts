@@ -6,6 +6,8 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { rehearsalText, rehearse } from '../../sim/index.ts';
+import { defaultTimings } from '../../cluster/state/timings.ts';
+import { outageOf } from '../../sim/rehearse/model/evictions.ts';
 import { verdict } from '../../sim/rehearse/report.ts';
 import { fromScenario } from '../../sim/rehearse/sources.ts';
 import { withRestored } from '../../sim/rehearse/restore.ts';
@@ -384,6 +386,20 @@ test('mistakes in options and manifests are named', async () => {
   assert.match(await refusal({ timings: 'grace=5s' }), '--timings grace: unknown field');
   assert.match(await refusal({}, workload('web', 1, {}, { replica: 2 })), 'unknown field "spec.replica"');
   assert.match(await refusal({}, workload('web', -1)), 'spec.replicas');
+});
+
+test("on Shoal too, the pod of an operator's workload is replaced only after Kubernetes' delay", () => {
+  const nodes = ['a', 'b', 'c'].map((name) => ({ name, labels: {} }));
+  const snapshot = { platform: 'shoal', timings: defaultTimings, nodes, voters: [], down: [] };
+  const { detectedAt, evictedAt } = outageOf(snapshot, ['a']);
+  const ownedBy = (apiVersion, kind) => ({ ownerReferences: [{ apiVersion, kind, name: 'db', controller: true }] });
+  const tolerations = [{ operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 5 }];
+  const pod = { metadata: ownedBy('apps/v1', 'ReplicaSet'), spec: { nodeName: 'a', containers: [], tolerations } };
+  const secondsWith = (metadata) =>
+    Math.round(evictedAt({ pod, app: { workload: { ...workload('db', 1), metadata } } }) - detectedAt);
+  const operated = ownedBy('example.com/v1', 'Database');
+  const fast = { ...operated, annotations: { 'shoal.dev/fast-failover': 'true' } };
+  assert.equal([{}, operated, fast].map(secondsWith), [5, 350, 5]);
 });
 
 test.run();

@@ -62,11 +62,10 @@ export function createFencingController(
     if (node !== null && isReadyNode(node)) return nothing;
     // The node may have been rolled back since it took the lease, and run the pod unguarded.
     if (!supports(state, 'fencing') && releaseOfNode(node) !== null) return nothing;
-    if (node !== null && !isTerminating(pod) && !failsOver(pod)) {
-      if (!hidesNodeLoss(pod)) return nothing;
-      return leftMs > 0 ? { steps: [], requeueAfterMs: leftMs } : { steps: [revealLoss(pod, context.nowWallMs)] };
-    }
-    return leftMs > 0 ? { steps: [], requeueAfterMs: leftMs } : { steps: [failOver(pod, lease, context)] };
+    const stays = node !== null && !isTerminating(pod) && !failsOver(pod);
+    if (stays && !hidesNodeLoss(pod)) return nothing;
+    const step = stays ? revealLoss(pod, context.nowWallMs) : failOver(pod, lease, context);
+    return leftMs > 0 ? { steps: [], requeueAfterMs: leftMs } : { steps: [step] };
   }
 
   return { name: 'fencing', component: 'fencing-controller', keysOf, allKeys, reconcile };

@@ -11,6 +11,7 @@ import { isAhead, parseTime, rfc3339 } from '../../../cluster/objects/values/tim
 import { keepsKubernetesTimings, kubernetesLagMs } from '../../../cluster/state/operated-pods.ts';
 import { get, podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import { timingsOf } from '../../../cluster/state/timings.ts';
 import type { Reconciliation, Step } from '../controllers/controller.ts';
 import { defaultTolerationsOf } from './default-tolerations.ts';
 import { toleratedSeconds } from './eviction-rules.ts';
@@ -18,7 +19,7 @@ import { notReady } from './lifecycle.ts';
 
 /** What to write for a ready pod whose node has just been lost. */
 export function withoutReadiness(state: State, pod: Pod, nowWallMs: number): Pod {
-  if (kubernetesLagMs(state) === 0 || !keepsKubernetesTimings(state, pod)) return notReady(pod, nowWallMs);
+  if (kubernetesLagMs(timingsOf(state)) === 0 || !keepsKubernetesTimings(state, pod)) return notReady(pod, nowWallMs);
   const message = 'The pod gets no traffic, but stays Ready for as long as it would on Kubernetes';
   const lost = { type: nodeLostCondition, status: 'True', reason: 'NodeNotReady', message } as const;
   const conditions = withCondition(pod.status?.conditions, lost, rfc3339(nowWallMs));
@@ -36,7 +37,7 @@ export function revealDueLosses(state: State, node: Node, nowWallMs: number, lea
     if (get(state, fenceLeaseKey(pod.metadata.uid)) !== null) continue;
     const lostAtMs = parseTime(conditionOf(pod.status?.conditions, nodeLostCondition)?.lastTransitionTime) ?? 0;
     const lostForMs = isAhead(lostAtMs, nowWallMs) ? Infinity : nowWallMs - lostAtMs;
-    const leftMs = kubernetesLagMs(state) - Math.min(lostForMs, leadingForMs);
+    const leftMs = kubernetesLagMs(timingsOf(state)) - Math.min(lostForMs, leadingForMs);
     if (leftMs <= 0) steps.push(revealLoss(pod, nowWallMs));
     else requeueAfterMs = Math.min(requeueAfterMs, leftMs);
   }
@@ -55,7 +56,7 @@ export function staysForOperator(state: State, pod: Pod, taints: readonly Taint[
     defaults.includes(toleration) ? { ...toleration, tolerationSeconds: limits.defaultTolerationSeconds } : toleration,
   );
   return taints.every((taint) => {
-    const lagMs = isOutageKey(taint.key) ? kubernetesLagMs(state) : 0;
+    const lagMs = isOutageKey(taint.key) ? kubernetesLagMs(timingsOf(state)) : 0;
     const staysMs = lagMs + (toleratedSeconds(tolerations, taint) ?? 0) * 1000;
     return nowWallMs < (parseTime(taint.timeAdded) ?? nowWallMs) + staysMs;
   });

@@ -18,6 +18,9 @@ import type { Snapshot } from '../copy/types.ts';
 import { kubernetesDefaults, modelLimits } from './limits.ts';
 import type { Member } from './model.ts';
 import { workerLimits } from '../../../cluster/limits/workers.ts';
+import { isBuiltIn } from '../../../cluster/objects/kinds/applications.ts';
+import { controllerOf } from '../../../cluster/objects/objects.ts';
+import { asksForFastFailover, kubernetesLagMs } from '../../../cluster/state/operated-pods.ts';
 import { isWorker } from '../../scenario/nodes.ts';
 
 export interface Outage {
@@ -67,7 +70,9 @@ export function outageOf(snapshot: Snapshot, failed: readonly string[]): Outage 
     evictedAt(member) {
       const delay = delays.get(member.pod.spec.nodeName ?? ''),
         tolerated = staySeconds(snapshot, member);
-      return delay === undefined || tolerated === Infinity || !hasQuorum ? null : detectedAt + delay + tolerated;
+      if (delay === undefined || tolerated === Infinity || !hasQuorum) return null;
+      const lag = isShoal && isOperated(member) ? kubernetesLagMs(timings) / 1000 : 0;
+      return detectedAt + Math.max(delay, lag) + tolerated;
     },
   };
 }
@@ -106,7 +111,15 @@ function kubernetesDelays(
 
 const unreachable = { key: taintUnreachable, effect: 'NoExecute' } as const;
 
-function staySeconds({ platform, timings, overridesTolerations }: Snapshot, { pod, app }: Member): number {
+/** Shoal gives an operator's pods Kubernetes' delays. The operator's resource is not in the input, so its annotation isn't seen. */
+function isOperated({ pod, app }: Member): boolean {
+  const workload = app.workload ?? null;
+  const controller = controllerOf(workload ?? pod);
+  return controller !== null && !isBuiltIn(controller) && ![pod, workload].some(asksForFastFailover);
+}
+
+function staySeconds({ platform, timings, overridesTolerations }: Snapshot, member: Member): number {
+  const { pod, app } = member;
   const matching = (pod.spec.tolerations ?? []).filter((toleration) => tolerates(toleration, unreachable));
   // Kubernetes goes by the first toleration that matches.
   const own = toleratedSeconds(platform === 'shoal' ? matching : matching.slice(0, 1), unreachable) ?? 0;
@@ -118,7 +131,8 @@ function staySeconds({ platform, timings, overridesTolerations }: Snapshot, { po
       : toleratedSeconds(template.tolerations, unreachable) === null);
   if (!isDefault) return own;
   if (platform === 'kubernetes') return overridesTolerations ? timings.tolerationSeconds : own;
-  if (!isReplaceable(pod)) return Math.max(timings.tolerationSeconds, limits.defaultTolerationSeconds);
+  if (!isReplaceable(pod) || isOperated(member))
+    return Math.max(timings.tolerationSeconds, limits.defaultTolerationSeconds);
   return overridesTolerations || own === limits.defaultTolerationSeconds
     ? timings.tolerationSeconds
     : Math.max(own, timings.tolerationSeconds);
