@@ -34,6 +34,9 @@ export const failoverLimits = {
   /** Nodes in one batch. Two may always fail together, and a third of a large cluster takes four batches. */
   evictionBatchNodesMin: 2,
   evictionBatchPercent: 10,
+  /** In a zone that is mostly down, Kubernetes evicts nothing up to this size, and beyond it one node in this time. */
+  smallZoneNodesMax: 50,
+  slowEvictionSeconds: 100,
   /** Pods moved by one round of rebalancing, so that a returning node isn't flooded with image pulls. */
   rebalancedPodsMax: 5,
   /** ReplicaSets examined in one round. Each may cost a trial placement on the leader's event loop. */

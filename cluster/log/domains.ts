@@ -2,13 +2,9 @@
 
 import type { PeerId } from '../ids.ts';
 import type { LogMember } from '../protocol/log.ts';
+import { domainLabels } from '../objects/kinds/failure-domains.ts';
 
-/** The node labels that name a failure domain, widest first. */
-export const domainLabels = [
-  'topology.kubernetes.io/region',
-  'topology.kubernetes.io/zone',
-  'topology.kubernetes.io/rack',
-] as const;
+export { domainLabels };
 
 /** Each member's values for `domainLabels`. Members without a label count as sharing one domain. */
 export type Domains = ReadonlyMap<PeerId, readonly string[]>;

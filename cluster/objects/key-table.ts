@@ -267,6 +267,10 @@ export const keyTable = {
     is: 'annotation', on: ['PersistentVolume'], setBy: 'administrator', value: count, restore: 'keep', needs: null,
     help: 'The [copies that a write needs](../guides/replicated-volumes.md).',
   },
+  'moving-to': {
+    is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'drop', needs: null,
+    help: 'The node to which the planner is moving it. Empty on a spare that gives way.',
+  },
   'needs-replicas': {
     is: 'annotation', on: ['workload'], setBy: 'user', value: replicas, restore: 'keep', needs: null,
     help: 'How many replicas it needs in order to serve, for the status and for a [rehearsal](../simulating/rehearse.md).',
@@ -359,9 +363,13 @@ export const keyTable = {
     is: 'annotation', on: ['workload'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'The replicas that it had before it was stopped or finished.',
   },
+  'successor-of': {
+    is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'drop', needs: null,
+    help: 'The pod whose place it took in a move.',
+  },
   'surge-until': {
     is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'drop', needs: null,
-    help: 'Until then its ReplicaSet runs one more pod, because a drain is about to evict this one.',
+    help: 'Until then its ReplicaSet runs one more pod, because a drain or the planner is about to evict this one.',
   },
   'suspended': {
     is: 'annotation', on: ['workload'], setBy: 'shoal', restore: 'keep', needs: null,

@@ -22,6 +22,7 @@ const recordKinds = {
   acmeorders: { restore: 'drop', wakesAgents: false, workers: 'none' },
   awaitednodes: { restore: 'drop', wakesAgents: false, workers: 'none' },
   backups: { restore: 'drop', wakesAgents: false, workers: 'none' },
+  defaults: { restore: 'keep', wakesAgents: false, workers: 'none' },
   domains: { restore: 'drop', wakesAgents: false, workers: 'none' },
   drills: { restore: 'drop', wakesAgents: false, workers: 'none' },
   floatingips: { restore: 'drop', wakesAgents: true, workers: 'all' },

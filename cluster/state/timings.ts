@@ -16,8 +16,10 @@ export interface Timings {
   readonly restartGraceSeconds: number;
   /** Time between batches of failed nodes whose pods are evicted. 0: no limit. */
   readonly evictionIntervalSeconds: number;
-  /** Time between rounds of moving replicas to nodes that returned. 0: off. */
+  /** Time between the planner's rounds. 0 leaves it to the cluster's default: see repair.ts. */
   readonly rebalanceIntervalSeconds: number;
+  /** That interval was explicitly set to 0. */
+  readonly isRepairOff?: true;
 }
 
 export const timingsConfigMap = { namespace: 'kube-system', name: 'shoal-timings' } as const;
@@ -39,7 +41,7 @@ export function timingsOf(state: State): Timings {
 }
 
 export function parseTimings(data: Readonly<Record<string, string>>): Timings {
-  const read = (key: keyof Timings): number =>
+  const read = (key: Exclude<keyof Timings, 'isRepairOff'>): number =>
     timingError(key, data[key] ?? '') === null ? Number(data[key]) : defaultTimings[key];
   return {
     nodeGraceSeconds: read('nodeGraceSeconds'),
@@ -47,7 +49,14 @@ export function parseTimings(data: Readonly<Record<string, string>>): Timings {
     restartGraceSeconds: read('restartGraceSeconds'),
     evictionIntervalSeconds: read('evictionIntervalSeconds'),
     rebalanceIntervalSeconds: read('rebalanceIntervalSeconds'),
+    ...(/^0+$/.test(data['rebalanceIntervalSeconds'] ?? '') && { isRepairOff: true }),
   };
+}
+
+/** The ConfigMap's data for these timings. */
+export function formatTimings({ isRepairOff, rebalanceIntervalSeconds, ...others }: Timings): Record<string, string> {
+  const given = isRepairOff || rebalanceIntervalSeconds > 0 ? { ...others, rebalanceIntervalSeconds } : others;
+  return Object.fromEntries(Object.entries(given).map(([key, seconds]) => [key, String(seconds)]));
 }
 
 export const isTimingsConfigMap = (object: ConfigMap): boolean => keyOf(resources.configMaps, object) === timingsKey;

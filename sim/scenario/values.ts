@@ -81,5 +81,6 @@ export const timings = z
       restartGraceSeconds: given.restartGrace ?? defaultTimings.restartGraceSeconds,
       evictionIntervalSeconds: given.evictionInterval ?? defaultTimings.evictionIntervalSeconds,
       rebalanceIntervalSeconds: given.rebalanceInterval ?? defaultTimings.rebalanceIntervalSeconds,
+      ...(given.rebalanceInterval === 0 && { isRepairOff: true }),
     };
   });

@@ -44,6 +44,16 @@ export function placePod(candidate: Candidate, view: ClusterView, given: Profile
   return { ...scanned, message: scanned.message + explainWait(candidate, view, checks) };
 }
 
+/** The best of these nodes for a pod that stands back behind every nominated pod, or null if it fits on none. */
+export function placeAmong(
+  candidate: Candidate, view: ClusterView, profile: Profile, nodes: readonly NodeView[],
+): string | null {
+  const checks = prepareChecks(candidate, view, profile);
+  if ('reason' in checks) return null;
+  const promised = nodesPromised(view, { ...candidate, priority: -Infinity });
+  return searchNodes(candidate, view, profileIn(view, profile), checks, nodes, promised).node;
+}
+
 /** The node where room was made for the pod, or the only one that its affinity allows, as for a DaemonSet. */
 function expectedNode({ pod: { spec, status } }: Candidate): string | undefined {
   const terms = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;

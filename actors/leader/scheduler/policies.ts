@@ -72,6 +72,9 @@ const fieldRules: Readonly<Record<keyof SchedulingPolicy, readonly [string, (val
   filter: ['a function', isFunction],
   score: ['a function', isFunction],
   evaluate: ['a function', isFunction],
+  plan: ['a function', isFunction],
+  repair: ['true or false', (value) => typeof value === 'boolean'],
+  rules: ['shoal or kubernetes', (value) => value === 'shoal' || value === 'kubernetes'],
   onError: ['a function', isFunction],
   weights: [
     `a map from ${scoreNames.join(', ')} to numbers`,

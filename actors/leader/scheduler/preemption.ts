@@ -20,6 +20,9 @@ import type { Candidate } from '../../../cluster/objects/kinds/requests.ts';
 import { countPod, nodesPromised, trialOf, weightOf } from './view.ts';
 import type { ClusterView, NodeView } from './view.ts';
 import { ownValue } from '../../../cluster/objects/values/json.ts';
+import { controllerOf } from '../../../cluster/objects/objects.ts';
+import { createSpareCounter } from '../../../cluster/state/replicas.ts';
+import { tally } from './tally.ts';
 
 export interface Preemption {
   readonly node: string;
@@ -34,13 +37,15 @@ export function preempt(
   candidate: Candidate, view: ClusterView, state: State, profile: Profile = defaultProfile,
 ): Preemption | null {
   const source = { podsOn: (node: string) => podsOnNode(state, node), budgetsOf: (pod: Pod) => budgetsOf(state, pod) };
-  return preemptAmong(candidate, view, source, profile);
+  return preemptAmong(candidate, view, { ...source, sparesOf: createSpareCounter(state) }, profile);
 }
 
 /** What preemption needs besides the view. The lab has no state, and answers from its own records. */
 export interface VictimSource {
   podsOn(node: string): readonly Pod[];
   budgetsOf(pod: Pod): readonly PodDisruptionBudget[];
+  /** How many ready replicas its application has beyond its needs. 0 if this pod is unready or irreplaceable. */
+  sparesOf?(pod: Pod): number;
   /** Updates what the view doesn't count, when a pod leaves (-1) or rejoins (1) a trial copy of its node. */
   count?(trial: NodeView, pod: Pod, sign: 1 | -1): void;
 }
@@ -54,7 +59,7 @@ export function preemptAmong(
   if (tests === null) return null;
   const promised = nodesPromised(view, candidate);
   const choiceAt = (node: NodeView): Choice | null =>
-    choiceOn(candidate, promised.get(node.name) ?? node, source, tests);
+    choiceOn(candidate, promised.get(node.name) ?? node, source, tests, profile);
   const nominated = view.nodes.get(status?.nominatedNodeName ?? '');
   const pending = nominated === undefined ? null : choiceAt(nominated);
   if (pending?.victims.length === 0) return pending;
@@ -69,9 +74,9 @@ export function preemptAmong(
 }
 
 /** Whether a node passes the filters that preemption can't influence, and whether it passes the others. */
-interface Tests { readonly suits: (node: NodeView) => boolean; readonly hasRoom: (node: NodeView) => boolean }
+export interface Tests { readonly suits: (node: NodeView) => boolean; readonly hasRoom: (node: NodeView) => boolean }
 
-function testsOf(candidate: Candidate, view: ClusterView, profile: Profile): Tests | null {
+export function testsOf(candidate: Candidate, view: ClusterView, profile: Profile): Tests | null {
   const checks = prepareChecks(candidate, view, profile);
   if ('reason' in checks) return null;
   const passes = (node: NodeView, room: true | undefined): boolean =>
@@ -82,7 +87,9 @@ function testsOf(candidate: Candidate, view: ClusterView, profile: Profile): Tes
   };
 }
 
-function choiceOn(candidate: Candidate, node: NodeView, source: VictimSource, { suits, hasRoom }: Tests): Choice | null {
+function choiceOn(
+  candidate: Candidate, node: NodeView, source: VictimSource, { suits, hasRoom }: Tests, { rules }: Profile,
+): Choice | null {
   const { priority } = candidate;
   if (![...node.priorities.keys()].some((each) => each < priority)) return null;
   if (!suits(node)) return null;
@@ -95,7 +102,8 @@ function choiceOn(candidate: Candidate, node: NodeView, source: VictimSource, { 
   };
   for (const pod of lower) count(pod, -1);
   if (!hasRoom(trial)) return null;
-  const staying = lower.filter((pod) => !isTerminating(pod)).map((pod) => ({ pod, rank: importance(pod) }))
+  const spares = rules === 'kubernetes' ? new Set<Pod>() : sparesAmong(source, lower);
+  const staying = lower.filter((pod) => !isTerminating(pod)).map((pod) => ({ pod, rank: importance(pod, spares) }))
     .sort((a, b) => compareRanks(a.rank, b.rank)).map(({ pod }) => pod);
   const missed = beyondBudgets(source, staying), victims: Pod[] = [];
   const [first, then] = [true, false].map((is) => staying.filter((each) => missed.has(each) === is));
@@ -105,14 +113,28 @@ function choiceOn(candidate: Candidate, node: NodeView, source: VictimSource, { 
     count(pod, -1);
     victims.push(pod);
   }
-  return { node: node.name, victims, rank: rankOf(victims, missed) };
+  return { node: node.name, victims, rank: rankOf(victims, missed, spares) };
 }
 
 const startMs = ({ status, metadata }: Pod): number =>
   parseTime(status?.startTime ?? metadata.creationTimestamp) ?? 0;
 
-/** The most important first: of a higher priority, then those that have run for longer. */
-const importance = (pod: Pod): readonly number[] => [-(pod.spec.priority ?? 0), startMs(pod)];
+/** The most important first: of a higher priority, then no spares, then those that have run for longer. */
+const importance = (pod: Pod, spares: ReadonlySet<Pod>): readonly number[] =>
+  [-(pod.spec.priority ?? 0), Number(spares.has(pod)), startMs(pod)];
+
+/** The youngest pods of each application, as many as it can spare. */
+function sparesAmong(source: VictimSource, pods: readonly Pod[]): ReadonlySet<Pod> {
+  const taken = new Map<string | undefined, number>();
+  const spares = new Set<Pod>();
+  for (const pod of pods.toSorted((a, b) => startMs(a) - startMs(b)).reverse()) {
+    const owner = controllerOf(pod)?.uid;
+    if ((taken.get(owner) ?? 0) >= (source.sparesOf?.(pod) ?? 0)) continue;
+    tally(taken, owner, 1);
+    spares.add(pod);
+  }
+  return spares;
+}
 
 /** Those that would go though their budgets have none left, were all of them to go in this order. */
 function beyondBudgets(source: VictimSource, pods: readonly Pod[]): ReadonlySet<Pod> {
@@ -133,15 +155,18 @@ const priorityStep = 2 ** 31 + 1;
 
 /**
  * Which node is spared the most: fewer pods beyond their budgets, then the least important of the most
- * important victims, the smaller sum of priorities, fewer victims, and those that have run for less long.
+ * important victims, only spares among those, the smaller sum of priorities, fewer victims, more spares, and
+ * those that have run for less long.
  */
-function rankOf(victims: readonly Pod[], missed: ReadonlySet<Pod>): readonly number[] {
+function rankOf(victims: readonly Pod[], missed: ReadonlySet<Pod>, spares: ReadonlySet<Pod>): readonly number[] {
+  const needed = victims.filter((pod) => !spares.has(pod));
   const priorities = victims.map(({ spec }) => spec.priority ?? 0);
   const highest = priorities.reduce((a, b) => Math.max(a, b), -Infinity);
   const oldest = victims.filter(({ spec }) => (spec.priority ?? 0) === highest).map(startMs)
     .reduce((a, b) => Math.min(a, b), Infinity);
   return [
     victims.filter((pod) => missed.has(pod)).length, highest,
-    priorities.reduce((sum, each) => sum + each + priorityStep, 0), victims.length, -oldest,
+    Number(needed.some(({ spec }) => (spec.priority ?? 0) === highest)),
+    priorities.reduce((sum, each) => sum + each + priorityStep, 0), victims.length, needed.length, -oldest,
   ];
 }

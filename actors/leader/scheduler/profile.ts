@@ -10,9 +10,16 @@ import { measuredMemoryFilter, scoresWithEstimates, usesEstimates } from './memo
 import { hasEstimates, memoryOf } from './memory.ts';
 import { content } from './plugin.ts';
 import type { Filter, Score } from './plugin.ts';
-import type { PolicyPod, SchedulingPolicy, Verdict } from '../../../cluster/objects/records/scheduling-policy.ts';
+import type {
+  PolicyMove,
+  PolicyPod,
+  SchedulingPolicy,
+  Verdict,
+} from '../../../cluster/objects/records/scheduling-policy.ts';
 import { scores } from './scores.ts';
 import type { ClusterView, NodeView } from './view.ts';
+import { plannerLimits } from '../../../cluster/limits/planner.ts';
+import { domainSpreadScore, kubernetesSpreadScore } from './domain-spread.ts';
 
 export interface Profile {
   readonly filters: readonly Filter[];
@@ -22,6 +29,9 @@ export interface Profile {
   readonly ties: NonNullable<SchedulingPolicy['ties']>;
   /** How many feasible nodes are enough in a cluster of this size. */
   readonly nodesToScore: (nodes: number) => number;
+  readonly rules?: SchedulingPolicy['rules'];
+  /** The policy's proposals, checked for their form. */
+  readonly plan?: SchedulingPolicy['plan'];
 }
 
 export class PolicyError extends Error {}
@@ -38,13 +48,19 @@ export function profileOf(policy: SchedulingPolicy = {}): Profile {
   const percentage = policy.percentageOfNodesToScore ?? (evaluate === null ? null : 100);
   const weightOf = ({ name, weight }: Score): number =>
     weights[name] ?? (evaluate !== null && replacedScores.has(name) ? 0 : weight);
+  const weighted = scoresFor(policy).map((score) => ({ ...score, weight: weightOf(score) }));
+  // Turning `Spread` off turns off all spreading, unless the policy gives `DomainSpread` a weight of its own.
+  const spreads = weighted.some(({ name, weight }) => name === 'Spread' && weight > 0);
+  const isOff = (name: string): boolean => name === domainSpreadScore.name && !spreads && weights[name] === undefined;
   return {
     filters: [
       ...filters.filter(({ name }) => !disabledFilters.includes(name)),
       ...(usesEstimates(policy) ? [measuredMemoryFilter] : []),
       filterOf(policy),
     ],
-    scores: scores.map((score) => ({ ...score, weight: weightOf(score) })).filter(({ weight }) => weight !== 0),
+    rules: policy.rules,
+    plan: plannerOf(policy),
+    scores: weighted.filter(({ name, weight }) => weight !== 0 && !isOff(name)),
     evaluate,
     ties,
     nodesToScore: (nodes) =>
@@ -64,6 +80,13 @@ const withEstimates = memoize((profile: Profile) =>
 
 const policyPodOf = (candidate: Candidate, view: ClusterView): PolicyPod =>
   hasEstimates(view) ? { ...candidate, memory: memoryOf(view, candidate) } : candidate;
+
+function scoresFor({ rules }: SchedulingPolicy): readonly Score[] {
+  if (rules !== 'kubernetes') return scores;
+  return scores
+    .filter(({ name }) => name !== domainSpreadScore.name)
+    .map((score) => (score.name === kubernetesSpreadScore.name ? kubernetesSpreadScore : score));
+}
 
 /** Large clusters get Kubernetes' adaptive share: 10% at 5,000 nodes, and never less than 5%. */
 const defaultPercentage = (nodes: number): number =>
@@ -109,6 +132,22 @@ function evaluatorOf({ score, evaluate, onError }: SchedulingPolicy, weight: num
         throw new Error(`the score for ${name} is ${String(verdict)}; return a finite number`);
       });
     });
+}
+
+function plannerOf({ plan, onError }: SchedulingPolicy): Profile['plan'] {
+  if (plan === undefined) return undefined;
+  return (cluster) =>
+    guarded(onError, () => {
+      const answer: unknown = plan(cluster);
+      const moves = Array.isArray(answer) ? Array.from(answer.slice(0, plannerLimits.proposalsMax)) : null;
+      if (moves?.every(isMove)) return moves;
+      throw new Error('plan must return a list of moves, each like {pod: "namespace/name", to: "node" or null}');
+    });
+}
+
+function isMove(move: Partial<PolicyMove> | null | undefined): boolean {
+  if (typeof move?.pod !== 'string') return false;
+  return (move.to === null || typeof move.to === 'string') && typeof (move.for ?? '') === 'string';
 }
 
 function guarded<T>(onError: SchedulingPolicy['onError'], run: () => T): T {

@@ -4,6 +4,7 @@
 // What always holds: scores are integers, so the sum has no rounding that could differ between machines.
 
 import { tolerates } from '../node/eviction.ts';
+import { domainSpreadScore } from './domain-spread.ts';
 import { nodeAffinityScore } from './node-affinity.ts';
 import type { Score } from './plugin.ts';
 import { podAffinityScore } from './pod-affinity.ts';
@@ -82,4 +83,5 @@ export const scores: readonly StandaloneScore[] = [
   topologySpreadScore,
   replicaLocalityScore,
   spareImageScore,
+  domainSpreadScore,
 ].map(standaloneScore);

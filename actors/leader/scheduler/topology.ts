@@ -2,8 +2,12 @@
 // groups are updated as pods come and go, so a placement doesn't have to count them again.
 
 import { schedulerLimits } from '../../../cluster/limits/scheduler.ts';
-import type { PodGroup } from './pod-index.ts';
 import type { ClusterView, NodeView } from './view.ts';
+
+/** A pod group, or the pods of one controller. The map's identity stands for them in the cache. */
+interface Pods {
+  readonly nodes: ReadonlyMap<string, number>;
+}
 
 /** How one label divides the nodes. */
 export interface Topology {
@@ -21,6 +25,8 @@ export interface Topology {
 export interface NodeScope {
   readonly id: string;
   includes(node: NodeView): boolean;
+  /** Names a node's domain, in place of the label. */
+  domainOf?(node: NodeView): string;
 }
 
 /** Read-only, and valid until the view changes. */
@@ -36,11 +42,11 @@ export const countAt = (pods: DomainCounts, node: NodeView): number => pods.coun
 
 export class TopologyIndex {
   readonly #topologies = new Map<string, Topology>();
-  readonly #counts = new Map<PodGroup, Map<Topology, Int32Array>>();
+  readonly #counts = new Map<Pods['nodes'], Map<Topology, Int32Array>>();
   #arrays = 0;
 
   /** The pods of these groups by the domains of the label `key`. A group that is listed twice counts twice. */
-  count(view: ClusterView, groups: readonly PodGroup[], key: string, scope?: NodeScope): DomainCounts {
+  count(view: ClusterView, groups: readonly Pods[], key: string, scope?: NodeScope): DomainCounts {
     if (this.#arrays >= schedulerLimits.domainCountsMax) this.clear();
     const topology = this.#topologyOf(view, key, scope),
       [first] = groups;
@@ -53,9 +59,15 @@ export class TopologyIndex {
     return { topology, counts };
   }
 
+  /** The number of domains, without domain 0. */
+  domainCount(view: ClusterView, key: string, scope?: NodeScope): number {
+    return this.#topologyOf(view, key, scope).size - 1;
+  }
+
   /** A pod of the group was added to the node (1) or removed from it (-1). */
-  update(group: PodGroup, node: NodeView, sign: 1 | -1): void {
-    for (const [{ counted }, counts] of this.#counts.get(group) ?? []) add(counts, counted[node.position] ?? 0, sign);
+  update(group: Pods, node: NodeView, sign: 1 | -1): void {
+    for (const [{ counted }, counts] of this.#counts.get(group.nodes) ?? [])
+      add(counts, counted[node.position] ?? 0, sign);
   }
 
   /** Call when the set of nodes, their labels or their taints change. */
@@ -76,13 +88,13 @@ export class TopologyIndex {
     return topology;
   }
 
-  #countsOf(view: ClusterView, group: PodGroup, topology: Topology): Int32Array {
-    const byTopology = this.#counts.get(group) ?? new Map<Topology, Int32Array>();
+  #countsOf(view: ClusterView, group: Pods, topology: Topology): Int32Array {
+    const byTopology = this.#counts.get(group.nodes) ?? new Map<Topology, Int32Array>();
     let counts = byTopology.get(topology);
     if (counts === undefined) {
       counts = new Int32Array(topology.size);
       addGroup(counts, view, group, topology);
-      this.#counts.set(group, byTopology.set(topology, counts));
+      this.#counts.set(group.nodes, byTopology.set(topology, counts));
       this.#arrays += 1;
     }
     return counts;
@@ -92,11 +104,11 @@ export class TopologyIndex {
 function numberDomains(nodes: readonly NodeView[], key: string, scope: NodeScope | undefined): Topology {
   const numbers = new Map<string | undefined, number>([[undefined, 0]]);
   const domains = new Int32Array(nodes.length);
-  for (const { labels, position } of nodes) {
-    const value = labels.get(key),
+  for (const node of nodes) {
+    const value = scope?.domainOf?.(node) ?? node.labels.get(key),
       domain = numbers.get(value) ?? numbers.size;
     numbers.set(value, domain);
-    domains[position] = domain;
+    domains[node.position] = domain;
   }
   const counted =
     scope === undefined
@@ -105,7 +117,7 @@ function numberDomains(nodes: readonly NodeView[], key: string, scope: NodeScope
   return { domains, counted, eligible: [...new Set(counted)].filter((domain) => domain !== 0), size: numbers.size };
 }
 
-function addGroup(counts: Int32Array, view: ClusterView, group: PodGroup, { counted }: Topology): void {
+function addGroup(counts: Int32Array, view: ClusterView, group: Pods, { counted }: Topology): void {
   for (const [name, count] of group.nodes) {
     const node = view.nodes.get(name);
     if (node !== undefined) add(counts, counted[node.position] ?? 0, count);

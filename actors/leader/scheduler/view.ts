@@ -346,6 +346,8 @@ function countOnNode(view: ClusterView, node: NodeView, placed: Placed, sign: 1 
   countPod(node, placed, sign);
   view.podCounts[node.position] = node.used.pods;
   view.topologies.update(placed.group, node, sign);
+  const siblings = view.owners.get(placed.owner ?? '');
+  if (siblings !== undefined) view.topologies.update({ nodes: siblings }, node, sign);
   view.versions[node.position] = ++view.lastVersion;
 }
 

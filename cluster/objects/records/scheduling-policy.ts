@@ -21,6 +21,12 @@ export interface SchedulingPolicy {
   readonly score?: (pod: PolicyPod, node: PolicyNode, cluster: PolicyCluster) => number;
   /** Instead of `score`: judges all feasible nodes at once, with a score or a reason to reject for each. */
   readonly evaluate?: (pod: PolicyPod, nodes: readonly PolicyNode[], cluster: PolicyCluster) => readonly Verdict[];
+  /** Proposes moves of running pods, in place of the planner's own search. Moves that break its rules are skipped. */
+  readonly plan?: (cluster: PolicyPlanCluster) => readonly PolicyMove[];
+  /** Whether the planner runs, unless the timings say. By default it does with `plan`, and for the default policy. */
+  readonly repair?: boolean;
+  /** With `kubernetes`, pods are spread, queued, preempted and held on failed nodes by Kubernetes' rules alone. */
+  readonly rules?: 'shoal' | 'kubernetes';
   /** Called when one of the functions above throws or returns nonsense. The pod stays Pending. */
   readonly onError?: (message: string) => void;
 }
@@ -94,4 +100,43 @@ export interface PolicyResources {
 /** `nodes` holds every node, feasible or not, sorted by name. */
 export interface PolicyCluster {
   readonly nodes: readonly PolicyNode[];
+}
+
+export interface PolicyPlanCluster extends PolicyCluster {
+  readonly applications: readonly PolicyApplication[];
+}
+
+/** The pods of one controller. */
+export interface PolicyApplication {
+  /** The controller's uid. */
+  readonly owner: string;
+  readonly wanted: number;
+  /** Ready replicas beyond this number are spares. */
+  readonly needed: number;
+  /** It was serving until a failure took its pods. */
+  readonly ranBefore: boolean;
+  readonly ready: readonly PolicyReplica[];
+  /** Its pods that fit nowhere. */
+  readonly waiting: readonly PolicyReplica[];
+}
+
+export interface PolicyReplica {
+  /** `namespace/name`. */
+  readonly pod: string;
+  readonly node: string | null;
+  readonly labels: Labels;
+  readonly request: PodRequest;
+  readonly priority: number;
+  readonly movable: boolean;
+  /** It may give way while it is a spare. */
+  readonly stoppable: boolean;
+}
+
+export interface PolicyMove {
+  /** `namespace/name`. */
+  readonly pod: string;
+  /** A node, or null to stop a spare. */
+  readonly to: string | null;
+  /** The waiting pod that gets the room. */
+  readonly for?: string | null;
 }

@@ -5,7 +5,7 @@ import { resources } from '../../../cluster/objects/objects.ts';
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import { list } from '../../../cluster/state/query.ts';
-import { timingsConfigMap } from '../../../cluster/state/timings.ts';
+import { formatTimings, timingsConfigMap } from '../../../cluster/state/timings.ts';
 import { readyStatus } from '../../../actors/leader/node/lifecycle.ts';
 import { scenarioLimits } from '../limits.ts';
 import { countReplicas, isAvailable, listApplications, podsOf } from './applications.ts';
@@ -30,7 +30,7 @@ export async function prepareNodes(cluster: Cluster): Promise<void> {
   await waitUntil(cluster, () => cluster.leader() !== undefined && ready().length === nodes.length);
   await configureNodes(cluster, nodes);
   if (timings === undefined) return;
-  const data = Object.fromEntries(Object.entries(timings).map(([key, seconds]) => [key, String(seconds)]));
+  const data = formatTimings(timings);
   await cluster.client.apply({ apiVersion: 'v1', kind: 'ConfigMap', metadata: timingsConfigMap, data });
 }
 

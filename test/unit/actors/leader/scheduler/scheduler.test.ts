@@ -198,6 +198,7 @@ test('scores are integers from 0 to 100', () => {
     ['PodTopologySpread'],
     ['ReplicaLocality', 0, 0],
     ['SpareImage', 0, 0],
+    ['DomainSpread'],
   ]);
 });
 

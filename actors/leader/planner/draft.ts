@@ -1,0 +1,118 @@
+// A plan in the making. Every move, the planner's or a policy's, has to pass the rules here.
+
+import { plannerLimits } from '../../../cluster/limits/planner.ts';
+import { candidateOf } from '../../../cluster/objects/kinds/requests.ts';
+import type { Candidate } from '../../../cluster/objects/kinds/requests.ts';
+import { keyOf, resources } from '../../../cluster/objects/objects.ts';
+import { isConfined } from '../../../cluster/objects/records/grants.ts';
+import { matchesSelector } from '../../../cluster/objects/selector.ts';
+import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
+import { placeAmong } from '../scheduler/placement.ts';
+import { assumePod, forgetPod } from '../scheduler/view.ts';
+import type { ClusterView, NodeView } from '../scheduler/view.ts';
+import { includesPod } from './search.ts';
+import type { Search } from './search.ts';
+import type { Move } from './types.ts';
+
+/** The view counts the draft's new pods while `work` runs. `waiting` is the pod for which it makes room. */
+export function withDraft<T>(search: Search, waiting: Pod | null, work: (draft: Draft) => T): T {
+  const { podsCounted } = search.view;
+  const draft = new Draft(search, waiting);
+  try {
+    return work(draft);
+  } finally {
+    for (const move of draft.moves) draft.takeBack(move);
+    search.view.podsCounted = podsCounted;
+  }
+}
+
+export class Draft {
+  moves: readonly Move[] = [];
+  readonly #search: Search;
+  readonly #waiting: Pod | null;
+
+  constructor(search: Search, waiting: Pod | null) {
+    this.#search = search;
+    this.#waiting = waiting;
+  }
+
+  mayMove(pod: Pod): boolean {
+    return includesPod(this.#search.applicationOf(pod)?.movable ?? [], pod) && this.#mayDisturb(pod);
+  }
+
+  /** Only a spare gives way, and only to a last replica. */
+  mayStop(pod: Pod): boolean {
+    const search = this.#search;
+    const application = search.applicationOf(pod);
+    if (application === null || this.#waiting === null) return false;
+    if (this.#waiting.spec.preemptionPolicy === 'Never' || !search.isLastReplica(this.#waiting)) return false;
+    const stopped = this.moves.filter((move) => move.to === null && search.applicationOf(move.pod) === application);
+    const isSpare = application.ready.length - stopped.length > application.needed;
+    return isSpare && includesPod(application.stoppable, pod) && this.#mayDisturb(pod);
+  }
+
+  /** Adds a move to the scheduler's choice among the nodes that `accepts`. The new pod must fit beside the old one. */
+  move(pod: Pod, accepts: (node: NodeView) => boolean): boolean {
+    const { view, input } = this.#search;
+    const from = this.#search.nodeOf(pod);
+    if (from === undefined || !this.mayMove(pod)) return false;
+    this.#search.spend(view.ordered.length);
+    const targets = view.ordered.filter((node) => node !== from && accepts(node) && input.isStable(node.name));
+    if (targets.length === 0) return false;
+    const successor = successorOf(pod);
+    const to = placeAmong(successor, view, input.profile, targets);
+    if (to === null) return false;
+    this.moves = [...this.moves, { pod, from: from.name, to }];
+    assumePod(view, keyOf(resources.pods, successor.pod), successor.pod, to);
+    return true;
+  }
+
+  stop(pod: Pod): boolean {
+    const from = this.#search.nodeOf(pod);
+    if (from === undefined || !this.mayStop(pod)) return false;
+    this.moves = [...this.moves, { pod, from: from.name, to: null }];
+    return true;
+  }
+
+  takeBack(move: Move): void {
+    this.moves = this.moves.filter((other) => other !== move);
+    forgetPod(this.#search.view, keyOf(resources.pods, successorOf(move.pod).pod));
+  }
+
+  #mayDisturb(pod: Pod): boolean {
+    const search = this.#search;
+    const taken = this.moves.map((move) => move.pod);
+    if (taken.length >= plannerLimits.movesMax || includesPod(taken, pod)) return false;
+    // The pods of a failed node are left to the failover, and those of a cordoned one to whoever drains it.
+    const node = search.nodeOf(pod);
+    if (node?.ready !== true || node.node.spec?.unschedulable === true) return false;
+    const budget = search.applicationOf(pod)?.budget;
+    const charged = taken.filter((other) => search.applicationOf(other)?.budget?.id === budget?.id);
+    if (budget !== undefined && charged.length >= budget.allowed) return false;
+    if (isRequiredNeighbour(search.view, pod)) return false;
+    return this.#waiting === null || mayTakeFrom(search.view, this.#waiting, pod);
+  }
+}
+
+/** The pod that would take this one's place. No real pod can have its name. */
+export function successorOf(pod: Pod): Candidate {
+  const { nodeName: _, ...spec } = pod.spec;
+  const metadata = { ...pod.metadata, name: `${pod.metadata.name}+`, uid: `${pod.metadata.uid}+` };
+  return candidateOf({ ...pod, metadata, spec, status: {} });
+}
+
+function mayTakeFrom(view: ClusterView, waiting: Pod, pod: Pod): boolean {
+  if ((waiting.spec.priority ?? 0) < (pod.spec.priority ?? 0)) return false;
+  const { namespace = '' } = waiting.metadata;
+  const labels = view.namespaces.get(namespace) ?? {};
+  return namespace === pod.metadata.namespace || !isConfined({ metadata: { labels } } as KubeObject);
+}
+
+/** Whether some pod has to run beside this one. It would not follow it. */
+function isRequiredNeighbour(view: ClusterView, { metadata: { namespace = '', labels = {} } }: Pod): boolean {
+  return view.index
+    .interestedIn(labels)
+    .flatMap(({ terms }) => terms)
+    .filter(({ namespaces, namespaceSelector }) => namespaces.includes(namespace) || namespaceSelector !== undefined)
+    .some(({ required, weight, selector }) => required && weight > 0 && matchesSelector(selector, labels));
+}

@@ -1,0 +1,25 @@
+// The planner: a pure function of the scheduler's view that proposes a few moves.
+//
+// Its measures are, in this order: replicas that applications lack in order to serve, waiting pods, exposure, and
+// memory on nearly full nodes. Each plan improves one and worsens none before it, so plans can't form a cycle.
+
+import { planExposure } from './exposure.ts';
+import { planProposals } from './proposals.ts';
+import { planRelief } from './relief.ts';
+import { planRoom } from './room.ts';
+import { Search } from './search.ts';
+import type { Goal, Plan, PlannerInput } from './types.ts';
+
+export type { Application, Move, Plan, PlannerInput } from './types.ts';
+
+const planners = { room: planRoom, exposure: planExposure, relief: planRelief, policy: planProposals };
+
+/** Null if nothing can be improved. It leaves the view as it was, and throws a PolicyError if the policy fails. */
+export function planRepair(input: PlannerInput): Plan | null {
+  const defaults: readonly Goal[] = input.profile.plan ? ['policy'] : ['room', 'exposure', 'relief'];
+  for (const goal of input.goals ?? defaults) {
+    const plan = planners[goal](new Search(input));
+    if (plan !== null) return plan;
+  }
+  return null;
+}

@@ -1,0 +1,46 @@
+// Plans that relieve a node whose memory is nearly full, by moving one pod to a node that keeps plenty of room.
+
+import { plannerLimits } from '../../../cluster/limits/planner.ts';
+import { isVouchedFor } from '../../../cluster/objects/kinds/failure-domains.ts';
+import { isDeparting } from '../scheduler/cleared-room.ts';
+import type { NodeView } from '../scheduler/view.ts';
+import { withDraft } from './draft.ts';
+import { exposureOf } from './exposure.ts';
+import { domainsAt } from './search.ts';
+import type { Search } from './search.ts';
+import { memoryBytesOf, memoryShareOf, preferenceTest } from './targets.ts';
+import type { Plan } from './types.ts';
+
+export function planRelief(search: Search): Plan | null {
+  const full = search.view.ordered.filter((node) => memoryShareOf(search, node) > plannerLimits.fullShare);
+  for (const node of search.inTurn(full)) {
+    const plan = relieve(search, node);
+    if (plan !== null) return plan;
+  }
+  return null;
+}
+
+function relieve(search: Search, from: NodeView): Plan | null {
+  const pods = search.podsOn(from).map(({ pod }) => pod);
+  if (pods.some(isDeparting)) return null;
+  const promised = new Set(search.view.nominated.values().map(({ node }) => node));
+  const largestFirst = pods
+    .filter((pod) => memoryBytesOf(search, pod) > 0)
+    .sort((a, b) => memoryBytesOf(search, b) - memoryBytesOf(search, a));
+  for (const pod of largestFirst) {
+    if (search.isExhausted) return null;
+    const application = search.applicationOf(pod);
+    if (application === null || application.ready.length !== application.wanted) continue;
+    const exposure = exposureOf(search, application, []);
+    const isAsGood = preferenceTest(search, pod, from);
+    const accepts = (node: NodeView): boolean =>
+      isVouchedFor(node.node) &&
+      !promised.has(node.name) &&
+      memoryShareOf(search, node, pod) < plannerLimits.roomyShare &&
+      !exposure.isRaisedBy(domainsAt(from), domainsAt(node)) &&
+      isAsGood(node);
+    const moves = withDraft(search, null, (draft) => (draft.move(pod, accepts) ? draft.moves : null));
+    if (moves !== null) return { goal: 'relief', reason: `because the memory of ${from.name} is nearly full`, moves };
+  }
+  return null;
+}

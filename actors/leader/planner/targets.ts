@@ -1,0 +1,36 @@
+// What makes a node a worse home for a running pod than the one it has.
+
+import { requestOf } from '../../../cluster/objects/kinds/requests.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import type { NodeView } from '../scheduler/view.ts';
+import { successorOf } from './draft.ts';
+import type { Search } from './search.ts';
+import { withMargin } from '../../../cluster/objects/records/memory-estimates.ts';
+import { hasEstimates, memoryOf, memoryOn } from '../scheduler/memory.ts';
+
+/** The scores that express what a pod's author or a node's owner asked for. */
+const preferences = new Set(['NodeAffinity', 'InterPodAffinity', 'TaintToleration']);
+
+/** Returns whether a node meets the pod's preferences as well as its present one. */
+export function preferenceTest({ view, input }: Search, pod: Pod, from: NodeView): (node: NodeView) => boolean {
+  const candidate = successorOf(pod);
+  const ratings = input.profile.scores
+    .filter(({ name, isUniform }) => preferences.has(name) && !isUniform?.(candidate, view))
+    .map(({ rate }) => rate(candidate, view.ordered, view));
+  return ({ position }) => ratings.every((rates) => (rates[position] ?? 0) >= (rates[from.position] ?? 0));
+}
+
+/** What a new pod like this one counts for. The scores' guess for a pod of unknown size is no reason to move it. */
+export function memoryBytesOf({ view }: Search, pod: Pod): number {
+  const { isMeasured, estimatedBytes, peakBytes } = memoryOf(view, { pod, request: requestOf(pod) });
+  return isMeasured ? estimatedBytes : peakBytes;
+}
+
+/** The share of the node's memory that is requested or estimated, or would be with one more pod. */
+export function memoryShareOf(search: Search, node: NodeView, added?: Pod): number {
+  const addedBytes = added === undefined ? 0 : memoryBytesOf(search, added);
+  if (!hasEstimates(search.view))
+    return (node.used.memoryBytes + addedBytes) / (node.allocatable.memoryBytes || Infinity);
+  const { roomBytes, peakBytes, estimatedBytes } = memoryOn(search.view, node);
+  return (Math.min(estimatedBytes, withMargin(peakBytes)) + addedBytes) / Math.max(1, roomBytes);
+}

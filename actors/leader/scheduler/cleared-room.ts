@@ -1,0 +1,45 @@
+// Whether a pod will fit on a node once the pods that are leaving it have gone.
+
+import { isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
+import type { Candidate } from '../../../cluster/objects/kinds/requests.ts';
+import { destinationOf } from '../../../cluster/objects/records/moves.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import { testsOf } from './preemption.ts';
+import type { Preemption, VictimSource } from './preemption.ts';
+import type { Profile } from './profile.ts';
+import { countPod, nodesPromised, trialOf } from './view.ts';
+import type { ClusterView, NodeView, Weight } from './view.ts';
+
+interface Scheduling extends Pick<VictimSource, 'count'> {
+  readonly view: ClusterView;
+  readonly profile: Profile;
+}
+
+/** `isGone` picks further pods to leave out. */
+export function fitsOnceCleared(
+  candidate: Candidate,
+  node: NodeView,
+  { view, profile, count }: Scheduling,
+  isGone: (placed: Weight) => boolean,
+): boolean {
+  const tests = testsOf(candidate, view, profile);
+  if (tests === null || !tests.suits(node)) return false;
+  const trial = nodesPromised(view, candidate).get(node.name) ?? trialOf(node);
+  for (const key of view.podsByNode.get(node.name) ?? []) {
+    const placed = view.pods.get(key);
+    if (placed === undefined || !(isDeparting(placed.pod) || isGone(placed))) continue;
+    countPod(trial, placed, -1);
+    count?.(trial, placed.pod, -1);
+  }
+  return tests.hasRoom(trial);
+}
+
+export const isDeparting = (pod: Pod): boolean => isTerminating(pod) || destinationOf(pod) !== undefined;
+
+/** A pod keeps its nomination while the planner clears that node for it. */
+export function awaitedRoom(candidate: Candidate, view: ClusterView, profile: Profile): Preemption | null {
+  const node = view.nodes.get(candidate.pod.status?.nominatedNodeName ?? '');
+  if (node === undefined || !node.pods.some(({ pod }) => destinationOf(pod) !== undefined)) return null;
+  const willFit = fitsOnceCleared(candidate, node, { view, profile }, ({ priority }) => priority < candidate.priority);
+  return willFit ? { node: node.name, victims: [] } : null;
+}

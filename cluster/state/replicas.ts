@@ -1,0 +1,39 @@
+// The pods of one controller, and how many of them their application needs.
+
+import { isReady } from '../objects/conditions.ts';
+import { isActive } from '../objects/kinds/pod-state.ts';
+import { controllerOf } from '../objects/objects.ts';
+import { isReplaceable, isReplaced } from '../objects/records/outages.ts';
+import type { Pod } from '../objects/types.ts';
+import { needsIn, workloadOf } from './applications.ts';
+import { dependents } from './query.ts';
+import type { State } from './state.ts';
+
+/** Sorted by name. */
+export function podsControlledBy(state: State, owner: string): Pod[] {
+  return dependents(state, owner)
+    .map(({ object }) => object as Pod)
+    .filter((pod) => pod.kind === 'Pod' && pod.apiVersion === 'v1' && controllerOf(pod)?.uid === owner);
+}
+
+/** Whether its controller still counts the pod. */
+export const isReplica = (pod: Pod): boolean => isActive(pod) && !isReplaced(pod);
+
+export const isReadyReplica = (pod: Pod): boolean => isReplica(pod) && isReady(pod);
+
+/** By its annotation or its disruption budget, and otherwise one. */
+export const neededReplicas = (state: State, pod: Pod): number =>
+  needsIn(state, { workload: workloadOf(state, pod), pods: [pod] }).replicas;
+
+/** Returns how many spares a pod's application has, or 0 if this pod can't be one. Valid until the state changes. */
+export function createSpareCounter(state: State): (pod: Pod) => number {
+  const known = new Map<string, number>();
+  return (pod) => {
+    if (!isReplaceable(pod) || !isReadyReplica(pod)) return 0;
+    const owner = controllerOf(pod)?.uid ?? '';
+    const spares =
+      known.get(owner) ?? podsControlledBy(state, owner).filter(isReadyReplica).length - neededReplicas(state, pod);
+    known.set(owner, spares);
+    return Math.max(0, spares);
+  };
+}
