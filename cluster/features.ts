@@ -45,6 +45,7 @@ export const features = {
   },
   'layer-receipts': { level: 6, help: 'A confined namespace must upload the layers of its images.' },
   'memory-estimates': { level: 7, help: 'Estimates of the memory that workloads and nodes use.' },
+  'memory-figures': { level: 7, help: "Nodes report their pods' memory without page cache, and its peak." },
   'namespace-images': { level: 5, help: "A namespace's own images." },
   'namespace-restores': {
     level: 5,

@@ -17,7 +17,12 @@ export interface UsageCounters {
 export interface RuntimeUsage {
   readonly machine: UsageCounters;
   /** By container id, in any order. */
-  readonly containers: readonly (UsageCounters & { readonly id: string; readonly details?: UsageDetails })[];
+  readonly containers: readonly (UsageCounters & {
+    readonly id: string;
+    readonly details?: UsageDetails;
+    /** Memory without any page cache, where the runtime can tell. */
+    readonly heldBytes?: number;
+  })[];
   /** Running sandboxes that have a network of their own. Like `details`, only in a `detailed` reading. */
   readonly sandboxes?: readonly { readonly id: string; readonly interfaces: readonly InterfaceCounters[] }[];
 }
@@ -68,6 +73,29 @@ export interface NodeUsage {
   readonly node: Usage;
   /** By namespace and name; none where nobody asked for them. */
   readonly pods: readonly PodUsage[];
+  /** Absent before the feature `memory-figures`, and on hosts that don't report their available memory. */
+  readonly memory?: NodeMemory;
+}
+
+/** A node's memory without page cache, as the node itself has followed it. */
+export interface NodeMemory {
+  readonly totalBytes: number;
+  /** Pods are evicted when less than this is available. */
+  readonly thresholdBytes: number;
+  /** What the kernel, the peer, the engine and the host's other programs use. */
+  readonly outsideBytes: number;
+  /** Largest first. A pod that was killed or has ended stays, with 0 `bytes`, until it is deleted. */
+  readonly pods: readonly PodMemory[];
+}
+
+export interface PodMemory {
+  readonly namespace: string;
+  readonly name: string;
+  readonly uid: string;
+  readonly bytes: number;
+  /** The most that it held during its start-up or in the last day, since the peer started. */
+  readonly peakBytes: number;
+  readonly isGrowing: boolean;
 }
 
 /** Of which nodes somebody wants to know, and whether of their pods, too. */

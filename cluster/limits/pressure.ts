@@ -11,11 +11,19 @@ export const pressureLimits = {
   cleanupTimeoutMs: 30_000,
   /** The time from SIGTERM to SIGKILL in an eviction. The node can't afford the pod's own grace period. */
   evictionGraceMs: 1_000,
-  /** A condition outlasts its cause by this long so that it doesn't flap, as in Kubernetes. */
+  /** While a resource stays near its threshold, the condition lasts this long so that it doesn't flap, as in Kubernetes. */
   transitionMs: 300_000,
-  /** Disk pressure ends this soon once the disk is clear of its threshold by this share. Disks don't refill by themselves. */
-  diskTransitionMs: 10_000,
-  diskClearShare: 0.1,
+  /** A condition ends this soon once its resource is clear of the threshold by this share. */
+  recoveryMs: 10_000,
+  clearShare: 0.1,
+  /** For this long after a container's start, all of its memory counts as growth. */
+  newcomerMs: 30_000,
+  /** A pod that has gained less than this counts as steady. Garbage collectors swing by as much. */
+  growthBytesMin: 16 * 1024 * 1024,
+  /** How long a pod's growth and peak are remembered. A day covers nightly jobs. */
+  memoryHistoryMs: 86_400_000,
+  /** The peak of a pod's first minutes is never forgotten, because it recurs at every start. */
+  startupMs: 300_000,
   /** How long to wait for the figures of all containers before a victim is chosen among the measured ones. */
   figuresWaitMs: 6_000,
   /** Evicting a pod that uses less disk than this would destroy it and free nothing worth having. */

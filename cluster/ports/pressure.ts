@@ -2,8 +2,24 @@
 
 /** Each `measure` gets one reply. The adapter must not block the event loop. */
 export interface PressurePort {
-  /** `containers`: the containers whose disk use is wanted too, which is slow to measure. */
-  measure(op: string, containers: readonly string[]): void;
+  /**
+   * `containers`: the containers whose disk use is wanted too, which is slow to measure.
+   * `running`: all that run, if their memory is wanted. The adapter also passes their ranks on to the kernel.
+   */
+  measure(op: string, containers: readonly string[], running?: readonly RunningContainer[]): void;
+}
+
+export interface RunningContainer {
+  readonly id: string;
+  /** Without it, the container keeps the score that it has. */
+  readonly rank?: OomRank;
+}
+
+export interface OomRank {
+  /** By Kubernetes' rules. */
+  readonly oomScoreAdj: number;
+  /** Memory beyond its request that the container has held for a while, and that the OOM killer should overlook. */
+  readonly creditBytes: number;
 }
 
 /** Kubernetes' eviction signals. `nodefs` holds the peer's directory and `imagefs` the runtime's. */
@@ -52,6 +68,8 @@ export interface PressureReading {
   readonly disks?: Readonly<Partial<Record<Disk, DiskContents>>>;
   /** The size of the writable layer, logs, termination message and image VOLUMEs on all disks, by container ID. */
   readonly diskBytes: Readonly<Record<string, number>>;
+  /** Memory without page cache, by the ID of each `running` container that could be measured. */
+  readonly heldBytes?: Readonly<Record<string, number>>;
   /** Why a container couldn't be measured, by its ID. */
   readonly diskErrors?: Readonly<Record<string, string>>;
 }

@@ -1,12 +1,12 @@
 // How a node's figures look on the wire.
 
 import { limits } from '../limits.ts';
-import type { NodeUsage, PodUsage, Usage } from '../usage.ts';
+import type { NodeMemory, NodeUsage, PodUsage, Usage } from '../usage.ts';
 import type { Plain } from './codec.ts';
 import type { Fields } from './fields.ts';
 
-export function packUsage({ takenAtMs, windowMs, node, pods }: NodeUsage): Plain {
-  return [takenAtMs, windowMs, ...packFigures(node), pods.map(packPod)];
+export function packUsage({ takenAtMs, windowMs, node, pods, memory }: NodeUsage): Plain {
+  return [takenAtMs, windowMs, ...packFigures(node), pods.map(packPod), ...memory ? packMemory(memory) : []];
 }
 
 export function readUsage(f: Fields): NodeUsage {
@@ -17,6 +17,7 @@ export function readUsage(f: Fields): NodeUsage {
       pod.end('pod');
       return read;
     }),
+    ...f.left > 0 && { memory: readMemory(f) },
   };
 }
 
@@ -34,5 +35,26 @@ function readPod(f: Fields): PodUsage {
     uid: f.text('uid', limits.uidLengthMax),
     containers: f.list('containers', limits.usageContainersMax, (items) =>
       ({ name: items.text('container', limits.nodeNameLengthMax), ...readFigures(items) })),
+  };
+}
+
+function packMemory({ totalBytes, thresholdBytes, outsideBytes, pods }: NodeMemory): readonly Plain[] {
+  const packed = pods.flatMap((pod) => [pod.namespace, pod.name, pod.uid, pod.bytes, pod.peakBytes, pod.isGrowing]);
+  return [totalBytes, thresholdBytes, outsideBytes, packed];
+}
+
+function readMemory(f: Fields): NodeMemory {
+  return {
+    totalBytes: f.integer('totalBytes'),
+    thresholdBytes: f.integer('thresholdBytes'),
+    outsideBytes: f.integer('outsideBytes'),
+    pods: f.list('pods', limits.usagePodsMax, (items) => ({
+      namespace: items.text('namespace', limits.nodeNameLengthMax),
+      name: items.text('name', limits.nodeNameLengthMax),
+      uid: items.text('uid', limits.uidLengthMax),
+      bytes: items.integer('bytes'),
+      peakBytes: items.integer('peakBytes'),
+      isGrowing: items.flag('isGrowing'),
+    })),
   };
 }

@@ -12,10 +12,12 @@ import type {
   PressurePort,
   PressureReading,
   PressureSignal,
+  RunningContainer,
   Signal,
   Supply,
   Thresholds,
 } from '../../cluster/ports/pressure.ts';
+import { createContainerMemory } from './container-memory.ts';
 
 /** Where a container runtime keeps its data, and how much of it belongs to each container. */
 export interface RuntimeStorage {
@@ -86,6 +88,7 @@ export function createPressure(options: PressureOptions): PressurePort {
     ),
   );
   const spaceOf = singleFlight((path) => statfs(path));
+  const containerMemory = createContainerMemory();
 
   // Readings don't wait for this, because the engine may hang just when the node is short of memory.
   function findRoots(): void {
@@ -195,9 +198,22 @@ export function createPressure(options: PressureOptions): PressurePort {
     return { signals: containers.length === 0 ? before : await readSignals(places), disks, diskBytes, diskErrors };
   }
 
+  async function withContainers(
+    reading: PressureReading,
+    running?: readonly RunningContainer[],
+  ): Promise<PressureReading> {
+    const totalBytes = reading.signals['memory.available']?.capacity;
+    if (running === undefined || totalBytes === undefined) return reading;
+    const heldBytes = await containerMemory.read(running);
+    void containerMemory.rank(running, totalBytes);
+    return { ...reading, heldBytes };
+  }
+
   return {
-    measure: (op, containers) =>
-      void read(containers).then((event) => deliver({ type: 'host', port: 'pressure', op, event })),
+    measure: (op, containers, running) =>
+      void read(containers)
+        .then((reading) => withContainers(reading, running))
+        .then((event) => deliver({ type: 'host', port: 'pressure', op, event })),
   };
 }
 

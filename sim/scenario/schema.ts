@@ -22,6 +22,9 @@ const imageRule = z.strictObject({
   memory: z
     .strictObject({
       start: bytes.describe('What it uses at rest.'),
+      peak: bytes.describe('What it uses until it has started up, if that is more.'),
+      ramp: duration.prefault(0).describe('Time that it takes to allocate its memory.'),
+      cache: bytes.describe('Page cache, which shows in its working set but never makes a node short.'),
       perMinute: bytes.describe('What it leaks.'),
       perRequest: bytes.describe('For each request that it serves or has queued.'),
     })

@@ -114,7 +114,7 @@ export function createKubelet(
   const outages = createServiceOutages(services);
   const lookup = { ...stateLookup(services), endedOutages: outages.endedIn };
   const contexts = (): PodContext[] => [...pods.values()].map((actor) => actor.context());
-  const usage = createUsageMeter(services, contexts);
+  const usage = createUsageMeter(services, contexts, evictions.memory);
   const page = createStatsPages(services, { volumes, recorder, pods: contexts, rates: usage.measure, claimUses });
   const startSeconds = newDistribution([0.5, 1, 2, 3, 4, 5, 6, 8, 10, 20, 30, 45, 60, 120, 300, 600, 1800, 3600]);
   const machine = startRoot(createKubeletMachine(ask), { id: 'kubelet', clock: services.clock });

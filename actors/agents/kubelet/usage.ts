@@ -9,6 +9,8 @@
 import { limits } from '../../../cluster/limits.ts';
 import type { NodeUsage, PodUsage, RuntimeUsage, Usage, UsageCounters } from '../../../cluster/usage.ts';
 import type { PodContext } from '../pod/context.ts';
+import type { MemoryTracker } from '../pressure/memory-tracker.ts';
+import { supports } from '../../../cluster/state/level.ts';
 import type { PeerServices, RuntimeResult } from '../../core/services.ts';
 
 /** Null: the runtime did not tell. */
@@ -22,7 +24,9 @@ export interface UsageMeter {
 export interface Reading { readonly nowMs: number; readonly wallMs: number; readonly usage: RuntimeUsage }
 
 /** `pods`: those that run here, in any order. */
-export function createUsageMeter(services: PeerServices, pods: () => readonly PodContext[]): UsageMeter {
+export function createUsageMeter(
+  services: PeerServices, pods: () => readonly PodContext[], tracker?: Pick<MemoryTracker, 'figures' | 'observeEngine'>,
+): UsageMeter {
   let last: Reading | null = null, known: { readonly usage: NodeUsage; readonly atMs: number } | null = null;
   let waiting: UsageDone[] = [], reading = false, stopped = false, timer: unknown = null;
 
@@ -34,6 +38,7 @@ export function createUsageMeter(services: PeerServices, pods: () => readonly Po
   function taken(result: RuntimeResult): void {
     if (stopped) return;
     if (!result.ok || result.usage === undefined) return tell(null);
+    tracker?.observeEngine(result.usage);
     const before = last, nowMs = services.nowMs();
     last = { nowMs, wallMs: services.wallMs(), usage: result.usage };
     if (before === null || nowMs - before.nowMs > limits.usageWindowMsMax) {
@@ -42,7 +47,12 @@ export function createUsageMeter(services: PeerServices, pods: () => readonly Po
     }
     const usage = usageBetween(before, last, pods());
     known = { usage, atMs: nowMs };
-    tell(usage);
+    tell(withMemory(usage));
+  }
+
+  function withMemory(usage: NodeUsage): NodeUsage {
+    const memory = tracker?.figures();
+    return memory !== undefined && supports(services.state(), 'memory-figures') ? { ...usage, memory } : usage;
   }
 
   function tell(usage: NodeUsage | null): void {
@@ -56,7 +66,7 @@ export function createUsageMeter(services: PeerServices, pods: () => readonly Po
     measure(done) {
       if (stopped || waiting.length >= limits.usageWaitersMax) return done(null);
       const fresh = known !== null && services.nowMs() - known.atMs < limits.usageWindowMs;
-      if (!reading && fresh && known !== null) return done(known.usage);
+      if (!reading && fresh && known !== null) return done(withMemory(known.usage));
       waiting.push(done);
       if (reading) return;
       reading = true;

@@ -3,6 +3,7 @@
 // What always holds: facts never go back (created → running → exited); a container that the runtime no longer
 // has is kept as `gone`, for its exit code and its number are still needed.
 
+import type { MemoryCause } from '../../../cluster/objects/records/memory-evictions.ts';
 import { assert } from '../../../cluster/assert.ts';
 import type { ContainerFact, ContainerResources, PodIdentity, SandboxFact } from '../../../cluster/ports.ts';
 import type { ConfigMap, Container, ContainerStatus, Pod, Secret, Service } from '../../../cluster/objects/types.ts';
@@ -41,6 +42,8 @@ export interface Verdict {
   readonly message: string;
   /** The pod isn't at fault, so it gets the DisruptionTarget condition. */
   readonly disruption?: true;
+  /** The pod itself made its node short of memory. */
+  readonly memoryCause?: MemoryCause;
 }
 
 export interface PodContext {

@@ -2,6 +2,7 @@
 // that is stored, and the clock; the stored one is read for what must not move: transition and start times.
 // Source: Kubernetes documentation, "Pod Lifecycle", and the kubelet's generateAPIPodStatus.
 
+import { memoryShortageCondition } from '../../../cluster/objects/records/memory-evictions.ts';
 import { conditionOf, withCondition } from '../../../cluster/objects/conditions.ts';
 import type {
   Condition, Container, ContainerState, ContainerStatus, Pod, PodStatus,
@@ -202,6 +203,9 @@ function conditionsOf(
   set({ type: 'ContainersReady', ...containersReady });
   if (verdict?.disruption === true) {
     set({ type: 'DisruptionTarget', status: 'True', reason: 'TerminationByKubelet', message: verdict.message });
+  }
+  if (verdict?.memoryCause !== undefined) {
+    set({ type: memoryShortageCondition, status: 'True', reason: verdict.memoryCause });
   }
   if (view.restartingAll) set({ type: 'AllContainersRestarting', status: 'True', reason: 'RestartAllContainersStarted' });
   else if (conditionOf(conditions, 'AllContainersRestarting') !== null) set({ type: 'AllContainersRestarting', status: 'False' });

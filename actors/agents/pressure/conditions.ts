@@ -38,12 +38,14 @@ export function shortagesIn(reading: PressureReading): Shortage[] {
   });
 }
 
-/** False for a reading without disks, such as one that timed out. */
-export function areDisksClear(reading: PressureReading): boolean {
-  const supplies = signals.flatMap(([signal, { disk }]) => (disk === undefined ? [] : (reading.signals[signal] ?? [])));
+/** False for a reading without that resource, such as one that timed out. */
+export function isClearOf(pressure: Pressure, reading: PressureReading): boolean {
+  const supplies = signals.flatMap(([signal, kind]) =>
+    kind.pressure === pressure ? (reading.signals[signal] ?? []) : [],
+  );
   return (
     supplies.length > 0 &&
-    supplies.every(({ available, threshold }) => available >= threshold * (1 + pressureLimits.diskClearShare))
+    supplies.every(({ available, threshold }) => available >= threshold * (1 + pressureLimits.clearShare))
   );
 }
 

@@ -4,21 +4,26 @@
 import { pressureLimits } from '../../../cluster/limits/pressure.ts';
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
 import type { Condition, Node } from '../../../cluster/objects/types.ts';
+import type { PressureReading } from '../../../cluster/ports/pressure.ts';
 import type { Recorder } from '../../core/recorder.ts';
 import { startRoot } from '../../core/root.ts';
 import type { RootActor } from '../../core/root.ts';
 import type { PeerServices } from '../../core/services.ts';
 import type { PodContext, Verdict } from '../pod/context.ts';
 import type { VolumeManager } from '../pod/volumes/volume-manager.ts';
-import { areDisksClear, pressureConditions, pressures, shortagesIn } from './conditions.ts';
+import { isClearOf, pressureConditions, pressures, shortagesIn } from './conditions.ts';
 import type { Pressure, Shortage } from './conditions.ts';
 import { removeDeadContainers } from './dead-containers.ts';
 import type { StoppedPod } from './dead-containers.ts';
+import { killedByKernel } from './kernel-kills.ts';
+import { createMemoryTracker } from './memory-tracker.ts';
+import type { MemoryTracker } from './memory-tracker.ts';
 import { evictionMachine } from './machine.ts';
 import { hasStorageLimit, overStorageLimits, victimOf } from './victims.ts';
 import type { Victim } from './victims.ts';
 import { measureDisks, readPressure } from './measure.ts';
 import { diskShares, runtimeShares } from './shares.ts';
+import type { RuntimeShares } from './shares.ts';
 import { createImageCollector } from './image-collector.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { objectKey } from '../../../cluster/ids.ts';
@@ -30,6 +35,7 @@ export interface EvictionManager {
   active(): readonly Pressure[];
   /** For the Node's status. Empty where pressure isn't measured. */
   conditions(): readonly Condition[];
+  readonly memory: Pick<MemoryTracker, 'figures' | 'observeEngine'>;
   stop(): void;
 }
 
@@ -56,8 +62,9 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
     diskIsShort = false,
     imagesCanHelp = false,
     storageCheckedMs = -Infinity;
-  let disksClearMs = Infinity,
-    figuresMissingMs = Infinity;
+  const clearSinceMs = new Map<Pressure, number>();
+  let figuresMissingMs = Infinity;
+  let blamelessSinceMs = Infinity;
   /** The shortages that have been reported as beyond the help of an eviction. */
   const reported = new Set<Pressure>();
 
@@ -66,6 +73,7 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
 
   const allPods = (): PodContext[] => [...parts.pods.values()].map((actor) => actor.context());
   const images = createImageCollector(services, allPods, warn);
+  const memory = createMemoryTracker(services, allPods);
 
   function warn(reason: string, message: string): void {
     const node = get(services.state(), objectKey(resources.nodes, '', services.self.name));
@@ -84,49 +92,75 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
     const nowMs = services.nowMs(),
       before = active;
     for (const pressure of seen) lastSeenMs.set(pressure, nowMs);
-    if (nowMs - disksClearMs >= pressureLimits.diskTransitionMs) lastSeenMs.delete('DiskPressure');
+    for (const [pressure, sinceMs] of clearSinceMs) {
+      if (nowMs - sinceMs >= pressureLimits.recoveryMs) lastSeenMs.delete(pressure);
+    }
     active = pressures.filter((each) => nowMs - (lastSeenMs.get(each) ?? -Infinity) < pressureLimits.transitionMs);
     for (const each of reported) if (!active.includes(each)) reported.delete(each);
     if (active.join() !== before.join()) parts.conditionsChanged();
   }
 
   function checkNode(done: Done<Victim[]>): void {
-    readPressure(services, [], (reading) => {
-      const shortages = shortagesIn(reading);
-      disksClearMs = areDisksClear(reading) ? Math.min(disksClearMs, services.nowMs()) : Infinity;
-      observe(shortages.map(({ pressure }) => pressure));
-      const diskWasShort = diskIsShort;
-      diskIsShort = shortages.some(({ pressure }) => pressure === 'DiskPressure');
-      imagesCanHelp = shortages.some(({ disk }) => disk !== undefined && reading.disks?.[disk]?.holdsImages !== false);
-      if (diskIsShort && !diskWasShort) storageCheckedMs = -Infinity;
-      images.reviewSpares(reading);
-      if (!imagesCanHelp) images.observe(reading.signals['imagefs.available']);
-      const shortage = shortages.find(({ pressure }) => pressure !== 'DiskPressure');
-      if (shortage !== undefined) return chooseByUsage(shortage, done);
-      figuresMissingMs = Infinity;
-      done([]);
+    readPressure(services, [], (reading) => judgeNode(reading, done), memory.running());
+  }
+
+  function judgeNode(reading: PressureReading, done: Done<Victim[]>): void {
+    memory.observe(reading);
+    const shortages = shortagesIn(reading);
+    const killed = reading.heldBytes === undefined ? [] : killedByKernel(candidates(), services.wallMs());
+    const seen = shortages.map(({ pressure }) => pressure);
+    // The taint sends the replacements to other nodes.
+    if (killed.length > 0) seen.push('MemoryPressure');
+    for (const pressure of pressures) {
+      if (seen.includes(pressure) || !isClearOf(pressure, reading)) clearSinceMs.delete(pressure);
+      else if (!clearSinceMs.has(pressure)) clearSinceMs.set(pressure, services.nowMs());
+    }
+    observe(seen);
+    const diskWasShort = diskIsShort;
+    diskIsShort = shortages.some(({ pressure }) => pressure === 'DiskPressure');
+    imagesCanHelp = shortages.some(({ disk }) => disk !== undefined && reading.disks?.[disk]?.holdsImages !== false);
+    if (diskIsShort && !diskWasShort) storageCheckedMs = -Infinity;
+    images.reviewSpares(reading);
+    if (!imagesCanHelp) images.observe(reading.signals['imagefs.available']);
+    const shortage = shortages.find(({ pressure }) => pressure !== 'DiskPressure');
+    if (shortage?.resource !== 'memory') blamelessSinceMs = Infinity;
+    if (shortage !== undefined && killed.length === 0) return chooseByUsage(shortage, reading, done);
+    figuresMissingMs = Infinity;
+    done(killed);
+  }
+
+  function chooseByUsage(shortage: Shortage, { heldBytes }: PressureReading, done: Done<Victim[]>): void {
+    const fileBytes = (uid: string): number => parts.volumes.memoryBytes?.(uid) ?? 0;
+    if (shortage.resource === 'memory' && heldBytes !== undefined) {
+      // The engine is slow while memory is short, so it is asked only if the reading lacks a container.
+      const sizes = Object.entries(heldBytes).map(([id, memoryBytes]) => ({ id, memoryBytes }));
+      const shares = runtimeShares(shortage, candidates(), sizes, fileBytes, memory);
+      if (!shares.isIncomplete) return done(choose(shortage, shares));
+    }
+    services.runtime({ call: 'usage', ...(shortage.resource === 'pids' && { detailed: true }) }, (result) => {
+      if (!result.ok || result.usage === undefined) return done([]);
+      memory.observeEngine(result.usage);
+      done(choose(shortage, runtimeShares(shortage, candidates(), result.usage.containers, fileBytes, memory)));
     });
   }
 
   // Without figures, the choice of a victim would be arbitrary.
-  function chooseByUsage(shortage: Shortage, done: Done<Victim[]>): void {
-    services.runtime({ call: 'usage', ...(shortage.resource === 'pids' && { detailed: true }) }, (result) => {
-      if (!result.ok || result.usage === undefined) return done([]);
-      const { measured, isIncomplete } = runtimeShares(
-        shortage,
-        candidates(),
-        result.usage,
-        (uid) => parts.volumes.memoryBytes?.(uid) ?? 0,
-      );
-      figuresMissingMs = isIncomplete ? Math.min(figuresMissingMs, services.nowMs()) : Infinity;
-      if (isIncomplete && services.nowMs() - figuresMissingMs < pressureLimits.figuresWaitMs) return done([]);
-      // A pod whose containers are all waiting needs no figures, but it isn't the cause either.
-      const running = measured.filter(({ containers }) => Object.values(containers).some((amount) => amount > 0));
-      const victim = victimOf(shortage, isIncomplete ? running : measured);
-      if (victim === null && isIncomplete)
-        reportNoVictim(shortage, "the container runtime doesn't report what pods use; see `shoal doctor`");
-      done(victim === null ? [] : [victim]);
-    });
+  function choose(shortage: Shortage, { measured, isIncomplete }: RuntimeShares): Victim[] {
+    figuresMissingMs = isIncomplete ? Math.min(figuresMissingMs, services.nowMs()) : Infinity;
+    if (isIncomplete && services.nowMs() - figuresMissingMs < pressureLimits.figuresWaitMs) return [];
+    // A pod whose containers are all waiting needs no figures, but it isn't the cause either.
+    const running = measured.filter(({ containers }) => Object.values(containers).some((amount) => amount > 0));
+    const victim = victimOf(shortage, isIncomplete ? running : measured);
+    if (victim === null && isIncomplete)
+      reportNoVictim(shortage, "the container runtime doesn't report what pods use; see `shoal doctor`");
+    return victim === null || isTooEarly(shortage, victim) ? [] : [victim];
+  }
+
+  /** A steady pod gets one more reading: the cause may have just been killed, or not be known to run yet. */
+  function isTooEarly({ resource }: Shortage, { verdict }: Victim): boolean {
+    if (resource !== 'memory' || verdict.memoryCause !== undefined || memory.figures() === undefined) return false;
+    blamelessSinceMs = Math.min(blamelessSinceMs, services.nowMs());
+    return services.nowMs() - blamelessSinceMs < pressureLimits.intervalMs;
   }
 
   function checkStorage(done: Done<Victim[]>): void {
@@ -197,6 +231,7 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
       startLoop('eviction/node', checkNode);
       startLoop('eviction/storage', checkStorage);
     },
+    memory,
     active: () => active,
     conditions: () => (port === undefined ? [] : pressureConditions(active)),
     stop: () => loops.forEach((loop) => loop.stop()),

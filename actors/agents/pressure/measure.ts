@@ -1,7 +1,7 @@
 // Reads what the node has left, and how much disk its pods use.
 
 import { pressureLimits } from '../../../cluster/limits/pressure.ts';
-import type { PressureReading } from '../../../cluster/ports/pressure.ts';
+import type { PressureReading, RunningContainer } from '../../../cluster/ports/pressure.ts';
 import type { Recorder } from '../../core/recorder.ts';
 import type { PeerServices } from '../../core/services.ts';
 import type { PodContext } from '../pod/context.ts';
@@ -21,10 +21,11 @@ export function readPressure(
   { host }: PeerServices,
   containers: readonly string[],
   done: (reading: PressureReading) => void,
+  running?: readonly RunningContainer[],
 ): void {
   if (host?.ports.pressure === undefined) return done(noReading);
   const op = host.expect('pressure', pressureLimits.measureTimeoutMs, (reading) => done(reading ?? noReading));
-  host.ports.pressure.measure(op, containers);
+  host.ports.pressure.measure(op, containers, running);
 }
 
 export function measureDisks(

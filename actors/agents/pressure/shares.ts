@@ -5,6 +5,7 @@ import type { RuntimeUsage } from '../../../cluster/usage.ts';
 import type { PodContext } from '../pod/context.ts';
 import type { Shortage } from './conditions.ts';
 import { useOf } from './measure.ts';
+import type { MemoryTracker } from './memory-tracker.ts';
 import { emptyDirBytes } from './victims.ts';
 import type { PodUse } from './victims.ts';
 
@@ -35,13 +36,17 @@ export interface RuntimeShares {
 export function runtimeShares(
   { resource }: Shortage,
   pods: readonly PodContext[],
-  usage: RuntimeUsage,
+  usage: readonly Omit<RuntimeUsage['containers'][number], 'cpuUs'>[],
   fileBytes: (uid: string) => number,
+  memory: MemoryTracker,
 ): RuntimeShares {
   // Where a runtime counts no threads, memory is the best sign of many processes.
-  const byThreads = resource === 'pids' && usage.containers.some(({ details }) => details?.threads !== undefined);
+  const byThreads = resource === 'pids' && usage.some(({ details }) => details?.threads !== undefined);
   const byId = Object.fromEntries(
-    usage.containers.map(({ id, memoryBytes, details }) => [id, (byThreads ? details?.threads : memoryBytes) ?? 0]),
+    usage.map(({ id, memoryBytes, details }) => [
+      id,
+      (byThreads ? details?.threads : (memory.bytesOf(id) ?? memoryBytes)) ?? 0,
+    ]),
   );
   const isMeasured = ({ containers }: PodContext): boolean =>
     containers.every(({ fact, gone }) => gone || fact.state !== 'running' || (byId[fact.id] ?? 0) > 0);
@@ -50,6 +55,7 @@ export function runtimeShares(
     .map((facts) => ({
       ...useOf(facts, byId, {}),
       other: resource === 'memory' ? fileBytes(facts.pod.metadata.uid) : 0,
+      ...(resource === 'memory' && { growth: memory.growthOf(facts) }),
     }));
   return { measured, isIncomplete: measured.length < pods.length };
 }

@@ -9,6 +9,7 @@ import type { Verdict } from '../pod/context.ts';
 import type { Footprint } from '../pod/volumes/footprint.ts';
 import { isCritical } from './conditions.ts';
 import type { Shortage } from './conditions.ts';
+import type { Growth } from './memory-tracker.ts';
 import { ownValue } from '../../../cluster/objects/values/json.ts';
 
 /** How many bytes of one resource a pod uses, by the name of each container and emptyDir volume. */
@@ -19,6 +20,8 @@ export interface PodUse {
   /** What belongs to neither. */
   readonly other?: number;
   readonly footprint?: Footprint;
+  /** Only for memory. */
+  readonly growth?: Growth;
 }
 
 export interface Victim {
@@ -46,7 +49,7 @@ const kibibytes = (bytes: number): string => `${Math.floor(bytes / 1024)}Ki`;
 
 /**
  * `uses` are in what the node is short of. Kubernetes' order: pods that use more than they request, then lower
- * priority, then the larger excess.
+ * priority, then the larger excess. Growth comes before the excess, so that a shortage costs the pod that caused it.
  */
 export function victimOf(
   { pressure, resource, available, threshold }: Shortage,
@@ -61,25 +64,33 @@ export function victimOf(
   const ranked = uses
     .filter((use) => !isCritical(use.pod))
     .filter((use) => totalOf(use) >= usedMin[resource])
-    .map((use) => ({ pod: use.pod, used: totalOf(use), excess: totalOf(use) - requested(use.pod, resource) }))
+    .map((use) => ({ ...use, used: totalOf(use), excess: totalOf(use) - requested(use.pod, resource) }))
     .sort(
       (a, b) =>
         Number(b.excess > 0) - Number(a.excess > 0) ||
         (a.pod.spec.priority ?? 0) - (b.pod.spec.priority ?? 0) ||
+        (b.growth?.bytes ?? 0) - (a.growth?.bytes ?? 0) ||
         b.excess - a.excess ||
         (a.pod.metadata.uid < b.pod.metadata.uid ? -1 : 1),
     );
   // A node without memory or process IDs stops working, so there any relief is worth a pod.
   const [first] = pressure === 'DiskPressure' ? needed(ranked, threshold - available) : ranked;
   if (first === undefined) return null;
-  const { pod, used, excess } = first;
+  const { pod, used, excess, growth } = first;
   const inBytes = resource === 'memory' || resource === 'ephemeral-storage';
   const show = inBytes ? kibibytes : String;
   const message =
     `The node was low on resource: ${resource}. ` +
     `Threshold quantity: ${show(threshold)}, available: ${show(available)}.` +
     (inBytes ? ` The pod was using ${show(used)}, request is ${show(used - excess)}.` : '');
-  return { pod, verdict: { reason: 'Evicted', message, disruption: true } };
+  return { pod, verdict: withGrowth({ reason: 'Evicted', message, disruption: true }, growth) };
+}
+
+function withGrowth(verdict: Verdict, growth: Growth | undefined): Verdict {
+  if (growth === undefined || growth.bytes === 0) return verdict;
+  const message = `${verdict.message} It had recently taken ${kibibytes(growth.bytes)}`;
+  if (growth.isGrowing) return { ...verdict, message: `${message}, and kept growing.`, memoryCause: 'KeepsGrowing' };
+  return { ...verdict, message: `${message}.`, memoryCause: 'DoesNotFit' };
 }
 
 /** The first pods that together free `missing`, less those whose eviction the others make needless. None if all can't. */

@@ -11,3 +11,12 @@ export const cpuQuotaUs = (milli: number): number => (milli > 0 ? Math.max(1_000
 export const milliOfShares = (shares: number): number => Math.ceil((shares * 1_000) / 1_024);
 
 export const milliOfQuota = (quotaUs: number): number => Math.max(0, Math.round((quotaUs * 1_000) / cpuPeriodUs));
+
+/** The lowest OOM score that Kubernetes gives a Burstable container. */
+const burstableScoreMin = 3;
+
+/** The kernel adds a process's size to its score, in thousandths of all memory. This takes `creditBytes` off again. */
+export function creditedOomScore(score: number, creditBytes: number, totalBytes: number): number {
+  if (score <= burstableScoreMin) return score;
+  return Math.max(burstableScoreMin, score - Math.floor((1_000 * creditBytes) / totalBytes));
+}

@@ -6,6 +6,7 @@
 
 import type Dockerode from 'dockerode';
 import type { RuntimeUsage } from '../../../cluster/usage.ts';
+import { heldBytesOf } from '../../host/container-memory.ts';
 import { machineUsage } from '../../host/machine.ts';
 import { label } from '../shared/labels.ts';
 import { cgroupStats } from './cgroup-stats.ts';
@@ -56,7 +57,11 @@ async function reading(docker: Dockerode, id: string, detailed: boolean): Promis
     const files = stats.memory_stats?.stats ?? {};
     const inactive = files['total_inactive_file'] ?? files['inactive_file'] ?? 0;
     const details = detailed ? { details: await usageDetails(stats as Dockerode.ContainerStats) } : {};
-    return { id, cpuUs: Math.floor(cpuNs / 1000), memoryBytes: Math.max(0, (bytes ?? 0) - inactive), ...details };
+    const heldBytes = heldBytesOf(files);
+    return {
+      id, cpuUs: Math.floor(cpuNs / 1000), memoryBytes: Math.max(0, (bytes ?? 0) - inactive), ...details,
+      ...heldBytes !== undefined && { heldBytes },
+    };
   } catch {
     return null;
   }

@@ -36,12 +36,8 @@ export interface Programs {
   waitOf(pod: Pod): ProgramWait | undefined;
   /** The longest time from a pod's placement until a container of this image serves, or has done its work. */
   startMs(image: string): number;
-  /** What a running container uses now. The kubelet sees the last value that was asked for. */
-  memoryOf(container: ContainerFact): {
-    readonly bytes: number;
-    readonly requests: number;
-    readonly oomScoreAdj: number;
-  };
+  /** Adds the memory of the requests that a container holds now to its size, and returns how many take memory. */
+  chargeRequests(container: ContainerFact): number;
 }
 
 /** Each says what a container is waiting for, if anything. */
@@ -79,8 +75,8 @@ export function createPrograms(rules: readonly ImageRule[], dependencies: Progra
   const rulesByImage = new Map<string, ImageRule[]>();
   /** Of running containers, by pod uid and container name. */
   const servingFromMs = new Map<string, number>();
-  /** Likewise, from when they are created. */
-  const memories = new Map<string, { bytes: number; readonly oomScoreAdj: number }>();
+  /** Likewise: the memory that their requests take. */
+  const requestBytes = new Map<string, number>();
   /** By pod uid and container name: the last probe that failed because of a Service. */
   const heldProbes = new Map<string, ProbeAction>();
   let waits: Waits | undefined;
@@ -113,16 +109,24 @@ export function createPrograms(rules: readonly ImageRule[], dependencies: Progra
   function behaviour(spec: ContainerSpec): Behaviour {
     const scripted = behaviourOf(spec);
     const crashMs = settingOf(spec.image, 'crashAfter');
-    const memory = { bytes: scripted.memoryBytes, oomScoreAdj: spec.oomScoreAdj ?? 0 };
-    memories.set(`${spec.pod.uid}/${spec.name}`, memory);
+    const memory = settingOf(spec.image, 'memory');
     return {
       ...scripted,
       diskBytes: scripted.diskBytes || logBytes,
       servesAfterMs: startupMs(spec.image),
       exitAfterMs: scripted.exitAfterMs ?? crashMs ?? runMs(spec),
       exitCode: crashMs === undefined ? scripted.exitCode : 1,
+      ...(memory && {
+        memoryCurve: {
+          peakBytes: memory.peak,
+          peakMs: startupMs(spec.image),
+          rampMs: memory.ramp,
+          leakBytesPerSecond: memory.perMinute / 60,
+          cacheBytes: memory.cache,
+        },
+      }),
       get memoryBytes() {
-        return memory.bytes;
+        return (memory?.start ?? scripted.memoryBytes) + (requestBytes.get(`${spec.pod.uid}/${spec.name}`) ?? 0);
       },
     };
   }
@@ -150,7 +154,7 @@ export function createPrograms(rules: readonly ImageRule[], dependencies: Progra
         const key = `${pod.uid}/${name}`;
         if (what !== 'started') {
           servingFromMs.delete(key);
-          memories.delete(key);
+          requestBytes.delete(key);
           const owner = podOf(pod);
           if (owner !== null) ended(owner, container);
           return notify(pod);
@@ -185,15 +189,12 @@ export function createPrograms(rules: readonly ImageRule[], dependencies: Progra
     },
     startMs: (image) =>
       (settingOf(image, 'pull') ?? defaultTimesMs.pull) + startupMs(image) + (settingOf(image, 'run') ?? 0),
-    memoryOf({ id, pod, name, image }) {
-      const key = `${pod.uid}/${name}`,
-        rule = settingOf(image, 'memory');
-      const memory = memories.get(key) ?? { bytes: 0, oomScoreAdj: 0 };
-      const minutes = (nowMs() - (servingFromMs.get(key) ?? nowMs()) + startupMs(image)) / 60_000;
-      const requests = rule?.perRequest ? (load?.held(id) ?? 0) : 0;
-      if (rule !== undefined)
-        memory.bytes = Math.round(rule.start + rule.perMinute * minutes + rule.perRequest * requests);
-      return { ...memory, requests };
+    chargeRequests({ id, pod, name, image }) {
+      const perRequest = settingOf(image, 'memory')?.perRequest;
+      if (!perRequest) return 0;
+      const requests = load?.held(id) ?? 0;
+      requestBytes.set(`${pod.uid}/${name}`, perRequest * requests);
+      return requests;
     },
     wasUsed: (rule) => [...rulesByImage.values()].some((matching) => matching.includes(rule)),
   };

@@ -22,7 +22,8 @@ import type { SimFlows, SimFlowsOptions } from './containers/flows.ts';
 import { createSimLogs } from './containers/logs.ts';
 import type { SimLogs } from './containers/logs.ts';
 import { factOf } from './containers/host.ts';
-import { usageOf } from './containers/usage.ts';
+import { heldBytesAt, usageOf } from './containers/usage.ts';
+import type { MemoryUser } from './containers/usage.ts';
 import type { SimContainer, SimSandbox } from './containers/host.ts';
 import { answerProbe } from './containers/probes.ts';
 import type { ProbeRequest, ProbeResult } from '../../../cluster/ports/probes.ts';
@@ -101,6 +102,8 @@ export interface SimHost {
   hang(): () => void;
   images(): readonly ImageFact[];
   usageOf(container: string): { readonly memoryBytes: number; readonly diskBytes: number } | undefined;
+  /** The running containers, and what each holds now. */
+  memoryUsers(): MemoryUser[];
   /** It has been sent SIGTERM. */
   isStopping(container: string): boolean;
   /** The lines that a container has printed. */
@@ -319,6 +322,7 @@ export function createSimHost(options: SimHostOptions): SimHost {
         imageId: imageId(spec.image), state: 'created', exitCode: 0, oomKilled: false, startedAtMs: 0,
         finishedAtMs: 0, message: '', resources: { cpuRequestMilli, cpuLimitMilli, memoryLimitBytes },
         behaviour: (options.behaviourOf ?? behaviourOf)(spec), output: [], stopping: [], killAtMs: Infinity,
+        oomScoreAdj: spec.oomScoreAdj,
       });
     }
     answer({ done: { value: id } });
@@ -479,6 +483,11 @@ export function createSimHost(options: SimHostOptions): SimHost {
     },
     images: () => imageFacts(images),
     usageOf: (id) => containers.get(id)?.behaviour,
+    memoryUsers: () => [...containers.values()].filter(({ state }) => state === 'running').map((container) => ({
+      container,
+      bytes: heldBytesAt(container.behaviour, wallMs() - container.startedAtMs),
+      oomScoreAdj: container.oomScoreAdj ?? 0,
+    })),
     isStopping: (id) => (containers.get(id)?.killAtMs ?? Infinity) < Infinity,
     exit,
     lose,

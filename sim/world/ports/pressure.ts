@@ -1,8 +1,11 @@
-// The pressure port of the simulator. A node has plenty of everything, unless a program outside the cluster takes it.
+// The pressure port of the simulator. A node has plenty of everything, unless a program outside the cluster takes it
+// or the node counts its programs' `memory`.
 
 import type { HostEvent } from '../../../cluster/ports/host.ts';
 import type { PressurePort, PressureSignal, Supply } from '../../../cluster/ports/pressure.ts';
 import type { SimScheduler } from './heap.ts';
+import { memoryThresholdBytes } from './memory.ts';
+import type { SimMemory } from './memory.ts';
 
 /** `images`: their disk is full enough for a collection, but not for DiskPressure. */
 export type Shortage = 'memory' | 'disk' | 'pids' | 'images';
@@ -15,6 +18,8 @@ export interface Sighting {
 }
 
 export interface SimPressure {
+  /** Once it is set, the node runs short by the true sum of its programs. */
+  memory?: SimMemory;
   open(run: number, deliver: (event: HostEvent<'pressure'>) => void): PressurePort;
   /** Returns a function that ends the shortage. */
   begin(shortage: Shortage): () => void;
@@ -30,7 +35,13 @@ export function createSimPressure(scheduler: SimScheduler, diskBytesOf: (contain
   const shortages: Shortage[] = [];
   const seen = new Map<Shortage, Sighting>();
 
+  function present(): Shortage[] {
+    const isFull = (pressure.memory?.availableBytes() ?? Infinity) < memoryThresholdBytes;
+    return isFull ? [...shortages, 'memory'] : shortages;
+  }
+
   function signals(): Record<PressureSignal, Supply> {
+    const { memory } = pressure;
     const supply = (
       shortage: Shortage | null,
       capacity: number,
@@ -42,7 +53,12 @@ export function createSimPressure(scheduler: SimScheduler, diskBytesOf: (contain
       available: shortage !== null && shortages.includes(shortage) ? threshold - missing : available,
     });
     return {
-      'memory.available': supply('memory', 4 * gibibyte, 100 * 2 ** 20),
+      'memory.available': supply(
+        'memory',
+        memory?.totalBytes ?? 4 * gibibyte,
+        memoryThresholdBytes,
+        memory && Math.max(0, memory.availableBytes()),
+      ),
       'pid.available': supply('pids', 32_768, 1_000),
       'nodefs.available': supply('disk', 20 * gibibyte, gibibyte),
       'imagefs.available': supply('disk', 20 * gibibyte, gibibyte, (shortages.includes('images') ? 2 : 10) * gibibyte),
@@ -51,16 +67,17 @@ export function createSimPressure(scheduler: SimScheduler, diskBytesOf: (contain
     };
   }
 
-  return {
+  const pressure: SimPressure = {
     open: (run, deliver) => ({
-      measure(op, containers) {
-        for (const shortage of new Set(shortages)) {
+      measure(op, containers, running) {
+        for (const shortage of new Set(present())) {
           const last = seen.get(shortage);
           seen.set(shortage, { atMs: scheduler.nowMs(), run, count: last?.run === run ? last.count + 1 : 1 });
         }
         const event = {
           signals: signals(),
           diskBytes: Object.fromEntries(containers.map((id) => [id, diskBytesOf(id)])),
+          ...(running && pressure.memory && { heldBytes: pressure.memory.measure(running) }),
         };
         scheduler.at(scheduler.nowMs() + 1, () => deliver({ type: 'host', port: 'pressure', op, event }));
       },
@@ -69,7 +86,8 @@ export function createSimPressure(scheduler: SimScheduler, diskBytesOf: (contain
       shortages.push(shortage);
       return () => void shortages.splice(shortages.indexOf(shortage), 1);
     },
-    current: () => shortages[0],
+    current: () => present()[0],
     lastSeen: (shortage) => seen.get(shortage),
   };
+  return pressure;
 }

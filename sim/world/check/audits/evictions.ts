@@ -60,13 +60,10 @@ export function auditEvictions({ report, nowMs, hasTrueClocks, drift, plan }: Au
       if (nowMs() < plan.healMs || node.lost || !node.hasLeader()) return null;
       const own = view.get<Node>(resources.nodes, '', node.name);
       const unreported = firstFinding(oracle, Object.entries(conditions), ([short, type]) => {
-        // DiskPressure clears soon after the shortage, and the others last for five minutes.
+        // A condition outlasts its shortage by ten seconds.
         const last = node.pressure.lastSeen(short as Shortage);
         const isDue =
-          short !== 'disk' &&
-          last?.run === node.run &&
-          last.count >= 3 &&
-          last.atMs >= nowMs() - 300_000 * (1 - drift) + 5_000;
+          short !== 'disk' && last?.run === node.run && last.count >= 3 && last.atMs >= nowMs() - 10_000 * (1 - drift);
         const isTainted = own?.spec?.taints?.some(({ key }) =>
           key.endsWith(`/${short.replace('pids', 'pid')}-pressure`),
         );

@@ -17,6 +17,10 @@
 //     SIM_HANGS_FIRST     only so many of its first attempts hang
 //     SIM_CPU_MILLI       thousandths of a core that it uses all the time (1)
 //     SIM_MEMORY_MIB      MiB of memory that it uses (8)
+//     SIM_MEMORY_PEAK_MIB MiB that it uses instead during its first SIM_MEMORY_PEAK_MS
+//     SIM_MEMORY_RAMP_MS  how long it takes to allocate its memory (0)
+//     SIM_LEAK_MIB_PER_S  MiB that it adds each second (0)
+//     SIM_CACHE_MIB       MiB of page cache in its working set, which never make a node short (0)
 //     SIM_DISK_MIB        MiB that it has written to its writable layer (0)
 //     SIM_FAILING_INDEXES as a pod of an Indexed Job, it ends with code 0 unless its index is among these, separated by
 // `|`
@@ -40,7 +44,17 @@ export interface Behaviour {
   readonly hangsForMs: number;
   readonly cpuMilli: number;
   readonly memoryBytes: number;
+  readonly memoryCurve?: MemoryCurve;
   readonly diskBytes: number;
+}
+
+/** How a program's memory departs from its steady size. */
+export interface MemoryCurve {
+  readonly peakBytes: number;
+  readonly peakMs: number;
+  readonly rampMs: number;
+  readonly leakBytesPerSecond: number;
+  readonly cacheBytes: number;
 }
 
 export function behaviourOf(spec: ContainerSpec): Behaviour {
@@ -70,6 +84,13 @@ export function behaviourOf(spec: ContainerSpec): Behaviour {
     hangsForMs: spec.attempt < (number('SIM_HANGS_FIRST') ?? Infinity) ? number('SIM_HANGS_FOR_MS') ?? Infinity : 0,
     cpuMilli: number('SIM_CPU_MILLI') ?? 1,
     memoryBytes: (number('SIM_MEMORY_MIB') ?? 8) * 1024 * 1024,
+    memoryCurve: {
+      peakBytes: (number('SIM_MEMORY_PEAK_MIB') ?? 0) * 1024 * 1024,
+      peakMs: number('SIM_MEMORY_PEAK_MS') ?? 0,
+      rampMs: number('SIM_MEMORY_RAMP_MS') ?? 0,
+      leakBytesPerSecond: (number('SIM_LEAK_MIB_PER_S') ?? 0) * 1024 * 1024,
+      cacheBytes: (number('SIM_CACHE_MIB') ?? 0) * 1024 * 1024,
+    },
     diskBytes: (number('SIM_DISK_MIB') ?? 0) * 1024 * 1024,
   };
 }

@@ -9,6 +9,7 @@ export type SimSandbox = Mutable<SandboxFact>;
 
 export interface SimContainer extends Mutable<ContainerFact> {
   readonly behaviour: Behaviour;
+  readonly oomScoreAdj?: number | undefined;
   readonly output: { readonly wallMs: number; readonly line: string }[];
   /** Those who wait for it to stop. */
   readonly stopping: (() => void)[];
@@ -18,6 +19,6 @@ export interface SimContainer extends Mutable<ContainerFact> {
 
 /** What the runtime tells of a container. */
 export function factOf(container: SimContainer): ContainerFact {
-  const { behaviour: _b, output: _o, stopping: _s, killAtMs: _k, ...fact } = container;
+  const { behaviour: _b, output: _o, stopping: _s, killAtMs: _k, oomScoreAdj: _a, ...fact } = container;
   return fact;
 }

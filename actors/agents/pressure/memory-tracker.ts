@@ -1,0 +1,168 @@
+// Follows the memory of this node's pods, without page cache: their sizes, peaks and growth. It keeps nothing on disk,
+// so a restarted peer begins again with the present sizes.
+
+import { limits } from '../../../cluster/limits.ts';
+import { pressureLimits } from '../../../cluster/limits/pressure.ts';
+import { memoryBytes } from '../../../cluster/objects/quantity.ts';
+import type { PressureReading, RunningContainer } from '../../../cluster/ports/pressure.ts';
+import type { ContainerFact } from '../../../cluster/ports.ts';
+import type { NodeMemory, PodMemory, RuntimeUsage } from '../../../cluster/usage.ts';
+import type { PeerServices } from '../../core/services.ts';
+import { containersOf, identityOf } from '../pod/context.ts';
+import type { PodContext } from '../pod/context.ts';
+import { oomScoreAdj } from '../pod/oom-score.ts';
+import { keepsGrowing, recordSize, settledBytes } from './growth.ts';
+import type { SizeHistory } from './growth.ts';
+
+export interface MemoryTracker {
+  /** What the pressure port should measure and rank next. */
+  running(): RunningContainer[];
+  observe(reading: PressureReading): void;
+  /** The engine's figures stand in for containers whose cgroups the port can't read. */
+  observeEngine(usage: RuntimeUsage): void;
+  bytesOf(container: string): number | undefined;
+  growthOf(pod: PodContext): Growth;
+  /** Undefined where the port doesn't measure containers. */
+  figures(): NodeMemory | undefined;
+}
+
+export interface Growth {
+  /** What the pod has gained lately, which for a newcomer is all that it has. */
+  readonly bytes: number;
+  readonly isGrowing: boolean;
+}
+
+interface Tracked extends SizeHistory {
+  bytes: number;
+  isFromCgroup: boolean;
+}
+
+interface Peaks {
+  readonly sinceMs: number;
+  startupBytes: number;
+  /** By hours since `sinceMs`. */
+  readonly hourly: Map<number, number>;
+}
+
+const hourMs = 3_600_000;
+/** A container that starts or stops briefly counts as outside the pods, so that figure is a median of this many. */
+const outsideReadings = 9;
+
+export function createMemoryTracker(services: PeerServices, pods: () => readonly PodContext[]): MemoryTracker {
+  const containers = new Map<string, Tracked>();
+  /** By pod UID. They outlast the pod's containers. */
+  const peaks = new Map<string, Peaks>();
+  let node: Pick<NodeMemory, 'totalBytes' | 'thresholdBytes'> | undefined;
+  let outside: number[] = [];
+
+  const trackedIn = (pod: PodContext): Tracked[] => runningIn(pod).flatMap(({ id }) => containers.get(id) ?? []);
+  const sizeOf = (pod: PodContext): number => sum(trackedIn(pod).map(({ bytes }) => bytes));
+
+  function track({ id, startedAtMs }: ContainerFact, bytes: number, isFromCgroup: boolean): void {
+    const nowMs = services.nowMs();
+    const tracked = containers.get(id) ?? {
+      startedAtMs: nowMs - Math.max(0, services.wallMs() - startedAtMs),
+      watchedSinceMs: nowMs,
+      samples: [],
+      bytes,
+      isFromCgroup,
+    };
+    if (tracked.isFromCgroup && !isFromCgroup) return;
+    tracked.bytes = bytes;
+    tracked.isFromCgroup = isFromCgroup;
+    recordSize(tracked, nowMs, bytes);
+    containers.set(id, tracked);
+  }
+
+  function recordPeak(uid: string, bytes: number): void {
+    const own: Peaks = peaks.get(uid) ?? { sinceMs: services.nowMs(), startupBytes: 0, hourly: new Map() };
+    const ageMs = services.nowMs() - own.sinceMs;
+    const hour = Math.floor(ageMs / hourMs);
+    if (ageMs < pressureLimits.startupMs) own.startupBytes = Math.max(own.startupBytes, bytes);
+    own.hourly.set(hour, Math.max(own.hourly.get(hour) ?? 0, bytes));
+    for (const past of own.hourly.keys()) {
+      if ((hour - past) * hourMs > pressureLimits.memoryHistoryMs) own.hourly.delete(past);
+    }
+    peaks.set(uid, own);
+  }
+
+  function observe({ signals, heldBytes }: PressureReading): void {
+    const supply = signals['memory.available'];
+    if (heldBytes === undefined || supply?.capacity === undefined) return;
+    const all = pods();
+    const facts = all.flatMap(runningIn);
+    keepOnly(containers, new Set(facts.map(({ id }) => id)));
+    keepOnly(peaks, new Set(all.map(({ pod }) => pod.metadata.uid)));
+    for (const fact of facts) {
+      const bytes = heldBytes[fact.id];
+      if (bytes !== undefined) track(fact, bytes, true);
+    }
+    let outsideBytes = supply.capacity - supply.available;
+    for (const each of all) {
+      const bytes = sizeOf(each);
+      if (bytes > 0) recordPeak(each.pod.metadata.uid, bytes);
+      outsideBytes -= bytes;
+    }
+    node = { totalBytes: supply.capacity, thresholdBytes: Math.ceil(supply.threshold) };
+    outside = [...outside, Math.max(0, outsideBytes)].slice(-outsideReadings);
+  }
+
+  function observeEngine(usage: RuntimeUsage): void {
+    if (node === undefined) return;
+    const sizes = new Map(usage.containers.map((each) => [each.id, each.heldBytes ?? each.memoryBytes]));
+    for (const fact of pods().flatMap(runningIn)) {
+      const bytes = sizes.get(fact.id);
+      if (bytes) track(fact, bytes, false);
+    }
+  }
+
+  function rankOf({ pod }: PodContext, { id, name }: ContainerFact): RunningContainer {
+    const tracked = containers.get(id);
+    const container = tracked && containersOf(pod).find((each) => each.name === name);
+    if (tracked === undefined || container === undefined) return { id };
+    const creditBytes = settledBytes(tracked, services.nowMs()) - memoryBytes(container.resources?.requests);
+    const score = oomScoreAdj(pod, container, services.self.capacity.memoryBytes);
+    return { id, rank: { oomScoreAdj: score, creditBytes: Math.max(0, creditBytes) } };
+  }
+
+  function growthOf(pod: PodContext): Growth {
+    const nowMs = services.nowMs();
+    const own = trackedIn(pod);
+    const bytes = sum(own.map((each) => each.bytes - settledBytes(each, nowMs)));
+    if (bytes < pressureLimits.growthBytesMin) return { bytes: 0, isGrowing: false };
+    return { bytes, isGrowing: own.some((each) => keepsGrowing(each, nowMs)) };
+  }
+
+  function figuresOf(facts: PodContext): PodMemory[] {
+    const own = peaks.get(facts.pod.metadata.uid);
+    if (own === undefined) return [];
+    const bytes = sizeOf(facts);
+    const peakBytes = Math.max(bytes, own.startupBytes, ...own.hourly.values());
+    return [{ ...identityOf(facts.pod), bytes, peakBytes, isGrowing: growthOf(facts).isGrowing }];
+  }
+
+  return {
+    running: () => pods().flatMap((pod) => runningIn(pod).map((fact) => rankOf(pod, fact))),
+    observe,
+    observeEngine,
+    bytesOf: (id) => containers.get(id)?.bytes,
+    growthOf,
+    figures() {
+      if (node === undefined) return undefined;
+      const outsideBytes = outside.toSorted((a, b) => a - b)[Math.floor((outside.length - 1) / 2)] ?? 0;
+      const largestFirst = pods()
+        .flatMap(figuresOf)
+        .sort((a, b) => b.bytes - a.bytes || (a.uid < b.uid ? -1 : 1));
+      return { ...node, outsideBytes, pods: largestFirst.slice(0, limits.usagePodsMax) };
+    },
+  };
+}
+
+const runningIn = ({ containers }: PodContext): ContainerFact[] =>
+  containers.filter(({ fact, gone }) => !gone && fact.state === 'running').map(({ fact }) => fact);
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
+
+function keepOnly(map: Map<string, unknown>, keys: ReadonlySet<string>): void {
+  for (const key of map.keys()) if (!keys.has(key)) map.delete(key);
+}

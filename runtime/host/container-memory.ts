@@ -1,0 +1,130 @@
+// Reads containers' memory from their cgroups, and keeps their OOM scores current. It asks no engine, because an engine
+// may hang just when the node is short of memory.
+
+import { readFileSync } from 'node:fs';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { creditedOomScore } from '../../cluster/objects/values/cgroup-values.ts';
+import type { OomRank, RunningContainer } from '../../cluster/ports/pressure.ts';
+
+export interface ContainerMemory {
+  /** Bytes by container ID. A container whose memory cgroup this peer can't see is left out. */
+  read(running: readonly RunningContainer[]): Promise<Record<string, number>>;
+  /** Adjusts the OOM scores of the containers that `read` has found. */
+  rank(running: readonly RunningContainer[], totalBytes: number): Promise<void>;
+}
+
+interface Group {
+  readonly dir: string;
+  score?: number;
+  scoredAtMs?: number;
+}
+
+/** Scores are written again after this long, because a container's processes come and go. */
+const rescoreMs = 60_000;
+/** Of a container with more processes, the others keep the score that they inherited. */
+const processesMax = 256;
+/** Deeper than any engine puts its containers, also a rootless or nested one. */
+const depthMax = 10;
+
+export function createContainerMemory(root: string = '/'): ContainerMemory {
+  /** Null for a container that was looked for in vain. */
+  let groups = new Map<string, Group | null>();
+  let isRanking = false;
+
+  async function locate(ids: readonly string[]): Promise<void> {
+    const unknown = ids.filter((id) => !groups.has(id));
+    const found = await findGroups(join(root, 'sys/fs/cgroup'), new Set(unknown));
+    groups = new Map(ids.map((id) => [id, groups.get(id) ?? found.get(id) ?? null]));
+  }
+
+  async function rankOne({ id, rank }: RunningContainer, totalBytes: number): Promise<void> {
+    const group = groups.get(id);
+    if (!group || rank === undefined) return;
+    const score = creditedOomScore(rank.oomScoreAdj, rank.creditBytes, totalBytes);
+    const isUnchanged = score === (group.score ?? rank.oomScoreAdj);
+    const isRecent = performance.now() - (group.scoredAtMs ?? 0) < rescoreMs;
+    if (isUnchanged && (isRecent || score === rank.oomScoreAdj)) return;
+    group.score = score;
+    group.scoredAtMs = performance.now();
+    const pids = textOf(join(group.dir, 'cgroup.procs')).match(/\d+/g) ?? [];
+    for (const pid of pids.slice(0, processesMax)) {
+      // The process may have ended, or belong to a user whose scores this peer can't change.
+      await scoreProcess(join(root, 'proc', pid), id, rank, totalBytes).catch(() => undefined);
+    }
+  }
+
+  return {
+    async read(running) {
+      await locate(running.map(({ id }) => id));
+      const bytes: Record<string, number> = {};
+      for (const [id, group] of groups) {
+        if (group === null) continue;
+        const held = heldBytesOf(countersIn(textOf(join(group.dir, 'memory.stat'))));
+        // The kernel updates these counters in batches, so a tiny container can show none.
+        if (held !== undefined) bytes[id] = Math.max(1, held);
+      }
+      return bytes;
+    },
+    async rank(running, totalBytes) {
+      if (isRanking) return;
+      isRanking = true;
+      for (const container of running) await rankOne(container, totalBytes);
+      isRanking = false;
+    },
+  };
+}
+
+const heldInV1 = ['total_rss', 'total_shmem'];
+const heldInV2 = ['anon', 'shmem', 'kernel_stack', 'pagetables', 'sock', 'slab_unreclaimable'];
+const heldLine = new RegExp(`^(${[...heldInV1, ...heldInV2].join('|')}) (\\d+)$`, 'gm');
+
+/** What the kernel can't reclaim, by the counters in `memory.stat`. It lists shared memory as cache, but can't drop it. */
+export function heldBytesOf(stat: Readonly<Record<string, number>>): number | undefined {
+  if (!('total_rss' in stat) && !('anon' in stat)) return undefined;
+  const names = 'total_rss' in stat ? heldInV1 : heldInV2;
+  return names.reduce((sum, name) => sum + (stat[name] ?? 0), 0);
+}
+
+function countersIn(text: string): Record<string, number> {
+  return Object.fromEntries(text.matchAll(heldLine).map(([, name = '', value]) => [name, Number(value)]));
+}
+
+/** Every engine names a container's cgroup after its ID. */
+async function findGroups(cgroups: string, ids: ReadonlySet<string>): Promise<Map<string, Group>> {
+  const found = new Map<string, Group>();
+  if (ids.size === 0) return found;
+  const isV2 = textOf(join(cgroups, 'cgroup.controllers')) !== '';
+  let parents = [isV2 ? cgroups : join(cgroups, 'memory')];
+  for (let depth = 0; depth < depthMax && found.size < ids.size; depth++) {
+    const listings = await Promise.all(parents.map((dir) => readdir(dir, { withFileTypes: true }).catch(() => [])));
+    parents = [];
+    for (const entry of listings.flat().filter((each) => each.isDirectory())) {
+      const dir = join(entry.parentPath, entry.name);
+      const id = entry.name.replace(/^(docker|libpod|cri-containerd)-|\.scope$/g, '');
+      if (!ids.has(id)) parents.push(dir);
+      else if (!found.has(id)) found.set(id, { dir });
+    }
+  }
+  return found;
+}
+
+/** The kernel ranks processes. One that got its whole container's credit would outlast pods within their requests. */
+async function scoreProcess(dir: string, id: string, rank: OomRank, totalBytes: number): Promise<void> {
+  const status = await readFile(join(dir, 'status'), 'latin1');
+  const sizes = status.matchAll(/^Rss(?:Anon|Shmem):\s*(\d+) kB$/gm);
+  const ownBytes = sizes.reduce((sum, [, kibibytes]) => sum + Number(kibibytes) * 1024, 0);
+  const score = creditedOomScore(rank.oomScoreAdj, Math.min(rank.creditBytes, ownBytes), totalBytes);
+  // The number may have gone to another process since the cgroup listed it.
+  if (!textOf(join(dir, 'cgroup')).includes(id)) return;
+  await writeFile(join(dir, 'oom_score_adj'), String(score), { flag: 'r+' });
+}
+
+/** These files never block, and the thread pool would take four round trips for each. */
+function textOf(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    return '';
+  }
+}

@@ -1,0 +1,171 @@
+// What a node learns of its pods' memory, and which pod a shortage costs.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { SimulatedClock } from 'xstate';
+import { createEvictionManager } from '../../../../actors/agents/pressure/eviction-manager.ts';
+import { keepsGrowing, recordSize, settledBytes } from '../../../../actors/agents/pressure/growth.ts';
+import { createState } from '../../../../cluster/state/state.ts';
+import { Fields } from '../../../../cluster/wire/fields.ts';
+import { packUsage, readUsage } from '../../../../cluster/wire/usage.ts';
+
+const mib = 2 ** 20;
+const ofReplicaSet = [{ kind: 'ReplicaSet', controller: true }];
+
+/** It has 1,000 MiB, evicts below 100, and uses 100 outside pods. Its engine never answers. */
+function startNode() {
+  const clock = new SimulatedClock();
+  const pods = new Map();
+  const node = { evicted: [], ranks: {}, outsideMib: 100, skippedMs: 0 };
+  const nowMs = () => clock.now() + node.skippedMs;
+  function measure(reply, _disks, running) {
+    const heldBytes = Object.fromEntries(running.map(({ id }) => [id, pods.get(id).bytes()]));
+    const available = Object.values(heldBytes).reduce((left, bytes) => left - bytes, (1_000 - node.outsideMib) * mib);
+    node.ranks = Object.fromEntries(running.map(({ id, rank }) => [id, rank?.creditBytes / mib]));
+    reply({ signals: { 'memory.available': { available, capacity: 1_000 * mib, threshold: 100 * mib } }, heldBytes });
+  }
+  const services = {
+    clock,
+    self: { name: 'node', nodeInfo: {}, capacity: { memoryBytes: 1_000 * mib } },
+    state: createState,
+    nowMs,
+    wallMs: nowMs,
+    runtime() {},
+    host: { expect: (_port, _ms, done) => done, ports: { pressure: { measure } } },
+  };
+  const manager = createEvictionManager(services, {
+    pods,
+    volumes: {},
+    recorder: { event() {} },
+    conditionsChanged() {},
+  });
+  manager.start(null);
+
+  function add(name, mibAtSecond, { priority, request, ownerReferences, ...changes } = {}) {
+    const fact = { id: name, name: 'main', state: 'running', startedAtMs: nowMs(), ...changes };
+    const containers = [{ name: 'main', resources: request && { requests: { memory: request } } }];
+    const pod = {
+      metadata: { namespace: 'default', name, uid: name, ownerReferences },
+      spec: { priority, containers },
+    };
+    let isEvicted = false;
+    pods.set(name, {
+      bytes: () => mibAtSecond((nowMs() - fact.startedAtMs) / 1_000) * mib,
+      holdsResources: () => !isEvicted,
+      context: () => ({ pod, containers: [{ fact, gone: isEvicted }], sandboxes: [], volumes: 'unmounted' }),
+      evict({ memoryCause = 'steady' }) {
+        isEvicted = true;
+        node.evicted.push(`${name} ${memoryCause}`);
+      },
+    });
+  }
+  function run(seconds) {
+    for (let i = 0; i < seconds; i++) clock.increment(1_000);
+  }
+  return Object.assign(node, { manager, add, run });
+}
+
+test('a leak is evicted before a larger, steady pod, however slow it is', () => {
+  for (const mibPerSecond of [20, 0.25]) {
+    const node = startNode();
+    node.add('db', () => 500);
+    node.run(60);
+    node.add('worker', (seconds) => 10 + seconds * mibPerSecond);
+    node.run(300 / mibPerSecond + 10);
+    assert.equal(node.evicted, ['worker KeepsGrowing']);
+  }
+});
+
+test('a newcomer goes first, unless its request or its priority protects it', () => {
+  for (const [settings, expected] of [
+    [{}, 'new DoesNotFit'],
+    [{ request: '400Mi' }, 'db steady'],
+    [{ priority: 1 }, 'db steady'],
+  ]) {
+    const node = startNode();
+    // It ran before the peer started.
+    node.add('db', () => 500, { startedAtMs: -3_600_000 });
+    node.add('new', () => 350, settings);
+    node.run(10);
+    assert.equal(node.evicted, [expected]);
+  }
+});
+
+test('among steady pods the largest goes, and the pressure ends ten seconds after recovery', () => {
+  const node = startNode();
+  node.add('large', () => 400);
+  node.add('small', (seconds) => 200 + (seconds % 7));
+  node.run(60);
+  node.outsideMib = 350;
+  node.run(12);
+  assert.equal([node.evicted, node.manager.active()], [['large steady'], ['MemoryPressure']]);
+  node.run(8);
+  assert.equal(node.manager.active(), []);
+});
+
+test('the OOM killer is told to overlook only settled memory beyond the request', () => {
+  const node = startNode();
+  node.add('db', () => 300, { request: '100Mi' });
+  node.add('spike', (seconds) => (seconds < 58 ? 50 : 200));
+  node.run(60);
+  node.add('new', () => 200);
+  node.run(6);
+  assert.equal(node.ranks, { db: 200, spike: 50, new: 0 });
+});
+
+test('a replaceable pod without a limit moves away when the kernel kills it after a restart', () => {
+  const node = startNode();
+  const killed = {
+    state: 'exited',
+    oomKilled: true,
+    finishedAtMs: 0,
+    attempt: 1,
+    resources: { memoryLimitBytes: 0 },
+    ownerReferences: ofReplicaSet,
+  };
+  node.add('again', () => 0, killed);
+  node.add('once', () => 0, { ...killed, attempt: 0 });
+  node.add('limited', () => 0, { ...killed, resources: { memoryLimitBytes: mib } });
+  node.add('bare', () => 0, { ...killed, ownerReferences: [] });
+  node.run(6);
+  assert.equal([node.evicted, node.manager.active()], [['again DoesNotFit'], ['MemoryPressure']]);
+});
+
+test('a peak is reported for a day, and that of the start-up for good', () => {
+  const node = startNode();
+  let sizeMib = 300;
+  node.add('app', () => sizeMib);
+  const peaks = [
+    [300, 0],
+    [100, 1],
+    [600, 1],
+    [100, 23],
+    [100, 2],
+  ].map(([size, hours]) => {
+    sizeMib = size;
+    node.skippedMs += hours * 3_600_000;
+    node.run(4);
+    return node.manager.memory.figures().pods[0].peakBytes / mib;
+  });
+  assert.equal(peaks, [300, 300, 600, 600, 300]);
+
+  const memory = node.manager.memory.figures();
+  assert.equal([memory.outsideBytes / mib, memory.pods[0].bytes / mib], [100, 100]);
+  const old = { takenAtMs: 1, windowMs: 1, node: { cpuNano: 1, memoryBytes: 1 }, pods: [] };
+  for (const usage of [old, { ...old, memory }]) assert.equal(readUsage(new Fields(packUsage(usage), 'usage')), usage);
+  assert.is(packUsage(old).length, 5);
+});
+
+test('the history of a long leak stays small and accurate', () => {
+  const history = { startedAtMs: 0, watchedSinceMs: 0, samples: [] };
+  const steps = 20_000;
+  for (let step = 0; step <= steps; step++) recordSize(history, step * 2_000, step * mib);
+  const share = settledBytes(history, steps * 2_000) / (steps * mib);
+  assert.ok(
+    history.samples.length < 150 && share > 0.43 && share <= 0.5,
+    `${history.samples.length} samples, ${share}`,
+  );
+  assert.equal([keepsGrowing(history, steps * 2_000), keepsGrowing(history, steps * 4_000)], [true, false]);
+});
+
+test.run();
