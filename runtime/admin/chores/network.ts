@@ -34,6 +34,10 @@ export const networkSettingsIn = (peerArguments: readonly string[]): NetworkSett
     }),
   );
 
+/** For a peer that joins. The cluster gets these addresses only afterwards, so the peer would warn that they differ. */
+export const withoutAddressFlags = (peerArguments: readonly string[]): string[] =>
+  peerArguments.filter((argument) => !Object.keys(networkSettingsIn([argument])).some((key) => key in addressNames));
+
 export const differingKeys = (wanted: NetworkSettings, known: Partial<NetworkConfig>): (keyof NetworkSettings)[] =>
   keys.filter((key) => wanted[key] !== undefined && wanted[key] !== (known[key] ?? ''));
 

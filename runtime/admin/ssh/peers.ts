@@ -8,6 +8,7 @@ import { installPaths, missingFeatures } from './software.ts';
 import { restorePeer } from './restore.ts';
 import { memberOf, nodeOf, saveKubeconfig, surveyAgain } from './session.ts';
 import type { Machine, Session, SessionOptions } from './session.ts';
+import { withoutAddressFlags } from '../chores/network.ts';
 
 export async function carryOut(session: Session<SessionOptions & Wanted>, machine: Machine, plan: Plan): Promise<void> {
   const { options, cluster, timing } = session,
@@ -35,7 +36,7 @@ export async function carryOut(session: Session<SessionOptions & Wanted>, machin
       '--brief',
       plan.firewall === null ? '--no-open-firewall' : '--open-firewall',
       ...(plan.reunion ?? []),
-      ...options.peerArguments,
+      ...(plan.peer === 'join' ? withoutAddressFlags(options.peerArguments) : options.peerArguments),
     ];
     report(
       address !== null

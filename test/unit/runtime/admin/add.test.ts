@@ -48,6 +48,16 @@ test('the kubeconfig gets the virtual IP, although the member lists it only late
     assert.ok(saved(world).contexts.some(({ name }) => name === 'shoal/virtual-ip'));
   }));
 
+test('only the founder is given the virtual IP, so that no other peer warns that the cluster lacks it', () =>
+  withMachines(async (world) => {
+    await world.add(['a', 'b'], { peerArguments: ['--virtual-ip=127.0.0.1'] });
+    const installs = world.scripts.filter((script) => script.includes('install --brief'));
+    assert.equal(
+      installs.map((script) => script.includes('--virtual-ip')),
+      [true, false],
+    );
+  }));
+
 test('a member that was removed while it was down joins again once it has heard of that', () =>
   withMachines(async (world) => {
     await world.add(['a']);
