@@ -72,7 +72,7 @@ function droppedAddress(state: State, host: string): string {
   return (
     dropped &&
     `DNS sends visitors of ${host} to ${dropped}, which the cluster no longer has. Point that A record at ${virtualIP ?? 'a node'}. ` +
-      'If a proxy has taken that address and forwards to the cluster, delete the Ingress and create it again.'
+      'If a proxy takes over that address, this ends once it serves the domain.'
   );
 }
 

@@ -241,6 +241,27 @@ test('an A record for an address that the cluster has given up is a problem, and
   assert.equal(problems(), []);
 });
 
+test('the problem of an address that was given up ends when a proxy serves the domain there', () => {
+  const { scene, call, create, problems } = cluster();
+  const publish = (address) =>
+    accepted(
+      call('PATCH', '/api/v1/nodes/peer-2', { metadata: { annotations: { 'shoal.dev/public-address': address } } }),
+      200,
+    );
+  function problemsWith(result) {
+    scene.world.visits.broken.set('203.0.113.1', result);
+    scene.pass(40_000);
+    return problems();
+  }
+  publish('203.0.113.1');
+  scene.world.acme.dns.set('shop.example.com', '203.0.113.1');
+  create(ingresses('prod'), site('shop.example.com'));
+  scene.pass(2_000);
+  publish('203.0.113.2');
+  assert.equal(problemsWith({ status: 404 }), ['DomainNotServed domain/shop.example.com']);
+  assert.equal(problemsWith({ status: 400 }), []);
+});
+
 test('a misspelt backend is one problem', () => {
   const { scene, create, domain, problems } = cluster();
   create(ingresses('prod'), ingress('site', { rules: [rule('shop.example.com', '/', 'wep')] }));

@@ -2,7 +2,7 @@
 // visitors away, or if the A record still leads to the cluster's first machine alone, or to an address it has given up.
 
 import { domainLimits } from '../../../../cluster/limits/domains.ts';
-import { externalIpv6Annotation } from '../../../../cluster/objects/network/domain.ts';
+import { externalIpv6Annotation, refusedCharacter } from '../../../../cluster/objects/network/domain.ts';
 import type { DomainRecord } from '../../../../cluster/objects/network/domain.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
@@ -11,6 +11,7 @@ import { get, list } from '../../../../cluster/state/query.ts';
 import { internalAddress } from '../../../../cluster/objects/network/node-network.ts';
 import { isInZone, publicAddressAnnotation } from '../../../../cluster/objects/network/zone.ts';
 import { isGlobalIpv6 } from '../../../../cluster/objects/values/ipv6.ts';
+import type { VisitResult } from '../../../../cluster/ports/visits.ts';
 import { acmeSettingsOf } from '../../../../cluster/state/acme.ts';
 import { domainKey } from '../../../../cluster/state/domains.ts';
 import type { Domain } from '../../../../cluster/state/domains.ts';
@@ -40,8 +41,32 @@ export interface AddressLookups {
 export function createAddressLookups(services: PeerServices): AddressLookups {
   const calls = createCalls(services);
   const found = new Map<string, Answer>();
+  const probing = new Set<string>();
+
+  /** If something serves the domain at an address that the cluster gave up, that is a proxy's address from now on. */
+  function probeForProxy({ host, secrets }: Domain, ip: string, answered: () => void): void {
+    if (services.host?.ports.visits === undefined || probing.has(host) || probing.size >= domainLimits.callsInFlightMax)
+      return;
+    const isTls = secrets.length > 0;
+    probing.add(host);
+    const op = services.host.expect('visits', 2 * domainLimits.visitMs, (reply) => {
+      probing.delete(host);
+      const answer = found.get(host);
+      if (answer?.dropped !== ip || !isServedBy(reply?.[0] ?? {}, isTls)) return;
+      found.set(host, { ...answer, own: answer.own.filter((each) => each !== ip), dropped: '' });
+      answered();
+    });
+    const request = { method: 'OPTIONS', path: `/${refusedCharacter}` } as const;
+    services.host.ports.visits.visit(op, {
+      host: host.replace('*', 'shoal-check'),
+      isTls,
+      proxies: [{ ip, port: isTls ? 443 : 80, request }],
+    });
+  }
+
   return {
-    recordsOf(state, { host, routes }, answered) {
+    recordsOf(state, domain, answered) {
+      const { host, routes } = domain;
       const zone = zoneSettingsOf(state)?.zone;
       const isBlocked = verdictOn(state, host)?.fault === 'blocked';
       if (zone !== undefined && isInZone(host, zone) && !isBlocked) return findingsIn(null);
@@ -66,6 +91,7 @@ export function createAddressLookups(services: PeerServices): AddressLookups {
             found.set(host, judgeAnswer(services.state(), host, reply.addresses));
           // The owner is told to change such a record, and then wants to see the result.
           const { addresses = [], dropped = '' } = found.get(host) ?? {};
+          if (dropped !== '') probeForProxy(domain, dropped, answered);
           const isWatched = dropped !== '' || soleNodeAt(services.state(), addresses) !== '';
           // A new conversation keeps the pauses from growing.
           calls.forget(host);
@@ -81,6 +107,10 @@ export function createAddressLookups(services: PeerServices): AddressLookups {
     },
   };
 }
+
+/** Traefik answers the probe with 400. A proxy that ends TLS itself has a certificate of its own. */
+const isServedBy = ({ status, certificate }: VisitResult, isTls: boolean): boolean =>
+  status === 400 && (!isTls || certificate?.isForHost === true);
 
 /** Only a fresh answer is judged, because the owner may have changed the record along with the cluster's address. */
 function judgeAnswer(state: State, host: string, addresses: readonly string[]): Answer {
