@@ -37,6 +37,7 @@ export const features = {
   'exclusive-claims': { level: 4, help: 'Pods that take turns on a replicated claim.' },
   fencing: { level: 2, help: 'Fenced failover.' },
   'foreign-volume-backups': { level: 5, help: 'Backups of hostPath, NFS and CSI claims.' },
+  handovers: { level: 7, help: 'New connections wait while a deployed service is handed over.' },
   'image-store': { level: 3, help: 'The image store.' },
   ipv6: { level: 6, help: '[IPv6](../guides/ipv6.md), once an administrator turns it on.' },
   'kept-logs': {
@@ -77,6 +78,7 @@ export const features = {
   resize: { level: 2, help: 'In-place resize. Quotas charge a resized pod for what it still holds.' },
   'restore-points': { level: 7, help: 'Restore points, and keeping backups by hours, days and weeks.' },
   'salvage-undo': { level: 7, help: 'Undoing the salvage of a volume from a copy that turns out to be lost.' },
+  'site-options': { level: 7, help: "Checks of deployed sites' pages, redirects from `www`, and passwords." },
   'spare-images': { level: 6, help: 'Spare images for a failover.' },
   'state-limit': { level: 4, help: "A limit of the state that follows the members' memory." },
   'sync-after-write': {

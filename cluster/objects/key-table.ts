@@ -219,6 +219,10 @@ export const keyTable = {
     is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
     help: "The revision at which its DaemonSet's rollout had stopped before a restore.",
   },
+  'handover': {
+    is: 'annotation', on: ['Service'], setBy: 'shoal', restore: 'drop', needs: null,
+    help: 'Since when new connections wait for the successor of its last pod.',
+  },
   'host-gateway': {
     is: 'annotation', on: ['Pod'], setBy: 'user', value: text, restore: 'keep', needs: 'compose-networks',
     help: 'Names in its /etc/hosts for the address of its node, separated by commas.',
@@ -299,6 +303,10 @@ export const keyTable = {
     is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'An import may have left part of a copy beside its files.',
   },
+  'password-secret': {
+    is: 'annotation', on: ['Ingress'], setBy: 'user', value: text, restore: 'keep', needs: 'site-options',
+    help: 'A Secret of type `kubernetes.io/basic-auth`, with the name and password that visitors must give.',
+  },
   'paused': {
     is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
     help: 'The controllers that `--pause` names.',
@@ -322,6 +330,10 @@ export const keyTable = {
   'reboot': {
     is: 'annotation', on: ['Node'], setBy: 'shoal', restore: 'drop', needs: null,
     help: 'How far `shoal reboot` has got. Nodes that await their turn have a taint of this name.',
+  },
+  'redirect-www': {
+    is: 'annotation', on: ['Ingress'], setBy: 'user', value: boolean, restore: 'keep', needs: 'site-options',
+    help: 'Redirects `www.HOST` to `HOST`, where it has rules for both.',
   },
   'restarting': {
     is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
@@ -358,6 +370,14 @@ export const keyTable = {
   'single-replica': {
     is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'It is the only replica of its Deployment.',
+  },
+  'site-check': {
+    is: 'annotation', on: ['Ingress'], setBy: 'shoal', restore: 'keep', needs: 'site-options',
+    help: 'The path from `x-shoal.check`, or `off`.',
+  },
+  'site-failed': {
+    is: 'annotation', on: ['Ingress'], setBy: 'shoal', restore: 'original', needs: 'site-options',
+    help: 'When a deployment found that its page answers with a server error.',
   },
   'stopped-replicas': {
     is: 'annotation', on: ['workload'], setBy: 'shoal', restore: 'keep', needs: null,

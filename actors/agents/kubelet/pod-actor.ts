@@ -32,6 +32,7 @@ import { hasRestartAllRule } from '../pod/restart-all.ts';
 import type { DeviceManager } from './devices.ts';
 import { leaseTermsOf } from '../../../cluster/state/fencing.ts';
 import { within } from '../../core/supervisor.ts';
+import { isHandingOver } from '../../../cluster/state/handovers.ts';
 
 export interface PodActor {
   pod(): Pod;
@@ -232,6 +233,7 @@ function dependencies(
       const field = container === undefined ? undefined : fieldPathOf(facts.pod, container);
       recorder.event(facts.pod, level, reason, message, null, field);
     },
+    isHandingOver: () => isHandingOver(services.state(), facts.pod, services.self.isWorker),
     supersedeRuns() { facts.superseded = new Set(facts.containers.filter(({ fact }) => fact.state === 'exited').map(({ fact }) => fact.id)); },
     cancelCreations: () => volumes.cancelCreations(facts.pod.metadata.uid),
     mountVolumes() {

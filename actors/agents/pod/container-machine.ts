@@ -22,6 +22,7 @@ import type { CallEvent } from './runtime-call.ts';
 import { recoveredRunMs } from './service-returns.ts';
 import { words } from './words.ts';
 import { dueDifferences } from './resize.ts';
+import { handoverPauseMs } from './handover.ts';
 
 export type ContainerEvent =
   | { readonly type: 'start' | 'pull' }
@@ -78,6 +79,7 @@ export const containerMachine = setup({
     hasReadinessProbe: ({ context }) => container.specOf(context).readinessProbe !== undefined,
     hasStarted: ({ context }) => context.started,
     wasReady: ({ context }) => container.reportedStatus(context)?.ready === true,
+    isHandingOver: ({ context }) => handoverPauseMs(context.deps) > 0,
     needsPreStop: ({ context }) =>
       container.specOf(context).lifecycle?.preStop !== undefined && container.graceLeftMs(context) > 0,
     isItsTurn: ({ context }) => context.stop?.waitsForTurn !== true,
@@ -86,6 +88,7 @@ export const containerMachine = setup({
   delays: {
     crashBackOff: ({ context }) => container.restartDelayMs(context),
     finishDelay: kubeletLimits.finishDelayMs,
+    handoverPause: ({ context }) => handoverPauseMs(context.deps),
     graceLeft: ({ context }) => container.graceLeftMs(context),
     retry: ({ context }) => retryDelayMs(context.failures),
   },
@@ -231,7 +234,18 @@ export const containerMachine = setup({
                   },
                   initial: 'deciding',
                   states: {
-                    deciding: { always: [{ guard: 'needsPreStop', target: 'preStop' }, { target: 'awaitingTurn' }] },
+                    deciding: {
+                      always: [
+                        { guard: 'isHandingOver', target: 'handingOver' },
+                        { guard: 'needsPreStop', target: 'preStop' },
+                        { target: 'awaitingTurn' },
+                      ],
+                    },
+                    handingOver: {
+                      after: {
+                        handoverPause: [{ guard: 'needsPreStop', target: 'preStop' }, { target: 'awaitingTurn' }],
+                      },
+                    },
                     preStop: {
                       invoke: hook('preStop'),
                       on: {

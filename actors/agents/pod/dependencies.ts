@@ -24,6 +24,8 @@ export interface PodDependencies {
   probed?(run: ProbeRun): void;
   /** Records a Kubernetes Event about the pod or one of its containers. */
   event(level: 'Normal' | 'Warning', reason: string, message: string, container?: string): void;
+  /** The pod is the last of a deployed service, and makes way for a successor. */
+  isHandingOver?(): boolean;
   /** Sets `facts.superseded` to all runs so far. */
   supersedeRuns?(): void;
   /** Fails the create calls that still wait for a volume, which may never come. */

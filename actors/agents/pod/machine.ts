@@ -24,6 +24,7 @@ import { currentSandbox, ephemeralContainersOf, initContainersOf, isDeleted } fr
 import type { Verdict } from './context.ts';
 import type { PodDependencies } from './dependencies.ts';
 import { graceMs } from './facts.ts';
+import { handoverPauseMs } from './handover.ts';
 import { handledRestartAllMs, restartAllAtMs } from './restart-all.ts';
 import { runtimeCall } from './runtime-call.ts';
 import type { CallEvent } from './runtime-call.ts';
@@ -62,7 +63,7 @@ interface Context extends Input {
 /** Runs idempotent actions on entering a state, and again whenever the facts change. */
 const repeating = <const Actions>(actions: Actions) => ({ entry: actions, on: { 'facts.changed': { actions } } });
 
-const graceEndMs = ({ deps }: Context): number => deps.time().nowMs + graceMs(deps.facts.pod);
+const graceEndMs = ({ deps }: Context): number => deps.time().nowMs + handoverPauseMs(deps) + graceMs(deps.facts.pod);
 
 export const podMachine = setup({
   types: { context: {} as Context, input: {} as Input, events: {} as PodMachineEvent },

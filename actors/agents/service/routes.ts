@@ -7,7 +7,7 @@
 import { isIngressService } from '../../../cluster/objects/network/ingress.ts';
 import { isIpv4, parseSubnet } from '../../../cluster/objects/values/ipv4.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
-import { allPortsAnnotation, localFallbackAnnotation, sourceRangesOf } from '../../../cluster/objects/network/service-annotations.ts';
+import { allPortsAnnotation, handoverAnnotation, localFallbackAnnotation, sourceRangesOf } from '../../../cluster/objects/network/service-annotations.ts';
 import { grantedClaims, nameOfPort } from '../../../cluster/objects/network/service-claims.ts';
 import type { EndpointSlice, Service, ServicePort } from '../../../cluster/objects/types.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
@@ -87,12 +87,14 @@ function routeOf(service: Service, port: ServicePort, candidates: readonly Candi
   const external = spec.externalTrafficPolicy === 'Local' && (!fallsBack || own.some(isReady));
   const addresses = externalAddresses(service, port);
   const affinitySeconds = spec.sessionAffinityConfig?.clientIP?.timeoutSeconds;
+  const handover = candidates.some(isReady) ? undefined : service.metadata.annotations?.[handoverAnnotation];
   return {
     name: `${namespace}/${name}:${portLabel(port)}`, protocol: port.protocol ?? 'TCP',
     clusterIP: clusterIP === 'None' ? '' : clusterIP, port: port.port, nodePort: port.nodePort ?? 0,
     backends: choose(candidates, preferences(service, from)),
     ...internal || external ? { local: { internal, external, backends: choose(own, [isReady]) } } : {},
     ...addresses.length > 0 ? { externalAddresses: addresses } : {},
+    ...handover === undefined ? {} : { handover },
     ...affinitySeconds === undefined ? {} : { affinitySeconds },
     ...service.metadata.annotations?.[allPortsAnnotation] === 'true' && port === spec.ports?.[0] ? { allPorts: true } : {},
     ...healthCheckNodePort > 0

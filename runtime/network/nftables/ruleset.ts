@@ -12,6 +12,8 @@ import type { Listener } from '../podnetwork/listeners.ts';
 import { bridgePortObjects } from './bridge-ports.ts';
 import { canaryRule } from './canary.ts';
 import { dnsStandbyObjects } from './dns-standby.ts';
+import { holdRules, holdSets } from './holds.ts';
+import type { Hold } from './holds.ts';
 import { rangeElements } from './literals.ts';
 import { externalClientRules, outsideObjects } from './outside.ts';
 import { podObjects } from './pods.ts';
@@ -32,6 +34,7 @@ export interface RulesetInput {
   readonly hasTunnel: boolean;
   readonly nodes: readonly NetworkNode[];
   readonly routes: readonly Route[];
+  readonly holds?: readonly Hold[];
   readonly pods: readonly AddressedPod[];
   /** Without it, anyone may route to pods and cluster IPs. */
   readonly access?: NetworkAccess | undefined;
@@ -73,6 +76,7 @@ export function ruleset(input: RulesetInput): readonly TableObject[] {
     ...(access === undefined ? [] : outsideObjects(senders, access)),
     ...dnsStandbyObjects(subnet, reachable, onLoopback ? dnsServerPort : 53),
     ...dnsRedirectObjects(subnet),
+    ...holdSets(input.holds ?? []),
   ];
 }
 
@@ -122,6 +126,7 @@ function natChains(input: RulesetInput): readonly TableObject[] {
   const { bridge, onLoopback, access = defaultNetworkAccess, listeners = [], balancerIPs } = input;
   return [
     chain('dispatch', [
+      ...holdRules(input.holds ?? []),
       `${frontend} vmap @services`,
       'ip daddr vmap @all-ports',
       ...(balancerIPs === undefined ? [] : ['ip daddr @balancer-ips return']),

@@ -129,6 +129,8 @@ function elementEdit(
   before: readonly string[],
   after: readonly string[],
 ): { readonly removed: readonly string[]; readonly added: readonly string[] } | null {
+  // It also refuses to delete an element that has expired.
+  if (declaration.includes('timeout')) return null;
   const removed = without(before, after).map((element) => element.split(' : ')[0] ?? ''),
     added = without(after, before);
   return declaration.includes('interval') && removed.length > 0 && added.length > 0 ? null : { removed, added };

@@ -11,6 +11,7 @@ import type { Lan } from '../../../cluster/objects/network/node-lans.ts';
 import type { NetworkPlan } from '../../../cluster/ports/pod-network.ts';
 import type { Route } from '../../../cluster/ports/traffic.ts';
 import { isCanaryDropped } from '../nftables/canary.ts';
+import { trackHolds } from '../nftables/holds.ts';
 import type { AddressedPod } from '../nftables/pods.ts';
 import { bridgeRuleset, ruleset } from '../nftables/ruleset.ts';
 import type { Shortcuts } from '../nftables/shortcuts.ts';
@@ -72,6 +73,7 @@ export class Kernel {
   readonly #ipv6: KernelIpv6;
   readonly #keepBridgeNetfilter: () => void;
   readonly #readSenders: ReturnType<typeof trackSenders>;
+  readonly #holdsOf = trackHolds();
   readonly #passes = new EventEmitter().setMaxListeners(0);
   readonly #timer: NodeJS.Timeout;
   /** Why a step last failed, by step. */
@@ -315,6 +317,7 @@ export class Kernel {
       access,
       listeners,
       senders: this.#senders,
+      holds: this.#holdsOf(routes, performance.now()),
       balancerIPs,
       shortcuts: wanted.shortcuts,
       refused: wanted.refused,

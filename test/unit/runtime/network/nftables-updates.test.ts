@@ -7,6 +7,7 @@ import { defaultNetworkAccess } from '../../../../cluster/objects/network/networ
 import { ruleset } from '../../../../runtime/network/nftables/ruleset.ts';
 import { difference } from '../../../../runtime/network/nftables/table.ts';
 import { usableRoutes } from '../../../../runtime/network/traffic/usable.ts';
+import { holdSets, trackHolds } from '../../../../runtime/network/nftables/holds.ts';
 
 const route = (n, ...ports) => ({
   name: `default/s${n}:80`,
@@ -103,6 +104,17 @@ test('a join adds only elements, however many nodes there are', () => {
   );
   assert.ok(difference('t', table(1, 2), table(1)).every((command) => command.startsWith('delete element')));
   assert.ok(difference('t', table(1, 2), table(1, 3)).includes('flush set t all-pods'));
+});
+
+test('loading the rules again neither extends a hold nor deletes an element that may have expired', () => {
+  const holdsAt = trackHolds();
+  const setsAt = (nowMs, handover) => holdSets(holdsAt(three.with(1, { ...route(2), handover }), nowMs));
+  assert.equal(difference('t', setsAt(0, 'first'), setsAt(12_000, 'first')), [
+    'flush set t held-ips',
+    'add element t held-ips { 10.96.0.2 timeout 18s }',
+  ]);
+  assert.equal([setsAt(30_000, 'first'), setsAt(31_000, 'first')], [[], []]);
+  assert.equal(setsAt(32_000, 'second')[0].content, ['10.96.0.2 timeout 30s']);
 });
 
 test.run();
