@@ -56,6 +56,8 @@ import type { LeaseAges } from './node/lease-ages.ts';
 import { podCollectionController } from './node/pod-collection.ts';
 import { createRebalancer } from './node/rebalance.ts';
 import type { Predict } from './node/rebalance.ts';
+import { handoverController } from './controllers/network/handovers.ts';
+import { middlewaresController } from './controllers/ingress/middlewares.ts';
 import { ingressBackendsController } from './controllers/ingress/backends.ts';
 import { certificateCopiesController } from './controllers/ingress/certificate-copies.ts';
 import { createDomainChecks } from './controllers/ingress/domain-checks.ts';
@@ -146,6 +148,8 @@ export const controllers: readonly ControllerEntry[] = [
   { ...stateless(healthCheckPortsController), author: unchecked, group: 'cluster' },
   { ...stateless(portConflictsController), author: unchecked, group: 'cluster' },
   { ...stateless(ingressBackendsController), author: unchecked, group: 'cluster' },
+  { ...stateless(middlewaresController), author: unchecked, group: 'cluster' },
+  { ...stateless(handoverController), author: unchecked, group: 'cluster' },
   { ...stateless(domainClaimsController), author: unchecked, group: 'cluster' },
   { ...stateless(certificateCopiesController), author: unchecked, group: 'cluster' },
   { ...stateless(disruptionController), author: unchecked, group: 'cluster' },

@@ -126,7 +126,7 @@ export function createPeer(
   const api = createApiServer(core, {
     replication, membership, kubelet: agents.kubelet, callouts, phase: phaseNow,
     runtimeMetrics: runtime.families, paths: agents.paths, leaderFigures: leadership.figures,
-    findings: health.findings, worker: workers.get, liveness: services.liveness,
+    findings: health.findings, worker: workers.get, liveness: services.liveness, host: services.host,
   });
   const notifier = createNotifier(services, {
     status: api.fullStatus, hasLeader: replication.hasLeader, leadingTerm: leadership.term,

@@ -8,6 +8,8 @@ export interface VisitsPort {
 export interface Visit {
   readonly host: string;
   readonly isTls: boolean;
+  /** By default, `visitMs`. */
+  readonly timeoutMs?: number;
   /** A proxy without a request gets only the handshake. */
   readonly proxies: readonly { readonly ip: string; readonly port: number; readonly request: VisitRequest | null }[];
 }

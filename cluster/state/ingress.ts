@@ -36,10 +36,12 @@ const ofClass = memoize((ingressClass: KubeObject) =>
 const none: readonly KubeObject[] = [];
 
 /** Those that the Traefik of `shoal ingress enable` serves. The list is the same array until one of them changes. */
-export function servedIngresses(state: State): readonly KubeObject[] {
+export const servedIngresses = (state: State): readonly KubeObject[] => servedAmong(state, usersIngresses(state));
+
+export function servedAmong(state: State, candidates: readonly KubeObject[]): readonly KubeObject[] {
   const ingressClass = get(state, ingressClassKey);
   return ingressClass?.metadata.labels?.['app.kubernetes.io/managed-by'] === 'shoal'
-    ? ofClass(ingressClass)(usersIngresses(state))
+    ? ofClass(ingressClass)(candidates)
     : none;
 }
 

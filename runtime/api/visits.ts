@@ -26,13 +26,13 @@ export function createVisits(deliver: (event: HostEvent<'visits'>) => void): Vis
 /** It trusts nobody: the leader compares the certificate with the one in the Secret. */
 let secureContext: SecureContext | undefined;
 
-async function visitThrough(proxy: Visit['proxies'][number], { host, isTls }: Visit): Promise<VisitResult> {
+async function visitThrough(proxy: Visit['proxies'][number], { host, isTls, timeoutMs }: Visit): Promise<VisitResult> {
   const address = { host: proxy.ip, port: proxy.port };
   secureContext ??= createSecureContext({ ca: [] });
   const socket = isTls
     ? connectTls({ ...address, servername: host, secureContext, rejectUnauthorized: false })
     : connect(address);
-  const timer = setTimeout(() => socket.destroy(new Error('no answer in time')), domainLimits.visitMs);
+  const timer = setTimeout(() => socket.destroy(new Error('no answer in time')), timeoutMs ?? domainLimits.visitMs);
   socket.on('error', () => undefined).unref();
   let wasConnected = false;
   try {

@@ -275,6 +275,14 @@ test('the extra pod of an abandoned drain goes by itself', async () => {
   scene.until('one pod', () => podsOf('web').length === 1, 15_000);
 });
 
+test("a reboot's plan names replicas that share one node", async () => {
+  const { scene, seen, podsOf, reboot } = stage(3, 'replicated');
+  accepted(scene.call(1, 'PATCH', `${deploymentsPath}/db`, { spec: { replicas: 3 } }), 200);
+  scene.until('three pods', () => podsOf('db').filter(isReady).length === 3, 30_000);
+  await fails(reboot({ confirm: () => Promise.reject(new Error('declined')) }), 'declined');
+  assert.equal(seen.printed.join().match(/all \d+ replicas of \S+/g), ['all 3 replicas of default/db']);
+});
+
 test('an upgrade updates the ingress once every member is to run this release', async () => {
   const { site } = stage(1, 'local');
   const { spec } = deployment('traefik', 1);

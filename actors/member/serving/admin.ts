@@ -9,7 +9,7 @@ import type { ApiRequest, ApiResponse } from '../../../cluster/protocol/request.
 import type { LogMember } from '../../../cluster/protocol/log.ts';
 import { deployFactsNamespace, deployFactsOf } from '../../../cluster/state/deploy-facts.ts';
 import type { Op } from '../../../cluster/state/types.ts';
-import type { SubmitOutcome } from '../../core/services.ts';
+import type { HostServices, SubmitOutcome } from '../../core/services.ts';
 import { uuid } from '../../core/core.ts';
 import type { Core } from '../../core/core.ts';
 import { recoveryOf } from '../membership/recovery.ts';
@@ -34,6 +34,7 @@ import { volumesPath } from '../../../cluster/state/volume-listing.ts';
 import { cordonBeforeLeaving, leaveObstacle } from '../../../cluster/state/last-copies.ts';
 import { serveVolumes } from './volumes.ts';
 import { domainsAt, domainsNamespace, mayObserve, statusFor } from './observers.ts';
+import { createPageRequests, pageNamedBy } from './page-requests.ts';
 import { promote } from './workers.ts';
 import { deleteOp } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
@@ -45,6 +46,7 @@ import { endedGrants } from '../status/credential-problems.ts';
 export interface AdminHooks {
   status(): PeerStatus;
   readonly callouts?: Caller['callouts'];
+  readonly host?: HostServices | undefined;
   members(): readonly LogMember[];
   remove(peer: PeerId): void;
   /** The log goes on with these members, this peer their only voter. */
@@ -68,6 +70,7 @@ function companionsIn(query: string): string[] {
 
 export function createAdmin(core: Core, hooks: AdminHooks): Admin {
   const { loop } = core.config;
+  const servePage = createPageRequests(hooks.host);
 
   const dependenciesOn = (node: string, query: string): Dependency[] =>
     dependenciesOf({ state: core.state, members: hooks.status().members, policy: core.config.schedulingPolicy }, node,
@@ -148,6 +151,8 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
       respond(json(statusFor(core.state, request.user, hooks.status()), 200));
     } else if (domainsNamespace(request.path) !== null && request.method === 'GET') {
       hooks.fresh(() => respond(json({ items: domainsAt(request.path, hooks.status()) }, 200)));
+    } else if (pageNamedBy(request.path) !== null && request.method === 'GET') {
+      hooks.fresh(() => servePage(core.state, request.path, respond));
     } else if (request.path === grantsPath && request.method === 'GET') {
       hooks.fresh(() => respond(json({ ended: endedGrants(core.state) }, 200)));
     } else if (request.path === '/shoal/v1/loop' && request.method === 'GET' && loop !== undefined) {

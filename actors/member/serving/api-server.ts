@@ -77,6 +77,7 @@ export interface ApiServerDependencies {
   readonly paths?: Pick<PathAgent, 'report' | 'families'>;
   readonly runtimeMetrics: MetricsSources['runtime'];
   leaderFigures(): LeaderFigures | null;
+  readonly host?: PeerServices['host'];
   readonly liveness?: PeerServices['liveness'];
   phase(): string;
   findings?(): readonly Finding[];
@@ -150,6 +151,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     staleness: () => (reads.alone() || replication.progress.isLost() ? { staleMs: replication.ageMs() } : {}),
   });
   const admin = createAdmin(core, {
+    host: dependencies.host,
     status,
     callouts,
     members: membership.list,

@@ -10,6 +10,7 @@ import { deployFactsNamespace } from '../../../cluster/state/deploy-facts.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
 import type { PeerStatus, Problem } from '../../peer/status.ts';
+import { pageNamedBy } from './page-requests.ts';
 
 /** Any one of a path's resources is enough. */
 const described: ReadonlyMap<string, readonly string[]> = new Map([
@@ -20,7 +21,7 @@ const described: ReadonlyMap<string, readonly string[]> = new Map([
 export function mayObserve(state: State, { method, path, user }: ApiRequest): boolean {
   // A worker is to know only what its pods need.
   if (method !== 'GET' || workerOf(user) !== null) return false;
-  const namespace = domainsNamespace(path);
+  const namespace = pageNamedBy(path)?.namespace ?? domainsNamespace(path);
   if (namespace !== null) return mayList(state, user, 'ingresses', namespace);
   const deployedTo = deployFactsNamespace(path);
   if (deployedTo !== null) return mayList(state, user, 'services', deployedTo);

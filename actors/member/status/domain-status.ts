@@ -16,6 +16,7 @@ import {
 import type { Domain } from '../../../cluster/state/domains.ts';
 import { readyProxies } from '../../../cluster/state/ingress.ts';
 import { supports } from '../../../cluster/state/level.ts';
+import { pageErrorOf, pageOf } from '../../../cluster/state/pages.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { CertificateStatus } from '../../peer/status.ts';
@@ -42,15 +43,26 @@ export function domainStatuses(state: State, certificates: readonly CertificateS
     .map((domain): JudgedDomain => {
       const { host, routes, secrets } = domain,
         results = currentResults(state, host);
+      const found = verdict(state, domain, results, obstacles.get(host) ?? '');
       return {
         host,
         namespaces: [...new Set(routes.map(({ ingress }) => ingress.metadata.namespace ?? ''))],
         isSecure: secrets.length > 0,
         nodes: results.flatMap(({ node, fault }) => (fault === undefined ? node : [])),
-        ...verdict(state, domain, results, obstacles.get(host) ?? ''),
+        ...found,
+        ...((found.state !== 'Failing' || found.cause === 'order') && pageFailure(state, domain)),
       };
     })
     .sort((a, b) => (a.host < b.host ? -1 : 1));
+}
+
+function pageFailure(state: State, domain: Domain): Pick<JudgedDomain, 'state' | 'message' | 'cause' | 'nodes'> | null {
+  const page = pageOf(state, domain);
+  const status = page && pageErrorOf(state, page);
+  if (page === null || status === null) return null;
+  const { path, namespace, service } = page;
+  const message = `Its page ${path} answers with status ${status}. See \`shoal compose -p ${namespace} logs ${service}\`.`;
+  return { state: 'Failing', cause: 'application', message, nodes: [] };
 }
 
 function verdict(

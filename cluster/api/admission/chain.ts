@@ -17,6 +17,7 @@ import { checkConfinement, markConfinedClaim } from './confinement.ts';
 import { withDefaultClass } from './defaultclass.ts';
 import { checkDomains, markSharedDomains } from './domains.ts';
 import { checkLimits, defaultLimits } from './limitranger.ts';
+import { attachMiddlewares, checkMiddlewares } from './middlewares.ts';
 import { mutatingPolicies } from './mutating.ts';
 import { pinNamespaceImages } from './namespace-images.ts';
 import { nodeRestriction, restrictedNode } from './noderestriction.ts';
@@ -58,6 +59,7 @@ const builtIn: readonly Plugin[] = [
   { name: 'RuntimeClass', mutate: withRuntimeClass, validate: checkOverhead },
   { name: 'ServiceAddresses', mutate: reserveBalancerPorts, validate: checkServiceAddresses },
   { name: 'Domains', mutate: markSharedDomains, validate: checkDomains },
+  { name: 'Middlewares', mutate: attachMiddlewares, validate: checkMiddlewares },
   { name: 'LastVolumeCopy', validate: checkLastCopies },
   { name: 'SharedClaims', validate: warnOfSharedClaims },
   { name: 'UndoneImages', mutate: restoreImages },

@@ -32,6 +32,8 @@ export interface DomainRecord extends KubeObject {
   readonly own?: readonly string[];
   /** One of `own` that the cluster no longer had at the last lookup, or empty. */
   readonly dropped?: string;
+  /** Set while its page answers 5xx. `watch` is the page's at that time. */
+  readonly pageError?: { readonly watch: string; readonly status: number } | null;
 }
 
 export interface NodeResult {

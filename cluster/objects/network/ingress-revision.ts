@@ -3,10 +3,14 @@
 import type { KubeObject } from '../types.ts';
 
 /** Raise it in every release that changes the ingress's objects or images. Installations up to 0.5.0 have none. */
-export const ingressRevision = 1;
+export const ingressRevision = 2;
 export const ingressRevisionAnnotation = 'shoal.dev/ingress-revision';
 
 /** Takes Traefik's DaemonSet, or null if there is none. */
 export const isIngressOutdated = (daemonSet: KubeObject | null): boolean =>
   daemonSet?.metadata.labels?.['app.kubernetes.io/managed-by'] === 'shoal' &&
   Number(daemonSet.metadata.annotations?.[ingressRevisionAnnotation] ?? 0) < ingressRevision;
+
+/** Whether this Traefik reads the Secret of middlewares. */
+export const readsMiddlewares = ({ metadata }: KubeObject): boolean =>
+  Number(metadata.annotations?.[ingressRevisionAnnotation] ?? 0) >= 2;

@@ -16,6 +16,8 @@ export const ingressNames = {
   settings: 'acme',
   /** The ConfigMap in which the leader keeps Traefik's routes for challenges and redirects. */
   routes: 'acme-routes',
+  /** The Secret in which the leader keeps Traefik's middlewares for passwords and redirects from `www`. */
+  middlewares: 'middlewares',
   /** The Ingress that names the copies of all certificates. */
   certificates: 'certificates',
 } as const;

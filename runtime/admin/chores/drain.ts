@@ -18,6 +18,10 @@ import { insist } from './site.ts';
 import type { Site } from './site.ts';
 import type { MemberStatus } from '../../../actors/peer/status.ts';
 import { replicatedVolumesOf } from './volumes.ts';
+import { handoverLimits } from '../../../cluster/limits/handover.ts';
+import { namedPort } from '../../../cluster/objects/kinds/served-ports.ts';
+import { webPortName } from '../../../cluster/objects/network/site.ts';
+import { composeServiceOf } from '../../../cluster/objects/records/project-runs.ts';
 
 export interface Drain {
   readonly node: string;
@@ -57,7 +61,11 @@ export async function drain(site: Site, request: Drain): Promise<void> {
     );
   }
   // All pods of a claim run on one node, so none of them can start elsewhere until the last has stopped.
-  for (const pod of sharing.flatMap(({ pods }) => pods)) await evict(site, request, pod);
+  await evictTogether(
+    site,
+    request,
+    sharing.flatMap(({ pods }) => pods),
+  );
   const moved = new Set(groups.flatMap(({ pods }) => pods.map(({ metadata }) => metadata.uid)));
   const graceMs = Math.max(0, ...groups.map(({ pods }) => (pods[0]?.spec.terminationGracePeriodSeconds ?? 0) * 1000));
   const claims = groups.flatMap(({ pods }) => pods.flatMap(claimsOf));
@@ -74,6 +82,30 @@ export async function drain(site: Site, request: Drain): Promise<void> {
     return guard === undefined || blocksVolume(request) ? null : tryEviction(site, guard);
   }
   await insist(site, remaining, site.timing.healthyTimeoutMs + graceMs);
+}
+
+/** Deployed web servers go a moment earlier, so that the requests which they have accepted still reach their database. */
+async function evictTogether(site: Site, request: Drain, pods: readonly Pod[]): Promise<void> {
+  const { front = [], back = [] } = Object.groupBy(pods, (pod) => (servesDomain(pod) ? 'front' : 'back'));
+  for (const pod of front) await evict(site, request, pod);
+  if (front.length > 0 && back.length > 0) await site.clock.sleep(handoverLimits.pauseMs);
+  for (const pod of back) await evict(site, request, pod);
+}
+
+const servesDomain = (pod: Pod): boolean =>
+  composeServiceOf(pod) !== undefined && namedPort(pod, webPortName, 'TCP') !== null;
+
+/** For a plan: the workloads whose replicas are all on the node, and can't move one by one. */
+export async function sharedNodeWarnings(site: Site, request: Drain): Promise<string[]> {
+  const together = (await groupsOn(site, request)).filter((group) => !group.surges && mayShareClaim(group));
+  return together.flatMap(({ pods, set }) => {
+    if (set === null || pods.length < Math.max(2, set.spec.replicas ?? 1)) return [];
+    const workload = `${set.metadata.namespace}/${controllerOf(set)?.name ?? set.metadata.name}`;
+    return (
+      `warning: all ${pods.length} replicas of ${workload} run on this one node, because they share a volume. ` +
+      'They stop together, and none serves until they have moved.'
+    );
+  });
 }
 
 /** As leader, such a member would start no replacement first. Only its release matters, not the level that is on. */

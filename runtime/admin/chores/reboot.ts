@@ -15,7 +15,7 @@ import {
   shortfallOf,
 } from './applications.ts';
 import type { Applications } from './applications.ts';
-import { budgetObstacle, budgetWarnings, drain, podsOn, unfinishedWork } from './drain.ts';
+import { budgetObstacle, budgetWarnings, drain, podsOn, sharedNodeWarnings, unfinishedWork } from './drain.ts';
 import { markNode, progressOf } from './maintenance.ts';
 import { dependenciesOn, insist, nodeNamed, nodesOf, statusOf, takesPods, waitFor } from './site.ts';
 import type { Site } from './site.ts';
@@ -150,7 +150,9 @@ async function planTurn(site: Site, host: Host): Promise<Turn> {
   const hasBegun = progressOf((await site.api.get<Node>(nodeNamed(node))) ?? undefined).hasCordoned === true;
   const rank = problemOf(status, node) === null && !hasBegun ? withClaims.length * 2 + Number(leads) : -1;
   const outages = await outagesOf(site, node);
-  return { host, rank, outages, warnings: await budgetWarnings(site, { node, staying: await stayingOn(site, node) }) };
+  const request = { node, staying: await stayingOn(site, node) };
+  const warnings = [...(await budgetWarnings(site, request)), ...(await sharedNodeWarnings(site, request))];
+  return { host, rank, outages, warnings };
 }
 
 /** A drain fetches the images that it needs while the node is still up, and data that no claim uses stops nothing. */

@@ -1,10 +1,10 @@
 // Says what a plan does to a service, and which data the service will see.
 
-import { at, textAt } from '../../../cluster/objects/fields.ts';
+import { at, textAt, textsAt } from '../../../cluster/objects/fields.ts';
 import { replicatedClassName } from '../../../cluster/objects/kinds/replicated-class.ts';
 import { hostsOf } from '../../../cluster/objects/network/ingress.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
-import { findIn } from './installed.ts';
+import { findIn, serviceOf } from './installed.ts';
 import { folderOf, overlaps } from './nested-claims.ts';
 import { sourceAnnotation } from './translate/context.ts';
 import type { Manifest } from './translate/context.ts';
@@ -15,6 +15,8 @@ import type { Unit } from './translate/workload.ts';
 import { canGrow, claimOf, claimsIn, isShort, isStillRunning, liveOf } from './situation.ts';
 import type { Situation } from './situation.ts';
 import { stoppedReplicasOf } from './stop.ts';
+import { hasPassword, stickyAnnotation } from '../../../cluster/objects/network/site.ts';
+import { takesConnections } from '../../../cluster/state/handovers.ts';
 
 export interface Step {
   readonly workload: string;
@@ -35,7 +37,9 @@ export function stepOf(
   const details = [
     ...dataMountsOf(workload).flatMap((mount) => mountLines(situation, mount)),
     ...domainLines(situation, name, network),
+    ...siteLines(situation, network),
     ...guestLines(workload, live),
+    ...sharedNodeLines(situation, workload, node),
     ...placeLines(situation, workload, live),
     ...(node === undefined ? [] : [`it is tied to the node ${node}, and won't fail over`]),
     ...(isOld ? inContainer.map(({ path }) => `${path}: only in its container, so a restart would empty it`) : []),
@@ -90,6 +94,35 @@ function placeLines({ plan, installed }: Situation, workload: Manifest, live: Ku
     ...(local.length > 0 ? [`it won't fail over, because only one node has the data of ${local.join(', ')}`] : []),
     ...joined.map((name) => `it must now run where the volume ${name} is, like a service that it shares data with`),
   ];
+}
+
+function sharedNodeLines(situation: Situation, workload: Manifest, node: string | undefined): string[] {
+  const { plan, installed, pods, restarting } = situation;
+  const replicas = Number(at(workload, 'spec.replicas') ?? at(liveOf(situation, workload), 'spec.replicas') ?? 1);
+  if (replicas < 2) return [];
+  const together = `all ${replicas} replicas run on one node`;
+  const claim = claimsNamedBy(workload).find((name) => {
+    const modes = textsAt(claimOf(installed, name) ?? claimOf(plan.claims, name), 'spec.accessModes');
+    return !modes.some((mode) => mode.endsWith('Many'));
+  });
+  if (claim !== undefined)
+    return [`${together}, because they share the volume ${claim}, so they fail and move together`];
+  if (node !== undefined) return [together];
+  const running = pods.filter((pod) => serviceOf(pod) === workload.metadata.name && takesConnections(pod));
+  const staysAsItIs = running.length === replicas && !restarting.has(workload.metadata.name);
+  const nodes = new Set(running.map(({ spec }) => spec.nodeName));
+  return staysAsItIs && nodes.size === 1 ? [`${together} at present, so they would fail together`] : [];
+}
+
+function siteLines({ installed }: Situation, network: readonly Manifest[]): string[] {
+  const ingress = network.find(({ kind }) => kind === 'Ingress');
+  if (ingress === undefined) return [];
+  const lines: string[] = [];
+  if (hasPassword(ingress)) lines.push('it asks visitors for a password');
+  else if (hasPassword(findIn(installed, ingress))) lines.push('it stops asking visitors for a password');
+  if (network.some(({ metadata }) => metadata.annotations?.[stickyAnnotation] === 'true'))
+    lines.push('its sessions are sticky, so requests are not held during a handover, and it fails over later');
+  return lines;
 }
 
 function domainLines({ installed }: Situation, name: string, network: readonly Manifest[]): string[] {

@@ -1,6 +1,7 @@
 // The objects that run Traefik as the cluster's Ingress controller: a pod on every node, behind a LoadBalancer
 // Service on ports 80 and 443.
 
+import { handoverLimits } from '../../../cluster/limits/handover.ts';
 import type { AcmeSettings } from '../../../cluster/objects/network/acme.ts';
 import { refusalFlag } from '../../../cluster/objects/network/domain.ts';
 import { ingressRevision, ingressRevisionAnnotation } from '../../../cluster/objects/network/ingress-revision.ts';
@@ -96,15 +97,18 @@ export function ingressManifest(options: ManifestOptions): readonly Manifest[] {
             serviceAccountName: name,
             priorityClassName: 'system-cluster-critical',
             containers: [container(options)],
-            ...(options.acme && {
-              volumes: [{ name: 'routes', configMap: { name: ingressNames.routes, optional: true } }],
-            }),
+            volumes: [{ name: 'routes', projected: { sources: routeSources(options) } }],
           },
         },
       },
     },
   ];
 }
+
+const routeSources = ({ acme }: ManifestOptions): object[] => [
+  { secret: { name: ingressNames.middlewares, optional: true } },
+  ...(acme ? [{ configMap: { name: ingressNames.routes, optional: true } }] : []),
+];
 
 /** By default Go's client takes 45 s to notice that the member it watches has died, and misses changes meanwhile. */
 export const quickPings = ['HTTP2_READ_IDLE_TIMEOUT_SECONDS', 'HTTP2_PING_TIMEOUT_SECONDS'].map((key) => ({
@@ -115,7 +119,10 @@ export const quickPings = ['HTTP2_READ_IDLE_TIMEOUT_SECONDS', 'HTTP2_PING_TIMEOU
 /** Such a release would refuse the flag for encoded characters, and not start. */
 const isBefore364 = (image: string): boolean => /:v?3\.([0-5]|6\.[0-3])(?!\d)/.test(image);
 
-/** The flags that Shoal sets. They include those of all earlier releases, so any other flag is the owner's. */
+/** The flag that releases up to 0.6.0 set in place of today's. */
+export const earlierDialTimeout = '--serverstransport.forwardingtimeouts.dialtimeout=5s';
+
+/** The flags that Shoal sets. With the one above they include those of all earlier releases, so any other is the owner's. */
 export function ownArgs({ image, isDefault, acme }: Omit<ManifestOptions, 'extraArgs'>): readonly string[] {
   return [
     '--global.checknewversion=false',
@@ -131,23 +138,25 @@ export function ownArgs({ image, isDefault, acme }: Omit<ManifestOptions, 'extra
     '--providers.kubernetesingress.nativelbbydefault=true',
     // Those rules choose a pod for each connection, so a kept one would stay with a pod that is dead or not ready.
     '--serverstransport.maxidleconnsperhost=-1',
-    '--serverstransport.forwardingtimeouts.dialtimeout=5s',
+    // Outlasts a handover. A dial to a lost pod ends sooner: once the node drops that pod, it redirects or refuses the dial.
+    `--serverstransport.forwardingtimeouts.dialtimeout=${handoverLimits.dialSeconds}s`,
     `--providers.kubernetesingress.ingressendpoint.publishedservice=${namespace}/${name}`,
     // Without this, Traefik also serves the Ingresses that have no class.
     ...(isDefault ? [] : [`--providers.kubernetesingress.ingressclass=${name}`]),
-    // The second flag exempts challenges from a redirect of the whole entry point.
-    ...(acme ? [`--providers.file.directory=${routesPath}`, '--entrypoints.web.allowacmebypass=true'] : []),
+    `--providers.file.directory=${routesPath}`,
+    // Exempts challenges from a redirect of the whole entry point.
+    ...(acme ? ['--entrypoints.web.allowacmebypass=true'] : []),
   ];
 }
 
 function container(options: ManifestOptions): object {
-  const { image, extraArgs, acme } = options;
+  const { image, extraArgs } = options;
   const httpGet = { path: '/ping', port: 'traefik' };
   return {
     name,
     image,
     args: [...ownArgs(options), ...extraArgs],
-    ...(acme && { volumeMounts: [{ name: 'routes', mountPath: routesPath, readOnly: true }] }),
+    volumeMounts: [{ name: 'routes', mountPath: routesPath, readOnly: true }],
     ports: Object.entries(ports).map(([entryPoint, containerPort]) => ({ name: entryPoint, containerPort })),
     env: quickPings,
     readinessProbe: { httpGet, initialDelaySeconds: 2, periodSeconds: 2, timeoutSeconds: 2 },

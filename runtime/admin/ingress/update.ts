@@ -7,7 +7,7 @@ import { awaitDnsProgram, installDns, installedDns, planDns } from './dns-instal
 import type { DnsPlan } from './dns-installation.ts';
 import { traefikImage, updatedImage } from './images.ts';
 import { install, installedAcme, mayBeDefault, obstacleOf } from './installation.ts';
-import { ingressDaemonSet, ownArgs } from './manifest.ts';
+import { earlierDialTimeout, ingressDaemonSet, ownArgs } from './manifest.ts';
 import type { ManifestOptions } from './manifest.ts';
 import type { Wait } from './wait.ts';
 
@@ -23,9 +23,10 @@ export async function installedIngress(client: Client): Promise<InstalledIngress
   const acme = await installedAcme(client);
   const isOutdated = isIngressOutdated(set);
   const own = ownArgs({ image: traefikImage, isDefault: await mayBeDefault(client), acme });
+  const replaced = isOutdated ? [earlierDialTimeout] : [];
   return {
     image: isOutdated ? updatedImage(container.image, traefikImage) : container.image,
-    extraArgs: (container.args ?? []).filter((arg) => !own.includes(arg)),
+    extraArgs: (container.args ?? []).filter((arg) => !own.includes(arg) && !replaced.includes(arg)),
     acme,
     isOutdated,
   };

@@ -9,7 +9,15 @@ import { changesOf } from '../../admin/deploy/changes.ts';
 import type { Changes } from '../../admin/deploy/changes.ts';
 import { isNews, merged, remember } from '../../admin/deploy/choices.ts';
 import { pathsInContainers } from '../../admin/deploy/container-data.ts';
-import { amended, begun, finished, lastDeployed, readHistory, writeHistory } from '../../admin/deploy/history.ts';
+import {
+  amended,
+  begun,
+  finished,
+  lastDeployed,
+  readHistory,
+  wayBackText,
+  writeHistory,
+} from '../../admin/deploy/history.ts';
 import type { History } from '../../admin/deploy/history.ts';
 import {
   findIn,
@@ -36,6 +44,9 @@ import { createProgress } from '../terminal/progress.ts';
 import type { DeployFlags } from './deploy.ts';
 import { askConsent, printPlan } from './plan.ts';
 import { failureText, warn } from './report.ts';
+import { judgeSites } from './sites.ts';
+import { sitesToCheck, visitBefore } from '../../admin/deploy/site-checks.ts';
+import { levelSupports } from '../../../cluster/features.ts';
 
 export interface Release extends Pick<Prepared, 'plan' | 'whole' | 'facts' | 'readImage' | 'choices'> {
   readonly project: Project;
@@ -83,6 +94,9 @@ export async function release(client: Client, next: Release, flags: DeployFlags)
   );
   const recorded = { ...plan, units: [...plan.units, ...others] },
     during = begun(before, recorded);
+  const changesPods = during.isUnfinished === true || changes.steps.some(({ action }) => action !== 'is unchanged');
+  const checksSites = !isForRun && levelSupports(facts.level, 'site-options');
+  const sites = checksSites ? await visitBefore(client, sitesToCheck({ ...facts, plan, inFile }, changesPods)) : [];
   if (during !== before) await writeHistory(client, namespace, project.name, during);
   const out = isForRun ? process.stderr : process.stdout,
     progress = createProgress(out);
@@ -100,7 +114,7 @@ export async function release(client: Client, next: Release, flags: DeployFlags)
   if (failure !== null) {
     if (out.isTTY) out.write('\n');
     throw new Error(
-      await failureText(flags, namespace, failure, during.isUnfinished === true && before.current !== undefined),
+      await failureText(flags, namespace, failure, wayBackText(during.isUnfinished === true ? during : {})),
     );
   }
   const deployed = plan.units.flatMap(({ name, workload }) => [name, ...guestsOf(workload)]);
@@ -110,6 +124,7 @@ export async function release(client: Client, next: Release, flags: DeployFlags)
   const history = finished(before, recorded, flags.rollback === true ? undefined : inFile);
   // The history is written last, so that an interrupted rollback goes to the same deployment when it is run again.
   await clearUp(client, next, [before, history], flags);
+  await judgeSites(client, sites, flags, wayBackText(during));
   await writeHistory(client, namespace, project.name, history);
 }
 

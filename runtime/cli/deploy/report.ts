@@ -28,7 +28,7 @@ export async function failureText(
   flags: ClientFlags,
   namespace: string,
   { service, verdict, skipped, stopped }: Failure,
-  canRollBack: boolean,
+  wayBack: string,
 ): Promise<string> {
   const client = openClient(flags),
     { pod } = verdict;
@@ -52,16 +52,13 @@ export async function failureText(
     ...(readyReplicas > 0 && replicas > updatedReplicas ? [`The previous version of ${service} keeps serving.`] : []),
     ...(skipped.length > 0 ? [`Not deployed: ${skipped.join(', ')}.`] : []),
     ...(stopped.length > 0 ? [`Stopped, and not started again: ${stopped.join(', ')}.`] : []),
-    `Fix it and deploy again${canRollBack ? ', or go back with `shoal deploy --rollback`' : ''}.`,
+    wayBack,
   ].join('\n');
 }
 
 /** The pod's last warning, such as the output of its health check, and its last lines. */
-async function detailsOf(
-  flags: ClientFlags,
-  { metadata: { namespace, name, uid }, status: state }: Pod,
-  hasExited: boolean,
-): Promise<string[]> {
+async function detailsOf(flags: ClientFlags, pod: Pod, hasExited: boolean): Promise<string[]> {
+  const { namespace, uid } = pod.metadata;
   const client = openClient(flags),
     base = `/api/v1/namespaces/${namespace}`;
   const { items } = await client.json<{ items: KubeObject[] }>(
@@ -74,18 +71,27 @@ async function detailsOf(
     .filter((event) => !noise.includes(textAt(event, 'reason')))
     .sort((a, b) => textAt(a, 'lastTimestamp').localeCompare(textAt(b, 'lastTimestamp')))
     .at(-1);
+  return [
+    ...(warning === undefined ? [] : [stripVTControlCharacters(textAt(warning, 'message')).trim()]),
+    ...(await lastLinesOf(flags, pod, laggardOf(pod)?.name ?? '')),
+  ];
+}
+
+export async function lastLinesOf(
+  flags: ClientFlags,
+  { metadata: { namespace, name } }: Pod,
+  container: string,
+): Promise<string[]> {
+  const client = openClient(flags);
   async function log(previous: boolean): Promise<string> {
     const { status, body } = await client.send(
       'GET',
-      `${base}/pods/${name}/log?container=${laggardOf({ status: state })?.name ?? ''}&tailLines=${logLines}&limitBytes=16384&previous=${previous}`,
+      `/api/v1/namespaces/${namespace}/pods/${name}/log?container=${container}&tailLines=${logLines}&limitBytes=16384&previous=${previous}`,
     );
     return status === 200 ? stripVTControlCharacters(body).trimEnd() : '';
   }
   const lines = (await log(false)) || (await log(true));
-  return [
-    ...(warning === undefined ? [] : [stripVTControlCharacters(textAt(warning, 'message')).trim()]),
-    ...(lines === '' ? [] : [`Last lines of ${name}:`, ...lines.split('\n').map((line) => `  | ${line}`)]),
-  ];
+  return lines === '' ? [] : [`Last lines of ${name}:`, ...lines.split('\n').map((line) => `  | ${line}`)];
 }
 
 export async function addressLines(client: Client, { units }: Plan): Promise<string[]> {

@@ -12,12 +12,15 @@ export interface SimVisits {
   open(deliver: (event: HostEvent<'visits'>) => void): VisitsPort;
   /** What a visit gets instead, by its host or by the proxy's address. */
   readonly broken: Map<string, VisitResult>;
+  /** The status of a GET, by host and path. */
+  readonly pages: Map<string, number>;
 }
 
 const latencyMs = 20;
 
 export function createSimVisits(scheduler: SimScheduler, state: () => State): SimVisits {
   const broken = new Map<string, VisitResult>();
+  const pages = new Map<string, number>();
 
   function served(host: string): VisitResult {
     const domains = domainsIn(state());
@@ -29,9 +32,13 @@ export function createSimVisits(scheduler: SimScheduler, state: () => State): Si
 
   return {
     broken,
+    pages,
     open: (deliver) => ({
       visit(op, { host, proxies }) {
-        const event = proxies.map(({ ip }) => broken.get(ip) ?? broken.get(host) ?? served(host));
+        const event = proxies.map(({ ip, request }) => {
+          const page = request?.method === 'GET' && { status: pages.get(host + request.path) ?? 200 };
+          return broken.get(ip) ?? broken.get(host) ?? { ...served(host), ...page };
+        });
         scheduler.at(scheduler.nowMs() + latencyMs, () => deliver({ type: 'host', port: 'visits', op, event }));
       },
     }),

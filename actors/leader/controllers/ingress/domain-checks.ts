@@ -20,6 +20,7 @@ import type { PeerServices } from '../../../core/services.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
 import { createAddressLookups, findingsIn } from './address-lookups.ts';
+import { createPageChecks } from './page-checks.ts';
 import { judgeVisit, planVisit } from './visit.ts';
 
 interface Check {
@@ -43,6 +44,7 @@ export function createDomainChecks(services: PeerServices): ControllerDefinition
   const queues = { changed: new Map<string, () => void>(), routine: new Map<string, () => void>() };
   let inFlight = 0;
   const lookups = createAddressLookups(services);
+  const pages = createPageChecks(services);
 
   function reconcile(state: State, key: string, context: ReconcileContext): Reconciliation {
     const { name: host } = splitKey(key as ObjectKey);
@@ -65,12 +67,16 @@ export function createDomainChecks(services: PeerServices): ControllerDefinition
     const { results } = check;
     const known = findingsIn(record);
     const dns = (results?.length ? lookups.recordsOf(state, domain, () => context.wake?.()) : undefined) ?? known;
-    if (results !== null && (record?.version !== version || !sameContent([record.results, known], [results, dns]))) {
-      const blank = { apiVersion: 'v1', kind: 'Domain', metadata: { name: host }, version, results, ...dns };
+    const pageError = pages.errorOf(state, domain, () => context.wake?.());
+    const isRecorded =
+      record?.version === version &&
+      sameContent([record.results, known, record.pageError ?? null], [results, dns, pageError]);
+    if (results !== null && !isRecorded) {
+      const blank = { apiVersion: 'v1', kind: 'Domain', metadata: { name: host }, version, results, pageError, ...dns };
       const op =
         record === null
           ? createOp(domainRecords, newborn(blank, { uid: context.newUid(), nowWallMs: context.nowWallMs }))
-          : updateOp(domainRecords, record, { ...record, version, results, ...dns });
+          : updateOp(domainRecords, record, { ...record, version, results, pageError, ...dns });
       return { steps: [{ ops: [op] }] };
     }
     if (check.dueMs === Infinity) return nothing;
@@ -130,6 +136,7 @@ export function createDomainChecks(services: PeerServices): ControllerDefinition
     const { name: host } = splitKey(key as ObjectKey);
     checks.delete(host);
     lookups.forget(host);
+    pages.forget(host);
   }
 
   const startsIdle = (state: State): boolean => allKeys(state).length === 0;

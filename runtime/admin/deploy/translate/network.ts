@@ -26,6 +26,9 @@ import { extensionOf } from './keys.ts';
 import { isOnLoopback } from './loopback.ts';
 import type { ComposeService } from './project.ts';
 import { at } from '../../../../cluster/objects/fields.ts';
+import { webPortName } from '../../../../cluster/objects/network/site.ts';
+import { siteKeys, siteOf } from './site.ts';
+import type { Site } from './site.ts';
 
 interface PortNumber {
   readonly port: number;
@@ -37,6 +40,7 @@ interface Published extends PortNumber {
 
 export interface Reach {
   readonly domains: readonly string[];
+  readonly site: Site;
   /** The container's port for its domains. Without any, it gets the requests for all other domains. */
   readonly webPort: number | undefined;
   readonly published: readonly Published[];
@@ -50,15 +54,13 @@ export interface Reach {
   readonly ports: readonly PortNumber[];
 }
 
-const webPortName = 'web';
-
 export function reachOf(context: ServiceContext): Reach {
   const { ports = [], expose = [], 'x-shoal': extension } = context.service;
   const {
     domain = [],
     port,
     client_address: clientAddress = true,
-  } = extensionOf(extension, ['domain', 'port', 'scratch', 'client_address', 'backup'], context);
+  } = extensionOf(extension, ['domain', 'port', 'scratch', 'client_address', 'backup', ...siteKeys], context);
   if (typeof clientAddress !== 'boolean') context.refuse('x-shoal.client_address', 'expected true or false');
   const domains = [...new Set([domain].flat().map((each) => String(each).toLowerCase()))];
   for (const name of domains.filter((each) => nameError(each, 'subdomain') !== null || !/\.[a-z][^.]*$/.test(each)))
@@ -84,7 +86,9 @@ export function reachOf(context: ServiceContext): Reach {
       containerPorts.push({ name: portName(each), containerPort, protocol });
       return { ...each, targetPort: portName(each) };
     });
-  return { domains, webPort, published, containerPorts, ports: distinct };
+  const isWebPublished = wanted.some(({ targetPort, protocol }) => targetPort === webPort && protocol === 'TCP');
+  const site = siteOf(context, domains, isWebPublished);
+  return { domains, site, webPort, published, containerPorts, ports: distinct };
 }
 
 const portOf = (text: string): PortNumber => ({
@@ -124,7 +128,7 @@ function publishedOf(context: ServiceContext, hasDomain: boolean): Published[] {
 }
 
 export function networkObjectsOf(context: ServiceContext, reach: Reach): Manifest[] {
-  const { domains, webPort, published } = reach;
+  const { domains, site, webPort, published } = reach;
   const service = (metadata: Manifest['metadata'], spec: object): Manifest => ({
     apiVersion: 'v1',
     kind: 'Service',
@@ -150,8 +154,11 @@ export function networkObjectsOf(context: ServiceContext, reach: Reach): Manifes
       "every request comes from the proxy's private address, an outsider's too; the client's is in X-Forwarded-For",
     );
     objects.push(
-      service(backend, { ports: [{ name: port, port: 80, targetPort: webPortName }] }),
-      ingressOf(context, domains, { name: backend.name, port: { name: port } }),
+      service(
+        { ...backend, annotations: site.serviceAnnotations },
+        { ports: [{ name: port, port: 80, targetPort: webPortName }] },
+      ),
+      ingressOf(context, site, { name: backend.name, port: { name: port } }),
     );
   }
   return [...objects, ...policyOf(context, reach)];
@@ -243,13 +250,13 @@ function namesOf(context: ServiceContext): string[] {
 }
 
 /** Each domain has a certificate of its own, so that one with a wrong DNS record doesn't hold up the others. */
-function ingressOf(context: ServiceContext, domains: readonly string[], service: object): Manifest {
+function ingressOf(context: ServiceContext, { hosts: domains, ingressAnnotations }: Site, service: object): Manifest {
   const paths = [{ path: '/', pathType: 'Prefix', backend: { service } }];
   const kind = { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress' };
   if (domains.length === 0) return { ...kind, metadata: metadataOf(context), spec: { rules: [{ http: { paths } }] } };
   return {
     ...kind,
-    metadata: { ...metadataOf(context), annotations: { [tlsAcmeAnnotation]: 'true' } },
+    metadata: { ...metadataOf(context), annotations: { [tlsAcmeAnnotation]: 'true', ...ingressAnnotations } },
     spec: {
       tls: domains.map((host) => ({ hosts: [host], secretName: `${host}-tls` })),
       rules: domains.map((host) => ({ host, http: { paths } })),

@@ -168,7 +168,7 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
             template,
           },
         },
-    secrets: [...objects, ...mounted.objects],
+    secrets: [...objects, ...mounted.objects, ...reach.site.secrets],
     network: networkObjectsOf(context, reach),
     after: Object.entries(service.depends_on ?? {})
       .filter(([name]) => name in project.services)

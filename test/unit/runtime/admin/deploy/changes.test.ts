@@ -315,4 +315,12 @@ test('naming a service brings its dependencies and its profile', async () => {
   );
 });
 
+test('the plan says when replicas share a node, and what sticky sessions cost', async () => {
+  const detailsOf = async (web) => (await deploy({ web: { ...web, scale: 3 } })).steps[0].details.join();
+  assert.match(await detailsOf(service('plain', named('data'))), 'all 3 replicas run on one node');
+  assert.is(await detailsOf(service('plain')), '');
+  const sticky = { domain: 'shop.example.com', port: 80, sticky: true };
+  assert.match(await detailsOf({ image: 'plain', 'x-shoal': sticky }), /not held .* fails over later/);
+});
+
 test.run();

@@ -1,0 +1,69 @@
+// Keeps requesting the page of a site that has failed a deployment, or that has a check path. These requests reach the
+// application, so they are rarer than the other visits, and each goes through only one node.
+
+import { domainLimits } from '../../../../cluster/limits/domains.ts';
+import type { DomainRecord } from '../../../../cluster/objects/network/domain.ts';
+import type { Domain } from '../../../../cluster/state/domains.ts';
+import { pageErrorOf, pageOf } from '../../../../cluster/state/pages.ts';
+import type { Page } from '../../../../cluster/state/pages.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import { visitPage } from '../../../core/page-visit.ts';
+import type { PeerServices } from '../../../core/services.ts';
+
+export interface PageChecks {
+  /** What the domain's record should say. Starts a request if one is due. */
+  errorOf(state: State, domain: Domain, answered: () => void): NonNullable<DomainRecord['pageError']> | null;
+  forget(host: string): void;
+}
+
+interface Check {
+  readonly watch: string;
+  /** Infinite while a request is under way. */
+  dueMs: number;
+  turn: number;
+  /** The last answer was a server error. It takes two in a row to make a problem. */
+  isSuspect: boolean;
+  error: number | null;
+}
+
+export function createPageChecks(services: PeerServices): PageChecks {
+  const checks = new Map<string, Check>();
+  let inFlight = 0;
+
+  function start(state: State, page: Page, check: Check, answered: () => void): void {
+    const hasStarted = visitPage(services.host, state, page, check.turn++, ({ status }) => {
+      inFlight -= 1;
+      // Silence may be the fault of the node, so it changes nothing.
+      if (status !== undefined) {
+        check.error = status >= 500 && check.isSuspect ? status : null;
+        check.isSuspect = status >= 500;
+      }
+      check.dueMs = services.nowMs() + (check.isSuspect ? domainLimits.checkMsMin : domainLimits.pageCheckMs);
+      answered();
+    });
+    if (!hasStarted) return;
+    inFlight += 1;
+    check.dueMs = Infinity;
+  }
+
+  return {
+    errorOf(state, domain, answered) {
+      const page = pageOf(state, domain);
+      if (page === null || page.watch === null) {
+        checks.delete(domain.host);
+        return null;
+      }
+      const { watch } = page;
+      let check = checks.get(domain.host);
+      if (check?.watch !== watch) {
+        const error = pageErrorOf(state, page);
+        check = { watch, dueMs: 0, turn: 0, isSuspect: page.hasFailed || error !== null, error };
+        checks.set(domain.host, check);
+      }
+      const isDue = page.hasBackend && check.dueMs <= services.nowMs();
+      if (isDue && inFlight < domainLimits.callsInFlightMax) start(state, page, check, answered);
+      return check.error === null ? null : { watch, status: check.error };
+    },
+    forget: (host) => void checks.delete(host),
+  };
+}

@@ -1,0 +1,52 @@
+// Visits a site's page for `shoal deploy`, whose computer may not reach the nodes' port 443. The caller names only one of
+// its namespace's domains, and learns only the status.
+
+import { domainLimits } from '../../../cluster/limits/domains.ts';
+import type { DomainRecord } from '../../../cluster/objects/network/domain.ts';
+import { pagesPath } from '../../../cluster/objects/network/site.ts';
+import type { PageAnswer } from '../../../cluster/objects/network/site.ts';
+import type { ApiResponse } from '../../../cluster/protocol/request.ts';
+import { failure } from '../../../cluster/protocol/status.ts';
+import { domainKey, domainsIn, versionOf } from '../../../cluster/state/domains.ts';
+import { pageOf } from '../../../cluster/state/pages.ts';
+import { get } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import { visitPage } from '../../core/page-visit.ts';
+import type { HostServices } from '../../core/services.ts';
+
+export function createPageRequests(
+  calls: HostServices | undefined,
+): (state: State, path: string, respond: (response: ApiResponse) => void) => void {
+  let inFlight = 0;
+  let turn = 0;
+  return (state, path, respond) => {
+    const { namespace = '', host = '' } = pageNamedBy(path) ?? {};
+    const domain = domainsIn(state).get(host);
+    const page = domain && pageOf(state, domain);
+    if (domain === undefined || page?.namespace !== namespace)
+      return respond(failure(404, 'NotFound', `Shoal's ingress serves no deployed site ${host} in ${namespace}`));
+    if (inFlight >= domainLimits.pagesInFlightMax)
+      return respond(failure(429, 'TooManyRequests', 'too many pages are being checked; try again'));
+    const isRouted = get<DomainRecord>(state, domainKey(host))?.version === versionOf(state, domain);
+    const hasStarted = visitPage(calls, state, page, turn++, ({ status = null, error }) => {
+      inFlight -= 1;
+      const answer: PageAnswer = {
+        path: page.path,
+        status,
+        ...(error && { error }),
+        isRouted,
+        hasBackend: page.hasBackend,
+      };
+      respond({ status: 200, headers: { 'content-type': 'application/json' }, body: `${JSON.stringify(answer)}\n` });
+    });
+    if (hasStarted) inFlight += 1;
+    else respond(failure(404, 'NotFound', 'no node has a ready Traefik'));
+  };
+}
+
+/** Null for another path. */
+export function pageNamedBy(path: string): { readonly namespace: string; readonly host: string } | null {
+  if (!path.startsWith(`${pagesPath}/`)) return null;
+  const [namespace, host, ...rest] = path.slice(pagesPath.length + 1).split('/');
+  return namespace && host && rest.length === 0 ? { namespace, host } : null;
+}

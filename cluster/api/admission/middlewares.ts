@@ -1,0 +1,68 @@
+// Attaches Traefik's middlewares to an Ingress that asks for a password or a redirect from `www`, and to no other.
+// Traefik serves no route whose middleware it lacks, so a site is closed until its password is in force.
+
+import { objectKey } from '../../ids.ts';
+import { workloads } from '../../objects/kinds/workloads.ts';
+import { readsMiddlewares } from '../../objects/network/ingress-revision.ts';
+import { ingresses, ingressNames, traefikOption } from '../../objects/network/ingress.ts';
+import { hasPassword, middlewareName, middlewarePrefix, wwwTargetsOf } from '../../objects/network/site.ts';
+import type { KubeObject } from '../../objects/types.ts';
+import type { Problem } from '../../protocol/status.ts';
+import { servedAmong } from '../../state/ingress.ts';
+import { get } from '../../state/query.ts';
+import { denied } from '../policy/attributes.ts';
+import type { Admission } from '../policy/attributes.ts';
+
+const annotation = 'traefik.ingress.kubernetes.io/router.middlewares';
+const proxyKey = objectKey(workloads.daemonSets, ingressNames.namespace, ingressNames.proxy);
+
+/** Replaces Shoal's entries, which in a copy name the original's middlewares, and keeps the user's. */
+export function attachMiddlewares(write: Admission, object: KubeObject): KubeObject {
+  if (!writesIngress(write)) return object;
+  const own = middlewaresOf(object);
+  if (own.length === 0 && middlewaresOf(write.old).length === 0) return object;
+  const { [annotation]: listed = '', ...others } = object.metadata.annotations ?? {};
+  const names = [...own, ...namesIn(listed).filter((name) => !isShoals(name))];
+  const annotations = names.length === 0 ? others : { ...others, [annotation]: names.join() };
+  return { ...object, metadata: { ...object.metadata, annotations } };
+}
+
+export function checkMiddlewares(write: Admission): Problem | null {
+  const { object, writing } = write;
+  if (object === null || !writesIngress(write) || object.metadata.deletionTimestamp !== undefined) return null;
+  const own = middlewaresOf(object);
+  const lists = traefikOption(object, 'router.middlewares');
+  const foreign = lists.flatMap(namesIn).find((name) => isShoals(name) && !own.includes(name));
+  if (foreign !== undefined) return denied(write, `the middleware ${foreign} belongs to another Ingress; remove it`);
+  if (own.length === 0) return null;
+  if (lists.length > 1) return denied(write, `list its middlewares only in the annotation ${annotation}`);
+  const proxy = servedAmong(writing.state, [object]).length > 0 ? get(writing.state, proxyKey) : null;
+  if (proxy === null && hasPassword(object)) {
+    return denied(
+      write,
+      "its password can't be enforced, because Shoal's ingress would not serve it; run `shoal ingress enable`",
+    );
+  }
+  if (proxy === null || readsMiddlewares(proxy)) return null;
+  return denied(write, "passwords and redirects need this release's ingress; run `shoal ingress update`");
+}
+
+const writesIngress = ({ writing: { route } }: Admission): boolean =>
+  route.resourceName === ingresses && route.subresource === '';
+
+/** The redirect comes first, so that a visitor is asked for the password only once. */
+function middlewaresOf(ingress: KubeObject | null): string[] {
+  if (ingress === null) return [];
+  return [
+    ...(wwwTargetsOf(ingress).length > 0 ? [middlewareName(ingress, 'www')] : []),
+    ...(hasPassword(ingress) ? [middlewareName(ingress, 'password')] : []),
+  ].map((name) => `${name}@file`);
+}
+
+const namesIn = (list: string): string[] =>
+  list
+    .split(',')
+    .map((name) => name.trim())
+    .filter(Boolean);
+
+const isShoals = (name: string): boolean => name.includes(middlewarePrefix);

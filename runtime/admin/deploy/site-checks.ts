@@ -1,0 +1,177 @@
+// Judges a deployment as a visitor would: by what each of the project's sites answers before and after it.
+
+import { sameContent } from '../../../cluster/canonical.ts';
+import { messageOf } from '../../../cluster/error-message.ts';
+import { at } from '../../../cluster/objects/fields.ts';
+import {
+  checkOff,
+  hasPassword,
+  pageHostsOf,
+  pagesPath,
+  passwordAnnotation,
+  siteCheckAnnotation,
+  siteFailedAnnotation,
+} from '../../../cluster/objects/network/site.ts';
+import type { PageAnswer } from '../../../cluster/objects/network/site.ts';
+import type { KubeObject } from '../../../cluster/objects/types.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
+import { ApiError, nullIfMissing } from '../../../sdk/client.ts';
+import type { Client } from '../../../sdk/client.ts';
+import type { Clock } from '../chores/site.ts';
+import { findIn, isOurs, serviceOf, workloadsIn } from './installed.ts';
+import type { Situation } from './situation.ts';
+import { runsIn } from './translate/workload.ts';
+
+export interface Site {
+  readonly host: string;
+  /** As the deployment leaves it. */
+  readonly ingress: KubeObject;
+  /** The one that serves the host before the deployment. */
+  readonly oldIngress: KubeObject | undefined;
+  readonly answeredBefore?: boolean;
+}
+
+export interface SiteVerdict {
+  readonly site: Site;
+  /** `broken` has become a server error, and `failing` is one that isn't known to be new. `open` lacks its password. */
+  readonly state: 'answers' | 'maintenance' | 'broken' | 'failing' | 'open' | 'silent' | 'unserved';
+  readonly text: string;
+}
+
+/** An application may need a moment after its port has opened, and Traefik a few seconds to load a change. */
+const patienceMs = 30_000;
+/** For what can only end in a warning. */
+const briefPatienceMs = 5_000;
+const pollMs = 1_000;
+/** Lets the nodes stop sending requests to the old pods, whose answer would say nothing. */
+const settleMs = 500;
+const quietTries = 7;
+const visitsAtOnce = 8;
+const triesBefore = 3;
+
+const annotationOf = (ingress: KubeObject | undefined, key: string): string | undefined =>
+  ingress?.metadata.annotations?.[key];
+const isChecked = (ingress: KubeObject): boolean => annotationOf(ingress, siteCheckAnnotation) !== checkOff;
+const hasFailed = ({ oldIngress }: Site): boolean => annotationOf(oldIngress, siteFailedAnnotation) !== undefined;
+
+/** Includes the sites of services that the plan leaves alone, since a migration or a database can break those too. */
+export function sitesToCheck(
+  { plan, installed, inFile }: Pick<Situation, 'plan' | 'installed' | 'inFile'>,
+  changesPods: boolean,
+): Site[] {
+  const old = installed.filter((object) => object.kind === 'Ingress' && isOurs(object));
+  const runs = (workload: object): boolean =>
+    at(workload, 'kind') === 'Deployment' && at(workload, 'spec.replicas') !== 0;
+  const planned = plan.units
+    .filter(({ workload }) => runs(workload))
+    .flatMap(({ network }) => network.filter(({ kind }) => kind === 'Ingress')) as unknown as KubeObject[];
+  const untouched = old.filter((ingress) => {
+    const service = serviceOf(ingress) ?? '';
+    if (!inFile.includes(service) || plan.units.some((unit) => runsIn(unit, service))) return false;
+    return workloadsIn(installed).some((workload) => serviceOf(workload) === service && runs(workload));
+  });
+  const optionsOf = (ingress: KubeObject | undefined): unknown =>
+    [siteCheckAnnotation, passwordAnnotation].map((key) => annotationOf(ingress, key) ?? '');
+  const isChanged = ({ ingress, oldIngress }: Site): boolean =>
+    oldIngress === undefined ||
+    oldIngress !== findIn(old, ingress) ||
+    !sameContent(optionsOf(ingress), optionsOf(oldIngress));
+  return [...planned, ...untouched]
+    .filter((ingress) => isChecked(ingress) || hasPassword(ingress))
+    .flatMap((ingress) =>
+      pageHostsOf(ingress).map((host) => ({
+        host,
+        ingress,
+        oldIngress: old.find((each) => pageHostsOf(each).includes(host)),
+      })),
+    )
+    .filter((site) => changesPods || isChanged(site) || hasFailed(site) || hasPassword(site.ingress));
+}
+
+/** Finds out which sites answer. Each try goes through another node. */
+export function visitBefore(client: Client, sites: readonly Site[]): Promise<Site[]> {
+  return inBatches(sites, async (site) => {
+    if (site.oldIngress === undefined || hasPassword(site.ingress)) return site;
+    for (let tries = 0; tries < triesBefore; tries++) {
+      const answer = await visit(client, site);
+      if (answer?.hasBackend !== true) break;
+      if (answer.status !== null && answer.status < 500) return { ...site, answeredBefore: true };
+    }
+    return site;
+  });
+}
+
+/** Also tells the cluster which sites to keep checking. */
+export async function visitAfter(
+  client: Client,
+  sites: readonly Site[],
+  clock: Clock,
+  step: (text: string) => void,
+): Promise<SiteVerdict[]> {
+  const verdicts = await inBatches(sites, (site) => awaitVerdict(client, site, clock, step));
+  for (const [ingress, own] of Map.groupBy(verdicts, ({ site }) => site.ingress)) {
+    const mark = (value: string | null): Promise<unknown> =>
+      client.patch(ingress, { metadata: { annotations: { [siteFailedAnnotation]: value } } }).catch(nullIfMissing);
+    if (own.some(({ state }) => state === 'broken' || state === 'failing')) await mark(rfc3339(clock.wallMs()));
+    else if (own.some(({ site }) => hasFailed(site)) && own.every(({ state }) => state === 'answers')) await mark(null);
+  }
+  return verdicts;
+}
+
+async function awaitVerdict(
+  client: Client,
+  site: Site,
+  clock: Clock,
+  step: (text: string) => void,
+): Promise<SiteVerdict> {
+  if (site.answeredBefore === true) await clock.sleep(settleMs);
+  const startMs = clock.nowMs();
+  for (let tries = 1; ; tries++) {
+    const answer = await visit(client, site);
+    const verdict = judge(site, answer);
+    if (clock.nowMs() - startMs >= patienceFor(verdict, answer)) return verdict;
+    if (tries === quietTries) step(`Waiting, because ${verdict.text}.`);
+    await clock.sleep(pollMs);
+  }
+}
+
+function patienceFor({ site, state }: SiteVerdict, answer: PageAnswer | null): number {
+  if (state === 'broken' || state === 'open') return patienceMs;
+  if (state === 'silent' && site.answeredBefore === true) return patienceMs;
+  if (answer?.status === 404 && !answer.isRouted) return patienceMs;
+  return state === 'answers' || state === 'unserved' ? 0 : briefPatienceMs;
+}
+
+function judge(site: Site, answer: PageAnswer | null): SiteVerdict {
+  const url = `https://${site.host}${answer?.path ?? '/'}`;
+  const status = answer?.status ?? null;
+  const found =
+    status === null
+      ? `${url} gives no answer (${answer?.error ?? 'nothing serves it'})`
+      : `${url} answers with status ${status}`;
+  if (hasPassword(site.ingress) && status !== 401)
+    return { site, state: 'open', text: `${found}, where it should ask for the password` };
+  if (answer === null) return { site, state: 'unserved', text: found };
+  if (status === null) return { site, state: 'silent', text: `${found}, so its page was not checked` };
+  if (status < 500) return { site, state: 'answers', text: found };
+  if (status === 503 && answer.hasBackend) return { site, state: 'maintenance', text: `${found}, as in maintenance` };
+  if (site.answeredBefore !== true) return { site, state: 'failing', text: found };
+  return { site, state: 'broken', text: `${found}, but worked before this deployment` };
+}
+
+/** Null if Shoal's ingress doesn't serve the site. */
+async function visit(client: Client, { host, ingress }: Site): Promise<PageAnswer | null> {
+  try {
+    return await client.request<PageAnswer>('GET', `${pagesPath}/${ingress.metadata.namespace}/${host}`);
+  } catch (error) {
+    if (error instanceof ApiError && error.code === 404) return null;
+    return { path: '/', status: null, error: messageOf(error), isRouted: true, hasBackend: true };
+  }
+}
+
+async function inBatches<T>(sites: readonly Site[], work: (site: Site) => Promise<T>): Promise<T[]> {
+  const results: T[] = [];
+  for (let from = 0; from < sites.length; from += visitsAtOnce)
+    results.push(...(await Promise.all(sites.slice(from, from + visitsAtOnce).map(work))));
+  return results;
+}

@@ -1,0 +1,114 @@
+// The keys of `x-shoal` that go with a domain: `check`, `www`, `sticky` and `password`.
+
+import { domainLimits } from '../../../../cluster/limits/domains.ts';
+import { fieldsOf } from '../../../../cluster/objects/fields.ts';
+import {
+  checkOff,
+  isCheckPath,
+  isUserName,
+  passwordAnnotation,
+  passwordSecretType,
+  redirectWwwAnnotation,
+  siteCheckAnnotation,
+  stickyAnnotation,
+} from '../../../../cluster/objects/network/site.ts';
+import { lackOf, mayUse } from './context.ts';
+import type { Manifest, ServiceContext } from './context.ts';
+import { secretOf } from './files.ts';
+
+export const siteKeys = ['check', 'www', 'sticky', 'password'];
+
+export interface Site {
+  /** The domains, and those that redirect to them. */
+  readonly hosts: readonly string[];
+  readonly ingressAnnotations?: Readonly<Record<string, string>>;
+  readonly serviceAnnotations?: Readonly<Record<string, string>> | undefined;
+  readonly secrets: readonly Manifest[];
+}
+
+const stickyCookie = {
+  [stickyAnnotation]: 'true',
+  [`${stickyAnnotation}.httponly`]: 'true',
+  [`${stickyAnnotation}.samesite`]: 'lax',
+};
+
+/** `isPublished`: the port behind the domains is also published on the nodes. */
+export function siteOf(context: ServiceContext, domains: readonly string[], isPublished: boolean): Site {
+  if (domains.length === 0) {
+    for (const key of siteKeys.filter((each) => valueOf(context, each, false) !== false))
+      context.refuse(`x-shoal.${key}`, 'it applies to a domain; add x-shoal.domain');
+    return { hosts: [], secrets: [] };
+  }
+  const check = checkOf(context);
+  const wwwHosts = wwwHostsOf(context, domains);
+  const secret = passwordSecretOf(context, isPublished);
+  return {
+    hosts: [...new Set([...domains, ...wwwHosts])],
+    ingressAnnotations: {
+      ...(check !== undefined && { [siteCheckAnnotation]: check }),
+      ...(wwwHosts.length > 0 && { [redirectWwwAnnotation]: 'true' }),
+      ...(secret !== undefined && { [passwordAnnotation]: secret.metadata.name }),
+    },
+    serviceAnnotations: isOn(context, 'sticky') ? stickyCookie : undefined,
+    secrets: secret === undefined ? [] : [secret],
+  };
+}
+
+/** A value that comes from a variable is always a string. */
+function valueOf({ service }: ServiceContext, key: string, fallback: boolean): unknown {
+  const { [key]: value = fallback } = fieldsOf(service['x-shoal']);
+  return value === 'true' || value === 'false' ? value === 'true' : value;
+}
+
+function isOn(context: ServiceContext, key: string): boolean {
+  const value = valueOf(context, key, false);
+  if (typeof value !== 'boolean') context.refuse(`x-shoal.${key}`, 'expected true or false');
+  return value === true;
+}
+
+function isSupported(context: ServiceContext, key: string): boolean {
+  if (mayUse(context.surroundings, 'site-options')) return true;
+  context.warn(`x-shoal.${key}`, `ignored: ${lackOf('site-options')}`);
+  return false;
+}
+
+function checkOf(context: ServiceContext): string | undefined {
+  const value = valueOf(context, 'check', true);
+  if (value === true) return undefined;
+  if (value === false) return mayUse(context.surroundings, 'site-options') ? checkOff : undefined;
+  if (typeof value === 'string' && isCheckPath(value)) return isSupported(context, 'check') ? value : undefined;
+  context.refuse('x-shoal.check', 'expected false, or a path such as /health, in ASCII and without spaces');
+  return undefined;
+}
+
+function wwwHostsOf(context: ServiceContext, domains: readonly string[]): string[] {
+  if (!isOn(context, 'www') || !isSupported(context, 'www')) return [];
+  const bare = domains.filter((domain) => !domain.startsWith('www.'));
+  if (bare.length === 0)
+    context.refuse('x-shoal.www', 'it redirects www.DOMAIN to DOMAIN; name the domain without www');
+  return bare.map((domain) => `www.${domain}`);
+}
+
+/** An empty value is refused, so that a variable which someone forgot to set doesn't open the site. */
+function passwordSecretOf(context: ServiceContext, isPublished: boolean): Manifest | undefined {
+  const value = valueOf(context, 'password', false);
+  if (value === false) return undefined;
+  const [username = '', password = ''] = typeof value === 'string' ? value.split(/:(.*)/s) : [];
+  const { passwordCharsMax } = domainLimits;
+  if (!isUserName(username) || !/^\P{Cc}+$/u.test(password) || password.length > passwordCharsMax) {
+    context.refuse(
+      'x-shoal.password',
+      `expected false or NAME:PASSWORD, with a name of letters, digits and ._@+- and a password of 1 to ${passwordCharsMax} characters on one line`,
+    );
+    return undefined;
+  }
+  const gap = whyNotEnforced(context, isPublished);
+  if (gap !== null) context.refuse('x-shoal.password', `it can't be enforced: ${gap}`);
+  return secretOf(context, 'password', { type: passwordSecretType, stringData: { username, password } });
+}
+
+function whyNotEnforced({ service, surroundings }: ServiceContext, isPublished: boolean): string | null {
+  if (!mayUse(surroundings, 'site-options')) return lackOf('site-options');
+  if (service.network_mode === 'host') return "on the host's network, visitors can reach the service directly";
+  return isPublished ? '`ports` publishes the same port without it; list that port under `expose` instead' : null;
+}

@@ -1,0 +1,45 @@
+// Reports what a deployment has done to the project's sites.
+
+import type { Pod } from '../../../cluster/objects/types.ts';
+import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
+import type { Client } from '../../../sdk/client.ts';
+import { systemClock } from '../../admin/chores/site.ts';
+import { podKind, serviceOf } from '../../admin/deploy/installed.ts';
+import { visitAfter } from '../../admin/deploy/site-checks.ts';
+import type { Site } from '../../admin/deploy/site-checks.ts';
+import type { ClientFlags } from '../../client/requests.ts';
+import { lastLinesOf, warn } from './report.ts';
+
+/** Any of a service's replicas may have answered the check. */
+const podsShownMax = 3;
+
+/** Rejects if a site is broken, or doesn't ask for its password. `wayBack` ends that message. */
+export async function judgeSites(
+  client: Client,
+  sites: readonly Site[],
+  flags: ClientFlags,
+  wayBack: string,
+): Promise<void> {
+  const verdicts = await visitAfter(client, sites, systemClock, console.error);
+  for (const { state, text } of verdicts) if (['maintenance', 'failing', 'silent'].includes(state)) warn(text);
+  const failures = verdicts.filter(({ state }) => state === 'broken' || state === 'open');
+  if (failures.length === 0) return;
+  const lines: string[] = [];
+  for (const [ingress, own] of Map.groupBy(failures, ({ site }) => site.ingress)) {
+    lines.push(...own.map(({ text }) => `${serviceOf(ingress)} failed: ${text}.`));
+    if (own.some(({ state }) => state === 'open')) lines.push('See `shoal ingress domains`.');
+    else
+      lines.push(
+        ...(await logsOf(client, flags, ingress).catch(({ message }: Error) => [`Can't read its log: ${message}`])),
+      );
+  }
+  throw new Error([...lines, wayBack].join('\n'));
+}
+
+async function logsOf(client: Client, flags: ClientFlags, ingress: Site['ingress']): Promise<string[]> {
+  const { items } = await client.list<Pod>(podKind, { namespace: ingress.metadata.namespace });
+  const service = serviceOf(ingress) ?? '';
+  const pods = items.filter((pod) => serviceOf(pod) === service && isActive(pod)).slice(0, podsShownMax);
+  const logs = await Promise.all(pods.map((pod) => lastLinesOf(flags, pod, service)));
+  return logs.flat();
+}

@@ -1,0 +1,66 @@
+// When nodes hold new connections to a deployed service.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { accepted, isReady } from '../world.ts';
+import { deployedSite, webPath } from './deployed-site.ts';
+
+function stage() {
+  const { scene, call } = deployedSite();
+  const routes = () =>
+    scene.world.machines
+      .filter(({ life }) => life !== null)
+      .flatMap(({ traffic }) => traffic.routes().filter(({ name }) => name.startsWith('default/web')));
+  /** What a new connection met, on any node, during that time. */
+  function during(ms) {
+    const seen = new Set();
+    for (let left = ms; left > 0; left -= 50) {
+      scene.pass(50);
+      for (const { handover, backends } of routes()) {
+        if (handover !== undefined) seen.add('held');
+        else seen.add(backends.length > 0 ? 'served' : 'refused');
+      }
+    }
+    return [...seen].sort();
+  }
+  const pod = () => scene.pods().find((each) => each.metadata.namespace === 'default' && isReady(each));
+  const change = (spec) => accepted(call('PATCH', webPath, { spec }), 200);
+  return { scene, call, during, pod, change };
+}
+
+test('connections are held from before the old pod stops until its successor is ready', () => {
+  const { scene, call, during, pod, change } = stage();
+  const update = () => change({ template: { metadata: { annotations: { version: '2' } } } });
+  const evict = (path, name) =>
+    accepted(call('POST', `${path}/eviction`, { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name } }), 201);
+  update();
+  const { name } = scene.pods().find(({ metadata }) => metadata.namespace === 'default').metadata;
+  const pathOf = (each) => `/api/v1/namespaces/default/pods/${each}`;
+  scene.pass(500);
+  assert.equal(during(1_000), ['held']);
+  assert.ok(call('GET', pathOf(name)).object.status.containerStatuses[0].state.running);
+  assert.equal([during(12_000), during(100)], [['held', 'served'], ['served']]);
+  evict(pathOf(pod().metadata.name), pod().metadata.name);
+  assert.equal([during(12_000), during(100)], [['held', 'served'], ['served']]);
+});
+
+test('a hold ends after 30 s without a successor', () => {
+  const { scene, during, change } = stage();
+  change({ template: { spec: { nodeSelector: { no: 'where' } } } });
+  scene.pass(1_000);
+  assert.equal(during(28_000), ['held']);
+  scene.pass(3_000);
+  assert.equal(during(2_000), ['refused']);
+});
+
+test('neither a lost node nor a stop holds connections', () => {
+  const { scene, during, pod, change } = stage();
+  const { number, name } = scene.world.machines.find((each) => each.name === pod().spec.nodeName);
+  scene.strike({ kind: 'power', peers: [number], forMs: 120_000 });
+  assert.not(during(40_000).includes('held'));
+  assert.is.not(pod().spec.nodeName, name);
+  change({ replicas: 0 });
+  assert.not(during(3_000).includes('held'));
+});
+
+test.run();
