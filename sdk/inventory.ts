@@ -2,6 +2,8 @@
 
 import type { ConfigMap, KubeObject } from '../cluster/objects/types.ts';
 import type { Dependency, Survival } from '../cluster/protocol/dependencies.ts';
+import { memoryPath } from '../cluster/protocol/memory.ts';
+import type { MemoryEstimates } from '../cluster/protocol/memory.ts';
 import type { VolumeHealth } from '../cluster/state/replicated-volumes.ts';
 import { timingsConfigMap } from '../cluster/state/timings.ts';
 import { ApiError } from './client.ts';
@@ -22,6 +24,8 @@ export interface Inventory {
   readonly volumes?: readonly VolumeHealth[];
   /** The images that a failover would not find in the cluster. */
   readonly missingImages?: readonly Dependency[];
+  /** What workloads and nodes really use, if the server is Shoal. */
+  readonly memory?: MemoryEstimates;
   /** Kinds that this user may not list. */
   readonly unread?: readonly string[];
 }
@@ -68,7 +72,9 @@ export async function readInventory(client: Client): Promise<Inventory> {
     members === null
       ? null
       : await client.request<{ volumes: VolumeHealth[] }>('GET', '/shoal/v1/volumes').catch(nullIfDenied);
+  const memory = members === null ? null : await client.request<MemoryEstimates>('GET', memoryPath).catch(nullIfDenied);
   return {
+    ...(memory !== null && { memory }),
     objects: lists.flat(),
     members,
     timings: timings?.data ?? {},

@@ -24,6 +24,7 @@ import { createProjectController } from './controllers/projects/controller.ts';
 import { jobController } from './controllers/job/controller.ts';
 import { strandedController } from './controllers/job/stranded.ts';
 import { ttlController } from './controllers/job/ttl.ts';
+import { createMemoryController } from './controllers/memory/controller.ts';
 import { namespaceController } from './controllers/namespace.ts';
 import { portConflictsController } from './controllers/network/port-conflicts.ts';
 import { dnsServiceController } from './controllers/network/dns-service.ts';
@@ -182,6 +183,7 @@ export const controllers: readonly ControllerEntry[] = [
     author: { ...account('horizontal-pod-autoscaler'), through: 'scale' },
     group: 'workloads',
   },
+  { name: 'memory-estimates', define: createMemoryController, author: unchecked, group: 'cluster' },
   { name: 'floating-ips', define: createFloatingIpController, author: unchecked, group: 'cluster' },
   { name: 'load-balancer', define: createLoadBalancerController, author: unchecked, group: 'cluster' },
   { name: 'attach-detach', define: createAttachmentController, author: unchecked, group: 'cluster' },

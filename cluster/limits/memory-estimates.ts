@@ -17,10 +17,12 @@ export const estimateLimits = {
   peakKeptMs: 24 * 3_600_000,
   /** Until it has been ready for this long, a pod may not have reached its peak, and counts as its workload does. */
   settlingMs: 120_000,
+  /** A pod's peak is still learned for this long after it has ended. */
+  endedKeptMs: 300_000,
   /** A node's room falls when this many readings in a row are lower, so that one command of its owner isn't counted. */
   roomReadings: 4,
   /** It rises after this long without such readings. */
-  roomKeptMs: 1_800_000,
+  roomKeptMs: 900_000,
   /** Smaller changes of a node's room are noise: this share of it, and at least this much. */
   roomNoiseShare: 0.03,
   roomNoiseBytesMin: 16 * mebibyte,
@@ -28,6 +30,7 @@ export const estimateLimits = {
   waitMsMax: 600_000,
   /** Added to a peak for scores and suggested reservations, but never for a wait or a promise. */
   marginShare: 0.15,
-  /** How often a record is checked for a workload that no longer exists. */
+  /** How often a workload's record is checked for its age while one of its pods waits, and otherwise. */
+  waitReviewMs: 30_000,
   reviewMs: 3_600_000,
 } as const;

@@ -34,6 +34,15 @@ export interface Dependency {
   readonly isChosen: boolean;
   /** The claim belongs to one replica of an application, which has enough others to serve without this node. */
   readonly hasReplicas?: true;
+  /** For a pod that fits nowhere by measured memory: what the best of the other nodes would lack. */
+  readonly missingBytes?: number;
+}
+
+/** What the other nodes together would have left after the worst failure of one node. */
+export interface RoomLeft {
+  readonly node: string;
+  /** Negative if memory would be missing. */
+  readonly memoryBytes: number;
 }
 
 /** Whether the applications and their data outlast the failure of any one node. */
@@ -42,6 +51,8 @@ export interface Survival {
   readonly verdict: 'yes' | 'no' | 'unknown';
   /** The first exceptions, with those that the owner chose last. Votes and grants are not among them. */
   readonly exceptions: readonly Dependency[];
+  /** Set if the cluster has estimates, and is small enough to check. */
+  readonly room?: RoomLeft;
   /** How many more there are. */
   readonly omitted: number;
   /** Each completes "Not checked: …". */

@@ -10,7 +10,7 @@ import {
   withMargin,
   workloadMemoryKey,
 } from '../objects/records/memory-estimates.ts';
-import type { WorkloadMemory } from '../objects/records/memory-estimates.ts';
+import type { WorkloadEstimate } from '../objects/records/memory-estimates.ts';
 import type { ConfigMap, Pod } from '../objects/types.ts';
 import type { UsageFound } from '../usage.ts';
 import { supports } from './level.ts';
@@ -34,13 +34,11 @@ export function workloadMemory(
   pods: readonly Pod[],
   usage?: UsageFound,
 ): MemorySummary {
-  const measured = pods.map(({ spec, metadata }) =>
-    usage?.get(spec.nodeName ?? '')?.pods.find(({ uid }) => uid === metadata.uid),
+  const measured = pods.flatMap(
+    ({ spec, metadata }) => usage?.get(spec.nodeName ?? '')?.memory?.pods.find(({ uid }) => uid === metadata.uid) ?? [],
   );
-  const useBytes = largest(
-    measured.map((each) => each?.containers.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0)),
-  );
-  const peakBytes = largest([storedPeak(state, estimateName(workload))]);
+  const useBytes = largest(measured.map(({ bytes }) => bytes));
+  const peakBytes = largest([storedPeak(state, estimateName(workload)), ...measured.map((each) => each.peakBytes)]);
   const limitBytes = largest(pods.map(memoryLimitOf)) ?? Infinity;
   const roundedBytes = Math.ceil(withMargin(peakBytes ?? 0) / suggestionStepBytes) * suggestionStepBytes;
   return {
@@ -51,11 +49,11 @@ export function workloadMemory(
   };
 }
 
-const largest = (amounts: readonly (number | undefined)[]): number | null =>
-  amounts.reduce<number>((most, each) => Math.max(most, each ?? 0), 0) || null;
+const largest = (amounts: readonly number[]): number | null =>
+  amounts.reduce((most, each) => Math.max(most, each), 0) || null;
 
 const storedPeak = (state: State, name: string): number =>
-  get<WorkloadMemory>(state, workloadMemoryKey(name))?.peak.bytes ?? 0;
+  get<WorkloadEstimate>(state, workloadMemoryKey(name))?.peak.bytes ?? 0;
 
 /** The peak of the pod's workload, or 0 if it is unknown. */
 export const learnedPeakOf = (state: State, pod: Pod): number => storedPeak(state, estimateNameOf(pod) ?? '');

@@ -12,6 +12,7 @@ import type { DownFlags } from './compose/lifecycle.ts';
 import type { LogsFlags } from './compose/logs.ts';
 import type { PsFlags } from './compose/ps.ts';
 import type { RunFlags } from './compose/run.ts';
+import type { StatsFlags } from './compose/stats.ts';
 import { addDeploy } from './deploy.ts';
 
 const examples = `
@@ -74,6 +75,13 @@ export function addCompose(program: Command, clientFlags: (command: Command) => 
     .option('--filter <status=state>', 'the same as --status', stateFilter)
     .option('--format <format>', "table, json, a Go template, or 'table TEMPLATE'", psFormat, 'table')
     .action(async (names: string[], flags: PsFlags) => (await import('./compose/ps.ts')).ps(names, flags));
+
+  ofServices('stats', "show each service's use of CPU and memory, its peak, and a suggested reservation")
+    .option('-a, --all', 'also show services that have stopped')
+    .option('--format <format>', "table, json, a Go template, or 'table TEMPLATE'", psFormat, 'table')
+    .addOption(new Option('--no-stream').hideHelp())
+    .addOption(new Option('--no-trunc').hideHelp())
+    .action(async (names: string[], flags: StatsFlags) => (await import('./compose/stats.ts')).stats(names, flags));
 
   ofServices('logs', 'print the output of services, across restarts, updates and failovers')
     .option('-f, --follow', 'go on printing, also after restarts and updates')

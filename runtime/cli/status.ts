@@ -13,7 +13,7 @@ import { domainColumns, domainRows } from './ingress/domains.ts';
 import { outdatedContexts } from './saved-contexts.ts';
 import { describeUpgrade } from './upgrade.ts';
 import { describeWorkers, showOwnStatus, workerColumns, workerRows } from './status/worker-status.ts';
-import { exceptionLines, reservationOf } from './status/survival.ts';
+import { exceptionLines, reservationOf, roomLines } from './status/survival.ts';
 
 export async function status(flags: ClientFlags & { readonly output: 'text' | 'json' }): Promise<void> {
   const worker = localWorker(flags);
@@ -79,7 +79,7 @@ function verdict(found: PeerStatus): string {
   if (survives === 0) return pc.yellow('The loss of one more voter would stop writes.');
   const reservation = reservationOf(survival), more = survives > 1 ? ` Its quorum lasts through ${survives}.` : '';
   const text = reservation === null ? pc.green(`The cluster survives 1 more failure at once.${more}`) : pc.yellow(reservation);
-  return [text, ...exceptionLines(survival, found.problems)].join('\n');
+  return [text, ...exceptionLines(survival, found.problems), ...roomLines(survival)].join('\n');
 }
 
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {

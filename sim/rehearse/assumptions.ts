@@ -42,6 +42,9 @@ export function assumptionsOf(
     ...(isLive && snapshot.platform === 'shoal' && settings.scheduler === undefined
       ? ['The peers use the default scheduling policy; if not, pass --scheduler-policy.']
       : []),
+    ...((snapshot.memory?.nodes.length ?? 0) > 0
+      ? ['Each pod needs the larger of its request and its measured peak.']
+      : []),
     ...listing('These nodes are not Ready, and count as dead', snapshot.down),
     ...listing(
       'Results may be off for unfinished rollouts',

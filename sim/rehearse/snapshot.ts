@@ -114,6 +114,7 @@ export function takeSnapshot(
         { nodes: own.filter(({ state }) => state === 'InSync').map(({ node }) => node), required: requiredCopies },
       ]),
     ),
+    ...(inventory.memory && { memory: inventory.memory }),
     applications: described.map(({ application }) => application),
     traits: Object.fromEntries(described.map(({ application, traits }) => [application.id, traits])),
     objects: {

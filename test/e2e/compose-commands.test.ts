@@ -52,6 +52,7 @@ withCompose('the everyday commands work by the names of services', async () => {
   await shoal.ok('up', '-d', '--wait', '--remove-orphans');
   assert.is(await shoal.ok('ps', '--services'), 'db\nweb_app');
   assert.match(await shoal.ok('-p', 'shop', 'ps', '-a'), /migrate +Exited \(0\)/);
+  assert.match(await shoal.ok('stats', '--no-stream'), /^SERVICE .* PEAK .*\ndb +1 .*\nweb_app +1 /);
   assert.match(await shoal.ok('logs', '--tail', '1'), /^db-1 +\| started db\nweb_app-1 +\| started web$/);
   assert.match(await refusal(shoal, 'logs', 'nothing'), 'no such service: nothing');
 

@@ -12,7 +12,7 @@ import type { SchedulingPolicy } from '../../../cluster/objects/records/scheduli
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { homeOf, pinnedNodeOf } from '../../../cluster/state/mobility.ts';
 import { isCritical } from '../../agents/pressure/conditions.ts';
-import { hasEstimates, memoryOf, memoryOn, missingBytes } from './memory.ts';
+import { hasEstimates, memoryOf, memoryOn, missingBytes, spareBytes } from './memory.ts';
 import { content } from './plugin.ts';
 import type { Filter, PreparedFilter, Score } from './plugin.ts';
 import { claimKeysOf } from './storage-view.ts';
@@ -42,17 +42,23 @@ function unusedBytes(view: ClusterView, node: NodeView): number {
 /** Whether the pod has only one node to go to, so that waiting for another would be pointless. */
 export function isTiedToNode(pod: Pod, view: ClusterView): boolean {
   const { spec } = pod;
-  if (controllerOf(pod)?.kind === 'DaemonSet' || pinnedNodeOf(spec) !== null || hasLocalVolume(pod, view)) return true;
+  if (controllerOf(pod)?.kind === 'DaemonSet' || pinnedNodeOf(spec) !== null || isHeldByClaim(pod, view)) return true;
   // In a cluster of one node, only a further replica can wait.
   if (view.ordered.length === 1) return readyReplicaOf(pod, view, view.ordered) === undefined;
   const matches = ({ node }: NodeView): boolean => matchesNodeAffinity(spec, node);
   return view.ordered.find(matches) === view.ordered.findLast(matches);
 }
 
-function hasLocalVolume(pod: Pod, { storage }: ClusterView): boolean {
+/** A local claim holds it, and so does one that is in use on an open node and can't be mounted on a second. */
+function isHeldByClaim(pod: Pod, { storage, nodes }: ClusterView): boolean {
+  const isOpen = (node: NodeView | undefined): boolean =>
+    node?.ready === true && node.node.spec?.unschedulable !== true;
   return claimKeysOf(pod).some((key) => {
     const volume = storage.volumes.get(volumeKey(storage.claims.get(key)?.spec.volumeName ?? ''));
-    return volume !== undefined && homeOf(volume) !== null;
+    if (volume === undefined) return false;
+    if (homeOf(volume) !== null) return true;
+    if (volume.spec.accessModes?.some((mode) => mode.endsWith('Many')) === true) return false;
+    return [...(storage.userNodes.get(key)?.keys() ?? [])].some((name) => isOpen(nodes.get(name)));
   });
 }
 
@@ -107,8 +113,10 @@ const memoryFitScore: Score = {
   rate(candidate, nodes, view) {
     const { peakBytes } = memoryOf(view, candidate);
     return nodes.map((node) => {
-      const missing = missingBytes(view, candidate, node);
-      return missing === 0 ? 100 : Math.floor((50 * peakBytes) / (peakBytes + missing));
+      if (missingBytes(view, candidate, node) === 0) return 100;
+      // A leak's peak may be far beyond any node, and must not make all nodes look alike.
+      const wantedBytes = Math.max(1, Math.min(peakBytes, memoryOn(view, node).roomBytes));
+      return Math.floor((50 * Math.max(0, spareBytes(view, node))) / wantedBytes);
     });
   },
 };

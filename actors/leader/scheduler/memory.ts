@@ -13,9 +13,9 @@ import {
 } from '../../../cluster/objects/records/memory-estimates.ts';
 import type {
   NodeFigures,
-  NodeMemory,
+  NodeEstimate,
   WorkloadFigures,
-  WorkloadMemory,
+  WorkloadEstimate,
 } from '../../../cluster/objects/records/memory-estimates.ts';
 import type { PolicyNodeMemory, PolicyPodMemory } from '../../../cluster/objects/records/scheduling-policy.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
@@ -42,8 +42,8 @@ export function updateMemoryView(
 ): void {
   const { resource, name } = splitKey(key);
   const record = type === 'DELETED' ? null : object;
-  if (resource === nodeMemories) setNodeMemory(view, name, record as NodeMemory | null);
-  else setWorkloadMemory(view, name, record as WorkloadMemory | null);
+  if (resource === nodeMemories) setNodeMemory(view, name, record as NodeEstimate | null);
+  else setWorkloadMemory(view, name, record as WorkloadEstimate | null);
 }
 
 export function setNodeMemory(view: ClusterView, name: string, figures: NodeFigures | null): void {

@@ -6,10 +6,11 @@ import { matchesNodeAffinity } from '../../../cluster/objects/kinds/node-affinit
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
 import { fenceAnnotation } from '../../../cluster/objects/records/fencing.ts';
+import { nodeMemories } from '../../../cluster/objects/records/memory-estimates.ts';
 import { isReplaced } from '../../../cluster/objects/records/outages.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/records/scheduling-policy.ts';
 import type { KubeObject, Node, Pod } from '../../../cluster/objects/types.ts';
-import type { Dependency } from '../../../cluster/protocol/dependencies.ts';
+import type { Dependency, RoomLeft } from '../../../cluster/protocol/dependencies.ts';
 import {
   describingObject,
   needsIn,
@@ -19,18 +20,27 @@ import {
 } from '../../../cluster/state/applications.ts';
 import type { ServingWorkload } from '../../../cluster/state/applications.ts';
 import { leaseTermsOf } from '../../../cluster/state/fencing.ts';
-import { homeOf, persistentVolumesOf } from '../../../cluster/state/mobility.ts';
+import { homeOf, mobilityOf, persistentVolumesOf, pinnedNodeOf } from '../../../cluster/state/mobility.ts';
 import { dependents, get, list, podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { ownerKey } from '../../leader/controllers/garbage.ts';
 import { toleratedSeconds } from '../../leader/node/eviction-rules.ts';
-import { canReschedule, createRescheduler, schedulerInputs, unreachableTaint } from './rescheduling.ts';
+import {
+  canReschedule,
+  createRescheduler,
+  isPassing,
+  schedulerInputs,
+  steadyViewOf,
+  unreachableTaint,
+} from './rescheduling.ts';
+import { roomAfterWorstFailure } from './room.ts';
+import type { Refusal } from '../../leader/scheduler/promise.ts';
 import { workloads as workloadResources } from '../../../cluster/objects/kinds/workloads.ts';
 import { directController, isBuiltIn } from '../../../cluster/objects/kinds/applications.ts';
 import { isStated, replicasToServe } from '../../../cluster/objects/kinds/needs.ts';
 import type { Needs } from '../../../cluster/objects/kinds/needs.ts';
 
-interface Cause extends Pick<Dependency, 'fix' | 'isChosen'> {
+interface Cause extends Pick<Dependency, 'fix' | 'isChosen' | 'missingBytes'> {
   readonly why: string;
 }
 
@@ -70,6 +80,14 @@ export function failureOnlyDependencies(state: State, policy?: SchedulingPolicy)
   return cache.failureOnly.found;
 }
 
+export function roomLeft(state: State): RoomLeft | null {
+  if (!canReschedule(state) || state.objects.count(nodeMemories) === 0) return null;
+  const isTied = ({ spec }: Pod): boolean => pinnedNodeOf({ ...spec, nodeName: '' }) !== null;
+  const moves = (pod: Pod): boolean =>
+    isPlaced(pod) && mobilityOf(state, pod) !== 'local' && whyItStays(state, pod, isTied) === null;
+  return (cacheFor(state).room ??= roomAfterWorstFailure(steadyViewOf(state), moves));
+}
+
 /** Empty if the cluster is too large to look at every application. */
 export const allWorkloads = (state: State): readonly NeedyWorkload[] =>
   isTooLarge(state) ? [] : cacheFor(state).workloads;
@@ -84,6 +102,7 @@ interface Cache {
   readonly inputs: readonly unknown[];
   readonly workloads: readonly NeedyWorkload[];
   sole?: readonly Pod[];
+  room?: RoomLeft | null;
   outages?: Answer;
   failureOnly?: Answer;
 }
@@ -182,7 +201,7 @@ function findDependencies(
     if (reschedule !== null && moving.length > 0) {
       // Replacements for other applications compete for the room, and may come first.
       const rivals = podsOnNode(state, node).filter(
-        (pod) => isPlaced(pod) && !causes.has(pod) && whyItStays(state, pod, isTied) === null,
+        (pod) => isPlaced(pod) && !isPassing(state, pod) && !causes.has(pod) && whyItStays(state, pod, isTied) === null,
       );
       const placements = reschedule(node, [...rivals, ...moving]);
       const placed = Map.groupBy(
@@ -192,7 +211,7 @@ function findDependencies(
       for (const [uid, needed] of Map.groupBy(moving, ownerUid)) {
         const homeless = needed.find((pod) => placements.get(pod) !== null);
         if (homeless !== undefined && (placed.get(uid)?.length ?? 0) < needed.length)
-          causes.set(homeless, noRoom(placements.get(homeless) ?? ''));
+          causes.set(homeless, noRoom(placements.get(homeless) as Refusal));
       }
     }
     const found = [...causes].flatMap(([pod, cause]) =>
@@ -260,10 +279,11 @@ function whyItStays(state: State, pod: Pod, isTied: (pod: Pod) => boolean): Caus
     : null;
 }
 
-const noRoom = (refusal: string): Cause => ({
-  why: `it fits on no other node (${refusal.replace(/\.$/, '')})`,
+const noRoom = ({ message, missingBytes }: Refusal): Cause => ({
+  why: `it fits on no other node (${message.replace(/\.$/, '')})`,
   fix: 'Make room for it, or add a node with `shoal add`.',
   isChosen: false,
+  ...(missingBytes !== undefined && { missingBytes }),
 });
 
 function dependencyOf(

@@ -1,17 +1,26 @@
 // Asks the scheduler where the pods of a node would go if that node failed.
 
 import type { ResourceName } from '../../../cluster/ids.ts';
+import { isReady } from '../../../cluster/objects/conditions.ts';
+import { numberAt } from '../../../cluster/objects/fields.ts';
+import { isServingPod } from '../../../cluster/objects/kinds/applications.ts';
 import { csiResources } from '../../../cluster/objects/kinds/csi.ts';
-import { candidateOf } from '../../../cluster/objects/kinds/requests.ts';
+import { candidateOf, requestOf } from '../../../cluster/objects/kinds/requests.ts';
 import { storage } from '../../../cluster/objects/kinds/storage.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
+import { nodeMemories, workloadMemories } from '../../../cluster/objects/records/memory-estimates.ts';
+import { spareImages } from '../../../cluster/objects/records/spare-images.ts';
 import { storageNodes, volumeRecords } from '../../../cluster/objects/records/replicated-volume.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/records/scheduling-policy.ts';
 import type { KubeObject, Node, Pod, Taint } from '../../../cluster/objects/types.ts';
+import { findController, workloadOf } from '../../../cluster/state/applications.ts';
 import { list, podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Change } from '../../../cluster/state/types.ts';
-import { placePod } from '../../leader/scheduler/placement.ts';
+import { usesEstimates } from '../../leader/scheduler/memory-fit.ts';
+import { learnedBytes } from '../../leader/scheduler/memory.ts';
+import { promisePlace } from '../../leader/scheduler/promise.ts';
+import type { Refusal } from '../../leader/scheduler/promise.ts';
 import { PolicyError, profileOf } from '../../leader/scheduler/profile.ts';
 import type { Profile } from '../../leader/scheduler/profile.ts';
 import { assumePod, createView, updateView } from '../../leader/scheduler/view.ts';
@@ -27,6 +36,9 @@ export const canReschedule = ({ objects }: State): boolean =>
 export const unreachableTaint: Taint = { key: 'node.kubernetes.io/unreachable', effect: 'NoExecute' };
 
 export const schedulerInputs: readonly ResourceName[] = [
+  workloadMemories,
+  nodeMemories,
+  spareImages,
   resources.namespaces,
   resources.nodes,
   resources.pods,
@@ -36,32 +48,58 @@ export const schedulerInputs: readonly ResourceName[] = [
   ...Object.values(csiResources),
 ];
 
-/** For each of these pods of the node: why its replacement would stay pending, or null. It counts on no preemption. */
-export type Rescheduler = (node: string, pods: readonly Pod[]) => ReadonlyMap<Pod, string | null>;
+/** For each of these pods of the nodes: why its replacement would not run, or null. It counts on no preemption. */
+export type Rescheduler = (nodes: string | readonly string[], pods: readonly Pod[]) => ReadonlyMap<Pod, Refusal | null>;
 
-export function createRescheduler(state: State, { filter, disabledFilters = [] }: SchedulingPolicy = {}): Rescheduler {
-  const profile = profileOf({ ...(filter && { filter }), disabledFilters });
-  const view = createView();
-  const see = (resource: ResourceName, object: KubeObject, type: Change['type'] = 'MODIFIED'): void =>
-    updateView(view, { type, key: keyOf(resource, object), object } as Change);
+export function createRescheduler(state: State, policy: SchedulingPolicy = {}): Rescheduler {
+  const { filter, disabledFilters = [] } = policy;
+  const profile = profileOf({ ...(filter && { filter }), disabledFilters, memoryEstimates: usesEstimates(policy) });
+  let built: ClusterView | undefined;
 
-  return (name, pods) => {
-    if (view.nodes.size === 0)
-      for (const resource of schedulerInputs) for (const object of list(state, resource)) see(resource, object);
-    const node = view.nodes.get(name)?.node;
+  return (failing, pods) => {
+    const view = (built ??= steadyViewOf(state));
+    const names = [failing].flat();
+    const nodes = names.flatMap((name) => view.nodes.get(name)?.node ?? []);
+    const lost = names.flatMap((name) => podsOnNode(state, name));
     // A failed node stays in the cluster, where it still counts as a domain for topology spread.
-    if (node !== undefined) see(resources.nodes, failed(node));
-    for (const pod of podsOnNode(state, name)) see(resources.pods, pod, 'DELETED');
-    const ordered = pods.toSorted((a, b) => (b.spec.priority ?? 0) - (a.spec.priority ?? 0));
+    for (const node of nodes) see(view, resources.nodes, failed(node));
+    for (const pod of lost) see(view, resources.pods, pod, 'DELETED');
+    const ordered = pods.toSorted(
+      (a, b) => (b.spec.priority ?? 0) - (a.spec.priority ?? 0) || learnedBytes(view, b) - learnedBytes(view, a),
+    );
     const refusals = new Map(ordered.map((pod) => [pod, placeReplacement(pod, view, profile)]));
     // A pod may have to be beside one that came after it.
     for (const [pod, refusal] of refusals)
       if (refusal !== null && pod.spec.affinity?.podAffinity) refusals.set(pod, placeReplacement(pod, view, profile));
 
-    if (node !== undefined) see(resources.nodes, node);
-    for (const pod of podsOnNode(state, name)) see(resources.pods, pod);
+    for (const node of nodes) see(view, resources.nodes, node);
+    for (const pod of lost) see(view, resources.pods, pod, isPassing(state, pod) ? 'DELETED' : 'MODIFIED');
     return refusals;
   };
+}
+
+/** The scheduler's view, without the pods that only pass through. */
+export function steadyViewOf(state: State): ClusterView {
+  const view = createView();
+  for (const resource of schedulerInputs)
+    for (const object of list(state, resource))
+      if (resource !== resources.pods || !isPassing(state, object as Pod)) see(view, resource, object);
+  return view;
+}
+
+/**
+ * Whether the pod's measured memory will soon be free again: it is stopping, runs to completion, or is the extra pod of an
+ * update. To count it would turn the verdict with every deployment and every run of a CronJob.
+ */
+export function isPassing(state: State, pod: Pod): boolean {
+  if (state.objects.count(nodeMemories) === 0 || requestOf(pod).memoryBytes > 0) return false;
+  if (!isServingPod(pod)) return true;
+  const workload = isReady(pod) ? null : findController(state, workloadOf(state, pod));
+  return (numberAt(workload, 'status.replicas') ?? 0) > (numberAt(workload, 'spec.replicas') ?? Infinity);
+}
+
+function see(view: ClusterView, resource: ResourceName, object: KubeObject, type: Change['type'] = 'MODIFIED'): void {
+  updateView(view, { type, key: keyOf(resource, object), object } as Change);
 }
 
 const failed = (node: Node): Node => ({
@@ -70,17 +108,17 @@ const failed = (node: Node): Node => ({
   status: { ...node.status, conditions: [] },
 });
 
-function placeReplacement(pod: Pod, view: ClusterView, profile: Profile): string | null {
+function placeReplacement(pod: Pod, view: ClusterView, profile: Profile): Refusal | null {
   // A replacement gets new ephemeral volumes.
   const volumes = (pod.spec.volumes ?? []).filter((volume) => !('ephemeral' in volume));
   const replacement: Pod = { ...pod, spec: { ...pod.spec, nodeName: '', volumes }, status: {} };
   try {
-    const placement = placePod(candidateOf(replacement), view, profile);
-    if (placement.node === null) return placement.message;
+    const placement = promisePlace(candidateOf(replacement), view, profile);
+    if (placement.node === null) return placement;
     assumePod(view, keyOf(resources.pods, pod), replacement, placement.node);
     return null;
   } catch (error) {
-    if (error instanceof PolicyError) return error.message;
+    if (error instanceof PolicyError) return { node: null, message: error.message };
     throw error;
   }
 }

@@ -35,6 +35,9 @@ import { cordonBeforeLeaving, leaveObstacle } from '../../../cluster/state/last-
 import { serveVolumes } from './volumes.ts';
 import { domainsAt, domainsNamespace, mayObserve, statusFor } from './observers.ts';
 import { createPageRequests, pageNamedBy } from './page-requests.ts';
+import { memoryRouteOf } from '../../../cluster/protocol/memory.ts';
+import type { Usages } from '../../node-api/usage.ts';
+import { serveMemory } from './memory.ts';
 import { promote } from './workers.ts';
 import { deleteOp } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
@@ -47,6 +50,7 @@ export interface AdminHooks {
   status(): PeerStatus;
   readonly callouts?: Caller['callouts'];
   readonly host?: HostServices | undefined;
+  readonly measure?: Usages['find'];
   members(): readonly LogMember[];
   remove(peer: PeerId): void;
   /** The log goes on with these members, this peer their only voter. */
@@ -71,6 +75,7 @@ function companionsIn(query: string): string[] {
 export function createAdmin(core: Core, hooks: AdminHooks): Admin {
   const { loop } = core.config;
   const servePage = createPageRequests(hooks.host);
+  const { measure } = hooks;
 
   const dependenciesOn = (node: string, query: string): Dependency[] =>
     dependenciesOf({ state: core.state, members: hooks.status().members, policy: core.config.schedulingPolicy }, node,
@@ -138,6 +143,7 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
     const worker = request.path === '/shoal/v1/leave' && request.method === 'POST' ? workerOf(request.user) : null;
     const dependent = request.method === 'GET' && request.path.startsWith(`${dependenciesPath}/`)
       ? request.path.slice(dependenciesPath.length + 1) : null;
+    const memory = request.method === 'GET' ? memoryRouteOf(request.path) : null;
     // These paths are the cluster administrator's alone, whatever roles there are. A worker may only remove itself.
     if (worker !== null && (nameIn(request.body) === '' || nameIn(request.body) === worker) && workerNamed(core.state, worker) !== null) {
       if (Object.values(consentIn(request.body)).includes(true)) respond(failure(403, 'Forbidden', 'only an administrator may pass --force; run this on a member'));
@@ -153,6 +159,8 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
       hooks.fresh(() => respond(json({ items: domainsAt(request.path, hooks.status()) }, 200)));
     } else if (pageNamedBy(request.path) !== null && request.method === 'GET') {
       hooks.fresh(() => servePage(core.state, request.path, respond));
+    } else if (memory !== null && measure !== undefined) {
+      hooks.fresh(() => serveMemory(core, measure, memory, (answer) => respond(json(answer, 200))));
     } else if (request.path === grantsPath && request.method === 'GET') {
       hooks.fresh(() => respond(json({ ended: endedGrants(core.state) }, 200)));
     } else if (request.path === '/shoal/v1/loop' && request.method === 'GET' && loop !== undefined) {

@@ -154,6 +154,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     host: dependencies.host,
     status,
     callouts,
+    measure: usages.find,
     members: membership.list,
     remove: membership.remove,
     obstacle: membership.obstacle,

@@ -5,6 +5,7 @@ import { authorize } from '../../../cluster/api/access/authorize.ts';
 import { workerOf } from '../../../cluster/api/access/workers.ts';
 import { domainsPath } from '../../../cluster/objects/network/domain.ts';
 import type { DomainStatus } from '../../../cluster/objects/network/domain.ts';
+import { memoryRouteOf } from '../../../cluster/protocol/memory.ts';
 import type { ApiRequest, UserInfo } from '../../../cluster/protocol/request.ts';
 import { deployFactsNamespace } from '../../../cluster/state/deploy-facts.ts';
 import type { State } from '../../../cluster/state/state.ts';
@@ -23,6 +24,8 @@ export function mayObserve(state: State, { method, path, user }: ApiRequest): bo
   if (method !== 'GET' || workerOf(user) !== null) return false;
   const namespace = pageNamedBy(path)?.namespace ?? domainsNamespace(path);
   if (namespace !== null) return mayList(state, user, 'ingresses', namespace);
+  const memory = memoryRouteOf(path);
+  if (memory !== null) return mayList(state, user, 'pods', memory.namespace);
   const deployedTo = deployFactsNamespace(path);
   if (deployedTo !== null) return mayList(state, user, 'services', deployedTo);
   return described.get(path)?.some((resource) => mayList(state, user, resource)) === true;

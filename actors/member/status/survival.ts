@@ -12,7 +12,7 @@ import { activeZone } from '../../../cluster/state/zone.ts';
 import type { PeerStatus, Problem } from '../../peer/status.ts';
 import { dependenciesOf } from '../dependencies/dependencies.ts';
 import type { ClusterFacts } from '../dependencies/dependencies.ts';
-import { allWorkloads, failureOnlyDependencies } from '../dependencies/pods.ts';
+import { allWorkloads, failureOnlyDependencies, roomLeft } from '../dependencies/pods.ts';
 import { canReschedule, reschedulingLimits } from '../dependencies/rescheduling.ts';
 import { nodeOf } from './member-nodes.ts';
 import { claimText, isFinished } from '../../../cluster/objects/records/volume-task.ts';
@@ -37,9 +37,11 @@ export function withSurvival(
   const exceptions = exceptionsOf({ state, members: status.members, policy });
   const doubts = doubtsOf(state);
   const hasOwnDns = servedIngresses(state).length > 0 && !usesFloatingIps(state) && activeZone(state) === null;
+  const room = roomLeft(state);
   const survival: Survival = {
     verdict: status.survives === 0 || exceptions.length > 0 ? 'no' : doubts.length === 0 ? 'yes' : 'unknown',
     exceptions: exceptions.slice(0, exceptionsMax),
+    ...(room !== null && { room }),
     omitted: Math.max(0, exceptions.length - exceptionsMax),
     notChecked: [...doubts, ...(hasOwnDns ? [dnsNotChecked] : [])],
   };

@@ -32,11 +32,11 @@ export interface NodeFigures {
   readonly pods: Readonly<Record<string, Peak>>;
 }
 
-export interface WorkloadMemory extends KubeObject, WorkloadFigures {
+export interface WorkloadEstimate extends KubeObject, WorkloadFigures {
   readonly workload: ControllerName;
 }
 
-export interface NodeMemory extends KubeObject, NodeFigures {}
+export interface NodeEstimate extends KubeObject, NodeFigures {}
 
 export const workloadMemories = recordResource('workloadmemory');
 export const nodeMemories = recordResource('nodememory');

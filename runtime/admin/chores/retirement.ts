@@ -68,7 +68,7 @@ export function decideRetirement(facts: RetirementFacts, flags: RetirementFlags)
 
   const canDrain = !isForced && !status.members.some(predatesDrain) && remaining.some(takesPods);
   return {
-    refusal: refusalOf(facts, isForced ? [] : lost),
+    refusal: refusalOf(facts, isForced ? [] : lost) ?? shortageAmong(dependencies, canDrain ? up : []),
     claimsToMove,
     lost,
     warnings: dependencies.filter(({ kind }) => warningKinds.includes(kind)),
@@ -102,6 +102,14 @@ function refusalOf(facts: RetirementFacts, lostUnasked: readonly Dependency[]): 
     isUp(facts, node) ? `${message} ${fix}`.trim() : message,
   );
   return `nothing was changed. ${sentences.join(' ')} To give that data up, pass --force.`;
+}
+
+/** Nobody declared this need, so the owner may not know of it, and `--yes` must not pass over it. */
+function shortageAmong(dependencies: readonly Dependency[], drained: readonly string[]): string | null {
+  const short = dependencies.filter(({ node, missingBytes }) => missingBytes !== undefined && drained.includes(node));
+  if (short.length === 0) return null;
+  const sentences = short.map(({ message }) => message).join(' ');
+  return `nothing was changed. ${sentences} Add a node with \`shoal add\`, or stop a service first. To go on without moving any pod, pass --force.`;
 }
 
 /** The cluster answers for one node at a time, so it doesn't name a volume whose good copies all leave together. */

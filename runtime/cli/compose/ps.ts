@@ -84,7 +84,7 @@ export async function ps(names: readonly string[], flags: PsFlags): Promise<void
   for (const line of lines) console.log(line);
 }
 
-function formatted(rows: readonly Row[], format: string): string[] {
+export function formatted(rows: readonly Record<string, unknown>[], format: string): string[] {
   if (format === 'json') return rows.map((row) => JSON.stringify(row));
   if (!format.startsWith('table')) return rows.map(compileTemplate(format));
   const usual = ['Name', 'Image', 'Service', 'Status', 'Node', 'Ports'];

@@ -43,6 +43,7 @@ import { createProgress } from '../terminal/progress.ts';
 import { announceVolumes, folderQuestion } from './plan.ts';
 import { release } from './release.ts';
 import { addressLines, reportDomains, warn } from './report.ts';
+import { shortageWarnings } from './shortages.ts';
 
 export interface DeployFlags extends ClientFlags, ComposeFlags, SelectionFlags {
   readonly pull?: boolean;
@@ -69,7 +70,11 @@ export async function deploy(flags: DeployFlags): Promise<void> {
     if (flags.dryRun === true) console.log(`${[...names].join(', ')} can be deployed. Nothing was changed.`);
     return prepared.plan;
   });
-  await sayAddresses(flags, plan);
+  const [shortages] = await Promise.all([
+    shortageWarnings(clientFor(flags), plan.namespace),
+    sayAddresses(flags, plan),
+  ]);
+  shortages.forEach(warn);
 }
 
 /** Deploys what a service depends on, and what a container of it needs. The unit has a seed if its volumes may be new. */

@@ -1,6 +1,7 @@
 // The lines of `shoal status` and `shoal add` about what would not survive the failure of a node.
 
 import type { Problem } from '../../../actors/peer/status.ts';
+import { wholeMebibytes } from '../../../cluster/objects/records/memory-estimates.ts';
 import type { Survival } from '../../../cluster/protocol/dependencies.ts';
 
 /** Replaces the sentence with "survives" for a cluster that has a voter to spare. Null if that sentence is true. */
@@ -9,6 +10,14 @@ export function reservationOf(survival: Survival | undefined): string | null {
   if (survival === undefined) return `${quorum}. This peer does not check the applications.`;
   if (survival.verdict === 'yes') return null;
   return survival.verdict === 'no' ? `${quorum}, but not all applications and data would last.` : `${quorum}.`;
+}
+
+export function roomLines(survival: Survival | undefined): string[] {
+  if (survival?.room === undefined) return [];
+  const { node, memoryBytes } = survival.room;
+  const amount = wholeMebibytes(Math.abs(memoryBytes));
+  const outcome = memoryBytes < 0 ? `lack ${amount}` : `have ${amount} to spare`;
+  return [`Room: after the worst single failure, that of ${node}, the other nodes together would ${outcome}.`];
 }
 
 /** Leaves out the exceptions that are among `shown`. */

@@ -2,6 +2,7 @@
 
 import type { LocalData } from '../../../cluster/objects/kinds/pod-data.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
+import type { MemoryEstimates } from '../../../cluster/protocol/memory.ts';
 import type { Timings } from '../../../cluster/state/timings.ts';
 import type { Platform, RehearsedApplication } from '../../../sdk/rehearsal.ts';
 import type { Workload } from '../../scenario/runner/applications.ts';
@@ -21,6 +22,8 @@ export interface Snapshot extends ClusterSpec {
   readonly complete: readonly string[];
   /** Of each replicated volume that the cluster told about: the nodes with a good copy, and how many writes need. */
   readonly copies: Readonly<Record<string, { readonly nodes: readonly string[]; readonly required: number }>>;
+  /** What a live Shoal cluster has measured. */
+  readonly memory?: MemoryEstimates | undefined;
   readonly applications: readonly RehearsedApplication[];
   /** By application id. */
   readonly traits: Readonly<Record<string, Traits>>;

@@ -128,6 +128,7 @@ function noRoom({ missing }: Case): Finding | null {
   const pending = missing.filter(({ hold }) => hold?.by === 'scheduler'),
     [first] = pending;
   if (first?.hold?.by !== 'scheduler') return null;
+  if (first.hold.lacksMemory === true) return ['room', `no room: ${first.hold.detail}`];
   const message = first.hold.detail,
     { cpuMilli, memoryBytes, others } = requestOf(first.pod);
   const needs: (readonly [complaint: string, amount: string])[] = [

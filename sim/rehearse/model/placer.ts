@@ -1,7 +1,8 @@
 // The real scheduler's view and placement code, fed directly. A trial changes the view and then rolls it back, so it
 // costs only what the failure touches.
 
-import { placePod } from '../../../actors/leader/scheduler/placement.ts';
+import { setNodeMemory, setWorkloadMemory } from '../../../actors/leader/scheduler/memory.ts';
+import { promisePlace } from '../../../actors/leader/scheduler/promise.ts';
 import { preemptAmong } from '../../../actors/leader/scheduler/preemption.ts';
 import type { VictimSource } from '../../../actors/leader/scheduler/preemption.ts';
 import { PolicyError, profileOf } from '../../../actors/leader/scheduler/profile.ts';
@@ -28,6 +29,7 @@ export type Decision =
   | {
       readonly node: null;
       readonly message: string;
+      readonly missingBytes?: number;
       readonly room: { readonly node: string; readonly victims: readonly Pod[] } | null;
     };
 
@@ -56,6 +58,8 @@ export class Placer {
     this.#snapshot = snapshot;
     // The policy's own filter stays last, so it only sees nodes where the pod fits.
     this.#profile = { ...profile, filters: profile.filters.toSpliced(-1, 0, ...volumeFilters(snapshot)) };
+    for (const each of snapshot.memory?.workloads ?? []) setWorkloadMemory(this.view, each.metadata.name, each);
+    for (const each of snapshot.memory?.nodes ?? []) setNodeMemory(this.view, each.metadata.name, each);
     for (const node of snapshot.nodes) this.setNode(node, snapshot.down.includes(node.name) ? 'dead' : 'ready');
     // Every node is taken to have the engine of replicated volumes.
     for (const { name } of snapshot.nodes)
@@ -100,8 +104,10 @@ export class Placer {
   decide(pod: Pod, budgetsOf?: VictimSource['budgetsOf']): Decision {
     try {
       const candidate = candidateOf(pod),
-        placement = placePod(candidate, this.view, this.#profile);
+        placement = promisePlace(candidate, this.view, this.#profile);
       if (placement.node !== null) return placement;
+      // An estimate is no reason to preempt.
+      if (placement.missingBytes !== undefined) return { ...placement, room: null };
       const podsOn = (node: string): Pod[] =>
         [...(this.view.podsByNode.get(node) ?? [])].sort().map((key) => this.#objects.get(key) as Pod);
       const room =

@@ -1,6 +1,7 @@
 // Plays one failure or change as discrete events: pods are lost or evicted, controllers replace them, the scheduler places the
 // replacements, and they start. It ends when no event is left, so whatever is missing then stays missing.
 
+import { learnedBytes } from '../../../actors/leader/scheduler/memory.ts';
 import type { ReconcileContext } from '../../../actors/leader/controllers/controller.ts';
 import { ordinalOf } from '../../../actors/leader/controllers/statefulset/identity.ts';
 import type { PodDisruptionBudget } from '../../../cluster/api/verbs/budget.ts';
@@ -62,6 +63,8 @@ export type Hold =
   | {
       readonly by: 'admission' | 'quota' | 'scheduler' | 'attachment' | 'order' | 'budget' | 'copies' | 'lack';
       readonly detail: string;
+      /** The pod fits by its requests, but not by measured memory. */
+      readonly lacksMemory?: boolean;
     };
 
 /** Which of the pods that wait together the scheduler takes first. In a real cluster that is chance. */
@@ -338,7 +341,8 @@ export class Run {
       .filter(({ phase }) => phase === 'pending')
       .map((replica, i) => {
         const { cpuMilli, memoryBytes } = requestOf(replica.pod);
-        return { replica, rank: [-(replica.pod.spec.priority ?? 0), sign * cpuMilli, sign * memoryBytes, sign * i] };
+        const bytes = Math.max(memoryBytes, learnedBytes(this.model.placer.view, replica.pod));
+        return { replica, rank: [-(replica.pod.spec.priority ?? 0), sign * cpuMilli, sign * bytes, sign * i] };
       })
       .sort((a, b) => compareRanks(a.rank, b.rank))
       .map(({ replica }) => replica);
@@ -371,7 +375,7 @@ export class Run {
         this.#stop(victim);
       }
     }
-    replica.hold = { by: 'scheduler', detail: decision.message };
+    replica.hold = { by: 'scheduler', detail: decision.message, lacksMemory: decision.missingBytes !== undefined };
     return false;
   }
 

@@ -16,6 +16,6 @@ export const survivalMutants: readonly Mutant[] = [
     ...common,
     name: 'survives-without-room',
     what: 'the status takes for granted that a replacement finds room',
-    edits: [{ file: `${folder}/rescheduling.ts`, find: 'return placement.message;', replace: 'return null;' }],
+    edits: [{ file: `${folder}/rescheduling.ts`, find: 'return placement;', replace: 'return null;' }],
   },
 ];

@@ -41,7 +41,14 @@ function decide({ leaving = ['c'], dead = [], cordoned = [], maxLevel, dependenc
 const refused = (text) => `nothing was changed. ${text} To give that data up, pass --force.`;
 const both = ['b', 'c'];
 
+const lacksMemory = { ...on('pod', 'deployment/shop/db'), missingBytes: 1 };
+const shortage =
+  'nothing was changed. Here. Add a node with `shoal add`, or stop a service first. To go on without moving any pod, pass --force.';
+
 const cases = [
+  ['a node stays if the others lack memory for its pods', { dependencies: [lacksMemory] }, { refusal: shortage }],
+  ['--force accepts a lack of memory', { dependencies: [lacksMemory], force: true }, { refusal: null }],
+  ['a lack of memory keeps no dead node', { dependencies: [lacksMemory], dead: ['c'] }, { refusal: null }],
   ['a live node is drained', {}, { refusal: null, drained: ['c'], stopsPods: false }],
   ['a dead node has no pods left to stop', { dead: ['c'] }, { drained: [], stopsPods: false }],
   ['a forced node takes its pods along', { force: true }, { drained: [], stopsPods: true }],

@@ -1,0 +1,54 @@
+// How stored figures follow measurements: toward less room quickly, toward more room slowly, and never for noise.
+
+import { estimateLimits } from '../../../../cluster/limits/memory-estimates.ts';
+import type { Peak } from '../../../../cluster/objects/records/memory-estimates.ts';
+
+/** A peak rises at once, and falls after a day. The day's start is stored, so that it outlasts leaders. */
+export function followPeak(stored: Peak | undefined, measuredBytes: number, nowWallMs: number): Peak {
+  const bytes = roundUp(measuredBytes);
+  if (stored === undefined || bytes >= stored.bytes) return { bytes };
+  if (bytes >= stored.bytes * estimateLimits.lowShare) return { bytes: stored.bytes };
+  // An earlier leader's clock may have been ahead.
+  const lowSinceMs = Math.min(stored.lowSinceMs ?? nowWallMs, nowWallMs);
+  return nowWallMs - lowSinceMs >= estimateLimits.peakKeptMs ? { bytes } : { bytes: stored.bytes, lowSinceMs };
+}
+
+function roundUp(bytes: number): number {
+  let step: number = estimateLimits.stepBytesMin;
+  while (step * 2 * estimateLimits.stepsPerDoubling <= bytes) step *= 2;
+  return Math.ceil(bytes / step) * step;
+}
+
+export const atMost = (peak: Peak, limitBytes: number): Peak =>
+  peak.bytes > limitBytes ? { bytes: limitBytes } : peak;
+
+/** What the leader remembers of one node's room. */
+export interface RoomHistory {
+  /** The latest readings. */
+  readings: readonly number[];
+  /** Since when they have shown more room than is stored. */
+  higherSinceMs: number | null;
+}
+
+/** Adds the reading to the history, and returns the room to store. */
+export function followRoom(
+  history: RoomHistory,
+  stored: { readonly roomBytes: number; readonly ageMs: number } | null,
+  readingBytes: number,
+  nowWallMs: number,
+): number {
+  const { roomReadings, roomKeptMs, roomNoiseShare, roomNoiseBytesMin } = estimateLimits;
+  history.readings = [...history.readings, readingBytes].slice(-roomReadings);
+  const lasting = Math.max(...history.readings);
+  if (stored === null) return lasting;
+  const noise = Math.max(roomNoiseBytesMin, stored.roomBytes * roomNoiseShare);
+  if (lasting > stored.roomBytes + noise) {
+    history.higherSinceMs ??= nowWallMs;
+    // A node's first readings are often taken while it pulls images.
+    const isNew = stored.ageMs < estimateLimits.settlingMs;
+    return isNew || nowWallMs - history.higherSinceMs >= roomKeptMs ? lasting : stored.roomBytes;
+  }
+  history.higherSinceMs = null;
+  const hasFallen = history.readings.length === roomReadings && lasting < stored.roomBytes - noise;
+  return hasFallen ? lasting : stored.roomBytes;
+}

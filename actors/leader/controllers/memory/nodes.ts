@@ -1,0 +1,91 @@
+// Turns one node's measurements into its record. A node speaks only for the pods that the state shows on it.
+
+import { sameContent } from '../../../../cluster/canonical.ts';
+import { estimateLimits } from '../../../../cluster/limits/memory-estimates.ts';
+import { conditionOf, isReady } from '../../../../cluster/objects/conditions.ts';
+import { isEnded } from '../../../../cluster/objects/kinds/pod-state.ts';
+import { createOp, newborn, updateOp } from '../../../../cluster/objects/objects.ts';
+import { memoryBytes } from '../../../../cluster/objects/quantity.ts';
+import { memoryLimitOf, nodeMemories, nodeMemoryKey } from '../../../../cluster/objects/records/memory-estimates.ts';
+import type { NodeFigures, NodeEstimate, Peak } from '../../../../cluster/objects/records/memory-estimates.ts';
+import type { Node, Pod } from '../../../../cluster/objects/types.ts';
+import { ownValue } from '../../../../cluster/objects/values/json.ts';
+import { parseTime } from '../../../../cluster/objects/values/time.ts';
+import { learnedPeakOf } from '../../../../cluster/state/memory-estimates.ts';
+import { get, podsOnNode } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import type { Op } from '../../../../cluster/state/types.ts';
+import { workerNamed } from '../../../../cluster/state/workers.ts';
+import type { PodMemory, NodeUsage } from '../../../../cluster/usage.ts';
+import type { ReconcileContext } from '../controller.ts';
+import { atMost, followPeak, followRoom } from './figures.ts';
+import type { RoomHistory } from './figures.ts';
+
+/** Null if the record is right as it is. */
+export function nodeRecordOp(
+  state: State,
+  node: Node,
+  usage: NodeUsage,
+  history: RoomHistory,
+  { newUid, nowWallMs }: ReconcileContext,
+): Op | null {
+  if (usage.memory === undefined) return null;
+  const { totalBytes, thresholdBytes, outsideBytes, pods } = usage.memory;
+  const { name } = node.metadata;
+  const stored = get<NodeEstimate>(state, nodeMemoryKey(name));
+  // With `--memory`, a node offers less than its machine has.
+  const readingBytes = Math.min(
+    Math.max(0, totalBytes - thresholdBytes - outsideBytes),
+    memoryBytes(node.status?.capacity),
+  );
+  const storedRoom = stored && {
+    roomBytes: stored.roomBytes,
+    ageMs: ageMs(stored.metadata.creationTimestamp, nowWallMs),
+  };
+  const figures: NodeFigures = {
+    roomBytes: followRoom(history, storedRoom, readingBytes, nowWallMs),
+    isWorker: workerNamed(state, name) !== null,
+    pods: peaksOf(state, podsOnNode(state, name), pods, stored, nowWallMs),
+  };
+  if (stored === null) {
+    const record = { apiVersion: 'shoal.dev/v1', kind: 'NodeEstimate', metadata: { name }, ...figures };
+    return createOp(nodeMemories, newborn(record, { uid: newUid(), nowWallMs }));
+  }
+  const next = { ...stored, ...figures };
+  return sameContent(next, stored) ? null : updateOp(nodeMemories, stored, next);
+}
+
+function peaksOf(
+  state: State,
+  pods: readonly Pod[],
+  reported: readonly PodMemory[],
+  stored: NodeEstimate | null,
+  nowWallMs: number,
+): NodeFigures['pods'] {
+  const measured = new Map(reported.map(({ uid, peakBytes }) => [uid, peakBytes]));
+  const peaks = new Map<string, Peak>();
+  for (const pod of pods) {
+    // A pod that was killed still raises its workload's estimate, but must not hold it up for as long as it lingers.
+    if (isEnded(pod) && readinessAgeMs(pod, nowWallMs) > estimateLimits.endedKeptMs) continue;
+    const { uid } = pod.metadata;
+    const before = ownValue(stored?.pods, uid);
+    const bytes = measured.get(uid) ?? 0;
+    if (bytes === 0) {
+      if (before !== undefined) peaks.set(uid, before);
+    } else if (before !== undefined || hasReachedPeak(state, pod, bytes, nowWallMs)) {
+      peaks.set(uid, atMost(followPeak(before, bytes, nowWallMs), memoryLimitOf(pod)));
+    }
+  }
+  return Object.fromEntries(peaks);
+}
+
+function hasReachedPeak(state: State, pod: Pod, bytes: number, nowWallMs: number): boolean {
+  if (bytes >= learnedPeakOf(state, pod) * estimateLimits.lowShare) return true;
+  return isReady(pod) && readinessAgeMs(pod, nowWallMs) >= estimateLimits.settlingMs;
+}
+
+/** The time since the pod became ready, or stopped being so. */
+export const readinessAgeMs = ({ status }: Pod, nowWallMs: number): number =>
+  ageMs(conditionOf(status?.conditions, 'Ready')?.lastTransitionTime, nowWallMs);
+
+export const ageMs = (time: string | undefined, nowWallMs: number): number => nowWallMs - (parseTime(time ?? '') ?? 0);

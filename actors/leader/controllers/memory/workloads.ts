@@ -1,0 +1,103 @@
+// Derives a workload's record from what the nodes' records say of its pods, and ends waits that have lasted too long.
+
+import { sameContent } from '../../../../cluster/canonical.ts';
+import { estimateLimits } from '../../../../cluster/limits/memory-estimates.ts';
+import { isReady } from '../../../../cluster/objects/conditions.ts';
+import type { ControllerName } from '../../../../cluster/objects/kinds/applications.ts';
+import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
+import { createOp, deleteOp, newborn, updateOp } from '../../../../cluster/objects/objects.ts';
+import {
+  estimateName,
+  estimateNameOf,
+  memoryLimitOf,
+  nodeMemoryKey,
+  workloadMemories,
+  workloadMemoryKey,
+} from '../../../../cluster/objects/records/memory-estimates.ts';
+import type {
+  NodeEstimate,
+  WorkloadFigures,
+  WorkloadEstimate,
+} from '../../../../cluster/objects/records/memory-estimates.ts';
+import { wasEvictedForGrowth } from '../../../../cluster/objects/records/memory-evictions.ts';
+import type { KubeObject, Pod } from '../../../../cluster/objects/types.ts';
+import { ownValue } from '../../../../cluster/objects/values/json.ts';
+import { findController } from '../../../../cluster/state/applications.ts';
+import { learnsMemory } from '../../../../cluster/state/memory-estimates.ts';
+import { dependents, get } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import { nothing } from '../controller.ts';
+import type { ReconcileContext, Reconciliation } from '../controller.ts';
+import { writeOne } from '../steps.ts';
+import { atMost, followPeak } from './figures.ts';
+import { ageMs, readinessAgeMs } from './nodes.ts';
+
+export function reconcileWorkload(
+  state: State,
+  workload: ControllerName,
+  { newUid, nowWallMs }: ReconcileContext,
+): Reconciliation {
+  const name = estimateName(workload);
+  const stored = get<WorkloadEstimate>(state, workloadMemoryKey(name));
+  const removal = writeOne(stored && deleteOp(workloadMemories, stored));
+  const owner = findController(state, stored?.workload ?? workload);
+  if (owner === null || !learnsMemory(state)) return removal;
+
+  const pods = podsBelow(state, owner).filter((pod) => estimateNameOf(pod) === name);
+  const { peak, confirmed } = figuresOf(state, pods, stored, nowWallMs);
+  if (peak.bytes === 0) return removal;
+  const mustStart = hasLeaked(pods, nowWallMs) || hasWaitedEnough(pods, nowWallMs);
+  const figures = { peak, confirmed: mustStart ? { bytes: 0 } : confirmed };
+  if (stored === null) {
+    const record = { apiVersion: 'shoal.dev/v1', kind: 'WorkloadEstimate', metadata: { name }, workload, ...figures };
+    return writeOne(createOp(workloadMemories, newborn(record, { uid: newUid(), nowWallMs })));
+  }
+  const next = { ...stored, ...figures };
+  if (!sameContent(next, stored)) return writeOne(updateOp(workloadMemories, stored, next));
+  const reviewMs = pods.some(isWaiting) ? estimateLimits.waitReviewMs : estimateLimits.reviewMs;
+  return { ...nothing, requeueAfterMs: reviewMs };
+}
+
+/** Its own pods, and those of its ReplicaSets or Jobs. */
+function podsBelow(state: State, owner: KubeObject): Pod[] {
+  const below = ({ metadata }: KubeObject): KubeObject[] => dependents(state, metadata.uid).map(({ object }) => object);
+  const isPod = (object: KubeObject): object is Pod => object.kind === 'Pod' && object.apiVersion === 'v1';
+  return below(owner)
+    .flatMap((object) => (isPod(object) ? [object] : below(object)))
+    .filter(isPod);
+}
+
+function figuresOf(
+  state: State,
+  pods: readonly Pod[],
+  stored: WorkloadFigures | null,
+  nowWallMs: number,
+): WorkloadFigures {
+  let anywhere = 0;
+  let onMembers = 0;
+  for (const pod of pods) {
+    const node = get<NodeEstimate>(state, nodeMemoryKey(pod.spec.nodeName ?? ''));
+    const bytes = ownValue(node?.pods, pod.metadata.uid)?.bytes ?? 0;
+    anywhere = Math.max(anywhere, bytes);
+    if (node?.isWorker === false) onMembers = Math.max(onMembers, bytes);
+  }
+  const limitBytes = pods.filter(isActive).reduce((most, pod) => Math.max(most, memoryLimitOf(pod)), 0) || Infinity;
+  return {
+    peak: atMost(followPeak(stored?.peak, anywhere, nowWallMs), limitBytes),
+    confirmed: atMost(followPeak(stored?.confirmed, onMembers, nowWallMs), limitBytes),
+  };
+}
+
+/** A leak raises its peak until it fits nowhere, although a new pod would start small. */
+const hasLeaked = (pods: readonly Pod[], nowWallMs: number): boolean =>
+  pods.some((pod) => wasEvictedForGrowth(pod) && readinessAgeMs(pod, nowWallMs) < estimateLimits.peakKeptMs);
+
+const isWaiting = (pod: Pod): boolean => isActive(pod) && !pod.spec.nodeName;
+
+/** A workload that doesn't run is never measured again, so a wrong estimate could keep it down for good. */
+function hasWaitedEnough(pods: readonly Pod[], nowWallMs: number): boolean {
+  if (pods.some((pod) => isActive(pod) && isReady(pod))) return false;
+  return pods
+    .filter(isWaiting)
+    .some(({ metadata }) => ageMs(metadata.creationTimestamp, nowWallMs) >= estimateLimits.waitMsMax);
+}

@@ -1,0 +1,42 @@
+// Places a pod for a promise: "survives", a chore's plan, a deployment's warning or a rehearsal. The scheduler lets some
+// pods onto a node that they would fill, such as one whose request is too small. A promise doesn't count on those.
+
+import type { Candidate } from '../../../cluster/objects/kinds/requests.ts';
+import { wholeMebibytes } from '../../../cluster/objects/records/memory-estimates.ts';
+import { isTiedToNode, measuredMemoryFilter, nodesButForMemory } from './memory-fit.ts';
+import { hasEstimates, memoryOf, missingBytes } from './memory.ts';
+import { placePod, prepareChecks } from './placement.ts';
+import type { Placement } from './placement.ts';
+import type { Profile } from './profile.ts';
+import type { ClusterView, NodeView } from './view.ts';
+
+export interface Refusal {
+  readonly node: null;
+  readonly message: string;
+  /** Set if only measured memory stands in the way: what the best node lacks. */
+  readonly missingBytes?: number;
+}
+
+/** Counts the larger of request and measured peak for every pod, without a margin. Throws as `placePod` does. */
+export function promisePlace(
+  candidate: Candidate,
+  view: ClusterView,
+  profile: Profile,
+): { readonly node: string } | Refusal {
+  const placement = placePod(candidate, view, profile);
+  if (!hasEstimates(view) || isTiedToNode(candidate.pod, view)) return placement;
+  const [best] = nodesToJudge(placement, candidate, view, profile)
+    .map((node) => ({ name: node.name, missing: missingBytes(view, candidate, node) }))
+    .sort((a, b) => a.missing - b.missing);
+  if (best === undefined || best.missing === 0) return placement;
+  const needed = wholeMebibytes(memoryOf(view, candidate).peakBytes);
+  const message = `it needs ${needed} of memory, and ${best.name} would lack ${wholeMebibytes(best.missing)}`;
+  return { node: null, message, missingBytes: best.missing };
+}
+
+function nodesToJudge(placement: Placement, candidate: Candidate, view: ClusterView, profile: Profile): NodeView[] {
+  if (placement.node !== null) return [view.nodes.get(placement.node) as NodeView];
+  if (!placement.filters.includes(measuredMemoryFilter.name)) return [];
+  const checks = prepareChecks(candidate, view, profile);
+  return 'reason' in checks ? [] : nodesButForMemory(view, checks);
+}

@@ -1,0 +1,35 @@
+// What the cluster has learned about memory, for whoever may list the pods concerned.
+//
+//     GET /shoal/v1/memory                      → MemoryEstimates
+//     GET /shoal/v1/memory/NAMESPACE            → {items: WorkloadUse[]}
+//     GET /shoal/v1/memory/NAMESPACE/shortages  → {items: Dependency[]}: what would lack memory after a node's failure
+
+import type { NodeEstimate, WorkloadEstimate } from '../objects/records/memory-estimates.ts';
+import type { MemorySummary } from '../state/memory-estimates.ts';
+
+export const memoryPath = '/shoal/v1/memory';
+
+export interface MemoryEstimates {
+  readonly nodes: readonly NodeEstimate[];
+  readonly workloads: readonly WorkloadEstimate[];
+}
+
+export interface WorkloadUse extends MemorySummary {
+  readonly kind: string;
+  readonly name: string;
+  /** Of all its pods together. */
+  readonly cpuMilli: number | null;
+}
+
+export interface MemoryRoute {
+  /** Empty for the whole cluster. */
+  readonly namespace: string;
+  readonly wantsShortages: boolean;
+}
+
+/** Null for another path. */
+export function memoryRouteOf(path: string): MemoryRoute | null {
+  if (!path.startsWith(memoryPath)) return null;
+  const match = /^(?:\/([a-z0-9-]{1,63})(\/shortages)?)?$/.exec(path.slice(memoryPath.length));
+  return match && { namespace: match[1] ?? '', wantsShortages: match[2] !== undefined };
+}

@@ -1,0 +1,71 @@
+// `shoal compose stats`: what each service uses, its peak, and a reservation that would cover it.
+
+import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
+import { wholeMebibytes } from '../../../cluster/objects/records/memory-estimates.ts';
+import { memoryPath } from '../../../cluster/protocol/memory.ts';
+import type { WorkloadUse } from '../../../cluster/protocol/memory.ts';
+import { nullIfMissing } from '../../../sdk/client.ts';
+import { openProject, servicesOf } from '../../admin/compose/project.ts';
+import type { LiveService, ProjectFlags } from '../../admin/compose/project.ts';
+import { table } from '../status.ts';
+import { formatted } from './ps.ts';
+
+export interface StatsFlags extends ProjectFlags {
+  readonly all?: boolean;
+  /** `table`, `json` or a template. */
+  readonly format: string;
+}
+
+export async function stats(names: readonly string[], flags: StatsFlags): Promise<void> {
+  const project = await openProject(flags);
+  const [services, uses] = await Promise.all([
+    servicesOf(project, names),
+    project.client.request<{ items: WorkloadUse[] }>('GET', `${memoryPath}/${project.namespace}`).catch(nullIfMissing),
+  ]);
+  if (uses === null)
+    throw new Error('this peer is older than release 0.7.0; run `shoal upgrade`, or use `kubectl top pods`');
+  const shown = services.filter(({ pods }) => flags.all === true || names.length > 0 || pods.some(isActive));
+  for (const line of statsLines(shown, uses.items, flags.format)) console.log(line);
+}
+
+const columns = {
+  Service: 'SERVICE',
+  Replicas: 'REPLICAS',
+  CPUPerc: 'CPU %',
+  MemUsage: 'MEMORY',
+  MemPeak: 'PEAK',
+  MemReserved: 'RESERVED',
+  MemSuggested: 'SUGGESTED',
+} as const;
+
+type Row = Record<string, string | number | null>;
+
+export function statsLines(services: readonly LiveService[], uses: readonly WorkloadUse[], format: string): string[] {
+  const rows = services.map((service) => rowOf(service, uses));
+  if (format !== 'table') return formatted(rows, format);
+  const cells = rows.map((row) => Object.keys(columns).map((key) => String(row[key])));
+  return [table(Object.values(columns), cells)];
+}
+
+/** Services that share a network share a pod, and each shows the figures of that pod. */
+function rowOf({ name, workloads, pods }: LiveService, uses: readonly WorkloadUse[]): Row {
+  const use = uses.find((each) =>
+    workloads.some(({ kind, metadata }) => kind === each.kind && metadata.name === each.name),
+  );
+  const { cpuMilli = null, useBytes = null, peakBytes = null, requestBytes = null, suggestedBytes = null } = use ?? {};
+  const text = (bytes: number | null): string => (bytes === null ? '-' : wholeMebibytes(bytes));
+  return {
+    Name: name,
+    Service: name,
+    Replicas: pods.filter(isActive).length,
+    CPUPerc: cpuMilli === null ? '-' : `${(cpuMilli / 10).toFixed(2)}%`,
+    MemUsage: text(useBytes),
+    MemPeak: text(peakBytes),
+    MemReserved: text(requestBytes),
+    MemSuggested: suggestedBytes === null ? '-' : `mem_reservation: ${Math.floor(suggestedBytes / 2 ** 20)}m`,
+    UsageBytes: useBytes,
+    PeakBytes: peakBytes,
+    ReservedBytes: requestBytes,
+    SuggestedBytes: suggestedBytes,
+  };
+}

@@ -1,0 +1,116 @@
+// Learned memory from end to end: what the cluster stores, where pods go, and what the commands promise.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { mayObserve } from '../../actors/member/serving/observers.ts';
+import { statsLines } from '../../runtime/cli/compose/stats.ts';
+import { shortageWarnings } from '../../runtime/cli/deploy/shortages.ts';
+import { roomLines } from '../../runtime/cli/status/survival.ts';
+import { readInventory } from '../../sdk/inventory.ts';
+import { rehearsalText, rehearse } from '../../sim/index.ts';
+import { onSmallMachines, service } from './small-machines.ts';
+
+const names = ['app', 'db', 'search'];
+const machines = { roomMiB: 600, sizes: [12, 400] };
+
+const withOneHeavyEach = (script) =>
+  onSmallMachines(machines, async (site) => {
+    await site.deploy(...names.map((name) => service(name, 400)));
+    assert.is(new Set(names.map(site.nodeOf)).size, 3);
+    await script(site);
+  });
+
+const waitOf = (site, name) => site.podsOf(name).find(({ spec }) => !spec.nodeName)?.status.conditions[0].message;
+
+test('the status, a deployment and a rehearsal name the same shortage, and a steady cluster writes nothing', () =>
+  withOneHeavyEach(async (site) => {
+    const { revision } = site.cluster.state();
+    const shortage = /it needs 400 MiB of memory, and node-\d would lack 200 MiB/;
+    const { survival } = await site.get('status');
+    assert.equal([survival.verdict, survival.exceptions.length], ['no', 3]);
+    assert.match(survival.exceptions[0].message, shortage);
+    assert.match((await shortageWarnings(site.client, 'default'))[0], shortage);
+    assert.equal(await shortageWarnings(site.client, 'other'), []);
+    assert.match(
+      rehearsalText(await rehearse(await readInventory(site.client), { failures: ['node'], fixes: false })),
+      shortage,
+    );
+
+    const db = { name: 'db', workloads: [service('db', 400)], pods: site.podsOf('db') };
+    const [table] = statsLines([db], (await site.get('memory/default')).items, 'table');
+    assert.match(table, /db +1 +0\.10% +400 MiB +400 MiB +- +mem_reservation: 464m/);
+    for (const path of ['/shoal/v1/memory', '/shoal/v1/memory/default', '/shoal/v1/memory/default/shortages'])
+      assert.not.ok(mayObserve(site.cluster.state(), { method: 'GET', path, user: { name: 'ada', groups: [] } }));
+    await site.cluster.sleep(180_000);
+    assert.is(site.cluster.state().revision, revision);
+  }));
+
+test("what doesn't fit after the leader's failure waits, but not for good", () =>
+  withOneHeavyEach(async (site) => {
+    const leader = site.cluster.leader().name;
+    const homeless = names.find((name) => site.nodeOf(name) === leader);
+    site.fail(leader);
+    await site.cluster.sleep(60_000);
+    assert.match(
+      waitOf(site, homeless),
+      /Its measured peak is 400 MiB, and node-\d, which has the most room, lacks 200 MiB/,
+    );
+    // The new version is small, which only a start can show.
+    await site.client.patch(service(homeless), {
+      spec: { ...service(homeless, 12).spec, strategy: { rollingUpdate: { maxUnavailable: 1 } } },
+    });
+    await site.cluster.sleep(540_000);
+    assert.is(site.nodeOf(homeless), undefined);
+    await site.cluster.sleep(120_000);
+    assert.ok(site.nodeOf(homeless));
+    assert.equal(site.kills(), []);
+  }));
+
+test('an update without room for both pods says so, and goes through if the old pod stops first', () =>
+  withOneHeavyEach(async (site) => {
+    await site.deploy(service('db', 400, { args: ['v2'] }));
+    assert.match(waitOf(site, 'db'), /no room for both the old pod and the new one.*stop-first/);
+    await site.client.patch(service('db'), { spec: { strategy: { rollingUpdate: { maxUnavailable: 1 } } } });
+    await site.cluster.sleep(30_000);
+    assert.equal(
+      site.podsOf('db').map(({ spec }) => spec.containers[0].args),
+      [['v2']],
+    );
+    assert.ok(site.nodeOf('db'));
+    assert.equal(site.kills(), []);
+  }));
+
+test('a new service avoids the full node, and an update leaves the verdict as it is', () =>
+  onSmallMachines(machines, async (site) => {
+    await site.deploy(service('db', 400));
+    for (const pair of ['ab', 'cd']) await site.deploy(...[...pair].map((name) => service(name, 12)));
+    await site.deploy(service('photos', 400));
+    assert.is.not(site.nodeOf('photos'), site.nodeOf('db'));
+    assert.match(roomLines((await site.get('status')).survival)[0], 'would have 352 MiB to spare');
+    await site.client.apply(
+      service('photos', 400, { readinessProbe: { tcpSocket: { port: 80 }, initialDelaySeconds: 20 } }),
+    );
+    for (let seconds = 0; seconds < 40; seconds++) {
+      await site.cluster.sleep(1_000);
+      assert.is((await site.get('status')).survival.verdict, 'yes', `after ${seconds} s`);
+    }
+    assert.equal(site.kills(), []);
+  }));
+
+test('a record goes with its workload, and all go while the owner has turned estimates off', () =>
+  withOneHeavyEach(async (site) => {
+    const metadata = { namespace: 'kube-system', name: 'shoal-memory' };
+    const setting = (estimates) => ({ apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { estimates } });
+    const learned = async () => (await site.get('memory')).workloads.map(({ workload }) => workload.name);
+    assert.match(await site.client.apply(setting('no')).catch(String), 'must be "on" or "off"');
+    await site.deploy(setting('off'));
+    assert.equal(await site.get('memory'), { nodes: [], workloads: [] });
+    assert.is((await site.get('status')).survival.verdict, 'yes');
+    await site.deploy(setting('on'));
+    assert.equal(await learned(), names);
+    await site.client.delete(service('db'));
+    await site.cluster.sleep(5_000);
+    assert.equal(await learned(), ['app', 'search']);
+  }));
+
+test.run();

@@ -1,0 +1,61 @@
+// Fills three simulated machines with services that declare nothing, and compares "survives" with the loss of each node.
+// Arguments: [SEEDS [PERCENT…]]. It fails if a service is killed, or stays down although the status said "survives".
+
+import { onSmallMachines, service } from '../sim/small-machines.ts';
+
+const [seeds = 30, ...given] = process.argv.slice(2).map(Number);
+/** What a peer, Docker and the eviction threshold leave of 2 GiB. */
+const roomMiB = 1700;
+
+/** Twelve services, of which the largest may be 40 times the smallest. */
+function drawSizes(seed, percent) {
+  let state = seed * 7919;
+  const random = () => (state = (state * 48271) % 2147483647) / 2147483647;
+  const weights = Array.from({ length: 12 }, () => 40 ** random());
+  const sum = weights.reduce((a, b) => a + b);
+  return weights.map((weight) => Math.min(1500, Math.round(((weight / sum) * 3 * roomMiB * percent) / 100)));
+}
+
+function play(seed, percent, node) {
+  const sizes = drawSizes(seed, percent);
+  return onSmallMachines({ roomMiB, sizes, seed }, async (site) => {
+    const services = sizes.map((mib, i) => service(`s${i}`, mib));
+    const isAnyDown = () => services.some(({ metadata }) => site.nodeOf(metadata.name) === undefined);
+    for (let at = 0; at < services.length; at += 3) await site.deploy(...services.slice(at, at + 3));
+    await site.cluster.sleep(20_000);
+    const { survival } = await site.get('status');
+    const killsBefore = site.kills().length;
+    site.fail(node);
+    for (let minutes = 0; minutes < 4 && isAnyDown(); minutes++) await site.cluster.sleep(60_000);
+    await site.cluster.sleep(15_000);
+    return {
+      promised: survival.verdict === 'yes',
+      killedBefore: killsBefore > 0,
+      killed: site.kills().length > killsBefore,
+      down: isAnyDown(),
+    };
+  });
+}
+
+for (const percent of given.length > 0 ? given : [40, 50, 60]) {
+  const found = { killedBefore: [], killed: [], recovered: [], foretold: [], broken: [] };
+  for (let seed = 1; seed <= seeds; seed++) {
+    const runs = [];
+    for (const node of ['node-1', 'node-2', 'node-3']) runs.push(await play(seed, percent, node));
+    const any = (key) => runs.some((run) => run[key]);
+    if (any('killedBefore')) found.killedBefore.push(seed);
+    if (any('killed')) found.killed.push(seed);
+    if (!any('down')) found.recovered.push(seed);
+    if (any('promised')) found[any('down') ? 'broken' : 'foretold'].push(seed);
+  }
+  const named = (list) => (list.length === 0 ? 'none' : list.join(', '));
+  console.log(`${percent}% full, ${seeds} seeds:`);
+  console.log(
+    `  ${found.recovered.length} recover from each loss, and ${found.foretold.length} of those said "survives"`,
+  );
+  console.log(
+    `  seeds that killed a service before the failure: ${named(found.killedBefore)}; after it: ${named(found.killed)}`,
+  );
+  console.log(`  seeds that said "survives" and left a service down: ${named(found.broken)}`);
+  if (found.killed.length + found.broken.length > 0) process.exitCode = 1;
+}

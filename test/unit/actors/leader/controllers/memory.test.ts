@@ -1,0 +1,147 @@
+// How the leader turns measurements into estimates.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { createMemoryController } from '../../../../../actors/leader/controllers/memory/controller.ts';
+import { followPeak, followRoom } from '../../../../../actors/leader/controllers/memory/figures.ts';
+import { estimateLimits } from '../../../../../cluster/limits/memory-estimates.ts';
+import { workloads } from '../../../../../cluster/objects/kinds/workloads.ts';
+import { keyOf, resources } from '../../../../../cluster/objects/objects.ts';
+import { nodeMemoryKey, workloadMemoryKey } from '../../../../../cluster/objects/records/memory-estimates.ts';
+import { workerRecords } from '../../../../../cluster/objects/records/workers.ts';
+import { createRandom } from '../../../../../cluster/random.ts';
+import { place } from '../../../../../cluster/state/indexes.ts';
+import { get } from '../../../../../cluster/state/query.ts';
+import { contentsOf, createState } from '../../../../../cluster/state/state.ts';
+import { features } from '../../../../../cluster/features.ts';
+import { memoryShortageCondition } from '../../../../../cluster/objects/records/memory-evictions.ts';
+
+const MiB = 2 ** 20;
+const { peakKeptMs, roomKeptMs, roundMs, nodesPerRoundMax, settlingMs } = estimateLimits;
+
+test('a peak rises at once, ignores small dips, and falls after a whole day', () => {
+  const high = followPeak({ bytes: 100 * MiB }, 400 * MiB, 0);
+  assert.equal(followPeak(high, 380 * MiB, 2 * peakKeptMs), { bytes: 400 * MiB });
+  const low = followPeak(high, 100 * MiB, 5);
+  assert.equal(followPeak(low, 100 * MiB, peakKeptMs), low);
+  assert.equal(followPeak(low, 400 * MiB, peakKeptMs), high);
+  assert.equal(followPeak(low, 100 * MiB, peakKeptMs + 5), { bytes: 100 * MiB });
+});
+
+test('a stored peak covers its measurement closely, and is not rounded a second time', () => {
+  const random = createRandom(1);
+  for (let n = 0; n < 2_000; n++) {
+    const measured = Math.floor(2 ** (random.below(40_000) / 1_000));
+    const peak = followPeak(undefined, measured, 0);
+    assert.ok(peak.bytes >= measured && peak.bytes - measured <= Math.max(4 * MiB, measured / 32), `${measured}`);
+    assert.equal(followPeak(peak, peak.bytes, 0), peak);
+  }
+});
+
+test("a node's room ignores noise and short dips, and rises slowly", () => {
+  const history = { readings: [], higherSinceMs: null };
+  let roomBytes = 600 * MiB;
+  const read = (mib, nowMs) =>
+    (roomBytes = followRoom(history, { roomBytes, ageMs: Infinity }, mib * MiB, nowMs)) / MiB;
+  assert.equal([100, 590, 610, 300, 300, 300, 300].map(read), [600, 600, 600, 600, 600, 600, 300]);
+  assert.equal([read(600, 10), read(600, roomKeptMs), read(600, roomKeptMs + 10)], [300, 300, 600]);
+});
+
+/** A StatefulSet, on nodes n0, n1… `reports` holds, by node and pod, the peaks in MiB that the nodes tell. */
+function clusterOf(nodes) {
+  const state = { ...contentsOf(createState()), level: features['memory-estimates'].level };
+  const put = (resource, object) => place(state, keyOf(resource, object), object);
+  const conditions = [{ type: 'Ready', status: 'True', lastTransitionTime: '1970-01-01T00:00:00Z' }];
+  const owner = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'db', uid: 'db', controller: true };
+  put(workloads.statefulSets, { metadata: { namespace: 'default', name: 'db', uid: 'db' } });
+  for (let n = 0; n < nodes; n++)
+    put(resources.nodes, { metadata: { name: `n${n}` }, status: { capacity: { memory: '1Gi' }, conditions } });
+  const reports = {};
+  const asked = [];
+  let nowWallMs = 0;
+  function usageOf(node) {
+    const pods = Object.entries(reports[node] ?? {}).map(([uid, mib]) => ({ uid, peakBytes: mib * MiB }));
+    return { memory: { totalBytes: 1024 * MiB, thresholdBytes: 100 * MiB, outsideBytes: 300 * MiB, pods } };
+  }
+  const controller = createMemoryController({
+    nowMs: () => nowWallMs,
+    usage({ nodes: names }, done) {
+      asked.push(names);
+      done(new Map(names.map((name) => [name, usageOf(name)])));
+    },
+  });
+  function reconcileAll() {
+    for (const key of [...controller.allKeys(state)].filter(Boolean))
+      for (const { ops } of controller.reconcile(state, key, { nowWallMs, newUid: () => key }).steps)
+        for (const op of ops) place(state, op.key, op.object ?? null);
+  }
+  return {
+    put,
+    reports,
+    asked,
+    run(name, nodeName, status = { phase: 'Running' }) {
+      const metadata = { namespace: 'default', name, uid: name, ownerReferences: [owner] };
+      const spec = { nodeName, containers: [{ name }] };
+      put(resources.pods, { apiVersion: 'v1', kind: 'Pod', metadata, spec, status: { conditions, ...status } });
+    },
+    round(ms = roundMs) {
+      reconcileAll();
+      nowWallMs += ms;
+      // One pass asks, one stores the nodes' records, and one the workloads'.
+      for (let pass = 0; pass < 3; pass++) reconcileAll();
+    },
+    node: (name) => get(state, nodeMemoryKey(name)),
+    estimate() {
+      const { peak, confirmed } = get(state, workloadMemoryKey('default.StatefulSet.db'));
+      return { peak: peak.bytes / MiB, confirmed: confirmed.bytes / MiB };
+    },
+  };
+}
+
+test('a node speaks only for its own pods, and a worker confirms nothing', () => {
+  const cluster = clusterOf(2);
+  cluster.put(workerRecords, { metadata: { name: 'n1' } });
+  cluster.run('a', 'n0');
+  cluster.run('b', 'n1');
+  Object.assign(cluster.reports, { n0: { a: 100 }, n1: { a: 900, b: 400 } });
+  cluster.round();
+  assert.equal(cluster.estimate(), { peak: 400, confirmed: 100 });
+  assert.equal([cluster.node('n1').roomBytes, cluster.node('n1').pods], [624 * MiB, { b: { bytes: 400 * MiB } }]);
+});
+
+test("a killed pod's peak is learned, and a new pod counts by it until it has settled", () => {
+  const cluster = clusterOf(1);
+  cluster.run('a', 'n0', { phase: 'Failed' });
+  cluster.reports.n0 = { a: 400, b: 40 };
+  cluster.round();
+  cluster.run('b', 'n0');
+  cluster.round();
+  assert.is(cluster.node('n0').pods.b, undefined);
+  cluster.round(3 * settlingMs);
+  assert.equal([cluster.node('n0').pods, cluster.estimate().peak], [{ b: { bytes: 40 * MiB } }, 400]);
+  cluster.round(peakKeptMs);
+  assert.equal(cluster.estimate(), { peak: 40, confirmed: 40 });
+});
+
+test("a leak's peak keeps no replacement waiting", () => {
+  const cluster = clusterOf(1);
+  cluster.run('a', 'n0', { phase: 'Failed', conditions: [{ type: memoryShortageCondition, reason: 'KeepsGrowing' }] });
+  cluster.reports.n0 = { a: 640 };
+  cluster.round();
+  assert.equal(cluster.estimate(), { peak: 640, confirmed: 0 });
+});
+
+test('the nodes of a large cluster take turns, and tiny pods alone cause no record', () => {
+  const cluster = clusterOf(3 * nodesPerRoundMax);
+  cluster.run('a', 'n0');
+  cluster.reports.n0 = { a: 8 };
+  for (let n = 0; n < 3; n++) cluster.round();
+  assert.equal(
+    cluster.asked.map(({ length }) => length),
+    [nodesPerRoundMax, nodesPerRoundMax, nodesPerRoundMax],
+  );
+  assert.is(new Set(cluster.asked.flat()).size, 3 * nodesPerRoundMax);
+  assert.is(cluster.node('n0'), null);
+});
+
+test.run();

@@ -1,0 +1,133 @@
+// Which pods wait for measured memory, what each counts for, and what a policy sees.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { memoryOf, setNodeMemory, setWorkloadMemory } from '../../../../../actors/leader/scheduler/memory.ts';
+import { placePod } from '../../../../../actors/leader/scheduler/placement.ts';
+import { preemptAmong } from '../../../../../actors/leader/scheduler/preemption.ts';
+import { defaultProfile, profileOf } from '../../../../../actors/leader/scheduler/profile.ts';
+import { promisePlace } from '../../../../../actors/leader/scheduler/promise.ts';
+import { countPod, createView, trialOf, updateView } from '../../../../../actors/leader/scheduler/view.ts';
+import { schedulerLimits } from '../../../../../cluster/limits/scheduler.ts';
+import { candidateOf } from '../../../../../cluster/objects/kinds/requests.ts';
+import { storage } from '../../../../../cluster/objects/kinds/storage.ts';
+import { keyOf, resources } from '../../../../../cluster/objects/objects.ts';
+
+const MiB = 2 ** 20;
+const see = (view, resource, object) => updateView(view, { type: 'ADDED', key: keyOf(resource, object), object });
+
+function podOf({ name = 'new', kind = 'StatefulSet', resources: amounts, ...spec } = {}) {
+  const ownerReferences = [{ apiVersion: 'apps/v1', kind, name: 'db', uid: name, controller: true }];
+  const metadata = { name, namespace: 'default', uid: name, ownerReferences };
+  return { kind: 'Pod', metadata, spec: { containers: [{ name: 'main', resources: amounts }], ...spec } };
+}
+
+function learn(view, peak, confirmed = peak) {
+  for (const kind of ['StatefulSet', 'DaemonSet'])
+    setWorkloadMemory(view, `default.${kind}.db`, {
+      peak: { bytes: peak * MiB },
+      confirmed: { bytes: confirmed * MiB },
+    });
+}
+
+/** Nodes n0, n1… have room for 600 MiB, and each runs a pod with the given peak. A new pod needs 400 MiB. */
+function viewWith(...peaks) {
+  const view = createView();
+  for (const [n, peak] of peaks.entries()) {
+    const name = `n${n}`;
+    const status = { allocatable: { cpu: '2', memory: '700Mi' }, conditions: [{ type: 'Ready', status: 'True' }] };
+    see(view, resources.nodes, { metadata: { name, labels: { own: name, 'kubernetes.io/hostname': name } }, status });
+    see(view, resources.pods, podOf({ name, nodeName: name }));
+    setNodeMemory(view, name, { roomBytes: 600 * MiB, isWorker: false, pods: { [name]: { bytes: peak * MiB } } });
+  }
+  learn(view, 400);
+  return view;
+}
+
+const place = (view, spec, policy) => placePod(candidateOf(podOf(spec)), view, policy && profileOf(policy));
+const small = { resources: { requests: { memory: '1Mi' } } };
+
+test("a pod waits only if its peak, without a margin, fits beside no node's own peaks", () => {
+  assert.is(place(viewWith(300, 200)).node, 'n1');
+  assert.match(place(viewWith(300, 201)).message, 'peak is 400 MiB, and n1, which has the most room, lacks 1 MiB');
+});
+
+test('a pod never waits if it has a request, is critical, or has only one node to go to', () => {
+  for (const spec of [small, { priority: 2e9 }, { kind: 'DaemonSet' }, { nodeSelector: { own: 'n1' } }])
+    assert.is(place(viewWith(500, 400), spec).node, 'n1', JSON.stringify(spec));
+  assert.is(place(viewWith(500)).node, 'n0');
+});
+
+test('a claim ties its pod if it is local, or in use on a node that takes pods', () => {
+  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
+  function withVolume(spec) {
+    const view = viewWith(500, 400);
+    const claimRef = { namespace: 'default', name: 'data' };
+    const status = { phase: 'Bound' };
+    see(view, storage.volumes, {
+      metadata: { name: 'v' },
+      spec: { claimRef, accessModes: ['ReadWriteOnce'], ...spec },
+      status,
+    });
+    see(view, storage.claims, { metadata: claimRef, spec: { volumeName: 'v' }, status });
+    return view;
+  }
+  const matchExpressions = [{ key: 'kubernetes.io/hostname', operator: 'In', values: ['n0'] }];
+  assert.is(
+    place(withVolume({ nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } } }), { volumes }).node,
+    'n0',
+  );
+  const view = withVolume({});
+  assert.match(place(view, { volumes }).message, 'too little free memory');
+  see(view, resources.pods, podOf({ name: 'old', nodeName: 'n0', volumes }));
+  assert.ok(place(view, { volumes }).node);
+});
+
+test("a peak that only workers reported steers a pod, but doesn't make it wait", () => {
+  const view = viewWith(500, 400);
+  learn(view, 9_000, 0);
+  assert.is(place(view).node, 'n1');
+});
+
+test('room outweighs preferences, and a promise counts the peak of a pod whose request is too small', () => {
+  const preference = { matchExpressions: [{ key: 'own', operator: 'In', values: ['n0'] }] };
+  const affinity = { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference }] } };
+  assert.is(place(viewWith(201, 200), { ...small, affinity }).node, 'n1');
+  assert.is(promisePlace(candidateOf(podOf(small)), viewWith(500, 400), defaultProfile).missingBytes, 200 * MiB);
+});
+
+test('an estimate preempts nobody', () => {
+  const source = { podsOn: (name) => [podOf({ name, nodeName: name })], budgetsOf: () => [] };
+  assert.is(preemptAmong(candidateOf(podOf({ priority: 9 })), viewWith(500, 400), source, defaultProfile), null);
+});
+
+test('no estimate exceeds a limit', () => {
+  const pod = podOf({ resources: { ...small.resources, limits: { memory: '300Mi' } } });
+  const { peakBytes, estimatedBytes } = memoryOf(viewWith(1), candidateOf(pod));
+  assert.equal([peakBytes, estimatedBytes], [300 * MiB, 300 * MiB]);
+});
+
+test('a trial copy counts the pods that come and go, and leaves its node alone', () => {
+  const [node] = viewWith(100).ordered;
+  const trial = trialOf(node);
+  countPod(trial, candidateOf(node.pods[0].pod), -1);
+  countPod(trial, candidateOf(podOf()), 1);
+  assert.equal([trial.memory.peakBytes, node.memory.peakBytes], [400 * MiB, 100 * MiB]);
+});
+
+test('a custom policy sees the estimates, and is steered by them only if it asks', () => {
+  const score = (pod, node) => (pod.memory.peakBytes + node.memory.peakBytes) / MiB;
+  assert.is(place(viewWith(100, 500), {}, { score }).node, 'n1');
+  assert.is(place(viewWith(100, 500), {}, { score, memoryEstimates: true }).node, 'n0');
+});
+
+test("a large cluster's cached ratings follow new figures", () => {
+  const view = viewWith(
+    ...Array.from({ length: schedulerLimits.cachedSearchNodesMin }, (_, n) => (n === 3 ? 100 : 200)),
+  );
+  for (let n = 0; n < 3; n++) assert.is(place(view).node, 'n3');
+  setNodeMemory(view, 'n3', { roomBytes: 0, isWorker: false, pods: {} });
+  assert.is.not(place(view).node, 'n3');
+});
+
+test.run();
