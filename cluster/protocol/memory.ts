@@ -5,13 +5,21 @@
 //     GET /shoal/v1/memory/NAMESPACE/shortages  → {items: Dependency[]}: what would lack memory after a node's failure
 
 import type { NodeEstimate, WorkloadEstimate } from '../objects/records/memory-estimates.ts';
-import type { MemorySummary } from '../state/memory-estimates.ts';
 
 export const memoryPath = '/shoal/v1/memory';
 
 export interface MemoryEstimates {
   readonly nodes: readonly NodeEstimate[];
   readonly workloads: readonly WorkloadEstimate[];
+}
+
+/** Each figure is that of the largest replica, without page cache. Null if it is unknown, or nothing is requested. */
+export interface MemorySummary {
+  readonly useBytes: number | null;
+  readonly peakBytes: number | null;
+  /** A request that covers the peak with a margin, within the limit. */
+  readonly suggestedBytes: number | null;
+  readonly requestBytes: number | null;
 }
 
 export interface WorkloadUse extends MemorySummary {

@@ -12,19 +12,11 @@ import {
 } from '../objects/records/memory-estimates.ts';
 import type { WorkloadEstimate } from '../objects/records/memory-estimates.ts';
 import type { ConfigMap, Pod } from '../objects/types.ts';
+import type { MemorySummary } from '../protocol/memory.ts';
 import type { UsageFound } from '../usage.ts';
 import { supports } from './level.ts';
 import { get } from './query.ts';
 import type { State } from './state.ts';
-
-/** Each figure is that of the largest replica, without page cache. Null if it is unknown, or nothing is requested. */
-export interface MemorySummary {
-  readonly useBytes: number | null;
-  readonly peakBytes: number | null;
-  /** A request that covers the peak with a margin, within the limit. */
-  readonly suggestedBytes: number | null;
-  readonly requestBytes: number | null;
-}
 
 const suggestionStepBytes = 16 * 2 ** 20;
 
