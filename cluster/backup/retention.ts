@@ -1,22 +1,49 @@
 // Decides which scheduled backups to remove.
 
+import type { KeptPeriods } from '../objects/records/backup-record.ts';
+
 /** The ids of a backup's snapshots. */
-export interface BackupParts {
+export interface BackupParts extends Dated {
   /** Null if the backup broke off before it saved the state. */
   readonly state: string | null;
   readonly volumes: ReadonlyMap<string, string>;
   readonly parts: readonly string[];
+}
+
+interface Dated {
   readonly isComplete: boolean;
+  /** When it began. */
+  readonly atMs?: number;
+}
+
+const hourMs = 3_600_000;
+const periodMs = { keepHourly: hourMs, keepDaily: 24 * hourMs, keepWeekly: 7 * 24 * hourMs } as const;
+const periodNames = Object.keys(periodMs) as (keyof KeptPeriods)[];
+/** Periods are counted from 5 January 1970 in UTC, so that weeks begin on Mondays. */
+const firstMondayMs = 4 * 24 * hourMs;
+
+/** Only the periods that are turned on. */
+export const periodsOf = (settings: KeptPeriods): KeptPeriods =>
+  Object.fromEntries(periodNames.filter((name) => settings[name]).map((name) => [name, settings[name]]));
+
+/** As in restic, periods without a backup don't count, so an outage never makes backups expire. */
+function lastOfPeriods<T extends Dated>(newestFirst: readonly T[], periods: KeptPeriods): T[] {
+  return periodNames.flatMap((name) => {
+    const groups = Map.groupBy(newestFirst, ({ atMs = 0 }) => Math.floor((atMs - firstMondayMs) / periodMs[name]));
+    return [...groups.values()].slice(0, periods[name] ?? 0).flatMap((group) => group.slice(0, 1));
+  });
 }
 
 /**
  * Only complete backups count towards `keep`, so failures never push them out. An incomplete one is kept while it is
  * among the newest `keep` of all, since it may have the best copy of the other claims.
  */
-export function expired<T extends { readonly isComplete: boolean }>(newestFirst: readonly T[], keep: number): T[] {
+export function expired<T extends Dated>(newestFirst: readonly T[], keep: number, periods: KeptPeriods = {}): T[] {
+  const complete = newestFirst.filter((each) => each.isComplete);
   const kept = new Set([
     ...newestFirst.slice(0, keep),
-    ...newestFirst.filter((each) => each.isComplete).slice(0, keep),
+    ...complete.slice(0, keep),
+    ...lastOfPeriods(complete, periods),
   ]);
   return newestFirst.filter((backup) => !kept.has(backup));
 }
@@ -30,9 +57,10 @@ export function expiredSnapshots(
   newestFirst: readonly BackupParts[],
   keep: number,
   inUse: readonly string[],
+  periods: KeptPeriods = {},
 ): string[] {
   const restorable = newestFirst.filter(({ state }) => state !== null);
-  const old = new Set(expired(restorable, keep));
+  const old = new Set(expired(restorable, keep, periods));
   const kept = new Set(restorable.filter((backup) => !old.has(backup)).flatMap(({ parts }) => parts));
   for (const backups of [newestFirst, restorable]) {
     const seen = new Set<string>();

@@ -119,6 +119,10 @@ export const keyTable = {
     is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'It was created in a confined namespace, so `open-to` applies to it.',
   },
+  'copied-from': {
+    is: 'annotation', on: ['Namespace'], setBy: 'administrator', value: text, restore: 'keep', needs: null,
+    help: 'The namespace whose data may [replace its own](../operating/restoring.md#refreshing-a-copy). `shoal restore --as` sets it.',
+  },
   'copies': {
     is: 'annotation', on: ['PersistentVolume'], setBy: 'administrator', value: count, restore: 'keep', needs: null,
     help: 'Its [number of copies](../guides/replicated-volumes.md).',

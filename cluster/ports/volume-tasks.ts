@@ -2,11 +2,14 @@
 
 import type { ForeignSource, Repository, Saved, Snapshot } from '../objects/records/volume-task.ts';
 
-/** Calls belong to one session, and are made one at a time. Nothing of a session outlives the peer. */
+/** The session of every task but a restore point's, and the default. Others have small numbers, which are reused. */
+export const mainSession = 0;
+
+/** The calls of a session are made one at a time. Nothing of a session outlives the peer. */
 export interface VolumeTasksPort {
-  call(op: string, call: TaskCall): void;
+  call(op: string, call: TaskCall, session?: number): void;
   /** Ends the session: stops its programs, resumes what it paused and deletes its snapshot. Once that is done, a pending call fails and the next session can begin. */
-  end(): void;
+  end(session?: number): void;
   /**
    * Thaws the file systems of these replicated volumes when the result is called, when the peer dies, or when hooks
    * of this length and the longest hold have passed. It belongs to no session.
@@ -68,6 +71,7 @@ export interface CopyCall {
 }
 
 export type TaskReply =
-  | { readonly ok: true; readonly saved?: Saved }
+  /** `isLive`: the capture made no full copy, so the upload reads from the volume. */
+  | { readonly ok: true; readonly saved?: Saved; readonly isLive?: boolean }
   /** `isInterrupted`: the snapshot was lost while it was sent, so another must be taken. */
   | { readonly ok: false; readonly message: string; readonly isInterrupted?: boolean };

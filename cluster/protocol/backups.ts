@@ -15,6 +15,7 @@ import type {
   BackupRun,
   BackupSchedule,
   ClusterIdentity,
+  KeptPeriods,
   UnsavedClaim,
 } from '../objects/records/backup-record.ts';
 import type { DrillStatus } from './drills.ts';
@@ -66,7 +67,8 @@ export interface BackupStatus {
   readonly owner: string | null;
   /** Null for a peer's. */
   readonly schedule:
-    | (Pick<BackupSchedule, 'times' | 'timeZone' | 'keep' | 'directory'> & { readonly repository: string | null })
+    | (Pick<BackupSchedule, 'times' | 'timeZone' | 'keep' | 'directory'> &
+        KeptPeriods & { readonly repository: string | null })
     | null;
   /** Set from a restore until the schedule is resumed. `canResume` is false if it needs its secrets again. */
   readonly isPaused?: true;

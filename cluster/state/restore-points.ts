@@ -1,10 +1,13 @@
-// Reads a namespace's restore points, and the tasks that restore one.
+// A namespace's restore points, and the tasks that take or restore one.
 
+import type { Op } from '../objects/commands.ts';
+import { deleteOp, updateOp } from '../objects/objects.ts';
 import { backupRecordKey } from '../objects/records/backup-record.ts';
 import type { BackupRecord } from '../objects/records/backup-record.ts';
 import { pointRecordKey, pointRecords } from '../objects/records/restore-points.ts';
 import type { KeptVolumes, PointRecord, RestorePoint } from '../objects/records/restore-points.ts';
-import type { GroupedTask, Repository } from '../objects/records/volume-task.ts';
+import { finished, isFinished, taskKey, volumeTasks } from '../objects/records/volume-task.ts';
+import type { BackupTask, GroupedTask, QuiesceTask, Repository } from '../objects/records/volume-task.ts';
 import type { PointSummary } from '../protocol/restore-points.ts';
 import { namespaceUidOf } from './project-runs.ts';
 import { get, list } from './query.ts';
@@ -37,3 +40,25 @@ export const pointRepository = (state: State): Repository | null =>
 /** Includes those that have finished. */
 export const restoreTasksOf = (state: State, { group }: KeptVolumes): GroupedTask[] =>
   allTasks(state).filter((task): task is GroupedTask => task.action === 'replace' && task.group?.id === group);
+
+export function tasksOfPoint(state: State, { parts }: RestorePoint): { backups: BackupTask[]; helpers: QuiesceTask[] } {
+  const backups = parts.flatMap(({ task }) => get<BackupTask>(state, taskKey(task)) ?? []);
+  const names = backups.flatMap(({ quiescing = [] }) => quiescing);
+  return { backups, helpers: names.flatMap((name) => get<QuiesceTask>(state, taskKey(name)) ?? []) };
+}
+
+export function updatePoint(record: PointRecord, point: RestorePoint): Op {
+  const points = record.points.map((each) => (each.uid === point.uid ? point : each));
+  return updateOp(pointRecords, record, { ...record, points });
+}
+
+/** Records the point's result and ends its tasks. A quiesce task that is still running goes on to its post hooks. */
+export function endPoint(state: State, record: PointRecord, point: RestorePoint, nowWallMs: number): Op[] {
+  const { backups, helpers } = tasksOfPoint(state, point);
+  const running = backups.filter((task) => !isFinished(task));
+  return [
+    updatePoint(record, point),
+    ...running.map((task) => updateOp(volumeTasks, task, finished(task, 'its restore point has failed', nowWallMs))),
+    ...[...backups, ...helpers].filter(isFinished).map((task) => deleteOp(volumeTasks, task)),
+  ];
+}

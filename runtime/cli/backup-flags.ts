@@ -10,7 +10,8 @@ import type { BackupSettings } from '../peer/settings.ts';
 import { duration, number, WrongCall } from './terminal/arguments.ts';
 import type { DrillFlags } from './backup/backup-drill.ts';
 import type { ScheduleFlags } from './backup/backup-schedule.ts';
-import type { SaveFlags, VerifyFlags } from './backup/backup.ts';
+import type { ListFlags, SaveFlags, VerifyFlags } from './backup/backup.ts';
+import { parseMoment } from './backup/moment.ts';
 import type { NamespaceRestoreFlags } from './backup/namespace-restore.ts';
 import type { RestoreFlags } from './restore.ts';
 
@@ -27,9 +28,11 @@ type AddFlags = (command: Command) => Command;
 export function addBackupCommands(program: Command, clientFlags: AddFlags, peerFlags: AddFlags): void {
   const withKey: AddFlags = (command) =>
     command.requiredOption('--key-file <file>', 'the backup key, from `shoal backup keygen`');
+  const withOptionalKey: AddFlags = (command) =>
+    command.option('--key-file <file>', 'the backup key, from `shoal backup keygen`; restore points need none');
   const withFile: AddFlags = (command) => withKey(command.argument('<file>', 'the backup file'));
   const withSource: AddFlags = (command) =>
-    addSourceFlags(withKey(command.argument('[file]', 'the backup file (default: a backup in --repository)'))).option(
+    addSourceFlags(command.argument('[file]', 'the backup file (default: a backup in --repository)')).option(
       '--no-volumes',
       'leave out the contents of claims, and pushed images',
     );
@@ -53,7 +56,7 @@ export function addBackupCommands(program: Command, clientFlags: AddFlags, peerF
         .addOption(maxPause()),
     ),
   ).action(async (file: string, flags: SaveFlags) => (await import('./backup/backup.ts')).save(file, flags));
-  withSource(backup.command('verify'))
+  withSource(withKey(backup.command('verify')))
     .description('check that a backup can be restored, and show what it holds')
     .action(async (file: string | undefined, flags: VerifyFlags) =>
       (await import('./backup/backup.ts')).verify(file, flags),
@@ -70,6 +73,9 @@ export function addBackupCommands(program: Command, clientFlags: AddFlags, peerF
     )
     .option('--time-zone <name>', 'the time zone of --at (default: UTC)')
     .option('--keep <n>', `number of complete backups to keep (default: ${backupLimits.keepDefault})`, number)
+    .option('--keep-hourly <n>', 'also keep the last backup of each of this many hours', number)
+    .option('--keep-daily <n>', 'also keep the last backup of each of this many days', number)
+    .option('--keep-weekly <n>', 'also keep the last backup of each of this many weeks', number)
     .addOption(maxPause())
     .option('--now', 'take a backup now, and wait for it')
     .option('--resume', 'take backups again after a restore, which pauses the schedule')
@@ -85,10 +91,11 @@ export function addBackupCommands(program: Command, clientFlags: AddFlags, peerF
     .option('--off', 'only turn the regular drills off')
     .option('--last', 'only show the result of the last drill')
     .action(async (flags: DrillFlags) => (await import('./backup/backup-drill.ts')).drill(flags));
-  withPassword(withKey(backup.command('list')))
-    .description('list the scheduled backups in a repository')
-    .option('--repository <url>', 'the restic repository (default: $RESTIC_REPOSITORY)')
-    .action(async (flags: VerifyFlags) => (await import('./backup/backup.ts')).listStored(flags));
+  clientFlags(withPassword(withOptionalKey(backup.command('list'))))
+    .description("list the scheduled backups in a repository, or a project's restore points")
+    .option('-n, --namespace <name>', 'list the restore points of this namespace instead')
+    .option('--repository <url>', "the restic repository (default: $RESTIC_REPOSITORY, or the schedule's)")
+    .action(async (flags: ListFlags) => (await import('./backup/backup.ts')).listStored(flags));
   backup
     .command('keygen')
     .description('create a backup key')
@@ -96,10 +103,11 @@ export function addBackupCommands(program: Command, clientFlags: AddFlags, peerF
     .action(async (file: string) => (await import('./backup/backup.ts')).keygen(file));
 
   peerFlags(
-    withSource(program.command('restore'))
+    withSource(withOptionalKey(program.command('restore')))
       .description('start a new cluster from a backup, or bring one namespace back into the running cluster')
       .option('-n, --namespace <name>', 'restore only this namespace, with its claims, into the running cluster')
       .option('--as <name>', 'with --namespace: restore a copy under this name, with its workloads suspended')
+      .option('--refresh', 'with --as: replace the data of that copy, and keep its settings and domains')
       .option('-y, --yes', 'with --namespace: do not ask for confirmation')
       .option('--kubeconfig <file>', 'with --namespace: the kubeconfig to use')
       .option('--context <name>', 'with --namespace: the kubeconfig context of the peer to contact')
@@ -113,6 +121,8 @@ export function addBackupCommands(program: Command, clientFlags: AddFlags, peerF
     if (namespace === undefined) {
       if ((flags.as ?? flags.kubeconfig ?? flags.context) !== undefined)
         throw new WrongCall('--as, --kubeconfig and --context need --namespace');
+      if (flags.refresh === true) throw new WrongCall('--refresh needs --namespace and --as');
+      if (flags.keyFile === undefined) throw new WrongCall("required option '--key-file <file>' not specified");
       return (await import('./restore.ts')).restore(file, flags);
     }
     // The default of --dir is for a new peer, and must not win over $KUBECONFIG.
@@ -127,6 +137,11 @@ export const addSourceFlags: AddFlags = (command) =>
     command
       .option('--repository <url>', "the restic repository (default: the file's, or $RESTIC_REPOSITORY)")
       .option('--backup <name>', 'which backup in the repository, from `shoal backup list` (default: the newest)')
+      .addOption(
+        new Option('--before <time>', 'the newest from before this time, such as 1h or 2027-01-31T14:00Z')
+          .argParser((text) => parseMoment(text, Date.now()))
+          .conflicts('backup'),
+      )
       .option('--from-cluster <id>', "take another cluster's backup; `shoal backup list` shows the ids"),
   );
 

@@ -33,6 +33,7 @@ export const addDeploy = (program: Command): Command =>
     .addOption(
       new Option('--rollback', 'go back to the deployment before the last one').conflicts(['pull', 'print', 'scale']),
     )
+    .option('--data', 'with --rollback: also take the volumes back, to the restore point of that deployment')
     .option('--prune', 'remove the services that have left the file; their volumes stay')
     .option('-y, --yes', 'agree to steps that leave data behind, start on an empty volume or add a second writer')
     .optionsGroup('Options:')
@@ -45,6 +46,7 @@ export const addDeploy = (program: Command): Command =>
     .option('--env-file <file>', 'read variables from this file instead of .env; repeatable', repeated)
     .option('--no-deps', 'leave out what the named services depend on')
     .option('--no-build', 'use the images that were last built')
+    .option('--no-restore-point', "don't save the volumes before a deployment that may migrate data")
     .option('--scale <service=n>', 'run this many replicas, whatever the file says; repeatable', scaled)
     .option('--force-recreate', 'restart the services even if they have not changed')
     .addOption(

@@ -71,7 +71,7 @@ const runtimeLayout: Layout = [
     'pulled-images.json',
     'registry-pulls.json',
     'pod-addresses',
-    'volume-tasks.lock',
+    'volume-tasks(-\\d+)?.lock',
   ),
   files('kubelet-dirs.json', 'devices.json', 'exchange'),
   folder('containers|sandboxes', trees('[0-9a-f]{64}')),
@@ -106,7 +106,7 @@ export const parts = {
   volumes: [
     folder(
       'volumes',
-      trees(`pvc-${uid}~?`, 'shoal-snapshot', 'shoal-drill'),
+      trees(`pvc-${uid}~?`, 'shoal-snapshot(-\\d+)?', 'shoal-drill'),
       files(`pvc-${uid}.[\\w-]+.(img~?|state)`),
     ),
   ],

@@ -1,9 +1,22 @@
 // Where a session keeps its snapshot: beside the volumes, where there is most room and a copy may be a reflink.
 
-import { statfsSync } from 'node:fs';
+import { existsSync, readdirSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
+import { mainSession } from '../../cluster/ports/volume-tasks.ts';
 
-export const scratchOf = (dir: string): string => join(dir, 'volumes', 'shoal-snapshot');
+export const scratchOf = (dir: string, session: number): string =>
+  join(dir, 'volumes', `shoal-snapshot${sessionSuffix(session)}`);
+
+export const sessionSuffix = (session: number): string => (session === mainSession ? '' : `-${session}`);
+
+export function sessionsWithScratch(dir: string): number[] {
+  const volumes = join(dir, 'volumes');
+  if (!existsSync(volumes)) return [];
+  return readdirSync(volumes).flatMap((name) => {
+    const match = /^shoal-snapshot(?:-(\d+))?$/.exec(name);
+    return match === null ? [] : Number(match[1] ?? mainSession);
+  });
+}
 
 /** A snapshot leaves this share of the disk free, which keeps the node above its eviction threshold. */
 const freeShareMin = 0.1;

@@ -2,14 +2,14 @@
 // and so also when the peer dies. A lock keeps the next session waiting until it has.
 
 import { spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { volumeTaskLimits } from '../../cluster/limits/volume-tasks.ts';
 import type { HostEvent } from '../../cluster/ports.ts';
+import { mainSession } from '../../cluster/ports/volume-tasks.ts';
 import type { TaskCall, TaskReply, VolumeTasksPort } from '../../cluster/ports/volume-tasks.ts';
 import { toolEnvironment } from '../host/launcher.ts';
-import { scratchOf } from './task-scratch.ts';
+import { sessionSuffix, sessionsWithScratch } from './task-scratch.ts';
 import { guardThaw } from './thaw-guard.ts';
 
 export interface VolumeTasksOptions {
@@ -30,19 +30,20 @@ export interface SessionRequest {
 const program = join(import.meta.dirname, 'tasks', `main${extname(import.meta.filename)}`);
 
 export function createVolumeTasks({ dir, pidsOf, deliver }: VolumeTasksOptions): VolumeTasksPort {
-  let session: Session | null = null;
+  const sessions = new Map<number, Session>();
   // A session's end also removes what an earlier one has left.
-  if (existsSync(scratchOf(dir))) startSession(dir).end();
+  for (const id of sessionsWithScratch(dir)) startSession(dir, id).end();
   return {
-    call(op, call) {
+    call(op, call, id = mainSession) {
       const source = call.call === 'capture' ? call.source : null;
       const pids = source?.kind === 'local' && source.pauseMsMax > 0 ? source.containers.map(pidsOf) : [];
-      session ??= startSession(dir);
+      const session = sessions.get(id) ?? startSession(dir, id);
+      sessions.set(id, session);
       session.send({ call, pids }, (event) => deliver({ type: 'host', port: 'volumeTasks', op, event }));
     },
-    end() {
-      session?.end();
-      session = null;
+    end(id = mainSession) {
+      sessions.get(id)?.end();
+      sessions.delete(id);
     },
     guardThaw: (volumes, hooksMs) => guardThaw(dir, volumes, hooksMs),
   };
@@ -53,14 +54,15 @@ interface Session {
   end(): void;
 }
 
-function startSession(dir: string): Session {
+function startSession(dir: string, id: number): Session {
   const { NODE_OPTIONS: _options, ...env } = toolEnvironment();
   const command = [
-    join(dir, 'runtime', 'volume-tasks.lock'),
+    join(dir, 'runtime', `volume-tasks${sessionSuffix(id)}.lock`),
     process.execPath,
     '--disable-warning=ExperimentalWarning',
     program,
     dir,
+    String(id),
   ];
   const child = spawn('flock', command, { cwd: '/', env, detached: true });
   let pending: { readonly request: SessionRequest; done(reply: TaskReply): void } | null = null;
@@ -86,7 +88,7 @@ function startSession(dir: string): Session {
     // A session that was killed could not resume what it had paused.
     for (const pid of pending?.request.pids.flat() ?? []) resume(pid);
     // Nor could it drop its snapshot, which would keep growing.
-    if (hasWorked && child.exitCode !== 0) startSession(dir).end();
+    if (hasWorked && child.exitCode !== 0) startSession(dir, id).end();
     failure ??= `the helper process has ended: ${errors.trim() || 'it was killed'}`;
     reply({ ok: false, message: failure });
   });

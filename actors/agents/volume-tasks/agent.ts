@@ -1,8 +1,10 @@
-// Keeps a supervised actor for each of this node's volume tasks, and lets them work one at a time.
+// Keeps a supervised actor for each of this node's volume tasks, and lets them work one at a time. Only the tasks of
+// restore points run beside the others, each in a session of its own.
 
 import { keyOf } from '../../../cluster/objects/objects.ts';
 import { claimText, isFinished, isOfClaim, volumeTasks } from '../../../cluster/objects/records/volume-task.ts';
 import type { Task } from '../../../cluster/objects/records/volume-task.ts';
+import { mainSession } from '../../../cluster/ports/volume-tasks.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import { claimOfTask } from '../../../cluster/state/volume-tasks.ts';
 import type { Unit } from '../../core/failures.ts';
@@ -27,22 +29,31 @@ export function createVolumeTaskAgent(services: PeerServices): Agent | null {
   const node = services.self.name;
   /** By the task's uid. */
   const actors = new Map<string, Supervised<TaskActor>>();
-  /** The uid of the task that has the port's session. */
-  let holder: string | null = null;
+  /** The sessions of the port that are in use, by the uid of their task. */
+  const sessions = new Map<string, number>();
   let started = false;
 
+  const isTaken = (session: number): boolean => [...sessions.values()].includes(session);
+
+  function sessionFor(task: Task): number {
+    if (!('point' in task)) return mainSession;
+    let session = mainSession + 1;
+    while (isTaken(session)) session += 1;
+    return session;
+  }
+
   function release(uid: string): void {
-    if (holder !== uid) return;
-    holder = null;
-    port?.end();
+    const session = sessions.get(uid);
+    if (sessions.delete(uid)) port?.end(session);
   }
 
   function startActor(own: PeerServices, task: Task): TaskActor {
     const { uid } = task.metadata;
     const key = keyOf(volumeTasks, task);
     const turn: Turn = {
-      isFree: () => holder === null,
-      take: () => void (holder = uid),
+      isFree: () => !isTaken(sessionFor(task)),
+      take: () => void sessions.set(uid, sessionFor(task)),
+      session: () => sessions.get(uid) ?? mainSession,
       release() {
         release(uid);
         wake();
@@ -73,7 +84,7 @@ export function createVolumeTaskAgent(services: PeerServices): Agent | null {
 
   /** A restore follows its claim, and names a node only once that has begun it. */
   function isLocal(task: Task): boolean {
-    if (isFinished(task)) return false;
+    if (isFinished(task) || task.after !== undefined) return false;
     if (task.node === node || task.action !== 'restore') return task.node === node;
     return attempt(services, unitOf(task), () => jobOf(services.state(), task, node) !== null) === true;
   }

@@ -7,7 +7,7 @@ import { and, assertEvent, assign, fromCallback, not, raise, setup } from 'xstat
 import type { EventObject } from 'xstate';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
-import { isFinished } from '../../../cluster/objects/records/volume-task.ts';
+import { hasFullCopy, isFinished } from '../../../cluster/objects/records/volume-task.ts';
 import type { Task } from '../../../cluster/objects/records/volume-task.ts';
 import type { ContainerFact } from '../../../cluster/ports.ts';
 import { get } from '../../../cluster/state/query.ts';
@@ -17,10 +17,11 @@ import type { Job } from './jobs.ts';
 import * as steps from './steps.ts';
 import type { Attempt, Change, Step, StepEvent } from './steps.ts';
 
-/** The right to use the port, which has one session. */
+/** The right to use a session of the port. */
 export interface Turn {
   isFree(): boolean;
   take(): void;
+  session(): number;
   /** Ends the session, with whatever still runs in it. */
   release(): void;
 }
@@ -40,6 +41,8 @@ interface Context extends Input {
   /** What the current state writes to the task. */
   readonly change: Change | null;
   readonly restMs: number;
+  /** The snapshot is not a full copy. */
+  readonly isLive: boolean;
 }
 
 type Event = StepEvent | { readonly type: 'review' };
@@ -62,7 +65,7 @@ const jobNow = ({ services }: Context, task: Task | null): Job | null =>
 /** A step's late answer is dropped once its state has been left. */
 const actorOf = (step: Step) =>
   fromCallback<EventObject, Context>(({ input, sendBack }) => {
-    if (input.begun !== null) step({ ...input, ...input.begun }, sendBack);
+    if (input.begun !== null) step({ ...input, ...input.begun, session: input.turn.session() }, sendBack);
   });
 
 const chart = setup({
@@ -98,6 +101,13 @@ const chart = setup({
     isExhausted: ({ context }) => (context.begun?.task.attempts ?? 0) >= volumeTaskLimits.attemptsMax,
     isPastHooks: ({ context: { begun } }) =>
       begun?.task.action === 'backup' && begun.task.hasHooks === true && begun.task.phase === 'uploading',
+    // The deployment may have gone on, so another snapshot could hold migrated data.
+    isPastPoint: ({ context: { begun } }) =>
+      begun?.task.action === 'backup' && begun.task.point !== undefined && hasFullCopy(begun.task),
+    mayUpload: ({ context }) => {
+      const task = stored(context);
+      return task?.action !== 'backup' || task.point?.holdsUpload !== true;
+    },
     pausesPods: ({ context: { begun } }) =>
       begun?.task.action === 'backup' && begun.job.kind === 'local' && begun.task.pauseMsMax > 0,
     hasNewContainer: ({ context, event }) =>
@@ -113,7 +123,9 @@ const chart = setup({
     releaseTurn: ({ context }) => context.turn.release(),
     noteContainers: assign(({ event }) => (event.type === 'listed' ? { containers: event.containers } : {})),
     noteMount: assign(({ event }) => (event.type === 'mounted' ? { mountPath: event.path } : {})),
-    noteCaptured: assign({ change: () => steps.advanced('uploading') }),
+    noteSnapshot: assign({ isLive: ({ event }) => event.type === 'succeeded' && event.isLive === true }),
+    noteCaptured: assign({ change: ({ context }) => steps.captured(context.isLive) }),
+    noteLostPoint: assign({ change: () => steps.failed('its snapshot was lost before it was uploaded') }),
     noteCopied: assign({ change: () => steps.advanced('copied') }),
     noteRestored: assign({ change: () => steps.restored }),
     noteSaved: assign(({ event }) => (event.type === 'succeeded' ? { change: steps.saved(event.saved) } : {})),
@@ -161,7 +173,12 @@ const backingUp = chart.createStateConfig({
     },
     capturing: {
       invoke: { src: 'capture', input },
-      on: { succeeded: [{ guard: 'pausesPods', target: 'relisting' }, { target: 'confirming' }] },
+      on: {
+        succeeded: [
+          { guard: 'pausesPods', target: 'relisting', actions: 'noteSnapshot' },
+          { target: 'confirming', actions: 'noteSnapshot' },
+        ],
+      },
     },
     // A container that started meanwhile was not paused.
     relisting: {
@@ -172,7 +189,7 @@ const backingUp = chart.createStateConfig({
     confirming: {
       ...writing,
       entry: 'noteCaptured',
-      on: { written: [{ guard: 'holdsMountEpoch', target: '#sending' }, { target: '#resting' }] },
+      on: { written: [{ guard: 'holdsMountEpoch', target: '#captured' }, { target: '#resting' }] },
     },
   },
 });
@@ -209,6 +226,7 @@ export const taskMachine = chart.createMachine({
     containers: [],
     mountPath: null,
     change: null,
+    isLive: false,
     restMs: volumeTaskLimits.retryMs,
   }),
   initial: 'waiting',
@@ -248,6 +266,7 @@ export const taskMachine = chart.createMachine({
             { guard: 'isRestore', target: 'working.restoring' },
             { guard: 'isExhausted', target: 'reporting', actions: 'noteExhaustion' },
             { guard: 'isPastHooks', target: 'reporting', actions: 'noteLostSnapshot' },
+            { guard: 'isPastPoint', target: 'reporting', actions: 'noteLostPoint' },
             { guard: 'isBackup', target: 'working.backingUp' },
             { guard: 'isMove', target: 'working.moving' },
             { target: 'sending' },
@@ -259,8 +278,17 @@ export const taskMachine = chart.createMachine({
           on: { review: { guard: not('holdsMountEpoch'), target: '#resting' } },
           states: { backingUp, restoring, moving },
         },
+        captured: {
+          id: 'captured',
+          always: { guard: 'mayUpload', target: 'sending' },
+          on: {
+            review: [
+              { guard: 'isSuperseded', target: '#resting' },
+              { guard: 'mayUpload', target: 'sending' },
+            ],
+          },
+        },
         sending: {
-          id: 'sending',
           invoke: { src: 'transfer', input },
           on: {
             succeeded: { target: 'reporting', actions: 'noteSaved' },

@@ -8,6 +8,7 @@ import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import {
   claimText,
   finished,
+  hasFullCopy,
   isOfClaim,
   restoredAnnotation,
   volumeTasks,
@@ -23,6 +24,7 @@ export interface Attempt {
   readonly services: PeerServices;
   readonly task: Task;
   readonly job: Job;
+  readonly session: number;
   /** The claim's containers before the snapshot. */
   readonly containers: readonly ContainerFact[];
   /** Where the replicated volume that is being filled is mounted. */
@@ -34,7 +36,7 @@ export type StepEvent =
   | { readonly type: 'refused' }
   | { readonly type: 'listed'; readonly containers: readonly ContainerFact[] }
   | { readonly type: 'mounted'; readonly path: string }
-  | { readonly type: 'succeeded'; readonly saved?: Saved | undefined }
+  | { readonly type: 'succeeded'; readonly saved?: Saved | undefined; readonly isLive?: boolean | undefined }
   | { readonly type: 'failed'; readonly problem: string }
   /** Nothing is wrong, but the attempt has to start again. */
   | { readonly type: 'interrupted' };
@@ -83,7 +85,9 @@ export const findMount: Step = ({ services: { host }, job }, answer) =>
     { call: 'status', volume: job.handle },
   );
 
-export const capture: Step = ({ services, task, job: { kind, handle }, containers }, answer) => {
+export const capture: Step = (attempt, answer) => {
+  const { task, containers } = attempt;
+  const { kind, handle } = attempt.job;
   if (task.action !== 'backup' || task.repository === null) return answer({ type: 'interrupted' });
   const { repository, pauseMsMax, foreign } = task;
   const running = containers.filter(({ state }) => state === 'running').map(({ id }) => id);
@@ -91,50 +95,54 @@ export const capture: Step = ({ services, task, job: { kind, handle }, container
     kind === 'local'
       ? { kind, handle, containers: running, pauseMsMax, ...(foreign && { foreign }) }
       : ({ kind: 'replicated', handle } as const);
-  call(services, { call: 'capture', repository, source, tags: [claimText(task.claim), ...(task.tags ?? [])] }, answer);
+  call(attempt, { call: 'capture', repository, source, tags: [claimText(task.claim), ...(task.tags ?? [])] }, answer);
 };
 
 /** The step that takes long: it moves the task's data. */
-export const transfer: Step = ({ services, task, job, mountPath }, answer) => {
+export const transfer: Step = (attempt, answer) => {
+  const { services, task, job, mountPath } = attempt;
   if (task.action === 'move') {
     const source = boundVolumeOf(services.state(), claimOfTask(services.state(), task));
     const handle = source && localVolumeOf(source)?.handle;
     if (!handle || mountPath === null)
       return answer({ type: 'failed', problem: 'the claim has lost its local volume' });
-    return call(services, { call: 'copy', handle, path: mountPath }, answer);
+    return call(attempt, { call: 'copy', handle, path: mountPath }, answer);
   }
   if (task.action === 'restore' && task.snapshot === null) return answer({ type: 'succeeded' });
   if (task.action === 'replace' || task.action === 'quiesce' || task.repository === null)
     return answer({ type: 'interrupted' });
   const { repository } = task;
   if (task.action === 'backup')
-    return call(services, { call: 'upload', claim: claimText(task.claim), tags: task.tags ?? [] }, answer);
+    return call(attempt, { call: 'upload', claim: claimText(task.claim), tags: task.tags ?? [] }, answer);
   if (task.action !== 'restore')
     return call(
-      services,
+      attempt,
       { call: task.action, repository, blobs: task.blobs, tags: task.tags, ...(task.repairs && { repairs: true }) },
       answer,
     );
   const target = mountPath === null ? { handle: job.handle } : { path: mountPath };
-  if (task.snapshot !== null) call(services, { call: 'restore', repository, snapshot: task.snapshot, target }, answer);
+  if (task.snapshot !== null) call(attempt, { call: 'restore', repository, snapshot: task.snapshot, target }, answer);
 };
 
-function call({ host }: PeerServices, request: TaskCall, answer: Answer): void {
+function call({ services: { host }, session }: Attempt, request: TaskCall, answer: Answer): void {
   host?.ports.volumeTasks?.call(
     host.expect('volumeTasks', volumeTaskLimits.stepTimeoutMs, (reply) => {
-      if (reply?.ok === true) answer({ type: 'succeeded', saved: reply.saved });
+      if (reply?.ok === true) answer({ type: 'succeeded', saved: reply.saved, isLive: reply.isLive });
       else if (reply?.isInterrupted === true) answer({ type: 'interrupted' });
       else answer({ type: 'failed', problem: reply?.message ?? 'it took too long' });
     }),
     request,
+    session,
   );
 }
 
 const update = (task: Task, next: Task): Op[] => [updateOp(volumeTasks, task, next)];
 
-/** A backup with hooks keeps its phase, so that no later attempt takes a snapshot after the post hooks. */
+/** A backup with hooks keeps its phase, so that no later attempt takes a snapshot after the post hooks. So does a restore point's full copy. */
 const claimed: Change = (task, { self }) => {
-  const phase = task.action === 'backup' && task.hasHooks === true ? task.phase : 'running';
+  const isFinal =
+    task.action === 'backup' && (task.hasHooks === true || (task.point !== undefined && hasFullCopy(task)));
+  const phase = isFinal ? task.phase : 'running';
   return update(task, { ...task, phase, node: self.name, attempts: task.attempts + 1 });
 };
 
@@ -142,6 +150,11 @@ export const advanced =
   (phase: TaskPhase): Change =>
   (task) =>
     update(task, { ...task, phase });
+
+export const captured =
+  (isLive: boolean): Change =>
+  (task) =>
+    update(task, { ...task, phase: 'uploading', ...(isLive && { isLive }) });
 
 export const saved =
   (result: Saved | undefined): Change =>

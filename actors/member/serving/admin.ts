@@ -1,6 +1,6 @@
 // What Kubernetes has no path for: `/shoal/v1/status`, `/shoal/v1/loop`, `/shoal/v1/leave`, `/shoal/v1/promote`,
 // `/shoal/v1/recover`, `/shoal/v1/certificates` and `/shoal/v1/rotate-token-keys`. For the cluster's
-// administrators (`system:masters`) alone, except for reading the status and the list of volumes.
+// administrators (`system:masters`) alone, except for reading the status and the list of volumes, and for restore points.
 
 import { workerOf } from '../../../cluster/api/access/workers.ts';
 import type { PeerId } from '../../../cluster/ids.ts';
@@ -38,6 +38,8 @@ import { createPageRequests, pageNamedBy } from './page-requests.ts';
 import { memoryRouteOf } from '../../../cluster/protocol/memory.ts';
 import type { Usages } from '../../node-api/usage.ts';
 import { serveMemory } from './memory.ts';
+import { decidePointRequest } from './points.ts';
+import { pointsPath } from '../../../cluster/protocol/restore-points.ts';
 import { promote } from './workers.ts';
 import { deleteOp } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
@@ -76,6 +78,7 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
   const { loop } = core.config;
   const servePage = createPageRequests(hooks.host);
   const { measure } = hooks;
+  const birth = (): Birth => ({ uid: uuid(core.random), nowWallMs: core.ports.clock.wallMs() });
 
   const dependenciesOn = (node: string, query: string): Dependency[] =>
     dependenciesOf({ state: core.state, members: hooks.status().members, policy: core.config.schedulingPolicy }, node,
@@ -150,6 +153,8 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
       else answerLeave(worker, consentIn(null), respond);
     } else if (dependent !== null && (dependent === workerOf(request.user) || request.user.groups.includes('system:masters'))) {
       hooks.fresh(() => respond(json({ items: dependenciesOn(dependent, request.query) }, 200)));
+    } else if (request.path.startsWith(`${pointsPath}/`)) {
+      serveDecision(hooks, () => decidePointRequest(core.state, request, objectIn(request.body), birth), respond);
     } else if (!request.user.groups.includes('system:masters') && !mayObserve(core.state, request)) {
       respond(failure(403, 'Forbidden', `forbidden: User ${JSON.stringify(request.user.name)} cannot `
         + `${request.method.toLowerCase()} path ${JSON.stringify(request.path)}`));
@@ -194,7 +199,6 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
     } else if (request.path === '/shoal/v1/backup' && request.method === 'GET') {
       hooks.fresh((fresh) => respond(backupResponse(core.state, fresh)));
     } else if (request.path.startsWith('/shoal/v1/backup/')) {
-      const birth = (): Birth => ({ uid: uuid(core.random), nowWallMs: core.ports.clock.wallMs() });
       serveDecision(hooks, () => decideBackupRequest(core.state, request, objectIn(request.body), birth()), respond);
     } else if (deployFactsNamespace(request.path) !== null && request.method === 'GET') {
       hooks.fresh(() => respond(json(deployFactsOf(core.state, deployFactsNamespace(request.path) ?? ''), 200)));

@@ -44,6 +44,7 @@ import { levelProblem, parseRepository } from './task-requests.ts';
 import { neededLevel } from '../../../cluster/features.ts';
 import { scheduleDefaults } from '../../../cluster/backup/saved-schedule.ts';
 import { resumeAdvice } from '../status/backup-status.ts';
+import { periodsOf } from '../../../cluster/backup/retention.ts';
 
 export function decideBackupRequest(state: State, request: ApiRequest, body: unknown, birth: Birth): Decision {
   const { method, path } = request;
@@ -55,7 +56,7 @@ export function decideBackupRequest(state: State, request: ApiRequest, body: unk
   if (tooOld !== null && !route.includes(' /results')) return { response: problemResponse(tooOld) };
   const record = recordOf(state, null, birth);
   if (route === 'GET /plan') return { response: json(planOf(state)) };
-  if (route === 'PATCH /schedule') return changeSchedule(record, body, birth.nowWallMs);
+  if (route === 'PATCH /schedule') return changeSchedule(state, record, body, birth.nowWallMs);
   if (route === 'DELETE /schedule') return writing(record, { ...record, schedule: null, paused: null, run: null });
   if (route === 'POST /runs') return startRun(state, record, textAt(body, 'node'), birth);
   if (route === 'POST /results') return recordResult(state, body, birth);
@@ -102,13 +103,16 @@ const isScheduleChange = (value: unknown): value is ScheduleChange =>
     times: optional(text),
     timeZone: optional(text),
     keep: optional(count),
+    keepHourly: optional(count),
+    keepDaily: optional(count),
+    keepWeekly: optional(count),
     pauseMsMax: optional(count),
     destination: optional(having({ key: matching(/^[\w+/=]+$/), directory: orNull(matching(/^\//)) })),
     now: optional(flag),
     resume: optional(flag),
   })(value);
 
-function changeSchedule(record: BackupRecord, change: unknown, nowMs: number): Decision {
+function changeSchedule(state: State, record: BackupRecord, change: unknown, nowMs: number): Decision {
   if (!isScheduleChange(change)) return refusal('the body is not a backup schedule');
   const { paused } = record;
   if (paused && change.destination === undefined && (change.resume !== true || paused.key === ''))
@@ -126,9 +130,10 @@ function changeSchedule(record: BackupRecord, change: unknown, nowMs: number): D
     times: change.times ?? before.times,
     timeZone: change.timeZone ?? before.timeZone,
     keep: change.keep ?? before.keep,
+    ...periodsOf({ ...old, ...change }),
     pauseMsMax: change.pauseMsMax ?? before.pauseMsMax,
   };
-  const flaw = flawOf(schedule, nowMs);
+  const flaw = flawOf(schedule, nowMs) ?? flawOfPeriods(state, schedule);
   if (flaw !== null) return refusal(flaw);
   if (change.dryRun === true) return { response: json({}) };
   const next = { ...record, schedule, paused: null, ...((change.now === true || paused) && { requestedAtMs: nowMs }) };
@@ -146,6 +151,13 @@ function flawOf(schedule: BackupSchedule, nowMs: number): string | null {
   if (cronZone(timeZone) === null) return `unknown time zone "${timeZone}"; use a name such as Europe/Berlin`;
   if (!Number.isSafeInteger(keep) || keep < 1) return 'the number of backups to keep must be a whole number above 0';
   return timeAfter(schedule, nowMs) - nowMs < backupLimits.gapMsMax ? null : `"${times}" names no time within a year`;
+}
+
+function flawOfPeriods(state: State, schedule: BackupSchedule): string | null {
+  const counts = Object.values(periodsOf(schedule));
+  if (!counts.every(Number.isSafeInteger)) return 'the numbers of hours, days and weeks must be whole numbers';
+  // An older member would prune by `keep` alone.
+  return counts.length === 0 ? null : (levelProblem(state, 'restore-points')?.message ?? null);
 }
 
 function startRun(state: State, record: BackupRecord, node: string, { uid, nowWallMs }: Birth): Decision {

@@ -20,8 +20,15 @@ import { boundVolumeOf, podsUsing } from '../../../cluster/state/volume-tasks.ts
 import { unreadyNode } from './task-requests.ts';
 import type { TaskPlan } from './task-requests.ts';
 import { neededLevel } from '../../../cluster/features.ts';
+import { tasksBefore } from '../../../cluster/state/snapshot-order.ts';
 
-export function withQuiescing(state: State, backup: BackupTask, birth: () => Birth): TaskPlan | Problem {
+/** `planned` are the other tasks of the same command. */
+export function withQuiescing(
+  state: State,
+  backup: BackupTask,
+  birth: () => Birth,
+  planned: readonly BackupTask[] = [],
+): TaskPlan | Problem {
   if (isFinished(backup)) return { task: backup, with: [] };
   const { namespace, name } = backup.claim;
   const recordOfClaim = (claim: string): VolumeRecord | null =>
@@ -55,12 +62,15 @@ export function withQuiescing(state: State, backup: BackupTask, birth: () => Bir
     if (hasHooks) warnings.push(`hooks need ${neededLevel('backup-hooks')}`);
     work.clear();
   }
-  const task = { ...backup, ...(warnings.length > 0 && { warnings }) };
+  const after = tasksBefore(state, { ...backup, hasHooks }, planned);
+  const order = after.length > 0 && { after };
+  const task = { ...backup, ...order, ...(warnings.length > 0 && { warnings }) };
   if (work.size === 0) return { task, with: [] };
   const helpers = [...work].map(([node, { hooks, freezable }]): QuiesceTask => {
     const born = birth();
     return {
       ...newTaskFields(`quiesce-${born.uid}`, born),
+      ...order,
       action: 'quiesce',
       node,
       backup: backup.metadata.name,

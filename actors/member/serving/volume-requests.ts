@@ -26,6 +26,7 @@ import type { State } from '../../../cluster/state/state.ts';
 import { boundVolumeOf, podsUsing, unfinishedTask } from '../../../cluster/state/volume-tasks.ts';
 import { areTags, parseRepository, unreadyNode } from './task-requests.ts';
 import { features } from '../../../cluster/features.ts';
+import { runningBackups } from '../../../cluster/state/snapshot-order.ts';
 
 interface Subject {
   readonly claim: PersistentVolumeClaim;
@@ -91,7 +92,9 @@ function newBackup(
       : volumeHealth(state, record)
           .copies.filter((copy) => copy.state === 'InSync' && unreadyNode(state, copy.node) === null)
           .map(({ node }) => node);
-  const node = good.find((each) => each !== record?.primary) ?? good[0];
+  const busy = runningBackups(state).filter((other) => other.claim.uid === reference.uid);
+  const idle = good.filter((each) => !busy.some((other) => other.node === each));
+  const node = idle.find((each) => each !== record?.primary) ?? idle[0] ?? good[0];
   return node === undefined
     ? conflict('it has no good copy on a node that is ready; see `shoal volume`')
     : { ...task, node };

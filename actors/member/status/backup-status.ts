@@ -1,5 +1,6 @@
 // The scheduled backups and their problems, as `shoal status` and the dashboard show them.
 
+import { periodsOf } from '../../../cluster/backup/retention.ts';
 import { backupLimits } from '../../../cluster/limits/backup.ts';
 import { backupRecords, noRepository, unsavedText } from '../../../cluster/objects/records/backup-record.ts';
 import type { BackupRecord, BackupResult } from '../../../cluster/objects/records/backup-record.ts';
@@ -45,7 +46,14 @@ function statusOf(record: BackupRecord, nowMs: number): BackupStatus {
   const nextAtMs = run === null ? dueAtMs(record, schedule, nowMs) : timeAfter(schedule, run.startedAtMs);
   return {
     ...results,
-    schedule: { times, timeZone, keep, directory, repository: repository && withoutCredentials(repository.location) },
+    schedule: {
+      times,
+      timeZone,
+      keep,
+      ...periodsOf(schedule),
+      directory,
+      repository: repository && withoutCredentials(repository.location),
+    },
     nextAtMs: Number.isFinite(nextAtMs) ? nextAtMs : null,
     ...(paused && { nextAtMs: null, isPaused: true, canResume: paused.key !== '' }),
   };

@@ -60,7 +60,7 @@ function unfinishedRestore({ claim, group, phase }: GroupedTask): Problem {
   return {
     reason: 'VolumeRestoring',
     subject: `namespace/${claim.namespace}`,
-    message: `The namespace ${claim.namespace} is being restored from ${group.backup}. ${progress} If \`shoal restore\` was interrupted, run it again to finish.`,
+    message: `The namespace ${claim.namespace} is being restored from ${group.backup}. ${progress} If \`shoal restore\` or \`shoal deploy --rollback --data\` was interrupted, run it again to finish.`,
   };
 }
 

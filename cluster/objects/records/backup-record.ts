@@ -45,7 +45,14 @@ export const newBackupRecord = (owner: string | null, birth: Birth): BackupRecor
   failuresTotal: 0,
 });
 
-export interface BackupSchedule extends BackupDestination {
+/** For how many hours, days and weeks the last complete backup of each is kept, besides the newest `keep`. */
+export interface KeptPeriods {
+  readonly keepHourly?: number;
+  readonly keepDaily?: number;
+  readonly keepWeekly?: number;
+}
+
+export interface BackupSchedule extends BackupDestination, KeptPeriods {
   /** As in a CronJob. */
   readonly times: string;
   readonly timeZone: string;

@@ -55,6 +55,8 @@ interface TaskBase extends KubeObject {
   /** Why it failed, or last failed. */
   readonly message: string;
   readonly finishedAt?: string;
+  /** It doesn't begin until the leader has seen these tasks get out of its way. From feature level 7. */
+  readonly after?: readonly string[];
 }
 
 interface ClaimTask extends TaskBase {
@@ -75,6 +77,10 @@ export interface BackupTask extends ClaimTask {
   /** The names of its quiesce tasks. */
   readonly quiescing?: readonly string[];
   readonly hasHooks?: boolean;
+  /** Set if it is part of a restore point. The leader holds the uploads until all parts have their snapshots. */
+  readonly point?: { readonly holdsUpload: boolean };
+  /** Its upload reads from the volume itself, and not from a full copy. */
+  readonly isLive?: boolean;
   /** The volume that its hooks prepare. A snapshot of another would lack what they did. */
   readonly hookedVolume?: string;
   /** Tells of hooks that were not run. */
@@ -257,6 +263,9 @@ export const withoutCredentials = (text: string): string => text.replace(/\/\/[^
 export const claimText = ({ namespace, name }: ClaimReference): string => `${namespace}/${name}`;
 
 export const isFinished = ({ phase }: Pick<VolumeTask, 'phase'>): boolean => phase === 'done' || phase === 'failed';
+
+/** The rest of this backup no longer depends on its volume. */
+export const hasFullCopy = ({ phase, isLive }: BackupTask): boolean => phase === 'uploading' && isLive !== true;
 
 export function finished<T extends Task>(task: T, problem: string | null, nowWallMs: number): T {
   return {

@@ -5,6 +5,7 @@ import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { partialSuffix } from './file.ts';
 import { expired } from '../../../cluster/backup/retention.ts';
+import type { KeptPeriods } from '../../../cluster/objects/records/backup-record.ts';
 
 export interface BackupDirectory {
   pathOf(file: BackupFile): string;
@@ -12,7 +13,7 @@ export interface BackupDirectory {
   list(nowMs: number): Promise<BackupFile[]>;
   /** Creates the directory, and removes what an interrupted backup has left. */
   prepare(): Promise<void>;
-  prune(nowMs: number, keep: number): Promise<void>;
+  prune(nowMs: number, keep: number, periods?: KeptPeriods): Promise<void>;
 }
 
 export interface BackupFile {
@@ -20,9 +21,12 @@ export interface BackupFile {
   readonly isComplete: boolean;
 }
 
-const stampedName = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z(\.incomplete)?\.backup$/;
+const stampedName = /^\d{8}T\d{6}Z(\.incomplete)?\.backup$/;
 
 export const stampOf = (ms: number): string => new Date(ms).toISOString().replace(/[-:]|\.\d+/g, '');
+/** The time of the stamp that a name begins with. */
+export const timeOfStamp = (name: string): number =>
+  Date.parse(name.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z.*/, '$1-$2-$3T$4:$5:$6Z'));
 export const incompletePath = (path: string): string => path.replace(/\.backup$/, '.incomplete.backup');
 
 export function backupDirectory(dir: string, prefix: string): BackupDirectory {
@@ -40,10 +44,7 @@ export function backupDirectory(dir: string, prefix: string): BackupDirectory {
     return (await names())
       .map((name) => name.slice(prefix.length))
       .filter((name) => stampedName.test(name))
-      .map((name) => ({
-        atMs: Date.parse(name.replace(stampedName, '$1-$2-$3T$4:$5:$6Z')),
-        isComplete: !name.includes('incomplete'),
-      }))
+      .map((name) => ({ atMs: timeOfStamp(name), isComplete: !name.includes('incomplete') }))
       .filter(({ atMs }) => atMs <= nowMs)
       .sort((a, b) => b.atMs - a.atMs);
   }
@@ -54,8 +55,8 @@ export function backupDirectory(dir: string, prefix: string): BackupDirectory {
     async prepare() {
       for (const name of await names()) if (name.endsWith(partialSuffix)) await rm(join(dir, name), { force: true });
     },
-    async prune(nowMs, keep) {
-      for (const file of expired(await list(nowMs), keep)) await rm(pathOf(file), { force: true });
+    async prune(nowMs, keep, periods) {
+      for (const file of expired(await list(nowMs), keep, periods)) await rm(pathOf(file), { force: true });
     },
   };
 }

@@ -20,11 +20,11 @@ import { watchVolumes } from '../../client/volume-tasks.ts';
 import { deletionAdvice, downloadWatch, tasksPath } from './claim-restore.ts';
 import type { Print } from './claim-restore.ts';
 
-/** `putObjects` returns the objects that it has stored. */
+/** `putObjects` returns the objects that it has stored. With null, only the data changes. */
 export async function switchClaims(
   client: Client,
   request: GroupRequest,
-  putObjects: () => Promise<readonly KubeObject[]>,
+  putObjects: (() => Promise<readonly KubeObject[]>) | null,
   print: Print,
 ): Promise<void> {
   const { group, claim } = await client.json<GroupedTask>('POST', tasksPath, request);
@@ -53,9 +53,11 @@ export async function switchClaims(
     print('Stopping the pods that use the claims.');
     await watchVolumes(client, (found) => (isFilled(found) ? membersIn(found).find(hasSwitched) : undefined));
   }
-  print('The claims have switched. Setting the objects back.');
-  const names = members.map((task) => task.claim.name);
-  await retireNewerPods(client, claim.namespace, await putObjects(), names);
+  if (putObjects !== null) {
+    print('The claims have switched. Setting the objects back.');
+    const names = members.map((task) => task.claim.name);
+    await retireNewerPods(client, claim.namespace, await putObjects(), names);
+  }
   await client.json('POST', `${volumesPath}/open`, { id });
   const old = members.flatMap(({ source }) => source || []);
   if (old.length > 0) print(`The old volumes are kept until you run:\n\n${deletionAdvice(old)}\n`);

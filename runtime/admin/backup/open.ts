@@ -6,6 +6,7 @@ import { isDeleting } from '../../../cluster/objects/finalizers.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { withoutCredentials } from '../../../cluster/objects/records/volume-task.ts';
 import type { Repository } from '../../../cluster/objects/records/volume-task.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { identityOf } from '../../../cluster/state/restore.ts';
 import type { State } from '../../../cluster/state/state.ts';
@@ -28,6 +29,8 @@ export interface SourceFlags extends RepositoryFlags {
   readonly keyFile: string;
   /** The name of a backup in the repository. */
   readonly backup?: string | undefined;
+  /** Only a backup that had ended by this time will do. */
+  readonly before?: number | undefined;
   /** The id of the cluster whose backup is meant. */
   readonly fromCluster?: string | undefined;
   /** False with `--no-volumes`. */
@@ -49,9 +52,11 @@ export interface OpenedBackup {
 export interface Wanted {
   /** The running cluster that is to get the data. */
   readonly own?: ClusterIdentity;
-  readonly claim?: string;
-  readonly namespace?: string;
+  readonly claim?: string | undefined;
+  readonly namespace?: string | undefined;
 }
+
+export class NoSuchBackup extends Error {}
 
 /** Without a file, `flags` name a repository. */
 export async function openBackup(
@@ -59,6 +64,7 @@ export async function openBackup(
   flags: SourceFlags,
   wanted: Wanted = {},
 ): Promise<OpenedBackup> {
+  if (file !== undefined && flags.before !== undefined) throw new Error('pass either a file or --before');
   const key = await readKeyFile(flags.keyFile);
   const { title, read } =
     file === undefined
@@ -85,12 +91,13 @@ export async function openBackup(
 async function readStored(
   repository: Repository,
   key: Buffer,
-  { backup: name, fromCluster: named }: SourceFlags,
+  { backup: name, fromCluster: named, before }: SourceFlags,
   { own, claim, namespace }: Wanted,
 ): Promise<{ title: string; read: Backup }> {
   const where = withoutCredentials(repository.location);
   const stored = (await listBackups(repository)).filter(({ state }) => state !== null);
-  if (stored.length === 0) throw new Error(`${where} holds no backup of \`shoal backup schedule\`; name a backup file`);
+  if (stored.length === 0)
+    throw new NoSuchBackup(`${where} holds no backup of \`shoal backup schedule\`; name a backup file`);
   const all = await identify(repository, stored, key);
   const called = all.filter((backup) => backup.name === name);
   if (name !== undefined && called.length === 0)
@@ -103,12 +110,33 @@ async function readStored(
     title: `Backup ${chosen}`,
     read: await fetchBackup(repository, state ?? '', key),
   });
+  if (before !== undefined) return newestBefore(backups, before, { claim, namespace }, open);
   if (name !== undefined || namespace === undefined) return open(choose(backups, where, name !== undefined, claim));
   for (const backup of backups) {
     const opened = await open(backup);
     if (hasWhole(opened.read.state, namespace)) return opened;
   }
   throw new Error(`no backup in ${where} has the namespace ${namespace}`);
+}
+
+/** A backup that was still running at that time may hold the very mistake that is to be undone. */
+async function newestBefore<Opened extends { read: Backup }>(
+  backups: readonly StoredBackup[],
+  beforeMs: number,
+  { claim, namespace }: Wanted,
+  open: (backup: StoredBackup) => Promise<Opened>,
+): Promise<Opened> {
+  const isCandidate = ({ claims, isComplete, isPruned }: StoredBackup): boolean => {
+    if (claim !== undefined) return claims.has(claim);
+    return namespace === undefined ? isComplete : !isPruned;
+  };
+  for (const backup of backups.filter((each) => each.atMs <= beforeMs && isCandidate(each))) {
+    const opened = await open(backup);
+    const { createdAt, state } = opened.read;
+    if (createdAt.getTime() <= beforeMs && (namespace === undefined || hasWhole(state, namespace))) return opened;
+  }
+  const subject = claim ?? namespace ?? 'the whole cluster';
+  throw new NoSuchBackup(`no backup of ${subject} is from before ${rfc3339(beforeMs)}; see \`shoal backup list\``);
 }
 
 /** A namespace that was being deleted or restored is only partly there. */

@@ -16,21 +16,32 @@ import type { Repository } from '../../../cluster/objects/records/volume-task.ts
 import { backupPath } from '../../../cluster/protocol/backups.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import { isPending } from '../../../cluster/objects/records/restore-points.ts';
+import { allPoints } from '../../../cluster/state/restore-points.ts';
 import { allTasks } from '../../../cluster/state/volume-tasks.ts';
 import { openLocalClient } from '../../client/requests.ts';
 import type { Client } from '../../client/requests.ts';
 import {
+  findRepository,
   forgetSnapshots,
+  listSnapshots,
   requireSoundPacks,
   tellsOfDamagedPack,
   unlockRepository,
 } from '../../storage/tasks/restic.ts';
-import { notesOf, notesWithoutRepository, saveContents } from './contents.ts';
+import { fetchPlan, notesOf, notesWithoutRepository, saveContents } from './contents.ts';
 import { backupDirectory, stampOf } from './directory.ts';
 import type { Member } from './duty.ts';
 import { writeBackup } from './file.ts';
 import { expiredSnapshots } from '../../../cluster/backup/retention.ts';
-import { listBackups, originTags, storeBackup, tagsOf, withTemporaryFile } from './stored-backups.ts';
+import {
+  backupsIn,
+  expiredPointSnapshots,
+  originTags,
+  storeBackup,
+  tagsOf,
+  withTemporaryFile,
+} from './stored-backups.ts';
 
 interface Job {
   readonly client: Client;
@@ -106,7 +117,10 @@ async function takeBackup(job: Job): Promise<BackupOutcome> {
   if (directory === null) await withTemporaryFile(writeState);
   else await writeState(directory.pathOf({ atMs: startedAtMs, isComplete: missing.length === 0 }));
 
-  const pruning = await Promise.allSettled([directory?.prune(startedAtMs, keep), repository && prune(repository, job)]);
+  const pruning = await Promise.allSettled([
+    directory?.prune(startedAtMs, keep, schedule),
+    repository && prune(repository, job),
+  ]);
   const leftovers = pruning.flatMap((each) => (each.status === 'rejected' ? [(each.reason as Error).message] : []));
   return {
     outcome: missing.length === 0 ? 'complete' : 'incomplete',
@@ -123,14 +137,28 @@ function isDamageKnown(state: State): boolean {
   return [drill.failure, ...drill.parts.map(({ message }) => message)].some(tellsOfDamagedPack);
 }
 
-async function prune(repository: Repository, { schedule, scheduleId, startedAtMs, signal, state }: Job): Promise<void> {
+async function prune(repository: Repository, job: Job): Promise<void> {
+  const { client, schedule, scheduleId, startedAtMs, signal, state } = job;
   // A drill reads without a lock. The next backup prunes for this one.
   if (Date.now() < (drillsOf(state())?.run?.startedAtMs ?? -Infinity) + drillLimits.overdueMs) return;
-  const own = (await listBackups(repository, signal)).filter(
+  await findRepository(repository, signal);
+  const snapshots = await listSnapshots(repository, signal);
+  // This read brings the state up to date, so that it has every restore point in the listing.
+  await fetchPlan(client);
+  // A point's upload locks the repository, and must not fail the backup.
+  const isTakingPoint = (): boolean => allPoints(state()).some(isPending);
+  if (isTakingPoint()) return;
+  const own = backupsIn(snapshots).filter(
     (backup) => backup.schedule === scheduleId && backup.name <= stampOf(startedAtMs),
   );
   const inUse = allTasks(state()).flatMap((task) =>
     'snapshot' in task && !isFinished(task) ? (task.snapshot?.id ?? []) : [],
   );
-  await forgetSnapshots(repository, expiredSnapshots(own, schedule.keep, inUse), signal);
+  const ids = [
+    ...expiredSnapshots(own, schedule.keep, inUse, schedule),
+    ...expiredPointSnapshots(snapshots, state(), inUse),
+  ];
+  await forgetSnapshots(repository, ids, signal).catch((error: unknown) => {
+    if (!isTakingPoint()) throw error;
+  });
 }

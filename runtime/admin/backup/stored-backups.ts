@@ -6,6 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Repository } from '../../../cluster/objects/records/volume-task.ts';
+import { pointOwnerTag, pointTag } from '../../../cluster/objects/records/restore-points.ts';
+import { allPoints } from '../../../cluster/state/restore-points.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { identityOf } from '../../../cluster/state/restore.ts';
 import type { ClusterIdentity } from '../../../cluster/objects/records/backup-record.ts';
@@ -13,6 +15,7 @@ import type { State } from '../../../cluster/state/state.ts';
 import { fetchFile, findRepository, listSnapshots, saveFile } from '../../storage/tasks/restic.ts';
 import type { ListedSnapshot } from '../../storage/tasks/restic.ts';
 import type { Contents } from './contents.ts';
+import { timeOfStamp } from './directory.ts';
 import { readBackup } from './file.ts';
 import type { Backup } from './file.ts';
 import { clusterTag } from './tags.ts';
@@ -20,6 +23,7 @@ import { clusterTag } from './tags.ts';
 export interface StoredBackup {
   /** When it began, as `20270101T030000Z`. */
   readonly name: string;
+  readonly atMs: number;
   readonly schedule: string;
   /** The id of the snapshot with the backup file; null if the backup broke off before that. */
   readonly state: string | null;
@@ -114,6 +118,7 @@ function backupOf(key: string, parts: readonly ListedSnapshot[]): StoredBackup {
   });
   return {
     name,
+    atMs: timeOfStamp(name),
     schedule,
     state: state?.id ?? null,
     claims,
@@ -126,6 +131,20 @@ function backupOf(key: string, parts: readonly ListedSnapshot[]): StoredBackup {
     isComplete: tagOf(state, 'shoal-state') === 'complete' && !isPruned,
     isPruned,
   };
+}
+
+/** The ids of the snapshots of this cluster's restore points that have failed or are gone. `state` must be the newer. */
+export function expiredPointSnapshots(
+  snapshots: readonly ListedSnapshot[],
+  state: State,
+  inUse: readonly string[],
+): string[] {
+  const owner = pointOwnerTag(identityOf(state).id);
+  const kept = new Set(allPoints(state).flatMap(({ phase, uid }) => (phase === 'failed' ? [] : pointTag(uid))));
+  return snapshots
+    .filter(({ tags = [] }) => tags.includes(owner) && !tags.some((tag) => kept.has(tag)))
+    .map(({ id }) => id)
+    .filter((id) => !inUse.some((used) => id.startsWith(used)));
 }
 
 export function fetchBackup(

@@ -155,7 +155,8 @@ export const rollbackTarget = ({ current, previous, isUnfinished }: History): re
 export function leaving({ returning, ...history }: History, plan: Plan, point: string | undefined): History {
   const { current, isUnfinished } = history;
   const units = recorded(plan);
-  if (current === undefined || isSame(current, units)) return history;
+  if (current === undefined) return history;
+  if (isSame(current, units)) return returning?.hasSwitched === true ? { ...history, returning } : history;
   // After a failed deployment, the data may already be migrated. The earlier point stays the way back.
   const hasLeft = isUnfinished === true && returning?.hasSwitched !== true;
   const taken = point === undefined ? undefined : { hash: hashOf(current), point };

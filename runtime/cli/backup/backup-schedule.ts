@@ -1,7 +1,8 @@
 // `shoal backup schedule`: sets, shows or ends the cluster's schedule.
 
 import type { PeerStatus } from '../../../actors/peer/status.ts';
-import type { BackupDestination } from '../../../cluster/objects/records/backup-record.ts';
+import { levelSupports, neededLevel } from '../../../cluster/features.ts';
+import type { BackupDestination, KeptPeriods } from '../../../cluster/objects/records/backup-record.ts';
 import { isPathRepository, withoutCredentials } from '../../../cluster/objects/records/volume-task.ts';
 import type { Repository } from '../../../cluster/objects/records/volume-task.ts';
 import { backupPath } from '../../../cluster/protocol/backups.ts';
@@ -18,7 +19,7 @@ import { poll } from '../../client/volume-tasks.ts';
 import { WrongCall } from '../terminal/arguments.ts';
 import { describeBackups } from '../status/backup-status.ts';
 
-export interface ScheduleFlags extends ClientFlags, RepositoryFlags {
+export interface ScheduleFlags extends ClientFlags, RepositoryFlags, KeptPeriods {
   readonly keyFile?: string;
   readonly directory?: string;
   /** A cron expression by now. */
@@ -36,8 +37,9 @@ const schedulePath = `${backupPath}/schedule`;
 export async function schedule(flags: ScheduleFlags): Promise<void> {
   const client = openClient(flags);
   const { at: times, timeZone, keep, maxPause: pauseMsMax, now, resume } = flags;
+  const periods = { keepHourly: flags.keepHourly, keepDaily: flags.keepDaily, keepWeekly: flags.keepWeekly };
   const destination = await destinationOf(flags);
-  const settings = Object.entries({ times, timeZone, keep, pauseMsMax, now, resume, destination }).filter(
+  const settings = Object.entries({ times, timeZone, keep, ...periods, pauseMsMax, now, resume, destination }).filter(
     ([, value]) => value !== undefined,
   );
   if (flags.off === true) {
@@ -49,6 +51,7 @@ export async function schedule(flags: ScheduleFlags): Promise<void> {
 
   const change: ScheduleChange = Object.fromEntries(settings);
   await client.json('PATCH', schedulePath, { ...change, dryRun: true }).catch(explainOldPeer);
+  if (Object.values(periods).some(Boolean)) await requirePeriods(client);
   const checked = destination?.repository && {
     ...destination,
     repository: await check(client, destination.repository),
@@ -112,11 +115,26 @@ async function show(client: Client): Promise<void> {
   const places = [repository, directory].filter((place) => place !== null).join(' and ');
   const { cluster } = await fetchPlan(client);
   const of = cluster === undefined ? '' : ` This is cluster ${cluster.id}.`;
-  console.log(`Backups go to ${places} at "${times}" (${timeZone}). The last ${keep} good ones are kept.${of}`);
+  console.log(
+    `Backups go to ${places} at "${times}" (${timeZone}). The last ${keep} good ones are kept${periodsText(status.schedule)}.${of}`,
+  );
   console.log(describeBackups(status));
   const { message, hookWarning, skipped = [] } = status.last ?? {};
   const unsaved = skipped.map(({ claim, reason }) => `claim ${claim} is not saved: ${reason}`);
   for (const note of [message, hookWarning, ...unsaved]) if (note) console.log(`- ${note}`);
+}
+
+function periodsText({ keepHourly, keepDaily, keepWeekly }: KeptPeriods): string {
+  const counts = Object.entries({ hourly: keepHourly, daily: keepDaily, weekly: keepWeekly });
+  const parts = counts.flatMap(([period, count]) => (count ? `${count} ${period}` : []));
+  return parts.length === 0 ? '' : `, and also ${parts.join(', ')}`;
+}
+
+/** A peer of release 0.6.0 would ignore these settings without a word. */
+async function requirePeriods(client: Client): Promise<void> {
+  const { upgrade } = await client.json<PeerStatus>('GET', '/shoal/v1/status');
+  if (!levelSupports(upgrade?.level ?? 0, 'restore-points'))
+    throw new Error(`keeping backups by hours, days or weeks needs ${neededLevel('restore-points')}`);
 }
 
 async function awaitBackup(client: Client, requestedAtMs: number): Promise<void> {

@@ -35,6 +35,11 @@ import type { ClientFlags } from '../../client/requests.ts';
 import { taskPath } from '../../client/volume-tasks.ts';
 import { WrongCall } from '../terminal/arguments.ts';
 import { table } from '../status.ts';
+import { messageOf } from '../../../cluster/error-message.ts';
+import { pointsPath } from '../../../cluster/protocol/restore-points.ts';
+import type { PointList } from '../../../cluster/protocol/restore-points.ts';
+import { scheduledRepository } from '../volume/volume-restore.ts';
+import { describePoints } from './point-restore.ts';
 
 export interface KeyFlags {
   readonly keyFile: string;
@@ -44,6 +49,10 @@ export interface SaveFlags extends ClientFlags, KeyFlags, RepositoryFlags {
   readonly volumes?: boolean;
   readonly claim?: readonly string[];
   readonly maxPause?: number;
+}
+
+export interface ListFlags extends ClientFlags, Partial<KeyFlags>, RepositoryFlags {
+  readonly namespace?: string;
 }
 
 export type VerifyFlags = SourceFlags;
@@ -126,8 +135,28 @@ export function withSource<Flags extends VerifyFlags>(file: string | undefined, 
   return { ...flags, repository };
 }
 
-export async function listStored(flags: KeyFlags & RepositoryFlags): Promise<void> {
-  const location = flags.repository ?? process.env['RESTIC_REPOSITORY'];
+async function listPointsOf(namespace: string, flags: ClientFlags): Promise<void> {
+  const path = `${pointsPath}/${encodeURIComponent(namespace)}`;
+  const { points, obstacle } = await openClient(flags).json<PointList>('GET', path);
+  console.log(describePoints(namespace, points));
+  if (obstacle !== null) console.log(`None can be taken, because ${obstacle}.`);
+}
+
+/** The cluster may be the very thing that is lost. */
+async function repositoryOfSchedule(flags: ClientFlags): Promise<string> {
+  try {
+    return await scheduledRepository(openClient(flags));
+  } catch (error) {
+    const why = error instanceof WrongCall ? 'no schedule has one' : messageOf(error);
+    throw new WrongCall(`name a repository with --repository URL, because the cluster's is not known: ${why}`);
+  }
+}
+
+export async function listStored(flags: ListFlags): Promise<void> {
+  if (flags.namespace !== undefined) return listPointsOf(flags.namespace, flags);
+  if (flags.keyFile === undefined)
+    throw new WrongCall('pass --key-file to list backups, or --namespace to list restore points');
+  const location = flags.repository ?? (process.env['RESTIC_REPOSITORY'] || (await repositoryOfSchedule(flags)));
   if (!location) throw new WrongCall(`name a repository with ${repositoryHint}`);
   const key = await readKeyFile(flags.keyFile);
   const repository = repositoryAt(location, null, flags, key);

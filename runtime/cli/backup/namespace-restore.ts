@@ -7,22 +7,25 @@ import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { identityOf } from '../../../cluster/state/restore.ts';
 import { restoringAnnotation } from '../../admin/backup/namespace-objects.ts';
-import { openBackup } from '../../admin/backup/open.ts';
-import type { SourceFlags } from '../../admin/backup/open.ts';
-import { fetchIdentity } from '../../admin/backup/origin.ts';
+import type { OpenedBackup, SourceFlags } from '../../admin/backup/open.ts';
 import { openClient } from '../../client/requests.ts';
 import type { ClientFlags } from '../../client/requests.ts';
 import { patient } from '../../client/volume-tasks.ts';
 import { WrongCall } from '../terminal/arguments.ts';
 import { agreed } from '../terminal/ask.ts';
-import { scheduledRepository } from '../volume/volume-restore.ts';
 import { find, restoreInto } from '../../admin/backup/namespace-restore.ts';
 import { pushLostImages } from '../../admin/backup/namespace-images.ts';
 import { awaitWorkloads } from '../../admin/backup/restored-workloads.ts';
 import { endpointOf } from '../../client/kubeconfig.ts';
 import type { Restore } from '../../admin/backup/namespace-restore.ts';
+import { createClient } from '../../../sdk/client.ts';
+import { manager } from '../../admin/deploy/translate/context.ts';
+import { createHttpTransport } from '../../client/transport.ts';
+import { copiedFromAnnotation, refreshCopy, requireCopy, restorePoint } from './data-restore.ts';
+import { findSource } from './namespace-source.ts';
 
-export interface NamespaceRestoreFlags extends ClientFlags, SourceFlags {
+export interface NamespaceRestoreFlags extends ClientFlags, Partial<SourceFlags> {
+  readonly refresh?: boolean;
   readonly namespace: string;
   readonly as?: string;
   readonly yes?: boolean;
@@ -30,7 +33,24 @@ export interface NamespaceRestoreFlags extends ClientFlags, SourceFlags {
 }
 
 export async function restoreNamespace(file: string | undefined, flags: NamespaceRestoreFlags): Promise<void> {
-  const restore = await begin(file, flags);
+  const { namespace: source, as: target = source } = flags;
+  for (const name of [source, target]) {
+    if (nameError(name, 'label') !== null) throw new WrongCall(`"${name}" is not the name of a namespace`);
+    if (/^kube-(system|public|node-lease)$/.test(name))
+      throw new WrongCall(`${name} belongs to the cluster itself; restore its claims with \`shoal volume restore\``);
+  }
+  if (file !== undefined && flags.backup !== undefined) throw new WrongCall('pass either a file or --backup');
+  if (flags.refresh === true && source === target)
+    throw new WrongCall('--refresh needs --as with the name of the copy');
+  const client = createClient(createHttpTransport(endpointOf(flags)), manager);
+  if (flags.refresh === true) await requireCopy(client, source, target);
+  const found = await findSource(client, file, flags);
+  if (!('backup' in found)) return restorePoint(client, found, flags);
+  if (flags.refresh === true) return refreshCopy(client, found, target, flags);
+  return restoreBackup(await begin(found, flags), flags);
+}
+
+async function restoreBackup(restore: Restore, flags: NamespaceRestoreFlags): Promise<void> {
   const { client, opened, source, target, isOwn } = restore;
   await restoreInto(restore, async () => {
     if (!isOwn && flags.yes !== true)
@@ -43,22 +63,10 @@ export async function restoreNamespace(file: string | undefined, flags: Namespac
   if (source === target) await awaitWorkloads(client, opened.backup.state, target, console.log);
 }
 
-/** Opens the backup, and creates the namespace if it is missing. */
-async function begin(file: string | undefined, flags: NamespaceRestoreFlags): Promise<Restore> {
+/** Creates the namespace if it is missing. */
+async function begin(opened: OpenedBackup, flags: NamespaceRestoreFlags): Promise<Restore> {
   const { namespace: source, as: target = source } = flags;
-  for (const name of [source, target]) {
-    if (nameError(name, 'label') !== null) throw new WrongCall(`"${name}" is not the name of a namespace`);
-    if (/^kube-(system|public|node-lease)$/.test(name))
-      throw new WrongCall(`${name} belongs to the cluster itself; restore its claims with \`shoal volume restore\``);
-  }
-  if (file !== undefined && flags.backup !== undefined) throw new WrongCall('pass either a file or --backup');
   const client = openClient(flags);
-  const repository = flags.repository ?? (file === undefined ? await scheduledRepository(client) : undefined);
-  const opened = await openBackup(
-    file,
-    { ...flags, repository },
-    { own: await fetchIdentity(client), namespace: source },
-  );
   const { title, backup } = opened;
   const saved = get(backup.state, objectKey(resources.namespaces, '', source));
   if (saved === null) throw new Error(`${title} has no namespace ${source}`);
@@ -70,14 +78,21 @@ async function begin(file: string | undefined, flags: NamespaceRestoreFlags): Pr
   const isOwn = present === null || present.metadata.annotations?.[restoringAnnotation] === mark;
   if (present?.metadata.deletionTimestamp !== undefined)
     throw new Error(`namespace ${target} is being deleted; wait until it is gone`);
-  if (!isOwn && source !== target) throw new Error(`namespace ${target} already exists; choose another name for --as`);
+  if (!isOwn && source !== target)
+    throw new Error(
+      `namespace ${target} already exists; choose another name for --as, or pass --refresh to replace its data`,
+    );
   if (present === null) {
     const { labels, annotations } = saved.metadata;
     await client.json('POST', '/api/v1/namespaces', {
       metadata: {
         name: target,
         labels: { ...labels, 'kubernetes.io/metadata.name': target },
-        annotations: { ...annotations, [restoringAnnotation]: mark },
+        annotations: {
+          ...annotations,
+          [restoringAnnotation]: mark,
+          ...(source !== target && { [copiedFromAnnotation]: source }),
+        },
       },
     });
   }

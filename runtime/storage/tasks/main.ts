@@ -1,4 +1,5 @@
-// One session of volume tasks. Its argument is the peer's directory. It answers each line of input with a line.
+// One session of volume tasks. Its arguments are the peer's directory and the session's number.
+// It answers each line of input with a line.
 
 import { createInterface } from 'node:readline';
 import type { TaskReply } from '../../../cluster/ports/volume-tasks.ts';
@@ -7,7 +8,7 @@ import { SnapshotInterrupted } from './live-snapshot.ts';
 import { createSession } from './session.ts';
 
 const ending = new AbortController();
-const session = createSession(process.argv[2] ?? '', ending.signal);
+const session = createSession(process.argv[2] ?? '', ending.signal, Number(process.argv[3] ?? 0));
 const input = createInterface({ input: process.stdin });
 let work = Promise.resolve();
 

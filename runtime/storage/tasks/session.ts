@@ -1,6 +1,6 @@
 // What a session does for each call. A snapshot's paths are the same each time, because restic groups them by path.
 
-import { existsSync, mkdirSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, realpathSync, rmSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
 import { emptySnapshotId } from '../../../cluster/objects/records/volume-task.ts';
@@ -12,6 +12,7 @@ import type {
   TaskReply,
   UploadCall,
 } from '../../../cluster/ports/volume-tasks.ts';
+import { mainSession } from '../../../cluster/ports/volume-tasks.ts';
 import { damageOf } from '../replicated/filesystem-check.ts';
 import { volumePaths } from '../replicated/paths.ts';
 import { requireStore } from '../replicated/store.ts';
@@ -70,8 +71,8 @@ const unpausedAdvice = 'pass --max-pause 0s to read the files while the pods run
 const stored = (snapshot: Snapshot | null): Pick<Saved, 'snapshot' | 'empty'> =>
   snapshot?.id === emptySnapshotId ? { snapshot: null, empty: snapshot } : { snapshot };
 
-export function createSession(dir: string, signal: AbortSignal): Session {
-  const scratch = scratchOf(dir);
+export function createSession(dir: string, signal: AbortSignal, id = mainSession): Session {
+  const scratch = scratchOf(dir, id);
   let captured: Captured | null = null;
   let live: LiveSnapshot | null = null;
 
@@ -161,14 +162,27 @@ export function createSession(dir: string, signal: AbortSignal): Session {
     const paths = volumePaths(dir, handle),
       { size } = statSync(requireStore(paths).file),
       image = `${root}.img`;
-    if (size <= roomBytes()) {
-      await runChecked(['fallocate', '--length', String(size), image], { signal });
+    if (await allocate(image, size)) {
       await snapshotStore(paths, image, signal);
     } else {
       const reserve = reserveBytes(scratch);
       live = await takeLiveSnapshot(paths, root, size, () => freeBytes(scratch) > reserve);
     }
     return image;
+  }
+
+  /** False if the disk can't spare that much. Another session may be taking the same room, so it looks twice. */
+  async function allocate(file: string, bytes: number): Promise<boolean> {
+    if (bytes > roomBytes()) return false;
+    const reserve = reserveBytes(scratch);
+    try {
+      await runChecked(['fallocate', '--length', String(bytes), file], { signal });
+      if (freeBytes(scratch) >= reserve) return true;
+    } catch (error) {
+      if (!/no space left/i.test(messageOf(error))) throw error;
+    }
+    rmSync(file, { force: true });
+    return false;
   }
 
   /** Returns how long the pods were paused. */
@@ -182,9 +196,9 @@ export function createSession(dir: string, signal: AbortSignal): Session {
     const startMs = performance.now();
     await whilePaused(pids.flat(), bounded, () => work(bounded)).catch((error: Error) => {
       if (limit?.aborted !== true) throw error;
-      throw new Error(
-        `its files were not copied within ${pauseMsMax / 1000}s, so its pods were resumed; raise --max-pause, or ${unpausedAdvice}`,
-      );
+      // A deployment has no such flag, and gives its own advice.
+      const advice = id === mainSession ? `; raise --max-pause, or ${unpausedAdvice}` : '';
+      throw new Error(`its files were not copied within ${pauseMsMax / 1000}s, so its pods were resumed${advice}`);
     });
     return pids.length === 0 ? 0 : Math.round(performance.now() - startMs);
   }
@@ -234,8 +248,12 @@ export function createSession(dir: string, signal: AbortSignal): Session {
   }
 
   async function run({ call, pids }: SessionRequest): Promise<TaskReply> {
-    if (call.call === 'capture') captured = await capture(call, pids);
-    else if (call.call === 'restore') await restore(call);
+    if (call.call === 'capture') {
+      captured = await capture(call, pids);
+      const isLive = live !== null || captured.consistency === 'file-by-file';
+      return { ok: true, ...(isLive && { isLive }) };
+    }
+    if (call.call === 'restore') await restore(call);
     else if (call.call === 'copy')
       await runChecked(script(replaceScript, localPath(call.handle), call.path, 'auto'), { signal });
     else return { ok: true, saved: await (call.call === 'upload' ? upload(call) : useRepository(call)) };

@@ -3,6 +3,7 @@
 
 import { assert } from '../../../cluster/assert.ts';
 import type { ClaimReference, Repository, Snapshot } from '../../../cluster/objects/records/volume-task.ts';
+import { mainSession } from '../../../cluster/ports/volume-tasks.ts';
 import type { TaskCall, TaskReply, VolumeTasksPort } from '../../../cluster/ports/volume-tasks.ts';
 import { hexOf } from '../../../cluster/random.ts';
 import type { Random } from '../../../cluster/random.ts';
@@ -82,6 +83,56 @@ export function createSimVolumeTasks({ hasHealed, state }: Surroundings, random:
     else fileSystem.fill(blocks, ({ ok }) => done(ok));
   }
 
+  function openSession({ machine, later, deliver }: Process): VolumeTasksPort {
+    const { name: node } = machine;
+    let captured: Contents | null = null;
+    let pending: string | null = null;
+    let snapshot = '';
+
+    function reply(op: string, event: TaskReply): void {
+      later(0, () => deliver({ type: 'host', port: 'volumeTasks', op, event }));
+      pending = null;
+    }
+
+    return {
+      call(op, call) {
+        assert(pending === null, `${node} made two calls at once in one session`);
+        pending = op;
+        if (call.call !== 'upload') snapshot = hexOf(random.u32());
+        const target = targetOf(call);
+        const source = sourceOf(machine, call);
+        const fail = (): void => reply(op, { ok: false, message: 'input/output error' });
+        if (target === undefined || source === null) return fail();
+        if (call.call === 'capture') captured = source ?? null;
+        const succeeded = tasks.witness({ node, call, target, snapshot });
+        later(random.between(50, hasHealed() ? callMsMax / 6 : callMsMax), () => {
+          if (pending !== op) return;
+          const fails = !hasHealed() && random.chance(1, failsOneIn);
+          if (fails && call.call === 'upload' && random.chance(2, 3))
+            return reply(op, { ok: false, message: 'the snapshot was lost', isInterrupted: true });
+          if (fails || targetOf(call) === undefined) return fail();
+          if (source === undefined) finish(true);
+          else write(machine, call, source, (ok) => later(0, () => finish(ok)));
+        });
+
+        function finish(ok: boolean): void {
+          if (pending !== op) return;
+          if (!ok) return fail();
+          if (call.call === 'upload' && captured !== null) tasks.repository.set(snapshot, captured);
+          succeeded();
+          const taken = { id: snapshot, bytes: 1, root: { uid: 0, gid: 0, mode: 0o755 } };
+          reply(op, {
+            ok: true,
+            saved: { repositoryId: 'f00', snapshot: taken, consistency: 'point-in-time', pausedMs: 0 },
+          });
+        }
+      },
+      end() {
+        if (pending !== null) reply(pending, { ok: false, message: 'it was stopped' });
+      },
+    };
+  }
+
   const tasks: SimVolumeTasks = {
     repository: new Map(),
     backups: [],
@@ -92,56 +143,20 @@ export function createSimVolumeTasks({ hasHealed, state }: Surroundings, random:
       tasks.written.set(handle, blocks);
       return true;
     },
-    open({ machine, later, deliver }) {
-      const { name: node } = machine;
-      let captured: Contents | null = null;
-      let pending: string | null = null;
-      let snapshot = '';
-
-      function reply(op: string, event: TaskReply): void {
-        later(0, () => deliver({ type: 'host', port: 'volumeTasks', op, event }));
-        pending = null;
-      }
-
-      return {
-        call(op, call) {
-          assert(pending === null, `${node} made two calls at once in one session`);
-          pending = op;
-          if (call.call !== 'upload') snapshot = hexOf(random.u32());
-          const target = targetOf(call);
-          const source = sourceOf(machine, call);
-          const fail = (): void => reply(op, { ok: false, message: 'input/output error' });
-          if (target === undefined || source === null) return fail();
-          if (call.call === 'capture') captured = source ?? null;
-          const succeeded = tasks.witness({ node, call, target, snapshot });
-          later(random.between(50, hasHealed() ? callMsMax / 6 : callMsMax), () => {
-            if (pending !== op) return;
-            const fails = !hasHealed() && random.chance(1, failsOneIn);
-            if (fails && call.call === 'upload' && random.chance(2, 3))
-              return reply(op, { ok: false, message: 'the snapshot was lost', isInterrupted: true });
-            if (fails || targetOf(call) === undefined) return fail();
-            if (source === undefined) finish(true);
-            else write(machine, call, source, (ok) => later(0, () => finish(ok)));
-          });
-
-          function finish(ok: boolean): void {
-            if (pending !== op) return;
-            if (!ok) return fail();
-            if (call.call === 'upload' && captured !== null) tasks.repository.set(snapshot, captured);
-            succeeded();
-            const taken = { id: snapshot, bytes: 1, root: { uid: 0, gid: 0, mode: 0o755 } };
-            reply(op, {
-              ok: true,
-              saved: { repositoryId: 'f00', snapshot: taken, consistency: 'point-in-time', pausedMs: 0 },
-            });
-          }
-        },
-        end() {
-          if (pending !== null) reply(pending, { ok: false, message: 'it was stopped' });
-        },
-      };
-    },
+    open: (process) => withSessions(() => openSession(process)),
     witness: () => () => {},
   };
   return tasks;
+}
+
+/** Makes a port with many sessions from ports that have one. */
+export function withSessions(open: () => VolumeTasksPort): VolumeTasksPort {
+  const sessions: VolumeTasksPort[] = [];
+  return {
+    call(op, call, id = mainSession) {
+      const session = (sessions[id] ??= open());
+      session.call(op, call);
+    },
+    end: (id = mainSession) => sessions[id]?.end(),
+  };
 }

@@ -22,7 +22,10 @@ import {
   volumeTasks,
 } from '../../../../cluster/objects/records/volume-task.ts';
 import type { RestoreTask, Task } from '../../../../cluster/objects/records/volume-task.ts';
-import { get } from '../../../../cluster/state/query.ts';
+import { pointRecords } from '../../../../cluster/objects/records/restore-points.ts';
+import type { PointRecord } from '../../../../cluster/objects/records/restore-points.ts';
+import { isInTheWay } from '../../../../cluster/state/snapshot-order.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { boundVolumeOf, claimOfTask, isNodeReady, podsUsing } from '../../../../cluster/state/volume-tasks.ts';
 import { nothing } from '../controller.ts';
@@ -31,6 +34,7 @@ import { keysOfAll, separateSteps, writeOne } from '../steps.ts';
 import { createHelperPod, helperPodOf, removeHelperPod } from './helper-pod.ts';
 import { forceDeletion, ifLost, leaveLostVolume } from './lost-node.ts';
 import { advanceMove } from './move.ts';
+import { advancePoints } from './points.ts';
 import { advanceBackup, advanceQuiesce } from './quiesce.ts';
 import { advanceReplace } from './replace.ts';
 import { clearTarget } from './swap.ts';
@@ -38,8 +42,8 @@ import { clearTarget } from './swap.ts';
 export const volumeTaskController: ControllerDefinition = {
   name: 'volume-tasks',
   component: 'volume-task-controller',
-  keysOf: affectedTasks,
-  allKeys: (state) => keysOfAll(state, volumeTasks),
+  keysOf: (state, change) => [...affectedTasks(state, change), ...affectedPoints(state, change)],
+  allKeys: (state) => [...keysOfAll(state, volumeTasks), ...keysOfAll(state, pointRecords)],
   reconcile,
 };
 
@@ -51,19 +55,37 @@ function affectedTasks(state: State, { key, type, object }: Change): readonly st
   if (resource === volumeTasks)
     return type === 'DELETED' || 'group' in object
       ? keysOfAll(state, volumeTasks)
-      : [key, ...partnersOf(object as Task).map(taskKey)];
+      : [key, ...partnersOf(object as Task).map(taskKey), ...waitingTasks(state)];
   return awaited.has(resource) ? keysOfAll(state, volumeTasks) : [];
+}
+
+const waitingTasks = (state: State): readonly string[] =>
+  list<Task>(state, volumeTasks).flatMap(({ after, metadata }) => (after === undefined ? [] : taskKey(metadata.name)));
+
+function affectedPoints(state: State, { key, type }: Change): readonly string[] {
+  const { resource } = splitKey(key);
+  if (resource === pointRecords) return [key];
+  const matters = resource === volumeTasks || (resource === resources.namespaces && type === 'DELETED');
+  return matters ? keysOfAll(state, pointRecords) : [];
 }
 
 const partnersOf = (task: Task): readonly string[] =>
   task.action === 'quiesce' ? [task.backup] : task.action === 'backup' ? (task.quiescing ?? []) : [];
 
 function reconcile(state: State, key: string, context: ReconcileContext): Reconciliation {
+  if (splitKey(key as ObjectKey).resource !== pointRecords) return reconcileTask(state, key, context);
+  const record = get<PointRecord>(state, key as ObjectKey);
+  return record === null ? nothing : advancePoints(state, record, context.nowWallMs);
+}
+
+function reconcileTask(state: State, key: string, context: ReconcileContext): Reconciliation {
   const task = get<Task>(state, key as ObjectKey);
   if (task === null) return nothing;
   const configuring = task.action === 'restore' ? configureVolume(state, task) : null;
   if (configuring !== null) return configuring;
   if (isFinished(task)) return clearAway(state, task, context);
+  const { after, ...unblocked } = task;
+  if (after?.every((name) => !isInTheWay(state, name))) return writeOne(updateOp<Task>(volumeTasks, task, unblocked));
   if (task.action === 'quiesce') return advanceQuiesce(state, task, context);
   if (task.action === 'replace') return advanceReplace(state, task, context);
   const obstacle = obstacleOf(state, task);

@@ -97,12 +97,21 @@ export function checkKeys(project: object, findings: Findings): void {
       const isKnownBelow = (step: string): boolean =>
         known.some((path) => `${path}.`.startsWith(`${joined(pattern, step)}.`));
       const step = !isKnownBelow(name) && isKnownBelow('*') ? '*' : name;
-      if (name === 'x-shoal' && !['services.*', 'volumes.*', 'services.*.volumes'].includes(pattern))
+      if (name === 'x-shoal' && pattern === '') checkProjectExtension(inner, findings);
+      else if (name === 'x-shoal' && !['services.*', 'volumes.*', 'services.*.volumes'].includes(pattern))
         findings.refuse(joined(key, name), 'move it into a service, a mount or a volume');
       else if (step === '*' || !name.startsWith('x-')) visit(inner, joined(pattern, step), joined(key, name));
     }
   }
   visit(project, '', '');
+}
+
+function checkProjectExtension(value: unknown, findings: Findings): void {
+  const { restore_point: point, ...others } = fieldsOf(value);
+  if (point === undefined || Object.keys(others).length > 0)
+    findings.refuse('x-shoal', 'move it into a service, a mount or a volume; only restore_point belongs here');
+  else if (point !== 'required' && point !== 'optional')
+    findings.refuse('x-shoal.restore_point', 'expected required or optional');
 }
 
 const joined = (path: string, step: string): string => (path === '' ? step : `${path}.${step}`);

@@ -10,6 +10,7 @@ import type { Job } from '../../../../cluster/objects/kinds/job.ts';
 import { controllerOf, resources } from '../../../../cluster/objects/objects.ts';
 import { nodeMemories, workloadMemories } from '../../../../cluster/objects/records/memory-estimates.ts';
 import { spareImages } from '../../../../cluster/objects/records/spare-images.ts';
+import { pointRecords } from '../../../../cluster/objects/records/restore-points.ts';
 import { projectRuns } from '../../../../cluster/objects/records/project-runs.ts';
 import { storageNodes, volumeRecords } from '../../../../cluster/objects/records/replicated-volume.ts';
 import { isFinished, volumeTasks } from '../../../../cluster/objects/records/volume-task.ts';
@@ -94,6 +95,7 @@ export function createOwnershipOracle(
     if (resource === csiResources.attachments) return 'the simulated driver judges this';
     if (resource === spareImages || resource === projectRuns) return 'the leader derives it from pods';
     if (resource === nodeMemories || resource === workloadMemories) return 'the leader measures again';
+    if (resource === pointRecords) return 'its restore points have expired';
     if (resource === storageNodes) return 'its node reports again if it is there';
     if (resource === resources.leases) {
       const podName = before.metadata.annotations?.[fencedPodAnnotation];

@@ -1,0 +1,91 @@
+// Leads a namespace's restore points: lets the uploads begin once all snapshots exist, records the results, and removes
+// old points and replaced volumes. The next scheduled backup forgets the snapshots that no point names.
+
+import { backupLimits } from '../../../../cluster/limits/backup.ts';
+import { pointLimits } from '../../../../cluster/limits/restore-points.ts';
+import type { Op } from '../../../../cluster/objects/commands.ts';
+import { withAt } from '../../../../cluster/objects/fields.ts';
+import { storage, volumeKey } from '../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume } from '../../../../cluster/objects/kinds/storage.ts';
+import { deleteOp, updateOp } from '../../../../cluster/objects/objects.ts';
+import { isPending, pointRecords } from '../../../../cluster/objects/records/restore-points.ts';
+import type { KeptVolumes, PointRecord, RestorePoint } from '../../../../cluster/objects/records/restore-points.ts';
+import { hasFullCopy, isFinished, volumeTasks } from '../../../../cluster/objects/records/volume-task.ts';
+import { namespaceUidOf } from '../../../../cluster/state/project-runs.ts';
+import { get } from '../../../../cluster/state/query.ts';
+import { endPoint, restoreTasksOf, tasksOfPoint, updatePoint } from '../../../../cluster/state/restore-points.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import type { Reconciliation } from '../controller.ts';
+
+/** Points and kept volumes expire after days, so looking this often is enough. */
+const expiryCheckMs = 3_600_000;
+
+export function advancePoints(state: State, record: PointRecord, nowWallMs: number): Reconciliation {
+  const changes = record.points.filter(isPending).map((point) => advance(state, record, point, nowWallMs));
+  const ops = changes.find((each) => each.length > 0) ?? prune(state, record, nowWallMs);
+  return ops.length > 0 ? { steps: [{ ops }] } : { steps: [], requeueAfterMs: expiryCheckMs };
+}
+
+function advance(state: State, record: PointRecord, point: RestorePoint, nowWallMs: number): readonly Op[] {
+  const { backups, helpers } = tasksOfPoint(state, point);
+  const fail = (message: string): Op[] => endPoint(state, record, { ...point, phase: 'failed', message }, nowWallMs);
+  if (backups.length < point.parts.length) return fail('it was cancelled');
+  const failed = backups.find(({ phase }) => phase === 'failed');
+  if (failed !== undefined) return fail(`volume ${failed.claim.name}: ${failed.message}`);
+  const broken = helpers.find((helper) => helper.phase !== 'done' && helper.message !== '');
+  if (broken !== undefined) return fail(broken.message);
+
+  const uploading = backups.filter((task) => !isFinished(task));
+  if (uploading.some(({ phase }) => phase !== 'uploading')) return [];
+  const held = uploading.filter((task) => task.point?.holdsUpload === true);
+  if (held.length > 0)
+    return held.map((task) => updateOp(volumeTasks, task, { ...task, point: { holdsUpload: false } }));
+
+  if (point.phase === 'taking') {
+    // The deployment restarts pods, which would end a live snapshot or a post hook.
+    if (!uploading.every(hasFullCopy) || !helpers.every(isFinished)) return [];
+    const warnings = [...backups, ...helpers].flatMap((task) => [task.message, ...(task.warnings ?? [])]);
+    const message = [...new Set(warnings.filter(Boolean))]
+      .join('; ')
+      .slice(0, backupLimits.messageCharsMax)
+      .toWellFormed();
+    return [updatePoint(record, { ...point, phase: 'uploading', capturedAtMs: nowWallMs, message })];
+  }
+  if (uploading.length > 0) return [];
+  const parts = backups.map(({ claim, metadata, saved }) => ({
+    claim: claim.name,
+    task: metadata.name,
+    snapshot: saved?.empty ?? saved?.snapshot ?? null,
+  }));
+  return endPoint(state, record, { ...point, phase: 'stored', parts }, nowWallMs);
+}
+
+function prune(state: State, record: PointRecord, nowWallMs: number): readonly Op[] {
+  const isRecent = (ms: number): boolean => nowWallMs - ms < pointLimits.ageMsMax;
+  const isUnderWay = (restore: KeptVolumes): boolean => !restoreTasksOf(state, restore).every(isFinished);
+  const inUse = record.kept.filter(isUnderWay).map(({ point }) => point);
+  const hasNamespace = namespaceUidOf(state, record.namespace) === record.metadata.name;
+  const points = record.points.filter(
+    (point) => isPending(point) || inUse.includes(point.name) || (hasNamespace && isRecent(point.takenAtMs)),
+  );
+  const newest = record.kept.filter((each) => retiredBy(state, each).length > 0).slice(0, pointLimits.keptRestoresMax);
+  // The latest stays even if it has replaced nothing, so that its client can read why.
+  const kept = record.kept.filter(
+    (each, index) => isUnderWay(each) || (isRecent(each.atMs) && (index === 0 || newest.includes(each))),
+  );
+  if (points.length === record.points.length && kept.length === record.kept.length) return [];
+
+  const reclaimed = record.kept
+    .filter((each) => !kept.includes(each))
+    .flatMap((each) => retiredBy(state, each))
+    .map((volume) => updateOp(storage.volumes, volume, withAt(volume, 'spec.persistentVolumeReclaimPolicy', 'Delete')));
+  if (points.length + kept.length === 0) return [deleteOp(pointRecords, record), ...reclaimed];
+  return [updateOp(pointRecords, record, { ...record, points, kept }), ...reclaimed];
+}
+
+/** Leaves out a volume that the restore never replaced, and one that an administrator has put to use since. */
+const retiredBy = (state: State, { volumes }: KeptVolumes): PersistentVolume[] =>
+  volumes.flatMap(({ name, taskUid }) => {
+    const volume = get<PersistentVolume>(state, volumeKey(name));
+    return volume?.spec.claimRef?.uid === taskUid ? [volume] : [];
+  });

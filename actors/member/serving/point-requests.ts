@@ -1,0 +1,180 @@
+// Checks a request for a restore point, and turns it into one backup task for each claim.
+
+import { neededLevel } from '../../../cluster/features.ts';
+import { pointLimits } from '../../../cluster/limits/restore-points.ts';
+import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
+import type { Op } from '../../../cluster/objects/commands.ts';
+import { isReplicatedVolume } from '../../../cluster/objects/kinds/replicated-class.ts';
+import { claimKey, claimNamesOf, localVolumeOf } from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
+import { createOp, newborn, updateOp } from '../../../cluster/objects/objects.ts';
+import type { Birth } from '../../../cluster/objects/objects.ts';
+import { backupRecordKey } from '../../../cluster/objects/records/backup-record.ts';
+import type { BackupRecord } from '../../../cluster/objects/records/backup-record.ts';
+import { isPending, pointOwnerTag, pointRecords, pointTag } from '../../../cluster/objects/records/restore-points.ts';
+import type { PointRecord, RestorePoint } from '../../../cluster/objects/records/restore-points.ts';
+import { volumeTasks } from '../../../cluster/objects/records/volume-task.ts';
+import type { BackupTask } from '../../../cluster/objects/records/volume-task.ts';
+import { flag, having, listOf, matching, oneOf, optional, text } from '../../../cluster/objects/values/shape.ts';
+import type { UserInfo } from '../../../cluster/protocol/request.ts';
+import type { PointRequest } from '../../../cluster/protocol/restore-points.ts';
+import { badRequest, isProblem, problem } from '../../../cluster/protocol/status.ts';
+import type { Problem } from '../../../cluster/protocol/status.ts';
+import { fateOf } from '../../../cluster/state/backup-claims.ts';
+import { supports } from '../../../cluster/state/level.ts';
+import { namespaceUidOf } from '../../../cluster/state/project-runs.ts';
+import { get } from '../../../cluster/state/query.ts';
+import { endPoint, pointRecordOf, pointRepository } from '../../../cluster/state/restore-points.ts';
+import { identityOf } from '../../../cluster/state/restore.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import { boundVolumeOf, podsUsing } from '../../../cluster/state/volume-tasks.ts';
+import { withQuiescing } from './quiesce-requests.ts';
+import { newTask } from './volume-requests.ts';
+
+export function takePoint(
+  state: State,
+  namespace: string,
+  request: unknown,
+  user: UserInfo,
+  birth: () => Birth,
+): readonly Op[] | Problem {
+  if (!isPointRequest(request)) return badRequest('a restore point needs a "name", a "reason" and "claims"');
+  const namespaceUid = namespaceUidOf(state, namespace);
+  if (!namespaceUid) return problem(404, 'NotFound', `there is no namespace ${namespace}`);
+  const stored = pointRecordOf(state, namespace);
+  const record = stored ?? newRecord(namespace, namespaceUid, birth());
+  if (record.points.some(({ name }) => name === request.name)) return [];
+
+  const atMs = backupsOf(state)?.completeAtMs ?? null;
+  const count = record.sinceBackup.atMs === atMs ? record.sinceBackup.count + 1 : 1;
+  const counted = { ...record, sinceBackup: { atMs, count } };
+  const obstacle = pointObstacle(state) ?? exceededLimit(state, counted, request, user);
+  if (obstacle !== null) return problem(409, 'Conflict', obstacle);
+
+  const planned = planPoint(state, namespace, request, birth);
+  if (isProblem(planned)) return planned;
+  const next = { ...counted, points: [planned.point, ...withRoomForOne(record, request.keep)] };
+  return [stored === null ? createOp(pointRecords, next) : updateOp(pointRecords, stored, next), ...planned.ops];
+}
+
+/** The deployment goes on without it, so a snapshot that is taken from now on could hold migrated data. */
+export function abandonPoint(state: State, namespace: string, name: string, nowWallMs: number): readonly Op[] {
+  const record = pointRecordOf(state, namespace);
+  const point = record?.points.find((each) => each.name === name);
+  if (record === null || point?.phase !== 'taking') return [];
+  return endPoint(state, record, { ...point, phase: 'failed', message: 'its snapshots took too long' }, nowWallMs);
+}
+
+export function pointObstacle(state: State): string | null {
+  if (!supports(state, 'restore-points')) return `restore points need ${neededLevel('restore-points')}`;
+  if (pointRepository(state) !== null) return null;
+  if (backupsOf(state)?.paused)
+    return 'the backup schedule is paused; continue it with `shoal backup schedule --resume`';
+  return 'no backup schedule has a repository; set one with `shoal backup schedule --repository URL --key-file FILE`';
+}
+
+const isPointRequest = (value: unknown): value is PointRequest =>
+  having({
+    name: matching(/^[\w-]{1,40}$/),
+    reason: oneOf('deployment', 'rollback'),
+    claims: listOf(matching(/^[a-z\d.-]{1,253}$/)),
+    isRequired: optional(flag),
+    keep: optional(text),
+  })(value);
+
+const backupsOf = (state: State): BackupRecord | null => get<BackupRecord>(state, backupRecordKey(null));
+
+const newRecord = (namespace: string, namespaceUid: string, birth: Birth): PointRecord => ({
+  ...newborn({ apiVersion: 'shoal.dev/v1', kind: 'RestorePoints', metadata: { name: namespaceUid } }, birth),
+  namespace,
+  points: [],
+  kept: [],
+  sinceBackup: { atMs: null, count: 0 },
+});
+
+function exceededLimit(state: State, record: PointRecord, { claims }: PointRequest, user: UserInfo): string | null {
+  const { claimsMax, uploadsMax, betweenBackupsMax } = pointLimits;
+  if (claims.length > claimsMax) return `a restore point holds at most ${claimsMax} volumes`;
+  if (record.points.filter(isPending).length >= uploadsMax)
+    return `${uploadsMax} earlier points are still being stored`;
+  if (state.objects.count(volumeTasks) >= volumeTaskLimits.tasksMax / 2) return 'too many volume tasks are under way';
+  if (record.sinceBackup.count > betweenBackupsMax && !user.groups.includes('system:masters'))
+    return `the project has taken ${betweenBackupsMax} points since the last complete backup; wait for the next`;
+  return null;
+}
+
+/** Drops the points that failed, and then the oldest that is neither to be kept nor the last one restored. */
+function withRoomForOne({ points, kept }: PointRecord, keep: string | undefined): readonly RestorePoint[] {
+  const useful = points.filter(({ name, phase }) => phase !== 'failed' || name === keep);
+  if (useful.length < pointLimits.pointsMax) return useful;
+  const oldest = useful.findLast(({ name, phase }) => phase === 'stored' && name !== keep && name !== kept[0]?.point);
+  return useful.filter((point) => point !== oldest);
+}
+
+function planPoint(
+  state: State,
+  namespace: string,
+  request: PointRequest,
+  birth: () => Birth,
+): { point: RestorePoint; ops: readonly Op[] } | Problem {
+  const { uid, nowWallMs } = birth();
+  const repository = pointRepository(state);
+  const tags = [pointTag(uid), pointOwnerTag(identityOf(state).id)];
+  const fates = [...new Set(request.claims)].map((claim) => ({ claim, reason: whyUnsaved(state, namespace, claim) }));
+  const tasks: BackupTask[] = [];
+  const ops: Op[] = [];
+  for (const { claim } of fates.filter(({ reason }) => reason === '')) {
+    const pauseMsMax = pauseFor(state, namespace, claim, request);
+    const task = newTask(
+      state,
+      { action: 'backup', claim: `${namespace}/${claim}`, repository, pauseMsMax, tags },
+      birth(),
+    );
+    if (isProblem(task)) return { ...task, message: `volume ${claim}: ${task.message}` };
+    // Without a pause, the upload of a local claim is its snapshot.
+    const holdsUpload = pauseMsMax > 0 || !isLocal(state, namespace, claim);
+    const plan = withQuiescing(state, { ...(task as BackupTask), point: { holdsUpload } }, birth, tasks);
+    if (isProblem(plan)) return plan;
+    tasks.push(plan.task as BackupTask);
+    ops.push(createOp(volumeTasks, plan.task), ...plan.with);
+  }
+  const point: RestorePoint = {
+    name: request.name,
+    uid,
+    reason: request.reason,
+    phase: 'taking',
+    takenAtMs: nowWallMs,
+    repositoryId: repository?.id ?? null,
+    parts: tasks.map(({ claim, metadata }) => ({ claim: claim.name, task: metadata.name })),
+    lacking: fates.filter(({ reason }) => reason !== ''),
+    message: '',
+  };
+  return { point, ops };
+}
+
+const volumeOf = (state: State, namespace: string, claim: string): PersistentVolume | null =>
+  boundVolumeOf(state, get<PersistentVolumeClaim>(state, claimKey(namespace, claim)));
+
+function isLocal(state: State, namespace: string, claim: string): boolean {
+  const volume = volumeOf(state, namespace, claim);
+  return volume !== null && localVolumeOf(volume) !== null;
+}
+
+/** Empty if a point can hold the claim. */
+function whyUnsaved(state: State, namespace: string, name: string): string {
+  const claim = get<PersistentVolumeClaim>(state, claimKey(namespace, name));
+  if (claim === null) return "it didn't exist";
+  const volume = boundVolumeOf(state, claim);
+  const isForeign = volume !== null && localVolumeOf(volume) === null && !isReplicatedVolume(volume);
+  return isForeign ? 'it is neither local nor replicated' : fateOf(state, claim).reason;
+}
+
+/** A pod is paused once for each of its local claims, so they share the limit. */
+function pauseFor(state: State, namespace: string, name: string, { isRequired }: PointRequest): number {
+  const scheduledMs = backupsOf(state)?.schedule?.pauseMsMax ?? 0;
+  if (isRequired === true) return scheduledMs;
+  const pauses = podsUsing(state, { namespace, name, uid: '' }).map(
+    (pod) => claimNamesOf(pod).filter((claim) => isLocal(state, namespace, claim)).length,
+  );
+  return Math.min(scheduledMs, Math.floor(pointLimits.pauseMsMax / Math.max(1, ...pauses)));
+}

@@ -1,0 +1,99 @@
+// Restores a point as a group of replace tasks, and tells how far that has got.
+
+import { pointLimits } from '../../../cluster/limits/restore-points.ts';
+import type { Op } from '../../../cluster/objects/commands.ts';
+import { claimKey, classNameOf, requestedSize } from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
+import { createOp, deleteOp, keyOf, updateOp } from '../../../cluster/objects/objects.ts';
+import type { Birth } from '../../../cluster/objects/objects.ts';
+import { pointRecords } from '../../../cluster/objects/records/restore-points.ts';
+import { finished, volumeTasks } from '../../../cluster/objects/records/volume-task.ts';
+import type { GroupedTask, SwapTask } from '../../../cluster/objects/records/volume-task.ts';
+import type { PointRestore } from '../../../cluster/protocol/restore-points.ts';
+import { isProblem, problem } from '../../../cluster/protocol/status.ts';
+import type { Problem } from '../../../cluster/protocol/status.ts';
+import { get } from '../../../cluster/state/query.ts';
+import {
+  pointRecordOf,
+  pointRepository,
+  pointSummaries,
+  restoreTasksOf,
+} from '../../../cluster/state/restore-points.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import { groupedTasks, moveTargetClaim, unfinishedTask } from '../../../cluster/state/volume-tasks.ts';
+import { planGroup } from './group-restores.ts';
+
+/** It creates no claim and grows none, because that would bypass the caller's quota and admission. */
+export function restorePoint(
+  state: State,
+  namespace: string,
+  name: string,
+  birth: () => Birth,
+): readonly Op[] | Problem {
+  const record = pointRecordOf(state, namespace);
+  const point = pointSummaries(state, namespace).find((each) => each.name === name);
+  if (record === null || point?.phase !== 'stored')
+    return problem(404, 'NotFound', `namespace ${namespace} has no stored restore point ${name}`);
+  const repository = pointRepository(state);
+  const restores = point.parts.flatMap(({ claim, snapshot = null }) => {
+    const found = get<PersistentVolumeClaim>(state, claimKey(namespace, claim));
+    if (found === null) return [];
+    const template = {
+      className: classNameOf(found),
+      size: requestedSize(found),
+      accessModes: [],
+      labels: {},
+      annotations: {},
+    };
+    return { claim: `${namespace}/${claim}`, inPlace: true, repository, snapshot, template };
+  });
+  if (restores.length === 0) return problem(409, 'Conflict', `restore point ${name} has none of the present volumes`);
+  const plans = planGroup(state, { backup: `restore point ${name}`, restores }, birth);
+  if (isProblem(plans)) return plans;
+  const tasks = plans.map(({ task }) => task as GroupedTask);
+  const group = tasks[0]?.group.id ?? '';
+  if (groupedTasks(state).some((task) => task.group.id === group)) return [];
+
+  const earlier = tasks.flatMap((task) => get<SwapTask>(state, keyOf(volumeTasks, task)) ?? []);
+  // Besides the restores whose volumes it keeps, the record may hold the latest one that failed.
+  const isUnpruned = record.kept.length > pointLimits.keptRestoresMax + 1;
+  if (isUnpruned || earlier.some((task) => moveTargetClaim(state, task) !== null))
+    return problem(429, 'TooManyRequests', 'an earlier restore is being cleaned up; try again in a moment');
+  if (earlier.length > 0) return earlier.map((task) => deleteOp(volumeTasks, task));
+
+  const volumes = tasks.map(({ source, metadata }) => ({ name: source, taskUid: metadata.uid }));
+  const kept = [{ group, point: name, atMs: birth().nowWallMs, volumes }, ...record.kept];
+  return [
+    updateOp(pointRecords, record, { ...record, kept }),
+    ...plans.flatMap((plan) => [createOp(volumeTasks, plan.task), ...plan.with]),
+  ];
+}
+
+export const cancelRestore = (state: State, id: string, nowWallMs: number): Op[] =>
+  groupedTasks(state)
+    .filter(({ group, phase }) => group.id === id && phase !== 'holding')
+    .map((task) => updateOp(volumeTasks, task, finished(task, 'it was cancelled', nowWallMs)));
+
+export function latestRestore(state: State, namespace: string): PointRestore | null {
+  const latest = pointRecordOf(state, namespace)?.kept[0];
+  if (latest === undefined) return null;
+  const tasks = restoreTasksOf(state, latest);
+  if (tasks.every(({ phase }) => phase === 'done')) return null;
+  const downloads = tasks.flatMap((task) => {
+    const target = moveTargetClaim(state, task);
+    return (target && unfinishedTask(state, 'restore', target.metadata.uid)) ?? [];
+  });
+  return {
+    point: latest.point,
+    phase: phaseOf(tasks, downloads.length > 0),
+    message: [...tasks, ...downloads].find(({ message }) => message !== '')?.message ?? '',
+    attempts: Math.max(0, ...downloads.map(({ attempts }) => attempts)),
+  };
+}
+
+function phaseOf(tasks: readonly GroupedTask[], isDownloading: boolean): PointRestore['phase'] {
+  if (tasks.some(({ phase }) => phase === 'holding')) return 'switched';
+  if (tasks.some(({ phase }) => phase === 'failed')) return 'failed';
+  if (tasks.some(({ group }) => group.maySwitch)) return 'switching';
+  return isDownloading ? 'filling' : 'filled';
+}

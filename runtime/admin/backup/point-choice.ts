@@ -1,0 +1,34 @@
+// Lets `--before` choose between a backup and a restore point.
+
+import type { PointSummary } from '../../../cluster/protocol/restore-points.ts';
+import type { OpenedBackup } from './open.ts';
+
+/** The newest point that has nothing from after that time, unless the backup is newer. */
+export function pointBefore(
+  newestFirst: readonly PointSummary[],
+  beforeMs: number,
+  opened: OpenedBackup | null,
+): PointSummary | undefined {
+  const backupMs = opened?.backup.createdAt.getTime() ?? 0;
+  return newestFirst.find(
+    ({ phase, capturedAtMs = Infinity }) => phase === 'stored' && capturedAtMs <= beforeMs && capturedAtMs > backupMs,
+  );
+}
+
+/** The backup's objects with the point's data. A claim that the point lacks keeps the backup's. */
+export function withPoint(opened: OpenedBackup, namespace: string, point: PointSummary): OpenedBackup {
+  if (opened.contents === null) return opened;
+  const others = opened.contents.claims.filter(
+    (each) => each.namespace !== namespace || !point.claims.includes(each.name),
+  );
+  const saved = point.parts.map(
+    ({ claim, snapshot = null }) =>
+      ({ namespace, name: claim, uid: '', snapshot, consistency: 'point-in-time', pausedMs: 0 }) as const,
+  );
+  return {
+    ...opened,
+    title: `${opened.title} with the data of restore point ${point.name}`,
+    contents: { ...opened.contents, claims: [...others, ...saved] },
+    lost: opened.lost.filter((part) => !point.claims.some((claim) => part === `claim ${namespace}/${claim}`)),
+  };
+}

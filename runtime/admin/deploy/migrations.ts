@@ -1,0 +1,57 @@
+// Which deployments may migrate data, and which claims a restore point then holds.
+
+import { sameContent } from '../../../cluster/canonical.ts';
+import { listAt, textAt } from '../../../cluster/objects/fields.ts';
+import type { KubeObject } from '../../../cluster/objects/types.ts';
+import { findIn, isOurs, kinds, workloadsIn } from './installed.ts';
+import type { Manifest } from './translate/context.ts';
+import { claimsNamedBy, containersPath, notesOf } from './translate/deployed.ts';
+import { runsIn } from './translate/workload.ts';
+import type { Unit } from './translate/workload.ts';
+
+/**
+ * The names of the planned services that may migrate data. Each is compared with what is `installed` and with the last
+ * deployment that succeeded: a rollback leaves a finished one-off in place, and `down` leaves nothing.
+ */
+export function migratingServices(
+  planned: readonly Unit[],
+  deployed: readonly Unit[],
+  installed: readonly KubeObject[],
+): string[] {
+  const all = [...planned, ...deployed];
+  const records = [installed, deployed.map(({ workload }) => workload)];
+
+  function mayMigrate(unit: Unit): boolean {
+    const { workload } = unit;
+    const [live, last] = records.map((objects) => findIn<KubeObject | Manifest>(objects, workload));
+    const isSame = (other: object | undefined): boolean => sameContent(versionOf(other), versionOf(workload));
+    if (last !== undefined && isSame(last) && isSame(live ?? last)) return false;
+    return workload.kind === 'Job' || reachesVolume(unit, all);
+  }
+  return [...new Set(planned.filter(mayMigrate).map(({ name }) => name))];
+}
+
+/** Those that the project has created, and the external ones that it mounts. */
+export function projectClaims(installed: readonly KubeObject[], planned: readonly Unit[] = []): string[] {
+  const workloads = [...workloadsIn(installed), ...planned.map(({ workload }) => workload)];
+  const mounted = new Set(workloads.flatMap(claimsNamedBy));
+  return installed
+    .filter((object) => object.kind === kinds.claim.kind && (isOurs(object) || mounted.has(object.metadata.name)))
+    .map(({ metadata }) => metadata.name);
+}
+
+/** Only a one-off has a hash, which covers all of its settings. */
+const versionOf = (workload: unknown): string[] => [
+  notesOf(workload)?.hash ?? '',
+  ...listAt(workload, containersPath).map((container) => textAt(container, 'image')),
+];
+
+/** Whether it has a volume, or depends on a service with one, also by way of others. */
+function reachesVolume(unit: Unit, all: readonly Unit[]): boolean {
+  const reached = new Set([unit]);
+  for (const { workload, after } of reached) {
+    if (claimsNamedBy(workload).length > 0) return true;
+    for (const other of all) if (after.some(({ name }) => runsIn(other, name))) reached.add(other);
+  }
+  return false;
+}

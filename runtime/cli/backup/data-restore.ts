@@ -1,0 +1,103 @@
+// The two forms of `shoal restore --namespace` that replace only data: a restore point, and the refresh of a copy.
+
+import { basename } from 'node:path';
+import { shoalKey } from '../../../cluster/objects/keys.ts';
+import type { KubeObject } from '../../../cluster/objects/types.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
+import type { PointSummary } from '../../../cluster/protocol/restore-points.ts';
+import type { Client } from '../../../sdk/client.ts';
+import { requestFor, tasksPath } from '../../admin/backup/claim-restore.ts';
+import { switchClaims } from '../../admin/backup/namespace-switch.ts';
+import type { OpenedBackup } from '../../admin/backup/open.ts';
+import { endRestore, switchToPoint } from '../../admin/backup/points.ts';
+import { readHistory, readOriginal } from '../../admin/deploy/history.ts';
+import { kinds } from '../../admin/deploy/installed.ts';
+import { withProjectLock } from '../../admin/deploy/lock.ts';
+import { namespaceOf } from '../../admin/deploy/translate/translate.ts';
+import { openClient } from '../../client/requests.ts';
+import { patient } from '../../client/volume-tasks.ts';
+import { agreed } from '../terminal/ask.ts';
+import type { NamespaceRestoreFlags } from './namespace-restore.ts';
+import { confirmRestore, describePoint, takeUndoPoint } from './point-restore.ts';
+
+export const copiedFromAnnotation = shoalKey('copied-from');
+
+export async function restorePoint(client: Client, point: PointSummary, flags: NamespaceRestoreFlags): Promise<void> {
+  const { namespace } = flags;
+  console.log(describePoint(point, await claimNames(client, namespace)));
+  console.log(
+    'A point holds only data, so the services stay as they are now. `shoal deploy --rollback --data` returns both.',
+  );
+  await confirmRestore(namespace, flags);
+  await withProjectLock(client, namespace, { holder: 'shoal restore', waiting: console.error }, async (locked) => {
+    const scope = { client: locked, namespace };
+    const { left } = await readHistory(locked, namespace);
+    await switchToPoint(scope, point.name, {
+      print: console.log,
+      beforeSwitch: async () => void (await takeUndoPoint(scope, point.claims, left?.point)),
+    });
+    await endRestore(scope, 'open');
+  });
+  console.log(`Restored the data of ${namespace}. Its pods are starting; see \`shoal compose -p ${namespace} ps\`.`);
+}
+
+/** Swapped names must never send a copy's data to its original. */
+export async function requireCopy(client: Client, source: string, target: string): Promise<void> {
+  const origin = await originOf(client, target);
+  if (origin === source) return;
+  if (origin === null) throw new Error(`there is no namespace ${target}; leave out --refresh to create the copy`);
+  const refusal = `nothing was changed, because ${target} is not a copy of ${source}`;
+  if ((await originOf(client, source)) === target)
+    throw new Error(`${refusal}, but its original. To refresh the copy, pass --namespace ${target} --as ${source}`);
+  throw new Error(
+    `${refusal}. If the data of ${target} may be overwritten, say so with ` +
+      `\`kubectl annotate --overwrite namespace ${target} ${copiedFromAnnotation}=${source}\``,
+  );
+}
+
+/** Null if there is no such namespace. Before release 0.7.0, only a project's history told that it is a copy. */
+async function originOf(client: Client, namespace: string): Promise<string | null | undefined> {
+  const found = await client.get<KubeObject>(namespaceOf({ namespace }));
+  if (found === null) return null;
+  return found.metadata.annotations?.[copiedFromAnnotation] ?? (await readOriginal(client, namespace))?.namespace;
+}
+
+export async function refreshCopy(
+  client: Client,
+  opened: OpenedBackup,
+  target: string,
+  flags: NamespaceRestoreFlags,
+): Promise<void> {
+  const { namespace: source } = flags;
+  const { title, backup, contents, lost } = opened;
+  const present = await claimNames(client, target);
+  const saved = contents?.claims.filter(({ namespace }) => namespace === source).map(({ name }) => name) ?? [];
+  const broken = present.find(
+    (name) =>
+      lost.includes(`claim ${source}/${name}`) || contents?.failed?.some(({ claim }) => claim === `${source}/${name}`),
+  );
+  if (broken !== undefined)
+    throw new Error(`${title} lacks the data of ${source}/${broken}; choose another with --backup`);
+  const shared = present.filter((name) => saved.includes(name));
+  if (shared.length === 0) throw new Error(`${title} has no claim of ${source} that ${target} has too`);
+  const restores = await Promise.all(
+    shared.map((name) => requestFor(opened, `${source}/${name}`, `${target}/${name}`, true)),
+  );
+  const request = { action: 'restore-group', backup: `${basename(title)} of ${source}`, restores } as const;
+  const admin = patient(openClient(flags));
+  await admin.json('POST', tasksPath, { ...request, dryRun: true });
+
+  console.log(`${title}, written at ${rfc3339(backup.createdAt.getTime())}, has namespace ${source}.`);
+  for (const name of present)
+    console.log(
+      `  ${target}/${name} ${shared.includes(name) ? `gets the data of ${source}/${name}` : 'keeps its data'}`,
+    );
+  for (const name of saved.filter((each) => !shared.includes(each)))
+    console.log(`  ${source}/${name} is left out, because ${target} has no such claim`);
+  if (flags.yes !== true) await agreed(target, `The data of ${target} will be replaced. ${source} doesn't change. `);
+  await switchClaims(admin, request, null, console.log);
+  console.log(`${target} has the data of ${source}, and keeps its own settings and domains.`);
+}
+
+const claimNames = async (client: Client, namespace: string): Promise<string[]> =>
+  (await client.list(kinds.claim, { namespace })).items.map(({ metadata }) => metadata.name);

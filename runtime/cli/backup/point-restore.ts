@@ -1,0 +1,71 @@
+// What the commands that restore a point share: its description, the question, and the point that undoes the restore.
+
+import { messageOf } from '../../../cluster/error-message.ts';
+import { pointLimits } from '../../../cluster/limits/restore-points.ts';
+import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
+import { humanDuration, rfc3339 } from '../../../cluster/objects/values/time.ts';
+import type { PointSummary } from '../../../cluster/protocol/restore-points.ts';
+import { takePoint } from '../../admin/backup/points.ts';
+import type { PointScope } from '../../admin/backup/points.ts';
+import { table } from '../status.ts';
+import { agreed } from '../terminal/ask.ts';
+
+/** `claims` are those that the project has now. */
+export function describePoint(point: PointSummary, claims: readonly string[]): string {
+  const { name, takenAtMs, lacking, message } = point;
+  const whyLacking = (claim: string): string =>
+    lacking.find((each) => each.claim === claim)?.reason ?? 'it was not part of the project then';
+  const restored = point.claims.filter((claim) => claims.includes(claim));
+  const deleted = point.claims.filter((claim) => !claims.includes(claim));
+  const untouched = claims.filter((claim) => !point.claims.includes(claim));
+  return [
+    `The restore point ${name} is ${ageOf(point)} old, from ${rfc3339(takenAtMs)}.`,
+    ...restored.map((claim) => `  ${claim} goes back, without what was written since`),
+    ...untouched.map((claim) => `  ${claim} keeps its present data. The point lacks it, because ${whyLacking(claim)}`),
+    ...deleted.map((claim) => `  ${claim} no longer exists, and is not restored`),
+    ...(message === '' ? [] : [`When it was taken: ${message}.`]),
+    `The replaced volumes of the last ${pointLimits.keptRestoresMax} restores are kept, for ${humanDuration(pointLimits.ageMsMax)}.`,
+  ].join('\n');
+}
+
+export function describePoints(namespace: string, points: readonly PointSummary[]): string {
+  if (points.length === 0) return `${namespace} has no restore points.`;
+  const rows = points.map((point) => [
+    point.name,
+    // Rounded up, so that --before with this time takes this point.
+    rfc3339(Math.ceil((point.capturedAtMs ?? point.takenAtMs) / 1000) * 1000),
+    ageOf(point),
+    `a ${point.reason}`,
+    point.claims.join(),
+    mebibytes(point.bytes),
+    point.phase === 'failed' ? `failed: ${point.message}` : point.phase,
+  ]);
+  return [
+    table(['POINT', 'TIME', 'AGE', 'BEFORE', 'VOLUMES', 'SIZE', 'STATE'], rows),
+    `To restore only the data of one, run \`shoal restore --namespace ${namespace} --before TIME\`.`,
+  ].join('\n');
+}
+
+export async function confirmRestore(namespace: string, { yes }: { readonly yes?: boolean }): Promise<void> {
+  if (yes !== true) await agreed(namespace, `The data of ${namespace} will be set back to that. `);
+}
+
+/** Saves what a restore is about to replace. A failure only warns, because the old volumes are kept too. */
+export async function takeUndoPoint(
+  scope: PointScope,
+  claims: readonly string[],
+  keep?: string,
+): Promise<string | undefined> {
+  try {
+    const { name } = await takePoint(scope, { reason: 'rollback', claims, keep }, pointLimits.delayMsMax);
+    console.log(`Took the restore point ${name} of the present data.`);
+    return name;
+  } catch (error) {
+    console.error(
+      `warning: only the replaced volumes will have the present data, because no restore point was taken: ${messageOf(error)}`,
+    );
+    return undefined;
+  }
+}
+
+const ageOf = ({ takenAtMs }: PointSummary): string => humanDuration(Math.max(0, Date.now() - takenAtMs));

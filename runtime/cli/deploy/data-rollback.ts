@@ -1,0 +1,99 @@
+// The data's part of `shoal deploy --rollback --data`. Every service stops before the volumes switch, so the newer
+// version never sees the older data. The history records each step, so that the command can be run again.
+
+import { messageOf } from '../../../cluster/error-message.ts';
+import { at } from '../../../cluster/objects/fields.ts';
+import type { KubeObject } from '../../../cluster/objects/types.ts';
+import type { PointSummary } from '../../../cluster/protocol/restore-points.ts';
+import type { Client } from '../../../sdk/client.ts';
+import { listPoints, switchToPoint, watchPoint } from '../../admin/backup/points.ts';
+import type { PointScope } from '../../admin/backup/points.ts';
+import { dataReturned, readHistory, rollbackPoint, writeHistory } from '../../admin/deploy/history.ts';
+import type { History } from '../../admin/deploy/history.ts';
+import { listInstalled, workloadsIn } from '../../admin/deploy/installed.ts';
+import { projectClaims } from '../../admin/deploy/migrations.ts';
+import { isActive } from '../../admin/deploy/situation.ts';
+import { stopWorkload } from '../../admin/deploy/stop.ts';
+import { claimsNamedBy } from '../../admin/deploy/translate/deployed.ts';
+import { confirmRestore, describePoint, describePoints, takeUndoPoint } from '../backup/point-restore.ts';
+import type { DeployFlags } from './deploy.ts';
+import { warn } from './report.ts';
+
+export interface DataRollback extends PointScope {
+  readonly client: Client;
+  readonly project: string;
+  /** Prints what will happen to the services, and rejects if they can't go back. */
+  showPlan(): Promise<void>;
+}
+
+/** A pod that outlasts its grace period by this much is on a node that doesn't answer. */
+const stopSlackMs = 15_000;
+
+/** Leaves the services stopped and the claims closed. The release of the target opens and starts them. */
+export async function rollBackData(rollback: DataRollback, flags: DeployFlags): Promise<void> {
+  const { client, namespace, project } = rollback;
+  let history = await readHistory(client, namespace);
+  if (history.returning?.hasSwitched === true)
+    return console.log('The data is already back. Only the services are left.');
+  const point = await usablePoint(rollback, history);
+  const installed = await listInstalled(client, namespace);
+  const claims = projectClaims(installed, history.previous);
+  await rollback.showPlan();
+  console.log(describePoint(point, claims));
+  if (flags.dryRun === true) return;
+  await confirmRestore(namespace, flags);
+
+  async function record(next: History): Promise<void> {
+    await writeHistory(client, namespace, project, next);
+    history = next;
+  }
+  await record({ ...history, returning: { ...history.returning, hasSwitched: false } });
+  const workloads = workloadsIn(installed).filter((each) => each.kind !== 'Job' || isActive(each));
+  // The cluster refuses to restore a claim that a running one-off uses.
+  await stopAll(
+    client,
+    workloads.filter((each) => each.kind === 'Job' && claimsNamedBy(each).length > 0),
+  );
+  await switchToPoint(rollback, point.name, {
+    print: console.log,
+    async beforeSwitch() {
+      console.log('Stopping the services. They stay stopped until this rollback, or another deployment, has finished.');
+      await stopAll(client, workloads);
+      const undoPoint = await takeUndoPoint(rollback, claims);
+      await record({ ...history, returning: { hasSwitched: false, undoPoint } });
+    },
+  });
+  await record(dataReturned(history));
+}
+
+async function usablePoint(scope: PointScope, history: History): Promise<PointSummary> {
+  const name = rollbackPoint(history);
+  const { points, obstacle } = await listPoints(scope);
+  const point = points.find((each) => each.name === name);
+  if (point !== undefined && point.phase !== 'failed') {
+    if (point.phase !== 'stored') console.log(`Waiting until the restore point ${point.name} is uploaded.`);
+    return watchPoint(scope, point.name, ({ phase }) => phase === 'stored');
+  }
+  const why =
+    name === undefined
+      ? 'no restore point was taken when the earlier deployment was left'
+      : `the restore point of the earlier deployment, ${name}, has failed or is gone`;
+  throw new Error(
+    `nothing was changed, because ${obstacle ?? why}. Without --data, only the services go back.\n` +
+      describePoints(scope.namespace, points),
+  );
+}
+
+/** Goes on without the pods of a lost node. The switch itself waits until none of those can write to a volume. */
+async function stopAll(client: Client, workloads: readonly KubeObject[]): Promise<void> {
+  async function stop(workload: KubeObject): Promise<void> {
+    const graceMs = Number(at(workload, 'spec.template.spec.terminationGracePeriodSeconds') ?? 30) * 1000;
+    try {
+      await stopWorkload(client, workload, graceMs + stopSlackMs);
+    } catch (error) {
+      if (isActive((await client.get<KubeObject>(workload)) ?? undefined)) throw error;
+      warn(`going on without waiting longer for ${workload.metadata.name}: ${messageOf(error)}`);
+    }
+  }
+  await Promise.all(workloads.map(stop));
+}

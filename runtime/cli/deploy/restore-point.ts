@@ -1,0 +1,103 @@
+// The restore point of a deployment: its line in the plan, and what happens if it can't be taken.
+
+import { messageOf } from '../../../cluster/error-message.ts';
+import { pointLimits } from '../../../cluster/limits/restore-points.ts';
+import { at } from '../../../cluster/objects/fields.ts';
+import type { Client } from '../../../sdk/client.ts';
+import { endRestore, listPoints, takePoint } from '../../admin/backup/points.ts';
+import type { PointScope } from '../../admin/backup/points.ts';
+import { lastDeployed } from '../../admin/deploy/history.ts';
+import type { History } from '../../admin/deploy/history.ts';
+import { migratingServices, projectClaims } from '../../admin/deploy/migrations.ts';
+import { confirmed } from '../terminal/ask.ts';
+import type { DeployFlags } from './deploy.ts';
+import type { Release } from './release.ts';
+import { warn } from './report.ts';
+
+export interface PlannedPoint extends PointScope {
+  readonly claims: readonly string[];
+  readonly isRequired: boolean;
+  /** The point that a rollback would use until this deployment has begun. */
+  readonly keep: string | undefined;
+  print(line: string): void;
+}
+
+const skipAdvice = 'To deploy without one, pass --no-restore-point';
+
+/** Prints the plan's line. Null if no point is to be taken. It asks the cluster only if data may be migrated. */
+export async function planPoint(
+  client: Client,
+  next: Release,
+  history: History,
+  flags: DeployFlags,
+): Promise<PlannedPoint | null> {
+  const { namespace, units } = next.plan;
+  const { installed } = next.facts;
+  const claims = projectClaims(installed, units);
+  const deployed = lastDeployed(history);
+  const migrating = migratingServices(units, deployed, installed);
+  if (flags.rollback === true || deployed.length === 0 || claims.length === 0 || migrating.length === 0) return null;
+
+  const print = next.isForRun === true ? console.error : console.log;
+  const cause = `${migrating.join(', ')} may migrate data`;
+  if (flags.restorePoint === false) {
+    print(`No way back for the data: ${cause}, and --no-restore-point skips the restore point.`);
+    return null;
+  }
+  const isRequired = at(next.project, 'x-shoal.restore_point') === 'required';
+  const { obstacle } = await listPoints({ client, namespace });
+  if (obstacle === null) {
+    print(`A restore point of ${claims.join(', ')} is taken first, because ${cause}.`);
+    return { client, namespace, claims, isRequired, keep: history.left?.point, print };
+  }
+  if (isRequired) throw new Error(`the project requires a restore point, but ${obstacle}. ${skipAdvice}`);
+  print(`There will be no way back for the data: ${cause}, and ${obstacle}.`);
+  return null;
+}
+
+/** Returns the point's name, or undefined if the deployment goes on without one. */
+export async function takePlannedPoint(planned: PlannedPoint | null, flags: DeployFlags): Promise<string | undefined> {
+  if (planned === null) return undefined;
+  const { claims, isRequired, keep, print } = planned;
+  const timeoutMs = isRequired ? flags.timeout : pointLimits.delayMsMax;
+  const startMs = performance.now();
+  try {
+    const point = await takePoint(planned, { reason: 'deployment', claims, isRequired, keep }, timeoutMs);
+    print(`Took the restore point ${point.name} in ${((performance.now() - startMs) / 1000).toFixed(1)} s.`);
+    for (const { claim, reason } of point.lacking) warn(`the restore point lacks the volume ${claim}: ${reason}`);
+    if (point.message !== '') warn(`the restore point: ${point.message}`);
+    return point.name;
+  } catch (error) {
+    const failure = `no restore point was taken: ${messageOf(error)}`;
+    if (isRequired) throw new Error(`${failure}. The project requires one, so nothing was changed. ${skipAdvice}`);
+    warn(`${failure}. With \`x-shoal: {restore_point: required}\`, a point may take longer`);
+    await askToGoOn('Deploy with no way back for the data?', flags);
+    return undefined;
+  }
+}
+
+async function askToGoOn(question: string, { yes }: DeployFlags): Promise<void> {
+  if (yes === true || !process.stdin.isTTY) return;
+  if (!(await confirmed(question))) throw new Error('nothing was changed');
+}
+
+/** The upload goes on during the rollout. */
+export async function reportUpload(scope: PointScope, name: string | undefined): Promise<void> {
+  if (name === undefined) return;
+  const point = (await listPoints(scope)).points.find((each) => each.name === name);
+  if (point?.phase === 'failed')
+    warn(`the restore point could not be stored, so the data has no way back: ${point.message}`);
+  if (point?.phase === 'uploading')
+    console.error('The restore point is still being uploaded, and counts once that is done.');
+}
+
+/** An interrupted `--rollback --data` would keep the claims closed, or switch them under this deployment. */
+export async function settleDataRollback(scope: PointScope, { returning }: History): Promise<void> {
+  if (returning === undefined) return;
+  if (returning.hasSwitched) return endRestore(scope, 'open');
+  await endRestore(scope, 'cancel');
+  if ((await listPoints(scope)).restore?.phase === 'switched')
+    throw new Error(
+      'an interrupted rollback has already switched the volumes; finish it with `shoal deploy --rollback --data`',
+    );
+}
