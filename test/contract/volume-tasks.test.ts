@@ -47,9 +47,9 @@ async function withNode(body) {
     pidsOf: (id) => [Number(id)],
     deliver: ({ event }) => replies.emit('reply', event),
   });
-  async function call(request) {
+  async function call(request, session) {
     const keepAlive = setInterval(() => {}, 1_000);
-    port.call('op', request);
+    port.call('op', request, session);
     return (await once(replies, 'reply').finally(() => clearInterval(keepAlive)))[0];
   }
   try {
@@ -143,11 +143,27 @@ needingRestic('a copy replaces what the target held, and missing data is not cop
   },
 );
 
+needingRestic('a session keeps its snapshot while another takes one and ends', () =>
+  withNode(async ({ volume, call, port, repository }) => {
+    const source = { kind: 'local', handle: 'old', containers: [], pauseMsMax: 2_000 };
+    await call({ call: 'capture', repository, source });
+    writeFileSync(join(volume('old'), 'file'), 'later');
+    try {
+      assert.equal(await call({ call: 'capture', repository, source }, 1), { ok: true });
+      assert.is(readFileSync(volume('shoal-snapshot-1/old/data/file'), 'utf8'), 'later');
+    } finally {
+      port.end(1);
+    }
+    await until('the end of the second session', () => !existsSync(volume('shoal-snapshot-1')), 60_000);
+    assert.is(readFileSync(volume('shoal-snapshot/old/data/file'), 'utf8'), 'contents');
+  }),
+);
+
 needingRestic('a backup sends again what the repository has lost', () =>
   withNode(async ({ volume, call, repository }) => {
     const source = { kind: 'local', handle: 'old', containers: [], pauseMsMax: 0 };
     async function backUp() {
-      await call({ call: 'capture', repository, source });
+      assert.equal(await call({ call: 'capture', repository, source }), { ok: true, isLive: true });
       return (await call({ call: 'upload', claim: 'default/data' })).saved.snapshot;
     }
     await backUp();

@@ -124,7 +124,7 @@ const chart = setup({
     noteContainers: assign(({ event }) => (event.type === 'listed' ? { containers: event.containers } : {})),
     noteMount: assign(({ event }) => (event.type === 'mounted' ? { mountPath: event.path } : {})),
     noteSnapshot: assign({ isLive: ({ event }) => event.type === 'succeeded' && event.isLive === true }),
-    noteCaptured: assign({ change: ({ context }) => steps.captured(context.isLive) }),
+    noteCaptured: assign(({ context }) => ({ change: steps.captured(context.isLive) })),
     noteLostPoint: assign({ change: () => steps.failed('its snapshot was lost before it was uploaded') }),
     noteCopied: assign({ change: () => steps.advanced('copied') }),
     noteRestored: assign({ change: () => steps.restored }),

@@ -157,7 +157,7 @@ function flawOfPeriods(state: State, schedule: BackupSchedule): string | null {
   const counts = Object.values(periodsOf(schedule));
   if (!counts.every(Number.isSafeInteger)) return 'the numbers of hours, days and weeks must be whole numbers';
   // An older member would prune by `keep` alone.
-  return counts.length === 0 ? null : (levelProblem(state, 'restore-points')?.message ?? null);
+  return counts.length === 0 ? null : (levelProblem(state, 'restore-points')?.problem.message ?? null);
 }
 
 function startRun(state: State, record: BackupRecord, node: string, { uid, nowWallMs }: Birth): Decision {

@@ -130,7 +130,7 @@ function planPoint(
       { action: 'backup', claim: `${namespace}/${claim}`, repository, pauseMsMax, tags },
       birth(),
     );
-    if (isProblem(task)) return { ...task, message: `volume ${claim}: ${task.message}` };
+    if (isProblem(task)) return problem(409, 'Conflict', `volume ${claim}: ${task.problem.message}`);
     // Without a pause, the upload of a local claim is its snapshot.
     const holdsUpload = pauseMsMax > 0 || !isLocal(state, namespace, claim);
     const plan = withQuiescing(state, { ...(task as BackupTask), point: { holdsUpload } }, birth, tasks);

@@ -18,6 +18,8 @@ export interface History {
   readonly previous?: readonly Unit[] | undefined;
   /** What `shoal compose down -v` removed and no deployment has brought back. No rollback leads there. */
   readonly takenDown?: readonly Unit[] | undefined;
+  /** When `current` and `previous` were deployed. Releases before 0.7.0 noted no times. */
+  readonly deployedAt?: { readonly current?: string | undefined; readonly previous?: string | undefined } | undefined;
   /** A later deployment has failed or was interrupted. */
   readonly isUnfinished?: boolean;
   /** What that deployment tried to run, if it has a restore point. Undoing a rollback of the data leads there. */
@@ -135,6 +137,12 @@ export function finished(
   };
 }
 
+/** Gives a history that `finished` has made from `before` its times. */
+export function dated(history: History, { current, deployedAt }: History, now: string): History {
+  if (isSame(current, history.current ?? [])) return { ...history, deployedAt };
+  return { ...history, deployedAt: { current: now, previous: deployedAt?.current } };
+}
+
 const missingFrom = (units: readonly Unit[], others: readonly Unit[] = []): Unit[] =>
   others.filter(({ name }) => !units.some((unit) => runsIn(unit, name)));
 
@@ -171,13 +179,14 @@ export function rollbackPoint(history: History): string | undefined {
 }
 
 /** The claims have the data of `rollbackTarget` again, and its services are still to be started. */
-export function dataReturned(history: History): History {
+export function dataReturned(history: History, now: string): History {
   const previous = history.isUnfinished === true ? history.attempted : history.current;
   const point = history.returning?.undoPoint;
   return {
     current: rollbackTarget(history),
     previous,
     takenDown: history.takenDown,
+    deployedAt: { current: now, previous: history.isUnfinished === true ? undefined : history.deployedAt?.current },
     isUnfinished: true,
     left: previous && point !== undefined ? { hash: hashOf(previous), point } : undefined,
     returning: { hasSwitched: true },

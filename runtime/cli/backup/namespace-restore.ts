@@ -18,9 +18,7 @@ import { pushLostImages } from '../../admin/backup/namespace-images.ts';
 import { awaitWorkloads } from '../../admin/backup/restored-workloads.ts';
 import { endpointOf } from '../../client/kubeconfig.ts';
 import type { Restore } from '../../admin/backup/namespace-restore.ts';
-import { createClient } from '../../../sdk/client.ts';
-import { manager } from '../../admin/deploy/translate/context.ts';
-import { createHttpTransport } from '../../client/transport.ts';
+import { projectClient } from '../../admin/deploy/client.ts';
 import { copiedFromAnnotation, refreshCopy, requireCopy, restorePoint } from './data-restore.ts';
 import { findSource } from './namespace-source.ts';
 
@@ -42,7 +40,7 @@ export async function restoreNamespace(file: string | undefined, flags: Namespac
   if (file !== undefined && flags.backup !== undefined) throw new WrongCall('pass either a file or --backup');
   if (flags.refresh === true && source === target)
     throw new WrongCall('--refresh needs --as with the name of the copy');
-  const client = createClient(createHttpTransport(endpointOf(flags)), manager);
+  const client = projectClient(endpointOf(flags));
   if (flags.refresh === true) await requireCopy(client, source, target);
   const found = await findSource(client, file, flags);
   if (!('backup' in found)) return restorePoint(client, found, flags);

@@ -23,7 +23,7 @@ export interface DataRollback extends PointScope {
   readonly client: Client;
   readonly project: string;
   /** Prints what will happen to the services, and rejects if they can't go back. */
-  showPlan(): Promise<void>;
+  showPlan(): Promise<unknown>;
 }
 
 /** A pod that outlasts its grace period by this much is on a node that doesn't answer. */
@@ -63,7 +63,7 @@ export async function rollBackData(rollback: DataRollback, flags: DeployFlags): 
       await record({ ...history, returning: { hasSwitched: false, undoPoint } });
     },
   });
-  await record(dataReturned(history));
+  await record(dataReturned(history, new Date().toISOString()));
 }
 
 async function usablePoint(scope: PointScope, history: History): Promise<PointSummary> {

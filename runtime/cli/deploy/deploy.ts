@@ -10,15 +10,13 @@ import { projectClient } from '../../admin/deploy/client.ts';
 import { openCompose } from '../../admin/deploy/compose.ts';
 import type { Compose, ComposeFlags } from '../../admin/deploy/compose.ts';
 import { exportOf } from '../../admin/deploy/exports.ts';
-import { namespaceFor, readHistory, rollbackTarget } from '../../admin/deploy/history.ts';
-import { createImageReader } from '../../admin/deploy/image-configs.ts';
+import { namespaceFor } from '../../admin/deploy/history.ts';
 import { imageNameOf } from '../../admin/deploy/images.ts';
-import { findIn, kinds, workloadsIn, write } from '../../admin/deploy/installed.ts';
+import { findIn, workloadsIn, write } from '../../admin/deploy/installed.ts';
 import { dataElsewhere } from '../../admin/deploy/local-data.ts';
 import { localEdits } from '../../admin/deploy/local-edits.ts';
 import { inspectLocal } from '../../admin/deploy/local-images.ts';
 import { withProjectLock } from '../../admin/deploy/lock.ts';
-import { preflight } from '../../admin/deploy/preflight.ts';
 import { checkDraft, partOf, prepare, withUnits } from '../../admin/deploy/prepare.ts';
 import type { Prepared } from '../../admin/deploy/prepare.ts';
 import type { Request } from '../../admin/deploy/request.ts';
@@ -30,7 +28,7 @@ import { askCluster, surroundingsOf } from '../../admin/deploy/surroundings.ts';
 import type { ClusterFacts } from '../../admin/deploy/surroundings.ts';
 import { objectName } from '../../admin/deploy/translate/context.ts';
 import type { Manifest } from '../../admin/deploy/translate/context.ts';
-import { claimsNamedBy, guestsOf, notesOf } from '../../admin/deploy/translate/deployed.ts';
+import { guestsOf, notesOf } from '../../admin/deploy/translate/deployed.ts';
 import type { KnownConfig } from '../../admin/deploy/translate/deployed.ts';
 import { namespaceOf, objectsOf, translate } from '../../admin/deploy/translate/translate.ts';
 import type { Plan } from '../../admin/deploy/translate/translate.ts';
@@ -44,6 +42,7 @@ import { announceVolumes, folderQuestion } from './plan.ts';
 import { release } from './release.ts';
 import { addressLines, reportDomains, warn } from './report.ts';
 import { shortageWarnings } from './shortages.ts';
+import { rollbackPlan, rollBackProject } from './rollback.ts';
 
 export interface DeployFlags extends ClientFlags, ComposeFlags, SelectionFlags {
   readonly pull?: boolean;
@@ -54,6 +53,9 @@ export interface DeployFlags extends ClientFlags, ComposeFlags, SelectionFlags {
   readonly yes?: boolean;
   readonly dryRun?: boolean;
   readonly rollback?: boolean;
+  readonly data?: boolean;
+  /** False with --no-restore-point. */
+  readonly restorePoint?: boolean;
   readonly print?: boolean;
   readonly timeout: number;
 }
@@ -62,6 +64,7 @@ const clientFor = (flags: ClientFlags): Client => projectClient(endpointOf(flags
 
 export async function deploy(flags: DeployFlags): Promise<void> {
   if (flags.rollback === true) return rollBack(flags);
+  if (flags.data === true) throw new WrongCall('--data needs --rollback');
   const compose = await openCompose(flags);
   if (flags.print === true) return print(compose, flags);
   const plan = await withPrepared(compose, flags, undefined, async (_client, prepared, releaseIt) => {
@@ -199,52 +202,17 @@ async function sayAddresses(flags: DeployFlags, plan: Plan): Promise<void> {
   await reportDomains(client, plan);
 }
 
-/** Needs no compose file if the project is named. One-off services don't run again: an old migration could do harm. */
+/** Needs no compose file if the project is named. */
 async function rollBack(flags: DeployFlags): Promise<void> {
   if (flags.services?.length) throw new WrongCall('--rollback takes the whole project back, so it takes no services');
   const name = flags.projectName ?? (await (await openCompose(flags)).read()).name;
   const client = clientFor(flags),
     namespace = await namespaceFor(client, name);
-  async function targetOf(asked: Client): Promise<Plan> {
-    const units = rollbackTarget(await readHistory(asked, namespace));
-    if (units === undefined) throw new Error(`the project ${namespace} has no earlier deployment that succeeded`);
-    return { namespace, claims: [], units };
-  }
   // The lock needs the namespace.
-  await targetOf(client);
-  const restored = await changeProject(client, name, namespace, flags, async (locked) => {
-    const whole = await targetOf(locked),
-      facts = await askCluster(locked, namespace);
-    const plan = { ...whole, units: whole.units.filter(({ workload }) => workload.kind !== 'Job') };
-    const missing = [...new Set(plan.units.flatMap(({ workload }) => claimsNamedBy(workload)))].filter(
-      (claim) => findIn(facts.installed, { ...kinds.claim, metadata: { name: claim } }) === undefined,
-    );
-    refuse(missing.map((claim) => `the volume ${claim} no longer exists; deploy the earlier file instead`));
-    refuse(await preflight(locked, plan, facts));
-    for (const { name: service, workload } of plan.units) {
-      const added = claimsNamedBy(findIn(facts.installed, workload)).filter(
-        (claim) => !claimsNamedBy(workload).includes(claim),
-      );
-      if (notesOf(workload) === undefined && added.length > 0)
-        warn(
-          `${service} had no volume ${added.join(', ')} under release 0.4.0; to keep that data, deploy the earlier file instead`,
-        );
-    }
-    const options = { pull: false, mustPull: false, timeoutMs: flags.timeout, step: console.error };
-    // Otherwise the next deployment would go on with the images that were pulled.
-    const choices = {
-      images: Object.fromEntries(Object.keys(facts.choices.images ?? {}).map((each) => [each, undefined])),
-    };
-    const readImage = createImageReader(locked, facts, options),
-      inFile = whole.units.flatMap((unit) => [unit.name, ...guestsOf(unit.workload)]);
-    await release(
-      locked,
-      { plan, whole, facts, readImage, choices, project: { name, services: {} }, inFile, risks: [] },
-      flags,
-    );
-    if (flags.dryRun === true) console.log(`${namespace} can be rolled back. Nothing was changed.`);
-    return plan;
-  });
+  await rollbackPlan(client, namespace);
+  const restored = await changeProject(client, name, namespace, flags, (locked) =>
+    rollBackProject(locked, name, namespace, flags),
+  );
   await sayAddresses(flags, restored);
 }
 

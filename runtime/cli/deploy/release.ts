@@ -12,8 +12,10 @@ import { pathsInContainers } from '../../admin/deploy/container-data.ts';
 import {
   amended,
   begun,
+  dated,
   finished,
   lastDeployed,
+  leaving,
   readHistory,
   wayBackText,
   writeHistory,
@@ -47,6 +49,7 @@ import { failureText, warn } from './report.ts';
 import { judgeSites } from './sites.ts';
 import { sitesToCheck, visitBefore } from '../../admin/deploy/site-checks.ts';
 import { levelSupports } from '../../../cluster/features.ts';
+import { planPoint, reportUpload, settleDataRollback, takePlannedPoint } from './restore-point.ts';
 
 export interface Release extends Pick<Prepared, 'plan' | 'whole' | 'facts' | 'readImage' | 'choices'> {
   readonly project: Project;
@@ -62,22 +65,25 @@ export interface Release extends Pick<Prepared, 'plan' | 'whole' | 'facts' | 're
 export async function release(client: Client, next: Release, flags: DeployFlags): Promise<void> {
   const { plan, whole, facts, project, inFile, isForRun = false } = next,
     { namespace } = plan;
-  const before = await readHistory(client, namespace);
+  const stored = await readHistory(client, namespace);
   // As in Compose, dependencies are not recreated for the services that were named.
   const recreated = plan.units
     .filter(
       ({ name }) => flags.forceRecreate && (!flags.services?.length || flags.services.map(objectName).includes(name)),
     )
     .map(({ workload }) => workload.metadata.name);
-  const changes = await compare(client, next, before, recreated, flags),
+  const changes = await compare(client, next, stored, recreated, flags),
     mounted = plan.units.flatMap(({ workload }) => claimsNamedBy(workload));
   const halfFilled = facts.installed.filter((each) => mounted.includes(each.metadata.name) && unfinishedImportOf(each));
   const risks = [...next.risks, ...changes.risks, ...halfFilled.flatMap((claim) => unfinishedImportOf(claim) ?? [])];
   const isQuiet = isForRun && risks.length === 0 && changes.steps.every(({ action }) => action === 'is unchanged');
   if (!isQuiet) printPlan(project.name, namespace, changes.steps, risks, isForRun ? console.error : console.log);
   refuse(changes.refusals);
+  const plannedPoint = await planPoint(client, next, stored, flags);
   if (flags.dryRun === true) return;
   if (risks.length > 0 && flags.yes !== true) await askConsent();
+  await settleDataRollback({ client, namespace }, stored);
+  const point = await takePlannedPoint(plannedPoint, flags);
   for (const claim of halfFilled) await unmark(client, claim);
   await removePartialCopies(
     { client, namespace, endpoint: endpointOf(flags) },
@@ -89,11 +95,12 @@ export async function release(client: Client, next: Release, flags: DeployFlags)
   const external = facts.installed.filter((each) => used.includes(each.metadata.name) && !findIn(plan.claims, each));
   if (flags.rollback !== true) for (const claim of external) await disown(client, claim);
 
-  const others = (flags.rollback === true ? whole.units : (before.current ?? [])).filter(
+  const others = (flags.rollback === true ? whole.units : (stored.current ?? [])).filter(
     ({ name }) => (isForRun || inFile.includes(name)) && !plan.units.some((unit) => runsIn(unit, name)),
   );
-  const recorded = { ...plan, units: [...plan.units, ...others] },
-    during = begun(before, recorded);
+  const recorded = { ...plan, units: [...plan.units, ...others] };
+  const before = leaving(stored, recorded, point);
+  const during = begun(before, recorded);
   const changesPods = during.isUnfinished === true || changes.steps.some(({ action }) => action !== 'is unchanged');
   const checksSites = !isForRun && levelSupports(facts.level, 'site-options');
   const sites = checksSites ? await visitBefore(client, sitesToCheck({ ...facts, plan, inFile }, changesPods)) : [];
@@ -111,8 +118,9 @@ export async function release(client: Client, next: Release, flags: DeployFlags)
     step: (text) => progress.step(out.isTTY ? text.slice(0, (out.columns || 80) - 3) : text),
     warn: (text) => progress.note(`warning: ${text}`),
   });
+  if (failure !== null && out.isTTY) out.write('\n');
+  await reportUpload({ client, namespace }, point);
   if (failure !== null) {
-    if (out.isTTY) out.write('\n');
     throw new Error(
       await failureText(flags, namespace, failure, wayBackText(during.isUnfinished === true ? during : {})),
     );
@@ -125,7 +133,7 @@ export async function release(client: Client, next: Release, flags: DeployFlags)
   // The history is written last, so that an interrupted rollback goes to the same deployment when it is run again.
   await clearUp(client, next, [before, history], flags);
   await judgeSites(client, sites, flags, wayBackText(during));
-  await writeHistory(client, namespace, project.name, history);
+  await writeHistory(client, namespace, project.name, dated(history, before, new Date().toISOString()));
 }
 
 async function compare(

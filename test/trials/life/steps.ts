@@ -3,6 +3,7 @@
 import * as assert from 'uvu/assert';
 import { checkSurvival } from './checks.ts';
 import { churn, rest } from './churn.ts';
+import { undoBadMigration } from './migration.ts';
 import { traefikImage } from '../../../runtime/admin/ingress/images.ts';
 
 const logins = (servers) => servers.map(({ name }) => `you@${name}`).join(' ');
@@ -130,6 +131,11 @@ export const steps = {
       await site.ask("echo '# changed' >>rows.sh");
       await chore('shoal deploy');
     },
+  },
+  'bad-migration': {
+    from: [1, 3],
+    stages: ['Filling new volumes', 'Stopping the services', 'Took the restore point', 'The volumes have switched'],
+    run: undoBadMigration,
   },
   /** These three are never drawn. */
   'cut-database': { from: [], run: (site, _, random) => checkSurvival(site, random, true) },

@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../../../cluster/random.ts';
-import { expiredSnapshots } from '../../../../cluster/backup/retention.ts';
+import { expired, expiredSnapshots } from '../../../../cluster/backup/retention.ts';
 import { backupsIn, tagsOf } from '../../../../runtime/admin/backup/stored-backups.ts';
 
 /** `state` is null for a backup that broke off. */
@@ -77,6 +77,26 @@ test('over any history, the last complete backups stay whole and the rest is bou
       assert.ok(left.length <= 2 * keep + 6, `seed ${seed}`);
     }
   }
+});
+
+test('hours, days and weeks each keep their last complete backup', () => {
+  // Every half hour for 30 days, up to Wednesday, 20 January, 12:00. The last one of Tuesday is incomplete.
+  const all = Array.from({ length: 1440 }, (_, age) => ({
+    atMs: Date.UTC(2027, 0, 20, 12) - age * 1_800_000,
+    isComplete: age !== 25,
+  }));
+  function kept(periods) {
+    const old = new Set(expired(all, 1, periods));
+    return all.filter((each) => !old.has(each)).map(({ atMs }) => new Date(atMs).toISOString().slice(8, 16));
+  }
+  assert.equal(kept({}), ['20T12:00']);
+  assert.equal(kept({ keepHourly: 3 }), ['20T12:00', '20T11:30', '20T10:30']);
+  assert.equal(kept({ keepDaily: 2, keepWeekly: 3 }), ['20T12:00', '19T23:00', '17T23:30', '10T23:30']);
+});
+
+test("days without a backup don't count", () => {
+  const backups = backupsIn([1, 2, 20].flatMap((day) => backup(day, 'a')));
+  assert.equal(expiredSnapshots(backups, 1, [], { keepDaily: 2 }), ['1a', '1-state']);
 });
 
 test.run();

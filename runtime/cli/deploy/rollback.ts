@@ -1,0 +1,75 @@
+// `shoal deploy --rollback`: releases the deployment that the history names, and with --data first returns its data.
+
+import type { Client } from '../../../sdk/client.ts';
+import { readHistory, rollbackTarget } from '../../admin/deploy/history.ts';
+import { createImageReader } from '../../admin/deploy/image-configs.ts';
+import { findIn, kinds } from '../../admin/deploy/installed.ts';
+import { preflight } from '../../admin/deploy/preflight.ts';
+import { refuse } from '../../admin/deploy/request.ts';
+import { askCluster } from '../../admin/deploy/surroundings.ts';
+import { claimsNamedBy, guestsOf, notesOf } from '../../admin/deploy/translate/deployed.ts';
+import type { Plan } from '../../admin/deploy/translate/translate.ts';
+import { rollBackData } from './data-rollback.ts';
+import type { DeployFlags } from './deploy.ts';
+import { release } from './release.ts';
+import { warn } from './report.ts';
+
+/** `client` holds the project's lock. Returns the plan that now runs. */
+export async function rollBackProject(
+  client: Client,
+  project: string,
+  namespace: string,
+  flags: DeployFlags,
+): Promise<Plan> {
+  const releaseWith = (more: Partial<DeployFlags>): Promise<Plan> =>
+    rollBackServices(client, project, namespace, { ...flags, ...more });
+  if (flags.data === true)
+    await rollBackData({ client, project, namespace, showPlan: () => releaseWith({ dryRun: true }) }, flags);
+  if (flags.dryRun === true) {
+    const plan = await (flags.data === true ? rollbackPlan(client, namespace) : releaseWith({}));
+    console.log(`${namespace} can be rolled back. Nothing was changed.`);
+    return plan;
+  }
+  // The consent to the data's rollback covered this plan.
+  return releaseWith(flags.data === true ? { yes: true } : {});
+}
+
+export async function rollbackPlan(client: Client, namespace: string): Promise<Plan> {
+  const units = rollbackTarget(await readHistory(client, namespace));
+  if (units === undefined) throw new Error(`the project ${namespace} has no earlier deployment that succeeded`);
+  return { namespace, claims: [], units };
+}
+
+/** One-off services don't run again: an old migration could do harm. */
+async function rollBackServices(client: Client, name: string, namespace: string, flags: DeployFlags): Promise<Plan> {
+  const whole = await rollbackPlan(client, namespace);
+  const facts = await askCluster(client, namespace);
+  const plan = { ...whole, units: whole.units.filter(({ workload }) => workload.kind !== 'Job') };
+  const missing = [...new Set(plan.units.flatMap(({ workload }) => claimsNamedBy(workload)))].filter(
+    (claim) => findIn(facts.installed, { ...kinds.claim, metadata: { name: claim } }) === undefined,
+  );
+  refuse(missing.map((claim) => `the volume ${claim} no longer exists; deploy the earlier file instead`));
+  refuse(await preflight(client, plan, facts));
+  for (const { name: service, workload } of plan.units) {
+    const added = claimsNamedBy(findIn(facts.installed, workload)).filter(
+      (claim) => !claimsNamedBy(workload).includes(claim),
+    );
+    if (notesOf(workload) === undefined && added.length > 0)
+      warn(
+        `${service} had no volume ${added.join(', ')} under release 0.4.0; to keep that data, deploy the earlier file instead`,
+      );
+  }
+  const options = { pull: false, mustPull: false, timeoutMs: flags.timeout, step: console.error };
+  // Otherwise the next deployment would go on with the images that were pulled.
+  const choices = {
+    images: Object.fromEntries(Object.keys(facts.choices.images ?? {}).map((each) => [each, undefined])),
+  };
+  const readImage = createImageReader(client, facts, options);
+  const inFile = whole.units.flatMap((unit) => [unit.name, ...guestsOf(unit.workload)]);
+  await release(
+    client,
+    { plan, whole, facts, readImage, choices, project: { name, services: {} }, inFile, risks: [] },
+    flags,
+  );
+  return plan;
+}

@@ -1,0 +1,218 @@
+// Restore points of a project with two local claims in one pod, and a replicated claim whose pod has backup hooks.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { decidePointRequest } from '../../../actors/member/serving/points.ts';
+import { advancePoints } from '../../../actors/leader/controllers/volume-task/points.ts';
+import { pointLimits } from '../../../cluster/limits/restore-points.ts';
+import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
+import { get, list } from '../../../cluster/state/query.ts';
+import { allPoints, pointRecordOf, pointSummaries } from '../../../cluster/state/restore-points.ts';
+import { endRestore, listPoints, switchToPoint, takePoint } from '../../../runtime/admin/backup/points.ts';
+import { backupsIn, expiredPointSnapshots } from '../../../runtime/admin/backup/stored-backups.ts';
+import { ApiError } from '../../../sdk/client.ts';
+import { withSessions } from '../../../sim/world/ports/volume-tasks.ts';
+import { accepted, calmPlan, createScene, deploymentsPath, isReady } from '../world.ts';
+import { repository, snapshot, tasks } from './file-tools.ts';
+import { claims, claimSpec, workload } from './replicated.ts';
+
+const classes = { uploads: 'local', thumbs: 'local', data: 'replicated' };
+const names = Object.keys(classes);
+const { pollMs } = volumeTaskLimits;
+// Simulated time passes with each request instead.
+test.before(() => void (volumeTaskLimits.pollMs = 0));
+test.after(() => void (volumeTaskLimits.pollMs = pollMs));
+
+const failureOf = (promise) =>
+  promise.then(
+    () => 'it succeeded',
+    ({ message }) => message,
+  );
+
+function shop() {
+  /** A test may replace `replyTo` and `takesMs`. */
+  const tools = { calls: [], replyTo: () => ({}), takesMs: () => 1_000 };
+  const volumeTasks = (node, schedule, deliver) =>
+    withSessions(() => ({
+      end() {},
+      call(op, call) {
+        const ms = tools.takesMs(call);
+        const id = String(10_000_000 + tools.calls.length);
+        tools.calls.push({ ...call, id, node, startMs: scene.nowMs(), endMs: scene.nowMs() + ms });
+        const event = { ok: true, saved: { snapshot: { ...snapshot, id } }, ...tools.replyTo(call) };
+        schedule(ms, () => deliver({ type: 'host', port: 'volumeTasks', op, event }));
+      },
+    }));
+  const scene = createScene(calmPlan(1, 3), { volumeTasks });
+  const state = () => scene.world.checker.history.state;
+  const create = (path, name, fields) => accepted(scene.call(1, 'POST', path, { metadata: { name }, ...fields }), 201);
+  function deploy(app, mounted, annotations) {
+    const { spec } = workload(
+      2,
+      mounted.map((name) => ({ name, persistentVolumeClaim: { claimName: name } })),
+    ).template;
+    spec.containers[0].volumeMounts = mounted.map((name) => ({ name, mountPath: `/${name}` }));
+    const template = { metadata: { labels: { app }, annotations }, spec };
+    create(deploymentsPath, app, { spec: { selector: { matchLabels: { app } }, template } });
+  }
+  const readyPods = () => list(state(), 'core/pods', 'default').filter(isReady).length;
+  scene.form();
+  for (const name of names) create(claims, name, { spec: claimSpec(classes[name]) });
+  deploy('web', ['uploads', 'thumbs']);
+  deploy('db', ['data'], { 'pre.hook.backup.shoal.dev/command': '["true"]' });
+  scene.until('the pods', () => readyPods() === 2, 120_000);
+  scene.pass(5_000);
+  const destination = { key: 'a2V5', repository: { ...repository, id: 'f00' }, directory: null };
+  accepted(scene.call(1, 'PATCH', '/shoal/v1/backup/schedule', { destination }), 200);
+
+  async function request(method, path, body) {
+    scene.pass(250);
+    const { status, object } = scene.call(1, method, path, body);
+    if (status >= 400) throw new ApiError(status, object);
+    return object;
+  }
+  const scope = { client: { request }, namespace: 'default' };
+  const points = () => pointSummaries(state(), 'default');
+  const take = (more = {}, timeoutMs = 120_000) =>
+    takePoint(scope, { reason: 'deployment', claims: names, ...more }, timeoutMs);
+  const calls = (kind) => tools.calls.filter(({ call }) => call === kind);
+  return { ...scene, tools, state, create, readyPods, scope, points, take, calls };
+}
+
+const overlap = (calls) => calls.some((a) => calls.some((b) => a !== b && a.startMs < b.endMs && b.startMs < a.endMs));
+
+test('all snapshots come before any upload, and only a live one makes the deployment wait for it', async () => {
+  const { tools, take, calls, until, points } = shop();
+  tools.takesMs = ({ call }) => (call === 'upload' ? 10_000 : 1_000);
+  const point = await take({ claims: [...names, 'missing'] });
+  assert.is(point.phase, 'uploading');
+  assert.equal(point.lacking, [{ claim: 'missing', reason: "it didn't exist" }]);
+  until('the uploads', () => points()[0].phase === 'stored', 20_000);
+  assert.ok(calls('capture').every(({ endMs }) => endMs <= calls('upload')[0].startMs));
+  const pauses = calls('capture').filter(({ source }) => source.kind === 'local');
+  assert.not.ok(overlap(pauses));
+  assert.equal(
+    pauses.map(({ source }) => source.pauseMsMax),
+    [1_000, 1_000],
+  );
+
+  tools.replyTo = ({ source }) => ({ isLive: source?.kind === 'replicated' });
+  tools.takesMs = ({ claim }) => (claim === 'default/data' ? 10_000 : 1_000);
+  assert.is((await take()).phase, 'stored');
+});
+
+test("a point and a backup take turns on a pod, and the point doesn't wait for the backup's upload", async () => {
+  const { tools, take, calls, call, until, state, world } = shop();
+  tools.takesMs = (each) => (each.call === 'upload' && each.tags.length === 0 ? 30_000 : 2_000);
+  let hooksAtOnce = 0;
+  world.checker.onCommit(() => {
+    const holding = list(state(), '_shoal/volumetasks').filter(({ phase }) => phase === 'holding');
+    hooksAtOnce = Math.max(hooksAtOnce, holding.length);
+  });
+  for (const claim of ['default/uploads', 'default/data']) {
+    const { object } = call(1, 'POST', tasks, { action: 'backup', claim, repository, pauseMsMax: 20_000 });
+    const phase = () => call(1, 'GET', `${tasks}/${object.metadata.name}`).object.phase;
+    await take({ isRequired: true });
+    assert.is(phase(), 'uploading');
+    until('the backup', () => phase() === 'done', 40_000);
+  }
+  assert.is(hooksAtOnce, 1);
+  assert.not.ok(overlap(calls('capture').filter(({ source }) => source.kind === 'local')));
+});
+
+test("a point that is late, or that loses a snapshot, fails and can't be restored", async () => {
+  const { tools, take, calls, until, points, scope, pass } = shop();
+  assert.match(await failureOf(take({}, 0)), 'it took more than');
+  pass(5_000);
+  assert.equal([points()[0].phase, calls('upload')], ['failed', []]);
+
+  tools.calls.length = 0;
+  tools.replyTo = ({ claim }) => (claim === 'default/thumbs' ? { ok: false, isInterrupted: true } : {});
+  const { name } = await take();
+  until('the failure', () => points()[0].phase === 'failed', 20_000);
+  assert.is(calls('capture').length, 3, 'a snapshot was taken after the deployment went on');
+  assert.match(await failureOf(switchToPoint(scope, name, {})), 'no stored restore point');
+});
+
+test('a restore can be resumed, and only the volumes of the last two are kept', async () => {
+  const { take, calls, until, scope, state, readyPods, pass } = shop();
+  const { name, parts, takenAtMs } = await take({ isRequired: true });
+  const volumes = () =>
+    names.map((claim) => get(state(), `core/persistentvolumeclaims/default/${claim}`).spec.volumeName);
+  const restore = (beforeSwitch) => switchToPoint(scope, name, { print() {}, beforeSwitch });
+  const replaced = [];
+  for (let round = 0; round < 3; round++) {
+    replaced.push(volumes());
+    assert.is(await failureOf(restore(() => Promise.reject(new Error('killed')))), 'killed');
+    assert.equal(volumes(), replaced[round]);
+    if (round === 2) await endRestore(scope, 'cancel');
+    await restore(async () => {});
+    await restore(() => assert.unreachable('it has switched already'));
+    pass(5_000);
+    assert.is(readyPods(), 0);
+    await endRestore(scope, 'open');
+    until('the pods', () => readyPods() === 2, 120_000);
+  }
+  assert.equal(
+    new Set(calls('restore').map((each) => each.snapshot.id)),
+    new Set(parts.map((each) => each.snapshot.id)),
+  );
+  const left = () =>
+    replaced.map((some) => some.filter((volume) => get(state(), `core/persistentvolumes//${volume}`)).length);
+  until('the deletion', () => left()[0] === 0, 60_000);
+  assert.equal(left(), [0, 3, 3]);
+  const { steps } = advancePoints(state(), pointRecordOf(state(), 'default'), takenAtMs + 2 * pointLimits.ageMsMax);
+  assert.equal(
+    steps[0].ops.map(({ op, object }) => object?.spec.persistentVolumeReclaimPolicy ?? op),
+    ['delete', ...Array(6).fill('Delete')],
+  );
+});
+
+test('old points are pruned, except the way back, and none looks like a backup', async () => {
+  const { take, calls, points, state } = shop();
+  const first = await take({ claims: ['uploads'], isRequired: true });
+  for (let count = 0; count < 5; count++) await take({ claims: ['uploads'], isRequired: true, keep: first.name });
+  assert.equal([points().length, points().at(-1).name], [5, first.name]);
+  const stored = [...calls('upload'), { id: 'foreign', tags: ['shoal-point=1', 'shoal-point-of=another'] }];
+  assert.equal(expiredPointSnapshots(stored, state(), []), [stored[1].id]);
+  assert.equal(expiredPointSnapshots(stored, state(), [stored[1].id]), []);
+  assert.equal(backupsIn(stored), []);
+});
+
+test("a colleague reaches only their own namespace's points, within a bound and without the key", async () => {
+  const { take, create, call, state, until, scope } = shop();
+  for (const [name, role] of [
+    ['ada', 'edit'],
+    ['vic', 'view'],
+  ])
+    create('/apis/rbac.authorization.k8s.io/v1/namespaces/default/rolebindings', name, {
+      roleRef: { kind: 'ClusterRole', name: role },
+      subjects: [{ kind: 'User', name }],
+    });
+  function ask(name, method, path, body = { name: 'mine', reason: 'deployment', claims: names }) {
+    const request = { method, path: `/shoal/v1/points/${path}`, user: { name, groups: [] } };
+    return decidePointRequest(state(), request, body, () => ({ uid: 'uid', nowWallMs: 0 })).response;
+  }
+  await take({ isRequired: true });
+  assert.is(ask('ada', 'POST', 'default/take').status, 200);
+  assert.is(
+    ask('ada', 'POST', 'default/take', { name: 'a', reason: 'deployment', claims: ['other/data'] }).status,
+    400,
+  );
+  assert.is(ask('ada', 'GET', 'kube-system').status, 403);
+  assert.is(ask('vic', 'POST', 'default/restore').status, 403);
+  assert.match(ask('vic', 'GET', 'default').body, '"stored"');
+  assert.not.match(ask('ada', 'GET', 'default').body, /secret|a2V5/);
+  for (let count = 1; count < pointLimits.betweenBackupsMax; count++) await take({ claims: [] });
+  assert.match(ask('ada', 'POST', 'default/take').body, 'since the last complete backup');
+
+  const other = { ...scope, namespace: 'other' };
+  create('/api/v1/namespaces', 'other');
+  const { uid } = await takePoint(other, { reason: 'deployment', claims: [] }, 120_000);
+  call(1, 'DELETE', '/api/v1/namespaces/other');
+  until('the point to go with its namespace', () => allPoints(state()).every((each) => each.uid !== uid), 60_000);
+  call(1, 'DELETE', '/shoal/v1/backup/schedule');
+  assert.match((await listPoints(scope)).obstacle, 'shoal backup schedule --repository');
+});
+
+test.run();

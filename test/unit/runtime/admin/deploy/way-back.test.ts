@@ -1,0 +1,114 @@
+// When a deployment takes a restore point, and which point a rollback or `--before` may use.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { createRandom } from '../../../../../cluster/random.ts';
+import { pointBefore } from '../../../../../runtime/admin/backup/point-choice.ts';
+import {
+  begun,
+  dataReturned,
+  finished,
+  leaving,
+  rollbackPoint,
+  rollbackTarget,
+  wayBackText,
+} from '../../../../../runtime/admin/deploy/history.ts';
+import { migratingServices } from '../../../../../runtime/admin/deploy/migrations.ts';
+import { imageIn } from '../../../../../runtime/admin/deploy/translate/deployed.ts';
+import { checkKeys } from '../../../../../runtime/admin/deploy/translate/keys.ts';
+import { parseMoment } from '../../../../../runtime/cli/backup/moment.ts';
+
+function unit(name, { image = '1', claim, needs, hash, env } = {}) {
+  const volumes = claim ? [{ persistentVolumeClaim: { claimName: claim } }] : [];
+  const workload = {
+    kind: hash ? 'Job' : 'Deployment',
+    metadata: { name, annotations: { 'shoal.dev/compose': JSON.stringify({ hash }) } },
+    spec: { template: { spec: { containers: [{ image, ...(env && { env }) }], volumes } } },
+  };
+  return { name, workload, network: [], secrets: [], after: needs ? [{ name: needs }] : [] };
+}
+
+test('a new image near a volume, and a new or changed one-off, may migrate data', () => {
+  const file = { db: { claim: 'data' }, api: { needs: 'db' }, web: { needs: 'api' }, docs: {}, setup: { hash: 'a' } };
+  const deployed = Object.entries(file).map(([name, settings]) => unit(name, settings));
+  const migrates = (name, change, live = deployed) =>
+    migratingServices(
+      [unit(name, { ...file[name], ...change })],
+      deployed,
+      live.map(({ workload }) => workload),
+    ).length > 0;
+  const those = (change, live) => Object.keys(file).filter((name) => migrates(name, change, live));
+  assert.equal(those({}), []);
+  assert.equal(those({}, []), [], 'after down');
+  assert.equal(those({ image: '2' }), ['db', 'api', 'web', 'setup']);
+  assert.not.ok(migrates('db', { env: [{ name: 'A' }] }));
+  assert.ok(migrates('seed', { hash: 'a' }));
+  assert.ok(migrates('setup', { hash: 'b' }, [unit('setup', { hash: 'b' })]), 'again after a rollback');
+});
+
+const planOf = (image) => ({ units: [unit('web', { image })] });
+const stored = (history) => JSON.parse(JSON.stringify(history));
+const succeed = (history, image, point) => stored(finished(leaving(history, planOf(image), point), planOf(image)));
+const fail = (history, image, point) => stored(begun(leaving(history, planOf(image), point), planOf(image)));
+const wayBack = (history) => [imageIn(rollbackTarget(history)[0].workload), rollbackPoint(history)];
+const second = succeed(succeed({}, '1'), '2', 'of-1');
+
+test('a rollback uses only the point that was taken when its target was left', () => {
+  assert.equal(wayBack(second), ['1', 'of-1']);
+  assert.equal(wayBack(succeed(second, '2', 'of-2')), ['1', 'of-1']);
+  assert.equal(wayBack(succeed(second, '3')), ['2', undefined]);
+  assert.equal(wayBack(succeed(succeed(second, '1'), '2')), ['1', undefined], 'left again without a point');
+  const failed = fail(second, '3', 'of-2');
+  assert.equal(wayBack(fail(failed, '4', 'ruined')), ['2', 'of-2']);
+  assert.equal(wayBack(succeed(failed, '4', 'ruined')), ['2', 'of-2']);
+  assert.equal(wayBack(fail(fail(second, '3'), '4', 'ruined')), ['2', undefined]);
+  assert.equal(wayBack(succeed(failed, '2')), ['1', undefined], 'after a plain rollback');
+  assert.equal(wayBack({ ...second, isUnfinished: true }), ['2', undefined], 'after a failure under 0.6.0');
+  assert.match(wayBackText(failed), '--rollback --data');
+  assert.not.match(wayBackText(fail(second, '3')), '--data');
+});
+
+test('a rollback of the data can be resumed and undone', () => {
+  for (const deploy of [succeed, fail]) {
+    const switched = stored(dataReturned({ ...deploy(second, '3', 'of-2'), returning: { undoPoint: 'of-3' } }, 'now'));
+    const interrupted = fail(switched, '2');
+    assert.equal([wayBack(interrupted)[0], interrupted.returning], ['2', { hasSwitched: true }]);
+    assert.equal(wayBack(succeed(interrupted, '2')), ['3', 'of-3']);
+    assert.is(succeed(interrupted, '2').returning, undefined);
+    assert.equal(wayBack(fail(switched, '4', 'again')), ['2', 'again']);
+  }
+});
+
+test('--before takes a stored point only if it is the newest thing before that time', () => {
+  const points = [
+    [40, 'stored'],
+    [30, 'uploading'],
+    [20, 'stored'],
+  ].map(([capturedAtMs, phase]) => ({ capturedAtMs, phase }));
+  const chosen = (beforeMs, backupMs) =>
+    pointBefore(points, beforeMs, { backup: { createdAt: new Date(backupMs) } })?.capturedAtMs;
+  assert.equal([chosen(40, 10), chosen(39, 10), chosen(39, 25), chosen(19, 10)], [40, 20, undefined, undefined]);
+});
+
+test('--before reads durations, and times with a zone', () => {
+  const random = createRandom(1);
+  for (let round = 0; round < 200; round++) {
+    const ms = (20_000_000 + random.below(20_000_000)) * 60_000;
+    const time = new Date(ms).toISOString();
+    assert.is(parseMoment(`${time.slice(0, 19)}Z`, 0), ms);
+    assert.is(parseMoment(` ${time.slice(0, 16).replace('T', ' ')}+01:00`, 0), ms - 3_600_000);
+    assert.is(parseMoment(`${round}h`, ms), ms - round * 3_600_000);
+    assert.throws(() => parseMoment(time.slice(0, random.below(time.length)), ms), /Expected a duration/);
+  }
+  for (const text of ['2027-02-30T10:00Z', '-1h', '99999999999d'])
+    assert.throws(() => parseMoment(text, 1e12), /Expected/);
+});
+
+test('only restore_point is allowed in the x-shoal of a project', () => {
+  const refused = [];
+  for (const value of [{ restore_point: 'required' }, { restore_point: true }, { domain: 'a.test' }])
+    checkKeys({ 'x-shoal': value }, { refuse: (key) => refused.push(key) });
+  assert.equal(refused, ['x-shoal.restore_point', 'x-shoal']);
+});
+
+test.run();
