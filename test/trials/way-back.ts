@@ -120,7 +120,7 @@ try {
   assert.is(await countPointSnapshots(), 2 * stored);
   console.log('Passed.');
 } catch (error) {
-  printLogs(cluster);
+  printLogs(cluster.peers);
   throw error;
 } finally {
   await cluster.close();
