@@ -1,14 +1,14 @@
 // How long a restore point delays a deployment, on one host with a volume of random data. Needs root and Docker.
 //
-//     node bench/restore-point.ts [MEGABYTES…]
+//     npm run trial point-delay -- [MEGABYTES…]
 
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
-import { busybox } from '../test/docker.ts';
-import { projectFolder } from '../test/e2e/compose/desk.ts';
-import { shoalCommand, startHostCluster } from '../test/e2e/host-cluster.ts';
+import { busybox } from '../docker.ts';
+import { projectFolder } from '../e2e/compose/desk.ts';
+import { shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
 
-const sizes = process.argv.length > 2 ? process.argv.slice(2).map(Number) : [100, 5000];
+const sizes = process.argv.length > 2 ? process.argv.slice(2).map(Number) : [100];
 const cluster = await startHostCluster({ lans: [0] });
 const host = cluster.peer(1);
 
@@ -30,8 +30,10 @@ async function measure(className: string, megabytes: number): Promise<string> {
   const migrate = { image: busybox, command: ['sh', '-c', 'true'] };
   const waiting = { ...app, depends_on: { migrate: { condition: 'service_completed_successfully' } } };
   write({ 'compose.yaml': { services: { app: waiting, migrate }, volumes } });
-  const { stdout, stderr } = await shoal.run(['up', '-d']);
-  return /(Took the|no) restore point.*/.exec(stdout + stderr)?.[0] ?? stderr;
+  const { code, stdout, stderr } = await shoal.run(['up', '-d']);
+  const outcome = /(Took the|no) restore point.*/.exec(stdout + stderr);
+  if (code !== 0 || outcome === null) throw new Error(stdout + stderr);
+  return outcome[0];
 }
 
 try {
