@@ -90,9 +90,11 @@ try {
   await ada('deploy --rollback --data --yes');
   await expectState('1 recent recent');
   await ada('deploy --rollback --data --yes');
-  await expectState('2 ruined ruined');
-  await ada('deploy --rollback');
   await expectState('1 ruined ruined');
+  writeProject('3', saving('migrated'), { 'x-shoal': { restore_point: 'required' } });
+  await ada('deploy --yes');
+  await ada('deploy --rollback');
+  await expectState('1 migrated migrated');
   assert.match(await ada('deploy --rollback --data --yes', 1), /no restore point was taken[^]*POINT/);
   await ada(`restore --namespace shop --before ${afterPoint} --yes`);
   await expectState('1 recent recent');

@@ -10,11 +10,13 @@ import { listPoints, switchToPoint, watchPoint } from '../../admin/backup/points
 import type { PointScope } from '../../admin/backup/points.ts';
 import { dataReturned, readHistory, rollbackPoint, writeHistory } from '../../admin/deploy/history.ts';
 import type { History } from '../../admin/deploy/history.ts';
-import { listInstalled, workloadsIn } from '../../admin/deploy/installed.ts';
+import { findIn, listInstalled, workloadsIn, wouldRestart } from '../../admin/deploy/installed.ts';
 import { projectClaims } from '../../admin/deploy/migrations.ts';
 import { isActive } from '../../admin/deploy/situation.ts';
 import { stopWorkload } from '../../admin/deploy/stop.ts';
 import { claimsNamedBy } from '../../admin/deploy/translate/deployed.ts';
+import type { Unit } from '../../admin/deploy/translate/workload.ts';
+import { poll } from '../../client/volume-tasks.ts';
 import { confirmRestore, describePoint, describePoints, takeUndoPoint } from '../backup/point-restore.ts';
 import type { DeployFlags } from './deploy.ts';
 import { warn } from './report.ts';
@@ -44,10 +46,11 @@ export async function rollBackData(rollback: DataRollback, flags: DeployFlags): 
   await confirmRestore(namespace, flags);
 
   async function record(next: History): Promise<void> {
-    await writeHistory(client, namespace, project, next);
+    await patiently(() => writeHistory(client, namespace, project, next));
     history = next;
   }
-  await record({ ...history, returning: { ...history.returning, hasSwitched: false } });
+  const attempted = history.attempted && (await unitsReached(client, history, installed));
+  await record({ ...history, attempted, returning: { ...history.returning, hasSwitched: false } });
   const workloads = workloadsIn(installed).filter((each) => each.kind !== 'Job' || isActive(each));
   // The cluster refuses to restore a claim that a running one-off uses.
   await stopAll(
@@ -84,16 +87,38 @@ async function usablePoint(scope: PointScope, history: History): Promise<PointSu
   );
 }
 
+/** Undoing the rollback leads back to these. A service that a failed deployment never reached has its earlier version. */
+async function unitsReached(
+  client: Client,
+  { attempted = [], current = [] }: History,
+  installed: readonly KubeObject[],
+): Promise<Unit[]> {
+  const units: Unit[] = [];
+  for (const unit of attempted) {
+    const live = findIn(installed, unit.workload);
+    const isReached = live !== undefined && (live.kind === 'Job' || !(await wouldRestart(client, unit.workload, live)));
+    if (isReached) units.push(unit);
+    else units.push(...current.filter(({ workload }) => findIn([workload], unit.workload)));
+  }
+  return units;
+}
+
+/** The services may be stopped by now, so the loss of a member must not end the command. */
+const patiently = (work: () => Promise<void>): Promise<unknown> => poll(work, () => true);
+
 /** Goes on without the pods of a lost node. The switch itself waits until none of those can write to a volume. */
 async function stopAll(client: Client, workloads: readonly KubeObject[]): Promise<void> {
+  const startMs = performance.now();
   async function stop(workload: KubeObject): Promise<void> {
     const graceMs = Number(at(workload, 'spec.template.spec.terminationGracePeriodSeconds') ?? 30) * 1000;
+    const deadlineMs = startMs + graceMs + stopSlackMs;
     try {
-      await stopWorkload(client, workload, graceMs + stopSlackMs);
+      await stopWorkload(client, workload, deadlineMs - performance.now());
     } catch (error) {
+      if (performance.now() < deadlineMs) throw error;
       if (isActive((await client.get<KubeObject>(workload)) ?? undefined)) throw error;
       warn(`going on without waiting longer for ${workload.metadata.name}: ${messageOf(error)}`);
     }
   }
-  await Promise.all(workloads.map(stop));
+  await Promise.all(workloads.map((workload) => patiently(() => stop(workload))));
 }
