@@ -17,6 +17,8 @@ export type ProbeAction =
   | { readonly type: 'exec'; readonly command: readonly string[] }
   | { readonly type: 'tcp'; readonly host: string; readonly port: number }
   | { readonly type: 'grpc'; readonly host: string; readonly port: number; readonly service: string }
+  /** Fails only if the pod is known to listen on no TCP or UDP port. */
+  | { readonly type: 'listens'; readonly host: string; readonly port?: undefined }
   | HttpAction;
 
 export interface HttpAction {

@@ -4,6 +4,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '../../cluster/error-message.ts';
 import { probeLimits } from '../../cluster/limits/probes.ts';
 import type { HostEvent } from '../../cluster/ports/host.ts';
@@ -17,6 +18,8 @@ export interface ProbesOptions {
   readonly flows: Pick<FlowStreams, 'open'>;
   /** Whether a connection from the host to this pod address reaches the pod. */
   readonly reaches: (podIP: string) => boolean;
+  /** Whether the pod with this address listens on any port. Null if the node can't tell. */
+  readonly listens?: (podIP: string) => Promise<boolean | null>;
   readonly deliver: (event: HostEvent<'probes'>) => void;
 }
 
@@ -41,6 +44,7 @@ export function createProbes(options: ProbesOptions): ProbesPort & { close(): vo
 /** Aborting `signal` releases the timer and every connection and command that the attempt opened. */
 async function attempt(options: ProbesOptions, request: ProbeRequest, signal: AbortSignal): Promise<ProbeResult> {
   const { action, podIP, timeoutMs } = request;
+  if (action.type === 'listens') return checkListening(options, request, signal);
   const relayed = action.type !== 'exec' && action.host === podIP && !options.reaches(podIP);
   // The relay reports a refusal but not a connection, so one that stays open has connected.
   let late =
@@ -55,7 +59,7 @@ async function attempt(options: ProbesOptions, request: ProbeRequest, signal: Ab
   });
   try {
     return await Promise.race([
-      check(options, request, relayed, signal, (result) => {
+      check(options, { ...request, action }, relayed, signal, (result) => {
         late = result;
       }),
       timeout,
@@ -67,7 +71,7 @@ async function attempt(options: ProbesOptions, request: ProbeRequest, signal: Ab
 
 async function check(
   { flows }: ProbesOptions,
-  { action, container, sandbox }: ProbeRequest,
+  { action, container, sandbox }: Omit<ProbeRequest, 'action'> & { action: Exclude<ProbeAction, { type: 'listens' }> },
   relayed: boolean,
   signal: AbortSignal,
   onTimeout: (result: ProbeResult) => void,
@@ -90,6 +94,16 @@ async function check(
   if (action.type === 'grpc') return checkGrpc(action, dial(action.port));
   await (relayed ? once(dial(action.port).end().resume(), 'end') : once(dial(action.port), 'connect'));
   return success;
+}
+
+async function checkListening(
+  { listens }: ProbesOptions,
+  { podIP, timeoutMs }: ProbeRequest,
+  signal: AbortSignal,
+): Promise<ProbeResult> {
+  const answer = await Promise.race([listens?.(podIP) ?? null, sleep(timeoutMs, null, { signal })]).catch(() => null);
+  if (answer === null) return { outcome: 'unknown', message: "can't list the pod's sockets" };
+  return answer ? success : failure('the pod listens on no port');
 }
 
 async function checkCommand(stream: FlowStream): Promise<ProbeResult> {

@@ -17,6 +17,7 @@ export interface ConnectionEnder {
   end(lost: readonly AddressRange[]): void;
   /** Records the sandbox that has an address now. */
   track(ip: string, open: OpenNamespace): void;
+  sandboxAt(ip: string): OpenNamespace | undefined;
   /** Drops what is left to do. The peer's next run finds those connections again. */
   close(): void;
 }
@@ -101,6 +102,7 @@ export function createConnectionEnder(
       postponed.delete(ip);
       if (sockets !== undefined) endInPod(ip, sockets).catch(complain);
     },
+    sandboxAt: (ip) => sandboxes.get(ip),
     close() {
       isClosed = true;
       queued = [];

@@ -12,6 +12,7 @@ import { probeAddress } from '../../cluster/objects/network/node-network.ts';
 import type { Route, TrafficPort } from '../../cluster/ports.ts';
 import type { NetworkPlan, PodNetworkPort } from '../../cluster/ports/pod-network.ts';
 import { createConnectionEnder } from './connections.ts';
+import { isListening } from './connections/listening.ts';
 import type { EngineReach } from './engine-reach.ts';
 import type { Bridge } from './podnetwork/bridge.ts';
 import { markRunning } from './podnetwork/cleanup.ts';
@@ -56,6 +57,8 @@ export interface TrafficOptions {
 export interface Traffic extends TrafficPort, PodNetworkPort {
   /** Whether this process can connect to the addresses of its pods. */
   readonly reachesPods: boolean;
+  /** Whether a pod of this node listens on any port. Null if that can't be told, as in relay mode. */
+  listens(podIP: string): Promise<boolean | null>;
   /** The peer relays traffic itself, because it can't use the kernel. */
   readonly isLimited: boolean;
   /** For a runtime whose sandboxes have network namespaces. Leases are kept in `dir`. Null in relay mode. */
@@ -137,6 +140,7 @@ export function createTraffic(options: TrafficOptions): Traffic {
 
   return {
     reachesPods: dial === undefined,
+    listens: (podIP) => isListening(ender.sandboxAt(podIP)),
     isLimited: kernel === null,
     lacksHairpin,
     apply(routes) {

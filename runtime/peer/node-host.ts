@@ -92,7 +92,7 @@ export async function openNodeHost({
       log,
     }),
   );
-  const probes = createProbes({ flows, reaches: () => traffic.reachesPods, deliver });
+  const probes = createProbes({ flows, reaches: () => traffic.reachesPods, listens: traffic.listens, deliver });
   const { files, features } = containers;
   if (files !== undefined) await withRoomAsync(dir, () => requireSharedFiles(files, dir));
   const settings = { ...given, engine: containers.engine };

@@ -210,5 +210,11 @@ export function probeInput(context: ContainerContext, kind: ProbeKind): ProbeInp
 }
 
 export function hookInput(context: ContainerContext, hook: 'postStart' | 'preStop'): HandlerInput {
-  return { deps: context.deps, name: context.name, handler: specOf(context).lifecycle?.[hook] ?? {}, timeoutMs: null };
+  return {
+    deps: context.deps,
+    name: context.name,
+    handler: specOf(context).lifecycle?.[hook] ?? {},
+    timeoutMs: null,
+    isPreStop: hook === 'preStop',
+  };
 }

@@ -5,6 +5,7 @@ import type { EventObject } from 'xstate';
 import { probeLimits } from '../../../cluster/limits/probes.ts';
 import type { Handler } from '../../../cluster/objects/lifecycle-types.ts';
 import { readyPortsOf } from '../../../cluster/objects/records/compose-annotations.ts';
+import { composeServiceOf } from '../../../cluster/objects/records/project-runs.ts';
 import type { Container } from '../../../cluster/objects/types.ts';
 import type { ProbeAction, ProbeResult } from '../../../cluster/ports/probes.ts';
 import { containerNamed, currentSandbox, newest } from './context.ts';
@@ -22,6 +23,7 @@ export interface HandlerInput {
   readonly name: string;
   readonly handler: Handler;
   readonly isReadiness?: boolean;
+  readonly isPreStop?: boolean;
   /** Null for a hook, which runs until it ends or its container does. */
   readonly timeoutMs: number | null;
 }
@@ -33,13 +35,21 @@ export const runHandler = fromCallback<EventObject, HandlerInput>(({ input, send
     const timer = deps.clock.setTimeout(() => reply(result), delayMs);
     return () => deps.clock.clearTimeout(timer);
   };
-  if (handler.sleep !== undefined) {
-    return replyAfter((handler.sleep.seconds ?? 0) * 1000, { outcome: 'success', message: '' });
-  }
-
   const sandbox = currentSandbox(deps.facts)?.fact;
   // A dead sandbox's address may belong to another pod by now.
   const podIP = sandbox?.running === true ? sandbox.ip : '';
+  if (handler.sleep !== undefined) {
+    const sleepMs = (handler.sleep.seconds ?? 0) * 1000;
+    const slept = { outcome: 'success', message: '' } as const;
+    if (podIP !== '' && isDrain(input)) {
+      const target = { container: newest(deps.facts, name)?.fact.id ?? '', sandbox: sandbox?.id ?? '', podIP };
+      deps.probe({ ...target, action: { type: 'listens', host: podIP }, timeoutMs: sleepMs }, ({ outcome }) => {
+        if (outcome === 'failure') reply(slept);
+      });
+    }
+    return replyAfter(sleepMs, slept);
+  }
+
   const action = actionOf(handler, containerNamed(deps.facts.pod, name), podIP, timeoutMs === null);
   if ('error' in action) return replyAfter(0, { outcome: 'unknown', message: action.error });
   const { pod } = deps.facts,
@@ -63,6 +73,17 @@ export const runHandler = fromCallback<EventObject, HandlerInput>(({ input, send
   attempt(action);
   return () => void otherPorts.splice(0);
 });
+
+/**
+ * `shoal deploy` adds a pause before a stop, for requests that are still on their way. None can reach a pod that listens
+ * on no port. Only the pod's own network namespace can tell that, and a runtime such as gVisor keeps its sockets elsewhere.
+ */
+function isDrain({ deps: { facts }, name, isPreStop }: HandlerInput): boolean {
+  const { pod } = facts;
+  if (composeServiceOf(pod) === undefined || pod.spec.hostNetwork === true || pod.spec.runtimeClassName) return false;
+  const { ports = [] } = containerNamed(pod, name);
+  return isPreStop === true && ports.length === 0;
+}
 
 function actionOf(
   { exec, httpGet, tcpSocket, grpc }: Handler,

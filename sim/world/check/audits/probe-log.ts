@@ -24,6 +24,7 @@ export const handlerOf = (container: Container, kind: HandlerKind): Probe | unde
 
 /** Which of the container's handlers made this request. Simulated users give each its own port or command. */
 export function kindOf(container: Container, { action }: ProbeRequest): HandlerKind | undefined {
+  if (action.type === 'listens') return undefined;
   const isIt = ({ exec, httpGet, tcpSocket, grpc }: Handler = {}): boolean => {
     if (action.type === 'exec') return exec?.command.join() === action.command.join();
     const port = (httpGet ?? tcpSocket ?? grpc)?.port;

@@ -31,6 +31,7 @@ export function answerProbe(
   const { servesAfterMs, hangsAfterMs, hangsForMs } = container.behaviour;
   const ageMs = wallMs - container.startedAtMs;
   if (ageMs < servesAfterMs) return answer('failure', 'connection refused');
+  if (action.type === 'listens') return answer('success');
   const hangs = ageMs >= hangsAfterMs && ageMs < hangsAfterMs + hangsForMs;
   return answer('success', '', hangs ? Infinity : 1 + waitMs);
 }
