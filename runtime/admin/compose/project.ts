@@ -9,7 +9,7 @@ import { remoteCommand } from '../../client/remote-command.ts';
 import type { ContainerName } from '../../client/remote-command.ts';
 import type { ClientFlags } from '../../client/requests.ts';
 import { projectClient } from '../deploy/client.ts';
-import { openCompose } from '../deploy/compose.ts';
+import { openCompose, readOutline } from '../deploy/compose.ts';
 import type { Compose, ComposeFlags } from '../deploy/compose.ts';
 import { namespaceFor } from '../deploy/history.ts';
 import { kinds, podKind, serviceOf, workloadsIn } from '../deploy/installed.ts';
@@ -46,11 +46,26 @@ export interface LiveService {
 
 /** As in Compose, `-p` without `-f` names a project whatever files there are, unless `needsFile`. */
 export async function openProject(flags: ProjectFlags, needsFile = false): Promise<LiveProject> {
-  const endpoint = endpointOf(flags),
-    client = projectClient(endpoint);
-  const isNamed = !needsFile && flags.projectName !== undefined && flags.file === undefined;
-  const compose = isNamed ? null : await openCompose(flags),
-    file = (await compose?.read()) ?? null;
+  const endpoint = endpointOf(flags);
+  const compose = isNamed(flags) && !needsFile ? null : await openCompose(flags);
+  return locate(flags, endpoint, (await compose?.read()) ?? null, compose);
+}
+
+/** Starts Compose less often than `openProject`, for commands that only look for pods. The result has no `compose`. */
+export async function findProject(flags: ProjectFlags): Promise<LiveProject> {
+  const endpoint = endpointOf(flags);
+  return locate(flags, endpoint, isNamed(flags) ? null : await readOutline(flags), null);
+}
+
+const isNamed = ({ projectName, file }: ProjectFlags): boolean => projectName !== undefined && file === undefined;
+
+async function locate(
+  flags: ProjectFlags,
+  endpoint: Endpoint,
+  file: Project | null,
+  compose: Compose | null,
+): Promise<LiveProject> {
+  const client = projectClient(endpoint);
   const name = file?.name ?? flags.projectName ?? '';
   const allServices = async (): Promise<string[]> => (await compose?.allServices()) ?? [];
   return { client, endpoint, name, file, compose, allServices, namespace: await namespaceFor(client, name) };

@@ -5,10 +5,9 @@ import type { StdioOptions } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
-import { parse } from 'yaml';
 import { runProgram } from '../../host/run-program.ts';
 import type { ProgramOptions, ProgramResult } from '../../host/run-program.ts';
-import { unescaped } from './translate/project.ts';
+import { parseConfig } from './config-text.ts';
 import type { Project } from './translate/project.ts';
 
 export interface ComposeFlags {
@@ -40,7 +39,20 @@ export interface Compose {
   digestOf(image: string): Promise<string>;
 }
 
-export async function openCompose(flags: ComposeFlags): Promise<Compose> {
+/** Only the project's name and active services, for commands that just look for its pods. */
+export const readOutline = async (flags: ComposeFlags): Promise<Project> => (await openRunner(flags)).readActive();
+
+interface Runner {
+  readonly program: readonly string[];
+  readonly options: readonly string[];
+  readonly env: NodeJS.ProcessEnv;
+  run(...args: string[]): Promise<ProgramResult>;
+  parsed(...args: string[]): Promise<Project>;
+  /** The first call shows Compose's warnings. */
+  readActive(): Promise<Project>;
+}
+
+async function openRunner(flags: ComposeFlags): Promise<Runner> {
   const program = await findCompose();
   const options = [
     ...(flags.file ?? []).map((file) => `--file=${file}`),
@@ -62,6 +74,19 @@ export async function openCompose(flags: ComposeFlags): Promise<Compose> {
     answers.set(args.join(), answer);
     return answer;
   }
+  async function parsed(...args: string[]): Promise<Project> {
+    const { output } = await run(...args);
+    return parseConfig(output, async () => (await run(...args, '--format=json')).output);
+  }
+  async function readActive(): Promise<Project> {
+    if (!answers.has('config')) process.stderr.write((await run('config')).errors);
+    return parsed('config');
+  }
+  return { program, options, env, run, parsed, readActive };
+}
+
+export async function openCompose(flags: ComposeFlags): Promise<Compose> {
+  const { program, options, env, run, parsed, readActive } = await openRunner(flags);
   async function variable(name: string): Promise<string | undefined> {
     if (name in process.env) return process.env[name];
     // A value may have several lines, and the variables are sorted by name.
@@ -82,22 +107,18 @@ export async function openCompose(flags: ComposeFlags): Promise<Compose> {
     pass,
     directory: await directoryOf(flags, variable),
     async read(profiles) {
-      // Its JSON leaves out the services' extension keys.
-      const isFirst = !answers.has('config');
-      const { output, errors } = await run(...(profiles === 'all' ? ['--profile=*'] : []), 'config');
-      if (profiles === undefined && isFirst) process.stderr.write(errors);
-      const project = parse(unescaped(output)) as Project;
-      // Compose drops a volume that no service names, although it may be there to size a folder's claim.
-      const all = await run('--all-resources', 'config').catch(() => ({ output }));
-      const settings = Object.entries((parse(unescaped(all.output)) as Project).volumes ?? {}).flatMap(
-        ([name, volume]) => (volume?.['x-shoal'] === undefined ? [] : [[name, { 'x-shoal': volume['x-shoal'] }]]),
+      const [project, all] = await Promise.all([
+        profiles === 'all' ? parsed('--profile=*', 'config') : readActive(),
+        // Compose drops a volume that no service names, although it may be there to size a folder's claim.
+        parsed('--all-resources', 'config').catch(() => null),
+      ]);
+      const settings = Object.entries(all?.volumes ?? {}).flatMap(([name, volume]) =>
+        volume?.['x-shoal'] === undefined ? [] : [[name, { 'x-shoal': volume['x-shoal'] }]],
       );
       return { ...project, volumes: { ...Object.fromEntries(settings), ...project.volumes } };
     },
     async absolutePaths() {
-      const { services } = parse(
-        unescaped((await run('--profile=*', 'config', '--no-path-resolution')).output),
-      ) as Project;
+      const { services } = await parsed('--profile=*', 'config', '--no-path-resolution');
       const sources = Object.values(services).flatMap(({ volumes = [] }) => volumes.map(({ source = '' }) => source));
       return new Set(sources.filter((source) => isAbsolute(source)));
     },

@@ -7,7 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { extract, pack } from 'tar-stream';
 import { connect, localProgram, outputOf } from '../../admin/compose/programs.ts';
 import type { Program } from '../../admin/compose/programs.ts';
-import { openProject, podProgram, runningPods } from '../../admin/compose/project.ts';
+import { findProject, podProgram, runningPods } from '../../admin/compose/project.ts';
 import type { ProjectFlags } from '../../admin/compose/project.ts';
 import { WrongCall } from '../terminal/arguments.ts';
 
@@ -39,7 +39,7 @@ export async function cp(source: string, target: string, flags: CpFlags): Promis
   const [, service, path] = from ?? to ?? [];
   if (service === undefined || path === undefined || (from && to))
     throw new WrongCall('exactly one of the two paths must be SERVICE:PATH');
-  const project = await openProject(flags),
+  const project = await findProject(flags),
     pods = await runningPods(project, service, flags.index);
   for (const pod of from ? [pods[0]] : pods) {
     const run = podProgram(project, pod);

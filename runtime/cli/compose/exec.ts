@@ -1,6 +1,6 @@
 // `shoal compose exec`. Kubernetes' exec takes only a command, so the container's own programs apply the other flags.
 
-import { openProject, podProgram, runningPods } from '../../admin/compose/project.ts';
+import { findProject, podProgram, runningPods } from '../../admin/compose/project.ts';
 import type { ProjectFlags } from '../../admin/compose/project.ts';
 import { withStreams } from './terminal.ts';
 import type { StreamFlags } from './terminal.ts';
@@ -30,7 +30,7 @@ case $user in *:*) [ "\${user#*:}" = "$(id -g "$name")" ] || [ "\${user#*:}" = "
 exec su -m -s /bin/sh -c 'exec "$0" "$@"' -- "$name" "$@"`;
 
 export async function exec(service: string, command: readonly string[], flags: ExecFlags): Promise<void> {
-  const project = await openProject(flags),
+  const project = await findProject(flags),
     [pod] = await runningPods(project, service, flags.index);
   const quiet = flags.detach === true && { interactive: false, tty: false };
   process.exitCode = await withStreams({ ...flags, ...quiet }, (streams) =>

@@ -9,7 +9,7 @@ import type { Pod } from '../../../cluster/objects/types.ts';
 import { ApiError } from '../../../sdk/client.ts';
 import { mergeLogs } from '../../admin/compose/merge-logs.ts';
 import type { Log } from '../../admin/compose/merge-logs.ts';
-import { openProject, servicesOf } from '../../admin/compose/project.ts';
+import { findProject, servicesOf } from '../../admin/compose/project.ts';
 import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
 import { readLines, sourcesOf } from '../../admin/compose/runs.ts';
 import type { LineRange, LogLine, LogSource } from '../../admin/compose/runs.ts';
@@ -45,7 +45,7 @@ const startSlackMs = 5000;
 const colors = [pc.cyan, pc.yellow, pc.green, pc.magenta, pc.blue];
 
 export async function logs(names: readonly string[], flags: LogsFlags): Promise<void> {
-  const project = await openProject(flags),
+  const project = await findProject(flags),
     cursors = new Map<string, Cursor>(),
     unreached = new Set<string>();
   let services = await servicesOf(project, names);

@@ -5,7 +5,7 @@ import { at, listAt, numberAt, textAt } from '../../../cluster/objects/fields.ts
 import { fencedReason } from '../../../cluster/objects/records/fencing.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import { listOneOffs, oneOffLabel } from '../../admin/compose/one-off-pod.ts';
-import { openProject, servicesOf } from '../../admin/compose/project.ts';
+import { findProject, servicesOf } from '../../admin/compose/project.ts';
 import type { ProjectFlags } from '../../admin/compose/project.ts';
 import { historyOf } from '../../admin/compose/runs.ts';
 import { kinds, serviceOf } from '../../admin/deploy/installed.ts';
@@ -41,12 +41,16 @@ interface Publisher {
 type Row = Condition & Record<string, unknown>;
 
 export async function ps(names: readonly string[], flags: PsFlags): Promise<void> {
-  const project = await openProject(flags),
+  const project = await findProject(flags),
     { client, namespace } = project;
-  const services = await servicesOf(project, names);
-  const doors = await Promise.all([kinds.service, kinds.ingress].map((kind) => client.list(kind, { namespace })));
-  const runs = (await listOneOffs(client, namespace)).filter((pod) => pod.metadata.labels?.[oneOffLabel] === 'run');
-  const { ends = [] } = (await historyOf(project)) ?? {};
+  const [services, doors, oneOffs, history] = await Promise.all([
+    servicesOf(project, names),
+    Promise.all([kinds.service, kinds.ingress].map((kind) => client.list(kind, { namespace }))),
+    listOneOffs(client, namespace),
+    historyOf(project),
+  ]);
+  const runs = oneOffs.filter((pod) => pod.metadata.labels?.[oneOffLabel] === 'run');
+  const { ends = [] } = history ?? {};
   const all = services.flatMap(({ name, label, workloads, pods }): Row[] => {
     const addresses = doors.flatMap(({ items }) => items.filter((each) => serviceOf(each) === label)),
       end = ends.find(({ service }) => service === label);

@@ -1,0 +1,43 @@
+// Parses what `docker compose config` prints. Only its YAML has the services' extension keys, but that is YAML as Go
+// reads it, and a few strings don't survive it at all.
+
+import { parse } from 'yaml';
+import type { Tags } from 'yaml';
+import { fieldsOf } from '../../../cluster/objects/fields.ts';
+import { unescaped } from './translate/project.ts';
+import type { Project } from './translate/project.ts';
+
+/** `askJson` gives the same project with `--format json`. It is called only if the YAML may have damaged a string. */
+export async function parseConfig(yaml: string, askJson: () => Promise<string>): Promise<Project> {
+  const readable = yaml
+    // Go takes these two for line breaks, and indents what follows.
+    .replaceAll(/[\u2028\u2029]+(?='\n)/g, '')
+    .replaceAll(/[\u2028\u2029]/g, '\n')
+    // It doesn't state the indentation of a text that starts with an empty line.
+    .replaceAll(/(?<=[:-] \|)(?=[+-]?\n\n)/g, '2');
+  const project: unknown = parse(unescaped(readable), { customTags: withGoNumbers, stringKeys: true });
+  if (readable === yaml) return project as Project;
+  return withTextsFrom(JSON.parse(unescaped(await askJson())), project) as Project;
+}
+
+/** Go prints numbers in decimal, and leaves a string unquoted if it would overflow as a number, such as `4821e907`. */
+function withGoNumbers(tags: Tags): Tags {
+  const number = {
+    tag: 'tag:yaml.org,2002:float',
+    default: true,
+    test: /^-?\d+(\.\d+)?(e[-+]\d+)?$/,
+    resolve: (text: string) => (Number.isFinite(Number(text)) ? Number(text) : text),
+  };
+  return [...tags.filter((each) => typeof each === 'string' || !/:(int|float)$/.test(each.tag)), number];
+}
+
+/** Takes each string of several lines from the same place in `exact`. */
+function withTextsFrom(exact: unknown, value: unknown): unknown {
+  if (typeof exact === 'string') return /[\n\u2028\u2029]/.test(exact) ? exact : value;
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value))
+    return Array.isArray(exact) ? value.map((item, index) => withTextsFrom(exact[index], item)) : value;
+  return Object.fromEntries(
+    Object.entries(value).map(([key, item]) => [key, withTextsFrom(fieldsOf(exact)[key], item)]),
+  );
+}
