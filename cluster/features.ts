@@ -36,6 +36,7 @@ export const features = {
   drills: { level: 5, help: '[Drills](../operating/drills.md).' },
   'exclusive-claims': { level: 4, help: 'Pods that take turns on a replicated claim.' },
   fencing: { level: 2, help: 'Fenced failover.' },
+  'file-owners': { level: 7, help: "The owners of a deployed service's private files." },
   'foreign-volume-backups': { level: 5, help: 'Backups of hostPath, NFS and CSI claims.' },
   handovers: { level: 7, help: 'New connections wait while a deployed service is handed over.' },
   'image-store': { level: 3, help: 'The image store.' },

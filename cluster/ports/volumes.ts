@@ -139,6 +139,8 @@ export interface VolumeFile {
   readonly encoding: 'utf8' | 'base64';
   readonly mode: number;
   readonly owner?: number;
+  /** The pod's `fsGroup` overrides it. */
+  readonly group?: number;
 }
 
 /** The group that gets access to the volume's files. */

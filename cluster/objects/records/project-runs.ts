@@ -25,6 +25,10 @@ export interface ServiceEnd {
 export const projectRuns = recordResource('projectruns');
 export const projectRunsKey = (namespace: string): ObjectKey => objectKey(projectRuns, '', namespace);
 
+/** Whether `shoal deploy` or `shoal compose` made the object. */
+export const isOfProject = ({ metadata }: KubeObject): boolean =>
+  metadata.labels?.['app.kubernetes.io/managed-by'] === 'shoal-deploy';
+
 /** Undefined unless `shoal deploy` made the object for a service. The pods of `shoal compose run` have none. */
-export const composeServiceOf = ({ metadata: { labels } }: KubeObject): string | undefined =>
-  labels?.['app.kubernetes.io/managed-by'] === 'shoal-deploy' ? labels['app.kubernetes.io/name'] : undefined;
+export const composeServiceOf = (object: KubeObject): string | undefined =>
+  isOfProject(object) ? object.metadata.labels?.['app.kubernetes.io/name'] : undefined;

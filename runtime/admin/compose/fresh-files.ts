@@ -3,6 +3,8 @@
 import { resolve } from 'node:path';
 import { sameContent } from '../../../cluster/canonical.ts';
 import { at, fieldsOf, listAt, textAt, withAt, withoutAt } from '../../../cluster/objects/fields.ts';
+import { keyWithOwner, ownerInKey } from '../../../cluster/objects/records/file-owners.ts';
+import type { FileOwner } from '../../../cluster/objects/records/file-owners.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { withAllProfiles } from '../deploy/compose.ts';
 import { amended, readHistory, writeHistory } from '../deploy/history.ts';
@@ -20,6 +22,7 @@ interface Entry {
   /** Empty, or from the slash on. */
   readonly path: string;
   readonly mode: unknown;
+  readonly owner: FileOwner | undefined;
   readonly base64: string;
 }
 
@@ -61,10 +64,12 @@ export async function prepareFreshFiles(
         warn(
           `${name} keeps its old copy of ${before ?? target}: ${problem ?? 'its mount has changed, which only `up` applies'}`,
         );
-      return (isFresh ? fresh : entriesAt(live, target, facts.installed)).map(({ path, mode, base64 }, count) => ({
-        item: { key: `${index}-${count}`, path: `${index}${path}`, mode },
-        base64,
-      }));
+      return (isFresh ? fresh : entriesAt(live, target, facts.installed)).map(
+        ({ path, mode, owner, base64 }, count) => ({
+          item: { key: keyWithOwner(`${index}-${count}`, owner), path: `${index}${path}`, mode },
+          base64,
+        }),
+      );
     });
     const data = Object.fromEntries(entries.map(({ item, base64 }) => [item.key, base64])),
       secretName = oldName.replace(/[^-]*$/, hashOf({ data }));
@@ -121,6 +126,7 @@ function entriesAt(workload: unknown, target: string, objects: readonly (Manifes
     .map((item) => ({
       path: textAt(item, 'path').slice(top.length),
       mode: at(item, 'mode'),
+      owner: ownerInKey(textAt(item, 'key')),
       base64: textAt(secret, `data.${textAt(item, 'key')}`),
     }));
 }

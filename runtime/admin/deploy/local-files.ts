@@ -43,6 +43,8 @@ export function readLocal(
       path,
       data: readFileSync(full),
       isExecutable: process.platform === 'win32' || (stats.mode & 0o100) !== 0,
+      mode: process.platform === 'win32' ? undefined : stats.mode & 0o777,
+      owner: process.platform === 'linux' ? { uid: stats.uid, gid: stats.gid } : undefined,
     });
   }
   try {

@@ -13,18 +13,20 @@ import { confirmed } from '../terminal/ask.ts';
 import { warn } from './report.ts';
 
 export function announceVolumes(newClaims: readonly Manifest[], choice: ClassChoice): void {
+  const unreplicated: string[] = [];
   for (const claim of newClaims.filter((each) => !isNfs(each))) {
     const className = textAt(claim, 'spec.storageClassName'),
       size = textAt(claim, 'spec.resources.requests.storage');
     const key = `volumes.${claim.metadata.name}`,
       condition = choice.isTentative === true && className === choice.className ? ' if the nodes can hold copies' : '';
     const where = claim.metadata.annotations?.[sourceAnnotation]?.startsWith('volume:') ? '' : ' on its mount';
-    if (className === '')
-      warn(
-        `${key}: not replicated, so its data depends on one node: ${choice.whyNot}. \`shoal volume move\` can replicate it later`,
-      );
+    if (className === '') unreplicated.push(key);
     else console.error(`${key}: new, ${className}${condition}, ${size} (x-shoal.size${where} sets that)`);
   }
+  if (unreplicated.length > 0)
+    warn(
+      `${unreplicated.join(', ')}: not replicated, so the data depends on one node: ${choice.whyNot}. \`shoal volume move\` can replicate it later`,
+    );
 }
 
 export function printPlan(

@@ -71,11 +71,11 @@ async function publish(volume: string, files: readonly VolumeFile[], group: numb
   const nextLink = join(volume, `${dataLink}_tmp`);
   try {
     await chmod(version, 0o755);
-    for (const { path, data, encoding, mode, owner } of files) {
+    for (const { path, data, encoding, mode, owner, group: ownGroup } of files) {
       noteProgress();
       await createDirectories(version, dirname(path));
       await writeFile(join(version, path), data, { encoding, mode: 0o600 });
-      await setFileAccess(join(version, path), mode, owner, group);
+      await setFileAccess(join(version, path), mode, owner, group, ownGroup);
     }
     await rm(nextLink, { force: true });
     await symlink(basename(version), nextLink);

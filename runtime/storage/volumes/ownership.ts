@@ -33,9 +33,15 @@ export async function createOpenDirectory(path: string, fsGroup?: FsGroup): Prom
   return path;
 }
 
-export async function setFileAccess(path: string, mode: number, owner = -1, group = -1): Promise<void> {
-  const wanted = group === -1 ? mode : mode | 0o440;
-  const owned = await changeOwner(path, owner, group);
+export async function setFileAccess(
+  path: string,
+  mode: number,
+  owner = -1,
+  fsGroup?: number,
+  ownGroup = -1,
+): Promise<void> {
+  const wanted = fsGroup === undefined ? mode : mode | 0o440;
+  const owned = await changeOwner(path, owner, fsGroup ?? ownGroup);
   await chmod(path, owned ? wanted : wanted | ((wanted & 0o500) >> 6));
 }
 

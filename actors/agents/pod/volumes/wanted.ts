@@ -1,13 +1,15 @@
 // Decides what a pod needs on its node: the volumes that its containers mount, and its files in /etc.
 
-import { withAt } from '../../../../cluster/objects/fields.ts';
+import { listAt, textAt, withAt } from '../../../../cluster/objects/fields.ts';
 import type { PodDnsSpec } from '../../../../cluster/objects/kinds/pod-dns.ts';
 import { hostGatewayAnnotation, isHostsName } from '../../../../cluster/objects/records/compose-annotations.ts';
+import { ownerInKey } from '../../../../cluster/objects/records/file-owners.ts';
+import { isOfProject } from '../../../../cluster/objects/records/project-runs.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { isApiAccessVolume } from '../../../../cluster/objects/volumes.ts';
 import type { Volume } from '../../../../cluster/objects/volumes.ts';
 import type { NodeDns } from '../../../../cluster/ports/dns.ts';
-import type { VolumeCall } from '../../../../cluster/ports/volumes.ts';
+import type { VolumeCall, VolumeSource } from '../../../../cluster/ports/volumes.ts';
 import { podHostsFile, podResolvConf } from '../../dns/pod-files.ts';
 import { planVolume } from '../../../../cluster/api/resources/volume-types/list.ts';
 import type { Unavailable, VolumeContext } from '../../../../cluster/api/resources/volume-types/volume-type.ts';
@@ -46,10 +48,27 @@ export function wantedVolume(context: VolumeContext): Wanted | Unavailable {
   const alias = plan.alias === undefined ? {} : { alias: plan.alias };
   return {
     name: volume.name,
-    call: { call: 'set-up', pod: pod.metadata.uid, name: volume.name, source: plan.source, ...ownership, ...alias },
+    call: {
+      call: 'set-up',
+      pod: pod.metadata.uid,
+      name: volume.name,
+      source: withOwners(plan.source, pod, volume),
+      ...ownership,
+      ...alias,
+    },
     readOnly: plan.readOnly,
     optional: isApiAccessVolume(volume),
   };
+}
+
+function withOwners(source: VolumeSource, pod: Pod, volume: Volume): VolumeSource {
+  if (source.kind !== 'files' || !isOfProject(pod)) return source;
+  const keys = new Map(listAt(volume, 'secret.items').map((item) => [textAt(item, 'path'), textAt(item, 'key')]));
+  const files = source.files.map((file) => {
+    const owner = ownerInKey(keys.get(file.path) ?? '');
+    return owner === undefined ? file : { ...file, owner: owner.uid, group: owner.gid };
+  });
+  return { ...source, files };
 }
 
 export function wantedEtcFiles(

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { canonicalText } from '../../../../cluster/canonical.ts';
 import { features, levelSupports } from '../../../../cluster/features.ts';
 import type { Feature } from '../../../../cluster/features.ts';
+import type { FileOwner } from '../../../../cluster/objects/records/file-owners.ts';
 import type { ObjectInput } from '../../../../sdk/client.ts';
 import type { KnownConfig } from './deployed.ts';
 import type { ComposeService, Project } from './project.ts';
@@ -93,6 +94,10 @@ export interface LocalFile {
   readonly path: string;
   readonly data: Uint8Array;
   readonly isExecutable: boolean;
+  /** Undefined on Windows, whose files have none. */
+  readonly mode?: number | undefined;
+  /** Only on Linux. Elsewhere, Docker shows a mounted file as that of whoever asks. */
+  readonly owner?: FileOwner | undefined;
 }
 
 /** Collects what can't work, and what works differently than in Compose. `key` is a path in the file. */

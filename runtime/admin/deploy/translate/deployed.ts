@@ -16,6 +16,8 @@ export interface Notes {
   readonly hash?: string | undefined;
   /** Where each copied file or folder came from, by its path in the container. Release 0.5.0 noted none. */
   readonly copies?: Readonly<Record<string, string>> | undefined;
+  /** Its copies have the modes and owners of their originals. Until release 0.6.0, every user could read them. */
+  readonly keepsModes?: true | undefined;
   /** Those of the services that use this one's network, and so are further containers of its pod. */
   readonly guests?: Readonly<Record<string, Notes>>;
 }

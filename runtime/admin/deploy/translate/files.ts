@@ -2,11 +2,15 @@
 // change restarts the pods, and an earlier revision finds the files that it had.
 
 import { posix, resolve } from 'node:path';
+import { sameContent } from '../../../../cluster/canonical.ts';
+import { keyWithOwner } from '../../../../cluster/objects/records/file-owners.ts';
 import { listAt, numberAt, textAt } from '../../../../cluster/objects/fields.ts';
-import { hashOf, liveWorkloadOf, metadataOf, unlessEmpty } from './context.ts';
+import { hashOf, lackOf, liveWorkloadOf, mayUse, metadataOf, unlessEmpty } from './context.ts';
 import type { LocalFile, Manifest, ServiceContext } from './context.ts';
-import { mountTargetsOf, volumesPath } from './deployed.ts';
+import { copyTargetsOf, mountTargetsOf, notesOf, volumesPath } from './deployed.ts';
 import type { Notes } from './deployed.ts';
+import { accessOf, isOwnerId, namesOwner, openAccessOf } from './file-access.ts';
+import type { AskedAccess } from './file-access.ts';
 import { cleanPath, isSystemFolder, pathFrom } from './paths.ts';
 import type { FileSource, FileUse, Mount } from './project.ts';
 import { tieAdvice } from './placement.ts';
@@ -19,13 +23,14 @@ export interface Mounted {
   readonly volumes: readonly object[];
   readonly mounts: readonly object[];
   readonly copies?: Notes['copies'];
+  readonly keepsModes?: Notes['keepsModes'];
 }
 
 interface Copy {
   readonly key: string;
   readonly target: string;
   readonly files: readonly LocalFile[];
-  readonly mode?: number | undefined;
+  readonly asked?: AskedAccess;
   /** Its path on the user's computer. */
   readonly source?: string | undefined;
 }
@@ -47,7 +52,7 @@ export function filesOf(context: ServiceContext): Mounted {
         key,
         target,
         files: contentOf(context, key, source),
-        mode: modeOf(context, key, use),
+        asked: askedAccessOf(context, key, use),
         source: source.file,
       })),
     ...(service.volumes ?? []).filter(({ type }) => type === 'bind').map((mount) => bindOf(context, mount)),
@@ -58,16 +63,17 @@ export function filesOf(context: ServiceContext): Mounted {
   ].map(cleanPath);
   const fileTargets = [...uses, ...copies.filter(({ files }) => files[0]?.path === '')].map(({ target }) => target);
   refuseLarge(context, copies);
-  const bare = inSecret(context, copies);
+  const keepsModes = copies.length > 0 && mayKeepModes(context, copies);
+  const bare = inSecret(context, copies, keepsModes);
   const nested = targets.filter((each) => copies.some(({ target }) => each.startsWith(posix.join(target, '/'))));
   const whole = copies.map((copy) => withMountPoints(copy, targets, fileTargets));
-  const copied = nested.length === 0 || runsWith(context, bare, nested) ? bare : inSecret(context, whole);
+  const copied = nested.length === 0 || runsWith(context, bare, nested) ? bare : inSecret(context, whole, keepsModes);
   const sources = copies.flatMap(({ target, source }) =>
     source === undefined ? [] : [[target, pathFrom(context.surroundings.directory, source)]],
   );
   const external = uses.filter(({ source }) => source.external === true);
   const externalVolumes = external.map(({ key, use, source: { name = use.source } }, index) => {
-    const content = { items: [{ key: name, path: 'file' }], defaultMode: modeOf(context, key, use) };
+    const content = { items: [{ key: name, path: 'file' }], defaultMode: externalModeOf(context, key, use) };
     const object = name.toLowerCase().replaceAll('_', '-');
     context.warn(
       key,
@@ -82,6 +88,7 @@ export function filesOf(context: ServiceContext): Mounted {
   });
   return {
     objects: copied.objects,
+    keepsModes: keepsModes || undefined,
     copies: unlessEmpty(Object.fromEntries(sources)),
     volumes: [...copied.volumes, ...externalVolumes],
     mounts: [
@@ -94,6 +101,31 @@ export function filesOf(context: ServiceContext): Mounted {
       })),
     ],
   };
+}
+
+/** A service that runs on open copies may depend on them, and they are not worth a restart. */
+function mayKeepModes(context: ServiceContext, copies: readonly Copy[]): boolean {
+  const { name, surroundings } = context;
+  const affected = copies.filter(({ files, asked = {} }) =>
+    files.some((file) => !sameContent(accessOf(context, file, asked), openAccessOf(file, asked))),
+  );
+  function decline(reason: string): false {
+    for (const { key, target } of affected)
+      context.warn(key, `${target} loses its mode or owner, so every user in the container may read it; ${reason}`);
+    return false;
+  }
+  if (!mayUse(surroundings, 'file-owners')) return decline(lackOf('file-owners'));
+  const live = liveWorkloadOf(surroundings, name);
+  const runsOnOpenCopies =
+    !notesOf(live)?.keepsModes && affected.some(({ target }) => copyTargetsOf(live).includes(target));
+  if (runsOnOpenCopies && !surroundings.renews) return decline('--force-recreate changes that');
+  for (const { key, target, files, asked = {} } of affected)
+    if (files.every((file) => file.owner === undefined && accessOf(context, file, asked).owner === undefined))
+      context.warn(
+        key,
+        `${target} is private to root; if the service reads it as another user, set \`user\` to that number, or let everyone read the file`,
+      );
+  return true;
 }
 
 /** Release 0.5.0 added no mount points. Where the engine has done without them, they are not worth a restart. */
@@ -132,14 +164,16 @@ function refuseLarge(context: ServiceContext, copies: readonly Copy[]): void {
   }
 }
 
-function inSecret(context: ServiceContext, copies: readonly Copy[]): Mounted {
+function inSecret(context: ServiceContext, copies: readonly Copy[], keepsModes: boolean): Mounted {
   if (copies.length === 0) return { objects: [], volumes: [], mounts: [] };
-  const entries = copies.flatMap(({ files, mode }, index) =>
-    files.map(({ path, data, isExecutable }, at) => ({
-      // Root owns the copies, so every user may read them unless the file sets a mode.
-      item: { key: `${index}-${at}`, path: posix.join(`${index}`, path), mode: mode ?? (isExecutable ? 0o555 : 0o444) },
-      base64: Buffer.from(data).toString('base64'),
-    })),
+  const entries = copies.flatMap(({ files, asked = {} }, index) =>
+    files.map((file, at) => {
+      const { mode, owner } = keepsModes ? accessOf(context, file, asked) : openAccessOf(file, asked);
+      return {
+        item: { key: keyWithOwner(`${index}-${at}`, owner), path: posix.join(`${index}`, file.path), mode },
+        base64: Buffer.from(file.data).toString('base64'),
+      };
+    }),
   );
   const secret = secretOf(context, 'files', {
     data: Object.fromEntries(entries.map(({ item, base64 }) => [item.key, base64])),
@@ -172,16 +206,16 @@ function contentOf(
   return [{ path: '', data: Buffer.from(text ?? ''), isExecutable: false }];
 }
 
-function modeOf(
-  context: ServiceContext,
-  key: string,
-  { source, mode, uid = '0', gid = '0' }: FileUse,
-): number | undefined {
-  if (mode === undefined) return undefined;
-  const bits = (typeof mode === 'string' ? Number.parseInt(mode, 8) : mode) & 0o777;
-  if (uid === '0' && gid === '0') return bits;
-  context.warn(key, `${source} belongs to root, so every user in the container may read it`);
-  return bits | ((bits & 0o500) >> 6);
+function askedAccessOf(context: ServiceContext, key: string, use: FileUse): AskedAccess {
+  const { source, uid = '0', gid = '0' } = use;
+  if (isOwnerId(uid) && isOwnerId(gid)) return use;
+  context.warn(key, `the uid and gid of ${source} are ignored, since they are not numbers`);
+  return use.mode === undefined ? {} : openAccessOf({ isExecutable: false }, use);
+}
+
+function externalModeOf(context: ServiceContext, key: string, use: FileUse): number | undefined {
+  if (namesOwner(use)) context.warn(key, `${use.source} belongs to root, so every user in the container may read it`);
+  return use.mode === undefined ? undefined : openAccessOf({ isExecutable: false }, use).mode;
 }
 
 function bindOf(context: ServiceContext, { source = '', target, read_only: isReadOnly, folder }: Mount): Copy {
@@ -199,7 +233,7 @@ function bindOf(context: ServiceContext, { source = '', target, read_only: isRea
   if (folder?.isInDoubt)
     context.warn(
       'volumes',
-      `${isCopy}; add :ro, or make a folder of data a volume with \`shoal compose data import ${source}\``,
+      `${isCopy}; if it holds data, make it a volume with \`shoal compose data import ${source}\`, and otherwise set x-shoal: {kind: config} on its mount`,
     );
   else if (folder?.isOldCopy)
     context.warn(

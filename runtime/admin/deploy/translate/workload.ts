@@ -147,6 +147,7 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
     replicasAreFromFile: (deploy.replicas ?? service.scale) !== undefined || undefined,
     hasNoNetwork: service.network_mode === 'none' || undefined,
     copies: mounted.copies,
+    keepsModes: mounted.keepsModes,
     hash: isOneOff ? hashOf(job) : undefined,
   };
   const name = workloadName(context.name, index);
