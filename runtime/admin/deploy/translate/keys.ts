@@ -8,31 +8,36 @@ const paths = (text: string): readonly string[] => text.trim().split(/\s+/);
 const under = (parent: string, text: string): readonly string[] => paths(text).map((path) => `${parent}.${path}`);
 const inService = (text: string): readonly string[] => under('services.*', text);
 
-/** Translated, already applied by Compose, or only of use to other commands of Compose. */
-const handled: ReadonlySet<string> = new Set([
+/** Translated, or already applied by Compose. */
+export const handled: ReadonlySet<string> = new Set([
   ...paths('name version'),
   ...under('volumes.*', 'name external driver_opts'),
-  ...under('networks.*', 'name external internal attachable'),
+  ...under('networks.*', 'name external internal'),
   ...under('secrets.*', 'name external file environment'),
   ...under('configs.*', 'name external file environment content'),
   ...inService(`
-    image build pull_policy platform profiles develop attach entrypoint command environment env_file working_dir user
-    group_add labels label_file annotations restart scale depends_on healthcheck stop_grace_period post_start.command
+    image build pull_policy platform profiles entrypoint command environment env_file working_dir user
+    group_add labels label_file annotations restart scale stop_grace_period post_start.command
     pre_stop.command expose network_mode links container_name hostname extra_hosts dns_search dns_opt tmpfs shm_size
-    secrets configs cpus mem_limit mem_reservation privileged read_only cap_add cap_drop security_opt sysctls init pid
+    cpus mem_limit mem_reservation privileged read_only cap_add cap_drop security_opt sysctls init pid
     ipc stdin_open tty networks.*.aliases stop_signal devices deploy.placement.constraints`),
-  ...under('services.*.ports', 'target published host_ip protocol mode name app_protocol'),
-  ...under('services.*.volumes', 'type source target read_only consistency tmpfs.size volume.nocopy volume.subpath'),
-  ...under('services.*.volumes.bind', 'create_host_path selinux'),
+  ...under('services.*.ports', 'target published host_ip protocol'),
+  ...under('services.*.depends_on.*', 'condition required restart'),
+  ...under('services.*.healthcheck', 'test disable interval timeout retries start_period'),
+  ...inService('secrets configs').flatMap((parent) => under(parent, 'source target uid gid mode')),
+  ...under('services.*.volumes', 'type source target read_only tmpfs.size volume.nocopy volume.subpath'),
   ...under('services.*.deploy', 'mode endpoint_mode replicas restart_policy.condition restart_policy.max_attempts'),
   ...under('services.*.deploy.update_config', 'order parallelism'),
   ...under('services.*.deploy.resources', 'limits.cpus limits.memory reservations.cpus reservations.memory'),
 ]);
 
 /** Values that ask for what happens anyway. */
-const defaults: Readonly<Record<string, string>> = {
+const defaults: Readonly<Record<string, string | true>> = {
+  'services.*.attach': true,
+  'services.*.volumes.bind.create_host_path': true,
   'volumes.*.driver': 'local',
   'networks.*.driver': 'bridge',
+  'services.*.ports.mode': 'ingress',
   'services.*.runtime': 'runc',
 };
 
@@ -44,6 +49,14 @@ const ignored = explained(
   [inService('logging'), 'the nodes keep and rotate logs; read them with `shoal compose logs`'],
   [inService('ulimits'), "containers get their node's limits, normally 524,288 open files"],
   [under('services.*.deploy.placement', 'preferences max_replicas_per_node'), 'replicas are spread over the nodes'],
+  [inService('healthcheck.start_interval'), 'a new container is checked every second until it is ready'],
+  [inService('develop attach'), '`up` always detaches, and watches no files'],
+  [inService('volumes.bind.create_host_path'), 'a missing folder that a service may write to becomes a new volume'],
+  [inService('ports.mode'), 'every node publishes the port; see x-shoal.client_address'],
+  [
+    inService('volumes.consistency volumes.bind.selinux'),
+    'the service gets a copy or a volume, and no file is relabelled',
+  ],
   [inService('dns'), "outside names go to the nodes' resolvers"],
   [
     inService(`
@@ -58,8 +71,9 @@ const ignored = explained(
   [
     [
       ...inService('domainname deploy.labels volumes.tmpfs.mode networks.*.priority networks.*.gw_priority'),
+      ...inService('ports.name ports.app_protocol depends_on.*.* healthcheck.* secrets.* configs.*'),
       ...paths('volumes.*.labels secrets.*.labels configs.*.labels'),
-      ...under('networks.*', 'labels driver driver_opts ipam enable_ipv4 enable_ipv6'),
+      ...under('networks.*', 'attachable labels driver driver_opts ipam enable_ipv4 enable_ipv6'),
     ],
     'the cluster has no such setting',
   ],
@@ -87,7 +101,8 @@ const known = [...handled, ...ignored.keys(), ...refused.keys()];
 
 export function checkKeys(project: object, findings: Findings): void {
   function visit(value: unknown, pattern: string, key: string): void {
-    if (handled.has(pattern) || isUnset(value) || defaults[pattern] === value) return;
+    if (handled.has(pattern) || defaults[pattern] === value) return;
+    if (isUnset(value) && defaults[pattern] !== true) return;
     const reason = ignored.get(pattern);
     if (reason !== undefined) return findings.warn(key, `ignored: ${reason}`);
     if (pattern !== '' && !known.some((path) => path.startsWith(`${pattern}.`)))
@@ -117,7 +132,10 @@ function checkProjectExtension(value: unknown, findings: Findings): void {
 const joined = (path: string, step: string): string => (path === '' ? step : `${path}.${step}`);
 
 const isUnset = (value: unknown): boolean =>
-  value === null || value === false || (typeof value === 'object' && Object.keys(value).length === 0);
+  value === undefined ||
+  value === null ||
+  value === false ||
+  (typeof value === 'object' && Object.keys(value).length === 0);
 
 /** The fields of an `x-shoal` key, which Compose doesn't check. */
 export function extensionOf(

@@ -23,6 +23,7 @@ import { guestsOf, notesAnnotation, notesOf } from './deployed.ts';
 import type { Notes } from './deployed.ts';
 import { backupHooksOf } from './backup-hooks.ts';
 import { devicesOf, nodeOf } from './placement.ts';
+import { warnOfUnusedValues } from './unused-values.ts';
 import { workloadName } from './volumes.ts';
 
 /** One service of the file, or one replica of a service whose replicas each have volumes of their own. */
@@ -96,6 +97,7 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
   const finishes = hasFeatures && !alwaysRestarts && /^(no|none|on-failure)/.test(policy);
   const reach = reachOf(context),
     isOneOff = endsByItself(context, reach.domains.length + reach.ports.length > 0);
+  warnOfUnusedValues(context, isOneOff);
   const tcpPorts = reach.ports.flatMap((each) => (each.protocol === 'TCP' ? each.port : []));
   const [port, ...otherPorts] = reach.webPort === undefined ? tcpPorts : [reach.webPort];
   const { probe, unhealthyAfterSeconds } = isOneOff ? {} : readinessOf(context, port);
