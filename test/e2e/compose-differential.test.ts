@@ -2,12 +2,17 @@
 // the differences that are allowed. SHOAL_COMPOSE_SEEDS=1..30 runs other seeds, and plants no faults.
 // SHOAL_COMPOSE_CHECKOUT names another checkout to judge.
 
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { readOutline } from '../../runtime/admin/deploy/compose.ts';
+import { seededPicker } from '../file-trees.ts';
 import { needingRegistry } from '../registry.ts';
 import { needingCompose } from './compose/desk.ts';
+import { awkwardValues, detailStepsOf } from './compose/details.ts';
 import { differencesIn } from './compose/differences.ts';
 import { editKinds, stepsOf, up } from './compose/edits.ts';
 import { registry } from './compose/projects.ts';
@@ -47,17 +52,36 @@ test('the usual seeds take every kind of step', () => {
   );
 });
 
+needingCompose(test)('any value comes back from Compose as it was typed', async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-values-'));
+  try {
+    const command = awkwardValues(seededPicker(seeds[0]), 2000);
+    const app = { image: 'app', command, environment: { ...command }, 'x-shoal': { port: 80 } };
+    const escaped = JSON.stringify({ services: { app } }).replaceAll('\u2028', '\\L').replaceAll('\u0085', '\\N');
+    writeFileSync(join(dir, 'compose.yaml'), escaped);
+    const { services } = await readOutline({ file: [join(dir, 'compose.yaml')], projectName: 'values' });
+    assert.equal(services.app, { ...app, networks: { default: null } });
+  } finally {
+    rmSync(dir, { recursive: true });
+  }
+});
+
 needingRegistry(test, needingCompose(test))(
   'seeded steps show no undocumented difference, and planted faults do',
   async () => {
     const stage = await startStage(shoal);
     try {
-      const waiting = [...seeds],
-        found: string[] = [];
+      const waiting = [
+        ...seeds.map((seed) => ({ name: `seed-${seed}`, steps: stepsOf(seed, edits) })),
+        ...seeds
+          .filter((seed) => seed % 3 === 0)
+          .map((seed) => ({ name: `details-${seed}`, steps: detailStepsOf(seed) })),
+      ];
+      const found: string[] = [];
       async function work(): Promise<void> {
-        for (let seed; (seed = waiting.shift()) !== undefined;) {
-          const own = await differencesIn(stage, `seed-${seed}`, stepsOf(seed, edits), shoal);
-          console.log(own.join('\n') || `seed-${seed}: the same`);
+        for (let project; (project = waiting.shift()) !== undefined;) {
+          const own = await differencesIn(stage, project.name, project.steps, shoal);
+          console.log(own.join('\n') || `${project.name}: the same`);
           found.push(...own);
         }
       }

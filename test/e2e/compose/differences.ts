@@ -1,7 +1,8 @@
 // Takes the same steps with Docker Compose and with Shoal, and compares what a user can observe after each.
 
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { chmodSync, chownSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { until } from '../cluster.ts';
 import type { Host } from '../hosts.ts';
 import { projectFolder } from './desk.ts';
@@ -74,7 +75,7 @@ async function interrupt(tool: Tool, args: readonly string[], outputs: number, s
 
 /** One of the two copies of a project. With `shoal`, it lives in the cluster between moving in and moving out. */
 function copyOn(stage: Stage, host: Host, project: string, command?: readonly string[]) {
-  const { compose, shoal, write } = projectFolder(host, stage.kubeconfig, `${project}/${project}`, command);
+  const { compose, shoal, write, dir } = projectFolder(host, stage.kubeconfig, `${project}/${project}`, command);
   const starts = new Set<string>(),
     everything = ['--profile', 'tools'];
 
@@ -94,6 +95,10 @@ function copyOn(stage: Stage, host: Host, project: string, command?: readonly st
       isInCluster = command !== undefined && kind !== 'under Compose' && kind !== 'move out';
     const seen: Observations = {};
     write({ ...step.files, 'compose.yaml': file });
+    for (const [path, { mode, uid, gid }] of Object.entries(step.access ?? {})) {
+      chownSync(join(dir, path), uid, gid);
+      chmodSync(join(dir, path), mode);
+    }
     if (kind === 'move in' || kind === 'move out') await move(step);
     for (const words of step.commands) {
       // These edits leave unnamed volumes behind. No other step may need consent.

@@ -46,6 +46,9 @@ done`;
 const readProcess = `printf '%s\\0' "running yes" "user $(id)" "folder $PWD" "arguments $(cat /tmp/arguments)" \
   "hostname $(hostname | grep ^host-)" "capabilities $(grep CapBnd /proc/self/status)"
 for name in ${oneOffs.join(' ')}; do printf '%s\\0' "runs:$name $(cat /runs/$name | wc -l)"; done
+for file in /run/secrets/?; do
+  [ -f $file ] && printf '%s\\0' "private:$file $(stat -c %u:%g,%A $file | tr w -) $(cat $file || echo unreadable)"
+done
 xargs -0 printf 'env:%s\\0' </proc/$$/environ
 for name; do printf '%s\\0' "reaches:$name $(timeout 8 wget -qO- "http://$name:8000/" || echo no)" & done; wait`;
 

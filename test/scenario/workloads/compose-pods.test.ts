@@ -145,4 +145,30 @@ test("a bare name resolves for a pod that expects Docker's resolver, and a local
   assert.equal([isLocal(host.number, 'web'), isLocal(other, 'web'), isLocal(other, 'strict')], [true, false, true]);
 });
 
+test('only a deployed pod that listens on no port skips the pause before its stop', () => {
+  const scene = createScene(calmPlan(1, 1));
+  scene.form();
+  const deployed = { 'app.kubernetes.io/managed-by': 'shoal-deploy', 'app.kubernetes.io/name': 'app' };
+  const silent = { SIM_SERVES_AFTER_MS: '9000000' };
+  for (const [name, labels, env] of [
+    ['worker', deployed, silent],
+    ['server', deployed, {}],
+    ['other', {}, silent],
+  ]) {
+    const { spec } = templateOf({}, env);
+    spec.containers[0].lifecycle = { preStop: { sleep: { seconds: 20 } } };
+    accepted(scene.call(1, 'POST', podsPath, { metadata: { name, labels }, spec }), 201);
+  }
+  scene.until('the pods are ready', () => scene.pods().filter(isReady).length === 3, 60_000);
+  accepted(scene.call(1, 'DELETE', podsPath), 200);
+  scene.pass(10_000);
+  assert.equal(
+    scene
+      .pods()
+      .map(({ metadata }) => metadata.name)
+      .sort(),
+    ['other', 'server'],
+  );
+});
+
 test.run();

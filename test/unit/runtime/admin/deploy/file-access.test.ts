@@ -1,0 +1,54 @@
+// The modes and owners of copied files.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { ownerInKey } from '../../../../../cluster/objects/records/file-owners.ts';
+import { translate } from '../../../../../runtime/admin/deploy/translate/translate.ts';
+
+const mine = { uid: 1000, gid: 100 };
+
+function deployed(file, { user, use, ...changes } = {}) {
+  const app = { user, secrets: [{ source: 'key', ...use }] };
+  const { plan, warnings } = translate(
+    { name: 'shop', services: { app }, secrets: { key: { file: '/shop/key' } } },
+    {
+      imageOf: () => 'app:1',
+      directory: '/shop',
+      read: () => [{ path: '', data: Buffer.from('key'), isExecutable: (file.mode & 0o100) !== 0, ...file }],
+      claims: new Map(),
+      headless: new Map(),
+      level: 7,
+      ...changes,
+    },
+  );
+  const { workload } = plan.units[0];
+  const [{ key, mode }] = workload.spec.template.spec.volumes[0].secret.items;
+  const { uid = 0, gid = 0 } = ownerInKey(key) ?? {};
+  return { workload, seen: `${mode.toString(8)} ${uid}:${gid}${warnings.length > 0 ? ', with a warning' : ''}` };
+}
+
+const key = { mode: 0o600, owner: mine };
+const open = [deployed(key, { level: 6 }).workload];
+const cases = [
+  ['a private file keeps its mode and owner', key, {}, '400 1000:100'],
+  ["a group's program stays executable for that group", { mode: 0o750, owner: mine }, {}, '550 1000:100'],
+  ['a public file is the same whoever deploys it', { mode: 0o664, owner: mine }, {}, '444 0:0'],
+  ["on macOS, a private file belongs to the service's user", { mode: 0o600 }, { user: '33:34' }, '400 33:34'],
+  ['on macOS without a user, it belongs to root', { mode: 0o600 }, {}, '400 0:0, with a warning'],
+  ['on Windows, everyone may read a file', {}, {}, '444 0:0'],
+  ['uid, gid and mode apply', key, { use: { uid: '7', gid: '8', mode: '0440' } }, '440 7:8'],
+  ["a mode doesn't lock the service out", { ...key, mode: 0o644 }, { user: '33', use: { mode: '0400' } }, '400 33:0'],
+  ['a uid that is no number is ignored', key, { use: { uid: 'www' } }, '400 1000:100, with a warning'],
+  ['an older cluster gets an open copy', key, { level: 6 }, '444 0:0, with a warning'],
+  ['a service that runs on an open copy keeps it', key, { workloads: open }, '444 0:0, with a warning'],
+  ['--force-recreate ends that', key, { workloads: open, renews: true }, '400 1000:100'],
+  ['a later chmod is deployed', key, { workloads: [deployed({ ...key, mode: 0o644 }).workload] }, '400 1000:100'],
+];
+for (const [title, file, changes, seen] of cases) test(title, () => assert.is(deployed(file, changes).seen, seen));
+
+test('a node takes no owner from a malformed key', () => {
+  for (const text of ['0-0', 'a.owner-1', 'a.owner--1-0', 'a.owner-4294967295-0', 'a.owner-1-2.txt'])
+    assert.is(ownerInKey(text), undefined, text);
+});
+
+test.run();
