@@ -3,6 +3,7 @@
 import type { DomainStatus } from '../objects/network/domain.ts';
 import type { BackupStatus } from './backups.ts';
 import type { Survival } from './dependencies.ts';
+import type { PointSummary } from './restore-points.ts';
 
 export interface Overview {
   readonly user: string;
@@ -16,6 +17,8 @@ export interface Overview {
   readonly servers: readonly string[];
   /** Null if the user may not list nodes. */
   readonly cluster: ClusterView | null;
+  /** Those whose pods the user may list. Absent before release 0.7.0. */
+  readonly projects?: readonly ProjectView[];
   readonly revision: number;
   /** Null if the client already has this revision. */
   readonly workloads: Workloads | null;
@@ -37,6 +40,36 @@ export interface ClusterView {
   /** Oldest first. */
   readonly timeline: readonly TimelineEntry[];
 }
+
+/** What `shoal deploy` has put into one namespace. */
+export interface ProjectView {
+  readonly namespace: string;
+  /** For `--project-name`. It needs no quotes in a shell. */
+  readonly name: string;
+  readonly domains: readonly DomainStatus[];
+}
+
+/** A part is null if the user's roles don't let them read it. */
+export interface ProjectDetails {
+  /** Newest first, like the points. */
+  readonly deployments: readonly DeploymentView[] | null;
+  readonly points: readonly PointView[] | null;
+  /** The claims that are marked to stay out of backups. */
+  readonly excludedClaims: readonly string[] | null;
+}
+
+export interface DeploymentView {
+  /** `unfinished`: it is under way, has failed or was interrupted. */
+  readonly role: 'unfinished' | 'current' | 'previous';
+  readonly atMs: number | null;
+  readonly isRollbackTarget: boolean;
+  readonly images: readonly { readonly service: string; readonly image: string }[];
+}
+
+export type PointView = Pick<
+  PointSummary,
+  'name' | 'reason' | 'phase' | 'takenAtMs' | 'claims' | 'lacking' | 'bytes' | 'message'
+>;
 
 /** A floating address. */
 export interface AddressView {
@@ -152,6 +185,8 @@ export interface ApplicationView {
   readonly outcome?: 'Completed' | 'Failed' | null;
   /** Why it can't create pods, or has failed; otherwise empty. */
   readonly cause?: string;
+  /** The compose service that it runs. */
+  readonly service?: string | undefined;
   /** Of a compose service. */
   readonly lastEnd?: { readonly at: string; readonly cause: string };
   /** Those of its pods that haven't ended. During a rollout, both versions. */

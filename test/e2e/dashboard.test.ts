@@ -9,6 +9,7 @@ import { clusterTests, shoalCommand, until } from './cluster.ts';
 import { closeAll, executablePath, go, incidents, openPage, sees, startDashboard, wide } from './dashboard/browser.ts';
 import { answerWithUpkeep, application, hundredNodes, markup, podSpec } from './dashboard/fixtures.ts';
 import { assertMetricsAreServed, scrape } from './dashboard/monitoring.ts';
+import { answerWithSite, createProject } from './dashboard/project.ts';
 
 const isSkipped = executablePath === undefined && process.env['SHOAL_BROWSER'] !== 'required';
 if (isSkipped) console.log('SKIP the dashboard: no Chromium in /usr/bin');
@@ -182,6 +183,36 @@ step('it shows addresses, certificates, backups and pushed images, healthy and b
     assert.is(headline === 'shop.test is down', state === 'broken', headline);
     await page.unrouteAll({ behavior: 'wait' });
   }
+});
+
+step('projects come first, and each has a page with the commands for it', async () => {
+  const row = (name) => page.getByRole('row', { name }).waitFor();
+  await createProject(leader);
+  await row(/my_blog Running/);
+  assert.is(await page.locator('main .card').first().getAttribute('aria-label'), 'Projects');
+  await answerWithSite(page);
+  await row(/my_blog Failing/);
+  await sees(page, 'All projects', 'projects-first');
+  await link('my_blog').click();
+  await row(/^blog.test Fails Its page . answers 500/);
+  await row(/^static.blog.test Answers/);
+  await row(/^site Healthy 1.1 0 [\d.]+ [KM]iB [\d.]+ [KM]iB 64 MiB \d+ MiB/);
+  await row(/^uploads Healthy/);
+  await row(/^Last finished A rollback leads here .* 2 h ago site: blog:2/);
+  await row(/^a1b2 Stored .* Lacks media/);
+  await row(/^s3:backups.test.shoal Complete/);
+  await link('Show the log of site').click();
+  for (const text of [markup, 'shoal deploy -p my_blog --rollback --data', 'shoal compose -p my_blog restart site'])
+    await sees(page, text);
+  await sees(page, 'site is listening', 'project');
+  assert.is(await page.locator('main img').count(), 0);
+  await page.setViewportSize({ width: 390, height: 800 });
+  await sees(page, 'Restore points', 'narrow-project');
+  assert.is(await page.evaluate(() => document.documentElement.scrollWidth), 390);
+  await page.setViewportSize(wide);
+  await page.unrouteAll({ behavior: 'wait' });
+  await leader.kubectlOk('delete', 'namespace', 'my-blog');
+  await sees(page, 'No such project');
 });
 
 step('markup in names, annotations, events, logs and files stays text', async () => {

@@ -148,6 +148,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     actors,
     timeline: replication.timeline.entries,
     usage: createUsageCache(core, pages),
+    measure: usages.find,
     staleness: () => (reads.alone() || replication.progress.isLost() ? { staleMs: replication.ageMs() } : {}),
   });
   const admin = createAdmin(core, {

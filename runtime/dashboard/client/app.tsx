@@ -16,6 +16,7 @@ import { ControllersPage } from './pages/controllers.tsx';
 import { NetworkPage } from './pages/network.tsx';
 import { NodePage } from './pages/node.tsx';
 import { PodPage } from './pages/pod.tsx';
+import { ProjectsPage } from './pages/projects.tsx';
 import { RehearsalPage } from './pages/rehearsal.tsx';
 import { SignInPage } from './pages/sign-in.tsx';
 import { StoragePage } from './pages/storage.tsx';
@@ -24,6 +25,7 @@ import { Banner, Empty, Loaded, Prose } from './parts/notices.tsx';
 
 const pages = new Map<string, FunctionComponent<PageProps>>([
   ['', ClusterPage],
+  ['projects', ProjectsPage],
   ['nodes', NodePage],
   ['applications', ApplicationsPage],
   ['pods', PodPage],

@@ -7,6 +7,7 @@ import { Status } from './parts/layout.tsx';
 
 /** The first section of each is the one that it links to. */
 const navigation = {
+  Projects: ['projects'],
   Cluster: ['', 'nodes'],
   Applications: ['applications', 'pods'],
   Network: ['network'],

@@ -81,6 +81,44 @@ test('every peer reports the actors of any pod and of the leader, without their 
   }
 });
 
+test("a project shows only what the user's roles allow, whatever its record holds", () => {
+  const maps = '/api/v1/namespaces/default/configmaps';
+  const current = [{ workload: deployment('web', 1) }];
+  create(maps, {
+    metadata: { name: 'shoal-deploy' },
+    data: { project: 'default', history: JSON.stringify({ current, previous: current }) },
+  });
+  grant('pod-lister', ['list']);
+  const project = (user) => ask('project?namespace=default', { user }).json;
+  assert.equal(
+    project().deployments.map(({ role, isRollbackTarget, images }) => [role, isRollbackTarget, images.length]),
+    [
+      ['current', false, 1],
+      ['previous', true, 1],
+    ],
+  );
+  assert.equal(project('pod-lister'), { deployments: null, points: null, excludedClaims: null });
+  assert.equal(
+    ask('memory?namespace=default', { user: 'pod-lister' })
+      .json.items.map(({ name }) => name)
+      .sort(),
+    ['web', 'web-api'],
+  );
+  assert.equal(ask('overview', { user: 'stranger' }).json.projects, []);
+  for (const route of ['project', 'memory'])
+    assert.is(ask(`${route}?namespace=default`, { user: 'stranger' }).status, 403);
+
+  for (const [name, history] of [
+    ['default; reboot', '{'],
+    ['another', 'null'],
+    ['', '{"current":7,"previous":[]}'],
+  ]) {
+    accepted(scene.call(1, 'PATCH', `${maps}/shoal-deploy`, { data: { project: name, history } }), 200);
+    assert.equal(ask('overview').json.projects, [{ namespace: 'default', name: 'default', domains: [] }]);
+    assert.equal(project().deployments, []);
+  }
+});
+
 test('use is measured on demand, and shown only to those who may read metrics', () => {
   const { name } = scene.leader();
   assert.equal(ask('usage').json, { nodes: [], pods: [] });

@@ -26,9 +26,12 @@ import { attempt } from '../../../core/supervisor.ts';
 import { nodeOf } from '../../status/member-nodes.ts';
 import type { MemberStatus, PeerStatus, WorkerStatus } from '../../status/status.ts';
 import type { ActorQueries } from '../../../node-api/actor-queries.ts';
+import type { Usages } from '../../../node-api/usage.ts';
+import { serveMemory } from '../memory.ts';
 import { statusFor } from '../observers.ts';
 import { eventsOf } from './events.ts';
 import { nodesOf, serversOf } from './nodes.ts';
+import { projectDetails, projectsOf } from './projects.ts';
 import type { UsageCache } from './usage.ts';
 import { workloadsOf } from './workloads.ts';
 import type { MayList } from './workloads.ts';
@@ -38,6 +41,7 @@ export interface DashboardSources {
   timeline(): readonly TimelineEntry[];
   readonly actors: Pick<ActorQueries, 'ask'>;
   readonly usage?: UsageCache;
+  readonly measure?: Usages['find'];
   staleness?(): Pick<Overview, 'staleMs'>;
 }
 
@@ -80,6 +84,12 @@ export function createDashboardRoutes(
     switch (path.slice(dashboardPrefix.length)) {
       case 'overview':
         return respond(json(JSON.stringify(overview(user, namespace, revision))));
+      case 'project':
+        return unless(refused(user, 'list', resources.pods, namespace), () =>
+          respond(json(JSON.stringify(projectDetails(core.state, namespace, mayListFor(user))))),
+        );
+      case 'memory':
+        return unless(refused(user, 'list', resources.pods, namespace), () => memory(namespace, respond));
       case 'events':
         return unless(refused(user, 'list', resources.events, namespace), () =>
           respond(json(JSON.stringify(eventsOf(core.state, namespace, kind, name)))),
@@ -112,6 +122,24 @@ export function createDashboardRoutes(
     return allowed ? null : forbid(attributes, user, reason);
   }
 
+  /** It remembers its decisions, so it is for one request. */
+  function mayListFor(user: UserInfo): MayList {
+    const decisions = new Map<string, boolean>();
+    return (resource, within) => {
+      const key = `${resource} ${within}`;
+      if (!decisions.has(key)) decisions.set(key, refused(user, 'list', resource, within) === null);
+      return decisions.get(key) === true;
+    };
+  }
+
+  function memory(namespace: string, respond: Respond): void {
+    if (namespace === '') return respond(failure(400, 'BadRequest', 'name a namespace'));
+    if (sources.measure === undefined) return respond(unavailable('this peer measures no use'));
+    serveMemory(core, sources.measure, { namespace, wantsShortages: false }, (answer) =>
+      respond(json(JSON.stringify(answer))),
+    );
+  }
+
   function overview(user: UserInfo, namespace: string, knownRevision: string): Overview {
     const { state } = core;
     const status = statusFor(state, user, sources.status());
@@ -128,12 +156,7 @@ export function createDashboardRoutes(
       certificates = [],
       domains = [],
     } = status;
-    const decisions = new Map<string, boolean>();
-    const mayList: MayList = (resource, within) => {
-      const key = `${resource} ${within}`;
-      if (!decisions.has(key)) decisions.set(key, refused(user, 'list', resource, within) === null);
-      return decisions.get(key) === true;
-    };
+    const mayList = mayListFor(user);
     const mayListAt = (resource: ResourceName, qualified: string | null): boolean =>
       !qualified || mayList(resource, qualified.split('/')[0] ?? '');
     const cluster = !mayList(resources.nodes, '')
@@ -159,6 +182,7 @@ export function createDashboardRoutes(
       user: user.name,
       nowMs: core.ports.clock.wallMs(),
       servers: attempt(core, { name: 'dashboard', key: 'servers' }, () => serversOf(state, members)) ?? [],
+      projects: projectsOf(state, namespace, domains, mayList),
       revision: state.revision,
       workloads:
         knownRevision === String(state.revision) ? null : workloadsOf(state, namespace, mayList, core.failures),

@@ -66,6 +66,7 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList, f
         ? { desired: null }
         : {
             desired: desiredOf(workload),
+            service: composeServiceOf(workload),
             cause: workloadCause(workload),
             outcome: kind === 'Job' ? jobOutcome(workload) : null,
             ...(lastEnd && mayList(resources.pods, within) && { lastEnd }),

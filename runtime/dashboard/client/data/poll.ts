@@ -11,7 +11,11 @@ export interface Polled<T> {
 }
 
 /** Calls `load` while the tab is visible, and starts over when `key` changes. A null key turns it off. */
-export function usePoll<T>(key: string | null, load: (key: string, previous: T | null) => Promise<T>): Polled<T> {
+export function usePoll<T>(
+  key: string | null,
+  load: (key: string, previous: T | null) => Promise<T>,
+  everyMs: number = dashboardLimits.refreshMs,
+): Polled<T> {
   const [state, setState] = useState<Polled<T> & { key: string | null }>({ key, data: null, error: null });
   useEffect(() => {
     let data: T | null = null;
@@ -28,7 +32,7 @@ export function usePoll<T>(key: string | null, load: (key: string, previous: T |
         }
         if (!isStopped) setState({ key, data, error });
       }
-      setTimeout(refresh, dashboardLimits.refreshMs);
+      setTimeout(refresh, document.hidden ? dashboardLimits.refreshMs : everyMs);
     }
     void refresh();
     return () => {

@@ -122,7 +122,7 @@ function Application({ view, route }: PageProps): VNode {
   );
 }
 
-function ApplicationLogs({ pods, route }: { pods: readonly ShownPod[]; route: Route }): VNode {
+export function ApplicationLogs({ pods, route }: { pods: readonly ShownPod[]; route: Route }): VNode {
   const chosen = pods.find(({ name }) => name === route.query['pod']) ?? pods[0];
   const polled = usePoll(chosen ? `${podPath(chosen.namespace, chosen.name)}?resourceVersion=0` : null, getJson<Pod>);
   if (chosen === undefined) return <Empty title="No pods" />;

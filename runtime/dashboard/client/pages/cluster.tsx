@@ -1,9 +1,10 @@
-// The front page: what is broken now, what one failure would stop, and the map.
+// The front page: the projects, what is broken now, what one failure would stop, and the map.
 
 import type { VNode } from 'preact';
 import type { ClusterView, UsageView } from '../../../../cluster/protocol/dashboard.ts';
 import { byName, duration, plural } from '../data/format.ts';
 import { brokenNow } from '../data/problems.ts';
+import { href } from '../data/route.ts';
 import type { Dependency } from '../../../../cluster/protocol/dependencies.ts';
 import { sitesHeadline } from '../../../../cluster/protocol/sites.ts';
 import type { Marked, PageProps, Tone, View } from '../data/view.ts';
@@ -13,9 +14,12 @@ import { History } from '../parts/history.tsx';
 import { Card, Facts, Heading } from '../parts/layout.tsx';
 import { bareNode, ClusterMap, roomyNodesMax } from '../parts/map.tsx';
 import { Empty } from '../parts/notices.tsx';
+import { ProjectTable } from '../parts/projects.tsx';
 import { NodeMeters, nodeUsageFacts, useUsage } from '../parts/usage.tsx';
 
 const legend = { good: 'Ready', warn: 'Not ready', bad: 'Failing', idle: 'Ended or unknown' };
+/** More would push the problems out of sight. */
+const projectRowsMax = 6;
 const recentEntries = 12;
 
 export function ClusterPage({ view, route }: PageProps): VNode {
@@ -40,12 +44,18 @@ export function ClusterPage({ view, route }: PageProps): VNode {
       )}
     </Card>
   );
+  const projects = Boolean(view.projects?.length) && (
+    <Card title="Projects" tools={<a href={href(['projects'])}>All projects</a>}>
+      <ProjectTable view={view} rowsMax={projectRowsMax} />
+    </Card>
+  );
   if (cluster === null) {
     return (
       <>
         <Heading title="Your pods">
           To see the leader, the voters and all nodes, you need a role that can list nodes.
         </Heading>
+        {projects}
         {map}
       </>
     );
@@ -63,6 +73,7 @@ export function ClusterPage({ view, route }: PageProps): VNode {
   return (
     <>
       <Headline view={view} broken={broken} outlook={outlookOf(cluster)} />
+      {projects}
       {broken.length > 0 && attention}
       <Summary view={view} cluster={cluster} usage={usage} />
       <div class="columns">

@@ -26,10 +26,6 @@ const tones: Record<ClaimView['status'], Tone> = {
 
 export function StoragePage({ view, route }: PageProps): VNode {
   const shown = view.claims.filter(({ name }) => matches(route, name));
-  const uses = view.pods.flatMap((pod) =>
-    (pod.claims ?? []).map((name) => ({ pod, id: qualifiedName({ namespace: pod.namespace, name }) })),
-  );
-  const usesOf = Map.groupBy(uses, ({ id }) => id);
   return (
     <>
       <Heading title="Storage" tools={<Filters view={view} route={route} />}>
@@ -39,15 +35,7 @@ export function StoragePage({ view, route }: PageProps): VNode {
         {shown.length === 0 ? (
           <NoneListed title="No claims" isFiltered={view.claims.length > 0} />
         ) : (
-          <Table columns={['Claim', 'Status', 'Namespace', 'Class', 'Size', 'In use', 'Copies', 'Used by']}>
-            {shown.map((claim) => (
-              <ClaimRow
-                key={qualifiedName(claim)}
-                claim={claim}
-                pods={usesOf.get(qualifiedName(claim))?.map(({ pod }) => pod) ?? []}
-              />
-            ))}
-          </Table>
+          <ClaimTable claims={shown} pods={view.pods} />
         )}
       </div>
       {view.cluster?.backups && (
@@ -65,6 +53,24 @@ export function StoragePage({ view, route }: PageProps): VNode {
       )}
       <PushedImages nowMs={view.nowMs} />
     </>
+  );
+}
+
+export function ClaimTable({ claims, pods }: { claims: readonly ClaimView[]; pods: readonly ShownPod[] }): VNode {
+  const uses = pods.flatMap((pod) =>
+    (pod.claims ?? []).map((name) => ({ pod, id: qualifiedName({ namespace: pod.namespace, name }) })),
+  );
+  const usesOf = Map.groupBy(uses, ({ id }) => id);
+  return (
+    <Table columns={['Claim', 'Status', 'Namespace', 'Class', 'Size', 'In use', 'Copies', 'Used by']}>
+      {claims.map((claim) => (
+        <ClaimRow
+          key={qualifiedName(claim)}
+          claim={claim}
+          pods={usesOf.get(qualifiedName(claim))?.map(({ pod }) => pod) ?? []}
+        />
+      ))}
+    </Table>
   );
 }
 

@@ -14,7 +14,7 @@ interface Pods {
 }
 
 const marksMax = 60;
-const urgency = ['bad', 'warn', 'good', 'info', 'idle'];
+export const urgency = ['bad', 'warn', 'good', 'info', 'idle'];
 
 const podHref = ({ namespace, name }: ShownPod): string => href(['pods', namespace, name]);
 const describe = ({ namespace, name, status }: ShownPod): string => `${namespace}/${name}: ${status}`;

@@ -1,0 +1,104 @@
+// Summarizes the projects of `shoal deploy`. Their record is a ConfigMap that their users can write, so it may hold anything.
+
+import { objectKey } from '../../../../cluster/ids.ts';
+import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
+import { at, listAt, textAt } from '../../../../cluster/objects/fields.ts';
+import { shoalKey } from '../../../../cluster/objects/keys.ts';
+import { storage } from '../../../../cluster/objects/kinds/storage.ts';
+import type { DomainStatus } from '../../../../cluster/objects/network/domain.ts';
+import { resources } from '../../../../cluster/objects/objects.ts';
+import type { ConfigMap } from '../../../../cluster/objects/types.ts';
+import type { DeploymentView, PointView, ProjectDetails, ProjectView } from '../../../../cluster/protocol/dashboard.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
+import { pointSummaries } from '../../../../cluster/state/restore-points.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import type { MayList } from './workloads.ts';
+
+/** As Compose requires. */
+const projectName = /^[a-z0-9][a-z0-9_-]{0,252}$/;
+/** What is left of a long name before its hash. */
+const stemLengthMax = 37;
+
+const recordOf = (state: State, namespace: string): ConfigMap | null =>
+  get<ConfigMap>(state, objectKey(resources.configMaps, namespace, 'shoal-deploy'));
+
+/** `domains` are those that the user may see. An empty `within` stands for all namespaces. */
+export function projectsOf(
+  state: State,
+  within: string,
+  domains: readonly DomainStatus[],
+  mayList: MayList,
+): ProjectView[] {
+  const namespaces = within === '' ? list(state, resources.namespaces).map(({ metadata }) => metadata.name) : [within];
+  const uses = domains.flatMap((domain) => domain.namespaces.map((namespace) => ({ namespace, domain })));
+  const usesByNamespace = Map.groupBy(uses, ({ namespace }) => namespace);
+  return namespaces
+    .filter((namespace) => recordOf(state, namespace) !== null && mayList(resources.pods, namespace))
+    .slice(0, dashboardLimits.objectsMax)
+    .map((namespace) => {
+      const name = textAt(recordOf(state, namespace), 'data.project');
+      return {
+        namespace,
+        name: isNameOf(namespace, name) ? name : namespace,
+        domains: usesByNamespace.get(namespace)?.map(({ domain }) => domain) ?? [],
+      };
+    });
+}
+
+/** The page's commands must not lead to another project, whatever the record says. A hash may end a namespace's name. */
+function isNameOf(namespace: string, name: string): boolean {
+  const spelling = name
+    .replaceAll('_', '-')
+    .replace(/^(?=\d)/, 'x')
+    .replace(/-$/, '-x');
+  const stem = /^(.+)-[0-9a-f]{10}$/.exec(namespace)?.[1];
+  return projectName.test(name) && (spelling === namespace || spelling.slice(0, stemLengthMax) === stem);
+}
+
+export function projectDetails(state: State, namespace: string, mayList: MayList): ProjectDetails {
+  const deployments = mayList(resources.configMaps, namespace) ? deploymentsOf(recordOf(state, namespace)) : null;
+  if (!mayList(storage.claims, namespace)) return { deployments, points: null, excludedClaims: null };
+  const points = pointSummaries(state, namespace).map(
+    ({ name, reason, phase, takenAtMs, claims, lacking, bytes, message }): PointView => ({
+      name,
+      reason,
+      phase,
+      takenAtMs,
+      claims,
+      lacking,
+      bytes,
+      message,
+    }),
+  );
+  const excludedClaims = list(state, storage.claims, namespace)
+    .filter(({ metadata }) => metadata.annotations?.[shoalKey('backup')] === 'false')
+    .map(({ metadata }) => metadata.name);
+  return { deployments, points, excludedClaims };
+}
+
+function deploymentsOf(record: ConfigMap | null): DeploymentView[] {
+  let history: unknown;
+  try {
+    history = JSON.parse(textAt(record, 'data.history'));
+  } catch {
+    return [];
+  }
+  const isUnfinished = at(history, 'isUnfinished') === true;
+  const finished = (['current', 'previous'] as const)
+    .filter((role) => listAt(history, role).length > 0)
+    .map((role) => ({
+      role,
+      atMs: Date.parse(textAt(history, `deployedAt.${role}`)) || null,
+      isRollbackTarget: role === (isUnfinished ? 'current' : 'previous'),
+      images: imagesOf(listAt(history, role)),
+    }));
+  if (!isUnfinished) return finished;
+  const images = imagesOf(listAt(history, 'attempted'));
+  return [{ role: 'unfinished', atMs: null, isRollbackTarget: false, images }, ...finished];
+}
+
+function imagesOf(units: readonly unknown[]): DeploymentView['images'] {
+  const containers = units.flatMap((unit) => listAt(unit, 'workload.spec.template.spec.containers'));
+  const byService = new Map(containers.map((container) => [textAt(container, 'name'), textAt(container, 'image')]));
+  return [...byService].map(([service, image]) => ({ service, image }));
+}

@@ -1,0 +1,79 @@
+// A project as the pages show it: its services, its addresses, and one status for the whole.
+
+import type { DomainStatus } from '../../../../cluster/objects/network/domain.ts';
+import type { ClaimView, ProjectView, ServiceView } from '../../../../cluster/protocol/dashboard.ts';
+import type { Marked, ShownApplication, View } from './view.ts';
+
+export interface ShownProject extends ProjectView, Marked {
+  readonly services: readonly ShownApplication[];
+  readonly addresses: readonly Address[];
+  readonly claims: readonly ClaimView[];
+}
+
+export interface Address extends Marked {
+  readonly text: string;
+  /** Set if a browser can open it. */
+  readonly url?: string;
+  readonly cause: string;
+}
+
+const domainMarks: Record<DomainStatus['state'], Marked> = {
+  Serving: { status: 'Answers', tone: 'good' },
+  Checking: { status: 'Checking', tone: 'idle' },
+  NotChecked: { status: 'Not checked', tone: 'idle' },
+  Waiting: { status: 'Not ready yet', tone: 'warn' },
+  Failing: { status: 'Fails', tone: 'bad' },
+};
+const healthyClaims = ['Healthy', 'Bound', 'Unused'];
+/** Every node publishes a port, and a few of them are enough to try it. */
+const hostsMax = 3;
+
+export function shownProject(view: View, project: ProjectView): ShownProject {
+  const isOwn = ({ namespace }: { namespace: string }): boolean => namespace === project.namespace;
+  const services = view.applications.filter((each) => isOwn(each) && each.service !== undefined);
+  const routes = (view.workloads.ingresses ?? [])
+    .filter(isOwn)
+    .flatMap((ingress) => ingress.routes.map(({ host }) => [host, ingress.cause] as const));
+  const unvisited = [...new Map(routes)].filter(([host]) => !project.domains.some((domain) => domain.host === host));
+  const addresses = [
+    ...project.domains.map(domainAddress),
+    ...unvisited.map(([host, cause]) => uncheckedAddress(host || 'Port 80 of every node', cause)),
+    ...(view.workloads.services ?? [])
+      .filter((each) => isOwn(each) && each.type === 'LoadBalancer')
+      .flatMap(portAddresses),
+  ];
+  const parts = { services, addresses, claims: view.claims.filter(isOwn) };
+  return { ...project, ...parts, ...markOf(parts) };
+}
+
+function domainAddress({ host, state, isSecure, message }: DomainStatus): Address {
+  const url = `${isSecure ? 'https' : 'http'}://${host}`;
+  return { text: host, ...(!host.includes('*') && { url }), ...domainMarks[state], cause: message };
+}
+
+/** Nothing visits such an address, so only a known obstacle says anything about it. */
+const uncheckedAddress = (text: string, cause: string): Address => ({
+  text,
+  cause,
+  ...(cause === '' ? domainMarks.NotChecked : { status: 'Not served', tone: 'warn' }),
+});
+
+function portAddresses({ ports, external, cause }: ServiceView): Address[] {
+  return ports.map((text) => {
+    const port = `${Number.parseInt(text, 10)}${text.endsWith('/UDP') ? '/udp' : ''}`;
+    const hosts = external.slice(0, hostsMax).map((host) => (host.includes(':') ? `[${host}]` : host));
+    return uncheckedAddress(hosts.map((host) => `${host}:${port}`).join(', ') || `Port ${port}`, cause);
+  });
+}
+
+function markOf({ services, addresses, claims }: Pick<ShownProject, 'services' | 'addresses' | 'claims'>): Marked {
+  if (services.every(({ tone }) => tone === 'idle')) {
+    const isStopped = services.length > 0 && services.every(({ desired, outcome }) => desired === 0 || outcome);
+    return { status: isStopped ? 'Stopped' : 'No running services listed', tone: 'idle' };
+  }
+  const tones = [...services, ...addresses].map(({ tone }) => tone);
+  if (tones.includes('bad')) return { status: 'Failing', tone: 'bad' };
+  if (tones.includes('warn') || claims.some(({ status }) => !healthyClaims.includes(status)))
+    return { status: 'Needs attention', tone: 'warn' };
+  return { status: 'Running', tone: 'good' };
+}

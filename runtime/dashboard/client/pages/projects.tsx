@@ -1,0 +1,99 @@
+// The projects of `shoal deploy`, and the page of one.
+
+import type { VNode } from 'preact';
+import type { ProjectDetails } from '../../../../cluster/protocol/dashboard.ts';
+import { dashboardPath, getJson } from '../data/api.ts';
+import { usePoll } from '../data/poll.ts';
+import { shownProject } from '../data/projects.ts';
+import type { ShownProject } from '../data/projects.ts';
+import { href } from '../data/route.ts';
+import type { PageProps } from '../data/view.ts';
+import { Commands } from '../parts/commands.tsx';
+import { Card, Heading, StatusWithCause, Table } from '../parts/layout.tsx';
+import { Empty, Loaded, NoneListed, Prose } from '../parts/notices.tsx';
+import { ProjectHistory } from '../parts/project-history.tsx';
+import { ProjectServices } from '../parts/project-services.tsx';
+import { AddressLink, ProjectTable } from '../parts/projects.tsx';
+import { ClaimTable } from './storage.tsx';
+
+export function ProjectsPage({ view, route }: PageProps): VNode {
+  const { projects } = view;
+  const [, namespace] = route.path;
+  if (projects === undefined)
+    return <Empty title="Not available">{view.peer} runs a release before 0.7.0, which doesn’t list projects.</Empty>;
+  if (namespace !== undefined) {
+    const project = projects.find((each) => each.namespace === namespace);
+    if (project === undefined)
+      return <Empty title="No such project">It was deleted, or your roles don’t let you list its pods.</Empty>;
+    return <Project project={shownProject(view, project)} view={view} route={route} />;
+  }
+  return (
+    <>
+      <Heading title="Projects">What has been deployed from compose files.</Heading>
+      <div class="card">
+        {projects.length > 0 ? (
+          <ProjectTable view={view} />
+        ) : (
+          <Empty title="No projects">
+            <Prose text="There are none that your roles let you see. Run `shoal deploy` in the folder of a compose file." />
+          </Empty>
+        )}
+      </div>
+    </>
+  );
+}
+
+function Project({ project, view, route }: PageProps & { project: ShownProject }): VNode {
+  const { name, namespace, claims } = project;
+  const polled = usePoll(dashboardPath('project', { namespace }), getJson<ProjectDetails>);
+  return (
+    <>
+      <Heading title={name} tone={project.tone}>
+        {project.status}, in the namespace <a href={href(['applications'], { namespace })}>{namespace}</a>
+      </Heading>
+      <Card title="Addresses">
+        <Addresses project={project} />
+      </Card>
+      <ProjectServices project={project} view={view} route={route} />
+      <Card title="Volumes">
+        {claims.length === 0 ? (
+          <NoneListed title="No volumes" isFiltered={false} />
+        ) : (
+          <>
+            <ClaimTable claims={claims} pods={view.pods} />
+            <Commands
+              commands={{
+                'Save one, from the project’s folder': `shoal compose -p ${name} data export VOLUME saved.tar`,
+                'Replace its files': `shoal compose -p ${name} data import VOLUME saved.tar`,
+              }}
+            />
+          </>
+        )}
+      </Card>
+      <Loaded from={polled}>{(details) => <ProjectHistory project={project} details={details} view={view} />}</Loaded>
+    </>
+  );
+}
+
+function Addresses({ project: { addresses } }: { project: ShownProject }): VNode {
+  if (addresses.length === 0)
+    return (
+      <Empty title="No addresses">
+        <Prose text="A service gets one from `x-shoal.domain` or `ports`." />
+      </Empty>
+    );
+  return (
+    <Table columns={['Address', 'Status']}>
+      {addresses.map((address) => (
+        <tr key={address.text}>
+          <td>
+            <AddressLink address={address} />
+          </td>
+          <td>
+            <StatusWithCause {...address} />
+          </td>
+        </tr>
+      ))}
+    </Table>
+  );
+}

@@ -1,0 +1,147 @@
+// A project's ways back: its deployments, restore points and backups.
+
+import type { VNode } from 'preact';
+import type { BackupStatus } from '../../../../cluster/protocol/backups.ts';
+import type { DeploymentView, PointView, ProjectDetails, ProjectView } from '../../../../cluster/protocol/dashboard.ts';
+import { unsavedText } from '../../../../cluster/objects/records/backup-record.ts';
+import { bytes, capitalize, clockTime, duration, shortImage } from '../data/format.ts';
+import type { Marked, Tone, View } from '../data/view.ts';
+import { Backups } from './backups.tsx';
+import { Commands } from './commands.tsx';
+import { Card, Lines, StatusWithCause, Table } from './layout.tsx';
+import { Empty, Forbidden } from './notices.tsx';
+
+interface Props {
+  readonly project: ProjectView;
+  readonly details: ProjectDetails;
+  readonly view: View;
+}
+
+const deploymentMarks: Record<DeploymentView['role'], Marked & { cause: string }> = {
+  unfinished: { status: 'Unfinished', tone: 'warn', cause: 'it is under way, has failed or was interrupted' },
+  current: { status: 'Last finished', tone: 'good', cause: '' },
+  previous: { status: 'The one before', tone: 'idle', cause: '' },
+};
+const pointTones: Record<PointView['phase'], Tone> = {
+  taking: 'info',
+  uploading: 'info',
+  stored: 'good',
+  failed: 'bad',
+};
+
+export const ProjectHistory = (props: Props): VNode => (
+  <>
+    <Card title="Deployments">
+      <Deployments {...props} />
+    </Card>
+    <Card title="Restore points">
+      <Points {...props} />
+    </Card>
+    <Card title="Backups">
+      <ProjectBackups {...props} />
+    </Card>
+  </>
+);
+
+const timeAndAge = (atMs: number, nowMs: number): string => `${clockTime(atMs, nowMs)}, ${duration(nowMs - atMs)} ago`;
+
+function Deployments({ project: { name }, details: { deployments }, view }: Props): VNode {
+  if (deployments === null) return <Forbidden>You need a role that can list the project’s ConfigMaps.</Forbidden>;
+  const canRollBack = deployments.some(({ isRollbackTarget }) => isRollbackTarget);
+  return (
+    <>
+      {deployments.length === 0 ? (
+        <Empty title="No deployments" />
+      ) : (
+        <Table columns={['Deployment', 'Finished', 'Images']}>
+          {deployments.map(({ role, atMs, isRollbackTarget, images }) => (
+            <tr key={role}>
+              <td>
+                <StatusWithCause
+                  {...deploymentMarks[role]}
+                  {...(isRollbackTarget && { cause: 'a rollback leads here' })}
+                />
+              </td>
+              <td>{atMs === null ? '–' : timeAndAge(atMs, view.nowMs)}</td>
+              <td class="wrap">
+                <Lines lines={images.map(({ service, image }) => `${service}: ${shortImage(image)}`)} />
+              </td>
+            </tr>
+          ))}
+        </Table>
+      )}
+      <Commands
+        commands={{
+          'Deploy, from the project’s folder': `shoal deploy -p ${name}`,
+          'Go back, and keep today’s data': canRollBack && `shoal deploy -p ${name} --rollback`,
+        }}
+      />
+    </>
+  );
+}
+
+function Points({ project, details: { points }, view }: Props): VNode {
+  if (points === null) return <Forbidden>You need a role that can list the project’s claims.</Forbidden>;
+  if (points.length === 0)
+    return (
+      <Empty title="No restore points">
+        With scheduled backups, a deployment that may migrate data takes one first.
+      </Empty>
+    );
+  const isAnyStored = points.some(({ phase }) => phase === 'stored');
+  return (
+    <>
+      <Table columns={['Point', 'Status', 'Taken', 'Before', 'Volumes', 'Size']}>
+        {points.map((point) => (
+          <tr key={point.name}>
+            <td>{point.name}</td>
+            <td>
+              <StatusWithCause status={capitalize(point.phase)} tone={pointTones[point.phase]} cause={point.message} />
+            </td>
+            <td>{timeAndAge(point.takenAtMs, view.nowMs)}</td>
+            <td>a {point.reason}</td>
+            <td class="wrap">
+              <Lines lines={point.claims} />
+              {point.lacking.length > 0 && <small class="cause">Lacks {unsavedText(point.lacking)}</small>}
+            </td>
+            <td>{point.phase === 'stored' ? bytes(point.bytes) : '–'}</td>
+          </tr>
+        ))}
+      </Table>
+      <Commands
+        commands={{
+          'Undo the last deployment, with its data': isAnyStored && `shoal deploy -p ${project.name} --rollback --data`,
+        }}
+      />
+    </>
+  );
+}
+
+function ProjectBackups({ project: { namespace }, details: { excludedClaims }, view }: Props): VNode {
+  const backups = view.cluster?.backups;
+  if (backups === undefined)
+    return <Forbidden>Backups are of the whole cluster, so you need a role that can list nodes.</Forbidden>;
+  return (
+    <>
+      <Backups backups={backups.map((backup) => withClaimsOf(namespace, backup))} nowMs={view.nowMs} />
+      {Boolean(excludedClaims?.length) && <small>Left out on purpose: {excludedClaims?.join(', ')}.</small>}
+      {backups.some(({ schedule }) => schedule?.repository) && (
+        <Commands
+          commands={{
+            'Back up now': 'shoal backup schedule --now',
+            'List the backups': 'shoal backup list',
+            'Restore a copy from an hour ago': `shoal restore --namespace ${namespace} --before 1h --as ${namespace}-copy`,
+          }}
+        />
+      )}
+    </>
+  );
+}
+
+/** Another project's unsaved claim doesn't make this one's backup partial. */
+function withClaimsOf(namespace: string, backup: BackupStatus): BackupStatus {
+  if (backup.last === null) return backup;
+  const { skipped = [], ...last } = backup.last;
+  const own = skipped.filter(({ claim }) => claim.startsWith(`${namespace}/`));
+  return { ...backup, last: own.length === 0 ? last : { ...last, skipped: own } };
+}

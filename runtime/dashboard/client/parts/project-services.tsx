@@ -1,0 +1,109 @@
+// A project's services with their memory, and the log of one of them.
+
+import type { VNode } from 'preact';
+import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
+import type { WorkloadUse } from '../../../../cluster/protocol/memory.ts';
+import { dashboardPath, getJson } from '../data/api.ts';
+import { bytes, clockTime } from '../data/format.ts';
+import { usePoll } from '../data/poll.ts';
+import type { ShownProject } from '../data/projects.ts';
+import { href, hrefWith } from '../data/route.ts';
+import { causeOf } from '../data/view.ts';
+import type { PageProps, ShownApplication } from '../data/view.ts';
+import { ApplicationLogs } from '../pages/applications.tsx';
+import { Commands } from './commands.tsx';
+import { Card, StatusWithCause, Table } from './layout.tsx';
+import { NoneListed } from './notices.tsx';
+
+const columns = ['Service', 'Status', 'Ready', 'Restarts', 'Memory', 'Peak', 'Reserved', 'Suggested', 'Log'];
+
+export function ProjectServices({ project, view, route }: PageProps & { project: ShownProject }): VNode {
+  const { name, namespace, services } = project;
+  const memory = usePoll(
+    dashboardPath('memory', { namespace }),
+    getJson<{ items: readonly WorkloadUse[] }>,
+    dashboardLimits.usageRefreshMs,
+  );
+  const chosen = services.find((each) => each.name === route.query['service']);
+  const compose = `shoal compose -p ${name}`;
+  const service = chosen?.service ?? 'SERVICE';
+  return (
+    <>
+      <Card title="Services">
+        {services.length === 0 ? (
+          <NoneListed title="No services" isFiltered={false} />
+        ) : (
+          <Table columns={columns}>
+            {services.map((each) => (
+              <ServiceRow
+                key={each.id}
+                service={each}
+                use={memory.data?.items.find((use) => use.kind === each.kind && use.name === each.name)}
+                nowMs={view.nowMs}
+              />
+            ))}
+          </Table>
+        )}
+        <small>
+          Memory is that of the largest replica, without page cache. To reserve the suggested amount, set{' '}
+          <code>mem_reservation</code> and deploy.
+          {memory.error !== null && ` It can’t be measured now: ${memory.error.message}`}
+        </small>
+        <Commands
+          commands={{
+            Restart: `${compose} restart ${service}`,
+            Stop: `${compose} stop ${service}`,
+            Start: `${compose} start ${service}`,
+            'Open a shell': `${compose} exec ${service} sh`,
+          }}
+        />
+      </Card>
+      {chosen && (
+        <Card title={`Log of ${chosen.name}`} tools={<a href={logHref('')}>Close</a>}>
+          <ApplicationLogs pods={chosen.pods} route={route} />
+          <Commands commands={{ 'The whole log, with earlier containers': `${compose} logs ${service}` }} />
+        </Card>
+      )}
+    </>
+  );
+}
+
+const logHref = (service: string): string => hrefWith({ service, pod: '', container: '', previous: '' });
+
+function ServiceRow({
+  service,
+  use,
+  nowMs,
+}: {
+  service: ShownApplication;
+  use: WorkloadUse | undefined;
+  nowMs: number;
+}): VNode {
+  const { namespace, kind, name, tone, status, ready, pods, lastEnd } = service;
+  const ended = lastEnd ? `last ended at ${clockTime(Date.parse(lastEnd.at), nowMs)}: ${lastEnd.cause}` : '';
+  const amounts = [use?.useBytes, use?.peakBytes, use?.requestBytes, use?.suggestedBytes];
+  return (
+    <tr>
+      <td>
+        <a href={href(['applications', namespace, kind, name])}>{name}</a>
+      </td>
+      <td>
+        <StatusWithCause
+          status={status}
+          tone={tone}
+          cause={tone === 'bad' || tone === 'warn' ? causeOf(service) : ended}
+        />
+      </td>
+      <td>{ready}</td>
+      <td>{pods.reduce((sum, { restarts }) => sum + restarts, 0)}</td>
+      {amounts.map((amount, index) => (
+        <td key={index}>{amount ? bytes(amount) : '–'}</td>
+      ))}
+      <td>
+        <a href={logHref(name)} aria-label={`Show the log of ${name}`}>
+          Show
+        </a>
+      </td>
+    </tr>
+  );
+}

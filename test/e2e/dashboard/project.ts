@@ -1,0 +1,54 @@
+// A project as `shoal deploy` leaves it after a failed update, for peers that have no container engine.
+
+import { application, markup } from './fixtures.ts';
+
+export async function createProject({ api }) {
+  const core = '/api/v1/namespaces/my-blog';
+  await api.json('POST', '/api/v1/namespaces', { metadata: { name: 'my-blog' } });
+  const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+  await api.json('POST', `${core}/persistentvolumeclaims`, { metadata: { name: 'uploads' }, spec: claim });
+
+  const site = application('site', 1);
+  site.metadata.labels = { 'app.kubernetes.io/managed-by': 'shoal-deploy', 'app.kubernetes.io/name': 'site' };
+  site.spec.template.spec.volumes = [{ name: 'uploads', persistentVolumeClaim: { claimName: 'uploads' } }];
+  site.spec.template.spec.containers[0].resources = { requests: { memory: '64Mi' } };
+  await api.json('POST', '/apis/apps/v1/namespaces/my-blog/deployments', site);
+
+  const units = (image) => [{ workload: { spec: { template: { spec: { containers: [{ name: 'site', image }] } } } } }];
+  const deployedAt = { current: new Date(Date.now() - 7_300_000).toISOString() };
+  const history = {
+    isUnfinished: true,
+    attempted: units('blog:3'),
+    current: units('blog:2'),
+    previous: units(markup),
+    deployedAt,
+  };
+  const data = { project: 'my_blog', history: JSON.stringify(history) };
+  await api.json('POST', `${core}/configmaps`, { metadata: { name: 'shoal-deploy' }, data });
+}
+
+/** Adds to the peer's answers what a cluster on loopback can't have: visited domains, a restore point and a backup. */
+export async function answerWithSite(page) {
+  const amend = (pattern, change) =>
+    page.route(pattern, async (route) => {
+      const json = await (await route.fetch()).json();
+      change(json);
+      await route.fulfill({ json });
+    });
+  const atMs = Date.now() - 600_000;
+  await amend(/dashboard\/overview/, ({ projects, cluster }) => {
+    projects[0].domains = [
+      { host: 'blog.test', state: 'Failing', isSecure: true, message: 'Its page / answers 500.' },
+      { host: 'static.blog.test', state: 'Serving', isSecure: true, message: '' },
+    ];
+    const skipped = [{ claim: 'shop/data', reason: 'of another project' }];
+    const last = { outcome: 'complete', message: '', skipped, node: 'peer-1', startedAtMs: atMs, finishedAtMs: atMs };
+    const schedule = { repository: 's3:backups.test/shoal', directory: null };
+    cluster.backups = [{ owner: null, schedule, last, running: null, completeAtMs: atMs, nextAtMs: null }];
+  });
+  await amend(/dashboard\/project/, ({ points }) => {
+    const lacking = [{ claim: 'media', reason: 'an NFS export' }];
+    const contents = { claims: ['uploads'], lacking, bytes: 100 * 2 ** 20 };
+    points.push({ name: 'a1b2', reason: 'deployment', phase: 'stored', takenAtMs: atMs, message: '', ...contents });
+  });
+}
