@@ -145,6 +145,23 @@ test("a bare name resolves for a pod that expects Docker's resolver, and a local
   assert.equal([isLocal(host.number, 'web'), isLocal(other, 'web'), isLocal(other, 'strict')], [true, false, true]);
 });
 
+test('a version that keeps crashing during its warm-up never replaces the old one, without minReadySeconds', () => {
+  const { scene, ready, patch } = cluster(finishing());
+  const [{ metadata }] = ready();
+  const template = finishing({ SIM_EXIT_AFTER_MS: '4000', SIM_EXIT_CODE: '1' });
+  template.spec.containers[0].lifecycle = { postStart: { sleep: { seconds: 5 } } };
+  patch({ template });
+  scene.until(
+    'it has crashed three times',
+    () => scene.pods().some(({ status }) => status.containerStatuses?.[0].restartCount >= 3),
+    120_000,
+  );
+  assert.equal(
+    ready().map((pod) => pod.metadata.uid),
+    [metadata.uid],
+  );
+});
+
 test('only a deployed pod that listens on no port skips the pause before its stop', () => {
   const scene = createScene(calmPlan(1, 1));
   scene.form();
