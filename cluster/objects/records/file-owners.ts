@@ -10,9 +10,9 @@ export interface FileOwner {
 export const ownerIdMax = 2 ** 31 - 1;
 
 export const keyWithOwner = (key: string, owner: FileOwner | undefined): string =>
-  owner === undefined ? key : `${key}.owner-${owner.uid}-${owner.gid}`;
+  owner === undefined ? key : `${key}-owner-${owner.uid}-${owner.gid}`;
 
 export function ownerInKey(key: string): FileOwner | undefined {
-  const [, uid = NaN, gid = NaN] = /\.owner-(\d+)-(\d+)$/.exec(key)?.map(Number) ?? [];
+  const [, uid = NaN, gid = NaN] = /-owner-(\d+)-(\d+)$/.exec(key)?.map(Number) ?? [];
   return uid <= ownerIdMax && gid <= ownerIdMax ? { uid, gid } : undefined;
 }

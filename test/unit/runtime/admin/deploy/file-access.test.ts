@@ -47,7 +47,7 @@ const cases = [
 for (const [title, file, changes, seen] of cases) test(title, () => assert.is(deployed(file, changes).seen, seen));
 
 test('a node takes no owner from a malformed key', () => {
-  for (const text of ['0-0', 'a.owner-1', 'a.owner--1-0', 'a.owner-4294967295-0', 'a.owner-1-2.txt'])
+  for (const text of ['0-0', 'a-owner-1', 'a-owner--1-0', 'a-owner-4294967295-0', 'a-owner-1-2.txt'])
     assert.is(ownerInKey(text), undefined, text);
 });
 
