@@ -1,19 +1,15 @@
 // The list of applications, and the page of one.
 
 import type { VNode } from 'preact';
-import type { Pod } from '../../../../cluster/objects/types.ts';
-import { getJson, podPath } from '../data/api.ts';
 import { capitalize, clockTime, shortImage } from '../data/format.ts';
-import { usePoll } from '../data/poll.ts';
-import { href, setQuery } from '../data/route.ts';
-import type { Route } from '../data/route.ts';
+import { href } from '../data/route.ts';
 import { causeOf } from '../data/view.ts';
-import type { PageProps, ShownApplication, ShownPod } from '../data/view.ts';
+import type { PageProps, ShownApplication } from '../data/view.ts';
 import { Events } from '../parts/events.tsx';
 import { Filters, matches } from '../parts/filters.tsx';
 import { Facts, Heading, Lines, Status, Table, Tabs } from '../parts/layout.tsx';
-import { Logs } from '../parts/logs.tsx';
-import { Banner, Empty, Loaded } from '../parts/notices.tsx';
+import { ApplicationLogs } from '../parts/logs.tsx';
+import { Banner, Empty } from '../parts/notices.tsx';
 import { PodMarks, PodTable } from '../parts/pods.tsx';
 
 const nodeCount = ({ pods }: ShownApplication): number =>
@@ -118,25 +114,6 @@ function Application({ view, route }: PageProps): VNode {
       )}
       <Facts facts={facts} />
       <Tabs tabs={tabs} selected={route.query['tab']} />
-    </>
-  );
-}
-
-export function ApplicationLogs({ pods, route }: { pods: readonly ShownPod[]; route: Route }): VNode {
-  const chosen = pods.find(({ name }) => name === route.query['pod']) ?? pods[0];
-  const polled = usePoll(chosen ? `${podPath(chosen.namespace, chosen.name)}?resourceVersion=0` : null, getJson<Pod>);
-  if (chosen === undefined) return <Empty title="No pods" />;
-  return (
-    <>
-      <label>
-        Pod
-        <select value={chosen.name} onChange={(event) => setQuery({ pod: event.currentTarget.value, container: '' })}>
-          {pods.map(({ name }) => (
-            <option key={name}>{name}</option>
-          ))}
-        </select>
-      </label>
-      <Loaded from={polled}>{(pod) => <Logs pod={pod} route={route} />}</Loaded>
     </>
   );
 }

@@ -5,10 +5,11 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
 import { containersOf } from '../../../../cluster/objects/kinds/pod-containers.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
-import { podPath, request } from '../data/api.ts';
+import { getJson, podPath, request } from '../data/api.ts';
 import { usePoll } from '../data/poll.ts';
 import { setQuery } from '../data/route.ts';
 import type { Route } from '../data/route.ts';
+import type { ShownPod } from '../data/view.ts';
 import { Empty, Loaded } from './notices.tsx';
 
 const colorCodes = /\p{Cc}\[[\d;]*m/gu;
@@ -42,6 +43,25 @@ export function Logs({ pod, route }: { pod: Pod; route: Route }): VNode {
         </label>
       </div>
       <Loaded from={log}>{(text) => (text === '' ? <Empty title="The log is empty" /> : <Tail text={text} />)}</Loaded>
+    </>
+  );
+}
+
+export function ApplicationLogs({ pods, route }: { pods: readonly ShownPod[]; route: Route }): VNode {
+  const chosen = pods.find(({ name }) => name === route.query['pod']) ?? pods[0];
+  const polled = usePoll(chosen ? `${podPath(chosen.namespace, chosen.name)}?resourceVersion=0` : null, getJson<Pod>);
+  if (chosen === undefined) return <Empty title="No pods" />;
+  return (
+    <>
+      <label>
+        Pod
+        <select value={chosen.name} onChange={(event) => setQuery({ pod: event.currentTarget.value, container: '' })}>
+          {pods.map(({ name }) => (
+            <option key={name}>{name}</option>
+          ))}
+        </select>
+      </label>
+      <Loaded from={polled}>{(pod) => <Logs pod={pod} route={route} />}</Loaded>
     </>
   );
 }

@@ -10,9 +10,9 @@ import type { ShownProject } from '../data/projects.ts';
 import { href, hrefWith } from '../data/route.ts';
 import { causeOf } from '../data/view.ts';
 import type { PageProps, ShownApplication } from '../data/view.ts';
-import { ApplicationLogs } from '../pages/applications.tsx';
 import { Commands } from './commands.tsx';
 import { Card, StatusWithCause, Table } from './layout.tsx';
+import { ApplicationLogs } from './logs.tsx';
 import { NoneListed } from './notices.tsx';
 
 const columns = ['Service', 'Status', 'Ready', 'Restarts', 'Memory', 'Peak', 'Reserved', 'Suggested', 'Log'];
