@@ -130,7 +130,7 @@ function ProjectBackups({ project: { namespace }, details: { excludedClaims }, v
           commands={{
             'Back up now': 'shoal backup schedule --now',
             'List the backups': 'shoal backup list',
-            'Restore a copy from an hour ago': `shoal restore --namespace ${namespace} --before 1h --as ${namespace}-copy`,
+            'Restore a copy from an hour ago': `shoal restore --namespace ${namespace} --before 1h --as ${namespace}-copy --key-file KEY`,
           }}
         />
       )}

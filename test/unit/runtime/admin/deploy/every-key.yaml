@@ -34,6 +34,9 @@ services:
     secrets: [{source: key, target: /key, uid: '7', gid: '8', mode: '0440'}, {source: token}, {source: theirs}]
     configs: [{source: motd, target: /hi, uid: '7', gid: '8', mode: '0440'}, {source: site}, {source: flag}, {source: ours}]
     cpus: 1
+    cpu_shares: 512
+    pids_limit: 100
+    ulimits: {nofile: 2048}
     mem_limit: '9000000'
     mem_reservation: '8000000'
     privileged: true
@@ -68,7 +71,7 @@ services:
       placement: {constraints: [node.hostname==a]}
       restart_policy: {condition: on-failure, max_attempts: 2}
       update_config: {order: stop-first, parallelism: 2}
-      resources: {limits: {cpus: 2, memory: '9000000'}, reservations: {cpus: 1, memory: '8000000'}}
+      resources: {limits: {cpus: 2, memory: '9000000', pids: 50}, reservations: {cpus: 1, memory: '8000000'}}
   task:
     network_mode: none
     healthcheck: {test: [CMD, check]}
