@@ -55,10 +55,10 @@ import { persistentVolumeController } from './controllers/volume/volumes.ts';
 import { createFencingController } from './node/fencing.ts';
 import type { LeaseAges } from './node/lease-ages.ts';
 import { podCollectionController } from './node/pod-collection.ts';
-import { createRebalancer } from './node/rebalance.ts';
-import type { Predict } from './node/rebalance.ts';
 import { handoverController } from './controllers/network/handovers.ts';
 import { middlewaresController } from './controllers/ingress/middlewares.ts';
+import { createPlanner } from './planner/controller.ts';
+import type { SchedulerActor } from './scheduler/machine.ts';
 import { ingressBackendsController } from './controllers/ingress/backends.ts';
 import { certificateCopiesController } from './controllers/ingress/certificate-copies.ts';
 import { createDomainChecks } from './controllers/ingress/domain-checks.ts';
@@ -82,7 +82,7 @@ interface ControllerEntry {
 export interface Shared {
   readonly eviction: ControllerDefinition;
   readonly leaseAges: LeaseAges | undefined;
-  readonly predict: Predict;
+  readonly scheduling: SchedulerActor['scheduling'];
 }
 
 /** Webhooks and policies see this user. Take the name that the same controller has in Kubernetes. */
@@ -173,7 +173,7 @@ export const controllers: readonly ControllerEntry[] = [
   },
   {
     name: 'rebalance',
-    define: (services, { predict }) => createRebalancer(services, predict),
+    define: (services, { scheduling }) => createPlanner(services, scheduling),
     author: { ...account('rebalancer'), through: 'eviction' },
     group: 'workloads',
   },

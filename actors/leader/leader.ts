@@ -57,8 +57,7 @@ export function createLeaderActors(services: PeerServices, term: Term, leaseAges
   const shared: Shared = {
     eviction: createEvictionController(services),
     leaseAges,
-    // A pod that makes this throw is the rebalancer's failure, so the call itself is not the scheduler's.
-    predict: (pod) => scheduler?.call(({ predict }) => predict)?.(pod) ?? null,
+    scheduling: () => scheduler?.call((child) => child.scheduling()) ?? null,
   };
   const running = controllers.filter(({ name }) => runs(name))
     .map(({ name, define, author }) =>

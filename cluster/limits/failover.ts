@@ -34,6 +34,8 @@ export const failoverLimits = {
   /** Nodes in one batch. Two may always fail together, and a third of a large cluster takes four batches. */
   evictionBatchNodesMin: 2,
   evictionBatchPercent: 10,
+  /** How long the order of failed nodes is reused. Finding it goes through all their pods. */
+  rankingMs: 1_000,
   /** In a zone that is mostly down, Kubernetes evicts nothing up to this size, and beyond it one node in this time. */
   smallZoneNodesMax: 50,
   slowEvictionSeconds: 100,

@@ -7,12 +7,16 @@ export const plannerLimits = {
   intervalSeconds: 5,
   /** Plans begun in one round. */
   plansPerRound: 5,
-  /** Pods in one plan. No plan begins while as many moves are under way, so image pulls can't flood a node. */
+  /** Pods in one plan. With as many moves under way, only waiting pods get plans, so pulls can't flood a node. */
   movesMax: failoverLimits.rebalancedPodsMax,
   /** A node gets running pods and copies only once it has been Ready this long. One that flaps fails again sooner. */
   stableMs: 60_000,
   /** A pod stays where it is for this long after a move, or an attempt at one. */
   restMs: 3_600_000,
+  /** Both pods of a move are ready for this long, so that every node routes to the new one before the old one stops. */
+  overlapSeconds: 3,
+  /** How often a move looks at its new pod, its nodes and its budget. */
+  recheckMs: 1_000,
   /** A move is given up after this time, which is a Deployment's default progress deadline. */
   moveMsMax: 600_000,
   /** An application is left alone for this long after a quota or a webhook has refused a plan for it. */

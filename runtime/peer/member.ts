@@ -44,6 +44,7 @@ import { createWorkerIssuer } from './worker-certificates.ts';
 import { capacityOf } from '../../cluster/state/capacity.ts';
 import { packTightlyBeyond } from '../../cluster/state/charge.ts';
 import { memoryBudget } from '../host/memory-budget.ts';
+import { repairMark } from '../../cluster/state/repair.ts';
 
 export async function prepareMember(context: RoleContext): Promise<Role> {
   const { dir, given, deliver, log, metrics } = context;
@@ -66,7 +67,7 @@ export async function prepareMember(context: RoleContext): Promise<Role> {
     const ports = { ...host.ports, clients, outbound, acme, visits, ...(audit && { audit: audit.log }) };
     const config = {
       ...host.config,
-      ...memberConfig(dir, host, authority, context.peer),
+      ...memberConfig(dir, host, origin, context.peer),
       audit: audit?.policy ?? null,
       metrics,
       schedulingPolicy,
@@ -162,7 +163,12 @@ function founded({ recovery, settings, ports: { network } }: OpenHost): DiskReco
   return { ...recovery, log: bootstrapRecovery(member, [], thisRelease.maxLevel) };
 }
 
-function memberConfig(dir: string, host: OpenHost, authority: KeyPair | null, peer: () => Peer): Partial<PeerConfig> {
+function memberConfig(
+  dir: string,
+  host: OpenHost,
+  { authority, founds }: Origin,
+  peer: () => Peer,
+): Partial<PeerConfig> {
   const { settings } = host;
   const descriptions = installedDescriptions();
   const memberAddresses = (): string[] =>
@@ -182,6 +188,11 @@ function memberConfig(dir: string, host: OpenHost, authority: KeyPair | null, pe
     founding:
       authority === null
         ? []
-        : [authorityObject(authority), tokenKeysObject(), networkConfigObject(initialNetworkConfig(dir, settings))],
+        : [
+            authorityObject(authority),
+            tokenKeysObject(),
+            networkConfigObject(initialNetworkConfig(dir, settings)),
+            ...(founds ? [repairMark] : []),
+          ],
   };
 }

@@ -14,6 +14,7 @@ import { quotasIn } from '../../../cluster/state/quota.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { ReconcileContext, Step } from './controller.ts';
 import { deletions, noteOf } from './pod-creation.ts';
+import { paceOf } from '../node/mass-outage.ts';
 
 /** Takes back the replaced pods that serve again, or else deletes those that the set no longer needs. */
 export function settleReplaced(
@@ -37,6 +38,7 @@ export function settleReplaced(
   const surplus = available.length + replaced.length - wanted;
   const leaving = deletionOrder(replaced)
     .filter((pod, rank) => rank < surplus || replacedForMs(pod, nowWallMs) >= keptMs)
+    .filter((pod) => wanted === 0 || paceOf(state, pod.spec.nodeName ?? '') !== 'stopped')
     .map((pod) => evictedForTaint(pod, nowWallMs));
   return deletions(set, leaving, context);
 }

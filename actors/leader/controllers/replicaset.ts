@@ -102,7 +102,7 @@ function firstToGo(pods: readonly Pod[], count: number, kept: number): readonly 
   return deletionOrder(unassigned.length === count + kept ? unassigned : pods).slice(0, count);
 }
 
-const creationOf = (state: State, set: ReplicaSet, context: ReconcileContext): Creation => ({
+export const creationOf = (state: State, set: ReplicaSet, context: ReconcileContext): Creation => ({
   owner: set, template: set.spec.template,
   user: controllerUser(set.kind === 'ReplicaSet' ? 'replicaset-controller' : 'replication-controller'),
   newPod: () => withSingleReplicaMark(state, set, withFastFailover(

@@ -70,5 +70,9 @@ export function evictionPaces(
   return new Map(down.map((node) => [node.name, paces.get(evictionZoneOf(node)) ?? 'normal']));
 }
 
-/** Higher goes first, off a failed node and through the scheduler's queue: by priority, and then last replicas. */
-export const urgencyOf = (priority: number, isLastReplica: boolean): number => priority + (isLastReplica ? 0.5 : 0);
+/**
+ * Higher goes first, off a failed node and through the scheduler's queue: by priority, then last replicas, then by
+ * learned memory, up to a tebibyte. Priorities are whole numbers, so the fractions only break their ties.
+ */
+export const urgencyOf = (priority: number, isLastReplica: boolean, learnedBytes = 0): number =>
+  priority + (isLastReplica ? 0.5 : 0) + 0.25 * Math.min(1, learnedBytes / 2 ** 40);

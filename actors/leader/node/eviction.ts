@@ -2,9 +2,8 @@
 // tolerationSeconds are over.
 // Source: Kubernetes, "Taints and Tolerations: Taint based Evictions", and pkg/controller/tainteviction.
 //
-// Deadlines count from when the pod met the taint, which the state tells, so they outlive a leader. When all
-// nodes are down, or more than half of many (`disruptedNodesPercent`), nobody is evicted for it: there would
-// be nowhere better to go.
+// Deadlines count from when the pod met the taint, which the state tells, so they outlive a leader. While too
+// many nodes are down (`evictionPaces`), no pod is deleted for it, and only last replicas are replaced.
 
 import { conditionOf, withCondition } from '../../../cluster/objects/conditions.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
@@ -34,12 +33,12 @@ import { timingsKey, timingsOf } from '../../../cluster/state/timings.ts';
 import type { PeerServices } from '../../core/services.ts';
 import { noteOf } from '../controllers/pod-creation.ts';
 import { defaultTolerationsOf } from './default-tolerations.ts';
-import { countNotReady } from './failed-checks.ts';
+import { paceOf, urgencyIn } from './mass-outage.ts';
 import { createFailover } from './failover.ts';
 import type { Failover } from './failover.ts';
 import { taintNotReady, taintUnreachable } from './lifecycle.ts';
 import { staysForOperator } from './operator-delays.ts';
-import { replacesFirst, stopsEvictions, toleratedSeconds } from './eviction-rules.ts';
+import { replacesFirst, toleratedSeconds } from './eviction-rules.ts';
 
 export { tolerates };
 
@@ -95,7 +94,8 @@ function threatened(state: State, { type, key, object, previous }: Change): read
   const taints = noExecute(object as Node), before = previous === null ? [] : noExecute(previous as Node);
   const isSameNotice = previous !== null && isRestarting(previous) === isRestarting(object);
   if (taints.length === 0 || (sameContent(taints, before) && isSameNotice)) return [];
-  return podsOnNode(state, name).map((pod) => keyOf(resources.pods, pod));
+  return podsOnNode(state, name).map((pod) => ({ pod, urgency: urgencyIn(state, pod) }))
+    .sort((a, b) => b.urgency - a.urgency).map(({ pod }) => keyOf(resources.pods, pod));
 }
 
 export function evict(
@@ -110,10 +110,11 @@ export function evict(
   if (dueMs > nowWallMs) return { steps: [], requeueAfterMs: dueMs - nowWallMs };
   if (staysForOperator(state, pod, taints, nowWallMs)) return { steps: [], requeueAfterMs: limits.evictionRetryMs };
   const forSilence = taints.every((taint) => taint.key === taintNotReady || taint.key === taintUnreachable);
-  if (forSilence && (isDisrupted(state) || failover?.sharesFault(node) === true)) {
+  const isHeld = forSilence && (failover?.isHeld?.(node) ?? paceOf(state, node.metadata.name) !== 'normal');
+  if ((isHeld && failover?.replacesAnyway?.(pod, node) !== true) || (forSilence && failover?.sharesFault(node) === true)) {
     return { steps: [], requeueAfterMs: limits.evictionRetryMs };
   }
-  const mayReturn = failover !== undefined && isKeptUntilReplaced(state, pod, taints);
+  const mayReturn = isHeld || (failover !== undefined && isKeptUntilReplaced(state, pod, taints));
   if (mayReturn && isReplaced(pod)) return nothing;
   const extraMs = failover === undefined ? 0 : extensionMs(state, pod, node, nowWallMs, cameMs, failover);
   if (extraMs > 0) return { steps: [], requeueAfterMs: extraMs };
@@ -190,9 +191,4 @@ export function evictionDueMs(
     due = due === null ? until : Math.min(due, until);
   }
   return due;
-}
-
-function isDisrupted(state: State): boolean {
-  const nodes = list<Node>(state, resources.nodes);
-  return stopsEvictions(countNotReady(nodes), nodes.length);
 }

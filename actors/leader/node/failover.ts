@@ -10,16 +10,21 @@ import { localDataAnnotation, localDataOf } from '../../../cluster/objects/kinds
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
 import { isInMaintenance, isReplaceable, isRestarting } from '../../../cluster/objects/records/outages.ts';
 import type { KubeObject, Node, Pod } from '../../../cluster/objects/types.ts';
-import { get, list } from '../../../cluster/state/query.ts';
+import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { timingsOf } from '../../../cluster/state/timings.ts';
 import type { PeerServices } from '../../core/services.ts';
 import { ownerKey } from '../controllers/garbage.ts';
 import { createBudgetGuard } from './budget-guard.ts';
 import type { BudgetGuard } from './budget-guard.ts';
-import { evictionBatchSize } from './eviction-rules.ts';
+import { evictionBatchSize, evictionZoneOf } from './eviction-rules.ts';
 import { areMostNodesDown, checkGraceSeconds } from './failed-checks.ts';
-import { peerIdAnnotation, readyStatus } from './lifecycle.ts';
+import { peerIdAnnotation, readyStatus, taintUnreachable } from './lifecycle.ts';
+import { parseTime } from '../../../cluster/objects/values/time.ts';
+import { keepsKubernetesTimings } from '../../../cluster/state/operated-pods.ts';
+import { isReplica } from '../../../cluster/state/replicas.ts';
+import { defaultTolerationsOf } from './default-tolerations.ts';
+import { healthOf, isReplacedAnyway, paceOf, urgencyIn } from './mass-outage.ts';
 
 export interface Failover {
   /** The least time for which the pod's default tolerations last on this node. */
@@ -28,6 +33,10 @@ export interface Failover {
   holdMs(node: Node): number;
   /** Whether the node fails a check while most nodes are down, or were a moment ago. No toleration runs out then. */
   sharesFault(node: Node): boolean;
+  /** Whether too many nodes are down for this one to lose its pods. At the slow pace, a no takes its zone's turn. */
+  isHeld?(node: Node): boolean;
+  /** Whether the pod is replaced even so. */
+  replacesAnyway?(pod: Pod, node: Node): boolean;
   readonly fitsBudget: BudgetGuard;
 }
 
@@ -38,6 +47,12 @@ export function createFailover(services: PeerServices): Failover {
   let batchStartMs = -Infinity,
     batchSize = 0;
   let mostDownAtMs = -Infinity;
+  const rules = services.schedulingPolicy?.rules ?? 'shoal';
+  /** By zone: the node whose turn it is at the slow pace. */
+  const slowTurns = new Map<string, { readonly node: string; readonly untilMs: number }>();
+  /** Nodes that have had their turn. A Node's object stays the same while it is silent. */
+  const admittedSlowly = new WeakSet<Node>();
+  let ranking = { untilMs: -Infinity, urgencies: new Map<Node, number>() };
 
   function returnWaitMs(node: Node): number {
     const peer = node.metadata.annotations?.[peerIdAnnotation];
@@ -56,14 +71,64 @@ export function createFailover(services: PeerServices): Failover {
 
   function batchWaitMs(node: Node): number {
     const state = services.state();
-    const outage = conditionOf(node.status?.conditions, 'Ready')?.lastTransitionTime ?? '';
-    if (admitted.get(node.metadata.name) === outage) return 0;
+    if (isAdmitted(node)) return 0;
     const leftMs = batchStartMs + timingsOf(state).evictionIntervalSeconds * 1000 - services.nowMs();
     if (leftMs <= 0) startBatch();
-    if (batchSize >= evictionBatchSize(list(state, resources.nodes).length)) return leftMs;
+    const places = evictionBatchSize(list(state, resources.nodes).length) - batchSize;
+    if (places <= 0) return leftMs;
+    const isRanked = rules === 'shoal' && timingsOf(state).evictionIntervalSeconds > 0;
+    if (isRanked && countMoreUrgent(node) >= places) return failoverLimits.rankingMs;
     batchSize += 1;
-    admitted.set(node.metadata.name, outage);
+    admitted.set(node.metadata.name, outageOf(node));
     return 0;
+  }
+
+  const isAdmitted = (node: Node): boolean => admitted.get(node.metadata.name) === outageOf(node);
+
+  /** The failed nodes that should have a place in a batch before this one. */
+  function countMoreUrgent(node: Node): number {
+    if (services.nowMs() >= ranking.untilMs) {
+      const failed = list<Node>(services.state(), resources.nodes).filter(
+        (each) => readyStatus(each) === 'Unknown' && !isAdmitted(each) && returnWaitMs(each) <= 0,
+      );
+      const urgencies = new Map(failed.map((each) => [each, urgencyOn(each)]));
+      ranking = { untilMs: services.nowMs() + failoverLimits.rankingMs, urgencies };
+    }
+    const own = ranking.urgencies.get(node) ?? urgencyOn(node);
+    return [...ranking.urgencies].filter(([other, urgency]) => urgency > own && !isAdmitted(other)).length;
+  }
+
+  /** Counts only the pods that will ask for this batch, or its places would be kept free in vain. */
+  function urgencyOn(node: Node): number {
+    const state = services.state();
+    const downSeconds = (services.wallMs() - (parseTime(outageOf(node)) ?? 0)) / 1000;
+    const soonSeconds = downSeconds + timingsOf(state).evictionIntervalSeconds;
+    const isSlowed = paceOf(state, node.metadata.name) !== 'normal';
+    const willAsk = (pod: Pod): boolean => {
+      const { tolerationSeconds = Infinity } =
+        defaultTolerationsOf(state, pod).find(({ key }) => key === taintUnreachable) ?? {};
+      const isDue = Math.max(tolerationSeconds, failover.toleratedSeconds(pod, node)) < soonSeconds;
+      return isDue && !keepsKubernetesTimings(state, pod) && (!isSlowed || isReplacedAnyway(state, pod));
+    };
+    return podsOnNode(state, node.metadata.name)
+      .filter((pod) => isReplica(pod) && willAsk(pod))
+      .reduce((most, pod) => Math.max(most, urgencyIn(state, pod)), -Infinity);
+  }
+
+  function isHeld(node: Node): boolean {
+    const { name } = node.metadata;
+    const pace = paceOf(services.state(), name, rules);
+    if (pace !== 'slow') return pace === 'stopped';
+    if (admittedSlowly.has(node)) return false;
+    for (const [zone, { untilMs }] of slowTurns) if (untilMs <= services.nowMs()) slowTurns.delete(zone);
+    const zone = evictionZoneOf(healthOf(node));
+    const turn = slowTurns.get(zone) ?? {
+      node: name,
+      untilMs: services.nowMs() + failoverLimits.slowEvictionSeconds * 1000,
+    };
+    slowTurns.set(zone, turn);
+    if (turn.node === name) admittedSlowly.add(node);
+    return turn.node !== name;
   }
 
   function startBatch(): void {
@@ -74,7 +139,10 @@ export function createFailover(services: PeerServices): Failover {
     }
   }
 
-  return {
+  const failover: Failover = {
+    isHeld,
+    replacesAnyway: (pod, node) =>
+      rules === 'shoal' && readyStatus(node) === 'Unknown' && isReplacedAnyway(services.state(), pod),
     toleratedSeconds(pod, node) {
       if (isInMaintenance(node, services.wallMs()) && keepsFiles(services.state(), pod)) return Infinity;
       const { tolerationSeconds, restartGraceSeconds } = timingsOf(services.state());
@@ -98,7 +166,10 @@ export function createFailover(services: PeerServices): Failover {
       return waitMs > 0 ? waitMs : batchWaitMs(node);
     },
   };
+  return failover;
 }
+
+const outageOf = ({ status }: Node): string => conditionOf(status?.conditions, 'Ready')?.lastTransitionTime ?? '';
 
 /** A replacement would start without what this pod has. A ReplicaSet has the annotations of its Deployment. */
 function keepsFiles(state: State, pod: Pod): boolean {

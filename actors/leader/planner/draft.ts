@@ -7,6 +7,7 @@ import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import { isConfined } from '../../../cluster/objects/records/grants.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
+import { missingBytes } from '../scheduler/memory.ts';
 import { placeAmong } from '../scheduler/placement.ts';
 import { assumePod, forgetPod } from '../scheduler/view.ts';
 import type { ClusterView, NodeView } from '../scheduler/view.ts';
@@ -60,7 +61,8 @@ export class Draft {
     const targets = view.ordered.filter((node) => node !== from && accepts(node) && input.isStable(node.name));
     if (targets.length === 0) return false;
     const successor = successorOf(pod);
-    const to = placeAmong(successor, view, input.profile, targets);
+    const roomy = targets.filter((node) => missingBytes(view, successor, node) === 0);
+    const to = placeAmong(successor, view, input.profile, roomy);
     if (to === null) return false;
     this.moves = [...this.moves, { pod, from: from.name, to }];
     assumePod(view, keyOf(resources.pods, successor.pod), successor.pod, to);

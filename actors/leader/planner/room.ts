@@ -6,8 +6,7 @@ import { candidateOf } from '../../../cluster/objects/kinds/requests.ts';
 import type { Candidate } from '../../../cluster/objects/kinds/requests.ts';
 import { controllerOf } from '../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
-import { testsOf } from '../scheduler/preemption.ts';
-import { fitsOnceCleared } from '../scheduler/cleared-room.ts';
+import { clearingTestsOf, fitsOnceCleared } from '../scheduler/cleared-room.ts';
 import type { NodeView, Weight } from '../scheduler/view.ts';
 import { Draft, withDraft } from './draft.ts';
 import { includesPod, nameOf } from './search.ts';
@@ -31,7 +30,7 @@ export function planRoom(search: Search): Plan | null {
 
 function planFor(search: Search, waiting: Candidate): Plan | null {
   const { pod } = waiting;
-  const tests = testsOf(waiting, search.view, search.input.profile);
+  const tests = clearingTestsOf(waiting, search.view, search.input.profile);
   if (tests === null) return null;
   search.spend(search.view.ordered.length);
   const suitable = search.view.ordered.filter(tests.suits);

@@ -19,7 +19,7 @@ export interface PlannerInput extends Pick<VictimSource, 'count'> {
   /** False if the scheduler won't preempt lower priorities. */
   readonly preempts?: boolean;
   /** Limits the search to these goals. */
-  readonly goals?: readonly Goal[];
+  readonly goals?: readonly Goal[] | undefined;
 }
 
 export interface Application {

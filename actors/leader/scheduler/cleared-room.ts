@@ -5,10 +5,12 @@ import type { Candidate } from '../../../cluster/objects/kinds/requests.ts';
 import { destinationOf } from '../../../cluster/objects/records/moves.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { testsOf } from './preemption.ts';
-import type { Preemption, VictimSource } from './preemption.ts';
+import type { Preemption, Tests, VictimSource } from './preemption.ts';
 import type { Profile } from './profile.ts';
 import { countPod, nodesPromised, trialOf } from './view.ts';
 import type { ClusterView, NodeView, Weight } from './view.ts';
+import { memoize } from '../../../cluster/memoize.ts';
+import { measuredMemoryFilter } from './memory-fit.ts';
 
 interface Scheduling extends Pick<VictimSource, 'count'> {
   readonly view: ClusterView;
@@ -22,7 +24,7 @@ export function fitsOnceCleared(
   { view, profile, count }: Scheduling,
   isGone: (placed: Weight) => boolean,
 ): boolean {
-  const tests = testsOf(candidate, view, profile);
+  const tests = clearingTestsOf(candidate, view, profile);
   if (tests === null || !tests.suits(node)) return false;
   const trial = nodesPromised(view, candidate).get(node.name) ?? trialOf(node);
   for (const key of view.podsByNode.get(node.name) ?? []) {
@@ -33,6 +35,15 @@ export function fitsOnceCleared(
   }
   return tests.hasRoom(trial);
 }
+
+/** Measured memory is no reason to preempt, but a move can free it. */
+export const clearingTestsOf = (candidate: Candidate, view: ClusterView, profile: Profile): Tests | null =>
+  testsOf(candidate, view, withMemoryAsRoom(profile));
+
+const withMemoryAsRoom = memoize((profile: Profile): Profile => ({
+  ...profile,
+  filters: profile.filters.map((filter) => (filter === measuredMemoryFilter ? { ...filter, room: true } : filter)),
+}));
 
 export const isDeparting = (pod: Pod): boolean => isTerminating(pod) || destinationOf(pod) !== undefined;
 

@@ -11,6 +11,13 @@ import { PolicyError, policyPlugin } from './profile.ts';
 import type { Profile } from './profile.ts';
 import type { ClusterView } from './view.ts';
 import { reserveVolumes, volumeBindingFilter } from './volume-binding.ts';
+import { objectKey } from '../../../cluster/ids.ts';
+import type { Candidate } from '../../../cluster/objects/kinds/requests.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
+import { predecessorOf } from '../../../cluster/objects/records/moves.ts';
+import { get } from '../../../cluster/state/query.ts';
+import { isReadyReplica } from '../../../cluster/state/replicas.ts';
+import { awaitedRoom } from './cleared-room.ts';
 
 export interface Decision {
   /** Where to count the pod from now on, even while it waits for its volumes. */
@@ -35,7 +42,7 @@ export function decide(pod: Pod, view: ClusterView, state: State, profile: Profi
       placement = placePod(candidate, view, profile);
     if (placement.node === null) {
       const { message, filters } = placement,
-        room = preempt(candidate, view, state, profile);
+        room = roomFor(candidate, view, state, profile);
       return { node: null, wait: { reason: 'Unschedulable', message, filters, room, ops: [] } };
     }
     const { node } = placement,
@@ -48,4 +55,12 @@ export function decide(pod: Pod, view: ClusterView, state: State, profile: Profi
     const { message } = error;
     return { node: null, wait: { reason: 'SchedulerError', message, filters: [policyPlugin], room: null, ops: [] } };
   }
+}
+
+function roomFor(candidate: Candidate, view: ClusterView, state: State, profile: Profile): Preemption | null {
+  const { pod } = candidate;
+  const old = get<Pod>(state, objectKey(resources.pods, pod.metadata.namespace ?? '', predecessorOf(pod) ?? ''));
+  // A move is never worth another application's pod.
+  if (old !== null && isReadyReplica(old)) return null;
+  return awaitedRoom(candidate, view, profile) ?? preempt(candidate, view, state, profile);
 }

@@ -41,6 +41,8 @@ export interface SchedulerActor {
   changes(changes: readonly Change[]): void;
   /** Where a new pod like this one would go now. Null if nowhere, or if the view is still loading. */
   predict(pod: Pod): string | null;
+  /** What the planner works on, with the keys of pods that found no node. Null while the view is still loading. */
+  scheduling(): { readonly view: ClusterView; readonly profile: Profile; readonly queued: readonly string[] } | null;
   figures(): SchedulerFigures;
   stop(): void;
 }
@@ -96,6 +98,11 @@ export function createScheduler(services: PeerServices, term: Term, isRestart = 
       const { nodeName: _, ...spec } = pod.spec;
       if (actor.snapshot().context.unseen !== null || spec.schedulerName !== schedulerName) return null;
       return decide({ ...pod, spec, status: {} }, view, services.state(), profile).node;
+    },
+    scheduling() {
+      const { queue: { items }, unseen } = actor.snapshot().context;
+      if (unseen !== null) return null;
+      return { view, profile, queued: Object.keys(items).filter((key) => items[key]?.filters.length !== 0) };
     },
     figures() {
       const { queue, attempts } = actor.snapshot().context;

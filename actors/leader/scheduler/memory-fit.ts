@@ -148,6 +148,14 @@ export function scoresWithEstimates(scores: readonly Score[]): Score[] {
 }
 
 /** A custom policy was written for placement by requests, so it has to ask for more. */
-export function usesEstimates({ memoryEstimates, filter, score, evaluate, weights = {} }: SchedulingPolicy): boolean {
+export function usesEstimates({
+  memoryEstimates,
+  filter,
+  score,
+  evaluate,
+  rules,
+  weights = {},
+}: SchedulingPolicy): boolean {
+  if (rules === 'kubernetes') return memoryEstimates ?? false;
   return memoryEstimates ?? (!filter && !score && !evaluate && Object.keys(weights).length === 0);
 }

@@ -8,7 +8,7 @@ import type { VolumeRecord } from '../../../cluster/objects/records/replicated-v
 import { nodeMemories, workloadMemories } from '../../../cluster/objects/records/memory-estimates.ts';
 import { spareImages } from '../../../cluster/objects/records/spare-images.ts';
 import { storage } from '../../../cluster/objects/kinds/storage.ts';
-import { keyOf, resources } from '../../../cluster/objects/objects.ts';
+import { controllerOf, keyOf, resources } from '../../../cluster/objects/objects.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import { splitKey } from '../../../cluster/ids.ts';
 import { get, list } from '../../../cluster/state/query.ts';
@@ -25,6 +25,8 @@ import type { PodQueue } from './queue.ts';
 import { updateView } from './view.ts';
 import type { ClusterView } from './view.ts';
 import { isResized } from '../../../cluster/objects/kinds/requests.ts';
+import { urgencyOf } from '../node/eviction-rules.ts';
+import { learnedBytes } from './memory.ts';
 
 const watched = [
   workloadMemories, nodeMemories,
@@ -55,7 +57,7 @@ export function noticeChanges(
   let nodeAdded = false;
   for (const change of changes) {
     const event = applyChange(view, change);
-    if (splitKey(change.key).resource === resources.pods) noticePod(queue, change, nowMs);
+    if (splitKey(change.key).resource === resources.pods) noticePod(view, queue, change, nowMs, profile);
     if (event === null || queue.unschedulable === 0) continue;
     if (event === 'nodeAdded') nodeAdded = true;
     else for (const { name, helpedBy } of profile.filters) if (helpedBy(event)) helped.add(name);
@@ -66,14 +68,26 @@ export function noticeChanges(
   }
 }
 
-function noticePod(queue: PodQueue, { type, key, object, previous }: Change, nowMs: number): void {
+function noticePod(
+  view: ClusterView, queue: PodQueue, { type, key, object, previous }: Change, nowMs: number, { rules }: Profile,
+): void {
   const pod = object as Pod;
   if (type === 'DELETED' || !isForScheduler(pod)) return drop(queue, key);
-  offer(queue, key, pod.metadata.uid, pod.spec.priority ?? 0);
+  if (rules === 'kubernetes') offer(queue, key, pod.metadata.uid, pod.spec.priority ?? 0);
+  else offerByUrgency(view, queue, key, pod);
   const before = previous as Pod | null;
   const same = before === null || (sameContent(before.spec, pod.spec)
     && sameContent(before.metadata.labels ?? {}, pod.metadata.labels ?? {}));
   return same ? undefined : moveOne(queue, key, nowMs);
+}
+
+/** Of a controller whose pods are all on failed nodes, one replacement goes ahead of its priority's other pods. */
+function offerByUrgency(view: ClusterView, queue: PodQueue, key: string, pod: Pod): void {
+  const owner = controllerOf(pod)?.uid ?? '';
+  const isLast = !queue.urgentOwners.has(owner)
+    && view.owners.get(owner)?.keys().every((node) => view.nodes.get(node)?.ready !== true) === true;
+  const urgency = urgencyOf(pod.spec.priority ?? 0, isLast, learnedBytes(view, pod));
+  offer(queue, key, pod.metadata.uid, urgency, isLast ? owner : null);
 }
 
 /** A placed pod went away, ended or was resized; or room is not kept any more for one that waits. */

@@ -15,11 +15,15 @@ export interface PodQueue {
   unschedulable: number;
   /** Unschedulable pods by the filters that rejected them, so that most changes need no scan of the queue. */
   readonly rejections: Record<string, number>;
+  /** Controllers that have a pod queued as their last replica. */
+  readonly urgentOwners: Set<string>;
 }
 
 export interface QueuedPod {
   readonly uid: string;
   readonly priority: number;
+  /** The controller whose last replica it is. */
+  readonly lastOf: string | null;
   place: 'active' | 'backoff' | 'unschedulable' | 'binding';
   /** The heap entry that counts. */
   entry: number;
@@ -37,16 +41,17 @@ export interface QueuedPod {
 }
 
 export const createPodQueue = (): PodQueue =>
-  ({ items: {}, active: createHeap(), waiting: createHeap(), unschedulable: 0, rejections: {} });
+  ({ items: {}, active: createHeap(), waiting: createHeap(), unschedulable: 0, rejections: {}, urgentOwners: new Set() });
 
 /** A pod without a node. One that is queued already stays where it is. */
-export function offer(queue: PodQueue, key: string, uid: string, priority: number): void {
+export function offer(queue: PodQueue, key: string, uid: string, priority: number, lastOf: string | null = null): void {
   const known = queue.items[key];
   if (known?.uid === uid) return;
   if (known !== undefined) drop(queue, key);
   const item: QueuedPod = {
     uid,
     priority,
+    lastOf,
     place: 'active',
     entry: 0,
     attempts: 0,
@@ -56,6 +61,7 @@ export function offer(queue: PodQueue, key: string, uid: string, priority: numbe
     undecided: null,
   };
   queue.items[key] = item;
+  if (lastOf !== null) queue.urgentOwners.add(lastOf);
   activate(queue, key, item);
 }
 
@@ -63,6 +69,7 @@ export function drop(queue: PodQueue, key: string): void {
   const item = queue.items[key];
   if (item === undefined) return;
   leave(queue, item);
+  if (item.lastOf !== null) queue.urgentOwners.delete(item.lastOf);
   delete queue.items[key];
 }
 

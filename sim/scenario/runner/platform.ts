@@ -9,6 +9,7 @@ import { workloadIdOf } from '../surroundings/dump.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { Cluster } from './cluster.ts';
 import { selectObjects } from './select.ts';
+import { repairsByDefault } from '../../../cluster/state/repair.ts';
 
 /** It is no target for faults. As with kubeadm, a DaemonSet that tolerates it runs there. */
 export const controlPlane: ScenarioNode = {
@@ -25,8 +26,11 @@ export const machinesOf = ({ platform, nodes, laterNodes = [] }: ClusterSpec): S
     ? [controlPlane, ...withWorkers([...nodes, ...laterNodes], Infinity)]
     : [...nodes, ...laterNodes];
 
-export function placingAsGiven(policy: SchedulingPolicy, spec: ClusterSpec, played: () => Cluster): SchedulingPolicy {
+export function placingAsGiven(given: SchedulingPolicy, spec: ClusterSpec, played: () => Cluster): SchedulingPolicy {
   const { platform, placements = {} } = spec;
+  const ruled: SchedulingPolicy = platform === 'kubernetes' ? { rules: platform, ...given } : given;
+  // A scenario's cluster is new, and the filter below doesn't make its policy a custom one.
+  const policy = { ...ruled, repair: repairsByDefault(ruled) };
   if (platform !== 'kubernetes' && Object.keys(placements).length === 0) return policy;
   return {
     ...policy,

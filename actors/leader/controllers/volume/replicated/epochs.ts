@@ -18,6 +18,7 @@ import { hasSoundLearner, isUsable, rankedBy, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
 import { isUnverified } from './votes.ts';
 import { hasOlderStores, mayWriteThrough } from './write-mode.ts';
+import { crowdingOf } from './spread.ts';
 
 export interface EpochPlan {
   readonly primary: Copy | null;
@@ -157,13 +158,20 @@ export const sharedCheckpoint = (primary: Copy, copy: Copy): number | null =>
 function withoutSurplus(record: VolumeRecord, usable: readonly Copy[], facts: VolumeFacts): readonly Copy[] {
   const inSync = usable.filter((copy) => copy.inSync);
   if (!isOpen(record) || inSync.length <= record.wantedCopies) return usable;
-  const kept = rankedBy(inSync, ({ node, fault, restarted, suspect }) => [
-    restarted,
-    Boolean(suspect),
-    facts.node(node).isHandingOver,
-    fault?.count ?? 0,
-    node !== record.attachment?.node,
-  ]).slice(0, record.wantedCopies);
+  const kept: Copy[] = [];
+  while (kept.length < record.wantedCopies) {
+    const homes = kept.map(({ node }) => facts.node(node));
+    const others = inSync.filter((copy) => !kept.includes(copy));
+    const [best] = rankedBy(others, ({ node, fault, restarted, suspect }) => [
+      restarted,
+      Boolean(suspect),
+      facts.node(node).isHandingOver,
+      fault?.count ?? 0,
+      ...crowdingOf(facts.node(node), homes),
+      node !== record.attachment?.node,
+    ]);
+    kept.push(best as Copy);
+  }
   return usable.filter((copy) => kept.includes(copy));
 }
 

@@ -2,6 +2,7 @@
 
 import type { Redundancy, WriteThroughSetting } from '../../../../../cluster/objects/kinds/replicated-class.ts';
 import type { Copy, VolumeRecord } from '../../../../../cluster/objects/records/replicated-volume.ts';
+import type { NodeDomains } from '../../../../../cluster/objects/kinds/failure-domains.ts';
 
 export interface VolumeFacts {
   readonly redundancy: Redundancy;
@@ -27,6 +28,8 @@ export interface VolumeFacts {
   canMovePodsTo(node: string): boolean;
   /** The nodes that the volume's topology allows, sorted by name. */
   candidates(): readonly NodeFacts[];
+  /** One entry for each rack, or wider domain, that has a ready node which is vouched for. */
+  domains?(): readonly NodeDomains[];
   /** Whether a pod on the node may still run under a lease, even though its object is gone. */
   isLeased(node: string): boolean;
   /** The background resyncs of other volumes that the node sends or receives. */
@@ -55,6 +58,9 @@ export interface NodeFacts {
   readonly presence: 'up' | 'restarting' | 'down' | 'gone';
   readonly isHandingOver: boolean;
   readonly zone: string;
+  readonly domains?: NodeDomains;
+  /** Its labels are more than a worker's own word. */
+  readonly isVouchedFor?: boolean;
   /** `unknown` until the node has reported. */
   readonly engine: 'present' | 'absent' | 'unknown';
   /** What is left once the copies that it has yet to create are there. */

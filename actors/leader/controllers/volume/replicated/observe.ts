@@ -29,6 +29,8 @@ import type { PeerServices } from '../../../../core/services.ts';
 import { misfitsOf, shortageFor } from '../../../../agents/pod/node-fit.ts';
 import { rankedBy } from './facts.ts';
 import type { NodeFacts, VolumeFacts } from './facts.ts';
+import { memoize } from '../../../../../cluster/memoize.ts';
+import { domainsOf, isVouchedFor } from '../../../../../cluster/objects/kinds/failure-domains.ts';
 
 /** Given the time, a node that is cordoned only for maintenance keeps its copies. */
 export function nodeFacts(state: State, name: string, nowWallMs: number = Infinity): NodeFacts {
@@ -44,6 +46,7 @@ export function nodeFacts(state: State, name: string, nowWallMs: number = Infini
     presence: presenceOf(node),
     isHandingOver: node !== null && isHandingOver(node) && !isInMaintenance(node, nowWallMs),
     zone: node?.metadata.labels?.[zoneLabel] ?? '',
+    ...(node && { domains: domainsOf(node), isVouchedFor: isVouchedFor(node) }),
     engine: report === null ? 'unknown' : report.problem === null ? 'present' : 'absent',
     freeBytes: () => (report?.freeBytes ?? 0) - promisedBytes(),
     flushUs: report?.flushUs ?? null,
@@ -65,6 +68,11 @@ export const candidatesFor = (state: State, topology: NodeSelector | undefined):
   list<Node>(state, resources.nodes)
     .filter((node) => owningPeer(node) !== null && matchesNodeSelector(topology, node))
     .map(({ metadata }) => nodeFacts(state, metadata.name));
+
+export const domainsAmong = memoize((nodes: readonly Node[]) => {
+  const all = nodes.filter((node) => isReadyNode(node) && isVouchedFor(node)).map(domainsOf);
+  return [...new Map(all.map((domains) => [domains.rack, domains])).values()];
+});
 
 export function claimOf(state: State, volume: PersistentVolume | null): PersistentVolumeClaim | null {
   const { namespace, name = '', uid } = volume?.spec.claimRef ?? {};

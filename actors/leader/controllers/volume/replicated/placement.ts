@@ -12,6 +12,7 @@ import {
 import type { Copy, VolumeRecord } from '../../../../../cluster/objects/records/replicated-volume.ts';
 import { isUsable, rankedBy } from './facts.ts';
 import type { NodeFacts, VolumeFacts } from './facts.ts';
+import { betterHome, crowdingOf, incomingCopy } from './spread.ts';
 
 export function reviewPlacement(given: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   let record = withRedundancy(given, facts);
@@ -28,12 +29,13 @@ export function reviewPlacement(given: VolumeRecord, facts: VolumeFacts): Volume
     .filter((copy) => !lost.includes(copy) && !facts.node(copy.node).isHandingOver)
     .map(({ node }) => node);
   while (staying.length < record.wantedCopies) {
-    const node = bestNode(record, staying, facts);
+    const [node] = rankedNodes(record, staying, facts);
     if (node === undefined) break;
     staying.push(node.name);
     record = withNewCopy(record, node.name, isBlank, facts);
   }
-  return record;
+  const better = isBlank ? undefined : betterHome(record, facts, () => rankedNodes(record, staying, facts));
+  return better === undefined ? record : withNewCopy(record, better.name, false, facts);
 }
 
 export function retire(record: VolumeRecord, copies: readonly Copy[]): VolumeRecord {
@@ -78,14 +80,14 @@ function isDispensable(record: VolumeRecord, copy: Copy, lost: boolean, facts: V
   if (copy.run === null && (presence === 'down' || copy.report?.problem)) {
     return facts.hasWaited(`${copy.id} not created`, replicatedLimits.createTimeoutMs);
   }
-  if (!isOpen(record)) return false;
+  if (!isOpen(record) || (!lost && copy === incomingCopy(record, facts))) return false;
   const inSync = inSyncSet(record);
   const counted = lost || isHandingOver ? inSync : inSync.filter(({ node }) => !facts.node(node).isHandingOver);
   return counted.length >= record.wantedCopies;
 }
 
-/** The pod's node first, so that it reads locally. Then an unused zone, and then the most free space. */
-function bestNode(record: VolumeRecord, staying: readonly string[], facts: VolumeFacts): NodeFacts | undefined {
+/** The least used failure domain first. Then the pod's node, so that it reads locally, and then the most free space. */
+function rankedNodes(record: VolumeRecord, staying: readonly string[], facts: VolumeFacts): readonly NodeFacts[] {
   const others = staying.map((name) => facts.node(name));
   const home = record.attachment?.node ?? facts.selectedNode;
   const possible = facts
@@ -100,11 +102,7 @@ function bestNode(record: VolumeRecord, staying: readonly string[], facts: Volum
             other.presence === 'up' && (other.cutFrom.includes(node.name) || node.cutFrom.includes(other.name)),
         ),
     );
-  return rankedBy(possible, (node) => [
-    others.filter(({ zone }) => zone === node.zone).length,
-    node.name !== home,
-    -node.freeBytes(),
-  ])[0];
+  return rankedBy(possible, (node) => [...crowdingOf(node, others), node.name !== home, -node.freeBytes()]);
 }
 
 /** Until a writer has run, an empty copy holds all that was ever written. */

@@ -1,29 +1,29 @@
-// Opt-in rebalancing: evicts replicas from crowded nodes when the scheduler would put them on a node that returned.
+// The rebalancer of releases up to 0.6.0, for programs that import it. The cluster now runs actors/leader/planner/.
 // A pod moves only to a node that became Ready after the pod was created, so its replacement never moves there again.
 
-import { admitOwn, controllerUser } from '../../../cluster/api/admission/own.ts';
-import { pod as podResource } from '../../../cluster/api/resources/pod/pod.ts';
-import { chargeFor } from '../../../cluster/api/verbs/eviction.ts';
-import { isProblem } from '../../../cluster/protocol/status.ts';
-import { deletion } from '../../../cluster/api/verbs/deletion.ts';
-import { objectKey } from '../../../cluster/ids.ts';
-import { backupLimits } from '../../../cluster/limits/backup.ts';
-import { failoverLimits } from '../../../cluster/limits/failover.ts';
-import { conditionOf, disrupted, isReady } from '../../../cluster/objects/conditions.ts';
-import { numberAt } from '../../../cluster/objects/fields.ts';
-import { controllerOf, keyOf, resources } from '../../../cluster/objects/objects.ts';
-import { isReplaceable } from '../../../cluster/objects/records/outages.ts';
-import { deletionOrder, isActive, isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
-import type { Node, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
-import { claimable, dependents, get, list } from '../../../cluster/state/query.ts';
-import { isSpreadingAfterRestore } from '../../../cluster/state/restore.ts';
-import type { State } from '../../../cluster/state/state.ts';
-import { timingsKey, timingsOf } from '../../../cluster/state/timings.ts';
-import type { PeerServices } from '../../core/services.ts';
-import { attempt } from '../../core/supervisor.ts';
-import { nothing } from '../controllers/controller.ts';
-import type { ControllerDefinition, Step } from '../controllers/controller.ts';
-import { noteOf } from '../controllers/pod-creation.ts';
+import { admitOwn, controllerUser } from '../../../../../../cluster/api/admission/own.ts';
+import { pod as podResource } from '../../../../../../cluster/api/resources/pod/pod.ts';
+import { chargeFor } from '../../../../../../cluster/api/verbs/eviction.ts';
+import { isProblem } from '../../../../../../cluster/protocol/status.ts';
+import { deletion } from '../../../../../../cluster/api/verbs/deletion.ts';
+import { objectKey } from '../../../../../../cluster/ids.ts';
+import { backupLimits } from '../../../../../../cluster/limits/backup.ts';
+import { failoverLimits } from '../../../../../../cluster/limits/failover.ts';
+import { conditionOf, disrupted, isReady } from '../../../../../../cluster/objects/conditions.ts';
+import { numberAt } from '../../../../../../cluster/objects/fields.ts';
+import { controllerOf, keyOf, resources } from '../../../../../../cluster/objects/objects.ts';
+import { isReplaceable } from '../../../../../../cluster/objects/records/outages.ts';
+import { deletionOrder, isActive, isEnded } from '../../../../../../cluster/objects/kinds/pod-state.ts';
+import type { Node, Pod, ReplicaSet } from '../../../../../../cluster/objects/types.ts';
+import { claimable, dependents, get, list } from '../../../../../../cluster/state/query.ts';
+import { isSpreadingAfterRestore } from '../../../../../../cluster/state/restore.ts';
+import type { State } from '../../../../../../cluster/state/state.ts';
+import { timingsKey, timingsOf } from '../../../../../../cluster/state/timings.ts';
+import type { PeerServices } from '../../../../../../actors/core/services.ts';
+import { attempt } from '../../../../../../actors/core/supervisor.ts';
+import { nothing } from '../../../../../../actors/leader/controllers/controller.ts';
+import type { ControllerDefinition, Step } from '../../../../../../actors/leader/controllers/controller.ts';
+import { noteOf } from '../../../../../../actors/leader/controllers/pod-creation.ts';
 
 /** The node that the scheduler would choose for a replacement of the pod, or null. */
 export type Predict = (pod: Pod) => string | null;

@@ -1,0 +1,52 @@
+// Returns a volume's copies to separate failure domains. It adds one copy in a better domain; once that is in sync,
+// the next epoch drops a copy from the most crowded one. So the volume never has fewer copies than before.
+
+import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
+import { Exposure } from '../../../../../cluster/objects/kinds/failure-domains.ts';
+import type { NodeDomains } from '../../../../../cluster/objects/kinds/failure-domains.ts';
+import { inSyncSet, isOpen } from '../../../../../cluster/objects/records/replicated-volume.ts';
+import type { Copy, VolumeRecord } from '../../../../../cluster/objects/records/replicated-volume.ts';
+import { isUsable } from './facts.ts';
+import type { NodeFacts, VolumeFacts } from './facts.ts';
+
+const levels = ['region', 'zone', 'rack'] as const;
+
+/** The node for one more copy, if the volume is healthy and could be spread better. `ranked` lists the choices. */
+export function betterHome(
+  record: VolumeRecord,
+  facts: VolumeFacts,
+  ranked: () => readonly NodeFacts[],
+): NodeFacts | undefined {
+  const isSound = (copy: Copy): boolean => copy.inSync && copy.role === 'member' && isUsable(copy, facts);
+  if (!isOpen(record) || record.copies.length !== record.wantedCopies || !record.copies.every(isSound))
+    return undefined;
+  const improves = improvementTest(record, facts);
+  if (!facts.domains?.().some((domains) => improves({ ...domains, node: '' }))) return undefined;
+  // Copying a volume is costly, so the node has to stay up for as long as a lost one is waited for.
+  return ranked()
+    .filter((node) => node.isVouchedFor && improves(domainsAt(node)))
+    .find(({ name }) => facts.hasWaited(`${name} is a better home`, replicatedLimits.rebuildAfterMs));
+}
+
+/** The one copy beyond the wanted number that is worth bringing into sync. */
+export function incomingCopy(record: VolumeRecord, facts: VolumeFacts): Copy | undefined {
+  const improves = improvementTest(record, facts);
+  return record.copies.find((copy) => {
+    const node = facts.node(copy.node);
+    const isWelcome = node.isVouchedFor && node.presence !== 'down' && !node.isHandingOver;
+    return !copy.inSync && copy.fault === null && !copy.suspect && isWelcome && improves(domainsAt(node));
+  });
+}
+
+function improvementTest(record: VolumeRecord, facts: VolumeFacts): (to: NodeDomains) => boolean {
+  const held = inSyncSet(record).map(({ node }) => domainsAt(facts.node(node)));
+  const exposure = new Exposure(held, facts.domains?.() ?? []);
+  return (to) => held.some((from) => levels.some((level) => exposure.isLoweredBy(from, to, level)));
+}
+
+/** How many of the others share the node's region, zone and rack. */
+export const crowdingOf = (node: NodeFacts, others: readonly NodeFacts[]): number[] =>
+  levels.map((level) => others.filter((other) => domainsAt(other)[level] === domainsAt(node)[level]).length);
+
+const domainsAt = ({ domains, zone, name }: NodeFacts): NodeDomains =>
+  domains ?? { region: '', zone, rack: zone, node: name };

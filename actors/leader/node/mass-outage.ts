@@ -1,0 +1,73 @@
+// When many nodes are down: whose evictions are held back, and which pods go first.
+
+import { objectKey } from '../../../cluster/ids.ts';
+import { memoize } from '../../../cluster/memoize.ts';
+import { isReadyNode } from '../../../cluster/objects/conditions.ts';
+import { numberAt } from '../../../cluster/objects/fields.ts';
+import { directController } from '../../../cluster/objects/kinds/applications.ts';
+import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
+import { fenceLeaseKey } from '../../../cluster/objects/records/fencing.ts';
+import { isReplaceable } from '../../../cluster/objects/records/outages.ts';
+import type { SchedulingPolicy } from '../../../cluster/objects/records/scheduling-policy.ts';
+import type { Node, Pod } from '../../../cluster/objects/types.ts';
+import { findController } from '../../../cluster/state/applications.ts';
+import { supports } from '../../../cluster/state/level.ts';
+import { learnedPeakOf } from '../../../cluster/state/memory-estimates.ts';
+import { dependents, get, list } from '../../../cluster/state/query.ts';
+import { isReplica, neededReplicas, podsControlledBy } from '../../../cluster/state/replicas.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import { evictionPaces, urgencyOf } from './eviction-rules.ts';
+import type { EvictionPace, NodeHealth } from './eviction-rules.ts';
+
+export function paceOf(state: State, node: string, rules: SchedulingPolicy['rules'] = 'shoal'): EvictionPace {
+  return paces[rules](list<Node>(state, resources.nodes)).get(node) ?? 'normal';
+}
+
+export const healthOf = (node: Node): NodeHealth => ({
+  name: node.metadata.name,
+  labels: node.metadata.labels ?? {},
+  isDown: !isReadyNode(node),
+});
+
+/** They are asked for each pod of each failed node. */
+const paces = {
+  shoal: memoize((nodes: readonly Node[]) => evictionPaces(nodes.map(healthOf), 'shoal')),
+  kubernetes: memoize((nodes: readonly Node[]) => evictionPaces(nodes.map(healthOf), 'kubernetes')),
+};
+
+/** Whether the pod gets a replacement although evictions are held back. */
+export function isReplacedAnyway(state: State, pod: Pod): boolean {
+  if (!supports(state, 'replace-first') || get(state, fenceLeaseKey(pod.metadata.uid)) !== null) return false;
+  return isLastReplica(state, pod) && list<Node>(state, resources.nodes).some(isReadyNode);
+}
+
+export const urgencyIn = (state: State, pod: Pod): number =>
+  urgencyOf(pod.spec.priority ?? 0, isLastReplica(state, pod), learnedPeakOf(state, pod));
+
+/** Whether this pod of a failed node is one of the few that must be replaced for its application to serve. */
+function isLastReplica(state: State, pod: Pod): boolean {
+  if (!isReplaceable(pod)) return false;
+  const siblings = dependents(state, controllerOf(pod)?.uid ?? '');
+  let known = lastReplicas.get(siblings);
+  if (known?.revision !== state.revision) {
+    known = { revision: state.revision, uids: findLastReplicas(state, pod) };
+    lastReplicas.set(siblings, known);
+  }
+  return known.uids.has(pod.metadata.uid);
+}
+
+/** By the list of an owner's dependents. Without it, each of a large application's pods would go through all. */
+const lastReplicas = new WeakMap<object, { readonly revision: number; readonly uids: ReadonlySet<string> }>();
+
+function findLastReplicas(state: State, pod: Pod): Set<string> {
+  const replicas = podsControlledBy(state, controllerOf(pod)?.uid ?? '').filter(isReplica);
+  const lost = replicas.filter(({ spec }) => {
+    const node = get<Node>(state, objectKey(resources.nodes, '', spec.nodeName ?? ''));
+    return node !== null && !isReadyNode(node);
+  });
+  // Replacements that the controller has yet to create count too.
+  const wanted = numberAt(findController(state, directController(pod)), 'spec.replicas') ?? 0;
+  const left = Math.max(wanted, replicas.length) - lost.length;
+  const missing = Math.max(0, neededReplicas(state, pod) - left);
+  return new Set(lost.slice(0, missing).map(({ metadata }) => metadata.uid));
+}

@@ -1,0 +1,63 @@
+// Follows a move that has begun: evicts the old pod once the new one is available, or gives the move up.
+
+import { plannerLimits } from '../../../cluster/limits/planner.ts';
+import { availableInMs, compareRanks } from '../../../cluster/objects/kinds/pod-state.ts';
+import { resources, updateOp } from '../../../cluster/objects/objects.ts';
+import { destinationOf, movingToAnnotation, predecessorOf } from '../../../cluster/objects/records/moves.ts';
+import { surgeAnnotation, surgesLeftMs } from '../../../cluster/objects/records/surge.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
+import { isReplica, podsControlledBy } from '../../../cluster/state/replicas.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import type { ReconcileContext, Reconciliation } from '../controllers/controller.ts';
+import { noteOf } from '../controllers/pod-creation.ts';
+import { isOnReadyNode, isRollingOut, isStranded, setOf } from './observe.ts';
+import { annotated, evictions, surgeMarginMs } from './steps.ts';
+
+const later: Reconciliation = { steps: [], requeueAfterMs: plannerLimits.recheckMs };
+
+/** `isHeard` says whether gossip hears from a node, which it knows seconds before the Node shows it. */
+export function followMove(
+  state: State,
+  pod: Pod,
+  { nowWallMs, refusal }: ReconcileContext,
+  isHeard: (node: string) => boolean,
+): Reconciliation {
+  const set = setOf(state, pod);
+  const [successor] = podsControlledBy(state, set?.metadata.uid ?? '')
+    .filter((other) => isReplica(other) && predecessorOf(other) === pod.metadata.name)
+    .sort((a, b) => compareRanks([b.metadata.creationTimestamp], [a.metadata.creationTimestamp]));
+  const giveUp = (why: string): Reconciliation => abandon(pod, successor, why, nowWallMs);
+  if (set === null || successor === undefined) return giveUp('the new pod is gone');
+  if (isRollingOut(state, set, pod)) return giveUp('a rollout has begun');
+  const obstacle = refusal?.message ?? obstacleTo(state, pod, successor, nowWallMs);
+  if (obstacle !== null) return giveUp(obstacle);
+
+  const node = successor.spec.nodeName ?? '';
+  const readySeconds = Math.max(set.spec.minReadySeconds ?? 0, plannerLimits.overlapSeconds);
+  if (availableInMs(successor, readySeconds, nowWallMs) !== 0 || !isHeard(node)) return later;
+  const ops = evictions(state, [pod], `Moved to ${node}, where ${successor.metadata.name} is ready`, nowWallMs);
+  return ops === null ? later : { steps: [{ ops }] };
+}
+
+function obstacleTo(state: State, pod: Pod, successor: Pod, nowWallMs: number): string | null {
+  const to = destinationOf(pod);
+  const { nodeName } = successor.spec;
+  if (isStranded(successor) || (nodeName && nodeName !== to)) return `the new pod no longer fits on ${to}`;
+  if (nodeName && !isOnReadyNode(state, successor)) return `${to} is not ready`;
+  if (!isOnReadyNode(state, pod)) return `${pod.spec.nodeName} is not ready`;
+  const [leftMs = 0] = surgesLeftMs([pod], nowWallMs);
+  return leftMs > surgeMarginMs ? null : `it took more than ${plannerLimits.moveMsMax / 60_000} minutes`;
+}
+
+/** The ReplicaSet then deletes its surplus pod: one that isn't ready, or else the new one. */
+function abandon(pod: Pod, successor: Pod | undefined, why: string, nowWallMs: number): Reconciliation {
+  const { [movingToAnnotation]: _, ...others } = pod.metadata.annotations ?? {};
+  const annotations = { ...others, [surgeAnnotation]: rfc3339(nowWallMs) };
+  const ops = [updateOp(resources.pods, pod, { ...pod, metadata: { ...pod.metadata, annotations } })];
+  if (successor !== undefined) ops.push(updateOp(resources.pods, successor, annotated(successor, firstToGo)));
+  const note = noteOf(pod, 'FailedRebalance', `Gave up the move: ${why}`);
+  return { steps: [{ ops, notes: [{ ...note, type: 'Warning' }] }] };
+}
+
+const firstToGo = { 'controller.kubernetes.io/pod-deletion-cost': '-2147483647' };
