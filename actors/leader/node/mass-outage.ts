@@ -18,6 +18,7 @@ import { isReplica, neededReplicas, podsControlledBy } from '../../../cluster/st
 import type { State } from '../../../cluster/state/state.ts';
 import { evictionPaces, urgencyOf } from './eviction-rules.ts';
 import type { EvictionPace, NodeHealth } from './eviction-rules.ts';
+import { readyStatus } from './lifecycle.ts';
 
 export function paceOf(state: State, node: string, rules: SchedulingPolicy['rules'] = 'shoal'): EvictionPace {
   return paces[rules](list<Node>(state, resources.nodes)).get(node) ?? 'normal';
@@ -61,13 +62,18 @@ const lastReplicas = new WeakMap<object, { readonly revision: number; readonly u
 
 function findLastReplicas(state: State, pod: Pod): Set<string> {
   const replicas = podsControlledBy(state, controllerOf(pod)?.uid ?? '').filter(isReplica);
-  const lost = replicas.filter(({ spec }) => {
-    const node = get<Node>(state, objectKey(resources.nodes, '', spec.nodeName ?? ''));
-    return node !== null && !isReadyNode(node);
-  });
+  const lost = replicas.filter((each) => (readyStatusAt(state, each) ?? 'True') !== 'True');
   // Replacements that the controller has yet to create count too.
   const wanted = numberAt(findController(state, directController(pod)), 'spec.replicas') ?? 0;
   const left = Math.max(wanted, replicas.length) - lost.length;
   const missing = Math.max(0, neededReplicas(state, pod) - left);
+  // A pod on a node that is alive but failing is never replaced while evictions are held back.
+  const isSilent = (each: Pod): number => Number(readyStatusAt(state, each) === 'Unknown');
+  lost.sort((a, b) => isSilent(b) - isSilent(a));
   return new Set(lost.slice(0, missing).map(({ metadata }) => metadata.uid));
+}
+
+function readyStatusAt(state: State, { spec }: Pod): string | null {
+  const node = get<Node>(state, objectKey(resources.nodes, '', spec.nodeName ?? ''));
+  return node && readyStatus(node);
 }

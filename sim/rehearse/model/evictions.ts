@@ -2,9 +2,10 @@
 
 import {
   evictionBatchSize,
-  isMostlyDown,
-  stopsEvictions,
+  evictionPaces,
+  evictionZoneOf,
   toleratedSeconds,
+  urgencyOf,
 } from '../../../actors/leader/node/eviction-rules.ts';
 import { taintUnreachable } from '../../../actors/leader/node/lifecycle.ts';
 import { limits } from '../../../cluster/limits.ts';
@@ -12,8 +13,8 @@ import { gossipLimits } from '../../../cluster/limits/gossip.ts';
 import { quorum } from '../../../cluster/log/voters.ts';
 import { isReplaceable } from '../../../cluster/objects/records/outages.ts';
 import { tolerates } from '../../../cluster/objects/kinds/taints.ts';
-import { zoneOf } from '../../scenario/nodes.ts';
-import type { ScenarioNode } from '../../scenario/nodes.ts';
+import { failoverLimits } from '../../../cluster/limits/failover.ts';
+import type { EvictionPace } from '../../../actors/leader/node/eviction-rules.ts';
 import type { Snapshot } from '../copy/types.ts';
 import { kubernetesDefaults, modelLimits } from './limits.ts';
 import type { Member } from './model.ts';
@@ -35,7 +36,7 @@ export interface Outage {
   isPaused(node: string): boolean;
 }
 
-export function outageOf(snapshot: Snapshot, failed: readonly string[]): Outage {
+export function outageOf(snapshot: Snapshot, failed: readonly string[], members: readonly Member[] = []): Outage {
   const { voters, platform, timings, nodes } = snapshot,
     dead = new Set([...snapshot.down, ...failed]);
   const hasQuorum = voters.length === 0 || voters.filter((name) => !dead.has(name)).length >= quorum(voters.length);
@@ -61,14 +62,23 @@ export function outageOf(snapshot: Snapshot, failed: readonly string[]): Outage 
   }
   // Any of the control plane's nodes may run the leading controller manager, and its successor starts the grace anew.
   if (losesLeader && !isShoal) detectedAt += kubernetesDefaults.leaderLeaseSeconds;
-  const delays = (isShoal ? shoalDelays : kubernetesDelays)(snapshot, failed, dead);
+  const paces = evictionPaces(
+    nodes.map(({ name, labels }) => ({ name, labels, isDown: dead.has(name) })),
+    platform,
+  );
+  const delays = zoneDelays(snapshot, failed, paces);
+  // Shoal takes these pods in batches. Any others go as in Kubernetes.
+  const last = isShoal && dead.size < nodes.length ? lastReplicas(members, dead) : new Set<string>();
+  const isBatched = ({ pod }: Member): boolean =>
+    isShoal && (paces.get(pod.spec.nodeName ?? '') === 'normal' || last.has(pod.metadata.uid));
+  const batches = batchDelays(snapshot, failed, members.filter(isBatched), last);
   return {
     hasQuorum,
     detectedAt,
     electionSeconds: losesLeader ? modelLimits.electionSeconds : 0,
     isPaused: (node) => !delays.has(node),
     evictedAt(member) {
-      const delay = delays.get(member.pod.spec.nodeName ?? ''),
+      const delay = (isBatched(member) ? batches : delays).get(member.pod.spec.nodeName ?? ''),
         tolerated = staySeconds(snapshot, member);
       if (delay === undefined || tolerated === Infinity || !hasQuorum) return null;
       const lag = isShoal && isOperated(member) ? kubernetesLagMs(timings) / 1000 : 0;
@@ -77,36 +87,50 @@ export function outageOf(snapshot: Snapshot, failed: readonly string[]): Outage 
   };
 }
 
-/** How long each failed node waits for its turn. Nodes that never get one are left out. */
-function shoalDelays(
-  { nodes, timings }: Snapshot,
-  failed: readonly string[],
-  dead: ReadonlySet<string>,
-): Map<string, number> {
-  if (stopsEvictions(dead.size, nodes.length)) return new Map();
-  const size = evictionBatchSize(nodes.length);
-  return new Map(failed.map((name, i) => [name, Math.floor(i / size) * timings.evictionIntervalSeconds]));
+/** The uids of the pods that must be replaced for their applications to serve. */
+function lastReplicas(members: readonly Member[], dead: ReadonlySet<string>): Set<string> {
+  const isLost = ({ pod }: Member): boolean => dead.has(pod.spec.nodeName ?? '');
+  const lostByApp = Map.groupBy(members.filter(isLost), ({ app }) => app);
+  const left = Map.groupBy(
+    members.filter((each) => lostByApp.has(each.app) && !isLost(each)),
+    ({ app }) => app,
+  );
+  const last = [...lostByApp].flatMap(([app, lost]) => {
+    const missing = (app.needs?.replicas ?? 1) - (left.get(app)?.length ?? 0);
+    return lost.filter(({ pod }) => isReplaceable(pod)).slice(0, Math.max(0, missing));
+  });
+  return new Set(last.map(({ pod }) => pod.metadata.uid));
 }
 
-/** Kubernetes taints one node at a time in each zone. It holds back in a zone that is mostly, but not wholly, down. */
-function kubernetesDelays(
+/** How long each failed node waits for its batch. The one with the most urgent pod goes first. */
+function batchDelays(
   { nodes, timings }: Snapshot,
   failed: readonly string[],
-  dead: ReadonlySet<string>,
+  leaving: readonly Member[],
+  last: ReadonlySet<string>,
 ): Map<string, number> {
-  const counts = ({ labels }: ScenarioNode): boolean => !('node.kubernetes.io/exclude-disruption' in labels);
-  if (nodes.filter(counts).every(({ name }) => dead.has(name))) return new Map();
-  const zones = Map.groupBy(nodes, (node) => `${node.labels['topology.kubernetes.io/region']}/${zoneOf(node)}`);
-  return new Map(
-    [...zones.values()].flatMap((zone) => {
-      const counted = zone.filter(counts),
-        down = counted.filter(({ name }) => dead.has(name)).length;
-      const isPartlyDown = down < counted.length && isMostlyDown(down, counted.length);
-      if (isPartlyDown && counted.length <= kubernetesDefaults.smallZoneNodesMax) return [];
-      const interval = isPartlyDown ? kubernetesDefaults.slowEvictionSeconds : timings.evictionIntervalSeconds;
-      return zone.filter(({ name }) => failed.includes(name)).map(({ name }, i) => [name, i * interval] as const);
-    }),
-  );
+  const urgencies = new Map<string | undefined, number>();
+  const urgencyOn = (node: string | undefined): number => urgencies.get(node) ?? Number.MIN_SAFE_INTEGER;
+  for (const { spec, metadata } of leaving.map(({ pod }) => pod).filter(isReplaceable)) {
+    const urgency = urgencyOf(spec.priority ?? 0, last.has(metadata.uid));
+    urgencies.set(spec.nodeName, Math.max(urgencyOn(spec.nodeName), urgency));
+  }
+  const size = evictionBatchSize(nodes.length);
+  const ordered = failed.toSorted((a, b) => urgencyOn(b) - urgencyOn(a));
+  return new Map(ordered.map((name, i) => [name, Math.floor(i / size) * timings.evictionIntervalSeconds]));
+}
+
+/** Kubernetes taints one node at a time in each zone. Nodes that never get a turn are left out. */
+function zoneDelays(
+  { nodes, timings }: Snapshot,
+  failed: readonly string[],
+  paces: ReadonlyMap<string, EvictionPace>,
+): Map<string, number> {
+  const leaving = nodes.filter(({ name }) => failed.includes(name) && paces.get(name) !== 'stopped');
+  const intervalOn = (node: string): number =>
+    paces.get(node) === 'slow' ? failoverLimits.slowEvictionSeconds : timings.evictionIntervalSeconds;
+  const zones = [...Map.groupBy(leaving, evictionZoneOf).values()];
+  return new Map(zones.flatMap((zone) => zone.map(({ name }, i) => [name, i * intervalOn(name)] as const)));
 }
 
 const unreachable = { key: taintUnreachable, effect: 'NoExecute' } as const;

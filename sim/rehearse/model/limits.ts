@@ -19,10 +19,6 @@ export const kubernetesDefaults = {
   oldNodeGraceSeconds: 40,
   /** --leader-elect-lease-duration. */
   leaderLeaseSeconds: 15,
-  /** --large-cluster-size-threshold: evictions stop in an unhealthy zone of up to this many nodes. */
-  smallZoneNodesMax: 50,
-  /** --secondary-node-eviction-rate, as seconds for each node of a larger one. */
-  slowEvictionSeconds: 100,
   /** --resource-quota-sync-period. */
   quotaSyncSeconds: 300,
 } as const;

@@ -48,6 +48,7 @@ export interface Model {
   readonly admit: Admit;
   /** The claim whose disk keeps the pod from starting. */
   attachedElsewhere(pod: Pod): string | undefined;
+  appOf(pod: Pod): App | undefined;
   select(pod: Pod): Selection;
   replace(pod: Pod, context: ReconcileContext): Pod;
 }
@@ -98,6 +99,7 @@ export function createModel(snapshot: Snapshot, policy: SchedulingPolicy): Model
   });
   return {
     snapshot,
+    appOf: (pod) => apps.get(ownerOf(pod).id),
     placer,
     members,
     select,

@@ -53,7 +53,7 @@ export class Placer {
   #podsCounted = 0;
 
   constructor(snapshot: Snapshot, policy: SchedulingPolicy) {
-    const profile = profileOf(policy),
+    const profile = profileOf({ rules: snapshot.platform, ...policy }),
       { foundation, pods } = snapshot.objects;
     this.#snapshot = snapshot;
     // The policy's own filter stays last, so it only sees nodes where the pod fits.
@@ -101,7 +101,7 @@ export class Placer {
   }
 
   /** `budgetsOf` lets preemption spare pods. Without it, nothing is preempted. */
-  decide(pod: Pod, budgetsOf?: VictimSource['budgetsOf']): Decision {
+  decide(pod: Pod, budgetsOf?: VictimSource['budgetsOf'], sparesOf = (_: Pod): number => 0): Decision {
     try {
       const candidate = candidateOf(pod),
         placement = promisePlace(candidate, this.view, this.#profile);
@@ -111,7 +111,9 @@ export class Placer {
       const podsOn = (node: string): Pod[] =>
         [...(this.view.podsByNode.get(node) ?? [])].sort().map((key) => this.#objects.get(key) as Pod);
       const room =
-        budgetsOf === undefined ? null : preemptAmong(candidate, this.view, { podsOn, budgetsOf }, this.#profile);
+        budgetsOf === undefined
+          ? null
+          : preemptAmong(candidate, this.view, { podsOn, budgetsOf, sparesOf }, this.#profile);
       return { node: null, message: placement.message, room };
     } catch (error) {
       if (error instanceof PolicyError) return { node: null, message: error.message, room: null };

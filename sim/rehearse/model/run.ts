@@ -25,6 +25,7 @@ import { boundTo, namingContext, running } from './new-pods.ts';
 import { Quotas } from './quotas.ts';
 import { stallOf } from './replication.ts';
 import type { Gate, Webhook } from './webhooks.ts';
+import { isReplaceable } from '../../../cluster/objects/records/outages.ts';
 
 export interface Replica extends Member {
   pod: Pod;
@@ -95,7 +96,7 @@ export class Run {
     this.model = model;
     this.failure = failure;
     this.#order = order;
-    this.outage = outageOf(model.snapshot, failure.kind === 'drain' ? [] : failure.nodes);
+    this.outage = outageOf(model.snapshot, failure.kind === 'drain' ? [] : failure.nodes, model.members);
     this.health = new Health(model);
     this.#quotas = new Quotas(model.snapshot.objects.limits, model.snapshot.objects.pods);
     this.replicas = Map.groupBy(
@@ -351,6 +352,13 @@ export class Run {
     return placed > 0 && placed < queue.length;
   }
 
+  #sparesOf(pod: Pod): number {
+    const app = isReplaceable(pod) ? this.model.appOf(pod) : undefined;
+    const ready = ((app && this.replicas.get(app)) ?? []).filter((replica) => replica.isReady);
+    const isAmongThem = ready.some((replica) => replica.pod.metadata.uid === pod.metadata.uid);
+    return isAmongThem ? ready.length - (app?.needs?.replicas ?? 1) : 0;
+  }
+
   #place(replica: Replica): boolean {
     const budgetsOf = (pod: Pod): PodDisruptionBudget[] =>
       this.model
@@ -360,7 +368,7 @@ export class Run {
           status: { disruptionsAllowed: this.#allowed(budget), currentHealthy: 0, desiredHealthy: 0, expectedPods: 0 },
         }));
     const { pod } = replica,
-      decision = this.model.placer.decide(pod, budgetsOf);
+      decision = this.model.placer.decide(pod, budgetsOf, (victim) => this.#sparesOf(victim));
     // A pod that names its node bypasses the scheduler, and so a cordon.
     const node = pod.spec.nodeName !== undefined && this.failure.kind === 'drain' ? pod.spec.nodeName : decision.node;
     if (node !== null) this.#changing?.binding(replica, node);

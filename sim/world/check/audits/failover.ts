@@ -1,4 +1,4 @@
-// What the leader does about failed nodes: taints, eviction times and rebalancing (docs/operating/failures.md).
+// What the leader does about failed nodes: taints and eviction times (docs/operating/failures.md).
 
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { ConfigMap, Node, Pod, ReplicaSet } from '../../../../cluster/objects/types.ts';
@@ -36,14 +36,11 @@ export function auditFailover({ report, drift }: AuditContext): Audit {
           reason = conditionOf(pod, 'DisruptionTarget')?.reason;
         if (before !== null && !isReplaced(before) && isReplaced(pod)) {
           commit.justify(oracle, `${nameOf(pod)} was marked as replaced`, (view) =>
-            isReplaceable(pod) ? eviction(view, before, commit.wallMs) : 'it is not a replaceable replica',
+            isReplaceable(pod) ? eviction(view, before, commit.wallMs, true) : 'it is not a replaceable replica',
           );
           if (hasDefaultTolerations(before)) judgeRate(commit, pod);
         }
         if (!deletes(edit) || before === null || conditionOf(before, 'DisruptionTarget')?.status === 'True') continue;
-        if (reason === 'EvictionByEvictionAPI') {
-          commit.justify(oracle, `${nameOf(pod)} was evicted for rebalancing`, (view) => rebalancing(view, before));
-        }
         if (reason !== 'DeletionByTaintManager') continue;
         if (isReplaced(before)) {
           commit.justify(oracle, `the replaced pod ${nameOf(pod)} was deleted`, (view) =>
@@ -74,11 +71,11 @@ export function auditFailover({ report, drift }: AuditContext): Audit {
   };
 }
 
-function setting(view: View, key: string, standard: number): number {
+export function setting(view: View, key: string, standard: number): number {
   return Number(view.get<ConfigMap>(resources.configMaps, 'kube-system', 'shoal-timings')?.data?.[key] ?? standard);
 }
 
-function isReplaceable(pod: Pod): boolean {
+export function isReplaceable(pod: Pod): boolean {
   const written = allContainers(pod)
     .flatMap(({ volumeMounts = [] }) => volumeMounts)
     .filter(({ readOnly }) => !readOnly);
@@ -96,17 +93,16 @@ const hasDefaultTolerations = ({ spec: { tolerations = [] } }: Pod): boolean =>
     ({ key = '', tolerationSeconds = 0 }) => outageTaints.includes(key) && [5, 300].includes(tolerationSeconds),
   ).length === 2 && tolerations.every(({ key }) => key !== undefined);
 
-function eviction(view: View, pod: Pod, wallMs: number): string | null {
+/** `isKept`: the pod was only marked as replaced. */
+function eviction(view: View, pod: Pod, wallMs: number, isKept = false): string | null {
   const nodes = view.list<Node>(resources.nodes),
     node = nodes.find((each) => nameOf(each) === pod.spec.nodeName);
   const taints = node?.spec?.taints?.filter(({ effect }) => effect === 'NoExecute') ?? [];
   if (node === undefined || taints.length === 0) return 'its node has no NoExecute taint';
   if (taints.some(({ key }) => !outageTaints.includes(key))) return null;
   if (ownerOf(pod)?.kind === 'DaemonSet') return `a DaemonSet's pod stays through an outage`;
-  const down = nodes.filter((each) => !isReady(each)).length;
-  if (down === nodes.length || (down >= 3 && down >= nodes.length * 0.55)) {
-    return `${down} of ${nodes.length} nodes are down, which should stop evictions`;
-  }
+  const hold = holdOn(view, pod);
+  if (hold !== null && !(isKept && mayBeLastReplica(view, pod))) return hold;
   if (!hasDefaultTolerations(pod)) return null;
   const isRestarting = node.metadata.annotations?.['shoal.dev/restarting'] !== undefined;
   const seconds = Math.max(
@@ -125,6 +121,10 @@ function givingUp(view: View, pod: Pod, wallMs: number): string | null {
   const set = view.get<ReplicaSet>(resources.replicaSets, namespace, ownerOf(pod)?.name);
   const taints = view.get<Node>(resources.nodes, '', pod.spec.nodeName)?.spec?.taints ?? [];
   if (set === null || taints.some(({ key, effect }) => effect === 'NoExecute' && key !== outageTaints[1])) return null;
+  const hold = set.spec.replicas === 0 ? null : holdOn(view, pod);
+  if (hold !== null) return hold;
+  // A pod with a toleration of its own was kept only because evictions were held back.
+  if (set.spec.template.spec.tolerations?.some(({ key }) => key === undefined || key === outageTaints[1])) return null;
   const hasQuota = view.list(resources.resourceQuotas).some(({ metadata }) => metadata.namespace === namespace);
   const ageMs = wallMs - timeOf(conditionOf(pod, 'shoal.dev/Replaced')?.lastTransitionTime);
   if (ageMs < 0 || ageMs >= (hasQuota ? 60_000 : 350_000)) return null;
@@ -132,25 +132,31 @@ function givingUp(view: View, pod: Pod, wallMs: number): string | null {
   return length > (set.spec.replicas ?? 1) ? null : 'no replacement is ready yet';
 }
 
-function rebalancing(view: View, pod: Pod): string | null {
-  const { namespace, annotations, creationTimestamp } = pod.metadata;
-  if (setting(view, 'rebalanceIntervalSeconds', 0) === 0) return 'rebalancing is off';
+/** Random runs have no zone so large that Kubernetes would only slow down. */
+function holdOn(view: View, pod: Pod): string | null {
+  const nodes = view.list<Node>(resources.nodes);
+  const own = nodes.find((node) => nameOf(node) === pod.spec.nodeName);
+  if (own === undefined || isReady(own)) return null;
+  const zoneOf = ({ metadata }: Node): string | undefined => metadata.labels?.['topology.kubernetes.io/zone'];
+  const zone = nodes.filter((node) => zoneOf(node) === zoneOf(own));
+  const downIn = (some: readonly Node[]): number => some.filter((node) => !isReady(node)).length;
+  const isMostlyDown = (some: readonly Node[]): boolean => downIn(some) >= 3 && downIn(some) * 100 >= some.length * 55;
+  const isHeld = !nodes.some(isReady) || (isMostlyDown(nodes) && isMostlyDown(zone) && zone.some(isReady));
+  return isHeld ? `${downIn(nodes)} of ${nodes.length} nodes are down, which should stop evictions` : null;
+}
+
+/** Without a budget or an annotation, an application needs one replica. */
+function mayBeLastReplica(view: View, pod: Pod): boolean {
+  const { namespace } = pod.metadata;
+  const up = view.list<Node>(resources.nodes).filter(isReady).map(nameOf);
   const set = view.get<ReplicaSet>(resources.replicaSets, namespace, ownerOf(pod)?.name);
-  if (set === null || !isReplaceable(pod) || annotations?.['shoal.dev/rebalance'] === 'false') {
-    return 'this pod may not be moved';
-  }
-  const pods = podsOwnedBy(view, set).filter((each) => !isOver(each));
-  if (pods.length !== set.spec.replicas || pods.some(isDeleting) || !pods.every(isWell)) {
-    return 'not all replicas are available';
-  }
-  const countOn = (name: string | undefined): number => pods.filter(({ spec }) => spec.nodeName === name).length;
-  const hasTarget = view
-    .list<Node>(resources.nodes)
-    .some(
-      (node) =>
-        isReady(node) &&
-        countOn(nameOf(node)) <= countOn(pod.spec.nodeName) - 2 &&
-        timeOf(conditionOf(node, 'Ready')?.lastTransitionTime) > timeOf(creationTimestamp),
-    );
-  return hasTarget ? null : 'no node that has returned has at least two replicas fewer';
+  const mayNeedMore =
+    view.list(resources.podDisruptionBudgets).some(({ metadata }) => metadata.namespace === namespace) ||
+    [pod, set].some((each) => each?.metadata.annotations?.['shoal.dev/needs-replicas'] !== undefined);
+  const serves = (each: Pod): boolean =>
+    ownerOf(each)?.uid === ownerOf(pod)?.uid &&
+    isWell(each) &&
+    !isReplaced(each) &&
+    up.includes(each.spec.nodeName ?? '');
+  return up.length > 0 && (mayNeedMore || !view.list<Pod>(resources.pods).some(serves));
 }

@@ -18,6 +18,7 @@ import { auditIdentities } from './identities.ts';
 import { auditImages } from './images.ts';
 import { auditJobPolicies } from './job-policies.ts';
 import { auditMounts } from './mounts.ts';
+import { auditMoves } from './moves.ts';
 import { auditNetworkPolicies } from './network-policies.ts';
 import { auditPaths } from './paths.ts';
 import { auditPlacement } from './placement.ts';
@@ -35,6 +36,7 @@ export const auditFactories: readonly ((context: AuditContext) => Audit)[] = [
   auditCronJobs,
   auditAutoscalers,
   auditFailover,
+  auditMoves,
   auditFencing,
   auditFencedEnds,
   auditPlacement,

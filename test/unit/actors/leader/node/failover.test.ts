@@ -135,7 +135,7 @@ test('the out-of-service taint lets a StatefulSet replace its pod', () => {
   assert.is.not(cluster.get('pods', 'db-0').spec.nodeName, node);
 });
 
-test('rebalancing is opt-in, respects budgets, moves one replica at a time and stops', () => {
+test('in an upgraded cluster rebalancing is opt-in, respects budgets, moves one replica at a time and stops', () => {
   const cluster = createCluster(),
     { world } = cluster;
   const spread = () =>
@@ -157,8 +157,8 @@ test('rebalancing is opt-in, respects budgets, moves one replica at a time and s
   assert.equal(spread(), [0, 3, 3]);
   cluster.patch('pdb', 'web', { spec: { minAvailable: 1 } });
   world.run(30_000);
-  assert.is(cluster.terminating().length, 1);
-  cluster.kubelet(20);
+  assert.equal(spread(), [1, 3, 3]);
+  cluster.kubelet(30);
   assert.equal(spread(), [2, 2, 2]);
   assert.is(cluster.events('Rebalanced').length, 2);
   cluster.assertQuiet();

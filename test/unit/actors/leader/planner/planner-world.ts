@@ -1,0 +1,87 @@
+// A new cluster's leader, with nodes of four cores and 8 GiB that a test can fail and bring back.
+
+import { createOp, newborn } from '../../../../../cluster/objects/objects.ts';
+import { repairMark } from '../../../../../cluster/state/repair.ts';
+import { isReadyReplica } from '../../../../../cluster/state/replicas.ts';
+import { timingsConfigMap } from '../../../../../cluster/state/timings.ts';
+import { createCluster, workload } from '../controllers/workload-world.ts';
+import { addNode, kubelet } from '../leader-world.ts';
+
+/** Node N is in the zone that the Nth letter names; `-` is a node without a zone. */
+export function site(zones, { policy, isNew = true } = {}) {
+  const cluster = createCluster(0);
+  const { world } = cluster;
+  world.services.schedulingPolicy = policy;
+  world.lead();
+  const birth = { uid: 'mark', nowWallMs: world.services.wallMs() };
+  if (isNew) world.write([createOp(repairMark.resource, newborn(repairMark.object, birth))]);
+  let nodes = 0;
+  function join(zone = '-', ...labels) {
+    const all = zone === '-' ? labels : [`topology.kubernetes.io/zone:${zone}`, ...labels];
+    addNode(world, ++nodes, { labels: all.join() });
+  }
+  /** Meanwhile pods start and stop. */
+  function pass(seconds) {
+    for (let second = 0; second < seconds; second++) {
+      kubelet(world, Infinity);
+      world.run(1_000);
+    }
+  }
+  const podsOf = (name) => cluster.all('pods').filter(({ metadata }) => metadata.labels?.app === name);
+  for (const zone of zones) join(zone);
+  return {
+    ...cluster,
+    join,
+    pass,
+    podsOf,
+    deploy(...objects) {
+      cluster.create(...objects);
+      pass(2);
+    },
+    /** The numbers of the nodes of its ready replicas, such as `112`. */
+    homes: (name) =>
+      podsOf(name)
+        .filter(isReadyReplica)
+        .map(({ spec }) => spec.nodeName.slice('peer-'.length))
+        .sort()
+        .join(''),
+    fail: (...numbers) => numbers.forEach((n) => world.setLiveness(`id-${n}`, 'dead')),
+    revive: (...numbers) => numbers.forEach((n) => world.setLiveness(`id-${n}`, 'alive')),
+  };
+}
+
+export function app(
+  name,
+  replicas,
+  { cpu = '100m', memory = '1Mi', image = 'app:1', strategy, namespace, annotations, ...pod } = {},
+) {
+  const containers = [{ name: 'app', image, resources: { requests: { cpu: `${cpu}`, memory } } }];
+  const deployment = workload('Deployment', name, { replicas, strategy }, { containers, ...pod });
+  deployment.metadata.namespace = namespace;
+  deployment.spec.template.metadata.annotations = annotations;
+  return deployment;
+}
+
+export function preferring(...numbers) {
+  const values = numbers.map((n) => `peer-${n}`);
+  const preference = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values }] };
+  return {
+    affinity: { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference }] } },
+  };
+}
+
+export const priorityClass = (name, value) => ({
+  apiVersion: 'scheduling.k8s.io/v1',
+  kind: 'PriorityClass',
+  metadata: { name },
+  value,
+});
+
+export const budget = (name, spec) => ({
+  apiVersion: 'policy/v1',
+  kind: 'PodDisruptionBudget',
+  metadata: { name },
+  spec: { ...spec, selector: { matchLabels: { app: name } } },
+});
+
+export const timings = (data) => ({ apiVersion: 'v1', kind: 'ConfigMap', metadata: timingsConfigMap, data });

@@ -1,0 +1,374 @@
+// The rules of placement and of the planner, on a leader. test/trials/placement-mutants.ts breaks each of them.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { evictionPaces } from '../../../../../actors/leader/node/eviction-rules.ts';
+import { vouchedLabel } from '../../../../../cluster/objects/kinds/failure-domains.ts';
+import { confinedLabel, enforceLabel } from '../../../../../cluster/objects/records/grants.ts';
+import { app, budget, preferring, priorityClass, site, timings } from './planner-world.ts';
+
+const worker = 'shoal.dev/worker:true';
+const kubernetes = { rules: 'kubernetes' };
+
+/** Everything runs on node 1, and node 2 has just joined. */
+function crowded(objects, options) {
+  const cluster = site('-', options);
+  cluster.deploy(...objects);
+  cluster.join();
+  return cluster;
+}
+
+/** `web` fills node 1, and `single` has just lost node 2. */
+function full({ web, single, others = [], policy } = {}) {
+  const cluster = site('-', { policy });
+  cluster.deploy(priorityClass('high', 10), ...others, app('web', 4, { cpu: 1, ...web }));
+  cluster.join();
+  cluster.deploy(
+    app('single', 1, { cpu: 2, ...single }),
+    app('filler', 1, { cpu: 2, nodeSelector: { 'kubernetes.io/hostname': 'peer-2' } }),
+  );
+  assert.equal([cluster.homes('web'), cluster.homes('single')], ['1111', '2']);
+  cluster.fail(2);
+  return cluster;
+}
+
+test('replicas spread over zones', () => {
+  for (const policy of [undefined, kubernetes]) {
+    const cluster = site('aaaab', { policy, isNew: false });
+    const names = ['one', 'two', 'three', 'four'];
+    cluster.deploy(...names.map((name) => app(name, 2)));
+    for (const name of names) assert.match(cluster.homes(name), /^[1-4]5$/);
+  }
+});
+
+test('a zone that is wholly down loses its pods, however large it is', () => {
+  const cluster = site('abbb');
+  cluster.deploy(app('web', 4));
+  cluster.fail(2, 3, 4);
+  cluster.pass(20);
+  assert.is(cluster.homes('web'), '1111');
+});
+
+test('evictions are held back only where both rules would', () => {
+  const pace = (down, up, elsewhere, rules) => {
+    const nodes = (length, zone, isDown) =>
+      Array.from({ length }, () => ({ name: zone, labels: { 'topology.kubernetes.io/zone': zone }, isDown }));
+    return evictionPaces(
+      [...nodes(down, 'a', true), ...nodes(up, 'a', false), ...nodes(elsewhere, 'b', false)],
+      rules,
+    ).get('a');
+  };
+  assert.equal([pace(3, 1, 1), pace(3, 1, 9), pace(3, 1, 9, 'kubernetes')], ['stopped', 'normal', 'stopped']);
+  assert.equal([pace(9, 0, 1), pace(2, 0, 0), pace(40, 11, 0)], ['normal', 'stopped', 'slow']);
+});
+
+test('while evictions are held back, only last replicas are replaced and no pod is deleted', () => {
+  for (const [policy, expected] of [
+    [undefined, '4'],
+    [kubernetes, ''],
+  ]) {
+    const cluster = site('---', { policy });
+    cluster.deploy(app('web', 3), app('single', 1));
+    cluster.join();
+    cluster.fail(1, 2, 3);
+    cluster.pass(40);
+    assert.equal([cluster.homes('web'), cluster.homes('single'), cluster.terminating()], [expected, expected, []]);
+  }
+});
+
+test('a large zone that is mostly down gives up one node every 100 s', () => {
+  const cluster = site('---');
+  cluster.deploy(app('web', 3));
+  for (let n = 4; n <= 51; n++) cluster.join();
+  cluster.fail(...Array.from({ length: 30 }, (_, at) => at + 2));
+  const ready = () => cluster.get('deployments', 'web').status.readyReplicas;
+  cluster.pass(90);
+  assert.is(ready(), 2);
+  cluster.pass(30);
+  assert.is(ready(), 3);
+});
+
+test('nodes with high priorities and last replicas are in the first batch', () => {
+  const cluster = site('--------');
+  const urgent = app('urgent', 2, { priorityClassName: 'high', ...preferring(4, 8) });
+  cluster.deploy(priorityClass('high', 10), app('batch', 8));
+  cluster.deploy(app('single', 1, preferring(3)), urgent);
+  assert.equal([cluster.homes('single'), cluster.homes('urgent')], ['3', '48']);
+  cluster.fail(1, 2, 3, 4);
+  cluster.pass(9);
+  assert.equal(
+    ['single', 'urgent', 'batch'].map((name) => cluster.homes(name).length),
+    [1, 2, 6],
+  );
+});
+
+test('a last replica is placed before a spare that has waited longer', () => {
+  const cluster = site('--', { isNew: false });
+  cluster.deploy(app('single', 1, { cpu: 4, ...preferring(2) }));
+  cluster.deploy(app('web', 2, { cpu: 4 }));
+  cluster.fail(2);
+  cluster.pass(30);
+  cluster.join();
+  cluster.pass(3);
+  assert.equal([cluster.homes('single'), cluster.homes('web')], ['3', '1']);
+});
+
+test('preemption takes an old spare before a young last replica', () => {
+  for (const [policy, cpu, left] of [
+    [undefined, 1, 1],
+    [undefined, 4, 1],
+    [kubernetes, 1, 0],
+  ]) {
+    const cluster = site(cpu === 1 ? '-' : '----', { policy, isNew: false });
+    cluster.deploy(priorityClass('high', 10), app('web', 3, { cpu }));
+    cluster.deploy(app('single', 1, { cpu }));
+    cluster.deploy(app('urgent', 1, { cpu, priorityClassName: 'high' }));
+    cluster.pass(5);
+    assert.equal([cluster.homes('urgent').length, cluster.homes('single').length], [1, left]);
+  }
+});
+
+test('a returned zone gets its replica back once it has been stable', () => {
+  const cluster = site('aab');
+  cluster.deploy(app('web', 2));
+  cluster.fail(3);
+  cluster.pass(10);
+  cluster.revive(3);
+  cluster.pass(55);
+  assert.is(cluster.homes('web'), '12');
+  cluster.pass(20);
+  assert.match(cluster.homes('web'), /^[12]3$/);
+  assert.match(cluster.events('Rebalanced').join(), /^Moving from peer-. to peer-3 to spread replicas over zones$/);
+  cluster.assertQuiet();
+});
+
+test('no move evens out zones by crowding a node', () => {
+  const cluster = site('aaab');
+  cluster.deploy(app('web', 4));
+  cluster.pass(20);
+  assert.is(cluster.homes('web'), '1234');
+});
+
+test('the old pod stays until the new one is ready, also under a new leader', () => {
+  const cluster = crowded([app('web', 2)]);
+  cluster.world.run(30_000);
+  assert.equal([cluster.homes('web'), cluster.podsOf('web').length], ['11', 3]);
+  cluster.world.lead();
+  cluster.pass(10);
+  assert.equal([cluster.homes('web'), cluster.podsOf('web').length], ['12', 2]);
+});
+
+test('a move whose new pod never gets ready is given up', () => {
+  const cluster = crowded([app('web', 2)]);
+  cluster.world.run(1_300_000);
+  cluster.pass(20);
+  assert.equal([cluster.homes('web'), cluster.podsOf('web').length], ['11', 2]);
+  assert.match(cluster.events('FailedRebalance').join(), 'took more than 10 minutes');
+});
+
+test('pods with data, pods that must not run twice and pods that opt out stay', () => {
+  const mounted = [{ name: 'app', image: 'app:1', volumeMounts: [{ name: 'v', mountPath: '/tmp' }] }];
+  const beside = { topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabels: { app: 'host' } } };
+  const staying = [
+    app('database', 2, { image: 'postgres:17' }),
+    app('folder', 2, { containers: mounted, volumes: [{ name: 'v', hostPath: { path: '/tmp' } }] }),
+    app('recreated', 2, { strategy: { type: 'Recreate' } }),
+    app('unsurged', 2, { strategy: { rollingUpdate: { maxSurge: '0%', maxUnavailable: 1 } } }),
+    app('unwilling', 2, { annotations: { 'shoal.dev/rebalance': 'false' } }),
+    app('content', 2, preferring(1)),
+    app('host', 2),
+  ];
+  const guest = app('guest', 1, {
+    affinity: { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [beside] } },
+  });
+  const cluster = crowded([...staying, guest, app('web', 2)]);
+  cluster.pass(30);
+  for (const { metadata } of staying) assert.is(cluster.homes(metadata.name), '11', metadata.name);
+  assert.is(cluster.homes('web'), '12');
+});
+
+test('nothing moves during a rollout', () => {
+  const cluster = crowded([app('web', 2)]);
+  cluster.patch('deployments', 'web', { spec: { template: { spec: { nodeSelector: { missing: 'label' } } } } });
+  cluster.pass(20);
+  assert.equal(cluster.events('Rebalanced'), []);
+});
+
+test('budgets and quotas apply, and a refusal holds up no other application', () => {
+  const quota = {
+    apiVersion: 'v1',
+    kind: 'ResourceQuota',
+    metadata: { name: 'cpu' },
+    spec: { hard: { cpu: '2600m' } },
+  };
+  const cluster = crowded([
+    app('large', 2, { cpu: 1 }),
+    app('guarded', 2),
+    app('web', 2),
+    budget('guarded', { maxUnavailable: 0 }),
+    quota,
+  ]);
+  cluster.pass(30);
+  assert.equal(['large', 'guarded', 'web'].map(cluster.homes), ['11', '11', '12']);
+  assert.match(cluster.events('FailedRebalance').join(), 'exceeded quota');
+});
+
+test('webhooks see the new pod, and one that refuses the eviction keeps the old pod', () => {
+  const cluster = crowded([app('web', 2)]);
+  const before = cluster.names('pods');
+  const asked = new Set();
+  cluster.world.outbound = (call) => {
+    const { request } = JSON.parse(BODY);
+    asked.add(request.kind.kind);
+    const response = { uid: request.uid, allowed: request.kind.kind === 'Pod' };
+    return ANSWER;
+  };
+  const rules = [
+    { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods', 'pods/eviction'] },
+  ];
+  cluster.create({
+    apiVersion: 'admissionregistration.k8s.io/v1',
+    kind: 'ValidatingWebhookConfiguration',
+    metadata: { name: 'guard' },
+    webhooks: [
+      {
+        name: 'guard.example.com',
+        clientConfig: { url: 'https://localhost/' },
+        rules,
+        sideEffects: 'None',
+        admissionReviewVersions: ['v1'],
+      },
+    ],
+  });
+  cluster.pass(40);
+  assert.equal([[...asked], cluster.names('pods')], [['Pod', 'Eviction'], before]);
+});
+
+test('a move makes room for a waiting pod, and the room is kept for it', () => {
+  const cluster = site('--');
+  cluster.deploy(app('small', 4, { cpu: 1 }));
+  cluster.create(app('large', 1, { cpu: 3 }));
+  cluster.world.run(10_000);
+  cluster.world.lead();
+  cluster.world.run(1_000);
+  cluster.deploy(app('rival', 1, { cpu: 2 }));
+  cluster.pass(20);
+  assert.equal(
+    ['small', 'large', 'rival'].map((name) => cluster.homes(name).length),
+    [4, 1, 0],
+  );
+  assert.match(cluster.events('Rebalanced').join(), /^[^,]* to make room for default\/large-[^,]*$/);
+});
+
+test('spares give way to a last replica, also under a new leader', () => {
+  const cluster = full({ others: [budget('web', { minAvailable: 2 })] });
+  cluster.pass(2);
+  cluster.world.lead();
+  cluster.pass(30);
+  assert.equal([cluster.homes('web'), cluster.homes('single'), cluster.events('GaveWay').length], ['11', '1', 2]);
+  cluster.assertQuiet();
+});
+
+const confined = {
+  apiVersion: 'v1',
+  kind: 'Namespace',
+  metadata: { name: 'guest', labels: { [confinedLabel]: 'true', [enforceLabel]: 'baseline' } },
+};
+for (const [title, options] of Object.entries({
+  'to a lower priority': { web: { priorityClassName: 'high' } },
+  'that its application needs': { web: { annotations: { 'shoal.dev/needs-replicas': '3' } } },
+  'to a confined namespace': { others: [confined], single: { namespace: 'guest' } },
+})) {
+  test(`no replica gives way ${title}`, () => {
+    const cluster = full(options);
+    cluster.pass(30);
+    assert.equal([cluster.homes('web'), cluster.events('GaveWay')], ['1111', []]);
+  });
+}
+
+test('no replica gives way to a new application or to another spare', () => {
+  const cluster = site('--');
+  cluster.deploy(app('pair', 2, { cpu: 1 }));
+  cluster.deploy(app('web', 6, { cpu: 1 }));
+  cluster.deploy(app('new', 1, { cpu: 1 }));
+  cluster.fail(2);
+  cluster.pass(30);
+  assert.equal([cluster.homes('web'), cluster.events('GaveWay')], ['111', []]);
+});
+
+test('a nearly full node is relieved, unless that would fill another', () => {
+  const cluster = crowded([
+    app('large', 1, { memory: '6Gi' }),
+    app('medium', 1, { memory: '1Gi' }),
+    app('small', 1, { memory: '256Mi' }),
+  ]);
+  cluster.pass(30);
+  assert.equal(['large', 'medium', 'small'].map(cluster.homes), ['1', '2', '1']);
+  cluster.assertQuiet();
+});
+
+test("a worker's zone and memory draw no running pod until an administrator vouches for it", () => {
+  const cluster = site('aa');
+  const heavy = ['one', 'two', 'three', 'four'];
+  cluster.deploy(app('web', 2), ...heavy.map((name) => app(name, 1, { memory: '3600Mi' })));
+  cluster.deploy(app('waiting', 1, { memory: '2Gi', nodeSelector: { 'topology.kubernetes.io/zone': 'a' } }));
+  cluster.join('b', worker);
+  cluster.pass(20);
+  assert.equal(cluster.events('Rebalanced'), []);
+  cluster.patch('nodes', 'peer-3', { metadata: { labels: { [vouchedLabel]: 'true' } } });
+  cluster.pass(30);
+  assert.match(`${cluster.homes('web')} ${cluster.homes('waiting')}`, /^[12]3 [12]$/);
+});
+
+test('the planner is on only in a new cluster with the default policy, unless the owner says otherwise', () => {
+  const packing = { score: () => 0 };
+  for (const [options, data, expected] of [
+    [{}, { tolerationSeconds: '9' }, '12'],
+    [{}, { rebalanceIntervalSeconds: '0' }, '11'],
+    [{ isNew: false }, {}, '11'],
+    [{ policy: kubernetes }, {}, '11'],
+    [{ policy: packing }, {}, '11'],
+    [{ policy: packing, isNew: false }, { rebalanceIntervalSeconds: '5' }, '12'],
+  ]) {
+    const cluster = crowded([timings(data), app('web', 2)], options);
+    cluster.pass(15);
+    assert.is(cluster.homes('web'), expected, JSON.stringify([options, data]));
+  }
+});
+
+test("a policy's moves follow the same rules, and a moved pod rests for an hour", () => {
+  const plan = ({ applications }) =>
+    applications
+      .flatMap(({ ready }) => ready)
+      .flatMap(({ pod, node }) => [
+        { pod, to: null },
+        { pod, to: node === 'peer-1' ? 'peer-2' : 'peer-1' },
+      ]);
+  const cluster = crowded([app('web', 2), app('database', 1, { image: 'postgres:17' })], { policy: { plan } });
+  cluster.pass(20);
+  cluster.world.run(3_500_000);
+  assert.equal([cluster.homes('web'), cluster.homes('database'), cluster.events('Rebalanced').length], ['22', '1', 2]);
+  cluster.pass(120);
+  assert.is(cluster.homes('web'), '11');
+});
+
+test('a policy stops no more spares than a last replica needs', () => {
+  const plan = ({ applications }) =>
+    applications
+      .flatMap(({ waiting }) => waiting)
+      .flatMap((waiting) =>
+        applications.flatMap(({ ready }) => ready).map(({ pod }) => ({ pod, to: null, for: waiting.pod })),
+      );
+  const cluster = full({ policy: { plan } });
+  cluster.pass(30);
+  assert.equal([cluster.homes('web'), cluster.homes('single')], ['11', '1']);
+});
+
+test('a policy that answers nonsense is reported, and moves nothing', () => {
+  const cluster = crowded([app('web', 2)], { policy: { plan: () => [{ pod: 1 }] } });
+  cluster.pass(10);
+  assert.is(cluster.homes('web'), '11');
+  assert.match(cluster.events('FailedRebalance').join(), 'plan must return a list of moves');
+});
+
+test.run();
