@@ -6,10 +6,14 @@ import { isReadyReplica } from '../../../../../cluster/state/replicas.ts';
 import { timingsConfigMap } from '../../../../../cluster/state/timings.ts';
 import { createCluster, workload } from '../controllers/workload-world.ts';
 import { addNode, kubelet } from '../leader-world.ts';
+import { thisRelease } from '../../../../../cluster/release.ts';
+import { contentsOf, createState, moveOn } from '../../../../../cluster/state/state.ts';
 
 /** Node N is in the zone that the Nth letter names; `-` is a node without a zone. */
 export function site(zones, { policy, isNew = true } = {}) {
-  const cluster = createCluster(0);
+  const state = createState();
+  moveOn(state, { ...contentsOf(state), level: thisRelease.maxLevel });
+  const cluster = createCluster(0, state);
   const { world } = cluster;
   world.services.schedulingPolicy = policy;
   world.lead();

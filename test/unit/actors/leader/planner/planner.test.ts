@@ -6,6 +6,13 @@ import { evictionPaces } from '../../../../../actors/leader/node/eviction-rules.
 import { vouchedLabel } from '../../../../../cluster/objects/kinds/failure-domains.ts';
 import { confinedLabel, enforceLabel } from '../../../../../cluster/objects/records/grants.ts';
 import { app, budget, preferring, priorityClass, site, timings } from './planner-world.ts';
+import { patchedSources } from '../../../../../sim/swarm/mutants/mutant.ts';
+import { placementMutants, withEdit } from './mutants.ts';
+
+/** A mutant runs only the test that should find it. */
+function rule(title, check) {
+  if (title.includes(process.env.PLACEMENT_TEST ?? '')) test(title, check);
+}
 
 const worker = 'shoal.dev/worker:true';
 const kubernetes = { rules: 'kubernetes' };
@@ -32,7 +39,7 @@ function full({ web, single, others = [], policy } = {}) {
   return cluster;
 }
 
-test('replicas spread over zones', () => {
+rule('replicas spread over zones', () => {
   for (const policy of [undefined, kubernetes]) {
     const cluster = site('aaaab', { policy, isNew: false });
     const names = ['one', 'two', 'three', 'four'];
@@ -41,7 +48,7 @@ test('replicas spread over zones', () => {
   }
 });
 
-test('a zone that is wholly down loses its pods, however large it is', () => {
+rule('a zone that is wholly down loses its pods, however large it is', () => {
   const cluster = site('abbb');
   cluster.deploy(app('web', 4));
   cluster.fail(2, 3, 4);
@@ -49,7 +56,7 @@ test('a zone that is wholly down loses its pods, however large it is', () => {
   assert.is(cluster.homes('web'), '1111');
 });
 
-test('evictions are held back only where both rules would', () => {
+rule('evictions are held back only where both rules would', () => {
   const pace = (down, up, elsewhere, rules) => {
     const nodes = (length, zone, isDown) =>
       Array.from({ length }, () => ({ name: zone, labels: { 'topology.kubernetes.io/zone': zone }, isDown }));
@@ -62,7 +69,7 @@ test('evictions are held back only where both rules would', () => {
   assert.equal([pace(9, 0, 1), pace(2, 0, 0), pace(40, 11, 0)], ['normal', 'stopped', 'slow']);
 });
 
-test('while evictions are held back, only last replicas are replaced and no pod is deleted', () => {
+rule('while evictions are held back, only last replicas are replaced and no pod is deleted', () => {
   for (const [policy, expected] of [
     [undefined, '4'],
     [kubernetes, ''],
@@ -76,7 +83,7 @@ test('while evictions are held back, only last replicas are replaced and no pod 
   }
 });
 
-test('a large zone that is mostly down gives up one node every 100 s', () => {
+rule('a large zone that is mostly down gives up one node every 100 s', () => {
   const cluster = site('---');
   cluster.deploy(app('web', 3));
   for (let n = 4; n <= 51; n++) cluster.join();
@@ -88,7 +95,7 @@ test('a large zone that is mostly down gives up one node every 100 s', () => {
   assert.is(ready(), 3);
 });
 
-test('nodes with high priorities and last replicas are in the first batch', () => {
+rule('nodes with high priorities and last replicas are in the first batch', () => {
   const cluster = site('--------');
   const urgent = app('urgent', 2, { priorityClassName: 'high', ...preferring(4, 8) });
   cluster.deploy(priorityClass('high', 10), app('batch', 8));
@@ -102,7 +109,7 @@ test('nodes with high priorities and last replicas are in the first batch', () =
   );
 });
 
-test('a last replica is placed before a spare that has waited longer', () => {
+rule('a last replica is placed before a spare that has waited longer', () => {
   const cluster = site('--', { isNew: false });
   cluster.deploy(app('single', 1, { cpu: 4, ...preferring(2) }));
   cluster.deploy(app('web', 2, { cpu: 4 }));
@@ -113,7 +120,7 @@ test('a last replica is placed before a spare that has waited longer', () => {
   assert.equal([cluster.homes('single'), cluster.homes('web')], ['3', '1']);
 });
 
-test('preemption takes an old spare before a young last replica', () => {
+rule('preemption takes an old spare before a young last replica', () => {
   for (const [policy, cpu, left] of [
     [undefined, 1, 1],
     [undefined, 4, 1],
@@ -128,7 +135,7 @@ test('preemption takes an old spare before a young last replica', () => {
   }
 });
 
-test('a returned zone gets its replica back once it has been stable', () => {
+rule('a returned zone gets its replica back once it has been stable', () => {
   const cluster = site('aab');
   cluster.deploy(app('web', 2));
   cluster.fail(3);
@@ -142,14 +149,14 @@ test('a returned zone gets its replica back once it has been stable', () => {
   cluster.assertQuiet();
 });
 
-test('no move evens out zones by crowding a node', () => {
+rule('no move evens out zones by crowding a node', () => {
   const cluster = site('aaab');
   cluster.deploy(app('web', 4));
   cluster.pass(20);
   assert.is(cluster.homes('web'), '1234');
 });
 
-test('the old pod stays until the new one is ready, also under a new leader', () => {
+rule('the old pod stays until the new one is ready, also under a new leader', () => {
   const cluster = crowded([app('web', 2)]);
   cluster.world.run(30_000);
   assert.equal([cluster.homes('web'), cluster.podsOf('web').length], ['11', 3]);
@@ -158,15 +165,18 @@ test('the old pod stays until the new one is ready, also under a new leader', ()
   assert.equal([cluster.homes('web'), cluster.podsOf('web').length], ['12', 2]);
 });
 
-test('a move whose new pod never gets ready is given up', () => {
+rule('a move whose new pod never gets ready is given up', () => {
   const cluster = crowded([app('web', 2)]);
-  cluster.world.run(1_300_000);
+  for (let replica = 0; replica < 2; replica++) {
+    cluster.world.run(620_000);
+    cluster.pass(1);
+  }
   cluster.pass(20);
   assert.equal([cluster.homes('web'), cluster.podsOf('web').length], ['11', 2]);
   assert.match(cluster.events('FailedRebalance').join(), 'took more than 10 minutes');
 });
 
-test('pods with data, pods that must not run twice and pods that opt out stay', () => {
+rule('pods with data, pods that must not run twice and pods that opt out stay', () => {
   const mounted = [{ name: 'app', image: 'app:1', volumeMounts: [{ name: 'v', mountPath: '/tmp' }] }];
   const beside = { topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabels: { app: 'host' } } };
   const staying = [
@@ -187,14 +197,14 @@ test('pods with data, pods that must not run twice and pods that opt out stay', 
   assert.is(cluster.homes('web'), '12');
 });
 
-test('nothing moves during a rollout', () => {
+rule('nothing moves during a rollout', () => {
   const cluster = crowded([app('web', 2)]);
   cluster.patch('deployments', 'web', { spec: { template: { spec: { nodeSelector: { missing: 'label' } } } } });
   cluster.pass(20);
   assert.equal(cluster.events('Rebalanced'), []);
 });
 
-test('budgets and quotas apply, and a refusal holds up no other application', () => {
+rule('budgets and quotas apply, and a refusal holds up no other application', () => {
   const quota = {
     apiVersion: 'v1',
     kind: 'ResourceQuota',
@@ -213,15 +223,20 @@ test('budgets and quotas apply, and a refusal holds up no other application', ()
   assert.match(cluster.events('FailedRebalance').join(), 'exceeded quota');
 });
 
-test('webhooks see the new pod, and one that refuses the eviction keeps the old pod', () => {
+rule('webhooks see the new pod, and one that refuses the eviction keeps the old pod', () => {
   const cluster = crowded([app('web', 2)]);
   const before = cluster.names('pods');
   const asked = new Set();
-  cluster.world.outbound = (call) => {
-    const { request } = JSON.parse(BODY);
+  cluster.world.outbound = ({ request: { body } }) => {
+    const { request, ...review } = JSON.parse(Buffer.from(body));
     asked.add(request.kind.kind);
     const response = { uid: request.uid, allowed: request.kind.kind === 'Pod' };
-    return ANSWER;
+    return {
+      ok: true,
+      status: 200,
+      headers: { 'content-type': 'application/json' },
+      body: Buffer.from(JSON.stringify({ ...review, response })),
+    };
   };
   const rules = [
     { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods', 'pods/eviction'] },
@@ -244,7 +259,7 @@ test('webhooks see the new pod, and one that refuses the eviction keeps the old 
   assert.equal([[...asked], cluster.names('pods')], [['Pod', 'Eviction'], before]);
 });
 
-test('a move makes room for a waiting pod, and the room is kept for it', () => {
+rule('a move makes room for a waiting pod, and the room is kept for it', () => {
   const cluster = site('--');
   cluster.deploy(app('small', 4, { cpu: 1 }));
   cluster.create(app('large', 1, { cpu: 3 }));
@@ -260,7 +275,7 @@ test('a move makes room for a waiting pod, and the room is kept for it', () => {
   assert.match(cluster.events('Rebalanced').join(), /^[^,]* to make room for default\/large-[^,]*$/);
 });
 
-test('spares give way to a last replica, also under a new leader', () => {
+rule('spares give way to a last replica, also under a new leader', () => {
   const cluster = full({ others: [budget('web', { minAvailable: 2 })] });
   cluster.pass(2);
   cluster.world.lead();
@@ -279,14 +294,14 @@ for (const [title, options] of Object.entries({
   'that its application needs': { web: { annotations: { 'shoal.dev/needs-replicas': '3' } } },
   'to a confined namespace': { others: [confined], single: { namespace: 'guest' } },
 })) {
-  test(`no replica gives way ${title}`, () => {
+  rule(`no replica gives way ${title}`, () => {
     const cluster = full(options);
     cluster.pass(30);
     assert.equal([cluster.homes('web'), cluster.events('GaveWay')], ['1111', []]);
   });
 }
 
-test('no replica gives way to a new application or to another spare', () => {
+rule('no replica gives way to a new application or to another spare', () => {
   const cluster = site('--');
   cluster.deploy(app('pair', 2, { cpu: 1 }));
   cluster.deploy(app('web', 6, { cpu: 1 }));
@@ -296,7 +311,7 @@ test('no replica gives way to a new application or to another spare', () => {
   assert.equal([cluster.homes('web'), cluster.events('GaveWay')], ['111', []]);
 });
 
-test('a nearly full node is relieved, unless that would fill another', () => {
+rule('a nearly full node is relieved, unless that would fill another', () => {
   const cluster = crowded([
     app('large', 1, { memory: '6Gi' }),
     app('medium', 1, { memory: '1Gi' }),
@@ -307,7 +322,7 @@ test('a nearly full node is relieved, unless that would fill another', () => {
   cluster.assertQuiet();
 });
 
-test("a worker's zone and memory draw no running pod until an administrator vouches for it", () => {
+rule("a worker's zone and memory draw no running pod until an administrator vouches for it", () => {
   const cluster = site('aa');
   const heavy = ['one', 'two', 'three', 'four'];
   cluster.deploy(app('web', 2), ...heavy.map((name) => app(name, 1, { memory: '3600Mi' })));
@@ -320,7 +335,7 @@ test("a worker's zone and memory draw no running pod until an administrator vouc
   assert.match(`${cluster.homes('web')} ${cluster.homes('waiting')}`, /^[12]3 [12]$/);
 });
 
-test('the planner is on only in a new cluster with the default policy, unless the owner says otherwise', () => {
+rule('the planner is on only in a new cluster with the default policy, unless the owner says otherwise', () => {
   const packing = { score: () => 0 };
   for (const [options, data, expected] of [
     [{}, { tolerationSeconds: '9' }, '12'],
@@ -336,7 +351,7 @@ test('the planner is on only in a new cluster with the default policy, unless th
   }
 });
 
-test("a policy's moves follow the same rules, and a moved pod rests for an hour", () => {
+rule("a policy's moves follow the same rules, and a moved pod rests for an hour", () => {
   const plan = ({ applications }) =>
     applications
       .flatMap(({ ready }) => ready)
@@ -352,7 +367,7 @@ test("a policy's moves follow the same rules, and a moved pod rests for an hour"
   assert.is(cluster.homes('web'), '11');
 });
 
-test('a policy stops no more spares than a last replica needs', () => {
+rule('a policy stops no more spares than a last replica needs', () => {
   const plan = ({ applications }) =>
     applications
       .flatMap(({ waiting }) => waiting)
@@ -364,11 +379,15 @@ test('a policy stops no more spares than a last replica needs', () => {
   assert.equal([cluster.homes('web'), cluster.homes('single')], ['11', '1']);
 });
 
-test('a policy that answers nonsense is reported, and moves nothing', () => {
+rule('a policy that answers nonsense is reported, and moves nothing', () => {
   const cluster = crowded([app('web', 2)], { policy: { plan: () => [{ pod: 1 }] } });
   cluster.pass(10);
   assert.is(cluster.homes('web'), '11');
   assert.match(cluster.events('FailedRebalance').join(), 'plan must return a list of moves');
+});
+
+rule('every mutant fits the sources', () => {
+  for (const mutant of placementMutants) assert.is(patchedSources(withEdit(mutant)).size, 1);
 });
 
 test.run();
