@@ -95,7 +95,7 @@ test('a budget that allows no eviction blocks a drain', async () => {
   assert.equal(await drained(2), []);
 });
 
-test('replicas that moved stay unspread after their node has returned', async () => {
+test('replicas that moved stay unspread after their node has returned, if the planner is off', async () => {
   const spread = {
     maxSkew: 1,
     topologyKey: 'kubernetes.io/hostname',
@@ -106,8 +106,8 @@ test('replicas that moved stay unspread after their node has returned', async ()
     workload('web', 3, { topologySpreadConstraints: [{ ...spread, labelSelector: { matchLabels: { app: 'web' } } }] }),
   ];
   const scenario = { duration: '130s', manifests, faults: [{ at: '1s', kill: 'node node-2', for: '20s' }] };
-  assert.equal(kinds(await run(scenario)), ['spread web']);
-  assert.equal(kinds(await run({ ...scenario, timings: { rebalanceInterval: '10s' } })), []);
+  assert.equal(kinds(await run({ ...scenario, timings: { rebalanceInterval: '0s' } })), ['spread web']);
+  assert.equal(kinds(await run(scenario)), []);
 });
 
 test('a limit kills a program that leaks, and without one its node runs out of memory', async () => {

@@ -8,6 +8,8 @@ import { confinedLabel, enforceLabel } from '../../../../../cluster/objects/reco
 import { app, budget, preferring, priorityClass, site, timings } from './planner-world.ts';
 import { patchedSources } from '../../../../../sim/swarm/mutants/mutant.ts';
 import { placementMutants, withEdit } from './mutants.ts';
+import { createOp, newborn } from '../../../../../cluster/objects/objects.ts';
+import { recordResource } from '../../../../../cluster/objects/record-kinds.ts';
 
 /** A mutant runs only the test that should find it. */
 function rule(title, check) {
@@ -348,6 +350,19 @@ rule('the planner is on only in a new cluster with the default policy, unless th
     const cluster = crowded([timings(data), app('web', 2)], options);
     cluster.pass(15);
     assert.is(cluster.homes('web'), expected, JSON.stringify([options, data]));
+  }
+});
+
+rule('a restored cluster spreads over each node that joins, although the planner is off', () => {
+  const cluster = site('-', { isNew: false });
+  const birth = { uid: 'restore', nowWallMs: cluster.world.services.wallMs() };
+  const mark = newborn({ apiVersion: 'v1', kind: 'Setting', metadata: { name: 'restore' } }, birth);
+  cluster.world.write([createOp(recordResource('settings'), mark)]);
+  cluster.deploy(app('web', 6));
+  for (const expected of ['111222', '112233']) {
+    cluster.join();
+    cluster.pass(50);
+    assert.is(cluster.homes('web'), expected);
   }
 });
 
