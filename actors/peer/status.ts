@@ -54,6 +54,8 @@ export interface PeerStatus {
   readonly survives: number;
   /** Absent before release 0.6.0, and in a worker's own status. */
   readonly survival?: Survival;
+  /** What the planner would do if the owner of this upgraded cluster turned it on. */
+  readonly repairs?: readonly Repair[];
   readonly members: readonly MemberStatus[];
   /** Absent if the cluster has none. */
   readonly workers?: readonly WorkerStatus[];
@@ -118,4 +120,10 @@ export interface UpgradeStatus {
   readonly mode: UpgradeMode;
   /** The members that keep the next level from turning on. */
   readonly waitingFor: readonly { readonly name: string; readonly reason: string }[];
+}
+
+export interface Repair {
+  readonly namespace: string;
+  /** Completes "It would …". */
+  readonly message: string;
 }

@@ -57,4 +57,15 @@ export interface Survival {
   readonly omitted: number;
   /** Each completes "Not checked: …". */
   readonly notChecked: readonly string[];
+  /** Present in a cluster with several zones. */
+  readonly zones?: ZoneSurvival;
+}
+
+/** The same for the loss of any one zone. Images and addresses are judged only for single nodes. */
+export interface ZoneSurvival extends Pick<Survival, 'verdict' | 'omitted'> {
+  readonly exceptions: readonly ZoneLoss[];
+}
+
+export interface ZoneLoss extends Pick<Dependency, 'subject' | 'namespace' | 'message'> {
+  readonly zone: string;
 }

@@ -14,6 +14,7 @@ import { outdatedContexts } from './saved-contexts.ts';
 import { describeUpgrade } from './upgrade.ts';
 import { describeWorkers, showOwnStatus, workerColumns, workerRows } from './status/worker-status.ts';
 import { exceptionLines, reservationOf, roomLines } from './status/survival.ts';
+import { placementLines } from './status/placement.ts';
 
 export async function status(flags: ClientFlags & { readonly output: 'text' | 'json' }): Promise<void> {
   const worker = localWorker(flags);
@@ -51,6 +52,7 @@ function page(found: PeerStatus): string {
     // A peer of an older release reports no problems.
     ...(found.problems ?? []).map(({ message, heldUntil }) =>
       heldUntil === undefined ? pc.yellow(`- ${message}`) : `- ${message} (No alarm before ${heldUntil}.)`),
+    ...found.quorum ? placementLines(found) : [],
   ].join('\n');
 }
 

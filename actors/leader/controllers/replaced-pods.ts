@@ -14,7 +14,7 @@ import { quotasIn } from '../../../cluster/state/quota.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { ReconcileContext, Step } from './controller.ts';
 import { deletions, noteOf } from './pod-creation.ts';
-import { paceOf } from '../node/mass-outage.ts';
+import { paceOf } from '../../../cluster/state/eviction-pace.ts';
 
 /** Takes back the replaced pods that serve again, or else deletes those that the set no longer needs. */
 export function settleReplaced(

@@ -24,7 +24,8 @@ import { parseTime } from '../../../cluster/objects/values/time.ts';
 import { keepsKubernetesTimings } from '../../../cluster/state/operated-pods.ts';
 import { isReplica } from '../../../cluster/state/replicas.ts';
 import { defaultTolerationsOf } from './default-tolerations.ts';
-import { healthOf, isReplacedAnyway, paceOf, urgencyIn } from './mass-outage.ts';
+import { healthOf, paceOf } from '../../../cluster/state/eviction-pace.ts';
+import { isReplacedAnyway, urgencyIn } from './mass-outage.ts';
 
 export interface Failover {
   /** The least time for which the pod's default tolerations last on this node. */

@@ -1,14 +1,12 @@
-// When many nodes are down: whose evictions are held back, and which pods go first.
+// Which pods go first when many nodes are down, and which are replaced even while evictions are held back.
 
 import { objectKey } from '../../../cluster/ids.ts';
-import { memoize } from '../../../cluster/memoize.ts';
 import { isReadyNode } from '../../../cluster/objects/conditions.ts';
 import { numberAt } from '../../../cluster/objects/fields.ts';
 import { directController } from '../../../cluster/objects/kinds/applications.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
 import { fenceLeaseKey } from '../../../cluster/objects/records/fencing.ts';
 import { isReplaceable } from '../../../cluster/objects/records/outages.ts';
-import type { SchedulingPolicy } from '../../../cluster/objects/records/scheduling-policy.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import { findController } from '../../../cluster/state/applications.ts';
 import { supports } from '../../../cluster/state/level.ts';
@@ -16,25 +14,8 @@ import { learnedPeakOf } from '../../../cluster/state/memory-estimates.ts';
 import { dependents, get, list } from '../../../cluster/state/query.ts';
 import { isReplica, neededReplicas, podsControlledBy } from '../../../cluster/state/replicas.ts';
 import type { State } from '../../../cluster/state/state.ts';
-import { evictionPaces, urgencyOf } from './eviction-rules.ts';
-import type { EvictionPace, NodeHealth } from './eviction-rules.ts';
+import { urgencyOf } from './eviction-rules.ts';
 import { readyStatus } from './lifecycle.ts';
-
-export function paceOf(state: State, node: string, rules: SchedulingPolicy['rules'] = 'shoal'): EvictionPace {
-  return paces[rules](list<Node>(state, resources.nodes)).get(node) ?? 'normal';
-}
-
-export const healthOf = (node: Node): NodeHealth => ({
-  name: node.metadata.name,
-  labels: node.metadata.labels ?? {},
-  isDown: !isReadyNode(node),
-});
-
-/** They are asked for each pod of each failed node. */
-const paces = {
-  shoal: memoize((nodes: readonly Node[]) => evictionPaces(nodes.map(healthOf), 'shoal')),
-  kubernetes: memoize((nodes: readonly Node[]) => evictionPaces(nodes.map(healthOf), 'kubernetes')),
-};
 
 /** Whether the pod gets a replacement although evictions are held back. */
 export function isReplacedAnyway(state: State, pod: Pod): boolean {

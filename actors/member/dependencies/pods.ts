@@ -40,7 +40,7 @@ import { directController, isBuiltIn } from '../../../cluster/objects/kinds/appl
 import { isStated, replicasToServe } from '../../../cluster/objects/kinds/needs.ts';
 import type { Needs } from '../../../cluster/objects/kinds/needs.ts';
 
-interface Cause extends Pick<Dependency, 'fix' | 'isChosen' | 'missingBytes'> {
+export interface Cause extends Pick<Dependency, 'fix' | 'isChosen' | 'missingBytes'> {
   readonly why: string;
 }
 
@@ -258,7 +258,7 @@ export function ownerOf(state: State, pod: Pod): KubeObject | null {
 }
 
 /** What in its own definition keeps the pod from being replaced elsewhere. Null if nothing does. */
-function whyItStays(state: State, pod: Pod, isTied: (pod: Pod) => boolean): Cause | null {
+export function whyItStays(state: State, pod: Pod, isTied: (pod: Pod) => boolean): Cause | null {
   const chosen = (why: string, fix: string): Cause => ({ why, fix, isChosen: true });
   const owner = controllerOf(pod);
   if (owner === null) return chosen('no controller would replace it', 'Run it with `kubectl create deployment`.');

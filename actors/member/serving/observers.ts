@@ -12,6 +12,7 @@ import type { State } from '../../../cluster/state/state.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
 import type { PeerStatus, Problem } from '../../peer/status.ts';
 import { pageNamedBy } from './page-requests.ts';
+import type { Survival, ZoneSurvival } from '../../../cluster/protocol/dependencies.ts';
 
 /** Any one of a path's resources is enough. */
 const described: ReadonlyMap<string, readonly string[]> = new Map([
@@ -48,14 +49,18 @@ export function statusFor(state: State, user: UserInfo, status: PeerStatus): Pee
   const domains = status.domains?.filter(({ namespaces }) =>
     namespaces.some((namespace) => mayList(state, user, 'ingresses', namespace)),
   );
-  const { survival: all } = status;
-  const exceptions = all?.exceptions.filter(isVisible) ?? [];
-  const survival = all && { ...all, exceptions, omitted: all.omitted + all.exceptions.length - exceptions.length };
+  function visiblePart<T extends Survival | ZoneSurvival>(all: T): T {
+    const exceptions = all.exceptions.filter(isVisible);
+    return { ...all, exceptions, omitted: all.omitted + all.exceptions.length - exceptions.length };
+  }
+  const zones = status.survival?.zones && visiblePart(status.survival.zones);
+  const survival = status.survival && { ...visiblePart(status.survival), ...(zones && { zones }) };
   return {
     ...status,
     problems: status.problems.filter(isVisible),
     ...(domains && { domains }),
     ...(survival && { survival }),
+    ...(status.repairs && { repairs: status.repairs.filter(isVisible) }),
   };
 }
 

@@ -18,6 +18,8 @@ import { nodeOf } from './member-nodes.ts';
 import { claimText, isFinished } from '../../../cluster/objects/records/volume-task.ts';
 import { allTasks } from '../../../cluster/state/volume-tasks.ts';
 import { heldAfter } from './maintenance.ts';
+import { possibleRepairs } from './repairs.ts';
+import { zoneSurvival } from './zone-survival.ts';
 
 const exceptionsMax = 20;
 
@@ -53,9 +55,12 @@ export function withSurvival(
   const alarms = exceptions
     .filter((each) => raisesAlarm(each, status, state))
     .map((each) => ({ ...problemOf(each), ...heldAfter(moves.get(each.subject), nowWallMs) }));
+  const zones = zoneSurvival({ state, members: status.members, policy }, survival.verdict);
+  const repairs = possibleRepairs(state, policy);
   return {
     ...status,
-    survival,
+    survival: { ...survival, ...(zones && { zones }) },
+    ...(repairs.length > 0 && { repairs }),
     problems: [...status.problems, ...new Map(alarms.map((each) => [each.subject, each])).values()],
   };
 }

@@ -1,6 +1,6 @@
 // The failure domains of a node, and how exposed replicas or copies are to the loss of one.
 
-import { isWorkerNode } from '../records/workers.ts';
+import { shoalKey } from '../keys.ts';
 import type { KubeObject } from '../types.ts';
 
 /** The node labels that name a failure domain, widest first. */
@@ -27,7 +27,7 @@ export const vouchedLabel = 'node-restriction.kubernetes.io/shoal-vouched';
 
 /** A worker could otherwise draw pods, their Secrets and volumes to itself by claiming a new zone or free memory. */
 export const isVouchedFor = (node: KubeObject): boolean =>
-  !isWorkerNode(node) || node.metadata.labels?.[vouchedLabel] === 'true';
+  node.metadata.labels?.[shoalKey('worker')] !== 'true' || node.metadata.labels?.[vouchedLabel] === 'true';
 
 /** Exposure is the most replicas that one domain holds, less the fewest that it could hold. */
 export class Exposure {

@@ -17,6 +17,11 @@ test('a copy moves to an unused zone, and the volume never has fewer', () => {
   }
   scene.pass(290_000);
   assert.not.ok(scene.record().copies.some(({ node }) => node === unused));
+  const isWarned = () =>
+    scene
+      .call(1, 'GET', '/shoal/v1/status')
+      .object.survival.zones.exceptions.some(({ subject }) => subject.startsWith('claim/'));
+  assert.ok(isWarned());
 
   const hasMoved = () => {
     assert.ok(scene.inSync().length >= 3 && scene.record().copies.length <= 4);
@@ -25,6 +30,7 @@ test('a copy moves to an unused zone, and the volume never has fewer', () => {
   scene.until('the copy has moved', hasMoved, 60_000);
   assert.equal(scene.inSync(), ['peer-2', other, unused].sort());
   scene.writes();
+  assert.not.ok(isWarned());
 });
 
 test.run();

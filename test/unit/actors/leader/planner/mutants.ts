@@ -4,7 +4,7 @@
 export const placementMutants = [
   ['replicas spread', 'scheduler/scores.ts', '  domainSpreadScore,\n', ''],
   ['a copy moves', 'controllers/volume/replicated/epochs.ts', '...crowdingOf(facts.node(node), homes),', ''],
-  ['wholly down', 'node/eviction-rules.ts', 'down === all || !isMostlyDown', '!isMostlyDown'],
+  ['wholly down', '../../cluster/state/eviction-pace.ts', 'down === all || !isMostlyDown', '!isMostlyDown'],
   ['only last replicas', 'node/mass-outage.ts', 'lost.slice(0, missing)', 'lost'],
   ['no pod is deleted', 'controllers/replaced-pods.ts', "!== 'stopped'", '!== null'],
   ['first batch', 'node/failover.ts', 'countMoreUrgent(node) >= places', 'false'],
@@ -26,7 +26,7 @@ export const placementMutants = [
   ['a new application', 'planner/search.ts', 'application?.ranBefore !== true', 'application === null'],
   ['another spare', 'planner/search.ts', 'placed < application.needed', 'true'],
   ['would fill another', 'planner/relief.ts', 'plannerLimits.roomyShare', '1'],
-  ['vouches', '../../cluster/objects/kinds/failure-domains.ts', '!isWorkerNode(node)', 'true'],
+  ['vouches', '../../cluster/objects/kinds/failure-domains.ts', "!== 'true'", '!== null'],
   ['only in a new cluster', '../../cluster/state/repair.ts', 'isNewCluster && ', ''],
   ['rests for an hour', 'planner/observe.ts', 'movedWallMs(pod) <= restedWallMs', 'true'],
 ];

@@ -1,0 +1,64 @@
+// What the planner would mend in an upgraded cluster, whose owner has neither turned it on nor off.
+
+import { plannerLimits } from '../../../cluster/limits/planner.ts';
+import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
+import type { SchedulingPolicy } from '../../../cluster/objects/records/scheduling-policy.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import { list } from '../../../cluster/state/query.ts';
+import { repairIntervalIn, repairIntervalSeconds } from '../../../cluster/state/repair.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import { timingsOf } from '../../../cluster/state/timings.ts';
+import { isStranded, observeApplication } from '../../leader/planner/observe.ts';
+import { planRepair } from '../../leader/planner/plan.ts';
+import { nameOf } from '../../leader/planner/search.ts';
+import { profileOf } from '../../leader/scheduler/profile.ts';
+import type { Repair } from '../../peer/status.ts';
+import { allWorkloads } from '../dependencies/pods.ts';
+import { canReschedule, steadyViewOf } from '../dependencies/rescheduling.ts';
+
+/** By the list of workloads, which is a new one whenever anything that the scheduler reads has changed. */
+const answers = new WeakMap<object, readonly Repair[]>();
+
+export function possibleRepairs(state: State, policy: SchedulingPolicy | undefined): readonly Repair[] {
+  const awaitsOwner = repairIntervalIn(state, policy) === 0 && repairIntervalSeconds(timingsOf(state), policy) > 0;
+  if (!awaitsOwner || !canReschedule(state)) return [];
+  const workloads = allWorkloads(state);
+  const repairs = answers.get(workloads) ?? findRepairs(state, policy);
+  answers.set(workloads, repairs);
+  return repairs;
+}
+
+/** The first plan for each of a few applications. Each is judged as if it were the only one. */
+function findRepairs(state: State, policy: SchedulingPolicy | undefined): Repair[] {
+  const view = steadyViewOf(state);
+  const profile = profileOf(policy);
+  const stranded = list<Pod>(state, resources.pods).filter(isStranded);
+  const ownerOf = (pod: Pod): string => (controllerOf(pod) ?? pod.metadata).uid;
+  const named = new Set<string>();
+  const repairs: Repair[] = [];
+  const turns = Math.ceil(view.owners.size / plannerLimits.examinedMax);
+  for (let turn = 0; turn < turns && repairs.length < plannerLimits.plansPerRound;) {
+    const plan = planRepair({
+      view,
+      profile,
+      turn,
+      waiting: turn === 0 ? stranded.filter((pod) => !named.has(ownerOf(pod))) : [],
+      applicationOf: (owner) => (named.has(owner) ? null : observeApplication(state, owner, Infinity)),
+      isStable: () => true,
+    });
+    const move = plan?.moves[0];
+    if (plan === null || move === undefined) {
+      turn += 1;
+      continue;
+    }
+    // The pods that would make room may be in a namespace that the reader can't see.
+    const { pod } = plan.waiting ?? move;
+    const message =
+      plan.waiting === undefined
+        ? `move ${nameOf(pod)} from ${move.from} to ${move.to} ${plan.reason}`
+        : `make room for ${nameOf(pod)} on ${move.from}`;
+    named.add(ownerOf(pod));
+    repairs.push({ namespace: pod.metadata.namespace ?? '', message });
+  }
+  return repairs;
+}

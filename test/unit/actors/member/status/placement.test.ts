@@ -1,0 +1,43 @@
+// What the status says about zones, and about the repairs that an upgraded cluster goes without.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { statusFor } from '../../../../../actors/member/serving/observers.ts';
+import { withSurvival } from '../../../../../actors/member/status/survival.ts';
+import { placementLines } from '../../../../../runtime/cli/status/placement.ts';
+import { app, site, timings } from '../../leader/planner/planner-world.ts';
+
+function statusOf({ world }, voters = [1, 2, 3]) {
+  const members = voters.map((n) => ({ name: `peer-${n}`, voter: true, keepsUp: true }));
+  return withSurvival({ survives: 1, members, problems: [] }, world.state, 0);
+}
+
+const forStranger = (cluster) => statusFor(cluster.world.state, { name: 'guest', groups: [] }, statusOf(cluster));
+
+test('with several zones, the status names what the loss of one would take', () => {
+  const cluster = site('abca');
+  const losses = (voters) =>
+    statusOf(cluster, voters).survival.zones.exceptions.map(({ zone, subject }) => `${zone} ${subject}`);
+  cluster.deploy(app('web', 2), app('single', 1));
+  assert.is(statusOf(cluster).survival.zones.verdict, 'yes');
+  assert.equal(losses([1, 2, 4]), ['a cluster']);
+  cluster.deploy(app('tied', 2, { nodeSelector: { 'topology.kubernetes.io/zone': 'a' } }));
+  assert.equal([statusOf(cluster).survival.verdict, losses()], ['yes', ['a deployment/default/tied']]);
+  assert.equal(forStranger(cluster).survival.zones, { verdict: 'no', exceptions: [], omitted: 1 });
+});
+
+test('an upgraded cluster says what the planner would mend, until its owner decides', () => {
+  const cluster = site('a', { isNew: false });
+  cluster.deploy(app('web', 2));
+  assert.equal(placementLines(statusOf(cluster)), []);
+  cluster.join('a');
+  assert.match(
+    placementLines(statusOf(cluster)).join(),
+    /is off.*move default\/web-.* from peer-1 to peer-2 to spread/,
+  );
+  assert.equal(forStranger(cluster).repairs, []);
+  cluster.create(timings({ rebalanceIntervalSeconds: '0' }));
+  assert.equal(placementLines(statusOf(cluster)), []);
+});
+
+test.run();
