@@ -9,12 +9,13 @@ import { owningPeer } from '../../../cluster/objects/network/node-network.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import { destinationOf } from '../../../cluster/objects/records/moves.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
-import { get, list } from '../../../cluster/state/query.ts';
+import { dependents, get, list } from '../../../cluster/state/query.ts';
 import { repairIntervalIn, repairMarkKey } from '../../../cluster/state/repair.ts';
 import { isSpreadingAfterRestore } from '../../../cluster/state/restore.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { timingsKey } from '../../../cluster/state/timings.ts';
 import type { PeerServices } from '../../core/services.ts';
+import { attempt } from '../../core/supervisor.ts';
 import { nothing } from '../controllers/controller.ts';
 import type { ControllerDefinition, Note, ReconcileContext, Reconciliation } from '../controllers/controller.ts';
 import type { SchedulerActor } from '../scheduler/machine.ts';
@@ -62,7 +63,15 @@ export function createPlanner(services: PeerServices, scheduling: SchedulerActor
       view: current.view,
       profile: current.profile,
       waiting: current.queued.flatMap((key) => get<Pod>(state, key as ObjectKey) ?? []).filter(isStranded),
-      applicationOf: (owner) => history.amend(owner, observeApplication(state, owner, restedWallMs)),
+      applicationOf(owner) {
+        const [first] = dependents(state, owner);
+        if (first === undefined) return null;
+        const unit = { name: 'controllers/rebalance', key: first.key, object: () => first.object };
+        return history.amend(
+          owner,
+          attempt(services, unit, () => observeApplication(state, owner, restedWallMs)) ?? null,
+        );
+      },
       isStable: (node) => isStableNode(state, node, nowWallMs, stableMs) && isHeard(node),
       turn: round.turn,
       goals: goalsIn(state),

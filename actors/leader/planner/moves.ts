@@ -5,7 +5,7 @@ import { availableInMs, compareRanks } from '../../../cluster/objects/kinds/pod-
 import { resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { destinationOf, movingToAnnotation, predecessorOf } from '../../../cluster/objects/records/moves.ts';
 import { surgeAnnotation, surgesLeftMs } from '../../../cluster/objects/records/surge.ts';
-import type { Pod } from '../../../cluster/objects/types.ts';
+import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import { isReplica, podsControlledBy } from '../../../cluster/state/replicas.ts';
 import type { State } from '../../../cluster/state/state.ts';
@@ -13,6 +13,9 @@ import type { ReconcileContext, Reconciliation } from '../controllers/controller
 import { noteOf } from '../controllers/pod-creation.ts';
 import { isOnReadyNode, isRollingOut, isStranded, setOf } from './observe.ts';
 import { annotated, evictions, surgeMarginMs } from './steps.ts';
+import { objectKey } from '../../../cluster/ids.ts';
+import { isBuiltIn } from '../../../cluster/objects/kinds/applications.ts';
+import { get } from '../../../cluster/state/query.ts';
 
 const later: Reconciliation = { steps: [], requeueAfterMs: plannerLimits.recheckMs };
 
@@ -28,7 +31,7 @@ export function followMove(
     .filter((other) => isReplica(other) && predecessorOf(other) === pod.metadata.name)
     .sort((a, b) => compareRanks([b.metadata.creationTimestamp], [a.metadata.creationTimestamp]));
   const giveUp = (why: string): Reconciliation => abandon(pod, successor, why, nowWallMs);
-  if (set === null || successor === undefined) return giveUp('the new pod is gone');
+  if (set === null || !isBuiltIn(set) || successor === undefined) return giveUp('the new pod is gone');
   if (isRollingOut(state, set, pod)) return giveUp('a rollout has begun');
   const obstacle = refusal?.message ?? obstacleTo(state, pod, successor, nowWallMs);
   if (obstacle !== null) return giveUp(obstacle);
@@ -45,6 +48,8 @@ function obstacleTo(state: State, pod: Pod, successor: Pod, nowWallMs: number): 
   const { nodeName } = successor.spec;
   if (isStranded(successor) || (nodeName && nodeName !== to)) return `the new pod no longer fits on ${to}`;
   if (nodeName && !isOnReadyNode(state, successor)) return `${to} is not ready`;
+  // A drain could evict the new pod just as the old one goes.
+  if (get<Node>(state, objectKey(resources.nodes, '', to ?? ''))?.spec?.unschedulable) return `${to} is cordoned`;
   if (!isOnReadyNode(state, pod)) return `${pod.spec.nodeName} is not ready`;
   const [leftMs = 0] = surgesLeftMs([pod], nowWallMs);
   return leftMs > surgeMarginMs ? null : `it took more than ${plannerLimits.moveMsMax / 60_000} minutes`;

@@ -6,7 +6,7 @@ import { plannerLimits } from '../../../cluster/limits/planner.ts';
 import { conditionOf, isReadyNode } from '../../../cluster/objects/conditions.ts';
 import { at, numberAt, textAt } from '../../../cluster/objects/fields.ts';
 import { shoalKey } from '../../../cluster/objects/keys.ts';
-import { directController } from '../../../cluster/objects/kinds/applications.ts';
+import { directController, isBuiltIn } from '../../../cluster/objects/kinds/applications.ts';
 import { localDataAnnotation, localDataOf } from '../../../cluster/objects/kinds/pod-data.ts';
 import { isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
 import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
@@ -39,7 +39,7 @@ export function observeApplication(state: State, owner: string, restedWallMs: nu
   const budgets = [...new Set(ready.flatMap((pod) => budgetsOf(state, pod)))];
   const isSettled = replicas.length === wanted && replicas.every((pod) => destinationOf(pod) === undefined);
   // The eviction API refuses a pod with several budgets.
-  const isOpen = isSettled && budgets.length <= 1 && !isRollingOut(state, set, sample);
+  const isOpen = isBuiltIn(set) && isSettled && budgets.length <= 1 && !isRollingOut(state, set, sample);
   const stoppable = isOpen ? ready.filter((pod) => mayLeave(state, set, pod) && movedWallMs(pod) <= restedWallMs) : [];
   const [budget] = budgets;
   const allowed = budget === undefined || budgetProblem(budget) !== null ? 0 : (budget.status?.disruptionsAllowed ?? 0);

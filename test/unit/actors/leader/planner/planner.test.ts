@@ -167,6 +167,17 @@ rule('the old pod stays until the new one is ready, also under a new leader', ()
   assert.equal([cluster.homes('web'), cluster.podsOf('web').length], ['12', 2]);
 });
 
+rule('a move to a node that is then cordoned is given up', () => {
+  const cluster = crowded([app('web', 2)]);
+  cluster.world.run(10_000);
+  cluster.patch('nodes', 'peer-2', { spec: { unschedulable: true } });
+  cluster.pass(10);
+  assert.equal(
+    [cluster.homes('web'), cluster.events('FailedRebalance')],
+    ['11', ['Gave up the move: peer-2 is cordoned']],
+  );
+});
+
 rule('a move whose new pod never gets ready is given up', () => {
   const cluster = crowded([app('web', 2)]);
   for (let replica = 0; replica < 2; replica++) {
