@@ -63,12 +63,13 @@ on('a drain takes one pod after the other, and no more than may be missing', asy
 
 on('a drain waits for as long as the budget allows nothing', async (cluster) => {
   const peer = cluster.peer(2);
-  await peer.kubectlOk('uncordon', 'peer-2');
   await peer.kubectlOk('patch', 'pdb', 'web', '--type=merge', '-p', '{"spec":{"maxUnavailable":0}}');
   await until('the budget is closed', async () => {
     const { metadata, status } = await budgetOf(peer);
     return status?.observedGeneration === metadata.generation && status?.disruptionsAllowed === 0;
   }, 5_000);
+  // With the budget still open, the planner would begin to move pods back.
+  await peer.kubectlOk('uncordon', 'peer-2');
   const draining = peer.kubectlStream(...drain('peer-3'));
   await until('it waits', () => draining.text().includes('will retry after 5s'), 10_000);
   assert.is((await readyPods(peer.api, 'app=web')).length, 6);

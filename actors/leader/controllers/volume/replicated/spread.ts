@@ -17,15 +17,16 @@ export function betterHome(
   facts: VolumeFacts,
   ranked: () => readonly NodeFacts[],
 ): NodeFacts | undefined {
-  const isSound = (copy: Copy): boolean => copy.inSync && copy.role === 'member' && isUsable(copy, facts);
-  if (!isOpen(record) || record.copies.length !== record.wantedCopies || !record.copies.every(isSound))
-    return undefined;
+  if (record.copies.length !== record.wantedCopies) return undefined;
   const improves = improvementTest(record, facts);
   if (!facts.domains?.().some((domains) => improves({ ...domains, node: '' }))) return undefined;
   // Copying a volume is costly, so the node has to stay up for as long as a lost one is waited for.
-  return ranked()
+  const home = ranked()
     .filter((node) => node.isVouchedFor && improves(domainsAt(node)))
     .find(({ name }) => facts.hasWaited(`${name} is a better home`, replicatedLimits.rebuildAfterMs));
+  // This comes last, so that a new epoch doesn't start the wait again.
+  const isSound = (copy: Copy): boolean => copy.inSync && copy.role === 'member' && isUsable(copy, facts);
+  return isOpen(record) && record.copies.every(isSound) ? home : undefined;
 }
 
 /** The one copy beyond the wanted number that is worth bringing into sync. */
