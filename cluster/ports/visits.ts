@@ -17,6 +17,8 @@ export interface Visit {
 export interface VisitRequest {
   readonly method: 'GET' | 'OPTIONS';
   readonly path: string;
+  /** `NAME:PASSWORD`, for basic authentication. */
+  readonly auth?: string;
 }
 
 export interface VisitResult {

@@ -14,12 +14,16 @@ import { backendOf, domainKey, hasReadyEndpoint } from './domains.ts';
 import type { Domain } from './domains.ts';
 import { get } from './query.ts';
 import type { State } from './state.ts';
+import type { KubeObject } from '../objects/types.ts';
 
 export interface Page {
   readonly host: string;
   readonly path: string;
   readonly namespace: string;
   readonly service: string;
+  readonly ingress: KubeObject;
+  /** False if no request is to reach the application. */
+  readonly isChecked: boolean;
   readonly hasBackend: boolean;
   /** A deployment has seen it fail. */
   readonly hasFailed: boolean;
@@ -42,6 +46,8 @@ export function pageOf(state: State, { host, routes }: Domain): Page | null {
     namespace,
     service: composeServiceOf(route.ingress) ?? '',
     hasBackend: typeof backend !== 'string' && hasReadyEndpoint(state, backend, route),
+    ingress: route.ingress,
+    isChecked: check !== checkOff,
     hasFailed,
     watch: hasFailed || isCheckPath(check) ? String(hashText(`${path} ${failedAt}`)) : null,
   };

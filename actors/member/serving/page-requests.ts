@@ -28,12 +28,13 @@ export function createPageRequests(
     if (inFlight >= domainLimits.pagesInFlightMax)
       return respond(failure(429, 'TooManyRequests', 'too many pages are being checked; try again'));
     const isRouted = get<DomainRecord>(state, domainKey(host))?.version === versionOf(state, domain);
-    const hasStarted = visitPage(calls, state, page, turn++, ({ status = null, error }) => {
+    const hasStarted = visitPage(calls, state, page, turn++, ({ status = null, error, asksForPassword }) => {
       inFlight -= 1;
       const answer: PageAnswer = {
         path: page.path,
         status,
         ...(error && { error }),
+        asksForPassword,
         isRouted,
         hasBackend: page.hasBackend,
       };

@@ -55,6 +55,8 @@ export interface PageAnswer {
   /** Null without an answer, and `error` then says why. */
   readonly status: number | null;
   readonly error?: string;
+  /** A request without a password got 401. `status` is that of a request with the site's password, if it has one. */
+  readonly asksForPassword?: boolean;
   /** False until the leader has seen Traefik serve the domain as it is now. A 404 may then be Traefik's own. */
   readonly isRouted: boolean;
   /** False if no pod is ready. A 503 is then Traefik's own. */

@@ -91,7 +91,7 @@ export function sitesToCheck(
 /** Finds out which sites answer. Each try goes through another node. */
 export function visitBefore(client: Client, sites: readonly Site[]): Promise<Site[]> {
   return inBatches(sites, async (site) => {
-    if (site.oldIngress === undefined || hasPassword(site.ingress)) return site;
+    if (site.oldIngress === undefined || !isChecked(site.ingress)) return site;
     for (let tries = 0; tries < triesBefore; tries++) {
       const answer = await visit(client, site);
       if (answer?.hasBackend !== true) break;
@@ -139,6 +139,8 @@ function patienceFor({ site, state }: SiteVerdict, answer: PageAnswer | null): n
   if (state === 'broken' || state === 'open') return patienceMs;
   if (state === 'silent' && site.answeredBefore === true) return patienceMs;
   if (answer?.status === 404 && !answer.isRouted) return patienceMs;
+  // Traefik may still have the previous password.
+  if (answer?.status === 401 && hasPassword(site.ingress) && isChecked(site.ingress)) return briefPatienceMs;
   return state === 'answers' || state === 'unserved' ? 0 : briefPatienceMs;
 }
 
@@ -149,7 +151,7 @@ function judge(site: Site, answer: PageAnswer | null): SiteVerdict {
     status === null
       ? `${url} gives no answer (${answer?.error ?? 'nothing serves it'})`
       : `${url} answers with status ${status}`;
-  if (hasPassword(site.ingress) && status !== 401)
+  if (hasPassword(site.ingress) && answer?.asksForPassword !== true)
     return { site, state: 'open', text: `${found}, where it should ask for the password` };
   if (answer === null) return { site, state: 'unserved', text: found };
   if (status === null) return { site, state: 'silent', text: `${found}, so its page was not checked` };

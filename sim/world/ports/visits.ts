@@ -12,7 +12,7 @@ export interface SimVisits {
   open(deliver: (event: HostEvent<'visits'>) => void): VisitsPort;
   /** What a visit gets instead, by its host or by the proxy's address. */
   readonly broken: Map<string, VisitResult>;
-  /** The status of a GET, by host and path. */
+  /** The status of a GET, by `HOST/PATH` or `NAME:PASSWORD@HOST/PATH`. */
   readonly pages: Map<string, number>;
 }
 
@@ -36,7 +36,8 @@ export function createSimVisits(scheduler: SimScheduler, state: () => State): Si
     open: (deliver) => ({
       visit(op, { host, proxies }) {
         const event = proxies.map(({ ip, request }) => {
-          const page = request?.method === 'GET' && { status: pages.get(host + request.path) ?? 200 };
+          const login = request?.auth === undefined ? '' : `${request.auth}@`;
+          const page = request?.method === 'GET' && { status: pages.get(login + host + request.path) ?? 200 };
           return broken.get(ip) ?? broken.get(host) ?? { ...served(host), ...page };
         });
         scheduler.at(scheduler.nowMs() + latencyMs, () => deliver({ type: 'host', port: 'visits', op, event }));

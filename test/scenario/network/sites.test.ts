@@ -81,6 +81,9 @@ test('a password and a redirect become middlewares that only their own Ingress c
   assert.is(redirect(`https://www.${host}/a?b`), `https://${host}/a?b`);
   assert.is(redirect(`https://www.${host}.au/`), `https://www.${host}.au/`);
   assert.equal([await deploy(200, 401), await deploy(200, 200)], ['answers', 'open']);
+  const behind = `ada:sé:same@${host}/`;
+  scene.world.visits.pages.set(behind, 500);
+  assert.is(await deploy(401, 401), 'failing', 'the check logs in');
 
   const create = (annotations) =>
     call('POST', '/apis/networking.k8s.io/v1/namespaces/kube-public/ingresses', {

@@ -1,20 +1,13 @@
 // Keeps the middlewares for passwords and for redirects from `www` in a Secret, which Traefik reads as a file.
 
 import { sha1 } from '@noble/hashes/legacy.js';
-import {
-  decodeBase64,
-  decodeBase64Text,
-  encodeBase64,
-  encodeBase64Bytes,
-} from '../../../../cluster/api/resources/shared/base64.ts';
+import { encodeBase64, encodeBase64Bytes } from '../../../../cluster/api/resources/shared/base64.ts';
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import { domainLimits } from '../../../../cluster/limits/domains.ts';
 import { ingresses, ingressNames } from '../../../../cluster/objects/network/ingress.ts';
 import {
   hasPassword,
-  isUserName,
   middlewareName,
-  passwordAnnotation,
   passwordSecretType,
   wwwTargetsOf,
 } from '../../../../cluster/objects/network/site.ts';
@@ -29,6 +22,7 @@ import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
 import { unguarded } from '../culprits.ts';
 import type { PerObject } from '../culprits.ts';
+import { loginOf } from '../../../core/site-login.ts';
 
 const metadata = { namespace: ingressNames.namespace, name: ingressNames.middlewares };
 const secretKey = objectKey(resources.secrets, metadata.namespace, metadata.name);
@@ -91,14 +85,8 @@ function redirectOf(ingress: KubeObject): Middleware[] {
  * since Traefik may read the Secret with the password itself.
  */
 function passwordOf(state: State, ingress: KubeObject): Middleware[] {
-  const { namespace = '', annotations } = ingress.metadata;
-  const name = annotations?.[passwordAnnotation];
-  const secret = name ? get<Secret>(state, objectKey(resources.secrets, namespace, name)) : null;
-  if (secret?.type !== passwordSecretType) return [];
-  const { username = '', password = '' } = secret.data ?? {};
-  const user = decodeBase64Text(username) ?? '';
-  const bytes = password.length > domainLimits.passwordCharsMax * 4 ? null : decodeBase64(password);
-  if (!isUserName(user) || !bytes?.length) return [];
-  const users = [`${user}:{SHA}${encodeBase64Bytes(sha1(bytes))}`];
+  const login = loginOf(state, ingress);
+  if (login === null) return [];
+  const users = [`${login.user}:{SHA}${encodeBase64Bytes(sha1(new TextEncoder().encode(login.password)))}`];
   return [[middlewareName(ingress, 'password'), { basicAuth: { users, realm: 'Restricted', removeHeader: true } }]];
 }
