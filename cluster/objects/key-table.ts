@@ -89,7 +89,7 @@ export const keyTable = {
   },
   'check-path': {
     is: 'annotation', on: ['Ingress'], setBy: 'user', value: path, restore: 'keep', needs: null,
-    help: "A path that the [domain's check](../guides/ingress.md) may request.",
+    help: "A path that the [domain's check](ingress.md#checks-of-domains) may request.",
   },
   'cluster-dns': {
     is: 'label', on: ['Service', 'EndpointSlice'], setBy: 'shoal', restore: 'keep', needs: null,

@@ -34,7 +34,7 @@ export const excuses = {
   'ready-time-ahead': { page: 'guides/workloads.md', says: "counted from the time on its node's clock" },
   'image-destroyed': { page: 'guides/images.md', says: '`shoal status` lists images that are short of copies' },
   'order-failed': { page: 'guides/ingress.md', says: 'A failed one is repeated after 15 minutes' },
-  'order-limit': { page: 'guides/ingress.md', says: 'certificates a week for the same hosts' },
+  'order-limit': { page: 'reference/ingress.md', says: 'certificates a week for the same hosts' },
   'alarm-lost-with-disk': { page: 'internals/notifications.md', says: 'remembers that on its own disk' },
   'agent-restarting': { page: 'operating/health.md', says: 'it restarts one agent or controller' },
   'other-scheduling-policy': { page: 'guides/scheduling.md', says: 'the fullest node' },
