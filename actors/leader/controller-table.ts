@@ -12,7 +12,7 @@ import { cronJobController } from './controllers/cronjob/controller.ts';
 import { definitionController } from './controllers/definition.ts';
 import { deploymentController } from './controllers/deployment/controller.ts';
 import { disruptionController } from './controllers/disruption.ts';
-import { endpointsController } from './controllers/endpoints/endpoints.ts';
+import { createEndpointsController } from './controllers/endpoints/orphaned-endpoints.ts';
 import { endpointsMirrorController } from './controllers/endpoints/endpoints-mirror.ts';
 import { endpointSliceController } from './controllers/endpoints/endpointslice.ts';
 import { eventController } from './controllers/event-ttl.ts';
@@ -142,7 +142,7 @@ export const controllers: readonly ControllerEntry[] = [
   { ...stateless(strandedController), author: account('job-controller'), group: 'workloads' },
   { ...stateless(ttlController), author: account('ttl-after-finished-controller'), group: 'workloads' },
   { ...stateless(endpointSliceController), author: unchecked, group: 'cluster' },
-  { ...stateless(endpointsController), author: unchecked, group: 'cluster' },
+  { name: 'endpoints', define: createEndpointsController, author: unchecked, group: 'cluster' },
   { ...stateless(endpointsMirrorController), author: unchecked, group: 'cluster' },
   { ...stateless(nodeSubnetsController), author: unchecked, group: 'cluster' },
   { ...stateless(dnsServiceController), author: unchecked, group: 'cluster' },

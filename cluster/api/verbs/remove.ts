@@ -16,7 +16,7 @@ import type { Callout } from '../../protocol/call.ts';
 import { deletion, foregroundFinalizer } from './deletion.ts';
 import type { Propagation } from './deletion.ts';
 import { jsonOnce } from '../../objects/values/encoded.ts';
-import { keyOf } from '../../objects/objects.ts';
+import { keyOf, resources } from '../../objects/objects.ts';
 import { listOf } from '../output/listing.ts';
 import { respond } from '../output/output.ts';
 import { wholeNumber } from '../model/query.ts';
@@ -36,6 +36,7 @@ import type { Json, JsonObject } from '../../objects/values/json.ts';
 import type { Writing } from '../model/writing.ts';
 import { isReturnedOnDelete } from '../model/deleted.ts';
 import { valuesOf } from '../../state/charge.ts';
+import { unmanagedEndpointsOf } from '../../state/unmanaged-endpoints.ts';
 
 export interface DeleteOptions {
   readonly graceSeconds: number | null;
@@ -78,14 +79,17 @@ export function deleteObject(writing: Writing): ApiResult | Problem {
     op.op === 'update' || isReturnedOnDelete(resource) ? objectResponse(writing, object, 200, warnings)
       : goneResponse(writing, object, warnings);
   if (options.dryRun) return answered(show(op.op === 'update' ? op.object : old));
+  const endpoints = op.op === 'delete' ? unmanagedEndpointsOf(state, op.key) : null;
+  const endpointsOp = endpoints && deletion(resources.endpoints, endpoints, { nowWallMs: writing.context.nowWallMs });
   return {
-    type: 'command', ops: [op],
+    type: 'command', ops: endpointsOp === null ? [op] : [op, endpointsOp],
     pending: {
       render(outcome) {
         const [object] = outcome.ok ? outcome.objects : [];
         if (outcome.ok) return show(object ?? old);
         // Preconditions, if there are any, are looked at again on the newer object.
         if (outcome.refusal.reason === 'Conflict') return 'retry';
+        if (outcome.refusal.reason === 'NotFound' && endpointsOp !== null) return 'retry';
         return problemResponse(fromRefusal(outcome.refusal, resource, name));
       },
     },

@@ -20,9 +20,9 @@ import { slicesNaming } from '../../../../cluster/state/service-slices.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
+import { managedBy, managedByLabel } from '../../../../cluster/state/unmanaged-endpoints.ts';
 
 export const skipMirrorLabel = 'endpointslice.kubernetes.io/skip-mirror';
-const managedByLabel = 'endpoints.kubernetes.io/managed-by', managedBy = 'endpoint-controller';
 const headlessLabel = 'service.kubernetes.io/headless';
 const overCapacity = 'endpoints.kubernetes.io/over-capacity';
 const apiKey = objectKey(resources.services, 'default', 'kubernetes');
