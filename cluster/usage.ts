@@ -24,7 +24,21 @@ export interface RuntimeUsage {
     readonly heldBytes?: number;
   })[];
   /** Running sandboxes that have a network of their own. Like `details`, only in a `detailed` reading. */
-  readonly sandboxes?: readonly { readonly id: string; readonly interfaces: readonly InterfaceCounters[] }[];
+  readonly sandboxes?: readonly SandboxUsage[];
+  /** Only in a `detailed` reading. */
+  readonly host?: HostDetails;
+}
+
+export interface SandboxUsage {
+  readonly id: string;
+  readonly image?: string | undefined;
+  readonly interfaces: readonly InterfaceCounters[];
+}
+
+export interface HostDetails extends UsageDetails {
+  readonly bootedAtMs: number;
+  /** Without the links of containers. The one with the default route comes first. */
+  readonly interfaces: readonly InterfaceCounters[];
 }
 
 /** What a container's cgroup counts besides CPU time and the working set. A runtime leaves out what it can't read. */
@@ -32,8 +46,9 @@ export type UsageDetails = {
   readonly [Name in
     | 'cpuUserUs' | 'cpuSystemUs' | 'cpuPeriods' | 'cpuThrottledPeriods' | 'cpuThrottledUs'
     | 'memoryUsageBytes' | 'memoryRssBytes' | 'memoryCacheBytes' | 'pageFaults' | 'majorPageFaults' | 'threads'
+    | 'memorySwapBytes' | 'memoryMappedBytes' | 'memoryPeakBytes' | 'memoryLimitHits' | 'oomKills' | 'threadsMax'
   ]?: number | undefined;
-} & { readonly disks?: readonly DiskCounters[] };
+} & { readonly disks?: readonly DiskCounters[]; readonly cgroup?: string | undefined };
 
 export interface DiskCounters {
   /** For example `/dev/sda`. */

@@ -290,7 +290,7 @@ const readIds = (fields: Fields): CommandId[] =>
 function packLogs(r: LogsRequest): Plain {
   return [
     r.pod, r.podUid, r.node, r.container, r.follow, r.previous, r.timestamps, r.tailLines, r.sinceSeconds,
-    r.limitBytes,
+    r.limitBytes, ...r.sinceMs === undefined ? [] : [r.sinceMs],
   ];
 }
 
@@ -303,6 +303,7 @@ function readLogs(f: Fields): LogsRequest {
     tailLines: f.orNull((n) => n.integer('tailLines')),
     sinceSeconds: f.orNull((n) => n.integer('sinceSeconds')),
     limitBytes: f.orNull((n) => n.integer('limitBytes')),
+    ...f.left > 0 && { sinceMs: f.integer('sinceMs') },
   };
 }
 

@@ -8,6 +8,12 @@ export interface KubeletSettings {
   readonly features?: readonly EngineFeature[];
   /** The Node is created with these. */
   readonly taints?: readonly Taint[];
+  /** A cloud's controller manager sets the new Node up, and adds to its addresses. */
+  readonly cloudProvider?: 'external' | undefined;
+  /** A new member may take the control-plane label. Simulated nodes have only the labels that they are given. */
+  readonly labelsRole?: boolean;
+  /** The Node lists the engine's images. */
+  readonly listsImages?: boolean;
   /** The port that serves the kubelet's metrics, for the Node's `daemonEndpoints`. */
   readonly port?: number | undefined;
   /** Holds the folders of CSI drivers, device plugins and pods. */

@@ -99,7 +99,8 @@ export function createLogStreams(core: Core, hooks: StreamHooks): LogStreams {
       core.defer(() => failed(`${which}container "${logs.container}" in pod "${podName(logs)}" not found`));
       return false;
     }
-    const sinceMs = logs.sinceSeconds === null ? null : core.ports.clock.wallMs() - logs.sinceSeconds * 1000;
+    const sinceMs = logs.sinceMs
+      ?? (logs.sinceSeconds === null ? null : core.ports.clock.wallMs() - logs.sinceSeconds * 1000);
     const options = { follow: logs.follow, timestamps: logs.timestamps, tailLines: logs.tailLines, sinceMs };
     core.ports.containers.openLog(stream, container, options, windowBytes);
     return true;

@@ -76,6 +76,7 @@ export interface Node extends KubeObject {
     readonly addresses?: readonly { readonly type: string; readonly address: string }[];
     readonly daemonEndpoints?: { readonly kubeletEndpoint?: { readonly Port?: number } };
     readonly nodeInfo?: Readonly<Record<string, string>>;
+    readonly images?: readonly { readonly names: readonly string[]; readonly sizeBytes: number }[];
     readonly volumesInUse?: readonly string[];
     readonly volumesAttached?: readonly { readonly name: string; readonly devicePath: string }[];
   };

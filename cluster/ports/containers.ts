@@ -52,8 +52,8 @@ export type RuntimeCall =
   | { readonly call: 'usage'; readonly detailed?: true }
   /** Changes the cgroup of a created or running container. The completion's `container` has the new `resources`. */
   | { readonly call: 'update-container'; readonly id: string; readonly resources: ContainerResources }
-  /** The completion's `images` are those that this peer pulled; it may leave out those in use. */
-  | { readonly call: 'list-images' }
+  /** The completion's `images` are those that this peer pulled; it may leave out those in use. `all` lists every image. */
+  | { readonly call: 'list-images'; readonly all?: true }
   /** Removes one of those images. Fails if a container uses it. */
   | { readonly call: 'remove-image'; readonly id: string };
 
@@ -107,6 +107,9 @@ export interface SandboxSpec {
   readonly pod: PodIdentity;
   /** Grows when a pod needs a new sandbox; part of the sandbox's name. */
   readonly attempt: number;
+  /** The pod's own, for CNI plugins, runtime handlers and agents that ask the engine. */
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  readonly annotations?: Readonly<Record<string, string>> | undefined;
   readonly hostname: string;
   readonly hostNetwork: boolean;
   /** It gets no interface but its loopback. */
@@ -117,7 +120,7 @@ export interface SandboxSpec {
   readonly hidden?: true;
   /** The handler of the pod's RuntimeClass. A runtime that doesn't have it fails with `CreatePodSandboxError`. */
   readonly runtimeHandler?: string;
-  /** The pod gets a cgroup of its own with these, which holds all its containers. Needs `PodLevelResources`. */
+  /** For the pod's cgroup, which holds all its containers. Needs `PodLevelResources`. */
   readonly resources?: ContainerResources;
   /** The pod's users are mapped to unprivileged ones of the host. Needs `UserNamespaces`. */
   readonly userNamespace?: true;

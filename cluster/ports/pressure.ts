@@ -70,6 +70,8 @@ export interface PressureReading {
   readonly diskBytes: Readonly<Record<string, number>>;
   /** Memory without page cache, by the ID of each `running` container that could be measured. */
   readonly heldBytes?: Readonly<Record<string, number>>;
+  /** The logs' part of `diskBytes`. */
+  readonly logBytes?: Readonly<Record<string, number>>;
   /** Why a container couldn't be measured, by its ID. */
   readonly diskErrors?: Readonly<Record<string, string>>;
 }

@@ -212,6 +212,8 @@ export interface LogsRequest {
   readonly timestamps: boolean;
   readonly tailLines: number | null;
   readonly sinceSeconds: number | null;
+  /** The exact `sinceTime`, in Unix milliseconds. */
+  readonly sinceMs?: number;
   readonly limitBytes: number | null;
 }
 

@@ -10,6 +10,8 @@ import type { KubeObject, Node, Pod, Taint } from '../objects/types.ts';
 import { get, list } from './query.ts';
 import type { State } from './state.ts';
 import { recordResource } from '../objects/record-kinds.ts';
+import { uninitializedTaint } from '../objects/network/cloud-provider.ts';
+import { controlPlaneLabel, workerLabel } from '../objects/records/workers.ts';
 
 /** What a node gets back when it joins under its old name. Deleted once it has. */
 export interface AwaitedNode extends KubeObject {
@@ -25,13 +27,17 @@ export const awaitedNode = (state: State, name: string): AwaitedNode | null =>
   get<AwaitedNode>(state, objectKey(awaitedNodes, '', name));
 
 /** A new Node with the labels and taints that it had in the backup. Its own labels take precedence. */
-export function withRestoredSettings<T extends { metadata: { name: string; labels: object } }>(
+export function withRestoredSettings<T extends { metadata: { name: string; labels: object }; spec?: Node['spec'] }>(
   state: State,
   node: T,
 ): T {
   const awaited = awaitedNode(state, node.metadata.name);
   if (awaited === null) return node;
-  const { labels, taints } = awaited;
+  const labels = { ...awaited.labels };
+  // A worker must not gain a role by taking a former member's name.
+  if (workerLabel in node.metadata.labels) delete labels[controlPlaneLabel];
+  const taints = awaited.taints.filter(({ key }) => key !== uninitializedTaint.key);
+  if (node.spec?.taints?.some(({ key }) => key === uninitializedTaint.key)) taints.push(uninitializedTaint);
   const metadata = { ...node.metadata, labels: { ...labels, ...node.metadata.labels } };
   return { ...node, metadata, ...(taints.length === 0 ? {} : { spec: { taints } }) };
 }

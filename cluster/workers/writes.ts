@@ -271,8 +271,16 @@ function allowsNode(node: Node, old: Node | null, { peer, state }: Writer): bool
     changesOnly(node, old, isOpenOnNode) &&
     changesOnly(node, old, isOpenOnNode, 'labels') &&
     forbiddenLabels(node, old).length === 0 &&
+    !addsCloudAddress(node, old) &&
     (old !== null || sameContent(node.spec, { taints: node.spec?.taints }))
   );
+}
+
+/** Load balancers and DNS controllers trust these, so a worker may only keep those that it was given. */
+function addsCloudAddress(node: Node, old: Node | null): boolean {
+  return (node.status?.addresses ?? [])
+    .filter(({ type }) => type !== 'InternalIP' && type !== 'Hostname')
+    .some((address) => !old?.status?.addresses?.some((known) => sameContent(known, address)));
 }
 
 function allowsPod(pod: Pod, old: Pod | null): boolean {

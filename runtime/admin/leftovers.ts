@@ -6,6 +6,7 @@ import { findEngine } from '../engines/docker/discovery.ts';
 import { isAbandoned, removeAbandoned } from '../network/podnetwork/cleanup.ts';
 import { tableName } from '../network/podnetwork/names.ts';
 import { abandonedContainers, reportAbandoned } from './abandoned.ts';
+import { removeWithCgroups } from '../engines/docker/sandbox.ts';
 
 export async function removeLeftovers(
   containerdSocket: string | undefined,
@@ -14,7 +15,7 @@ export async function removeLeftovers(
   if ('version' in (await findEngine([undefined]))) {
     const docker = withApiVersion(dockerClient());
     const ids = [...(await abandonedContainers(docker)).values()].flat();
-    for (const id of ids) await docker.getContainer(id).remove({ force: true, v: true });
+    await removeWithCgroups(docker, ids);
     if (ids.length > 0) report(`Removed ${ids.length} containers of earlier peers.`);
   }
   const containerd = await import('../engines/containerd/leftovers.ts');

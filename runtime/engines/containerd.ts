@@ -21,7 +21,7 @@ import { messageOf } from './shared/errors.ts';
 import { createEnginePort } from './shared/engine-port.ts';
 import type { Done } from './shared/engine-port.ts';
 import { createFlowTable } from '../streams/flows/table.ts';
-import { removableImages, removeImage } from './images/own-images.ts';
+import { allImages, removableImages, removeImage } from './images/own-images.ts';
 import { podImages } from './images/pod-images.ts';
 import type { ClusterImages } from './images/pod-images.ts';
 import type { RuntimeStorage } from '../host/pressure.ts';
@@ -70,7 +70,7 @@ export function createContainerdRuntime(options: ContainerdOptions): ContainerdR
         if (call.spare !== undefined && !(await sandboxes.hasImage())) return { value: '' };
         return { value: await (call.inspect ? inspectImage(cri, ofPods.local(call.image)) : ofPods.find(call)) };
       case 'list-images':
-        return { value: '', images: await removableImages(images) };
+        return { value: '', images: await (call.all ? allImages(images) : removableImages(images)) };
       case 'remove-image':
         return removeImage(images, call.id).then(() => ({ value: call.id }));
       case 'create-sandbox':

@@ -22,6 +22,7 @@ import { hostCgroups } from './shared/host-cgroups.ts';
 import type { PodLogs } from './shared/pod-logs.ts';
 import type { EngineFeature } from '../../cluster/ports/engine-capabilities.ts';
 import { dockerFeatures } from './docker/features.ts';
+import { removeWithCgroups } from './docker/sandbox.ts';
 
 export interface ContainersOptions {
   readonly choice: RuntimeChoice;
@@ -107,7 +108,7 @@ async function leaveEngine({ dir, endpoint, owner, log }: ContainersOptions, nam
   } else if ('version' in await selectEngine(dir, true)) {
     const docker = withApiVersion(dockerClient());
     const found = await docker.listContainers({ all: true, filters: { label: [`${label.owner}=${owner}`] } });
-    for (const { Id } of found) await docker.getContainer(Id).remove({ force: true, v: true });
+    await removeWithCgroups(docker, found.map(({ Id }) => Id));
     removed = found.length;
   }
   if (removed === null) log(`warning: ${name} does not answer; if this node's pods still run there, remove them or reboot`);

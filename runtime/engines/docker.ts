@@ -14,7 +14,7 @@ import { withApiVersion } from './docker/api-version.ts';
 import { engineFiles } from './docker/engine-files.ts';
 import { containerName, failureOf, sandboxFact } from './docker/facts.ts';
 import { messageOf, statusOf } from './shared/errors.ts';
-import { label, podLabels } from './shared/labels.ts';
+import { containerNameLabel, kubernetesLabels, label, podLabels } from './shared/labels.ts';
 import { createDockerFlows } from './docker/flows.ts';
 import { createOrAdopt, ignoring, startIfStopped } from './docker/idempotent.ts';
 import { dockerImages, inspectImage, load, repoDigestsOf } from './docker/images.ts';
@@ -28,14 +28,14 @@ import { mountConfig } from './docker/mounts.ts';
 import { openFileLimits } from './docker/open-files.ts';
 import { inspectReach } from './docker/reach.ts';
 import type { EngineReach } from '../network/engine-reach.ts';
-import { observeSandbox, podCgroupLabel, startSandbox } from './docker/sandbox.ts';
+import { observeSandbox, podCgroupLabel, removeCgroupOf, startSandbox } from './docker/sandbox.ts';
 import { dockerUsage } from './docker/usage.ts';
 import { watchEngine } from './docker/watch.ts';
 import type { SandboxNetwork } from '../network/podnetwork/sandboxes.ts';
 import type { EngineFiles } from '../storage/volumes/node-storage.ts';
 import { allowedScore } from '../host/oom-score.ts';
 import { cpuPeriodUs, cpuQuotaUs, cpuShares } from '../../cluster/objects/values/cgroup-values.ts';
-import { removableImages, removeImage } from './images/own-images.ts';
+import { allImages, removableImages, removeImage } from './images/own-images.ts';
 import { podImages } from './images/pod-images.ts';
 import type { ClusterImages, PodImages } from './images/pod-images.ts';
 import { openPulledImages } from './images/pulled-images.ts';
@@ -46,7 +46,7 @@ import { featuresOf, forgetFeatures } from './docker/features.ts';
 import { setOomGroup } from './docker/oom-group.ts';
 import { imageRef } from './images/image-ref.ts';
 import type { PodLogs } from './shared/pod-logs.ts';
-import { removePodCgroup } from './shared/pod-cgroup.ts';
+import { weighPodOf } from './shared/pod-cgroup.ts';
 import { graceSecondsOf } from './shared/grace.ts';
 
 export interface DockerOptions {
@@ -149,7 +149,7 @@ async function perform(machine: Machine, call: RuntimeCall, signal?: AbortSignal
     case 'list': return list(machine);
     case 'usage': return { value: '', usage: await dockerUsage(docker, machine.owner, call.detailed) };
     case 'update-container': return update(machine, call.id, call.resources);
-    case 'list-images': return { value: '', images: await removableImages(machine) };
+    case 'list-images': return { value: '', images: await (call.all ? allImages(machine) : removableImages(machine)) };
     case 'remove-image': return removeImage(machine, call.id).then(() => ({ value: call.id }));
   }
 }
@@ -171,9 +171,10 @@ async function createContainer({ docker, owner, dir, messages, pulled, images }:
   ]];
   const [{ seLinux }, repoDigests] = await Promise.all([featuresOf(docker), repoDigestsOf(docker, local.name)]);
   const { user, ...confined } = await confinement(docker, { ...spec, image: local.name });
-  const sandbox = spec.usesSandboxHandler || spec.inPodCgroup || spec.attempt > 0 ? await docker.getContainer(spec.sandbox).inspect() : null;
+  const sandbox = await docker.getContainer(spec.sandbox).inspect();
+  const podCgroup = sandbox.Config.Labels[podCgroupLabel];
   // Docker would create a container that can never start, and that would count as one more restart.
-  if (sandbox?.State.Running === false) throw new Error(`sandbox ${spec.sandbox} is not running`);
+  if (!sandbox.State.Running) throw new Error(`sandbox ${spec.sandbox} is not running`);
   pulled.used(spec.image);
   const container = await createOrAdopt(docker, {
     name,
@@ -189,7 +190,9 @@ async function createContainer({ docker, owner, dir, messages, pulled, images }:
     Labels: {
       ...podLabels(owner, 'container', spec.pod, spec.attempt),
       [label.container]: spec.name, [label.sandbox]: spec.sandbox, [label.image]: spec.image,
-      // A container inherits its image's labels, so this one is set even if it is empty.
+      ...kubernetesLabels(spec.pod), [containerNameLabel]: spec.name,
+      // A container inherits its image's labels, so these are set even if they are empty.
+      [label.weighedCgroup]: spec.inPodCgroup ? '' : podCgroup ?? '',
       [label.imageRef]: local.ref ?? imageRef(spec.image, repoDigests) ?? '',
       ...spec.terminationMessagePolicy === 'FallbackToLogsOnError' ? { [label.messageFromLog]: 'true' } : {},
     },
@@ -202,8 +205,8 @@ async function createContainer({ docker, owner, dir, messages, pulled, images }:
       ...deviceConfig(spec),
       Ulimits: openFileLimits(),
       OomScoreAdj: allowedScore(spec.oomScoreAdj),
-      Runtime: spec.usesSandboxHandler ? sandbox?.HostConfig.Runtime : undefined, PidsLimit: spec.pidsLimit,
-      CgroupParent: spec.inPodCgroup ? sandbox?.HostConfig.CgroupParent : undefined,
+      Runtime: spec.usesSandboxHandler ? sandbox.HostConfig.Runtime : undefined, PidsLimit: spec.pidsLimit,
+      CgroupParent: podCgroup ? sandbox.HostConfig.CgroupParent : undefined,
       ...limitsOf(spec),
       LogConfig: { Type: 'json-file', Config: { 'max-size': '10m', 'max-file': '2' } },
     },
@@ -232,7 +235,9 @@ function limitsOf(resources: ContainerResources): Dockerode.HostConfig {
 async function update({ docker, messages }: Machine, id: string, resources: ContainerResources): Promise<Done> {
   const container = docker.getContainer(id);
   await container.update(limitsOf(resources));
-  return { value: id, container: await messages.factOf(await container.inspect()) };
+  const info = await container.inspect();
+  await weighPodOf(info.Config.Labels);
+  return { value: id, container: await messages.factOf(info) };
 }
 
 async function start(machine: Machine, id: string): Promise<Done> {
@@ -244,6 +249,7 @@ async function start(machine: Machine, id: string): Promise<Done> {
 /** What follows a container's start. A list repeats it: the peer may have died, and systemd resets cgroups when it reloads. */
 async function adopt({ messages, podLogs }: Machine, info: Dockerode.ContainerInspectInfo): Promise<ContainerFact> {
   await setOomGroup(info);
+  if (info.State.Running) await weighPodOf(info.Config.Labels);
   const fact = await messages.factOf(info);
   podLogs?.publish(fact, info.LogPath);
   return fact;
@@ -258,9 +264,7 @@ async function stop(docker: Dockerode, id: string, graceMs: number): Promise<Don
 async function remove(machine: Machine, id: string): Promise<Done> {
   const info = await inspected(machine.docker, id);
   if (info !== null) await erase(machine, id, info.Name);
-  const cgroup = info?.Config.Labels[podCgroupLabel];
-  // A container's labels include its image's, so only a sandbox's count.
-  if (cgroup !== undefined && info?.Config.Labels[label.kind] === 'sandbox') await removePodCgroup(cgroup);
+  if (info !== null) await removeCgroupOf(info.Config.Labels);
   return { value: id };
 }
 
@@ -283,7 +287,9 @@ async function erase({ docker, messages, podLogs }: Machine, id: string, name: s
 
 async function stopSandbox({ docker, hostIP }: Machine, id: string): Promise<Done> {
   await stop(docker, id, 0);
-  return { value: id, sandbox: sandboxFact(await docker.getContainer(id).inspect(), hostIP) };
+  const info = await docker.getContainer(id).inspect();
+  await removeCgroupOf(info.Config.Labels);
+  return { value: id, sandbox: sandboxFact(info, hostIP) };
 }
 
 async function removeSandbox(machine: Machine, id: string): Promise<Done> {

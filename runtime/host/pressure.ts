@@ -36,6 +36,7 @@ export interface DiskShare {
   /** Null stands for the runtime's `root`. */
   readonly path: string | null;
   readonly amount: number;
+  readonly isLog?: boolean;
 }
 
 /** Kubernetes' percentages, capped so that a large disk with 100 GB left doesn't count as full. */
@@ -149,9 +150,8 @@ export function createPressure(options: PressureOptions): PressurePort {
     return signals;
   }
 
-  /** By device. */
-  async function sharesOf(id: string, unit: DiskUnit): Promise<Map<number | null, number>> {
-    const shares =
+  async function sharesOf(id: string, unit: DiskUnit): Promise<{ byDevice: Map<number | null, number>; logs: number }> {
+    const shares: readonly DiskShare[] =
       (await storage.shares?.(id, unit)) ??
       (unit === 'bytes' ? [{ path: null, amount: await storage.usedBytes(id) }] : []);
     const byDevice = new Map<number | null, number>();
@@ -159,7 +159,7 @@ export function createPressure(options: PressureOptions): PressurePort {
       const device = await deviceOf(path ?? root ?? dir);
       byDevice.set(device, (byDevice.get(device) ?? 0) + amount);
     }
-    return byDevice;
+    return { byDevice, logs: shares.reduce((sum, { amount, isLog }) => sum + (isLog ? amount : 0), 0) };
   }
 
   async function read(containers: readonly string[]): Promise<PressureReading> {
@@ -177,10 +177,12 @@ export function createPressure(options: PressureOptions): PressurePort {
     });
     const diskBytes: Record<string, number> = {},
       diskErrors: Record<string, string> = {};
+    const logBytes: Record<string, number> = {};
     for (const id of containers) {
       try {
         for (const unit of lacksInodes ? (['bytes', 'inodes'] as const) : (['bytes'] as const)) {
-          const shares = await sharesOf(id, unit);
+          const { byDevice: shares, logs } = await sharesOf(id, unit);
+          if (unit === 'bytes') logBytes[id] = logs;
           for (const { device, used } of contents) used[unit][id] = shares.get(device) ?? 0;
           if (unit === 'bytes') diskBytes[id] = [...shares.values()].reduce((a, b) => a + b, 0);
         }
@@ -195,7 +197,13 @@ export function createPressure(options: PressureOptions): PressurePort {
       ]),
     );
     // Measuring containers takes long enough for the first figures to be out of date.
-    return { signals: containers.length === 0 ? before : await readSignals(places), disks, diskBytes, diskErrors };
+    return {
+      signals: containers.length === 0 ? before : await readSignals(places),
+      disks,
+      diskBytes,
+      logBytes,
+      diskErrors,
+    };
   }
 
   async function withContainers(

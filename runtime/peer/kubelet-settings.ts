@@ -8,6 +8,7 @@ import { apiPortDefault } from './settings.ts';
 import type { Settings } from './settings.ts';
 import { capabilitiesOf } from '../../cluster/ports/engine-capabilities.ts';
 import { messageOf } from '../../cluster/error-message.ts';
+import { uninitializedTaint } from '../../cluster/objects/network/cloud-provider.ts';
 
 const kubeletPortDefault = 10_250;
 
@@ -27,6 +28,9 @@ export async function kubeletSettings(
     containerMaxPids,
     imageGc,
     podVolumeFilesMax,
+    ...(settings.cloudProvider && { cloudProvider: settings.cloudProvider, taints: [uninitializedTaint] }),
+    labelsRole: true,
+    listsImages: isolation,
     port: await portOf(settings, warn),
     seccompRoot: resolve(dir, 'seccomp'),
     appArmor: isolation && appArmor.startsWith('Y'),

@@ -36,6 +36,8 @@ export function nodeConfig(dir: string, settings: Settings, runtimeVersion: stri
       'kubernetes.io/hostname': settings.name,
       'kubernetes.io/os': os,
       'kubernetes.io/arch': arch,
+      'beta.kubernetes.io/os': os,
+      'beta.kubernetes.io/arch': arch,
     },
     nodeInfo: {
       kubeletVersion: versionInfo.gitVersion,

@@ -49,6 +49,7 @@ export interface Settings extends LogSettings {
   readonly memoryBytes: number;
   /** What these two leave out keeps its default. */
   readonly systemReserved?: { readonly cpuMilli?: number; readonly memoryBytes?: number } | undefined;
+  readonly cloudProvider?: KubeletSettings['cloudProvider'];
   readonly kubeletPort?: number | undefined;
   /** Absent: the kubelet's standard paths if they are free, else folders of the data directory. */
   readonly kubeletRootDir?: string | undefined;

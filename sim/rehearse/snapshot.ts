@@ -143,9 +143,11 @@ function membershipOf({ objects, members }: Inventory, { files, timingsChoice }:
       `a rehearsal needs a node that is Ready, but the cluster has ${nodes.length === 0 ? 'no nodes' : 'none'}`,
     );
   const isNamed = ({ name }: ScenarioNode): number => Number(files?.voters?.includes(name) ?? false);
+  // On Shoal's own nodes, the control-plane label marks every member, and says nothing about etcd.
+  const candidates = platformOf(found) === 'shoal' ? [] : nodes;
   const voters =
     platform === 'kubernetes'
-      ? controlPlaneOf(nodes, ofKind(objects, 'Pod'))
+      ? controlPlaneOf(candidates, ofKind(objects, 'Pod'))
       : (members?.filter(({ voter }) => voter).map(({ name }) => name) ??
         spreadVoters(
           nodes.toSorted((a, b) => isNamed(b) - isNamed(a)),

@@ -23,6 +23,8 @@ import { containersContract } from './containers.ts';
 import { engineContract, engineHarness, engineTests, exited, exportContract, launch, makePod } from './engine.ts';
 import { podNetworkContract } from './pod-network.ts';
 import { pullContract } from './pulls.ts';
+import { podCgroupContract } from './pod-cgroups.ts';
+import { until } from '../until.ts';
 
 const register = needingContainerd(test);
 const bridge = { name: 'shoalbcontract', subnet: parseSubnet('198.18.7.0/24'), mtu: 1500 };
@@ -62,6 +64,7 @@ engineContract(it);
 exportContract(it, () => containerdImages(connectCri(daemon.socket)));
 pullContract(it);
 podNetworkContract(it);
+podCgroupContract(it);
 
 const textOf = ({ events }, name) =>
   Buffer.concat(
@@ -128,6 +131,41 @@ it('a container shares the processes of the host, its pod or another container',
     await makePod(harness, { runtimeHandler: 'kata' }).catch(String),
     /no runtime for .*kata.* is configured/,
   );
+});
+
+it('a chained CNI plugin stays in the network, and is called for new pods', async (harness) => {
+  await makePod(harness);
+  const path = join(home, 'cni/00-shoal.conflist');
+  const original = fs.readFileSync(path, 'utf8');
+  const plugin = `[ $CNI_COMMAND != ADD ] || { echo '{"code":100,"msg":"the mesh was called"}'; exit 1; }`;
+  fs.writeFileSync(join(home, 'cni-bin/mesh'), `#!/bin/sh\n${plugin}`, { mode: 0o755 });
+  const cri = connectCri(daemon.socket);
+  async function install(text) {
+    fs.writeFileSync(path, text);
+    const loaded = async () => (await cri.call('Status', { verbose: true })).info;
+    await until('containerd to load the network', async () => {
+      const { cniconfig, lastCNILoadStatus } = await loaded();
+      return lastCNILoadStatus === 'OK' && cniconfig.includes('"mesh"') === text.includes('"mesh"');
+    });
+  }
+  try {
+    const chained = original.replace(']', ', { "type": "mesh" }]');
+    await install(chained);
+    assert.match(await makePod(harness).catch(String), 'the mesh was called');
+    assert.is(fs.readFileSync(path, 'utf8'), chained);
+  } finally {
+    await install(original).finally(cri.close);
+  }
+});
+
+it("a sandbox has its pod's labels and annotations, except Shoal's own and very large ones", async (harness) => {
+  const labels = { app: 'web', 'dev.shoal.pod.ip': '192.0.2.1' };
+  const annotations = { large: 'x'.repeat(20_000), small: 'kept' };
+  const { sandbox: id } = await makePod(harness, { labels, annotations, hostNetwork: true });
+  const cri = connectCri(daemon.socket);
+  const [found] = (await cri.call('ListPodSandbox', { filter: { id } }).finally(cri.close)).sandboxes;
+  assert.equal([found.labels.app, found.labels['dev.shoal.pod.ip']], ['web', undefined]);
+  assert.equal({ ...found.annotations }, { small: 'kept' });
 });
 
 it('an exec that leaves most of its input unread still ends', async (harness) => {

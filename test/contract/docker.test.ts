@@ -23,6 +23,7 @@ import { engineContract, engineHarness, engineTests, exited, exportContract, lau
 import type { EngineHarness } from './engine.ts';
 import { podNetworkContract } from './pod-network.ts';
 import { pullContract } from './pulls.ts';
+import { podCgroupContract } from './pod-cgroups.ts';
 
 const docker = new Dockerode();
 const register = await needingDocker(test);
@@ -36,6 +37,7 @@ exportContract(onDockerOnly, () => dockerImages(docker));
 pullContract(onDockerOnly);
 if (isLinuxRoot()) podNetworkContract(engineTests(register, 'docker', onPodNetwork));
 else console.log('SKIP the pod network needs root');
+if (isLinuxRoot()) podCgroupContract(engineTests(register, 'docker', onPodNetwork));
 
 async function onPodNetwork(): Promise<EngineHarness> {
   const bridge = { name: 'shoalbdocker', subnet: parseSubnet('198.18.8.0/24'), mtu: 1500 };

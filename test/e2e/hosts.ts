@@ -11,6 +11,7 @@ import { isLinuxRoot } from '../../runtime/host/command.ts';
 import { endWithUs, forget } from '../ending.ts';
 import { until } from './cluster.ts';
 import type { Output } from './cluster.ts';
+import { removeCgroupOf } from '../../runtime/engines/docker/sandbox.ts';
 
 export interface Namespace {
   readonly name: string;
@@ -197,6 +198,7 @@ async function startEngine({ dir, docker, spawn: start }: Host, id: string): Pro
 async function shutDown({ docker }: Host, netns: string): Promise<void> {
   const containers = await docker.listContainers({ all: true }).catch(() => []);
   await Promise.allSettled(containers.map(({ Id }) => docker.getContainer(Id).remove({ force: true })));
+  await Promise.allSettled(containers.map(({ Labels }) => removeCgroupOf(Labels)));
   signalAll(netns, 'SIGTERM');
   await until("the host's processes to exit", async () => processesIn(netns).length === 0, 15_000);
 }

@@ -34,6 +34,7 @@ import type { Inventory } from './supervised-pods.ts';
 import { createPodActor } from './pod-actor.ts';
 import type { PodActor } from './pod-actor.ts';
 import { pushedImage } from '../../../cluster/state/images.ts';
+import { createImageReporter } from './node-images.ts';
 import { createPuller } from './puller.ts';
 import { createRegistration } from './registration.ts';
 import { createServiceOutages } from './service-outages.ts';
@@ -106,6 +107,7 @@ export function createKubelet(
   const livePods = (): string[] => [...holders().map(({ metadata }) => metadata.uid), ...unowned];
   const devices = createDeviceManager(services, livePods, () => registration.changed(false));
   const registration = createRegistration(services, () => evictions.conditions(), devices.inventory);
+  const reportImages = createImageReporter(services, registration);
   const sweeper = createSweeper(services, (uid) => graceLeftMs(supervised.givenUp(uid)));
   const puller = createPuller(services, recorder);
   const volumes = createVolumeManager(services, recorder, puller.pull, supervised.servicesOf);
@@ -159,6 +161,7 @@ export function createKubelet(
     admitWaiting();
     if (!postponed) {
       sweeper.sweep(sandboxes, containers, isOwned);
+      reportImages();
       const listed = new Set([...sandboxes, ...containers].map(({ pod }) => pod.uid));
       volumes.sweep((uid) => listed.has(uid) || isOwned(uid));
       for (const pod of supervised.allGivenUp()) {

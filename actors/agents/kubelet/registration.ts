@@ -20,9 +20,12 @@ import type { PeerServices, SubmitOutcome } from '../../core/services.ts';
 import { runtimeLabel, runtimeOf } from '../pod/runtime-fit.ts';
 import { upgradeAnnotations } from '../../../cluster/objects/records/node-release.ts';
 import { pausedAnnotation } from '../../../cluster/objects/records/node-pause.ts';
-import { workerLabel } from '../../../cluster/objects/records/workers.ts';
+import { controlPlaneLabel, isWorkerNode, workerLabel } from '../../../cluster/objects/records/workers.ts';
 import type { DeviceInventory } from '../../../cluster/ports/devices.ts';
 import { engineFeaturesAnnotation } from '../../../cluster/ports/engine-capabilities.ts';
+import { providedAddressAnnotation, withOwnAddress } from '../../../cluster/objects/network/cloud-provider.ts';
+import type { Addresses } from '../../../cluster/objects/network/cloud-provider.ts';
+import { membersAreControlPlane } from './control-plane.ts';
 
 export interface Registration {
   start(): void;
@@ -91,7 +94,7 @@ export function createRegistration(
 
 /** What brings the Node object in line; null: nothing has to change. */
 function registrationOp(services: PeerServices, stored: Node | null, own: readonly Condition[], devices: DeviceInventory): Op | null {
-  const labels = ownLabels(services), annotations = ownAnnotations(services);
+  const labels = { ...roleLabels(services, stored), ...ownLabels(services) }, annotations = ownAnnotations(services);
   let conditions = stored?.status?.conditions;
   for (const condition of own) {
     const now = rfc3339(services.wallMs());
@@ -108,7 +111,7 @@ function registrationOp(services: PeerServices, stored: Node | null, own: readon
   }
   // A promoted worker loses its label.
   const { [workerLabel]: _, ...keptLabels } = stored.metadata.labels ?? {};
-  const { [pausedAnnotation]: __, ...keptAnnotations } = stored.metadata.annotations ?? {};
+  const { [pausedAnnotation]: __, [providedAddressAnnotation]: ___, ...keptAnnotations } = stored.metadata.annotations ?? {};
   const next: Node = {
     ...stored,
     metadata: {
@@ -137,12 +140,27 @@ function ownLabels({ self }: PeerServices): Readonly<Record<string, string>> {
   };
 }
 
+/** Set once, when the node becomes a member, so that an administrator can remove it. */
+function roleLabels(services: PeerServices, stored: Node | null): Readonly<Record<string, string>> {
+  const { kubelet, labels } = services.self;
+  if (!kubelet?.labelsRole || workerLabel in labels || (stored !== null && !isWorkerNode(stored))) return {};
+  return membersAreControlPlane(services.state()) ? { [controlPlaneLabel]: '' } : {};
+}
+
+function addressesOf({ hostIP, name, kubelet }: PeerServices['self'], stored: Node | null): Addresses {
+  const known = kubelet?.cloudProvider && stored?.status?.addresses;
+  if (!known) return [{ type: 'InternalIP', address: hostIP }, { type: 'Hostname', address: name }];
+  const former = stored?.metadata.annotations?.[providedAddressAnnotation];
+  return withOwnAddress(known.filter(({ address }) => address === hostIP || address !== former), hostIP);
+}
+
 function ownAnnotations({ self, paused }: PeerServices): Readonly<Record<string, string>> {
   const apiPort = self.labels[apiPortKey] ?? self.nodeInfo[apiPortKey];
   const features = self.kubelet?.features;
   const budget = self.nodeInfo[memoryBudgetKey];
   return {
     ...budget && { [memoryBudgetKey]: budget },
+    ...self.kubelet?.cloudProvider && { [providedAddressAnnotation]: self.hostIP },
     [peerIdKey]: self.id, ...features && { [engineFeaturesAnnotation]: features.join(',') },
     ...(apiPort === undefined ? {} : { [apiPortKey]: apiPort }), ...paused && { [pausedAnnotation]: paused.join(',') },
   };
@@ -172,7 +190,7 @@ function ownStatus({ self }: PeerServices, stored: Node | null, devices: DeviceI
   return {
     capacity: { ...capacity, ...counts('total') }, allocatable: { ...allocatable, ...counts('healthy') },
     ...self.kubelet?.port === undefined ? {} : { daemonEndpoints: { kubeletEndpoint: { Port: self.kubelet.port } } },
-    addresses: [{ type: 'InternalIP', address: self.hostIP }, { type: 'Hostname', address: self.name }],
+    addresses: addressesOf(self, stored),
     nodeInfo: { kubeletVersion: self.version, operatingSystem: 'linux', architecture: 'amd64', ...info },
   };
 }

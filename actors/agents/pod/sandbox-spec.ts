@@ -27,6 +27,8 @@ export function sandboxSpec(
   return {
     pod: identityOf(pod),
     attempt: sandboxAttempts,
+    labels: pod.metadata.labels,
+    annotations: pod.metadata.annotations,
     hostname: podHostname(pod),
     hostNetwork: spec.hostNetwork === true,
     ports: ports.map(({ containerPort, hostPort = 0, protocol = 'TCP', hostIP = '' }) => ({

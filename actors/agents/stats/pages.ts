@@ -2,6 +2,7 @@
 
 import { kubeletPageLimits } from '../../../cluster/limits/kubelet-pages.ts';
 import { metricsText } from '../../../cluster/metrics.ts';
+import type { PressureReading } from '../../../cluster/ports/pressure.ts';
 import type { NodeUsage, RuntimeUsage } from '../../../cluster/usage.ts';
 import type { PeerServices } from '../../core/services.ts';
 import type { ClaimUse } from '../agent.ts';
@@ -10,6 +11,7 @@ import { measureDisks, readPressure } from '../pressure/measure.ts';
 import type { DiskMeterParts } from '../pressure/measure.ts';
 import type { PodUse } from '../pressure/victims.ts';
 import { cadvisorMetrics } from './cadvisor.ts';
+import { configurationOf } from './configuration.ts';
 import { probeMetrics } from './probes.ts';
 import { resourceMetrics } from './resource.ts';
 import { podStats } from './snapshot.ts';
@@ -32,6 +34,7 @@ export function createStatsPages(services: PeerServices, parts: StatsParts): Sta
   let latest: { readonly snapshot: Snapshot; readonly takenMs: number } | null = null;
   let disks: readonly PodUse[] = [],
     disksMeasuredMs = -Infinity;
+  let logBytes: PressureReading['logBytes'];
 
   // A force-deleted pod can overlap with a new one of the same name, whose series would have the same labels.
   const pods = (): PodContext[] => parts.pods().filter(({ removed }) => !removed);
@@ -61,8 +64,14 @@ export function createStatsPages(services: PeerServices, parts: StatsParts): Sta
       capacity: { cpuMilli, memoryBytes, reserved },
     } = services.self;
     const cores = (cpuMilli + (reserved?.cpuMilli ?? 0)) / 1000;
-    const node = { ...usage.machine, name, cores, totalMemoryBytes: memoryBytes + (reserved?.memoryBytes ?? 0) };
-    return { atMs: Math.floor(services.wallMs()), node, signals, pods: podStats(pods(), usage, disks) };
+    const node = {
+      ...usage.machine,
+      ...usage.host,
+      name,
+      cores,
+      totalMemoryBytes: memoryBytes + (reserved?.memoryBytes ?? 0),
+    };
+    return { atMs: Math.floor(services.wallMs()), node, signals, pods: podStats(pods(), usage, disks, logBytes) };
   }
 
   /** This can take longer than a scrape may, so later pages show the result. */
@@ -70,7 +79,8 @@ export function createStatsPages(services: PeerServices, parts: StatsParts): Sta
     if (services.nowMs() - disksMeasuredMs < kubeletPageLimits.diskIntervalMs) return;
     disksMeasuredMs = Infinity;
     const running = pods().filter(({ containers }) => containers.some(({ fact }) => fact.state === 'running'));
-    measureDisks(services, parts, running, (uses) => {
+    measureDisks(services, parts, running, (uses, reading) => {
+      logBytes = reading.logBytes;
       disks = uses;
       disksMeasuredMs = services.nowMs();
     });
@@ -82,6 +92,10 @@ export function createStatsPages(services: PeerServices, parts: StatsParts): Sta
         return fromSnapshot(done, (snapshot) => metricsText(cadvisorMetrics(snapshot)));
       case '/metrics/resource':
         return fromSnapshot(done, (snapshot) => metricsText(resourceMetrics(snapshot)));
+      case '/configz':
+        return readPressure(services, [], ({ signals }) =>
+          done(200, JSON.stringify(configurationOf(services, signals))),
+        );
       case '/metrics/probes':
         return done(200, metricsText(probeMetrics(pods())));
       case '/stats/summary':

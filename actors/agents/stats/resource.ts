@@ -1,7 +1,7 @@
 // /metrics/resource: CPU and memory of the node, its pods and their containers. metrics-server reads this page.
 
 import type { Family } from '../../../cluster/metrics.ts';
-import type { UsageCounters } from '../../../cluster/usage.ts';
+import type { UsageCounters, UsageDetails } from '../../../cluster/usage.ts';
 import { familiesOf, podLabels } from './snapshot.ts';
 import type { ContainerStats, Metric, Snapshot } from './snapshot.ts';
 
@@ -20,9 +20,10 @@ export function resourceMetrics({ node, pods, atMs }: Snapshot): Family[] {
   ];
 }
 
-const usageMetrics = (scope: string): Metric<UsageCounters>[] => [
+const usageMetrics = (scope: string): Metric<UsageCounters & UsageDetails>[] => [
   [`${scope}_cpu_usage_seconds_total`, `CPU time that the ${scope} has used.`, ({ cpuUs }) => cpuUs / 1e6],
   [`${scope}_memory_working_set_bytes`, `Working set of the ${scope}.`, ({ memoryBytes }) => memoryBytes],
+  [`${scope}_swap_usage_bytes`, `Swap that the ${scope} uses.`, ({ memorySwapBytes }) => memorySwapBytes],
 ];
 
 const startTime: Metric<ContainerStats> = [

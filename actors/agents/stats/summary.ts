@@ -3,7 +3,7 @@
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import { ephemeralBytes } from '../pressure/victims.ts';
 import type { Supply } from '../../../cluster/ports/pressure.ts';
-import type { NodeUsage, PodUsage, UsageCounters, UsageDetails } from '../../../cluster/usage.ts';
+import type { InterfaceCounters, NodeUsage, PodUsage, UsageCounters, UsageDetails } from '../../../cluster/usage.ts';
 import type { ClaimUse } from '../agent.ts';
 import { claimSummaries } from './claims.ts';
 import type { PodStats, Snapshot } from './snapshot.ts';
@@ -16,12 +16,16 @@ export function summaryOf(
 ): object {
   const time = rfc3339(atMs),
     pids = signals['pid.available'];
+  const fs = fileSystem(time, signals['nodefs.available'], signals['nodefs.inodesFree']);
+  const imageFs = fileSystem(time, signals['imagefs.available'], signals['imagefs.inodesFree']);
   return {
     node: {
       nodeName: node.name,
+      startTime: node.bootedAtMs && rfc3339(node.bootedAtMs),
+      network: network(time, node.interfaces ?? [], node.interfaces?.[0]?.name),
       ...cpuAndMemory(time, node, rates?.node.cpuNano, signals['memory.available']?.available),
-      fs: fileSystem(time, signals['nodefs.available'], signals['nodefs.inodesFree']),
-      runtime: { imageFs: fileSystem(time, signals['imagefs.available'], signals['imagefs.inodesFree']) },
+      fs,
+      runtime: { imageFs, containerFs: imageFs },
       rlimit: pids && { time, maxpid: pids.capacity, curproc: used(pids) },
     },
     pods: pods.map((each) =>
@@ -30,25 +34,33 @@ export function summaryOf(
         each,
         rates?.pods.find(({ uid }) => uid === each.pod.metadata.uid),
         claims,
+        { fs, imageFs },
       ),
     ),
   };
 }
 
-function podSummary(time: string, stats: PodStats, rates: PodUsage | undefined, claims: readonly ClaimUse[]): object {
+function podSummary(
+  time: string,
+  stats: PodStats,
+  rates: PodUsage | undefined,
+  claims: readonly ClaimUse[],
+  { fs, imageFs = fs }: Record<'fs' | 'imageFs', object | undefined>,
+): object {
   const {
     pod: { metadata, status },
     disk,
   } = stats;
-  const interfaces = stats.interfaces.map(({ name, receive, transmit }) => ({
-    name,
-    rxBytes: receive.bytes,
-    rxErrors: receive.errors,
-    txBytes: transmit.bytes,
-    txErrors: transmit.errors,
-  }));
+  // As in a kubelet, the capacity and the free space are those of the whole file system.
+  const partOf = (whole: object | undefined, usedBytes: number | undefined): object | undefined =>
+    usedBytes === undefined ? undefined : { ...whole, time, usedBytes, inodesUsed: undefined };
+  const isInMemory = (name: string): boolean =>
+    stats.pod.spec.volumes?.find((volume) => volume.name === name)?.emptyDir?.medium === 'Memory';
   const volumes = [
-    ...Object.entries(disk?.volumes ?? {}).map(([name, usedBytes]) => ({ time, name, usedBytes })),
+    ...Object.entries(disk?.volumes ?? {}).map(([name, usedBytes]) => ({
+      name,
+      ...partOf(isInMemory(name) ? undefined : fs, usedBytes),
+    })),
     ...claimSummaries(stats.pod, claims),
   ];
   return {
@@ -58,6 +70,7 @@ function podSummary(time: string, stats: PodStats, rates: PodUsage | undefined, 
       const {
         fact: { name, startedAtMs, resources },
         diskBytes,
+        logBytes,
         memoryBytes,
       } = container;
       const available = resources?.memoryLimitBytes ? Math.max(0, resources.memoryLimitBytes - memoryBytes) : undefined;
@@ -65,15 +78,27 @@ function podSummary(time: string, stats: PodStats, rates: PodUsage | undefined, 
         name,
         startTime: rfc3339(startedAtMs),
         ...cpuAndMemory(time, container, rates?.containers.find((each) => each.name === name)?.cpuNano, available),
-        rootfs: diskBytes === undefined ? undefined : { time, usedBytes: diskBytes },
+        rootfs: partOf(imageFs, diskBytes && diskBytes - (logBytes ?? 0)),
+        logs: partOf(fs, logBytes),
       };
     }),
     ...cpuAndMemory(time, stats, rates && sum(rates.containers.map(({ cpuNano }) => cpuNano))),
-    network:
-      interfaces.length === 0 ? undefined : { time, ...interfaces.find(({ name }) => name === 'eth0'), interfaces },
+    network: network(time, stats.interfaces, 'eth0'),
     volume: disk === undefined && volumes.length === 0 ? undefined : volumes,
-    'ephemeral-storage': disk && { time, usedBytes: ephemeralBytes(disk) },
+    'ephemeral-storage': disk && partOf(fs, ephemeralBytes(disk)),
   };
+}
+
+function network(time: string, links: readonly InterfaceCounters[], main: string | undefined): object | undefined {
+  if (links.length === 0) return undefined;
+  const interfaces = links.map(({ name, receive, transmit }) => ({
+    name,
+    rxBytes: receive.bytes,
+    rxErrors: receive.errors,
+    txBytes: transmit.bytes,
+    txErrors: transmit.errors,
+  }));
+  return { time, ...interfaces.find(({ name }) => name === main), interfaces };
 }
 
 function cpuAndMemory(
@@ -93,6 +118,7 @@ function cpuAndMemory(
   return {
     cpu: { time, usageNanoCores, usageCoreNanoSeconds: Math.floor(cpuUs * 1000) },
     memory: { time, availableBytes, usageBytes, workingSetBytes: memoryBytes, rssBytes, pageFaults, majorPageFaults },
+    swap: counters.memorySwapBytes === undefined ? undefined : { time, swapUsageBytes: counters.memorySwapBytes },
   };
 }
 

@@ -28,6 +28,8 @@ import { oneDefault, ranked } from './priority.ts';
 import { checkServiceAddresses, reserveBalancerPorts } from './service-addresses.ts';
 import { warnOfSharedClaims } from './shared-claims.ts';
 import { withServiceAccount } from './serviceaccount.ts';
+import { warnOfSingleNodeClaim } from './single-node-claims.ts';
+import { keepOwnAddress } from './node-address.ts';
 import { restoreImages } from './undone-images.ts';
 import { validatingPolicies } from './validating.ts';
 import { validatingWebhooks } from './validatingwebhooks.ts';
@@ -62,6 +64,8 @@ const builtIn: readonly Plugin[] = [
   { name: 'Middlewares', mutate: attachMiddlewares, validate: checkMiddlewares },
   { name: 'LastVolumeCopy', validate: checkLastCopies },
   { name: 'SharedClaims', validate: warnOfSharedClaims },
+  { name: 'SingleNodeClaims', validate: warnOfSingleNodeClaim },
+  { name: 'NodeAddress', mutate: keepOwnAddress },
   { name: 'UndoneImages', mutate: restoreImages },
   { name: 'VersionSkew', validate: checkVersionSkew },
 ];

@@ -14,7 +14,7 @@ import { plainJson, respond } from '../output/output.ts';
 
 export function keptLogs(
   { route, state, query }: Writing,
-  amount: Pick<LogsRequest, 'tailLines' | 'sinceSeconds' | 'limitBytes'>,
+  amount: Pick<LogsRequest, 'tailLines' | 'sinceSeconds' | 'sinceMs' | 'limitBytes'>,
 ): ApiResult | Problem {
   const uid = namespaceUidOf(state, route.namespace);
   if (uid === undefined || !supports(state, 'kept-logs')) return notFound(route.resource, route.name);

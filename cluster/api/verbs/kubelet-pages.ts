@@ -22,6 +22,7 @@ const pages: ReadonlyMap<string, Page> = new Map<string, Page>([
   ['/pods', pods],
   ['/metrics/slis', (_, node) => checkMetrics([{ type: 'healthz', name: 'ready', passes: isReadyNode(node) }])],
   ...['/metrics', '/metrics/cadvisor', '/metrics/probes', '/metrics/resource', '/stats/summary'].map(fromNode),
+  fromNode('/configz'),
 ]);
 
 export function kubeletPage(asking: Asking, node: Node, path: string): ApiResult | ApiResponse | Problem {
@@ -41,7 +42,7 @@ export function kubeletPortPage(request: Asking['request'], state: Asking['state
 
 /** The answer for a page that a node has rendered, or has failed to. */
 export function pageResponse(path: string, status: number, body: string): ApiResponse {
-  const type = status !== 200 ? 'text/plain' : path.startsWith('/stats') ? 'application/json' : metricsType;
+  const type = status !== 200 ? 'text/plain' : path.startsWith('/metrics') ? metricsType : 'application/json';
   return { status, headers: { 'content-type': type }, body };
 }
 

@@ -15,18 +15,20 @@ import type { Pod, StatusCause } from '../../objects/types.ts';
 import type { Writing } from '../model/writing.ts';
 import { anyPod } from '../../protocol/kept-logs.ts';
 import { keptLogs } from './kept-logs.ts';
+import { supports } from '../../state/level.ts';
+import { plainText } from '../output/output.ts';
 
 export function podLogs(writing: Writing): ApiResult | Problem {
   const { route, state, query, context } = writing;
   const key = objectKey(route.resourceName, route.namespace, route.name), pod = get<Pod>(state, key);
-  const amount = amountOf(query, route.name, context.nowWallMs);
+  const amount = amountOf(query, route.name, context.nowWallMs, supports(state, 'log-since-time'));
   if (route.name === anyPod) return isProblem(amount) ? amount : keptLogs(writing, amount);
   if (pod === null) return notFound(route.resource, route.name);
   if (isProblem(amount)) return amount;
   const container = containerOf(pod, query.get('container') ?? '');
   if (isProblem(container)) return container;
-  const { name, uid } = pod.metadata, node = pod.spec.nodeName ?? '';
-  if (node === '') return badRequest(`pod ${name} does not have a host assigned`);
+  const { uid } = pod.metadata, node = pod.spec.nodeName ?? '';
+  if (node === '') return { type: 'response', response: plainText(204, '') };
   const previous = flag(query, 'previous'), wrong = containerProblem(pod, container, previous);
   if (wrong !== null) return wrong;
   return {
@@ -41,20 +43,29 @@ export function podLogs(writing: Writing): ApiResult | Problem {
 interface Amount {
   readonly tailLines: number | null;
   readonly sinceSeconds: number | null;
+  readonly sinceMs?: number;
   readonly limitBytes: number | null;
 }
 
-function amountOf(query: Query, name: string, nowWallMs: number): Amount | Problem {
-  const tailLines = wholeNumber(query, 'tailLines'), sinceSeconds = wholeNumber(query, 'sinceSeconds');
-  const limitBytes = wholeNumber(query, 'limitBytes'), sinceTime = query.get('sinceTime') ?? '';
+function amountOf(query: Query, name: string, nowWallMs: number, isExact: boolean): Amount | Problem {
+  const tailLines = integerOf(query, 'tailLines'), sinceSeconds = integerOf(query, 'sinceSeconds');
+  const limitBytes = integerOf(query, 'limitBytes'), sinceTime = query.get('sinceTime') ?? '';
   if (isProblem(tailLines)) return tailLines;
   if (isProblem(sinceSeconds)) return sinceSeconds;
   if (isProblem(limitBytes)) return limitBytes;
   const causes: StatusCause[] = [];
   const atLeastOne = (field: string, value: number | null): void => {
-    if (value !== 0) return;
-    causes.push({ reason: 'FieldValueInvalid', field, message: 'Invalid value: 0: must be greater than 0' });
+    if (value === null || value > 0) return;
+    causes.push({ reason: 'FieldValueInvalid', field, message: `Invalid value: ${value}: must be greater than 0` });
   };
+  if (tailLines !== null && tailLines < 0) {
+    const message = `Invalid value: ${tailLines}: must be greater than or equal to 0`;
+    causes.push({ reason: 'FieldValueInvalid', field: 'tailLines', message });
+  }
+  if ((query.get('stream') || 'All') !== 'All') {
+    const message = "Forbidden: standard output and standard error can't be read separately";
+    causes.push({ reason: 'FieldValueForbidden', field: 'stream', message });
+  }
   atLeastOne('limitBytes', limitBytes);
   atLeastOne('sinceSeconds', sinceSeconds);
   if (sinceSeconds !== null && sinceTime !== '') {
@@ -68,7 +79,14 @@ function amountOf(query: Query, name: string, nowWallMs: number): Amount | Probl
   if (since === null) {
     return badRequest(`sinceTime: Invalid value: ${JSON.stringify(sinceTime)}: must be an RFC 3339 time`);
   }
+  if (isExact) return { tailLines, limitBytes, sinceSeconds: null, sinceMs: Math.max(0, since) };
   return { tailLines, limitBytes, sinceSeconds: Math.max(1, Math.ceil((nowWallMs - since) / 1000)) };
+}
+
+/** A negative number is well-formed, so it gets 422 later and not 400. */
+function integerOf(query: Query, name: string): number | null | Problem {
+  const text = query.get(name) ?? '';
+  return /^-[1-9]\d*$/.test(text) ? Number(text) : wholeNumber(query, name);
 }
 
 /** The container that is meant: the one that was named, or the only one. */

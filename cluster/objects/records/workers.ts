@@ -19,3 +19,6 @@ export interface WorkerRecord extends KubeObject {
 export const workerLabel = 'shoal.dev/worker';
 
 export const isWorkerNode = ({ metadata }: KubeObject): boolean => metadata.labels?.[workerLabel] === 'true';
+
+/** Members may have this label, with an empty value. A worker can't give it to itself. */
+export const controlPlaneLabel = 'node-role.kubernetes.io/control-plane';

@@ -1,6 +1,7 @@
 // The flags for the kubelet's port and directories, its limits on pods, and image garbage collection.
 
 import { basename, resolve } from 'node:path';
+import { Option } from 'commander';
 import type { Command } from 'commander';
 import { imageLimits } from '../../../cluster/limits/images.ts';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
@@ -11,6 +12,7 @@ import { between, portMax, WrongCall } from '../terminal/arguments.ts';
 import { byteCount } from './resource-flags.ts';
 
 export interface KubeletFlags {
+  readonly cloudProvider?: 'external' | 'none';
   readonly kubeletPort?: number;
   readonly kubeletRootDir?: string;
   readonly podLogsDir?: string;
@@ -22,7 +24,13 @@ export interface KubeletFlags {
 
 type Stored = Pick<
   Settings,
-  'kubeletPort' | 'kubeletRootDir' | 'podLogsDir' | 'containerMaxPids' | 'podVolumeFilesMax' | 'imageGc'
+  | 'cloudProvider'
+  | 'kubeletPort'
+  | 'kubeletRootDir'
+  | 'podLogsDir'
+  | 'containerMaxPids'
+  | 'podVolumeFilesMax'
+  | 'imageGc'
 >;
 
 /** The kernel's PID_MAX_LIMIT. */
@@ -36,6 +44,12 @@ const upTo =
 export function kubeletFlags(command: Command): Command {
   const { high, low } = imageLimits.thresholds;
   return command
+    .addOption(
+      new Option(
+        '--cloud-provider <name>',
+        "with external, a new node waits for a cloud's controller manager, and keeps the addresses that it sets",
+      ).choices(['external', 'none']),
+    )
     .option(
       '--kubelet-port <port>',
       'where Prometheus scrapes this node; 0 turns it off (default: 10250 if the API is on 6443)',
@@ -79,6 +93,7 @@ export function mergeKubeletFlags(flags: KubeletFlags, known: Stored): Stored {
     throw new WrongCall('--pod-logs-dir can\'t be named "containers", because that folder holds the links to the logs');
   }
   return {
+    cloudProvider: flags.cloudProvider === 'none' ? undefined : (flags.cloudProvider ?? known.cloudProvider),
     kubeletRootDir: directory(flags.kubeletRootDir, known.kubeletRootDir),
     podLogsDir,
     kubeletPort: flags.kubeletPort ?? known.kubeletPort,

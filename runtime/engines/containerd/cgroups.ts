@@ -5,6 +5,8 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { UsageDetails } from '../../../cluster/usage.ts';
 import { cgroupRoot as root, hostCgroups } from '../shared/host-cgroups.ts';
+import { furtherDetailsIn, statsIn } from '../shared/cgroup-stats.ts';
+import { usageDetails } from '../shared/usage-details.ts';
 
 export const cgroupParents = { cgroupfs: '/shoal', systemd: '/shoal.slice' } as const;
 
@@ -15,8 +17,11 @@ export const isCgroupV2 = (): boolean => hostCgroups().isV2;
 /** On cgroup v1 without swap accounting, runc fails if it is given a swap limit. */
 export const canLimitSwap = (): boolean => isCgroupV2() || existsSync(join(root, 'memory/memory.memsw.limit_in_bytes'));
 
+const cgroupPath = (parent: string, id: string): string =>
+  join(parent, isSlice(parent) ? `cri-containerd-${id}.scope` : id);
+
 function cgroupDir(controller: string, parent: string, id: string): string {
-  return join(root, isCgroupV2() ? '' : controller, parent, isSlice(parent) ? `cri-containerd-${id}.scope` : id);
+  return join(root, isCgroupV2() ? '' : controller, cgroupPath(parent, id));
 }
 
 /** For cgroup v1. If the container hasn't started yet, runc takes over the directory. */
@@ -28,23 +33,7 @@ export function limitPids(parent: string, id: string, limit: string): void {
 
 export async function cgroupDetails(parent: string, id: string): Promise<UsageDetails> {
   const read = (controller: string, file: string): Promise<string> =>
-    readFile(join(cgroupDir(controller, parent, id), `${controller}.${file}`), 'utf8').catch(() => '');
-  const [cpu, memory, threads] = await Promise.all([
-    read('cpu', 'stat'),
-    read('memory', 'stat'),
-    read('pids', 'current'),
-  ]);
-  const stat = new Map(
-    [...`${cpu}${memory}`.matchAll(/^(\w+) (\d+)$/gm)].map(([, name, value]) => [name, Number(value)]),
-  );
-  const throttledNs = stat.get('throttled_time');
-  return {
-    cpuUserUs: stat.get('user_usec'),
-    cpuSystemUs: stat.get('system_usec'),
-    cpuPeriods: stat.get('nr_periods'),
-    cpuThrottledPeriods: stat.get('nr_throttled'),
-    cpuThrottledUs: throttledNs === undefined ? stat.get('throttled_usec') : Math.floor(throttledNs / 1000),
-    memoryCacheBytes: stat.get('total_cache') ?? stat.get('file'),
-    threads: threads === '' ? undefined : Number(threads),
-  };
+    readFile(join(cgroupDir(controller, parent, id), file), 'utf8').catch(() => '');
+  const [stats, further] = await Promise.all([statsIn(read), furtherDetailsIn(read)]);
+  return { ...(await usageDetails(stats ?? {})), ...further, cgroup: cgroupPath(parent, id) };
 }

@@ -3,7 +3,7 @@
 // The peer picks the address and loads the pod's rules, and then leaves the link's settings in a file named after the
 // pod. The plugin is therefore the same for all peers that share a containerd.
 
-import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { firstAddress } from '../../../cluster/objects/values/ipv4.ts';
 import { podIpv6Script, vethName } from '../../network/podnetwork/bridge.ts';
@@ -34,7 +34,9 @@ request=${requestDir}/\${uid%%;*}
 [ -f "$request" ] || { echo 'this network is only for the pods of Shoal' >&2; exit 1; }
 read -r bridge veth mtu mac address gateway <"$request"
 result() {
-  printf '{"cniVersion":"0.4.0","interfaces":[{"name":"%s","sandbox":"%s"}],' "$CNI_IFNAME" "$CNI_NETNS"
+  printf '{"cniVersion":"0.4.0","interfaces":[{"name":"%s","sandbox":"%s"},' "$CNI_IFNAME" "$CNI_NETNS"
+  # Chained plugins look here for the host's end of the link.
+  printf '{"name":"%s"}],' "$veth"
   printf '"ips":[{"version":"4","interface":0,"address":"%s","gateway":"%s"}]}' "$address" "$gateway"
 }
 # containerd insists on an address, also for a pod that gets no link.
@@ -89,10 +91,20 @@ export async function ensureCni(cri: CriClient, config: DaemonConfig): Promise<v
   if (problem !== undefined) throw new Error(problem);
   const configPath = join(config.cniConfDir, configFile);
   install(pluginPath(config), plugin, 0o755);
-  install(configPath, network, 0o644);
+  if (!hasNetwork(configPath)) install(configPath, network, 0o644);
   const isLoaded = ({ networks }: DaemonConfig): boolean => networks.includes(name);
   if (isLoaded(config) || (await settles(() => readDaemonConfig(cri).then(isLoaded)))) return;
   throw new Error(`containerd has not loaded ${configPath}; check its log, and restart it`);
+}
+
+/** Installers such as Istio's and Linkerd's append their plugins to this file, so a usable one is left alone. */
+function hasNetwork(path: string): boolean {
+  try {
+    const found = JSON.parse(readFileSync(path, 'utf8')) as { name: string; plugins: { type: string }[] };
+    return found.name === name && found.plugins.some(({ type }) => type === name);
+  } catch {
+    return false;
+  }
 }
 
 export function removeCni(config: DaemonConfig): void {

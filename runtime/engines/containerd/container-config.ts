@@ -45,7 +45,12 @@ export function containerConfig(
     stdinOnce,
     tty,
     devices,
-    annotations: spec.annotations,
+    annotations: {
+      ...spec.annotations,
+      'io.kubernetes.container.restartCount': String(attempt),
+      'io.kubernetes.container.terminationMessagePath': spec.terminationMessagePath ?? '',
+      'io.kubernetes.container.terminationMessagePolicy': spec.terminationMessagePolicy ?? 'File',
+    },
     cdiDevices: spec.cdiDevices?.map((device) => ({ name: device })),
     // With ID-mapped mounts, files keep their owners on the host, whichever range the pod has.
     mounts: mounts.map((mount) => ({

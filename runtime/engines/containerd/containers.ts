@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { limits } from '../../../cluster/limits.ts';
 import { milliOfQuota, milliOfShares } from '../../../cluster/objects/values/cgroup-values.ts';
 import type { ContainerFact, ContainerResources, ContainerSpec } from '../../../cluster/ports.ts';
-import { podLabels, podOf } from '../shared/labels.ts';
+import { containerNameLabel, podLabels, podOf } from '../shared/labels.ts';
 import type { Labels } from '../shared/labels.ts';
 import { createMessageFile, firstBytes, logBytesMax, logLinesMax } from '../shared/termination-message.ts';
 import { isSlice, limitPids } from './cgroups.ts';
@@ -28,6 +28,7 @@ import { userNamespaceOf } from './user-namespaces.ts';
 import { graceSecondsOf } from '../shared/grace.ts';
 import { runTool } from '../../host/command.ts';
 import { signalNumbers } from '../../../cluster/objects/values/signals.ts';
+import { isPodCgroup, weighPodOf } from '../shared/pod-cgroup.ts';
 
 const messageFile = 'termination-message';
 /** The name of a log that is in its container's directory, as in earlier releases. */
@@ -90,13 +91,15 @@ export class Containers {
     await mkdir(dir, { recursive: true, mode: 0o700 });
     const log = this.#podLogs?.prepare(spec) ?? join(dir, ownLog),
       logDirectory = dirname(dirname(log));
+    const cgroup = sandbox.labels[label.cgroupParent] ?? '';
     const labels = {
       ...identity,
       ...specLabels(spec),
       [label.dir]: dir,
       [label.imageId]: image.id,
       [label.imageRef]: local.ref ?? imageRef(spec.image, image.repoDigests) ?? '',
-      [label.cgroupParent]: sandbox.labels[label.cgroupParent] ?? '',
+      [label.cgroupParent]: cgroup,
+      [label.weighedCgroup]: isPodCgroup(cgroup) && !spec.inPodCgroup ? cgroup : '',
     };
     const users = userNamespaceOf(sandbox.labels),
       config = containerConfig(await withMessageFile(spec, dir), image, hostCgroups(), users);
@@ -104,7 +107,11 @@ export class Containers {
     const { id } = await this.#cri.call('CreateContainer', {
       sandbox: sandbox.id,
       config: { ...config, labels, logPath: relative(logDirectory, log) },
-      sandboxConfig: { ...this.#sandboxes.configOf(sandbox.labels, { security }), logDirectory },
+      sandboxConfig: {
+        ...this.#sandboxes.configOf(sandbox.labels, { security }),
+        logDirectory,
+        annotations: sandbox.annotations,
+      },
     });
     return id;
   }
@@ -119,6 +126,7 @@ export class Containers {
     await this.#cri.call('StartContainer', { id });
     // systemd writes its own limit when it creates the scope.
     if (limitsPids && isSlice(parent)) limitPids(parent, id, pidsLimit);
+    await weighPodOf(container.labels);
     return this.#published(await this.get(id));
   }
 
@@ -145,7 +153,9 @@ export class Containers {
 
   async update(id: string, resources: ContainerResources): Promise<ContainerFact> {
     await this.#cri.call('UpdateContainerResources', { id, resources: resourcesOf(resources) });
-    return this.factOf(await this.get(id));
+    const container = await this.get(id);
+    await weighPodOf(container.labels);
+    return this.factOf(container);
   }
 
   async remove(id: string): Promise<void> {
@@ -231,7 +241,7 @@ function specLabels({
 }: ContainerSpec): Labels {
   return {
     ...kubernetesLabels(pod),
-    'io.kubernetes.container.name': name,
+    [containerNameLabel]: name,
     [label.image]: image,
     ...(stdin && { [label.stdin]: stdinOnce ? 'once' : 'open' }),
     // A container inherits its image's labels, so this one is set even if it is empty.

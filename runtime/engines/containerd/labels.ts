@@ -1,8 +1,6 @@
 // The labels of sandboxes and containers. They hold all that a restarted peer needs to adopt them.
 
-import type { PodIdentity } from '../../../cluster/ports.ts';
 import { label as sharedLabel } from '../shared/labels.ts';
-import type { Labels } from '../shared/labels.ts';
 
 export const label = {
   ...sharedLabel,
@@ -18,7 +16,4 @@ export const label = {
   stdin: 'dev.shoal.stdin',
 } as const;
 
-/** For crictl and monitoring agents. */
-export function kubernetesLabels({ name, namespace, uid }: PodIdentity): Labels {
-  return { 'io.kubernetes.pod.name': name, 'io.kubernetes.pod.namespace': namespace, 'io.kubernetes.pod.uid': uid };
-}
+export { kubernetesLabels } from '../shared/labels.ts';

@@ -4,6 +4,7 @@ import { connectCri } from './client.ts';
 import { removeCni } from './cni.ts';
 import { readDaemonConfig } from './daemon-config.ts';
 import { label } from './labels.ts';
+import { removePodCgroup } from '../shared/pod-cgroup.ts';
 
 /**
  * Removes the pods of the peers that `isGone` picks, and returns their number. The CNI plugin goes with the last pod,
@@ -22,6 +23,7 @@ export async function removeLeftovers(
     for (const { id, labels } of sandboxes) {
       if (!(await isGone(labels[label.owner] ?? ''))) continue;
       await cri.call('RemovePodSandbox', { id });
+      await removePodCgroup(labels[label.cgroupParent] ?? '');
       removed += 1;
     }
     if (removed === sandboxes.length) removeCni(config);

@@ -33,6 +33,7 @@ const sandboxConfig = {
   hostname: [2, 'string'],
   logDirectory: [3, 'string'],
   labels: [6, 'map'],
+  annotations: [7, 'map'],
   linux: [
     8,
     {
@@ -43,7 +44,13 @@ const sandboxConfig = {
   ],
 } as const;
 
-const sandbox = { ...id, state: [3, 'int64'], createdAtNs: [4, 'int64'], labels: [5, 'map'] } as const;
+const sandbox = {
+  ...id,
+  state: [3, 'int64'],
+  createdAtNs: [4, 'int64'],
+  labels: [5, 'map'],
+  annotations: [6, 'map'],
+} as const;
 
 const resources = {
   cpuPeriodUs: [1, 'int64'],

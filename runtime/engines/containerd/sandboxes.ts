@@ -18,7 +18,7 @@ import { loadBuiltin } from './images.ts';
 import { kubernetesLabels, label } from './labels.ts';
 import { namespaceMode, profileType, sandboxReady } from './messages.ts';
 import type { Sandbox, SandboxConfig } from './messages.ts';
-import { createPodCgroup, isPodCgroup, podCgroupPath, removePodCgroup } from '../shared/pod-cgroup.ts';
+import { canCreatePodCgroups, createPodCgroup, podCgroupPath, removePodCgroup } from '../shared/pod-cgroup.ts';
 import { freeIdRange, idsPerPod, userNamespaceOf } from './user-namespaces.ts';
 
 export interface SandboxOptions {
@@ -33,6 +33,9 @@ export interface SandboxOptions {
 
 /** Lets any user bind low ports and ping, as Docker and containerd 2 do by default. */
 const networkSysctls = { 'net.ipv4.ip_unprivileged_port_start': '0', 'net.ipv4.ping_group_range': '0 2147483647' };
+
+/** Every list of sandboxes repeats their labels and annotations, and has to fit into one gRPC message. */
+const metadataBytesMax = 16 * 1024;
 
 const imageTrustedMs = 86_400_000;
 
@@ -74,9 +77,9 @@ export class Sandboxes {
         `no runtime for "${runtimeHandler}" is configured; add it to the runtimes in containerd's config.toml`,
       );
     }
-    const cgroup = spec.resources === undefined ? cgroupParents[driver] : podCgroupPath(driver, pod.uid);
-    if (spec.resources !== undefined) await createPodCgroup(cgroup, spec.resources);
+    const cgroup = canCreatePodCgroups() ? podCgroupPath(driver, pod.uid) : cgroupParents[driver];
     const labels = {
+      ...usersLabels(spec),
       ...podLabels(owner, 'sandbox', pod, attempt),
       ...kubernetesLabels(pod),
       [label.cgroupParent]: cgroup,
@@ -123,7 +126,9 @@ export class Sandboxes {
 
   async stop(id: string): Promise<SandboxFact> {
     await this.#cri.call('StopPodSandbox', { id });
-    return this.factOf(await this.get(id));
+    const sandbox = await this.get(id);
+    await removePodCgroup(cgroupOf(sandbox.labels));
+    return this.factOf(sandbox);
   }
 
   async remove(id: string): Promise<void> {
@@ -132,8 +137,7 @@ export class Sandboxes {
     await nullIfGone(this.#cri.call('RemovePodSandbox', { id }));
     await rm(this.dirOf(sandbox.labels), { recursive: true, force: true });
     this.#idRanges.delete(podOf(sandbox.labels).uid);
-    const cgroup = sandbox.labels[label.cgroupParent] ?? '';
-    if (isPodCgroup(cgroup)) await removePodCgroup(cgroup);
+    await removePodCgroup(cgroupOf(sandbox.labels));
   }
 
   #reserveIds(uid: string, listed: readonly Sandbox[]): string {
@@ -208,9 +212,12 @@ export class Sandboxes {
       messageOf,
     );
     try {
-      const { id } = await this.#cri.call('RunPodSandbox', { config, handler: spec.runtimeHandler });
+      if (spec.resources !== undefined) await createPodCgroup(cgroupOf(labels), spec.resources);
+      const request = { config: { ...config, annotations: bounded(spec.annotations) }, handler: spec.runtimeHandler };
+      const { id } = await this.#cri.call('RunPodSandbox', request);
       return this.factOf(await this.get(id));
     } catch (error) {
+      await removePodCgroup(cgroupOf(labels)).catch(() => undefined);
       throw messageOf(error).includes('sandbox image') ? new Error(`${messageOf(error)}; ${advice}`) : error;
     }
   }
@@ -218,8 +225,31 @@ export class Sandboxes {
 
 /** Null if the sandbox doesn't run. */
 export async function sandboxPid(cri: CriClient, id: string): Promise<number | null> {
+  return (await sandboxInfo(cri, id)).pid || null;
+}
+
+export async function sandboxInfo(cri: CriClient, id: string): Promise<{ pid?: number; image?: string }> {
   const { info } = await cri.call('PodSandboxStatus', { id, verbose: true });
-  return (JSON.parse(info['info'] ?? '{}') as { pid?: number }).pid || null;
+  return JSON.parse(info['info'] ?? '{}') as { pid?: number; image?: string };
+}
+
+const cgroupOf = (labels: Labels): string => labels[label.cgroupParent] ?? '';
+
+/** A pod must not set the labels from which a peer reads a sandbox's address or user namespace. */
+function usersLabels({ labels = {} }: SandboxSpec): Labels {
+  return bounded(Object.fromEntries(Object.entries(labels).filter(([key]) => !key.startsWith('dev.shoal.'))));
+}
+
+/** Leaves out the largest entries. */
+function bounded(entries: Labels = {}): Labels {
+  const sizeOf = ([key, value]: [string, string]): number => Buffer.byteLength(key + value);
+  const kept: Record<string, string> = {};
+  let bytes = 0;
+  for (const entry of Object.entries(entries).sort((a, b) => sizeOf(a) - sizeOf(b))) {
+    bytes += sizeOf(entry);
+    if (bytes <= metadataBytesMax) kept[entry[0]] = entry[1];
+  }
+  return kept;
 }
 
 function leaseOf({ labels }: Sandbox): { uid: string; ip: string } | null {

@@ -12,9 +12,10 @@ import { filesOf } from './containers.ts';
 import { readDaemonConfig } from './daemon-config.ts';
 import { label } from './labels.ts';
 import { sandboxReady } from './messages.ts';
-import { sandboxPid } from './sandboxes.ts';
+import { sandboxInfo } from './sandboxes.ts';
 import type { Stats } from './messages.ts';
 import { withResidentMemory } from '../shared/resident-memory.ts';
+import { hostDetails } from '../../host/host-details.ts';
 
 export async function containerdUsage(cri: CriClient, owner: string, detailed = false): Promise<RuntimeUsage> {
   const filter = { labels: { [label.owner]: owner } };
@@ -33,10 +34,14 @@ export async function containerdUsage(cri: CriClient, owner: string, detailed = 
   const sandboxes = [];
   for (const { id, state, labels } of detailed ? (await cri.call('ListPodSandbox', { filter })).sandboxes : []) {
     if (state !== sandboxReady || labels[label.podIP] === undefined) continue;
-    const pid = await sandboxPid(cri, id).catch(() => null);
-    if (pid) sandboxes.push({ id, interfaces: await interfacesOf(pid) });
+    const { pid, image } = (await sandboxInfo(cri, id).catch(() => null)) ?? {};
+    if (pid) sandboxes.push({ id, image, interfaces: await interfacesOf(pid) });
   }
-  return { machine: machineUsage(), containers: await withResidentMemory(containers), ...(detailed && { sandboxes }) };
+  return {
+    machine: machineUsage(),
+    containers: await withResidentMemory(containers),
+    ...(detailed && { sandboxes, host: await hostDetails() }),
+  };
 }
 
 async function detailsOf(
@@ -68,7 +73,7 @@ export function containerdStorage(cri: CriClient): RuntimeStorage {
       ];
       return [
         { path: null, amount: (unit === 'bytes' ? layer?.usedBytes : layer?.inodesUsed)?.value ?? 0 },
-        ...(await sharesOf(paths, unit)),
+        ...(await sharesOf(paths, unit, container?.logPath)),
       ];
     },
   });

@@ -36,9 +36,10 @@ export function dockerImages(docker: Dockerode): EngineImages {
       yield* addAbortSignal(signal, (await docker.getImage(id).get()) as Readable);
     },
     list: async () =>
-      (await docker.listImages({ all: true })).map(({ Id, RepoTags, Size }) => ({
+      (await docker.listImages({ all: true })).map(({ Id, RepoTags, RepoDigests, Size }) => ({
         id: Id,
         tags: (RepoTags ?? []).filter((tag) => tag !== '<none>:<none>'),
+        repoDigests: (RepoDigests ?? []).filter((digest) => digest !== '<none>@<none>'),
         sizeBytes: Size,
       })),
     inUse: async () => (await docker.listContainers({ all: true })).map(({ ImageID }) => ImageID),

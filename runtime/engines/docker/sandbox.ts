@@ -8,17 +8,19 @@ import type Dockerode from 'dockerode';
 import type { SandboxFact, SandboxSpec } from '../../../cluster/ports.ts';
 import { sandboxImage } from '../images/archive.ts';
 import type { SandboxNetwork } from '../../network/podnetwork/sandboxes.ts';
-import { seesHostCgroups } from './cgroup-stats.ts';
+import { seesHostCgroups } from '../shared/cgroup-stats.ts';
 import { containerName, sandboxFact } from './facts.ts';
-import { label, podLabels } from '../shared/labels.ts';
+import { containerNameLabel, kubernetesLabels, label, podLabels } from '../shared/labels.ts';
 import { createOrAdopt, ignoring, startIfStopped } from './idempotent.ts';
 import { allowedScore, sandboxScore } from '../../host/oom-score.ts';
 import { isInside, openNetworkNamespace } from '../shared/container-process.ts';
 import { setNetworkSysctls, splitSysctls } from './sysctls.ts';
 import type { Sysctls } from './sysctls.ts';
-import { createPodCgroup, podCgroupPath } from '../shared/pod-cgroup.ts';
+import { canCreatePodCgroups, createPodCgroup, podCgroupPath, removePodCgroup } from '../shared/pod-cgroup.ts';
 import { featuresOf } from './features.ts';
 import { writeHostnameFile } from './hostname-file.ts';
+import { hasSystemd } from '../../host/command.ts';
+import type { Labels } from '../shared/labels.ts';
 
 /** Holds the sysctls of eth0, so that a restarted peer can finish setting the sandbox up. */
 const sysctlsLabel = 'dev.shoal.interface-sysctls';
@@ -44,7 +46,7 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec, dir: st
   const mode = spec.hostNetwork ? 'host' : ip === null && spec.isOffline !== true ? 'bridge' : 'none';
   const bindings = mode === 'bridge' ? portBindings(spec) : {};
   const { atStart, ofInterface } = splitSysctls(spec, mode === 'none');
-  const cgroup = await podCgroup(host.docker, spec);
+  const cgroup = await podCgroup(host, spec);
   // Setting up even an empty network takes Docker half of the start. Without it, usage must come from the cgroups.
   const isNetworkDisabled = mode === 'none' && spec.runtimeHandler === undefined && (await seesHostCgroups());
   const container = await createOrAdopt(host.docker, {
@@ -53,6 +55,8 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec, dir: st
     ...(spec.hostNetwork ? {} : { Hostname: spec.hostname }),
     Labels: {
       ...podLabels(host.owner, 'sandbox', spec.pod, spec.attempt),
+      ...kubernetesLabels(spec.pod),
+      [containerNameLabel]: 'POD',
       ...(ip === null ? {} : { [label.podIP]: ip }),
       ...(spec.dockerResolver && { [resolverLabel]: 'true' }),
       ...(cgroup !== null && { [podCgroupLabel]: cgroup }),
@@ -87,11 +91,28 @@ export async function observeSandbox(host: SandboxHost, info: Dockerode.Containe
   );
 }
 
-async function podCgroup(docker: Dockerode, { pod, resources }: SandboxSpec): Promise<string | null> {
-  if (resources === undefined) return null;
-  const path = podCgroupPath((await featuresOf(docker)).cgroupDriver, pod.uid);
-  await createPodCgroup(path, resources);
-  return path;
+async function podCgroup({ docker, network }: SandboxHost, { pod, resources }: SandboxSpec): Promise<string | null> {
+  const { cgroupDriver } = await featuresOf(docker);
+  const path = podCgroupPath(cgroupDriver, pod.uid);
+  if (resources !== undefined) {
+    await createPodCgroup(path, resources);
+    return path;
+  }
+  // The engine creates it, but this peer must be able to remove it. The pod network shows that they share a host.
+  if (!network || !canCreatePodCgroups() || !(await seesHostCgroups())) return null;
+  return cgroupDriver === 'cgroupfs' || hasSystemd() ? path : null;
+}
+
+/** A container's labels include its image's, so only a sandbox's count. */
+export async function removeCgroupOf(labels: Labels): Promise<void> {
+  if (labels[label.kind] === 'sandbox') await removePodCgroup(labels[podCgroupLabel] ?? '');
+}
+
+/** Removes containers that no peer looks after any more, and then their pods' cgroups. */
+export async function removeWithCgroups(docker: Dockerode, ids: readonly string[]): Promise<void> {
+  const found = (await docker.listContainers({ all: true })).filter(({ Id }) => ids.includes(Id));
+  for (const { Id } of found) await docker.getContainer(Id).remove({ force: true, v: true });
+  for (const { Labels: labels } of found) await removeCgroupOf(labels);
 }
 
 async function requireRuntime(docker: Dockerode, handler: string): Promise<void> {

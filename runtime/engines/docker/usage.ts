@@ -9,9 +9,10 @@ import type { RuntimeUsage } from '../../../cluster/usage.ts';
 import { heldBytesOf } from '../../host/container-memory.ts';
 import { machineUsage } from '../../host/machine.ts';
 import { label } from '../shared/labels.ts';
-import { cgroupStats } from './cgroup-stats.ts';
+import { cgroupStats, furtherDetails } from '../shared/cgroup-stats.ts';
 import { sandboxTraffic, usageDetails } from './usage-details.ts';
 import { withResidentMemory } from '../shared/resident-memory.ts';
+import { hostDetails } from '../../host/host-details.ts';
 
 /** Readings under way at once. */
 const readingsMax = 8;
@@ -26,14 +27,19 @@ export async function dockerUsage(docker: Dockerode, owner: string, detailed = f
   async function work(): Promise<void> {
     for (let id = waiting.pop(); id !== undefined; id = waiting.pop()) {
       const counted = await reading(docker, id, detailed);
-      if (counted !== null) containers.push(counted);
+      if (counted !== null) containers.push(detailed ? await withFurtherDetails(docker, counted) : counted);
     }
   }
   await Promise.all(Array.from({ length: readingsMax }, work));
   return {
     machine: machineUsage(), containers: await withResidentMemory(containers),
-    ...detailed ? { sandboxes: await sandboxTraffic(docker, owner) } : {},
+    ...detailed ? { sandboxes: await sandboxTraffic(docker, owner), host: await hostDetails() } : {},
   };
+}
+
+async function withFurtherDetails(docker: Dockerode, counted: Counted): Promise<Counted> {
+  const info = await docker.getContainer(counted.id).inspect().catch(() => null);
+  return { ...counted, details: { ...counted.details, ...info && await furtherDetails(info.State.Pid, counted.id) } };
 }
 
 interface Stats {

@@ -8,6 +8,7 @@ import type { PulledImages } from './pulled-images.ts';
 export interface StoredImage {
   readonly id: string;
   readonly tags: readonly string[];
+  readonly repoDigests?: readonly string[];
   readonly sizeBytes: number;
 }
 
@@ -61,6 +62,16 @@ export async function removableImages(images: OwnImages): Promise<ImageFact[]> {
       { id, names, usedAtMs, sizeBytes: found.sizeBytes, ...(isSpare && { isSpare }), ...(isLoaded && { isLoaded }) },
     ];
   });
+}
+
+/** Whoever pulled them, under the engine's names for them. */
+export async function allImages({ store, pulled }: OwnImages): Promise<ImageFact[]> {
+  return (await store.list()).map(({ id, tags, repoDigests = [], sizeBytes }) => ({
+    id,
+    names: [...repoDigests.toSorted(), ...tags.toSorted()],
+    sizeBytes,
+    usedAtMs: pulled.get(id)?.usedAtMs ?? 0,
+  }));
 }
 
 export async function removeImage(images: OwnImages, id: string): Promise<void> {

@@ -183,7 +183,7 @@ export async function openLogKeeper(options: KeeperOptions): Promise<LogKeeper> 
         const leaving =
           removed === null ? [] : uncopied().filter((run) => [run.container, run.sandbox].includes(removed));
         // Images are listed in order to free the disk, and logs go before them.
-        const first = call.call === 'list-images' ? [trim()] : leaving.map(copyBeforeRemoval);
+        const first = call.call === 'list-images' && !call.all ? [trim()] : leaving.map(copyBeforeRemoval);
         if (first.length === 0) return engine().call(op, call);
         const patience = sleep(keptLogLimits.copyMsMax, undefined, { ref: false });
         void Promise.race([Promise.all(first), patience]).then(() => engine().call(op, call));

@@ -15,6 +15,8 @@ export const label = {
   image: 'dev.shoal.image',
   imageRef: 'dev.shoal.image-ref',
   messageFromLog: 'dev.shoal.message-from-log',
+  /** On a container: its pod's cgroup, if the weight of that follows the containers'. Otherwise empty. */
+  weighedCgroup: 'dev.shoal.weighed-cgroup',
 } as const;
 
 export type Labels = Readonly<Record<string, string>>;
@@ -37,3 +39,10 @@ export function podOf(labels: Labels): PodIdentity {
     uid: labels[label.podUid] ?? '',
   };
 }
+
+/** For crictl and monitoring agents. */
+export function kubernetesLabels({ name, namespace, uid }: PodIdentity): Labels {
+  return { 'io.kubernetes.pod.name': name, 'io.kubernetes.pod.namespace': namespace, 'io.kubernetes.pod.uid': uid };
+}
+
+export const containerNameLabel = 'io.kubernetes.container.name';

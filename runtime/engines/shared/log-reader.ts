@@ -114,9 +114,13 @@ function render(line: Buffer, { timestamps, sinceMs }: LogOptions): Buffer {
   const whole = line[tagEnd - 1] === 0x46;
   const text = line.subarray(tagEnd + 1);
   return Buffer.concat([
-    Buffer.from(timestamps ? `${stamp} ` : ''), text, Buffer.from(whole ? '\n' : ''),
+    Buffer.from(timestamps ? `${withNanoseconds(stamp)} ` : ''), text, Buffer.from(whole ? '\n' : ''),
   ]);
 }
+
+/** containerd drops trailing zeros. Clients sort and cut lines by their stamps, so a kubelet gives those one width. */
+const withNanoseconds = (stamp: string): string =>
+  stamp.replace(/(T\d\d:\d\d:\d\d)\.?(\d*)/, (_, time: string, part: string) => `${time}.${part.padEnd(9, '0')}`);
 
 /** Line by line through `log.1` and `log`, and through what they are renamed to meanwhile. */
 function createLineReader(current: string, tailLines: number | null) {

@@ -1,13 +1,16 @@
-// A cgroup for a whole pod, which holds its containers to the pod's own CPU and memory limits.
+// A cgroup for a whole pod. Its name tells agents which pod a process belongs to, and it holds the pod's own limits.
 // Engines create a container's cgroup under the parent that they are told, and leave that parent to their client.
 
-import { accessSync, constants, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { accessSync, constants, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { rm, rmdir } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import { cpuPeriodUs, cpuQuotaUs, cpuShares } from '../../../cluster/objects/values/cgroup-values.ts';
 import type { ContainerResources } from '../../../cluster/ports.ts';
 import { isLinuxRoot, runTool } from '../../host/command.ts';
-import { removeIfEmpty } from '../../host/ownership.ts';
 import { cgroupRoot, hostCgroups } from './host-cgroups.ts';
+import { containerIdsIn } from '../watchdog/processes.ts';
+import { label } from './labels.ts';
+import type { Labels } from './labels.ts';
 
 export type CgroupDriver = 'systemd' | 'cgroupfs';
 
@@ -22,13 +25,17 @@ export function canCreatePodCgroups(): boolean {
   }
 }
 
-/** Below the root of the hierarchy. In the name of a slice, a dash separates the levels. */
+/**
+ * Where a kubelet with `--cgroup-root=/shoal` puts a Guaranteed pod. A real kubelet on this host would kill unknown
+ * pods in /kubepods itself. In the name of a slice, a dash separates the levels.
+ */
 export const podCgroupPath = (driver: CgroupDriver, uid: string): string =>
   driver === 'systemd'
-    ? `/shoal.slice/shoal-pod${uid.replace(/\W/g, '_')}.slice`
-    : `/shoal/pod${uid.replace(/[^\w-]/g, '_')}`;
+    ? `/shoal.slice/shoal-kubepods.slice/shoal-kubepods-pod${uid.replace(/\W/g, '_')}.slice`
+    : `/shoal/kubepods/pod${uid.replace(/[^\w-]/g, '_')}`;
 
-export const isPodCgroup = (path: string): boolean => /^(shoal-)?pod/.test(basename(path));
+/** Also true of the paths of earlier releases, which lack `kubepods`. */
+export const isPodCgroup = (path: string): boolean => /^(shoal-(kubepods-)?)?pod/.test(basename(path));
 
 export async function createPodCgroup(
   path: string,
@@ -61,8 +68,7 @@ export async function createPodCgroup(
   const dirOf = (file: string): string => join(root, isV2 ? '' : (file.split('.')[0] ?? ''), path);
   for (const file of Object.keys(files)) mkdirSync(dirOf(file), { recursive: true });
   if (isV2)
-    for (const parent of [root, join(root, path, '..')])
-      writeFileSync(join(parent, 'cgroup.subtree_control'), '+cpu +memory');
+    for (const parent of ancestorsOf(path)) writeFileSync(join(root, parent, 'cgroup.subtree_control'), '+cpu +memory');
   for (const [file, value] of Object.entries(files)) writeFileSync(join(dirOf(file), file), String(value));
   // Only hosts that account for swap have these.
   const [swapFile, swap] = isV2 ? ['memory.swap.max', 0] : ['memory.memsw.limit_in_bytes', memory];
@@ -70,16 +76,78 @@ export async function createPodCgroup(
     writeFileSync(join(dirOf(swapFile), swapFile), String(swap));
 }
 
+/** From the root down. */
+const ancestorsOf = (path: string): string[] => (path === '/' ? [] : [...ancestorsOf(dirname(path)), dirname(path)]);
+
+/**
+ * Gives a pod without resources of its own the sum of its containers' CPU weights, since a weight counts only among
+ * siblings. If that fails, as when a container exits meanwhile, the pod keeps its weight until the next call.
+ */
+export async function weighPodOf(container: Labels, root: string = cgroupRoot): Promise<void> {
+  const { [label.weighedCgroup]: path = '', [label.sandbox]: sandbox } = container;
+  if (!isPodCgroup(path)) return;
+  const { isV2 } = hostCgroups(root);
+  const dir = join(root, isV2 ? '' : 'cpu', path);
+  const { file, property, most } = isV2
+    ? { file: 'cpu.weight', property: 'CPUWeight', most: 10_000 }
+    : { file: 'cpu.shares', property: 'CPUShares', most: 262_144 };
+  const weightOf = (name: string): number => Number(readFileSync(join(dir, name, file), 'utf8'));
+  try {
+    const containers = readdirSync(dir).filter((name) => containerIdsIn(name).some((id) => id !== sandbox));
+    const sum = containers.reduce((total, name) => total + weightOf(name), 0);
+    const weight = Math.min(most, sum);
+    if (weight === 0 || weight === weightOf('.')) return;
+    if (path.endsWith('.slice')) await systemctl('set-property', '--runtime', basename(path), `${property}=${weight}`);
+    else writeFileSync(join(dir, file), String(weight));
+  } catch {
+    // The container runs, so its start must not be reported as failed.
+  }
+}
+
 /** Leaves a cgroup that still has containers, as it does when the pod has a newer sandbox. */
 export async function removePodCgroup(path: string): Promise<void> {
+  if (!isPodCgroup(path)) return;
   const { isV2 } = hostCgroups();
   const dirs = (isV2 ? [''] : readdirSync(cgroupRoot))
     .map((controller) => join(cgroupRoot, controller, path))
     .filter(existsSync);
-  if (!path.endsWith('.slice')) return dirs.forEach(removeIfEmpty);
-  if (dirs.some((dir) => readdirSync(dir).some((name) => name.endsWith('.scope')))) return;
-  await systemctl('stop', basename(path));
-  await systemctl('revert', basename(path));
+  if (dirs.some(hasContainers)) return;
+  if (path.endsWith('.slice')) {
+    // If systemd refuses, as it may during a shutdown, an empty slice must not keep the pod from ending.
+    if (dirs.length > 0) await runTool('systemctl', ['stop', basename(path)]);
+    // These are the settings of `set-property`. `systemctl revert` would reload systemd for every pod.
+    await rm(`/run/systemd/system.control/${basename(path)}.d`, { recursive: true, force: true });
+  }
+  // On cgroup v1, runc also creates the hierarchies that systemd doesn't manage.
+  for (const dir of dirs) {
+    for (const empty of [...childrenOf(dir), dir]) await rmdir(empty).catch(ignoreGoneOrBusy);
+  }
+}
+
+/** A container that failed to start, or whose engine was killed, may have left an empty cgroup. */
+function hasContainers(dir: string): boolean {
+  return childrenOf(dir).some((child) => {
+    const processes = unlessGone(() => readFileSync(join(child, 'cgroup.procs'), 'utf8'));
+    return Boolean(processes) || hasContainers(child);
+  });
+}
+
+function childrenOf(dir: string): string[] {
+  const entries = unlessGone(() => readdirSync(dir, { withFileTypes: true })) ?? [];
+  return entries.filter((entry) => entry.isDirectory()).map(({ name }) => join(dir, name));
+}
+
+function unlessGone<Result>(read: () => Result): Result | undefined {
+  try {
+    return read();
+  } catch (error) {
+    ignoreGoneOrBusy(error);
+    return undefined;
+  }
+}
+
+function ignoreGoneOrBusy(error: unknown): void {
+  if (!['ENOENT', 'ENODEV', 'EBUSY'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
 }
 
 async function systemctl(...args: string[]): Promise<void> {

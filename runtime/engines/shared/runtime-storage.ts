@@ -42,7 +42,7 @@ export function dockerStorage(docker: Dockerode, runtimeDir: string = ''): Runti
       );
       return [
         { path: null, amount: inLayer ?? 0 },
-        ...(unit === 'bytes' ? [{ path: dirname(log), amount: await logBytes(log) }] : []),
+        ...(unit === 'bytes' ? [{ path: dirname(log), amount: await logBytes(log), isLog: true }] : []),
         ...(await sharesOf(
           own.map(({ Source }) => Source),
           unit,
@@ -88,7 +88,7 @@ export function processStorage(
     root: async () => null,
     async shares(id, unit) {
       const log = logOf(id);
-      return sharesOf([join(runtimeDir, 'containers', id), ...(log === undefined ? [] : [log, `${log}.1`])], unit);
+      return sharesOf([join(runtimeDir, 'containers', id), ...(log === undefined ? [] : [log, `${log}.1`])], unit, log);
     },
   });
 }
@@ -103,9 +103,12 @@ export function storageOf(
 }
 
 /** What can't be read counts as nothing. */
-export async function sharesOf(paths: readonly string[], unit: DiskUnit): Promise<DiskShare[]> {
+export async function sharesOf(paths: readonly string[], unit: DiskUnit, log?: string): Promise<DiskShare[]> {
   const shares: DiskShare[] = [];
-  for (const path of paths) shares.push({ path, amount: (await usageOf(path, unit)) ?? 0 });
+  for (const path of paths) {
+    const isLog = log !== undefined && (path === log || path === `${log}.1`);
+    shares.push({ path, amount: (await usageOf(path, unit)) ?? 0, isLog });
+  }
   return shares;
 }
 

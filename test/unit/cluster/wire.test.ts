@@ -395,4 +395,10 @@ function mutate(frame: Uint8Array, random: ReturnType<typeof createRandom>): Uin
   return Uint8Array.from(out);
 }
 
+test("a log's exact start reaches the other peer", () => {
+  const sample = samples.find(({ kind }) => kind === 'logs-open');
+  const message = { ...sample, logs: { ...sample.logs, sinceMs: 1_800_000_000_250 } };
+  assert.equal(decodeMessage(encodeMessage(message)), message);
+});
+
 test.run();

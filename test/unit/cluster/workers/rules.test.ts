@@ -340,4 +340,15 @@ test('a frame reads back as it was written, and a damaged one never throws', () 
   }
 });
 
+test("a worker keeps the addresses that a cloud gave it, but can't claim one or a role", () => {
+  const key = 'core/nodes//a';
+  const addresses = [{ type: 'ExternalIP', address: '203.0.113.7' }];
+  assert.is(update(key, 'status.addresses', addresses), 'Forbidden');
+  const labels = { ...node('a').metadata.labels, 'node-role.kubernetes.io/control-plane': '' };
+  assert.is(update(key, 'metadata.labels', labels), 'Forbidden');
+  const given = withAt(node('a'), 'status.addresses', addresses);
+  const object = withAt(given, 'status.images', [{ names: ['app:1'], sizeBytes: 5 }]);
+  assert.is(checkOn(key, given, { op: 'update', object }).reason, undefined);
+});
+
 test.run();

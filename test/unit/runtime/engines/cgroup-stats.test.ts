@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { cgroupStats, seesHostCgroups } from '../../../../runtime/engines/docker/cgroup-stats.ts';
+import { cgroupStats, furtherDetails, seesHostCgroups } from '../../../../runtime/engines/shared/cgroup-stats.ts';
 import { usageDetails } from '../../../../runtime/engines/docker/usage-details.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'shoal-cgroups-'));
@@ -78,6 +78,12 @@ for (const [version, files] of Object.entries({ v1, v2 })) {
 test('a peer without the mount, or in a cgroup namespace, leaves the counting to Docker', async () => {
   assert.not(await seesHostCgroups(hostWith({})));
   assert.not(await seesHostCgroups(hostWith({ ...v2, 'proc/1/cgroup': '0::/../../init.scope\n' })));
+});
+
+test('cgroup v2 also gives OOM kills, swap and the path', async () => {
+  const events = { [`${scope}/memory.events`]: 'max 5\noom 3\noom_kill 2\n', [`${scope}/memory.swap.current`]: '7\n' };
+  const found = await furtherDetails(7, 'abc', hostWith({ ...v2, ...events }));
+  assert.equal([found.oomKills, found.memoryLimitHits, found.memorySwapBytes, found.cgroup], [2, 5, 7, `/${scope}`]);
 });
 
 test.run();

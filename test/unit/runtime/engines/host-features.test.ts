@@ -58,6 +58,7 @@ async function callDocker(answers: Record<string, object>, call: object): Promis
   const all = {
     '/version': { ApiVersion: '1.41' },
     '/app:1/json': {},
+    '/containers/s/json': { State: { Running: true }, Config: { Labels: {} }, HostConfig: {} },
     '/containers/json': [],
     '/create': { Id: id },
     ...answers,

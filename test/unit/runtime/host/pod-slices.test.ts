@@ -1,12 +1,12 @@
 // What the peer tells systemd about its pods' slices, against a stand-in for systemctl.
 
-import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { cgroupParents } from '../../../../runtime/engines/containerd/cgroups.ts';
-import { podCgroupPath } from '../../../../runtime/engines/shared/pod-cgroup.ts';
+import { podCgroupPath, weighPodOf } from '../../../../runtime/engines/shared/pod-cgroup.ts';
 import { keepSlicesAtShutdown } from '../../../../runtime/host/pod-slices.ts';
 
 test('no slice of a pod stops by itself at a shutdown, and systemd reloads only if it has to', async () => {
@@ -34,6 +34,28 @@ test('no slice of a pod stops by itself at a shutdown, and systemd reloads only 
   } finally {
     process.env.PATH = PATH;
     rmSync(dir, { recursive: true });
+  }
+});
+
+test("a pod's slice gets the weight of its containers, without its sandbox's", async () => {
+  const root = mkdtempSync(join(tmpdir(), 'shoal-slices-'));
+  const { PATH } = process.env;
+  const slice = podCgroupPath('systemd', 'a-1');
+  const scope = (digit) => `docker-${digit.repeat(64)}.scope`;
+  writeFileSync(join(root, 'systemctl'), `#!/bin/sh\necho "$@" >>${root}/calls`, { mode: 0o755 });
+  writeFileSync(join(root, 'cgroup.controllers'), 'cpu');
+  for (const [name, weight] of Object.entries({ '.': 100, [scope('0')]: 100, [scope('1')]: 4, [scope('2')]: 39 })) {
+    mkdirSync(join(root, slice, name), { recursive: true });
+    writeFileSync(join(root, slice, name, 'cpu.weight'), `${weight}\n`);
+  }
+  process.env.PATH = `${root}:${PATH}`;
+  try {
+    await weighPodOf({ 'dev.shoal.weighed-cgroup': slice, 'dev.shoal.sandbox': '0'.repeat(64) }, root);
+    const calls = readFileSync(join(root, 'calls'), 'utf8');
+    assert.is(calls, 'set-property --runtime shoal-kubepods-poda_1.slice CPUWeight=43\n');
+  } finally {
+    process.env.PATH = PATH;
+    rmSync(root, { recursive: true });
   }
 });
 

@@ -4,7 +4,8 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type Dockerode from 'dockerode';
-import { cgroupRoot } from '../shared/host-cgroups.ts';
+import { cgroupRoot } from './host-cgroups.ts';
+import type { UsageDetails } from '../../../cluster/usage.ts';
 
 /** The text of one of the cgroup's files; empty if there is no such file. */
 type Read = (controller: string, file: string) => Promise<string>;
@@ -18,7 +19,31 @@ export async function cgroupStats(
   id: string,
   root: string = '/',
 ): Promise<Dockerode.ContainerStats | null> {
-  const read = await openCgroup(pid, id, root);
+  return statsIn((await openCgroup(pid, id, root)).read);
+}
+
+/** What Docker's statistics lack. */
+export async function furtherDetails(pid: number, id: string, root: string = '/'): Promise<UsageDetails> {
+  const { read, path } = await openCgroup(pid, id, root);
+  return { ...(await furtherDetailsIn(read)), cgroup: path };
+}
+
+export async function furtherDetailsIn(read: Read): Promise<UsageDetails> {
+  const memory = (file: string): Promise<string> => read('memory', `memory.${file}`);
+  const stat = countersIn(await memory('stat'));
+  const isV2 = stat['anon'] !== undefined;
+  const events = countersIn(await memory(isV2 ? 'events' : 'oom_control'));
+  return {
+    oomKills: events['oom_kill'],
+    memoryLimitHits: isV2 ? events['max'] : numberIn(await memory('failcnt')),
+    memorySwapBytes: isV2 ? numberIn(await memory('swap.current')) : stat['total_swap'],
+    memoryMappedBytes: stat[isV2 ? 'file_mapped' : 'total_mapped_file'],
+    memoryPeakBytes: numberIn(await memory(isV2 ? 'peak' : 'max_usage_in_bytes')),
+    threadsMax: numberIn((await read('pids', 'pids.max')).replace('max', '0')),
+  };
+}
+
+export async function statsIn(read: Read): Promise<Dockerode.ContainerStats | null> {
   const [cpuText, threads] = await Promise.all([read('cpu', 'cpu.stat'), read('pids', 'pids.current')]);
   const cpu = countersIn(cpuText),
     own = await (cpu['usage_usec'] === undefined ? readV1(read, cpu) : readV2(read, cpu));
@@ -43,7 +68,7 @@ export async function seesHostCgroups(root: string = '/'): Promise<boolean> {
   return (await Promise.all(files)).some((text) => text !== '');
 }
 
-async function openCgroup(pid: number, id: string, root: string): Promise<Read> {
+async function openCgroup(pid: number, id: string, root: string): Promise<{ read: Read; path: string | undefined }> {
   const paths = new Map<string, string>();
   for (const [, controllers = '', path = ''] of (await textOf(join(root, `proc/${pid}/cgroup`))).matchAll(
     /^\d+:([^:]*):(.*)$/gm,
@@ -54,12 +79,13 @@ async function openCgroup(pid: number, id: string, root: string): Promise<Read> 
     if (own >= 0)
       for (const controller of controllers.split(',')) paths.set(controller, segments.slice(0, own + 1).join('/'));
   }
-  return async (controller, file) => {
+  const read: Read = async (controller, file) => {
     // The hierarchy of version 2 has no controller's name.
     const hierarchy = paths.has(controller) ? controller : '',
       path = paths.get(hierarchy);
     return path === undefined ? '' : textOf(join(root, cgroupRoot, hierarchy, path, file));
   };
+  return { read, path: paths.get('memory') ?? paths.get('') };
 }
 
 async function readV1(read: Read, cpu: Counters) {

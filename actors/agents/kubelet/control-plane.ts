@@ -1,0 +1,23 @@
+// Decides whether a node that becomes a member gets the control-plane label. Pods may avoid that label, so no upgrade
+// adds it: a new cluster's founder takes it, and later members follow the others.
+
+import { owningPeer } from '../../../cluster/objects/network/node-network.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
+import { controlPlaneLabel, isWorkerNode } from '../../../cluster/objects/records/workers.ts';
+import type { Node } from '../../../cluster/objects/types.ts';
+import { levelIndexOf, supports } from '../../../cluster/state/level.ts';
+import { get, list } from '../../../cluster/state/query.ts';
+import { awaitedNodes, restoreMarkKey } from '../../../cluster/state/restore.ts';
+import type { AwaitedNode } from '../../../cluster/state/restore.ts';
+import type { State } from '../../../cluster/state/state.ts';
+
+export function membersAreControlPlane(state: State): boolean {
+  if (!supports(state, 'control-plane-label')) return false;
+  const members = list<Node>(state, resources.nodes).filter((node) => owningPeer(node) && !isWorkerNode(node));
+  if (members.length > 0) return members.every(({ metadata }) => metadata.labels?.[controlPlaneLabel] !== undefined);
+  if (get(state, restoreMarkKey) !== null) {
+    return list<AwaitedNode>(state, awaitedNodes).some(({ labels }) => controlPlaneLabel in labels);
+  }
+  // A cluster that was never upgraded has had its level since the log's first entry.
+  return levelIndexOf(state) === 1;
+}

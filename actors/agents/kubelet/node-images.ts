@@ -1,0 +1,40 @@
+// Keeps the list of the engine's images in the Node's status, for scanners, cleaners and other schedulers.
+
+import { sameContent } from '../../../cluster/canonical.ts';
+import { imageLimits } from '../../../cluster/limits/images.ts';
+import { resources, updateOp } from '../../../cluster/objects/objects.ts';
+import type { ImageFact } from '../../../cluster/ports.ts';
+import type { PeerServices } from '../../core/services.ts';
+import type { Registration } from './registration.ts';
+
+/** The kubelet's bound for one image. */
+const namesMax = 5;
+/** Listing is slow on an engine with many images, and each change is a write. */
+const intervalMs = 60_000;
+
+/** Returns a function to call regularly. A later call makes up for a list or a write that failed. */
+export function createImageReporter(
+  services: PeerServices,
+  registration: Pick<Registration, 'node' | 'done'>,
+): () => void {
+  let listedMs = -Infinity;
+
+  function write(found: readonly ImageFact[]): void {
+    const node = registration.node();
+    const images = found
+      .filter(({ names }) => names.length > 0)
+      .sort((a, b) => b.sizeBytes - a.sizeBytes || (a.id < b.id ? -1 : 1))
+      .slice(0, imageLimits.listedMax)
+      .map(({ names, sizeBytes }) => ({ names: names.slice(0, namesMax), sizeBytes }));
+    if (node === null || sameContent(images, node.status?.images ?? [])) return;
+    services.submit([updateOp(resources.nodes, node, { ...node, status: { ...node.status, images } })], null, () => {});
+  }
+
+  return () => {
+    if (!services.self.kubelet?.listsImages || services.nowMs() - listedMs < intervalMs || !registration.done()) return;
+    listedMs = services.nowMs();
+    services.runtime({ call: 'list-images', all: true }, (result) => {
+      if (result.ok) write(result.images ?? []);
+    });
+  };
+}
