@@ -8,7 +8,8 @@ import { KubeConfig } from '@kubernetes/client-node';
 
 const timeoutMs = 60_000;
 
-export async function connect(kubeconfig) {
+/** `server` replaces the kubeconfig's. */
+export async function connect(kubeconfig, server) {
   const config = new KubeConfig();
   config.loadFromFile(kubeconfig);
   const credentials = {};
@@ -18,7 +19,7 @@ export async function connect(kubeconfig) {
   /** A body that is a string is sent as it is. */
   async function open(method, path, body = '', headers, signal = AbortSignal.timeout(timeoutMs)) {
     const payload = typeof body === 'string' ? body : JSON.stringify(body);
-    const outgoing = request(config.getCurrentCluster().server + path, {
+    const outgoing = request((server ?? config.getCurrentCluster().server) + path, {
       ...credentials,
       method,
       signal,
