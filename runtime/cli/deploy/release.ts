@@ -173,7 +173,9 @@ async function compare(
     prune,
   };
   const forced = [...recreated];
-  for (const { workload, dependency, isInPlan } of followersOf(situation, before.isUnfinished === true)) {
+  // `run` leaves a deployment unfinished, and would repeat those restarts at every call.
+  const catchesUp = before.isUnfinished === true && next.isForRun !== true;
+  for (const { workload, dependency, isInPlan } of followersOf(situation, catchesUp)) {
     if (isInPlan) forced.push(workload);
     else
       warn(`services.${workload}.depends_on: it doesn't restart with ${dependency}, since this command leaves it out`);
