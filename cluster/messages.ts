@@ -71,7 +71,7 @@ export type PeerMessage =
   | { readonly kind: 'page-ask'; readonly id: string; readonly path: string }
   | { readonly kind: 'page-reply'; readonly id: string; readonly status: number; readonly text: string }
   /** What does your machine use, and, if `pods`, what do the pods on it? */
-  | { readonly kind: 'usage-ask'; readonly id: number; readonly pods: boolean }
+  | { readonly kind: 'usage-ask'; readonly id: number; readonly pods: boolean; readonly onlyMemory?: boolean }
   /** Null: it could not be measured. */
   | { readonly kind: 'usage-reply'; readonly id: number; readonly usage: NodeUsage | null };
 

@@ -117,6 +117,8 @@ export interface PodMemory {
 export interface UsageWanted {
   readonly nodes: readonly NodeName[];
   readonly pods: boolean;
+  /** Only `memory` is wanted, which costs a node no call of its engine. Needs the feature `memory-estimates`. */
+  readonly onlyMemory?: boolean;
 }
 
 /** By node; a node is missing whose peer has not answered in time, or could not measure. */

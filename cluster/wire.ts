@@ -154,7 +154,7 @@ function packMessage(m: PeerMessage): Plain {
     case 'level-reply': return [kind, m.id, m.maxLevel];
     case 'page-ask': return [kind, m.id, m.path];
     case 'page-reply': return [kind, m.id, m.status, m.text];
-    case 'usage-ask': return [kind, m.id, m.pods];
+    case 'usage-ask': return [kind, m.id, m.pods, ...m.onlyMemory === true ? [true] : []];
     case 'usage-reply': return [kind, m.id, m.usage === null ? null : packUsage(m.usage)];
     default: return unreachable(m);
   }
@@ -229,7 +229,10 @@ function readMessage(fields: Fields): PeerMessage {
         kind, id: readStream(fields), status: fields.integer('status'),
         text: fields.text('text', kubeletPageLimits.pageBytesMax),
       };
-    case 'usage-ask': return { kind, id: fields.integer('id'), pods: fields.flag('pods') };
+    case 'usage-ask': return {
+      kind, id: fields.integer('id'), pods: fields.flag('pods'),
+      ...fields.left > 0 && fields.flag('onlyMemory') && { onlyMemory: true },
+    };
     case 'usage-reply':
       return { kind, id: fields.integer('id'), usage: fields.orNull((f) => whole(f, readUsage)) };
     default: return unreachable(kind);

@@ -24,19 +24,19 @@ export interface Usages {
 export interface UsageHooks {
   send(to: PeerId, message: PeerMessage): void;
   /** Of this machine. */
-  measure(done: UsageDone): void;
+  measure(done: UsageDone, onlyMemory?: boolean): void;
   /** Whether it can be expected to answer. */
   lives(peer: PeerId): boolean;
 }
 
-interface Asked { readonly id: number; readonly pods: boolean; readonly waiting: UsageDone[] }
+interface Asked { readonly id: number; readonly pods: boolean; readonly onlyMemory: boolean; readonly waiting: UsageDone[] }
 interface Kept { readonly usage: NodeUsage; readonly pods: boolean; readonly atMs: number }
 
 export function createUsages(core: Core, hooks: UsageHooks): Usages {
   const asked = new Map<PeerId, Asked>(), kept = new Map<PeerId, Kept>();
   let last = 0;
 
-  function find({ nodes, pods }: UsageWanted, done: (found: UsageFound) => void): void {
+  function find({ nodes, pods, onlyMemory = false }: UsageWanted, done: (found: UsageFound) => void): void {
     const found = new Map<string, NodeUsage>();
     let open = nodes.length;
     if (open === 0) return core.defer(() => done(found));
@@ -45,30 +45,30 @@ export function createUsages(core: Core, hooks: UsageHooks): Usages {
       open -= 1;
       if (open === 0) core.defer(() => done(found));
     };
-    for (const node of nodes) ofNode(node, pods, (usage) => settle(node, usage));
+    for (const node of nodes) ofNode(node, pods, onlyMemory, (usage) => settle(node, usage));
   }
 
-  function ofNode(node: string, pods: boolean, done: UsageDone): void {
-    if (node === core.config.name) return hooks.measure(done);
+  function ofNode(node: string, pods: boolean, onlyMemory: boolean, done: UsageDone): void {
+    if (node === core.config.name) return hooks.measure(done, onlyMemory);
     const peer = peerOf(core, node);
     if (peer === null || !hooks.lives(peer)) return done(null);
     const fresh = kept.get(peer), open = asked.get(peer);
     const isFresh = fresh !== undefined && core.now() - fresh.atMs < limits.usageWindowMs;
     if (isFresh && (fresh.pods || !pods)) return done(fresh.usage);
-    if (open !== undefined && (open.pods || !pods)) {
+    if (open !== undefined && (open.pods || !pods) && (onlyMemory || !open.onlyMemory)) {
       if (open.waiting.length >= limits.usageWaitersMax) return done(null);
       open.waiting.push(done);
       return;
     }
     // Whoever waits for less is served by the answer that has more.
-    ask(peer, pods, [...open?.waiting ?? [], done]);
+    ask(peer, pods, onlyMemory, [...open?.waiting ?? [], done]);
   }
 
-  function ask(peer: PeerId, pods: boolean, waiting: UsageDone[]): void {
+  function ask(peer: PeerId, pods: boolean, onlyMemory: boolean, waiting: UsageDone[]): void {
     last += 1;
-    asked.set(peer, { id: last, pods, waiting });
+    asked.set(peer, { id: last, pods, onlyMemory, waiting });
     core.arm(`usage/${peer}`, limits.usageAskMs, () => answered(peer, null));
-    hooks.send(peer, { kind: 'usage-ask', id: last, pods });
+    hooks.send(peer, { kind: 'usage-ask', id: last, pods, ...onlyMemory && { onlyMemory } });
   }
 
   function answered(peer: PeerId, usage: NodeUsage | null): void {
@@ -76,7 +76,7 @@ export function createUsages(core: Core, hooks: UsageHooks): Usages {
     if (open === undefined) return;
     asked.delete(peer);
     core.disarm(`usage/${peer}`);
-    if (usage !== null) keep(peer, { usage, pods: open.pods, atMs: core.now() });
+    if (usage !== null && !open.onlyMemory) keep(peer, { usage, pods: open.pods, atMs: core.now() });
     for (const done of open.waiting) done(usage);
   }
 
@@ -99,7 +99,7 @@ export function createUsages(core: Core, hooks: UsageHooks): Usages {
         const { id, pods } = message;
         return hooks.measure((usage) => hooks.send(from, {
           kind: 'usage-reply', id, usage: usage === null || pods ? usage : { ...usage, pods: [] },
-        }));
+        }), message.onlyMemory);
       }
       if (asked.get(from)?.id === message.id) answered(from, message.usage);
     },

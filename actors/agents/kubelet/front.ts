@@ -35,7 +35,10 @@ export function kubeletFront(kubelet: Supervised<Kubelet>): KubeletFront {
     container: (podUid, name, previous) => kubelet.call((it) => it.container(podUid, name, previous)) ?? null,
     target: (streams, port) => kubelet.call((it) => it.target(streams, port)) ?? null,
     figures: () => kubelet.call((it) => it.figures()) ?? noFigures,
-    usage: { measure: (done) => kubelet.ask<NodeUsage | null>((it, reply) => it.usage.measure(reply), done, null) },
+    usage: {
+      measure: (done, onlyMemory) =>
+        kubelet.ask<NodeUsage | null>((it, reply) => it.usage.measure(reply, onlyMemory), done, null),
+    },
     page: (path, done) =>
       kubelet.ask<readonly [number, string]>(
         (it, reply) => it.page(path, (...answer) => reply(answer)),

@@ -17,7 +17,7 @@ import type { PeerServices, RuntimeResult } from '../../core/services.ts';
 export type UsageDone = (usage: NodeUsage | null) => void;
 
 export interface UsageMeter {
-  measure(done: UsageDone): void;
+  measure(done: UsageDone, onlyMemory?: boolean): void;
   stop(): void;
 }
 
@@ -25,7 +25,8 @@ export interface Reading { readonly nowMs: number; readonly wallMs: number; read
 
 /** `pods`: those that run here, in any order. */
 export function createUsageMeter(
-  services: PeerServices, pods: () => readonly PodContext[], tracker?: Pick<MemoryTracker, 'figures' | 'observeEngine'>,
+  services: PeerServices, pods: () => readonly PodContext[],
+  tracker?: Pick<MemoryTracker, 'figures' | 'observeEngine' | 'needsEngine'>,
 ): UsageMeter {
   let last: Reading | null = null, known: { readonly usage: NodeUsage; readonly atMs: number } | null = null;
   let waiting: UsageDone[] = [], reading = false, stopped = false, timer: unknown = null;
@@ -63,8 +64,12 @@ export function createUsageMeter(
   }
 
   return {
-    measure(done) {
+    measure(done, onlyMemory = false) {
       if (stopped || waiting.length >= limits.usageWaitersMax) return done(null);
+      if (onlyMemory && tracker?.needsEngine() !== true) {
+        const takenAtMs = Math.floor(services.wallMs());
+        return done(withMemory({ takenAtMs, windowMs: 0, node: { cpuNano: 0, memoryBytes: 0 }, pods: [] }));
+      }
       const fresh = known !== null && services.nowMs() - known.atMs < limits.usageWindowMs;
       if (!reading && fresh && known !== null) return done(withMemory(known.usage));
       waiting.push(done);

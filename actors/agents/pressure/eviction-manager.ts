@@ -35,7 +35,7 @@ export interface EvictionManager {
   active(): readonly Pressure[];
   /** For the Node's status. Empty where pressure isn't measured. */
   conditions(): readonly Condition[];
-  readonly memory: Pick<MemoryTracker, 'figures' | 'observeEngine'>;
+  readonly memory: Pick<MemoryTracker, 'figures' | 'observeEngine' | 'needsEngine'>;
   stop(): void;
 }
 

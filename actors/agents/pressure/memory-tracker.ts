@@ -20,6 +20,8 @@ export interface MemoryTracker {
   observe(reading: PressureReading): void;
   /** The engine's figures stand in for containers whose cgroups the port can't read. */
   observeEngine(usage: RuntimeUsage): void;
+  /** Whether the last reading missed some container, whose size only the engine can tell. */
+  needsEngine(): boolean;
   bytesOf(container: string): number | undefined;
   growthOf(pod: PodContext): Growth;
   /** Undefined where the port doesn't measure containers. */
@@ -53,6 +55,9 @@ export function createMemoryTracker(services: PeerServices, pods: () => readonly
   /** By pod UID. They outlast the pod's containers. */
   const peaks = new Map<string, Peaks>();
   let node: Pick<NodeMemory, 'totalBytes' | 'thresholdBytes'> | undefined;
+  /** The containers that the last reading missed, and whether any had been missed before. */
+  let missed = new Set<string>();
+  let needsEngine = false;
   let outside: number[] = [];
 
   const trackedIn = (pod: PodContext): Tracked[] => runningIn(pod).flatMap(({ id }) => containers.get(id) ?? []);
@@ -97,6 +102,10 @@ export function createMemoryTracker(services: PeerServices, pods: () => readonly
       const bytes = heldBytes[fact.id];
       if (bytes !== undefined) track(fact, bytes, true);
     }
+    // A container that has only just started is missed once.
+    const unread = facts.filter(({ id }) => heldBytes[id] === undefined).map(({ id }) => id);
+    needsEngine = unread.some((id) => missed.has(id));
+    missed = new Set(unread);
     let outsideBytes = supply.capacity - supply.available;
     for (const each of all) {
       const bytes = sizeOf(each);
@@ -145,6 +154,7 @@ export function createMemoryTracker(services: PeerServices, pods: () => readonly
     running: () => pods().flatMap((pod) => runningIn(pod).map((fact) => rankOf(pod, fact))),
     observe,
     observeEngine,
+    needsEngine: () => needsEngine,
     bytesOf: (id) => containers.get(id)?.bytes,
     growthOf,
     figures() {

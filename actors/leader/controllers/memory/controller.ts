@@ -79,7 +79,7 @@ export function createMemoryController(services: Pick<PeerServices, 'usage' | 'n
     if (restMs > 0) return { ...nothing, requeueAfterMs: restMs };
     if (round.phase === 'resting' && learnsMemory(state)) {
       round = { phase: 'measuring' };
-      services.usage({ nodes: nextNodes(state).map(nodeName), pods: false }, (found) => {
+      services.usage({ nodes: nextNodes(state).map(nodeName), pods: false, onlyMemory: true }, (found) => {
         round = { phase: 'measured', found };
         context.wake?.();
       });

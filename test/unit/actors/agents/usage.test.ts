@@ -176,7 +176,8 @@ function createPeers() {
     disarm: (key: string) => { timers.delete(`${name} ${key}`); }, now: () => clock.nowMs,
   } as unknown as Core, {
     send: (to, message) => { wire.push({ from: peerId(name), to, message }); },
-    measure: (done) => done(figures(name.charCodeAt(0))), lives: (peer) => !dead.has(peer),
+    measure: (done, onlyMemory) => done(figures(onlyMemory ? 0 : name.charCodeAt(0))),
+    lives: (peer) => !dead.has(peer),
   });
   const peers = { a: create('a'), b: create('b'), c: create('c') };
   function drain(): void {
@@ -220,6 +221,18 @@ test('of pods nothing is sent unless they are asked for, and then it is asked ag
   drain();
   assert.is(whole.found?.get('b')?.pods.length, 1);
   assert.is(sent().length, 4);
+});
+
+test('an answer with only memory is neither kept nor given to a caller who wants rates', () => {
+  for (const isAnswered of [true, false]) {
+    const { peers, find, drain } = createPeers();
+    let rate;
+    peers.a.find({ nodes: ['b'], pods: false, onlyMemory: true }, (found) => { rate = found.get('b').node.cpuNano; });
+    if (isAnswered) drain();
+    const whole = find(['b'], false);
+    drain();
+    assert.equal([rate, whole.found.get('b').node.cpuNano], [isAnswered ? 0 : 98, 98]);
+  }
 });
 
 test('who does not answer in time, or is dead, or goes away, or is unknown, has no figures', () => {
