@@ -80,7 +80,7 @@ function peaksOf(
 }
 
 function hasReachedPeak(state: State, pod: Pod, bytes: number, nowWallMs: number): boolean {
-  if (bytes >= learnedPeakOf(state, pod) * estimateLimits.lowShare) return true;
+  if (isEnded(pod) || bytes >= learnedPeakOf(state, pod) * estimateLimits.lowShare) return true;
   return isReady(pod) && readinessAgeMs(pod, nowWallMs) >= estimateLimits.settlingMs;
 }
 

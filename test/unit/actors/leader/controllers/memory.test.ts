@@ -123,6 +123,21 @@ test("a killed pod's peak is learned, and a new pod counts by it until it has se
   assert.equal(cluster.estimate(), { peak: 40, confirmed: 40 });
 });
 
+test('a pod that starts after a long wait, and is evicted halfway, makes the next one wait again', () => {
+  const cluster = clusterOf(1);
+  cluster.run('a', 'n0');
+  cluster.reports.n0 = { a: 400 };
+  cluster.round();
+  cluster.run('a', undefined, { phase: 'Pending', conditions: [] });
+  cluster.round(estimateLimits.waitMsMax);
+  assert.equal(cluster.estimate(), { peak: 400, confirmed: 0 });
+  const conditions = [{ type: 'Ready', status: 'False', lastTransitionTime: '1970-01-01T00:10:00Z' }];
+  cluster.run('a', 'n0', { phase: 'Failed', conditions });
+  cluster.reports.n0 = { a: 240 };
+  cluster.round();
+  assert.equal(cluster.estimate(), { peak: 400, confirmed: 240 });
+});
+
 test("a leak's peak keeps no replacement waiting", () => {
   const cluster = clusterOf(1);
   cluster.run('a', 'n0', { phase: 'Failed', conditions: [{ type: memoryShortageCondition, reason: 'KeepsGrowing' }] });
