@@ -25,6 +25,8 @@ import { startUsers } from './users/workload.ts';
 import { toleratingPods } from '../world/check/controllers/tolerating.ts';
 import { fencedPodAnnotation } from '../../cluster/objects/records/fencing.ts';
 import type { RunResult } from '../world/reporting/result.ts';
+import { plannerLimits } from '../../cluster/limits/planner.ts';
+import { timingsOf } from '../../cluster/state/timings.ts';
 
 export type { RunResult };
 
@@ -104,7 +106,9 @@ function heal(world: World, audited: Audited): number | null {
   }
   if (settledMs !== null) excusesAtRest(viewOf(world)).forEach(world.excuse);
   const lastRenewalMs = acme.orders.length === 0 || acme.shortLivedUntilMs === 0 ? 0 : acme.shortLivedUntilMs + acme.lifetimeMs;
-  if (settledMs !== null) awaitSilence(world, Math.max(heap.nowMs() + windDownMs, lastRenewalMs));
+  // Where the planner is on, its moves begin only once the last node to return has been stable.
+  const repairMs = timingsOf(checker.history.state).rebalanceIntervalSeconds > 0 ? plannerLimits.stableMs : 0;
+  if (settledMs !== null) awaitSilence(world, Math.max(heap.nowMs() + repairMs + windDownMs, lastRenewalMs));
   world.run(plan.minutes * 60_000);
   awaitUsers(world);
   checkAnswered(world);

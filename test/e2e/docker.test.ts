@@ -139,7 +139,9 @@ on('a peer that is killed and started at once adopts its containers', async (clu
   assert.ok(before.length >= 2 * mine.length && mine.length > 0);
   // On a busy machine, the restart takes longer than replicas wait by default.
   const timings = '/api/v1/namespaces/kube-system/configmaps';
-  await other.api.json('POST', timings, { metadata: { name: 'shoal-timings' }, data: { tolerationSeconds: '120' } });
+  // From here on the tests follow single pods, which the planner would move to the peer that has returned.
+  const data = { tolerationSeconds: '120', rebalanceIntervalSeconds: '0' };
+  await other.api.json('POST', timings, { metadata: { name: 'shoal-timings' }, data });
   await peer.kill();
   await peer.start();
   // That its kubelet is at work again shows in a pod that it is asked to end.
@@ -159,7 +161,8 @@ on('a peer that is killed and started at once adopts its containers', async (clu
     const same = after.find(({ metadata }) => metadata.uid === pod.metadata.uid);
     assert.is(same?.status?.containerStatuses?.[0]?.restartCount, 0, `${pod.metadata.name} is the same`);
   }
-  await other.api.json('DELETE', `${timings}/shoal-timings`);
+  await other.api.json('PUT', `${timings}/shoal-timings`,
+    { metadata: { name: 'shoal-timings' }, data: { rebalanceIntervalSeconds: '0' } });
 });
 
 on('a container that dies is started again', async (cluster) => {
