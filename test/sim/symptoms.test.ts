@@ -238,7 +238,9 @@ test('the search finds a spread constraint that counts a lost node, and only not
     const spread = { maxSkew: 1, topologyKey: 'kubernetes.io/hostname', whenUnsatisfiable: 'DoNotSchedule' };
     const topologySpreadConstraints = [{ ...spread, nodeTaintsPolicy, labelSelector: { matchLabels: { app: 'web' } } }];
     const manifests = [workload('web', 3, { topologySpreadConstraints }, { kind: 'ReplicaSet' })];
-    return explore({ duration: '10s', nodes: [{ count: 3 }], manifests }, { runs: 2 });
+    // The planner would mend the skew.
+    const timings = { rebalanceInterval: '0s' };
+    return explore({ duration: '10s', nodes: [{ count: 3 }], manifests, timings }, { runs: 2 });
   };
   assert.match((await search('Ignore')).findings[0].failures[0].message, /stays at 2 of 3.*topology spread/);
   const { findings, notes } = await search('Honor');
