@@ -60,7 +60,7 @@ const entries = [
   /^sim\/swarm\/mutants\/(hook|worker)\.ts$/,
   /^sim\/page\/client\/main\.ts$/, /^runtime\/dashboard\/client\/main\.tsx$/,
   /^(runtime|sim)\/index\.ts$/, /^sim\/(lab|rehearse|scenario\/explore)\/worker\.ts$/,
-  /^tools\/build\/compat\//, /^test\/trials\/([\w-]+|(cascades|pools)\/clients|consistency\/preload|load\/roles|registry\/gate|supervision\/inject)\.ts$/,
+  /^tools\/build\/compat\//, /^test\/trials\/([\w-]+|(cascades|pools)\/clients|consistency\/preload|load\/(roles|visitor)|registry\/gate|supervision\/inject)\.ts$/,
   /\.test\.ts$/];
 
 /** What the core may not touch, and why. */
