@@ -15,9 +15,7 @@ export function cadvisorMetrics({ node, pods, atMs }: Snapshot): Family[] {
   );
   const interfaces = [
     ...(node.interfaces ?? []).map((link) => [{ id: '/', interface: link.name }, link] as const),
-    ...pods.flatMap((pod) =>
-      pod.interfaces.map((link) => [{ ...sandboxLabels(pod), interface: link.name }, link] as const),
-    ),
+    ...pods.flatMap((pod) => pod.interfaces.map((link) => [interfaceLabels(pod, link), link] as const)),
   ];
   const cgroups = [[{ id: '/' }, node] as const, ...containers];
   const cpuTimes = cgroups.map(([labels, { cpuUs }]) => [{ ...labels, cpu: 'total' }, cpuUs] as const);
@@ -50,10 +48,10 @@ const labelsOf = ({ fact: { id, name, image, pod }, cgroup }: ContainerStats): L
 });
 
 /** Dashboards select a pod's traffic with `image!=""`. A sandbox's cgroup is next to those of its containers. */
-function sandboxLabels({ pod, sandbox, containers: [first] }: PodStats): Labels {
+function interfaceLabels({ pod, sandbox, containers: [first] }: PodStats, link: InterfaceCounters): Labels {
   const name = sandbox?.id ?? '';
   const id = first?.cgroup?.replace(first.fact.id, name) ?? `/kubepods/pod${pod.metadata.uid}/${name}`;
-  return { id, image: sandbox?.image || 'sandbox', name, ...podLabels(pod) };
+  return { id, image: sandbox?.image || 'sandbox', interface: link.name, name, ...podLabels(pod) };
 }
 
 const seconds = (us: number | undefined): number | undefined => us && us / 1e6;

@@ -96,7 +96,10 @@ test("another node's pages have its settings, and name the image of a pod's netw
   runPod('peer-2');
   const page = (path) => raw('GET', `/api/v1/nodes/peer-2/proxy/${path}`).body;
   assert.is(JSON.parse(page('configz')).kubeletconfig.imageGCHighThresholdPercent, 70);
-  assert.match(page('metrics/cadvisor'), /^container_network_receive_bytes_total\{.*image="[^"].*pod="app"/m);
+  assert.match(
+    page('metrics/cadvisor'),
+    /^container_network_receive_bytes_total\{.*image="[^"].*interface=.*pod="app"/m,
+  );
 });
 
 test("another node's log resumes at the exact time", () => {
