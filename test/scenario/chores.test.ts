@@ -175,8 +175,8 @@ test("a reboot waits for each replica of an operator's database, and needs no co
 test('shrinking lowers the minimum of copies only with consent, and growing restores it', async () => {
   const { scene, site, seen, dialogue, retire } = stage(3);
   await fails(retire(['peer-2', 'peer-3']), 'Pass --lower-min-copies to let default/data take writes with one copy');
-  await retire(['peer-2', 'peer-3'], { lowerMinCopies: true });
   scene.world.replication.writeUntil(Infinity);
+  await retire(['peer-2', 'peer-3'], { lowerMinCopies: true });
   scene.writes();
   assert.equal([scene.inSync(), seen.databases.size, seen.webGaps], [['peer-1'], 2, 0]);
   const reasons = async () => (await statusOf(site)).problems.map(({ reason }) => reason);
@@ -234,6 +234,24 @@ test('nodes that leave together ask before they stop a pod that fits only on the
   await fails(retire([home, home === 'peer-4' ? 'peer-5' : 'peer-4']), `${home} was not removed`);
   assert.match(seen.printed.at(-1), /default\/render runs only on peer-., and it fits on no other node/);
   assert.equal([podsOf('render').some(isReady), await marks()], [true, []]);
+});
+
+test('a node stays if an application has stopped serving since the plan, unless the user agrees', async () => {
+  const { scene, site, dialogue, podsOf, marks } = stage(3, 'local');
+  const removed = [];
+  let agrees = false;
+  const options = { remove: async (node) => removed.push(node), mayLeaveDown: async () => agrees };
+  const node = podsOf('web')[0].spec.nodeName === 'peer-3' ? 'peer-1' : 'peer-3';
+  const { steps } = await planRetirement(site, [node], options);
+  const template = { spec: { nodeSelector: { room: 'none' } } };
+  const strategy = { type: 'Recreate', rollingUpdate: null };
+  accepted(scene.call(1, 'PATCH', `${deploymentsPath}/web`, { spec: { strategy, template } }), 200);
+  scene.until('the outage', () => !podsOf('web').some(isReady), 30_000);
+  await fails(runSteps(steps, dialogue), `${node} was not removed, because Deployment default/web has 0 of 1`);
+  assert.equal([removed, await marks()], [[], []]);
+  agrees = true;
+  await runSteps(steps, dialogue);
+  assert.equal(removed, [node]);
 });
 
 test('the plan names a grant that leads only to nodes that leave together', async () => {

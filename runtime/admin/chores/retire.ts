@@ -2,6 +2,8 @@
 
 import type { Dependency } from '../../../cluster/protocol/dependencies.ts';
 import { nullIfMissing } from '../../../sdk/client.ts';
+import { applicationsOf, asBefore, shortfallOf } from './applications.ts';
+import type { Expectation } from './applications.ts';
 import { budgetWarnings, drain } from './drain.ts';
 import { decideRetirement } from './retirement.ts';
 import type { RetirementFacts, RetirementFlags, Shrinking } from './retirement.ts';
@@ -15,6 +17,7 @@ import {
   statusOf,
   takesPods,
   volumesOf,
+  waitFor,
 } from './site.ts';
 import type { Site } from './site.ts';
 import type { Step } from './steps.ts';
@@ -28,6 +31,8 @@ export interface RetireOptions extends RetirementFlags {
   remove(node: string): Promise<void>;
   /** Whether to remove a node although some of its pods could not be moved. */
   mayStopPods(node: string): Promise<boolean>;
+  /** Whether to remove a node although an application has stopped serving. Without it, the node stays. */
+  mayLeaveDown?(node: string): Promise<boolean>;
 }
 
 export interface Retirement {
@@ -46,6 +51,20 @@ export async function planRetirement(
   if (refusal !== null) throw new Error(refusal);
   // A drain adds the pods that the user agrees to stop.
   const warnings = [...decision.warnings];
+  const mayStop = (subject: string): boolean => stopsPods || warnings.some((warning) => warnsOf(warning, subject));
+  const before = await applicationsOf(site);
+  const expected: Expectation = (subject, needed) => (mayStop(subject) ? 0 : asBefore(before)(subject, needed));
+
+  /** The pods that moved may have pushed others out, and until its removal the node can still take them. */
+  async function removeIfAllServe(node: string): Promise<void> {
+    const shortfall = await waitFor(site, async () => shortfallOf(await applicationsOf(site, before), expected));
+    if (shortfall !== null) {
+      site.print(`An application that served before no longer does: ${shortfall}`);
+      if ((await options.mayLeaveDown?.(node)) !== true)
+        throw new Error(`${node} was not removed, because ${clause(shortfall)}. See \`shoal status\`.`);
+    }
+    await options.remove(node);
+  }
 
   async function removalOf(name: string): Promise<Step> {
     const isDrained = drained.includes(name);
@@ -60,7 +79,7 @@ export async function planRetirement(
       ...warnings.filter(isHere).map(({ message, fix }) => `warning: ${message} ${fix}`),
     ];
     async function run(): Promise<void> {
-      if (isDrained) return drainAndRemove(site, name, names, warnings, options);
+      if (isDrained) return drainAndRemove(site, name, names, warnings, { ...options, remove: removeIfAllServe });
       if (options.force === true) await insist(site, () => unplannedLoss(site, name, lost));
       return options.remove(name);
     }
@@ -74,7 +93,7 @@ export async function planRetirement(
       ...shrinkVolumes(site, shrinking, options.lowerMinCopies),
       ...(await Promise.all(names.map(removalOf))),
     ],
-    mayStop: (subject) => stopsPods || warnings.some((warning) => warnsOf(warning, subject)),
+    mayStop,
   };
 }
 

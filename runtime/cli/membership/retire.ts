@@ -71,6 +71,7 @@ export async function retire(given: readonly string[], flags: RetireFlags): Prom
     ...flags,
     move: (claim) => move(claim, { ...flags, namespace: '', yes: true }),
     mayStopPods: async (node) => (await ask?.(`Remove ${node} anyway, and stop them?`)) ?? isPlain,
+    mayLeaveDown: async (node) => (await ask?.(`Remove ${node} anyway?`)) === true,
     async remove(node) {
       // A peer's own kubeconfig ends with it, so this is the last chance to look.
       if (node === own) await checkApplications(site, nothing);
