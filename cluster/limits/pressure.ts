@@ -24,6 +24,9 @@ export const pressureLimits = {
   memoryHistoryMs: 86_400_000,
   /** The peak of a pod's first minutes is never forgotten, because it recurs at every start. */
   startupMs: 300_000,
+  /** A workload that is evicted again for its growth gets a new pod at most this often. The time doubles with each repeat. */
+  leakBackoffMsMin: 60_000,
+  leakBackoffMsMax: 300_000,
   /** How long to wait for the figures of all containers before a victim is chosen among the measured ones. */
   figuresWaitMs: 6_000,
   /** Evicting a pod that uses less disk than this would destroy it and free nothing worth having. */

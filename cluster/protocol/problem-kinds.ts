@@ -333,6 +333,15 @@ export const problemKinds = {
     fix: 'Restart it with more memory, delete objects, or have it leave and join as a worker.',
     page: 'reference/limits.md#memory',
   },
+  MemoryLeak: {
+    severity: 'fault',
+    headline: '% keeps growing',
+    rest: more.applications,
+    meaning:
+      "An application's pods were evicted twice within a day, because they grew until their node ran short of memory.",
+    fix: 'Fix the leak, or set a memory limit.',
+    page: 'reference/eviction.md#workloads-that-keep-growing',
+  },
   NodeDeleted: {
     severity: 'fault',
     headline: 'The Node of % was deleted',

@@ -1,7 +1,13 @@
-// Back-off for replacing pods that fail at once, such as those that their node rejects.
-// Both rules use only stored timestamps, so a new leader continues the same back-off.
+// Back-off for replacing pods that fail at once, such as those that their node rejects, and pods that leak memory.
+// The rules use only stored timestamps, so a new leader continues the same back-off.
 
 import { workloadLimits } from '../../../cluster/limits/workloads.ts';
+import { pressureLimits } from '../../../cluster/limits/pressure.ts';
+import {
+  evictedAtMs,
+  repeatedGrowthOf,
+  wasEvictedForGrowth,
+} from '../../../cluster/objects/records/memory-evictions.ts';
 import { isReady } from '../../../cluster/objects/conditions.ts';
 import { isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
 import { isAhead, parseTime } from '../../../cluster/objects/values/time.ts';
@@ -26,7 +32,30 @@ export function rejectionWaitMs(pods: readonly Pod[], nowWallMs: number): number
   const lastSuccessMs = pods.filter(isReady).reduce((latest, pod) => Math.max(latest, createdMs(pod)), 0);
   const rounds = [...new Set(failed.map(createdMs))].filter((ms) => ms >= lastSuccessMs).sort((a, b) => a - b);
   const delayMs = backoffMs(rounds.length, rejectionBackoffMsMin, rejectionBackoffMsMax);
-  return remainingMs(rounds.at(-1) ?? 0, delayMs, nowWallMs);
+  return Math.max(remainingMs(rounds.at(-1) ?? 0, delayMs, nowWallMs), leakWaitMs(failed, nowWallMs));
+}
+
+/** Long enough for the last node to take pods again, so that the replacement can return to it. */
+function leakWaitMs(pods: readonly Pod[], nowWallMs: number): number {
+  const growth = repeatedGrowthOf(pods, nowWallMs);
+  if (growth === null) return 0;
+  const { leakBackoffMsMin, leakBackoffMsMax, recoveryMs } = pressureLimits;
+  return Math.max(
+    remainingMs(createdMs(growth.last), backoffMs(growth.repeats, leakBackoffMsMin, leakBackoffMsMax), nowWallMs),
+    remainingMs(evictedAtMs(growth.last), 2 * recoveryMs, nowWallMs),
+  );
+}
+
+/**
+ * A workload that has outgrown a node twice would outgrow the others too. So the replacement is nominated for the node that
+ * evicted it last, which the scheduler tries first.
+ */
+export function withLeakKeptInPlace(pod: Pod, siblings: readonly Pod[], nowWallMs: number): Pod {
+  const last = repeatedGrowthOf(siblings, nowWallMs)?.last;
+  const nominatedNodeName = last?.spec.nodeName;
+  if (last === undefined || nominatedNodeName === undefined) return pod;
+  const wasReplaced = siblings.some((each) => createdMs(each) > evictedAtMs(last));
+  return wasReplaced ? pod : { ...pod, status: { ...pod.status, nominatedNodeName } };
 }
 
 /**
@@ -34,6 +63,7 @@ export function rejectionWaitMs(pods: readonly Pod[], nowWallMs: number): number
  * count, so the wait is the owner's age when the pod was created, which also doubles with each attempt.
  */
 export function recreationWaitMs(owner: KubeObject, pod: Pod, nowWallMs: number): number {
+  if (wasEvictedForGrowth(pod)) return remainingMs(createdMs(pod), pressureLimits.leakBackoffMsMin, nowWallMs);
   const ownerAgeMs = createdMs(pod) - createdMs(owner);
   const delayMs = Math.min(recreationBackoffMsMax, Math.max(rejectionBackoffMsMin, ownerAgeMs));
   return remainingMs(createdMs(pod), delayMs, nowWallMs);

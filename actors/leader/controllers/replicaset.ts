@@ -29,7 +29,7 @@ import type { Creation } from './pod-creation.ts';
 import { availableInMs, deletionOrder, isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import { podFromTemplate } from './pod-template.ts';
 import { settleReplaced } from './replaced-pods.ts';
-import { rejectionWaitMs } from './replacement.ts';
+import { rejectionWaitMs, withLeakKeptInPlace } from './replacement.ts';
 import { keysOfAll } from './steps.ts';
 import { isFinished } from '../../../cluster/objects/records/compose-annotations.ts';
 import { surgesLeftMs } from '../../../cluster/objects/records/surge.ts';
@@ -69,7 +69,10 @@ export function reconcileReplicaSet(state: State, key: string, context: Reconcil
     steps.push(...settleReplaced(state, set, claimed.own, wanted, context));
     if (surplus < 0 && backoffMs === 0) {
       const count = Math.min(-surplus, limits.replicaSetBurstMax);
-      steps.push(...creations(state, creationOf(state, set, context), count, context));
+      const creation = creationOf(state, set, context);
+      const newPod = (at: number): Pod =>
+        (at === 0 ? withLeakKeptInPlace(creation.newPod(at), candidates, context.nowWallMs) : creation.newPod(at));
+      steps.push(...creations(state, { ...creation, newPod }, count, context));
     } else if (surplus > 0) {
       const count = Math.min(surplus, limits.replicaSetBurstMax);
       steps.push(...deletions(set, firstToGo(pods, count, pods.length - surplus), context));

@@ -1,5 +1,5 @@
-// CronJobs that keep failing, and applications that crash in a loop, keep being fenced, flap, have too few ready pods,
-// or are stuck in a rollout. Each has at most one problem, the first of these.
+// CronJobs that keep failing, and applications that leak, crash in a loop, keep being fenced, flap, have too few ready
+// pods, or are stuck in a rollout. Each has at most one problem, the first of these.
 
 import type { ResourceName } from '../../../cluster/ids.ts';
 import { kubeletLimits } from '../../../cluster/limits/kubelet.ts';
@@ -24,6 +24,7 @@ import type { ServingWorkload } from '../../../cluster/state/applications.ts';
 import { groupKindOf } from '../../../cluster/objects/kinds/applications.ts';
 import { replicasToServe } from '../../../cluster/objects/kinds/needs.ts';
 import type { WorkloadName } from '../../../cluster/objects/kinds/applications.ts';
+import { leakProblems } from './leak-problems.ts';
 import { nodeOf } from './member-nodes.ts';
 
 /** How long pods may take to start before their application counts as down. */
@@ -55,6 +56,7 @@ export function applicationProblems(
       const text = cronJobFailure(state, cronJob, nowMs, history?.lastFailedJob(cronJob));
       return text === null ? null : problem('CronJobFailing', named(cronJob), text);
     }),
+    ...leakProblems(state, nowMs),
     ...from(restarted, (pod) => crashLoop(state, pod, nowMs)),
     ...(history?.fencedAgain(state, nowMs) ?? []).map(({ pod, cause }) => fenced(state, pod, cause)),
     ...from(history?.flappingPods(state, nowMs) ?? [], (pod) => flapping(state, pod)),

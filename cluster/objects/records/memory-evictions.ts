@@ -1,14 +1,44 @@
 // The condition by which a node says that an evicted pod was itself the cause of a shortage of memory.
 
+import { pressureLimits } from '../../limits/pressure.ts';
 import { conditionOf } from '../conditions.ts';
 import type { Condition, Pod } from '../types.ts';
+import { parseTime } from '../values/time.ts';
 
 export const memoryShortageCondition = 'shoal.dev/CausedMemoryShortage';
 
 /** The condition's reason. `DoesNotFit`: the pod had just started, or grew in one step. */
 export type MemoryCause = 'KeepsGrowing' | 'DoesNotFit';
 
-export const memoryShortageOf = ({ status }: Pod): Condition | null =>
+const memoryShortageOf = ({ status }: Pod): Condition | null =>
   conditionOf(status?.conditions, memoryShortageCondition);
 
 export const wasEvictedForGrowth = (pod: Pod): boolean => memoryShortageOf(pod)?.reason === 'KeepsGrowing';
+
+export const evictedAtMs = (pod: Pod): number => parseTime(memoryShortageOf(pod)?.lastTransitionTime) ?? 0;
+
+export interface RepeatedGrowth {
+  /** The pod that was evicted last. */
+  readonly last: Pod;
+  /** How many of the recent evictions hit a pod that was created after the one before. At least 1. */
+  readonly repeats: number;
+}
+
+/** Of one controller's pods. Replicas that ran side by side count once, because a burst of load makes them all grow. */
+export function repeatedGrowthOf(pods: readonly Pod[], nowWallMs: number): RepeatedGrowth | null {
+  const [first, ...later] = pods
+    .filter((pod) => wasEvictedForGrowth(pod) && nowWallMs - evictedAtMs(pod) < pressureLimits.memoryHistoryMs)
+    .sort((a, b) => evictedAtMs(a) - evictedAtMs(b) || (a.metadata.uid < b.metadata.uid ? -1 : 1));
+  if (first === undefined) return null;
+  let counted = first;
+  let repeats = 0;
+  for (const pod of later) {
+    if ((parseTime(pod.metadata.creationTimestamp) ?? 0) < evictedAtMs(counted) - clockSlackMs) continue;
+    counted = pod;
+    repeats += 1;
+  }
+  return repeats === 0 ? null : { last: later.at(-1) ?? first, repeats };
+}
+
+/** The node dates an eviction, and the leader the replacement. No pod counts as growing after so short a life. */
+const clockSlackMs = 5_000;

@@ -1,0 +1,34 @@
+// Names the workloads that are evicted again and again because their memory keeps growing.
+
+import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
+import { repeatedGrowthOf, wasEvictedForGrowth } from '../../../cluster/objects/records/memory-evictions.ts';
+import type { Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
+import { objectKey } from '../../../cluster/ids.ts';
+import { subjectOf, workloadOf } from '../../../cluster/state/applications.ts';
+import { get, list } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
+import type { Problem } from '../../peer/status.ts';
+
+export function leakProblems(state: State, nowMs: number): Problem[] {
+  const evicted = list<Pod>(state, resources.pods).filter(
+    (pod) => pod.status?.phase === 'Failed' && wasEvictedForGrowth(pod) && isOfRunningRevision(state, pod),
+  );
+  return [...Map.groupBy(evicted, (pod) => controllerOf(pod)?.uid).values()].flatMap((pods): Problem[] => {
+    const growth = repeatedGrowthOf(pods, nowMs);
+    if (growth === null) return [];
+    const workload = workloadOf(state, growth.last);
+    const { kind, namespace, name } = workload;
+    const message =
+      `${kind} ${namespace}/${name} keeps growing until its node runs out of memory, and was evicted again from ` +
+      `${growth.last.spec.nodeName}. Fix the leak, or give it a memory limit (\`mem_limit\` in a compose file).`;
+    return [{ reason: 'MemoryLeak', subject: subjectOf(workload), message, namespace }];
+  });
+}
+
+/** A new revision may have fixed the leak. */
+function isOfRunningRevision(state: State, pod: Pod): boolean {
+  const owner = controllerOf(pod);
+  if (owner?.kind !== 'ReplicaSet') return false;
+  const set = get<ReplicaSet>(state, objectKey(resources.replicaSets, pod.metadata.namespace ?? '', owner.name));
+  return set !== null && set.spec.replicas !== 0;
+}
