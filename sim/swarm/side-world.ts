@@ -2,6 +2,7 @@
 
 import type { Random } from '../../cluster/random.ts';
 import { observer } from '../world/check/no-checks.ts';
+import type { NodeSetup } from '../world/machine.ts';
 import { quietPlan } from '../world/quiet-plan.ts';
 import { createWorld } from '../world/world.ts';
 import type { World } from '../world/world.ts';
@@ -15,6 +16,7 @@ export interface SideStory {
   readonly random: Random;
   readonly seed: number;
   readonly peers: number;
+  readonly nodes?: readonly NodeSetup[];
   /** Keeps the usual checks and their committed state, which the simulated proxy serves from. */
   readonly hasHistory?: true;
   /** Yields what it is waiting for, and is resumed a second later. */
@@ -23,8 +25,14 @@ export interface SideStory {
 
 const storyMsMax = 300_000;
 
-export function judgeAside(world: World, { oracle, where, random, seed, peers, hasHistory, steps }: SideStory): World {
-  const own = createWorld(quietPlan({ seed, peers }), hasHistory ? {} : { createChecker: () => observer(() => {}) });
+export function judgeAside(
+  world: World,
+  { oracle, where, random, seed, peers, nodes = [], hasHistory, steps }: SideStory,
+): World {
+  const own = createWorld(
+    quietPlan({ seed, peers }),
+    hasHistory ? { nodes } : { nodes, createChecker: () => observer(() => {}) },
+  );
   for (const { number } of own.machines) own.start(number);
   for (const missing of steps(own, createUserClient(own, 'owner', random))) {
     if (own.heap.nowMs() >= storyMsMax) own.report(oracle, missing);

@@ -321,7 +321,7 @@ export function boot(world: MachineWorld, machine: Machine): void {
     volumes: machine.storage.open(deliver),
     replicatedStorage: machine.engine.open(deliver),
     watchdog: machine.watchdog.open(clock, deliver),
-    ...(plan.setup ?? world.nodes?.[number - 1]?.hasPressure) && { pressure: machine.pressure.open(run, deliver) },
+    ...(plan.setup ?? world.nodes?.[number - 1]?.hasPressure) && { pressure: machine.pressure.open(deliver) },
     once: world.once,
     probes: {
       run(op, request) {

@@ -31,10 +31,7 @@ export function enforceMemory(cluster: Cluster): void {
   }
 
   function tellShortage(node: string, victim: MemoryUser | null): void {
-    const [hog] = cluster
-      .machine(node)
-      .host.memoryUsers()
-      .sort((a, b) => b.bytes - a.bytes);
+    const hog = cluster.machine(node).pressure.memory?.hog();
     if (hog === undefined) return;
     const why = `${node} runs out of memory: ${describe(hog)}${limitOf(hog) > 0 ? '' : ', and has no limit'}`;
     if (!shortNodes.has(node)) tell(why, hog, null);

@@ -16,12 +16,13 @@ import { schedulerMutants } from './scheduler.ts';
 import { volumeMutants } from './volumes.ts';
 import { workloadMutants } from './workloads.ts';
 import { upgradeMutants } from './upgrade.ts';
+import { shortageMutants } from './shortage.ts';
 import { survivalMutants } from './survival.ts';
 
 export const mutants: readonly Mutant[] = [
   ...raftMutants, ...gossipMutants, ...apiMutants, ...schedulerMutants, ...controllerMutants, ...networkMutants,
   ...workloadMutants, ...retryMutants, ...upgradeMutants, ...guaranteeMutants, ...volumeMutants,
-  ...equipmentMutants, ...outcomeMutants, ...reserveMutants, ...survivalMutants, ...excuseMutants,
+  ...equipmentMutants, ...outcomeMutants, ...reserveMutants, ...survivalMutants, ...shortageMutants, ...excuseMutants,
 ];
 
 /** The environment variable that tells `hook.ts` which mutant this process is to have. */

@@ -125,6 +125,8 @@ export const oracles = {
   'healthy-takes-writes': 'a replicated volume on which a request keeps waiting is neither Healthy nor Degraded',
   'volumes-heal': 'after the faults, a replicated volume has all its copies in sync, and a deleted one has none',
   'volumes-recover': 'after `shoal recover`, a volume loses only the writes that its owner gives up, and works again',
+  'spares-the-steady': 'a steady workload is never evicted or killed because another one grows',
+  'survives-without-eviction': 'after the status has said "survives", the loss of a node makes no other node run short of memory',
   'survives-as-told': 'an application outlasts the loss of a node, unless the status had named it as depending on that node',
   'cluster-restores': 'a new cluster that is restored from a backup has its workloads and the data of its claims',
   'data-reads-back': 'after the faults, each claim mounts and each backup restores, with what was written',

@@ -225,7 +225,7 @@ export interface PlanOptions {
 
 /** Of so many runs that may have a class of faults, one has it. */
 const classOneIn = 2;
-/** A node under pressure stays tainted for five minutes, which makes a run three times as long. */
+/** Evicted pods are replaced with back-off, which can make a run three times as long. */
 const rareClasses: Partial<Readonly<Record<FaultClass, number>>> = {
   'pressure': 5, 'shutdown': 3, 'engine': 3, 'volumes': 3, 'pod-traffic': 3, 'partial-partition': 3, 'frozen-disk': 3,
 };

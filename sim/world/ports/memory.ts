@@ -12,6 +12,8 @@ export interface SimMemory {
   availableBytes(): number;
   /** Takes the containers' new ranks, and returns their sizes by ID. */
   measure(running: readonly RunningContainer[]): Record<string, number>;
+  /** The container with the most memory that isn't settled. */
+  hog(): MemoryUser | undefined;
   /** Kills the containers that are over their limits, and then one more if the node has nothing left. */
   enforce(beforeKill: (victim: MemoryUser, exceeded: 'limit' | 'node') => void): void;
 }
@@ -41,6 +43,11 @@ export function createSimMemory(host: SimHost, roomBytes: number): SimMemory {
       ranks = new Map(running.map(({ id, rank }) => [id, rank]));
       const asked = host.memoryUsers().filter(({ container }) => ranks.has(container.id));
       return Object.fromEntries(asked.map(({ container, bytes }) => [container.id, bytes]));
+    },
+    hog() {
+      const newBytes = ({ container, bytes }: MemoryUser): number =>
+        bytes - (ranks.get(container.id)?.creditBytes ?? 0);
+      return host.memoryUsers().sort((a, b) => newBytes(b) - newBytes(a))[0];
     },
     enforce(beforeKill) {
       for (const user of host.memoryUsers()) {

@@ -10,17 +10,15 @@ import type { SimMemory } from './memory.ts';
 /** `images`: their disk is full enough for a collection, but not for DiskPressure. */
 export type Shortage = 'memory' | 'disk' | 'pids' | 'images';
 
-/** The last reading that showed a shortage, which run of the peer got it, and how many that run has had. */
+/** The last reading that showed a shortage. */
 export interface Sighting {
   readonly atMs: number;
-  readonly run: number;
-  readonly count: number;
 }
 
 export interface SimPressure {
   /** Once it is set, the node runs short by the true sum of its programs. */
   memory?: SimMemory;
-  open(run: number, deliver: (event: HostEvent<'pressure'>) => void): PressurePort;
+  open(deliver: (event: HostEvent<'pressure'>) => void): PressurePort;
   /** Returns a function that ends the shortage. */
   begin(shortage: Shortage): () => void;
   current(): Shortage | undefined;
@@ -68,12 +66,9 @@ export function createSimPressure(scheduler: SimScheduler, diskBytesOf: (contain
   }
 
   const pressure: SimPressure = {
-    open: (run, deliver) => ({
+    open: (deliver) => ({
       measure(op, containers, running) {
-        for (const shortage of new Set(present())) {
-          const last = seen.get(shortage);
-          seen.set(shortage, { atMs: scheduler.nowMs(), run, count: last?.run === run ? last.count + 1 : 1 });
-        }
+        for (const shortage of present()) seen.set(shortage, { atMs: scheduler.nowMs() });
         const event = {
           signals: signals(),
           diskBytes: Object.fromEntries(containers.map((id) => [id, diskBytesOf(id)])),

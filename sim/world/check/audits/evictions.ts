@@ -58,28 +58,14 @@ export function auditEvictions({ report, nowMs, hasTrueClocks, drift, plan }: Au
     agents: ['kubelet'],
     drift(node, view) {
       if (nowMs() < plan.healMs || node.lost || !node.hasLeader()) return null;
-      const own = view.get<Node>(resources.nodes, '', node.name);
-      const unreported = firstFinding(oracle, Object.entries(conditions), ([short, type]) => {
-        // A condition outlasts its shortage by ten seconds.
-        const last = node.pressure.lastSeen(short as Shortage);
-        const isDue =
-          short !== 'disk' && last?.run === node.run && last.count >= 3 && last.atMs >= nowMs() - 10_000 * (1 - drift);
-        const isTainted = own?.spec?.taints?.some(({ key }) =>
-          key.endsWith(`/${short.replace('pids', 'pid')}-pressure`),
-        );
-        return isDue && own !== null && !(conditionOf(own, type)?.status === 'True' && isTainted)
-          ? `the node was short of ${short}; expected the condition ${type} and its taint`
-          : null;
-      });
       const pods = view
         .list<Pod>(resources.pods)
         .filter((pod) => pod.spec.nodeName === node.name && isActive(pod) && !isCritical(pod));
       return lasting(
         45_000,
-        unreported ??
-          firstFinding(oracle, pods, (pod) =>
-            isOverLimit(node, pod) ? `${nameOf(pod)} is over its storage limit, but has not been evicted` : null,
-          ),
+        firstFinding(oracle, pods, (pod) =>
+          isOverLimit(node, pod) ? `${nameOf(pod)} is over its storage limit, but has not been evicted` : null,
+        ),
       );
     },
   };
