@@ -71,6 +71,7 @@ export const features = {
     help: "Pod-level resources, user namespaces, block devices, recursively read-only mounts and containers' restart rules.",
   },
   'port-guards': { level: 3, help: "The guards on Services' ports." },
+  'process-limits': { level: 7, help: 'For deployed services: `pids_limit`, `ulimits` and `cpu_shares`.' },
   'refusal-codes': { level: 5, help: 'Codes that say why the leader refused a write.' },
   'replace-first': {
     level: 5,

@@ -157,7 +157,7 @@ export const keyTable = {
   },
   'docker-resolver': {
     is: 'annotation', on: ['Pod'], setBy: 'user', value: boolean, restore: 'keep', needs: 'compose-pods',
-    help: "It also reaches cluster DNS at Docker's 127.0.0.11.",
+    help: "It also reaches cluster DNS at Docker's 127.0.0.11, and has Docker's [CPU weight](process-limits.md).",
   },
   'domains': {
     is: 'annotation', on: ['Namespace'], setBy: 'shoal', restore: 'keep', needs: null,
@@ -318,6 +318,10 @@ export const keyTable = {
   'peer-id': {
     is: 'annotation', on: ['Node', 'VolumeAttachment'], setBy: 'node', restore: 'keep', needs: null,
     help: "The identity of the node's peer.",
+  },
+  'process-limits': {
+    is: 'annotation', on: ['Pod'], setBy: 'user', value: text, restore: 'keep', needs: 'process-limits',
+    help: "Its containers' [limits of processes, ulimits and CPU shares](process-limits.md), as JSON.",
   },
   'public-address': {
     is: 'annotation', on: ['Node'], setBy: 'administrator', value: ipv4, restore: 'drop', needs: null,

@@ -2,6 +2,7 @@
 
 import type { FlowChannel, FlowEnd, FlowInput, FlowTarget } from '../flow.ts';
 import type { RegistryCredential } from '../objects/kinds/docker-config.ts';
+import type { Ulimit } from '../objects/records/process-limits.ts';
 import type { SpareImage } from '../objects/records/spare-images.ts';
 import type { RuntimeUsage } from '../usage.ts';
 
@@ -157,6 +158,9 @@ export interface ContainerSpec {
   readonly inPodCgroup?: true;
   /** The most processes and threads that it may have. */
   readonly pidsLimit?: number;
+  readonly ulimits?: readonly Ulimit[];
+  /** Those above the node's default hard limits are lowered to them. */
+  readonly capsUlimits?: true;
   readonly stdin: boolean;
   readonly tty: boolean;
   /** Its input ends with that of the first who attached to it. */

@@ -26,6 +26,7 @@ import { openMessages } from './docker/messages.ts';
 import type { Messages } from './docker/messages.ts';
 import { mountConfig } from './docker/mounts.ts';
 import { openFileLimits } from './docker/open-files.ts';
+import { ulimitsOf } from './shared/ulimits.ts';
 import { inspectReach } from './docker/reach.ts';
 import type { EngineReach } from '../network/engine-reach.ts';
 import { observeSandbox, podCgroupLabel, removeCgroupOf, startSandbox } from './docker/sandbox.ts';
@@ -203,7 +204,7 @@ async function createContainer({ docker, owner, dir, messages, pulled, images }:
       ...confined,
       ...await mountConfig(mounts, seLinux),
       ...deviceConfig(spec),
-      Ulimits: openFileLimits(),
+      Ulimits: ulimitConfig(spec),
       OomScoreAdj: allowedScore(spec.oomScoreAdj),
       Runtime: spec.usesSandboxHandler ? sandbox.HostConfig.Runtime : undefined, PidsLimit: spec.pidsLimit,
       CgroupParent: podCgroup ? sandbox.HostConfig.CgroupParent : undefined,
@@ -212,6 +213,11 @@ async function createContainer({ docker, owner, dir, messages, pulled, images }:
     },
   });
   return { value: container.id };
+}
+
+function ulimitConfig(spec: ContainerSpec): Dockerode.Ulimit[] {
+  const own = ulimitsOf(spec).map(({ name, soft, hard }) => ({ Name: name, Soft: soft, Hard: hard }));
+  return own.some(({ Name }) => Name === 'nofile') ? own : [...openFileLimits(), ...own];
 }
 
 function deviceConfig({ devices = [], cdiDevices = [], annotations }: ContainerSpec): Dockerode.HostConfig {

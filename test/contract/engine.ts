@@ -1,7 +1,7 @@
 // The harness for Docker and containerd, and the tests of isolation that both must pass.
 
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -20,11 +20,13 @@ import type { EngineImages } from '../../runtime/engines/images/pod-images.ts';
 import { readArchive } from '../../runtime/engines/images/store/read-archive.ts';
 import { indexTar } from '../../runtime/engines/images/store/tar-file.ts';
 import { isLinuxRoot } from '../../runtime/host/command.ts';
+import { createContainerMemory } from '../../runtime/host/container-memory.ts';
 import { unmountWithin } from '../../runtime/storage/volumes/mounts.ts';
 import { busybox } from '../docker.ts';
 import type { ContainersHarness } from './containers.ts';
 import { shellOf, shellWords, sleepers } from './programs.ts';
 
+const tmpfsType = 0x01021994;
 let owners = 0;
 
 export interface EngineHarness extends ContainersHarness {
@@ -213,6 +215,38 @@ export function engineContract(it) {
     } finally {
       await unmountWithin(source);
     }
+  });
+
+  it("ulimits hold from a program's first instruction, and a confined one can't raise the node's", async (harness) => {
+    const ulimits = [
+      { name: 'nofile', soft: 100, hard: 200 },
+      { name: 'cpu', soft: 500, hard: -1 },
+      { name: 'rtprio', soft: 50, hard: 50 },
+    ];
+    const script =
+      '[ "$(ulimit -Sn) $(ulimit -Hn) $(ulimit -St) $(ulimit -Ht) $(ulimit -Hr)" = "100 200 500 unlimited 0" ]';
+    const id = await launch(harness, script, { ulimits, capsUlimits: true });
+    assert.is((await exited(harness, id)).exitCode, 0);
+  });
+
+  it("a container's memory is found in its cgroup without page cache, and its OOM score can be lowered", async (harness) => {
+    if (!isLinuxRoot()) return console.log("SKIP containers' OOM scores need root");
+    const source = mkdtempSync(join(harness.dir, 'signal-'));
+    const script = `dd if=/dev/zero of=/cached bs=1M count=40; dd if=/dev/zero of=/dev/shm/held bs=1M count=20
+      touch /signal/ready; while [ $(cat /proc/$$/oom_score_adj) = 1000 ]; do sleep 0.05; done`;
+    const id = await launch(harness, script, {
+      mounts: [{ source, target: '/signal', readOnly: false }],
+      oomScoreAdj: 1_000,
+    });
+    await harness.until('its files', () => existsSync(join(source, 'ready')));
+    const memory = createContainerMemory();
+    const running = [{ id, rank: { oomScoreAdj: 1_000, creditBytes: 2 ** 20 } }];
+    const mebibytes = (await memory.read(running))[id] / 2 ** 20;
+    // Where the engine's own files are in memory, the first file is no cache.
+    const expected = statfsSync(tmpdir()).type === tmpfsType ? 60 : 20;
+    assert.ok(mebibytes > 15 && mebibytes < expected + 15, `${mebibytes} MiB`);
+    await memory.rank(running, 2 ** 20);
+    assert.is((await exited(harness, id)).exitCode, 0);
   });
 
   it('a program that outgrows its memory is reported as killed for it', async (harness) => {

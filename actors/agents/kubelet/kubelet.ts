@@ -33,7 +33,7 @@ import { createSupervisedPods, inventoryOf } from './supervised-pods.ts';
 import type { Inventory } from './supervised-pods.ts';
 import { createPodActor } from './pod-actor.ts';
 import type { PodActor } from './pod-actor.ts';
-import { pushedImage } from '../../../cluster/state/images.ts';
+import { confinementOf, pushedImage } from '../../../cluster/state/images.ts';
 import { createImageReporter } from './node-images.ts';
 import { createPuller } from './puller.ts';
 import { createRegistration } from './registration.ts';
@@ -41,7 +41,7 @@ import { createServiceOutages } from './service-outages.ts';
 import { createUsageMeter } from './usage.ts';
 import type { UsageMeter } from './usage.ts';
 import { createVolumeManager } from '../pod/volumes/volume-manager.ts';
-import { featureRejection, runtimeOf, runtimeRejection } from '../pod/runtime-fit.ts';
+import { allowsHostAccess, featureRejection, runtimeOf, runtimeRejection } from '../pod/runtime-fit.ts';
 import { pressureRejection } from '../pressure/conditions.ts';
 import { createEvictionManager } from '../pressure/eviction-manager.ts';
 import { reviewResizes } from './resizes.ts';
@@ -400,6 +400,11 @@ function stateLookup(services: PeerServices): Lookup {
   return {
     configMap: (namespace, name) =>
       get<ConfigMap>(services.state(), objectKey(resources.configMaps, namespace, name)),
+    isConfined(name) {
+      const namespace = get(services.state(), objectKey(resources.namespaces, '', name));
+      if (namespace === null || confinementOf(services.state(), name) !== undefined) return true;
+      return !allowsHostAccess(namespace.metadata.labels);
+    },
     pushedDigest: (image) => pushedImage(services.state(), image)?.digest,
     secret: (namespace, name) => get<Secret>(services.state(), objectKey(resources.secrets, namespace, name)),
     runtimeClass: (name) => get<RuntimeClass>(services.state(), runtimeClassKey(name)),

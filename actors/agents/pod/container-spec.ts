@@ -9,6 +9,7 @@ import { containerEnv } from './env.ts';
 import { oomScoreAdj } from './oom-score.ts';
 import { securityOf } from './security.ts';
 import { words } from './words.ts';
+import { limitsOnNode } from './process-limits.ts';
 import { profilesOf } from './profiles.ts';
 import { resourcesInPod } from './resize.ts';
 import { hasPodCgroup } from './sandbox-spec.ts';
@@ -35,6 +36,9 @@ export function containerSpec(
   if ('error' in profiles) return profiles;
   const devices = devicesOf(pod);
   if ('error' in devices) return devices;
+  const isConfined = lookup.isConfined?.(pod.metadata.namespace ?? '') ?? true;
+  const limits = limitsOnNode(pod, container, { pidsMax: settings.containerMaxPids, isConfined });
+  if ('error' in limits) return limits;
   const stopSignal = container.lifecycle?.stopSignal;
   const security = { ...securityOf(pod, container), ...profiles };
   return {
@@ -47,7 +51,7 @@ export function containerSpec(
     workingDir: container.workingDir ?? '',
     ...resourcesInPod(container, pod),
     ...(hasPodCgroup(pod, settings) ? { inPodCgroup: true } : {}),
-    ...(settings.containerMaxPids ? { pidsLimit: settings.containerMaxPids } : {}),
+    ...limits,
     ...(pod.spec.runtimeClassName ? { usesSandboxHandler: true } : {}),
     oomScoreAdj: oomScoreAdj(pod, container, allocatable.memoryBytes),
     stdin: container.stdin === true,

@@ -98,6 +98,8 @@ export type PodEvent =
 export interface Lookup {
   configMap(namespace: string, name: string): ConfigMap | null;
   secret(namespace: string, name: string): Secret | null;
+  /** Whether the namespace is confined, or PodSecurity keeps its pods from the host. */
+  isConfined?(namespace: string): boolean;
   runtimeClass?(name: string): RuntimeClass | null;
   /** Whether the name stands for an image in the cluster's store. */
   pushedDigest?(image: string): string | undefined;

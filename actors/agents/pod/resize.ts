@@ -12,6 +12,7 @@ import type { Container, Pod, ResourceList, ResourceRequirements } from '../../.
 import type { ContainerResources } from '../../../cluster/ports.ts';
 import { containerNamed, containersOf, newest, sidecarsOf } from './context.ts';
 import type { PodContext } from './context.ts';
+import { hasOwnCpuWeight } from '../../../cluster/objects/records/process-limits.ts';
 import { withPodLimits } from '../../../cluster/objects/kinds/pod-resources.ts';
 
 /** A running container whose actual resources aren't the allocated ones. */
@@ -91,8 +92,10 @@ function differenceOf(facts: PodContext, container: Container): Difference | nul
   const applied = facts.applied?.get(name);
   const actual = applied?.id === fact.id ? applied.resources : fact.resources;
   if (actual === undefined) return null;
-  const allocated = resourcesInPod(container, facts.pod),
-    unenforced: readonly string[] = fact.unenforced ?? [];
+  const wanted = resourcesInPod(container, facts.pod);
+  // A weight that doesn't follow from the request stays until the container restarts.
+  const allocated = hasOwnCpuWeight(facts.pod, name) ? { ...wanted, cpuRequestMilli: actual.cpuRequestMilli } : wanted;
+  const unenforced: readonly string[] = fact.unenforced ?? [];
   const changed = changedResources(actual, allocated).filter((resource) => !unenforced.includes(resource));
   const needsRestart = resizePolicy.some(
     ({ resourceName, restartPolicy }) => restartPolicy === 'RestartContainer' && changed.includes(resourceName),
@@ -116,7 +119,10 @@ export function actualResources(facts: PodContext, container: Container): Resour
   const cpu = (milli: number): string => formatQuantity({ nano: BigInt(milli) * 10n ** 6n, format: 'decimal' });
   const memory = formatQuantity({ nano: BigInt(actual.memoryLimitBytes) * 10n ** 9n, format: 'binary' });
   return {
-    requests: replaced(resources.requests, { cpu: cpu(actual.cpuRequestMilli) }),
+    requests: replaced(
+      resources.requests,
+      hasOwnCpuWeight(facts.pod, container.name) ? {} : { cpu: cpu(actual.cpuRequestMilli) },
+    ),
     limits: replaced(resources.limits, { cpu: cpu(actual.cpuLimitMilli), memory }),
   };
 }

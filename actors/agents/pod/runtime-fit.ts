@@ -24,7 +24,7 @@ const hostImage = /^shoal\.dev\/host(:|$)/;
 const builtinImage = /^shoal\.dev\/(hello|sandbox):1$/;
 
 /** A process has the peer's access to the host, which only the `privileged` level allows. */
-const allowsHostAccess = (namespaceLabels: Labels): boolean =>
+export const allowsHostAccess = (namespaceLabels: Labels): boolean =>
   (namespaceLabels?.['pod-security.kubernetes.io/enforce'] ?? 'privileged') === 'privileged';
 
 /** Why the runtime is unfit for the pod, as a clause that follows "which". Null if it is fit. */

@@ -4,12 +4,14 @@
 import { sameContent } from '../../../cluster/canonical.ts';
 import { at, fieldsOf, numberAt } from '../../../cluster/objects/fields.ts';
 import { readyPortsAnnotation } from '../../../cluster/objects/records/compose-annotations.ts';
+import { processLimitsAnnotation } from '../../../cluster/objects/records/process-limits.ts';
 import type { KubeObject, PodSpec, PodTemplateSpec } from '../../../cluster/objects/types.ts';
 import { claimsIn } from './situation.ts';
 import type { ClusterFacts } from './surroundings.ts';
 import { unlessEmpty } from './translate/context.ts';
 import type { Manifest } from './translate/context.ts';
 import { claimsNamedBy, notesOf } from './translate/deployed.ts';
+import { limitsAwaitRestart } from './translate/process-limits.ts';
 import type { Plan } from './translate/translate.ts';
 
 type Facts = Pick<ClusterFacts, 'installed' | 'hasOneNode'>;
@@ -62,6 +64,7 @@ export function withIncidentalsOf(live: KubeObject, wanted: Manifest, plan: Plan
 
   const annotations: Record<string, string | undefined> = { ...after.metadata?.annotations };
   if (kept.readyPorts) annotations[readyPortsAnnotation] = before.metadata?.annotations?.[readyPortsAnnotation];
+  if (limitsAwaitRestart(live, wanted)) annotations[processLimitsAnnotation] = undefined;
   const volumes = [...claimVolumesOf(kept.claims ? before.spec : after.spec), ...otherVolumesOf(after.spec)];
   const affinity = { ...after.spec.affinity, podAffinity: before.spec.affinity?.podAffinity };
   const { nodeSelector } = kept.nodeSelector ? before.spec : after.spec;

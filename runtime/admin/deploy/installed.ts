@@ -8,6 +8,7 @@ import type { Client, Kind } from '../../../sdk/client.ts';
 import { managedByLabel, manager, serviceLabel } from './translate/context.ts';
 import type { Manifest } from './translate/context.ts';
 import { notesAnnotation } from './translate/deployed.ts';
+import { withNotedLimits } from './translate/process-limits.ts';
 
 export const kinds = {
   deployment: { apiVersion: 'apps/v1', kind: 'Deployment' },
@@ -91,10 +92,10 @@ export async function wouldRestart(client: Client, object: Manifest, existing: K
 const restartedAt = 'kubectl.kubernetes.io/restartedAt';
 const podAnnotationsPath = 'spec.template.metadata.annotations';
 
-/** Marks a Deployment as `kubectl rollout restart` does. */
+/** Marks a Deployment as `kubectl rollout restart` does. Limits that were waiting for a restart take effect. */
 export const withRestart = (object: Manifest): Manifest =>
   withAt(object, podAnnotationsPath, {
-    ...fieldsOf(at(object, podAnnotationsPath)),
+    ...fieldsOf(at(withNotedLimits(object), podAnnotationsPath)),
     [restartedAt]: new Date().toISOString(),
   });
 

@@ -7,6 +7,7 @@ import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../cluster/o
 import type { Client } from '../../../sdk/client.ts';
 import { podKind, replicaSetKind } from './installed.ts';
 import type { Manifest } from './translate/context.ts';
+import { withNotedLimits } from './translate/process-limits.ts';
 import { shoalKey } from '../../../cluster/objects/keys.ts';
 
 /** A Deployment is scaled to 0 and remembers its replicas. A Job is deleted. Safe to repeat. */
@@ -47,7 +48,10 @@ export async function startWorkload(client: Client, deployment: Deployment, hasN
   await deleteFinishedPods(client, deployment);
   const replicas = stoppedReplicasOf(deployment);
   if (replicas === undefined) return;
-  const spec = deployment.spec.replicas === 0 && !hasNoReplicas ? { replicas: Number(replicas) } : {};
+  // Limits that were waiting for a restart take effect now.
+  const limited = withNotedLimits(deployment);
+  const limits = limited === deployment ? {} : { template: { metadata: limited.spec.template.metadata } };
+  const spec = deployment.spec.replicas === 0 && !hasNoReplicas ? { replicas: Number(replicas), ...limits } : {};
   await client.patch(deployment, {
     metadata: { annotations: { [stoppedReplicasAnnotation]: null, [shoalKey('suspended')]: null } },
     spec,

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '../../../actors/core/backoff.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { containerdLimits } from '../../../cluster/limits/containerd.ts';
-import { eventEnvelope, imageService, runtimeService, subscription } from './messages.ts';
+import { containersService, eventEnvelope, imageService, runtimeService, subscription } from './messages.ts';
 import { connectGrpc } from '../../host/grpc/client.ts';
 import { GrpcError, hasCode } from '../../host/grpc/service.ts';
 import type { Decoded, Encodable } from '../../host/grpc/schema.ts';
@@ -35,6 +35,8 @@ export interface CriClient {
     timeoutMs?: number,
     signal?: AbortSignal,
   ): Promise<Decoded<Methods[Name][1]>>;
+  /** Rewrites the OCI spec, in JSON, of a container that hasn't started. */
+  editSpec(id: string, edit: (json: string) => string): Promise<void>;
   /** Calls back until the stream breaks, and then resolves with the reason. */
   subscribe(topics: readonly string[], onEvent: (event: TaskEvent) => void): Promise<string>;
   /** Cancels all calls and subscriptions. */
@@ -50,6 +52,12 @@ const events = {
   methods: { Subscribe: [subscription, eventEnvelope, 'stream'] },
 } as const;
 
+const containers = {
+  name: 'containerd.services.containers.v1.Containers',
+  methods: containersService,
+  headers: { 'containerd-namespace': criNamespace },
+} as const;
+
 export function connectCri(socket: string = defaultSocket): CriClient {
   const client = connectGrpc(socket, {
     messageBytesMax: containerdLimits.replyBytesMax,
@@ -59,6 +67,12 @@ export function connectCri(socket: string = defaultSocket): CriClient {
     socket,
     call: (method, request, timeoutMs = limits.runtimeCallTimeoutMs, signal = undefined) =>
       client.call(method in imageService ? images : runtime, method, request, timeoutMs, signal),
+    async editSpec(id, edit) {
+      const stored = (await client.call(containers, 'Get', { id }, limits.runtimeCallTimeoutMs)).container?.spec;
+      if (!stored) throw new Error(`container ${id} has no OCI spec`);
+      const container = { id, spec: { type: stored.type, json: edit(stored.json) } };
+      await client.call(containers, 'Update', { container, mask: { paths: ['spec'] } }, limits.runtimeCallTimeoutMs);
+    },
     async subscribe(topics, onEvent) {
       const filters = topics.map((topic) => `namespace=="${criNamespace}",topic=="${topic}"`);
       const error = await client.stream(events, 'Subscribe', { filters }, ({ topic, event }) => {

@@ -24,6 +24,9 @@ import type { LocalImage } from '../images/pod-images.ts';
 import { hostCgroups } from '../shared/host-cgroups.ts';
 import { removeLog } from '../shared/pod-logs.ts';
 import type { PodLogs } from '../shared/pod-logs.ts';
+import type { Ulimit } from '../../../cluster/objects/records/process-limits.ts';
+import { ulimitsOf } from '../shared/ulimits.ts';
+import { withUlimits } from './ulimits.ts';
 import { userNamespaceOf } from './user-namespaces.ts';
 import { graceSecondsOf } from '../shared/grace.ts';
 import { runTool } from '../../host/command.ts';
@@ -96,6 +99,8 @@ export class Containers {
       ...identity,
       ...specLabels(spec),
       [label.dir]: dir,
+      // Set even if it is empty, or the image's label would count.
+      [label.ulimits]: JSON.stringify(ulimitsOf(spec)),
       [label.imageId]: image.id,
       [label.imageRef]: local.ref ?? imageRef(spec.image, image.repoDigests) ?? '',
       [label.cgroupParent]: cgroup,
@@ -123,6 +128,8 @@ export class Containers {
     const { isV2, missing } = hostCgroups();
     const limitsPids = pidsLimit !== undefined && !isV2 && !missing.includes('pids');
     if (limitsPids && !isSlice(parent)) limitPids(parent, id, pidsLimit);
+    const ulimits = JSON.parse(container.labels[label.ulimits] ?? '[]') as Ulimit[];
+    if (ulimits.length > 0) await this.#cri.editSpec(id, (spec) => withUlimits(spec, ulimits));
     await this.#cri.call('StartContainer', { id });
     // systemd writes its own limit when it creates the scope.
     if (limitsPids && isSlice(parent)) limitPids(parent, id, pidsLimit);

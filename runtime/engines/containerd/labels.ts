@@ -13,6 +13,7 @@ export const label = {
   imageId: 'dev.shoal.image-id',
   stopSignal: 'dev.shoal.stop-signal',
   pidsLimit: 'dev.shoal.pids-limit',
+  ulimits: 'dev.shoal.ulimits',
   stdin: 'dev.shoal.stdin',
 } as const;
 

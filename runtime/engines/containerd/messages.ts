@@ -237,3 +237,11 @@ export type ContainerConfig = Encodable<typeof containerConfig>;
 export type Security = Encodable<typeof containerSecurity>;
 export type Resources = Encodable<typeof resources>;
 export type UserNamespace = Encodable<typeof userNamespace>;
+
+const storedContainer = { container: [1, { ...id, spec: [5, { type: [1, 'string'], json: [2, 'string'] }] }] } as const;
+
+/** containerd's own service, which holds containers' OCI specs. */
+export const containersService = {
+  Get: [id, storedContainer],
+  Update: [{ ...storedContainer, mask: [2, { paths: [1, 'string', 'repeated'] }] }, empty],
+} as const;

@@ -1,7 +1,7 @@
-// The open-file limit of containers. Docker 29's default of 1,024 is too low for servers, and a pod can't set its own.
+// The default open-file limit of containers. Docker 29's own, 1,024, is too low for servers.
 
-import { existsSync, readFileSync } from 'node:fs';
 import type Dockerode from 'dockerode';
+import { ownLimits } from '../shared/ulimits.ts';
 
 /** systemd's default hard limit. */
 const openFilesMax = 524_288;
@@ -13,5 +13,3 @@ export function openFileLimits(limits: string = ownLimits()): Dockerode.Ulimit[]
   const limit = Math.min(openFilesMax, Number(/^Max open files +\S+ +(\d+)/m.exec(limits)?.[1] ?? Infinity));
   return limit <= kernelDefault ? [] : [{ Name: 'nofile', Soft: limit, Hard: limit }];
 }
-
-const ownLimits = (): string => (existsSync('/proc/self/limits') ? readFileSync('/proc/self/limits', 'utf8') : '');

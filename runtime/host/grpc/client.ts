@@ -34,7 +34,7 @@ export interface GrpcLimits {
 }
 
 export function connectGrpc(socket: string, { messageBytesMax, reconnectMs }: GrpcLimits = pluginLimits): GrpcClient {
-  const { Client, credentials } = loadGrpc();
+  const { Client, Metadata, credentials } = loadGrpc();
   const client = new Client(`unix://${socket}`, credentials.createInsecure(), {
     'grpc.enable_http_proxy': 0,
     'grpc.enable_channelz': 0,
@@ -53,6 +53,7 @@ export function connectGrpc(socket: string, { messageBytesMax, reconnectMs }: Gr
         const call = client.makeUnaryRequest(
           ...codec(service, method),
           request,
+          Metadata.fromHttp2Headers(service.headers ?? {}),
           { deadline: Date.now() + timeoutMs },
           (error, reply) => {
             if (error) reject(errorOf(error));

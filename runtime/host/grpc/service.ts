@@ -6,6 +6,8 @@ import type { Decoded, Encodable, Message } from './schema.ts';
 export interface Service {
   /** With its package, as in `csi.v1.Node`. */
   readonly name: string;
+  /** Sent with every unary call. */
+  readonly headers?: Readonly<Record<string, string>>;
   readonly methods: { readonly [method: string]: readonly [request: Message, reply: Message, replies?: 'stream'] };
 }
 

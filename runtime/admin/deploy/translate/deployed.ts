@@ -2,6 +2,7 @@
 
 import { at, listAt, textAt, withAt } from '../../../../cluster/objects/fields.ts';
 import type { ImageConfig } from '../../../../cluster/objects/records/image-config.ts';
+import type { ProcessLimits } from '../../../../cluster/objects/records/process-limits.ts';
 
 /** What the next deployment needs to know. It is in the workload's own metadata, so that a change restarts no pod. */
 export interface Notes {
@@ -12,6 +13,8 @@ export interface Notes {
   /** Release 0.4.0 created the service, which is restarted whenever it exits. */
   readonly alwaysRestarts?: true | undefined;
   readonly replicasAreFromFile?: true | undefined;
+  /** What the file asks for. Missing while the cluster ignored that. */
+  readonly limits?: ProcessLimits | undefined;
   /** Of a Job's spec. */
   readonly hash?: string | undefined;
   /** Where each copied file or folder came from, by its path in the container. Release 0.5.0 noted none. */

@@ -20,7 +20,7 @@ export const handled: ReadonlySet<string> = new Set([
     group_add labels label_file annotations restart scale stop_grace_period post_start.command
     pre_stop.command expose network_mode links container_name hostname extra_hosts dns_search dns_opt tmpfs shm_size
     cpus mem_limit mem_reservation privileged read_only cap_add cap_drop security_opt sysctls init pid
-    ipc stdin_open tty networks.*.aliases stop_signal devices deploy.placement.constraints`),
+    ipc stdin_open tty networks.*.aliases stop_signal devices deploy.placement.constraints pids_limit ulimits cpu_shares`),
   ...under('services.*.ports', 'target published host_ip protocol'),
   ...under('services.*.depends_on.*', 'condition required restart'),
   ...under('services.*.healthcheck', 'test disable interval timeout retries start_period'),
@@ -28,7 +28,10 @@ export const handled: ReadonlySet<string> = new Set([
   ...under('services.*.volumes', 'type source target read_only tmpfs.size volume.nocopy volume.subpath'),
   ...under('services.*.deploy', 'mode endpoint_mode replicas restart_policy.condition restart_policy.max_attempts'),
   ...under('services.*.deploy.update_config', 'order parallelism'),
-  ...under('services.*.deploy.resources', 'limits.cpus limits.memory reservations.cpus reservations.memory'),
+  ...under(
+    'services.*.deploy.resources',
+    'limits.cpus limits.memory limits.pids reservations.cpus reservations.memory',
+  ),
 ]);
 
 /** Values that ask for what happens anyway. */
@@ -47,7 +50,6 @@ const explained = (...rows: readonly (readonly [readonly string[], string])[]): 
 /** The application works without these. */
 const ignored = explained(
   [inService('logging'), 'the nodes keep and rotate logs; read them with `shoal compose logs`'],
-  [inService('ulimits'), "containers get their node's limits, normally 524,288 open files"],
   [under('services.*.deploy.placement', 'preferences max_replicas_per_node'), 'replicas are spread over the nodes'],
   [inService('healthcheck.start_interval'), 'a new container is checked every second until it is ready'],
   [inService('develop attach'), '`up` always detaches, and watches no files'],
@@ -60,9 +62,9 @@ const ignored = explained(
   [inService('dns'), "outside names go to the nodes' resolvers"],
   [
     inService(`
-      cpu_shares cpu_count cpu_percent cpu_period cpu_quota cpuset mem_swappiness memswap_limit oom_score_adj
-      oom_kill_disable pids_limit blkio_config storage_opt deploy.resources.limits.pids`),
-    'only CPU and memory can be limited; set deploy.resources',
+      cpu_count cpu_percent cpu_period cpu_quota cpuset mem_swappiness memswap_limit oom_score_adj
+      oom_kill_disable blkio_config storage_opt`),
+    'only CPU, memory and processes can be limited; set deploy.resources',
   ],
   [
     under('services.*.deploy', 'rollback_config update_config.* restart_policy.*'),

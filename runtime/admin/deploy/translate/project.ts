@@ -79,6 +79,9 @@ export interface ComposeService {
   readonly secrets?: readonly FileUse[];
   readonly configs?: readonly FileUse[];
   readonly cpus?: Numeric;
+  readonly pids_limit?: Numeric;
+  readonly cpu_shares?: Numeric;
+  readonly ulimits?: Readonly<Record<string, Numeric | { readonly soft?: Numeric; readonly hard?: Numeric }>>;
   readonly mem_limit?: Numeric;
   readonly mem_reservation?: Numeric;
   readonly privileged?: boolean;

@@ -8,6 +8,7 @@ import { withGuests } from './guests.ts';
 import { checkKeys } from './keys.ts';
 import { nfsExportOf, nfsVolumeOf } from './nfs.ts';
 import { pathFrom } from './paths.ts';
+import { withNotedLimits } from './process-limits.ts';
 import type { Project } from './project.ts';
 import { withClaims } from './volumes.ts';
 import { unitsOf } from './workload.ts';
@@ -65,7 +66,9 @@ export function translate(given: Project, surroundings: Surroundings): Translati
     warnings.add(
       `name: this is a restored copy of ${original.namespace}, so it gets none of that project's domains and ports, and only reads the nodes' folders`,
     );
-  const units = withGuests(project, apart, findingsAt('services')).map((unit) => apartFrom(original, unit)),
+  const units = withGuests(project, apart, findingsAt('services')).map((unit) =>
+      apartFrom(original, { ...unit, workload: withNotedLimits(unit.workload) }),
+    ),
     namespace = objectName(project.name);
   const exports = Object.values(project.volumes ?? {}).flatMap((volume) => {
     const share = nfsExportOf(volume);

@@ -10,6 +10,7 @@ import { loopbackPortsOf, withHostPorts } from './loopback.ts';
 import { isNamed, mountsOf } from './mounts.ts';
 import { networkObjectsOf, reachOf } from './network.ts';
 import { hostGatewayOf, podSettingsOf } from './pod.ts';
+import { serviceLimitsOf } from './process-limits.ts';
 import { secondsOf } from './project.ts';
 import { seedOf } from './seed.ts';
 import type { Seed } from './seed.ts';
@@ -150,6 +151,7 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
     hasNoNetwork: service.network_mode === 'none' || undefined,
     copies: mounted.copies,
     keepsModes: mounted.keepsModes,
+    limits: serviceLimitsOf(context),
     hash: isOneOff ? hashOf(job) : undefined,
   };
   const name = workloadName(context.name, index);
