@@ -18,8 +18,11 @@ export const faultActions = ['kill', 'shutdown', 'crash', 'pause', 'isolate', 'd
 export type FaultAction = (typeof faultActions)[number];
 
 const notTarget =
-  'expected "node NAME", "zone NAME", "group NAME", "leader", "random node", "random zone", "all" or ' + '"pod NAME"';
-const target = z.string().regex(/^((node|zone|group|pod) \S+|leader|random (node|zone)|all)$/, notTarget);
+  'expected "node NAME", "zone NAME", "group NAME", "leader", "random node", "random zone", "all" or ' +
+  '"pod NAME", or a share of the nodes such as "30%" or "30% of zone NAME"';
+const shareTarget = /^(100|\d\d?(?:\.\d+)?)%(?: of ((?:zone|group) \S+))?$/;
+const namedTarget = /^((node|zone|group|pod) \S+|leader|random (node|zone)|all)$/;
+const target = z.string().regex(new RegExp(`${namedTarget.source}|${shareTarget.source}`), notTarget);
 const targets = z.union([target, z.array(target).min(1)], notTarget).optional();
 
 const notNodes = 'expected "node NAME", "zone NAME", "group NAME" or "leader"';
@@ -153,7 +156,8 @@ export const drawForStep = (fault: Blow, step: number, nodes: readonly ScenarioN
 });
 
 function drawTargets(wanted: readonly string[], nodes: readonly ScenarioNode[], random: Random): string[] {
-  const drawn = wanted.filter((each) => !each.startsWith('random '));
+  const named = wanted.filter((each) => !each.startsWith('random '));
+  const drawn = named.flatMap((each) => drawShare(each, nodes, random) ?? each);
   for (const each of wanted.filter((one) => one.startsWith('random '))) {
     const kind = each.slice('random '.length);
     const free = namesOf(kind, nodes)
@@ -162,6 +166,15 @@ function drawTargets(wanted: readonly string[], nodes: readonly ScenarioNode[], 
     if (free.length > 0) drawn.push(free[random.below(free.length)] as string);
   }
   return drawn;
+}
+
+/** Null if the target is no share. With one seed a larger share contains the smaller, so a sweep compares like with like. */
+function drawShare(wanted: string, nodes: readonly ScenarioNode[], random: Random): string[] | null {
+  const [, percent, among = 'all'] = shareTarget.exec(wanted) ?? [];
+  if (percent === undefined) return null;
+  const lots = targetNodes(among, nodes).map(({ name }) => ({ name, lot: random.u32() }));
+  lots.sort((a, b) => a.lot - b.lot);
+  return lots.slice(0, Math.round((lots.length * Number(percent)) / 100)).map(({ name }) => `node ${name}`);
 }
 
 const nameAs = (kind: string, node: ScenarioNode): string | undefined =>
@@ -179,6 +192,8 @@ export function targetNodes(wanted: string, nodes: readonly ScenarioNode[]): Sce
 
 /** Why the target matches none of these nodes, or null. */
 export function targetError(wanted: string, nodes: readonly ScenarioNode[]): string | null {
+  const share = shareTarget.exec(wanted);
+  if (share !== null) return targetError(share[2] ?? 'all', nodes);
   const [kind = '', name] = wanted.split(' ');
   if (kind === 'pod') return 'only scenarios can have a pod as a target';
   if ((kind === 'zone' || wanted === 'random zone') && zonesOf(nodes).length === 0) {

@@ -22,7 +22,14 @@ export interface TraceFormat<T> {
 }
 
 export interface Row {
-  text(column: string): string;
+  readonly delimiter: string;
+  /** The named columns that the format doesn't list. Read them by their position. */
+  readonly others: readonly { readonly name: string; readonly position: number }[];
+  text(column: string | number): string;
+  /** The column's name as the file spells it. */
+  heading(column: string | number): string;
+  /** Stops the import, and names the line and the cell. */
+  refuse(column: string | number, expected: string): never;
   /** Without `ifEmpty`, an empty cell leaves the row out. */
   number(column: string, ifEmpty?: number): number;
   dateMs(column: string): number;
@@ -94,12 +101,16 @@ function readBytes(file: string, ifMissing: string): Uint8Array {
 interface Layout {
   readonly delimiter: string;
   readonly firstLine: number;
-  readonly width: number;
+  readonly headings: readonly string[];
+  readonly others: Row['others'];
   readonly positions: ReadonlyMap<string, number>;
 }
 
 /** Column names match whatever their case, spacing or remark in brackets. */
-const plain = (name: string): string => name.toLowerCase().replaceAll(/\(.*|[^a-z0-9]/g, '');
+const plain = (name: string): string => name.toLowerCase().replaceAll(/\(.*|[^\p{L}\p{N}]/gu, '');
+
+/** pandas saves its index without a name, and calls it "Unnamed: 0" when it saves the file again. */
+const isUnnamed = (name: string): boolean => /^(Unnamed: [\d.]+)?$/.test(name);
 
 function findLayout(file: string, text: string, format: TraceFormat<unknown>): Layout {
   const { columns, optional = [], headerless } = format,
@@ -116,7 +127,11 @@ function findLayout(file: string, text: string, format: TraceFormat<unknown>): L
       const twice = known.find((column) => names.indexOf(plain(column)) !== names.lastIndexOf(plain(column)));
       if (twice !== undefined) throw new BadInput(`${file}:${at + 1}: the column ${twice} appears twice; remove one`);
       const positions = new Map(known.map((column) => [column, names.indexOf(plain(column))]));
-      return { delimiter, firstLine: at + (hasHeader ? 2 : 1), width: cells.length, positions };
+      const taken = new Set(positions.values());
+      const others = cells
+        .map((name, position) => ({ name: name.trim(), position }))
+        .filter(({ name, position }) => !taken.has(position) && !isUnnamed(name));
+      return { delimiter, firstLine: at + (hasHeader ? 2 : 1), headings: cells, others, positions };
     }
   }
   const { line, missing } = nearest;
@@ -126,22 +141,33 @@ function findLayout(file: string, text: string, format: TraceFormat<unknown>): L
   );
 }
 
-function rowOf(cells: readonly string[], { positions, delimiter, width }: Layout, place: string): Row {
+function rowOf(cells: readonly string[], { positions, delimiter, headings, others }: Layout, place: string): Row {
+  const width = headings.length;
   if (cells.slice(width).some((cell) => cell.trim() !== '')) {
     throw new BadInput(
       `${place}: expected ${width} cells but found ${cells.length}; ` + `quote values that contain "${delimiter}"`,
     );
   }
-  const text = (column: string): string => cells[positions.get(column) ?? -1]?.trim() ?? '';
+  const positionOf = (column: string | number): number =>
+    typeof column === 'number' ? column : (positions.get(column) ?? -1);
+  const text = (column: string | number): string => cells[positionOf(column)]?.trim() ?? '';
+  const heading = (column: string | number): string => headings[positionOf(column)] ?? '';
+  function refuse(column: string | number, expected: string): never {
+    const name = typeof column === 'number' ? JSON.stringify(heading(column)) : column;
+    throw new BadInput(`${place}: ${name} is ${JSON.stringify(text(column).slice(0, 40))}; expected ${expected}`);
+  }
   function value(column: string, read: (cell: string) => number | null, expected: string, ifEmpty?: number): number {
     const cell = text(column),
       found = cell === '' ? ifEmpty : read(cell);
     if (found === undefined) throw new EmptyCell(`${column} is empty`);
-    if (found !== null) return found;
-    throw new BadInput(`${place}: ${column} is ${JSON.stringify(cell.slice(0, 40))}; expected ${expected}`);
+    return found ?? refuse(column, expected);
   }
   return {
+    delimiter,
+    others,
     text,
+    heading,
+    refuse,
     number: (column, ifEmpty) =>
       value(
         column,
