@@ -17,11 +17,15 @@ import { startProgram } from './program.ts';
 
 export type SchedulerSpec = string | SchedulerSettings;
 
-export interface SchedulerSettings extends Omit<SchedulingPolicy, 'filter' | 'score' | 'evaluate' | 'onError'> {
+export interface SchedulerSettings extends Omit<
+  SchedulingPolicy,
+  'filter' | 'score' | 'evaluate' | 'plan' | 'onError'
+> {
   readonly policy?: string;
   readonly module?: string;
   readonly program?: readonly string[];
   readonly nodePods?: boolean;
+  readonly answers?: readonly ('scores' | 'moves')[];
 }
 
 /** The schema of a `scheduler` section that may name any of these built-in policies. */
@@ -32,6 +36,14 @@ export function schedulerSchemaFor(names: readonly string[]): z.ZodType<Schedule
       module: z.string().min(1).exactOptional().describe('A TypeScript or JavaScript file that exports a policy.'),
       program: z.array(z.string().min(1)).min(1).exactOptional().describe('A command that speaks JSON lines.'),
       nodePods: z.boolean().exactOptional().describe("Send each node's pods to the program."),
+      answers: z
+        .array(z.enum(['scores', 'moves']))
+        .min(1)
+        .exactOptional()
+        .describe('What the program is asked for. By default, scores.'),
+      repair: z.boolean().exactOptional().describe('Whether the planner moves running pods.'),
+      rules: z.enum(['shoal', 'kubernetes']).exactOptional().describe('Whose rules spread, preempt and hold pods.'),
+      memoryEstimates: z.boolean().exactOptional().describe('Whether measured memory steers placement.'),
       weights: z
         .strictObject(Object.fromEntries(scoreNames.map((name) => [name, z.number().exactOptional()])))
         .exactOptional()
@@ -47,6 +59,10 @@ export function schedulerSchemaFor(names: readonly string[]): z.ZodType<Schedule
     .refine(
       ({ nodePods, program }) => nodePods === undefined || program !== undefined,
       'nodePods is for a program; a module can always read node.pods',
+    )
+    .refine(
+      ({ answers, program }) => answers === undefined || program !== undefined,
+      'answers is for a program; a module proposes moves by exporting plan',
     );
   return z.union([z.enum(names), settings], `expected ${names.join(', ')}, or a mapping with module or program`);
 }
@@ -70,6 +86,7 @@ export async function loadPolicy(
     module,
     program,
     nodePods,
+    answers = ['scores'],
     ...settings
   }: SchedulerSettings = typeof spec === 'string' ? { policy: spec } : (spec ?? {});
   const base = module === undefined ? builtIns.get(name) : await importPolicy(resolve(baseDir, module));
@@ -79,7 +96,8 @@ export async function loadPolicy(
     policy: {
       ...base,
       ...settings,
-      ...(running === null ? {} : { evaluate: running.evaluate }),
+      ...(running !== null && answers.includes('scores') && { evaluate: running.evaluate }),
+      ...(running !== null && answers.includes('moves') && { plan: running.plan }),
       weights: { ...base?.weights, ...settings.weights },
       onError(message) {
         failure ??= message;

@@ -1,12 +1,15 @@
-// A policy in any language: the program reads one JSON line per placement and answers with one. The scheduler is
-// synchronous, so a worker thread talks to the program while this thread blocks, and simulated time stands still.
+// A policy in any language: the program reads one JSON line per placement or plan, and answers with one.
+// The scheduler is synchronous, so a worker thread talks to the program while this thread and simulated time stand still.
 
 import { extname } from 'node:path';
 import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_threads';
+import { isReadyNode } from '../../../cluster/objects/conditions.ts';
 import type {
+  PolicyMove,
   PolicyNode,
   PolicyPlacedPod,
   PolicyPod,
+  PolicyReplica,
   PolicyResources,
   SchedulingPolicy,
   Verdict,
@@ -15,6 +18,7 @@ import type { RelayReply, RelaySetup } from './relay.ts';
 
 export interface PolicyProgram {
   readonly evaluate: NonNullable<SchedulingPolicy['evaluate']>;
+  readonly plan: NonNullable<SchedulingPolicy['plan']>;
   close(): void;
 }
 
@@ -48,18 +52,37 @@ export function startProgram(
     }
   }
 
+  /** The scheduler checks what the field holds. */
+  function askFor(field: 'scores' | 'moves', request: object): unknown {
+    const line = ask(request);
+    try {
+      return (JSON.parse(line) as Record<string, unknown>)[field];
+    } catch {
+      failure = `expected {"${field}": [...]} but read ${JSON.stringify(line.slice(0, 80))}; write logs to stderr`;
+      throw new Error(failure);
+    }
+  }
+
+  const podsOn = (node: PolicyNode): object => (withPods ? { pods: node.pods.map(describePlacedPod) } : {});
+
   return {
     evaluate(pod, nodes) {
-      const described = nodes.map((node) =>
-        withPods ? { ...describeNode(node, pod), pods: node.pods.map(describePlacedPod) } : describeNode(node, pod),
-      );
-      const line = ask({ pod: describePod(pod), nodes: described });
-      try {
-        return (JSON.parse(line) as { scores: Verdict[] }).scores;
-      } catch {
-        failure = `expected {"scores": [...]} but read ${JSON.stringify(line.slice(0, 80))}; write logs to stderr`;
-        throw new Error(failure);
-      }
+      const described = nodes.map((node) => ({
+        ...describeNode(node),
+        siblings: node.owners.get(pod.owner ?? '') ?? 0,
+        ...podsOn(node),
+      }));
+      return askFor('scores', { pod: describePod(pod), nodes: described }) as Verdict[];
+    },
+    plan({ nodes, applications }) {
+      return askFor('moves', {
+        nodes: nodes.map((node) => ({ ...describeNode(node), ready: isReadyNode(node.node), ...podsOn(node) })),
+        applications: applications.map((each) => ({
+          ...each,
+          ready: each.ready.map(describeReplica),
+          waiting: each.waiting.map(describeReplica),
+        })),
+      }) as PolicyMove[];
     },
     close() {
       port.postMessage(null);
@@ -69,22 +92,34 @@ export function startProgram(
   };
 }
 
-function describePod({ pod: { metadata }, request, priority, owner }: PolicyPod | PolicyPlacedPod): object {
+function describePod(described: PolicyPod | PolicyPlacedPod): object {
+  const {
+    pod: { metadata },
+    request,
+    priority,
+    owner,
+  } = described;
+  const memory = 'memory' in described ? described.memory : undefined;
   const { name, namespace, labels = {}, annotations = {} } = metadata;
-  const resources = describeResources({ ...request, pods: 1, others: new Map(request.others) });
-  return { name, namespace, labels, annotations, priority, owner, request: resources };
+  const resources = describeRequest(request);
+  return { name, namespace, labels, annotations, priority, owner, request: resources, memory: memory ?? undefined };
 }
+
+const describeRequest = (request: PolicyPod['request']): object =>
+  describeResources({ ...request, pods: 1, others: new Map(request.others) });
+
+const describeReplica = (replica: PolicyReplica): object => ({ ...replica, request: describeRequest(replica.request) });
 
 const describePlacedPod = (pod: PolicyPlacedPod): object => ({ ...describePod(pod), terminating: pod.terminating });
 
-function describeNode({ name, node, allocatable, used, owners, gpus }: PolicyNode, { owner }: PolicyPod): object {
+function describeNode({ name, node, allocatable, used, gpus, memory }: PolicyNode): object {
   return {
     name,
     labels: node.metadata.labels ?? {},
     allocatable: describeResources(allocatable),
     used: describeResources(used),
-    siblings: owners.get(owner ?? '') ?? 0,
     gpus,
+    memory: memory ?? undefined,
   };
 }
 
