@@ -13,6 +13,7 @@ import { experimentSchema } from '../lab/model/schema.ts';
 import { executeAll } from '../lab/pool.ts';
 import { describeInputs, writeReport } from '../lab/report.ts';
 import type { Run } from '../lab/results/compare.ts';
+import { writeDetails } from '../lab/results/details.ts';
 import { forgetResult, parseResult, savedResult, saveResult } from '../lab/results/store.ts';
 import { compareRankings, fullRun } from '../lab/verify/verify.ts';
 import { plural } from '../scenario/output/table.ts';
@@ -122,12 +123,16 @@ export function schema(): void {
 
 function report(experiment: Study, dir: string): void {
   const { runs } = experiment,
-    results = runs.flatMap((each) => savedResult(dir, each) ?? []);
+    results = runs.flatMap((each) => {
+      const result = savedResult(dir, each);
+      return result === null ? [] : { ...result, details: undefined };
+    });
   if (results.length < runs.length) {
     throw new BadInput(
       `only ${results.length} of ${runs.length} runs have a result; ` +
         'collect the other shards, or finish them here with `shoal lab run`',
     );
   }
+  writeDetails(runs, dir);
   console.log(`\n${writeReport(experiment, results, dir)}\n\nTables and plots are in ${dir}`);
 }

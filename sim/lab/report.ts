@@ -28,7 +28,7 @@ export function writeReport(experiment: Study, results: readonly RunResult[], di
     notes,
     confidence,
     comparisons,
-    runs: results.map(({ curve: _, ...run }) => run),
+    runs: results.map(({ curve: _curve, details: _details, ...run }) => run),
   };
   write('results.json', `${JSON.stringify(record, null, 2)}\n`);
   for (const [file, text] of Object.entries(csvFiles(results, comparisons))) write(file, text);
@@ -36,7 +36,8 @@ export function writeReport(experiment: Study, results: readonly RunResult[], di
   for (const [prefix, runs] of Map.groupBy(results, caseName)) {
     const first = runs[0] as RunResult,
       fill = 'scenarios' in experiment ? undefined : experiment.workloads.get(first.workload)?.fill;
-    const caveats = spec.failures[first.failures]?.trace === undefined ? [] : [syntheticDomainsNote];
+    const isLanl = !('scenarios' in experiment) && experiment.spec.failures[first.failures]?.trace?.format === 'lanl';
+    const caveats = isLanl ? [syntheticDomainsNote] : [];
     const find = (metric: MetricName): Comparison | undefined =>
       comparisons.find((each) => caseName(each) === prefix && each.metric === metric);
     const shown = spec.metrics ?? (fill === undefined ? usualMetrics(runs) : [`${fill.resource}Allocated` as const]);
@@ -56,13 +57,13 @@ export function writeReport(experiment: Study, results: readonly RunResult[], di
           : sweepPlot(comparison, spec.sweep.setting, points, remarks),
       );
     }
-    const axes =
-      spec.sweep?.tradeoff ?? (shown.includes('needlessEvictions') ? (['needlessEvictions', 'downtime'] as const) : []);
+    const usualAxes: MetricName[] = shown.includes('needlessEvictions') ? ['needlessEvictions', 'downtime'] : [];
+    const axes = spec.sweep?.tradeoff === null ? [] : (spec.sweep?.tradeoff ?? usualAxes);
     const [across, up] = axes.map(find);
     if (across !== undefined && up !== undefined && across.policies.length > 1) {
       sections.push(tradeoffText(across, up));
       write(`${prefix}_tradeoff.svg`, tradeoffPlot(across, up, points, [...caveats, ...warningsOf(axes)]));
-    } else if (spec.sweep?.tradeoff !== undefined) {
+    } else if (spec.sweep?.tradeoff) {
       sections.push(`No trade-off between ${axes.join(' and ')} applies here; name two metrics in sweep.tradeoff.`);
     }
     sections.push(...warningsOf([...shown, ...axes]));
@@ -74,12 +75,25 @@ export function writeReport(experiment: Study, results: readonly RunResult[], di
   return sections.join('\n\n');
 }
 
-/** The costs of failover and of priorities are shown where they arise. */
+/** The metrics of failover, priorities, applications, use and tasks are shown where they arise. */
 function usualMetrics(runs: readonly RunResult[]): MetricName[] {
-  const extras = (['needlessEvictions', 'preemptions', 'priorityDowntime'] as const).filter((metric) =>
-    runs.some(({ metrics }) => (metric === 'needlessEvictions' ? (metrics[metric] ?? 0) > 0 : metric in metrics)),
-  );
-  return ['unavailability', 'downtime', ...extras];
+  const has = (metric: MetricName): boolean => runs.some(({ metrics }) => metric in metrics);
+  const extras = (
+    [
+      'preemptions',
+      'priorityDowntime',
+      'applicationsServed',
+      'cpuShortage',
+      'memoryShortage',
+      'tasksCompleted',
+      'waitingTime',
+      'completionTime',
+      'workLost',
+    ] as const
+  ).filter(has);
+  if (has('tasksCompleted') && !has('downtime')) return extras;
+  const hasNeedless = runs.some(({ metrics }) => (metrics.needlessEvictions ?? 0) > 0);
+  return ['unavailability', 'downtime', ...(hasNeedless ? (['needlessEvictions'] as const) : []), ...extras];
 }
 
 /** What was read, and what was left out. */

@@ -9,20 +9,21 @@ import { createFgd } from './engine/fgd.ts';
 import { runFill } from './engine/fill.ts';
 import { deviceOptions } from './engine/gpus.ts';
 import type { DeviceChooser } from './engine/gpus.ts';
-import { stopsEvictions, Timeline } from './engine/timeline.ts';
-import { drawOutages, isRandom, nodesInTwoOutages } from './experiment/failures.ts';
+import { Timeline } from './engine/timeline.ts';
+import { canHalt, drawOutages, isRandom } from './experiment/failures.ts';
 import { partsOf } from './experiment/load.ts';
 import type { Experiment } from './experiment/load.ts';
+import { redeclare } from './experiment/declarations.ts';
 import { drawReplicas } from './experiment/workload.ts';
 import { randomFor } from './model/distribution.ts';
 import type { Run, RunResult } from './results/compare.ts';
 
 export async function executeRun(experiment: Experiment, run: Run): Promise<RunResult> {
-  const { spec, nodes, workload, failures, settings } = partsOf(experiment, run),
+  const { spec, nodes, workload, failures, settings, voters } = partsOf(experiment, run),
     { seed } = run;
   const { duration: durationMs, startup: startupMs, detection: detectionMs, images, concurrency } = spec;
   const { scheduler, timings, spread, preemption } = settings;
-  const replicas = drawReplicas(workload, seed, durationMs);
+  const replicas = redeclare(drawReplicas(workload, seed, durationMs), settings);
   const name = typeof scheduler === 'string' ? scheduler : scheduler.policy;
   const fgd = name === 'fgd' ? createFgd(replicas) : null;
   const chooseDevices = name === 'random' ? anyDevices(randomFor(seed, 'devices')) : fgd?.chooseDevices;
@@ -41,12 +42,14 @@ export async function executeRun(experiment: Experiment, run: Run): Promise<RunR
       concurrency,
       preemption,
       briefOutageMs: spec.briefOutage,
+      voters,
+      rowsMax: spec.rowsPerRun,
     });
     const measurement = timeline.run(replicas, drawOutages(failures, nodes, seed, durationMs));
     if (!isRandom(failures)) return { ...run, ...measurement };
-    const evidence = timeline.evidence(),
-      canHalt = stopsEvictions(nodesInTwoOutages(failures, nodes), nodes.length);
-    return { ...run, ...measurement, evidence: { ...evidence, halts: canHalt ? evidence.halts : null } };
+    const evidence = timeline.evidence();
+    const halts = canHalt(failures, nodes, policy.rules, voters.length > 0) ? evidence.halts : null;
+    return { ...run, ...measurement, evidence: { ...evidence, halts } };
   } finally {
     close();
   }

@@ -2,8 +2,10 @@
 
 import { present } from '../../cluster/assert.ts';
 import type { ScenarioResult } from '../scenario/runner/result.ts';
+import { displayName } from '../scenario/runner/result.ts';
 import { runScenario } from '../scenario/runner/run.ts';
 import type { ScenarioStudy } from './experiment/study.ts';
+import { DetailRows } from './model/details.ts';
 import { labLimits } from './model/limits.ts';
 import type { Curve } from './model/metrics.ts';
 import type { Run, RunResult } from './results/compare.ts';
@@ -29,6 +31,7 @@ export async function playRun({ scenarios }: ScenarioStudy, run: Run): Promise<R
     downtime: sum(applications, (each) => each.downtimeSeconds / applications.length),
     podsMoved: sum(applications, (each) => each.podsMoved),
     symptoms: symptoms.length,
+    quorumLost: result.secondsWithoutQuorum,
     ...(clients.length > 0 && {
       failedRequests: percent(
         failed,
@@ -37,7 +40,12 @@ export async function playRun({ scenarios }: ScenarioStudy, run: Run): Promise<R
     }),
     ...(latencies.length > 0 && { latency: Math.max(...latencies) }),
   };
-  return { ...run, metrics, curve: curveOf(result), ...(warnings.length > 0 && { warnings }) };
+  const rows = new DetailRows(Infinity);
+  for (const application of applications) {
+    const { replicas, timeline, downtimeSeconds: downtime } = application;
+    rows.add('services', { service: displayName(application), replicas, ready: timeline.at(-1)?.ready, downtime });
+  }
+  return { ...run, metrics, curve: curveOf(result), details: rows.details(), ...(warnings.length > 0 && { warnings }) };
 }
 
 /** By the share of the run, because a study may vary its duration. */

@@ -33,8 +33,15 @@ function write(name, content) {
 }
 
 const web = { services: [{ name: 'web', replicas: 2, minReady: 2, cpu: 1 }] };
-const specOf = ({ nodes = [{ count: 3 }], workload = web, failures = {}, policy = {}, ...rest }) => ({
-  clusters: { c: { nodes } },
+const specOf = ({
+  nodes = [{ count: 3 }],
+  voters = 'external',
+  workload = web,
+  failures = {},
+  policy = {},
+  ...rest
+}) => ({
+  clusters: { c: { nodes, voters } },
   workloads: { w: workload },
   failures: { f: failures },
   duration: '1000s',
@@ -202,7 +209,10 @@ test('intervals stay possible, and few or dominant outages are warned of', () =>
 test('verify repeats runs in the full simulator, and notices another ranking', () => {
   const faults = [{ at: '2s', isolate: 'node node-2', for: '25s' }],
     sweep = { setting: 'toleration', values: ['1s', '60s'] };
-  const file = write('v.yaml', specOf({ failures: { faults }, sweep, duration: '35s', startup: '5s' }));
+  const file = write(
+    'v.yaml',
+    specOf({ voters: ['node-1', 'node-2', 'node-3'], failures: { faults }, sweep, duration: '35s', startup: '5s' }),
+  );
   assert.match(lab(['verify', file, '--out', join(dir, 'v'), '--workers=1']).stdout, 'Simulator: p@1s < p@60s');
   const results = (...values) => values.map((downtime, i) => ({ policy: `p${i}`, seed: 1, metrics: { downtime } }));
   assert.equal(
@@ -328,7 +338,7 @@ for (const policy of ['default', 'best-fit']) {
       .filter(([, node]) => node !== 'small-1')
       .map(([pod, node]) => `${pod.split(/[/-]/)[1]} ${node}`);
     assert.equal(fast.sort(), slow.sort());
-    assert.equal([fast.length, metrics.podsMoved], [15, 1]);
+    assert.equal([fast.length, metrics.podsMoved], [15, policy === 'default' ? 2 : 1]);
     const { bindSeconds } = full.applications.find(({ name }) => name === 'db');
     assert.ok(Math.abs(bindSeconds - metrics.recovery) < 5, `${bindSeconds} s against ${metrics.recovery} s`);
   });
@@ -373,7 +383,7 @@ test('a resumed run and the shards of a Job write the same files as one run', ()
   assert.match(lab([file, '--out', out, '--workers=2']).stdout, 'Winner: own.');
   const whole = files(out),
     { runs } = loadExperiment(file);
-  assert.is(whole.length, 9);
+  assert.is(whole.length, 11);
   assert.not.match(whole.join(), /NaN|undefined|Infinity/);
   write(`out/runs/${runs[0].id}.json`, '{"id": "torn');
   assert.match(lab([file, '--out', out]).stderr, 'Reusing 7 finished runs');
@@ -413,8 +423,10 @@ test('a resumed run and the shards of a Job write the same files as one run', ()
 
 test('the examples that need no trace load', () => {
   assert.equal(
-    ['zones', 'scale', 'toleration'].map((name) => loadExperiment(`examples/lab/${name}.yaml`).runs.length),
-    [50, 1, 1_200],
+    ['zones', 'scale', 'toleration', 'degradation'].map(
+      (name) => loadExperiment(`examples/lab/${name}.yaml`).runs.length,
+    ),
+    [50, 1, 1_200, 360],
   );
 });
 

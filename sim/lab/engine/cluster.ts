@@ -1,6 +1,15 @@
 // A cluster without Raft, gossip or kubelets: the real scheduler's view and placement code, fed directly.
 
 import { taintUnreachable } from '../../../actors/leader/node/lifecycle.ts';
+import { planRepair } from '../../../actors/leader/planner/plan.ts';
+import type { Plan, PlannerInput } from '../../../actors/leader/planner/plan.ts';
+import { usesEstimates } from '../../../actors/leader/scheduler/memory-fit.ts';
+import {
+  hasEstimates,
+  learnedBytes,
+  setNodeMemory,
+  setWorkloadMemory,
+} from '../../../actors/leader/scheduler/memory.ts';
 import { placePod, prepareChecks } from '../../../actors/leader/scheduler/placement.ts';
 import { content } from '../../../actors/leader/scheduler/plugin.ts';
 import type { Filter } from '../../../actors/leader/scheduler/plugin.ts';
@@ -9,17 +18,20 @@ import { preemptAmong } from '../../../actors/leader/scheduler/preemption.ts';
 import type { VictimSource } from '../../../actors/leader/scheduler/preemption.ts';
 import { profileOf } from '../../../actors/leader/scheduler/profile.ts';
 import type { Profile } from '../../../actors/leader/scheduler/profile.ts';
-import { assumePod, createView, forgetPod, updateView } from '../../../actors/leader/scheduler/view.ts';
+import { assumePod, createView, forgetPod, updateView, weightOf } from '../../../actors/leader/scheduler/view.ts';
 import type { NodeView } from '../../../actors/leader/scheduler/view.ts';
+import { present } from '../../../cluster/assert.ts';
 import { revision } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import { candidateOf } from '../../../cluster/objects/kinds/requests.ts';
 import type { Candidate } from '../../../cluster/objects/kinds/requests.ts';
+import { estimateNameOf } from '../../../cluster/objects/records/memory-estimates.ts';
+import { movingToAnnotation } from '../../../cluster/objects/records/moves.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/records/scheduling-policy.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Node, Pod, Taint } from '../../../cluster/objects/types.ts';
-import { hash32 } from '../../../cluster/random.ts';
+import { hash32, hashText } from '../../../cluster/random.ts';
 import type { ScenarioNode } from '../../scenario/nodes.ts';
 import type { Template } from '../model/types.ts';
 import { adjusted, gpuDevicesFilter, perDevice, tightestDevices, wholeGpu } from './gpus.ts';
@@ -55,6 +67,8 @@ const maxPerNodeAnnotation = 'lab.shoal.dev/max-per-node';
 
 export class LabCluster {
   readonly nodes: readonly ScenarioNode[];
+  readonly policy: SchedulingPolicy;
+  readonly isKubernetes: boolean;
   readonly capacity: Amounts = { cpu: 0, gpu: 0 };
   readonly allocated: Amounts = { cpu: 0, gpu: 0 };
   readonly #view = createView();
@@ -63,11 +77,16 @@ export class LabCluster {
   readonly #prototypes = new Map<Template, Candidate>();
   readonly #bindings = new Map<ObjectKey, Binding>();
   #pods = 0;
+  #plans = 0;
+  #firstProposal: string | undefined;
 
   constructor(nodes: readonly ScenarioNode[], options: ClusterOptions) {
     const profile = profileOf(options.policy);
     // The policy's own filter stays last, so it only sees nodes where the pod fits.
-    this.#profile = { ...profile, filters: profile.filters.toSpliced(-1, 0, gpuDevicesFilter, maxPerNodeFilter) };
+    const filters = profile.filters.toSpliced(-1, 0, gpuDevicesFilter, maxPerNodeFilter);
+    this.#profile = { ...profile, filters, plan: profile.plan && this.#notingProposals(profile.plan) };
+    this.policy = options.policy;
+    this.isKubernetes = options.policy.rules === 'kubernetes';
     this.#options = options;
     this.nodes = nodes;
     for (const node of nodes) this.setReady(node, true);
@@ -109,19 +128,74 @@ export class LabCluster {
   }
 
   /** The pods that the real scheduler would preempt for a new pod, or null if that wouldn't help. */
-  victimsFor(template: Template): { readonly node: string; readonly victims: readonly Binding[] } | null {
-    const view = this.#view,
-      bindingOf = (pod: Pod): Binding => this.#bindings.get(keyOf(resources.pods, pod)) as Binding;
+  victimsFor(
+    template: Template,
+    sparesOf?: (binding: Binding) => number,
+  ): { readonly node: string; readonly victims: readonly Binding[] } | null {
+    const view = this.#view;
     const source: VictimSource = {
       podsOn: (node) => [...(view.podsByNode.get(node) ?? [])].flatMap((key) => view.pods.get(key)?.pod ?? []),
       budgetsOf: () => [],
-      count(trial, pod, sign) {
-        const { gpu, devices } = bindingOf(pod);
-        if (gpu > 0) trial.gpus = adjusted(trial.gpus ?? [], devices, -sign * perDevice(gpu));
-      },
+      sparesOf: (pod) => sparesOf?.(this.bindingOf(pod)) ?? 0,
+      count: this.#countDevices,
     };
     const room = preemptAmong(this.#prototypeOf(template), view, source, this.#profile);
-    return room === null ? null : { node: room.node, victims: room.victims.map(bindingOf) };
+    return room === null ? null : { node: room.node, victims: room.victims.map((pod) => this.bindingOf(pod)) };
+  }
+
+  plan(input: Omit<PlannerInput, 'view' | 'profile'>): Plan | null {
+    const plan = planRepair({ ...input, view: this.#view, profile: this.#profile, count: this.#countDevices });
+    if (plan !== null) this.#plans += 1;
+    return plan;
+  }
+
+  warnings(): string[] {
+    if (this.#firstProposal === undefined || this.#plans > 0) return [];
+    return [`the planner's rules allowed none of the moves that the policy proposed, such as ${this.#firstProposal}`];
+  }
+
+  bindingOf(pod: Pod): Binding {
+    return present(this.#bindings.get(keyOf(resources.pods, pod)), 'the binding of a placed pod');
+  }
+
+  podOf({ key }: Binding): Pod {
+    return present(this.#view.pods.get(key), 'a bound pod').pod;
+  }
+
+  /** Stands for a replica that has no node, before the planner. */
+  waitingPod(template: Template, name: string): Pod {
+    const { pod } = this.#prototypeOf(template);
+    return { ...pod, metadata: { ...pod.metadata, name, uid: name } };
+  }
+
+  /** Keeps room on the node for a waiting pod, or stops doing so. */
+  nominate(pod: Pod, node: string | null): void {
+    const key = keyOf(resources.pods, pod);
+    if (node === null) this.#view.nominated.delete(key);
+    else this.#view.nominated.set(key, { node, ...weightOf(pod) });
+  }
+
+  /** Marks a pod as moving, so that later plans count on its room, or removes the mark. */
+  setDestination({ key }: Binding, node: string | null): void {
+    const placed = present(this.#view.pods.get(key), 'a bound pod');
+    const { [movingToAnnotation]: _, ...others } = placed.pod.metadata.annotations ?? {};
+    const annotations = node === null ? others : { ...others, [movingToAnnotation]: node };
+    placed.pod = { ...placed.pod, metadata: { ...placed.pod.metadata, annotations } };
+  }
+
+  /** Tells the scheduler how much memory a service's pods were seen to use. */
+  setPeak(template: Template, bytes: number): void {
+    for (const { name, capacity } of hasEstimates(this.#view) ? [] : this.nodes) {
+      setNodeMemory(this.#view, name, { roomBytes: capacity.memoryBytes, isWorker: false, pods: {} });
+    }
+    const name = present(estimateNameOf(this.#prototypeOf(template).pod), "the name of a service's estimate");
+    setWorkloadMemory(this.#view, name, { peak: { bytes }, confirmed: { bytes } });
+  }
+
+  /** 0 if it is unknown, or if the policy goes by requests alone. */
+  learnedBytes(template: Template): number {
+    if (!hasEstimates(this.#view) || !usesEstimates(this.policy)) return 0;
+    return learnedBytes(this.#view, this.#prototypeOf(template).pod);
   }
 
   /** Whether one of these nodes passes the filters. Much cheaper than a search of the whole cluster. */
@@ -137,6 +211,20 @@ export class LabCluster {
     forgetPod(this.#view, binding.key);
     this.#bindings.delete(binding.key);
     this.#account(binding, -1);
+  }
+
+  readonly #countDevices = (trial: NodeView, pod: Pod, sign: 1 | -1): void => {
+    // The new pods of a plan in the making have no binding.
+    const { gpu = 0, devices = [] } = this.#bindings.get(keyOf(resources.pods, pod)) ?? {};
+    if (gpu > 0) trial.gpus = adjusted(trial.gpus ?? [], devices, -sign * perDevice(gpu));
+  };
+
+  #notingProposals(plan: NonNullable<Profile['plan']>): Profile['plan'] {
+    return (cluster) => {
+      const moves = plan(cluster);
+      if (moves.length > 0) this.#firstProposal ??= JSON.stringify(moves[0], ['pod', 'to', 'for']);
+      return moves;
+    };
   }
 
   #account({ node: name, cpu, gpu, devices }: Binding, sign: number): void {
@@ -203,7 +291,9 @@ export function podObject({ service, namespace, labels, spec }: Template, topolo
   const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { ...unstored, name: '', namespace, labels }, spec };
   if (service === null) return pod;
   const { name, maxPerNode } = service;
-  const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'ReplicaSet', name, uid: name, controller: true }];
+  // A service from a CSV file may have any name, but estimates are kept only for valid ones.
+  const validName = /^[\w.-]{1,253}$/.test(name) ? name : `service-${hashText(name)}`;
+  const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'ReplicaSet', name: validName, uid: name, controller: true }];
   const annotations = maxPerNode === undefined ? {} : { [maxPerNodeAnnotation]: `${maxPerNode}` };
   const topologySpreadConstraints = [...(spec.topologySpreadConstraints ?? [])];
   if (topologyKey !== undefined) {

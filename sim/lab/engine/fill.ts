@@ -4,6 +4,7 @@ import { gpuRequestOf } from '../../../actors/leader/scheduler/policies.ts';
 import { requestOf } from '../../../cluster/objects/kinds/requests.ts';
 import type { Random } from '../../../cluster/random.ts';
 import { BadInput } from '../../world/artefact.ts';
+import { resample } from '../model/distribution.ts';
 import { labLimits } from '../model/limits.ts';
 import type { Measurement } from '../model/metrics.ts';
 import type { WorkloadSpec } from '../model/schema.ts';
@@ -49,16 +50,4 @@ export function runFill(
     metrics: { ...allocationMetrics(cluster.allocated, cluster.capacity), unplaced },
     curve: { xLabel: `Arrived requests (% of ${name} capacity)`, yLabel: `${name}s allocated (%)`, points },
   };
-}
-
-/** Every item once in random order, and then draws with replacement. */
-function* resample<T>(items: readonly T[], random: Random): Generator<T, never> {
-  const left = [...items];
-  while (left.length > 0) {
-    const at = random.below(left.length);
-    yield left[at] as T;
-    left[at] = left.at(-1) as T;
-    left.pop();
-  }
-  for (;;) yield items[random.below(items.length)] as T;
 }

@@ -6,12 +6,14 @@ import { deployment } from '../../../cluster/api/resources/deployment.ts';
 import { isProblem } from '../../../cluster/protocol/status.ts';
 import { at } from '../../../cluster/objects/fields.ts';
 import type { Json } from '../../../cluster/objects/values/json.ts';
+import { shoalKey } from '../../../cluster/objects/keys.ts';
+import { localDataAnnotation, localDataOf } from '../../../cluster/objects/kinds/pod-data.ts';
 import { requestOf } from '../../../cluster/objects/kinds/requests.ts';
 import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
 import type { Deployment } from '../../../cluster/objects/types.ts';
 import type { Manifest } from '../../scenario/manifests.ts';
 import { isGpuAmount } from '../model/types.ts';
-import type { Template } from '../model/types.ts';
+import type { Service, Template } from '../model/types.ts';
 import { rankerOf } from './priorities.ts';
 import type { Ranker } from './priorities.ts';
 import { mistake } from './section.ts';
@@ -52,8 +54,20 @@ export function readDeployment(manifest: Manifest, section: Section, rank: Ranke
   if (!isGpuAmount(gpuRequestOf({ request: requestOf({ spec }) }) / 1000)) {
     throw mistake(manifest, podSpecPath, 'request whole GPUs, or a fraction of one');
   }
-  const service = { name: namespace === 'default' ? name : `${namespace}/${name}`, minReady: 1 };
+  const service = { name: namespace === 'default' ? name : `${namespace}/${name}`, minReady: 1, ...mobilityOf(object) };
   return { replicas, template: { service, namespace, labels: metadata?.labels ?? {}, spec } };
+}
+
+/** What the leader would read from the Deployment's pods before it moves one. */
+function mobilityOf({ metadata, spec }: Deployment): Pick<Service, 'staysPut' | 'neverSurges'> {
+  const annotations = spec.template.metadata?.annotations ?? {};
+  const declared = metadata.annotations?.[localDataAnnotation] ?? annotations[localDataAnnotation];
+  const hasData = localDataOf(spec.template.spec, declared, () => undefined).length > 0;
+  const maxSurge = Number.parseInt(`${at(spec, 'strategy.rollingUpdate.maxSurge')}`);
+  return {
+    staysPut: hasData || annotations[shoalKey('rebalance')] === 'false',
+    neverSurges: at(spec, 'strategy.type') === 'Recreate' || maxSurge === 0,
+  };
 }
 
 function validated(manifest: Manifest): Deployment {

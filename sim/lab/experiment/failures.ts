@@ -1,9 +1,13 @@
 // Turns a fault timeline, random failures and a failure trace into node outages.
 
+import { evictionPaces } from '../../../actors/leader/node/eviction-rules.ts';
+import type { SchedulingPolicy } from '../../../cluster/objects/records/scheduling-policy.ts';
 import { labelOf } from '../../../cluster/objects/selector.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { expandFaults, targetError, targetNodes } from '../../scenario/faults.ts';
+import { zoneOf } from '../../scenario/nodes.ts';
 import type { ScenarioNode } from '../../scenario/nodes.ts';
+import { printable } from '../../scenario/output/table.ts';
 import { drawMs, randomFor } from '../model/distribution.ts';
 import { labLimits } from '../model/limits.ts';
 import type { FailuresSpec } from '../model/schema.ts';
@@ -11,11 +15,15 @@ import { outageActions } from '../model/types.ts';
 import type { Outage, OutageAction } from '../model/types.ts';
 import { extentOf, lanlFailures, replayLanl } from '../traces/lanl.ts';
 import type { LanlFailure } from '../traces/lanl.ts';
+import { readOutages } from '../traces/plain/outages.ts';
+import type { OutageRow } from '../traces/plain/outages.ts';
 import { checkDomain, mistake } from './section.ts';
 import type { Section } from './section.ts';
 
 export interface Failures extends Omit<FailuresSpec, 'trace'> {
   readonly traced: readonly LanlFailure[];
+  /** From a plain CSV file. */
+  readonly listed?: readonly OutageRow[];
 }
 
 type Nodes = readonly ScenarioNode[];
@@ -24,6 +32,12 @@ export const syntheticDomainsNote = 'The LANL trace has no racks or zones, so al
 
 export function loadFailures({ faults, random, trace }: FailuresSpec, section: Section): Failures {
   if (trace === undefined) return { faults, random, traced: [] };
+  if (trace.format === 'csv') {
+    const listed = readOutages(trace, section);
+    const late = listed.filter(({ fromMs }) => fromMs >= section.durationMs).length;
+    if (late > 0) section.note(`${late} of the ${listed.length} outages in ${trace.file} begin after the run ends.`);
+    return { faults, random, traced: [], listed };
+  }
   const traced = section.readTrace(trace.file, lanlFailures(trace.system)),
     { spanMs } = extentOf(traced);
   if (spanMs < section.durationMs) {
@@ -35,12 +49,20 @@ export function loadFailures({ faults, random, trace }: FailuresSpec, section: S
 
 /** Checks that the failures make sense on every cluster and with every workload. */
 export function checkFailures(failures: Failures, clusters: readonly Nodes[], fills: boolean, section: Section): void {
-  const { faults, random, traced } = failures,
+  const { faults, random, traced, listed = [] } = failures,
     { nodes: systemNodes } = extentOf(traced);
-  if (fills && faults.length + random.length + traced.length > 0) {
+  if (fills && faults.length + random.length + traced.length + listed.length > 0) {
     throw mistake(section, [], 'a workload with "fill" has no time in which to fail; move it to its own experiment');
   }
   for (const nodes of clusters) {
+    const known = nodesByTarget(nodes);
+    const unknown = listed.find(({ target }) => !known.has(target));
+    if (unknown !== undefined)
+      throw mistake(
+        section,
+        ['trace'],
+        `there is no ${printable(unknown.target)}; use the names of the cluster's nodes and zones`,
+      );
     for (const [i, { action, targets, when }] of faults.entries()) {
       if (when) throw mistake(section, ['faults', i, 'when'], 'only a study of a scenario can wait for a state');
       const error =
@@ -56,16 +78,33 @@ export function checkFailures(failures: Failures, clusters: readonly Nodes[], fi
   }
 }
 
+/** A file or a share can name thousands of nodes, too many to search the cluster for each. */
+const nodesByTarget = (nodes: Nodes): ReadonlyMap<string, Nodes> =>
+  new Map([
+    ...Map.groupBy(nodes, ({ name }) => `node ${name}`),
+    ...Map.groupBy(nodes, (node) => `zone ${zoneOf(node) ?? ''}`),
+  ]);
+
 export const isRandom = ({ faults, random, traced }: Failures): boolean =>
   random.length + traced.length > 0 || faults.some(({ everyMs }) => everyMs !== undefined);
 
-/** The most nodes that two overlapping random outages take down. */
-export function nodesInTwoOutages({ random }: Failures, nodes: Nodes): number {
-  const [first = 0, second = 0] = [...new Set(random.map(({ domain }) => domain))]
+/** Whether two overlapping random outages can hold back evictions, or are large enough to make the quorum's loss likely. */
+export function canHalt(
+  { random }: Failures,
+  nodes: Nodes,
+  rules: SchedulingPolicy['rules'],
+  hasVoters: boolean,
+): boolean {
+  const [first = [], second = []] = [...new Set(random.map(({ domain }) => domain))]
     .flatMap((domain) => [...Map.groupBy(nodes, ({ labels }) => labelOf(labels, domain))])
-    .flatMap(([name, members]) => (name === undefined ? [] : members.length))
-    .sort((a, b) => b - a);
-  return Math.min(nodes.length, first + second);
+    .flatMap(([name, members]) => (name === undefined ? [] : [members]))
+    .sort((a, b) => b.length - a.length);
+  const down = new Set([...first, ...second]);
+  if (hasVoters && 2 * down.size >= nodes.length) return true;
+  const health = nodes.map((node) => ({ ...node, isDown: down.has(node) }));
+  return evictionPaces(health, rules)
+    .values()
+    .some((pace) => pace !== 'normal');
 }
 
 export function drawOutages(failures: Failures, nodes: Nodes, seed: number, durationMs: number): Outage[] {
@@ -80,9 +119,13 @@ export function drawOutages(failures: Failures, nodes: Nodes, seed: number, dura
 function* allOutages(failures: Failures, nodes: Nodes, seed: number, durationMs: number): Generator<Outage> {
   const takeDown = (some: Nodes, fromMs: number, untilMs: number, how: Partial<Outage>): Outage[] =>
     some.map(({ name }) => ({ node: name, fromMs, untilMs, ...how }));
+  const known = nodesByTarget(nodes);
+  const nodesOf = (target: string): Nodes => known.get(target) ?? targetNodes(target, nodes);
+  for (const { target, fromMs, untilMs, action } of failures.listed ?? [])
+    yield* takeDown(nodesOf(target), fromMs, untilMs, { action });
   for (const { action, targets, atMs, forMs } of expandFaults(failures.faults, nodes, seed, durationMs)) {
     const how = { action: action as OutageAction };
-    for (const target of targets) yield* takeDown(targetNodes(target, nodes), atMs, atMs + (forMs ?? Infinity), how);
+    for (const target of targets) yield* takeDown(nodesOf(target), atMs, atMs + (forMs ?? Infinity), how);
   }
   for (const [i, { domain, uptime, downtime, action, flap }] of failures.random.entries()) {
     for (const [name, members] of Map.groupBy(nodes, ({ labels }) => labelOf(labels, domain))) {

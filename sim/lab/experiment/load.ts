@@ -5,12 +5,14 @@ import { basename, dirname, extname, isAbsolute, join, resolve } from 'node:path
 import { z } from 'zod';
 import { gpuResource } from '../../../actors/leader/scheduler/policies.ts';
 import { assert } from '../../../cluster/assert.ts';
+import { votersFor } from '../../../cluster/log/voters.ts';
 import { quantityMilli, quantityValue } from '../../../cluster/objects/quantity.ts';
 import { decodeText } from '../../../cluster/objects/values/text.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { check, readChecked } from '../../scenario/file.ts';
+import { defaultVoters } from '../../scenario/load.ts';
 import type { Locate } from '../../scenario/file.ts';
-import { expandNodes } from '../../scenario/nodes.ts';
+import { expandNodes, membersOf } from '../../scenario/nodes.ts';
 import type { ScenarioNode } from '../../scenario/nodes.ts';
 import { labLimits } from '../model/limits.ts';
 import { experimentSchema } from '../model/schema.ts';
@@ -20,12 +22,13 @@ import type { Run } from '../results/compare.ts';
 import { readTrace, sha256 } from '../../scenario/csv/read.ts';
 import type { Provenance } from '../../scenario/csv/read.ts';
 import { alibaba2018Nodes, openbNodes } from '../traces/nodes.ts';
+import { readNodes } from '../traces/plain/nodes.ts';
 import { checkFailures, loadFailures } from './failures.ts';
 import type { Failures } from './failures.ts';
 import { checkDomain, mistake } from './section.ts';
 import type { Section } from './section.ts';
 import { numberOf, sweptSpec } from './sweep.ts';
-import { loadWorkload } from './workload.ts';
+import { loadWorkload, templatesOf } from './workload.ts';
 import type { Workload } from './workload.ts';
 
 export interface Experiment {
@@ -57,6 +60,8 @@ export interface RunParts {
   readonly workload: Workload;
   readonly failures: Failures;
   readonly settings: PolicySpec;
+  /** Empty if the control plane runs on none of the nodes. */
+  readonly voters: readonly string[];
 }
 
 export function partsOf(whole: Experiment, run: Run): RunParts {
@@ -70,7 +75,9 @@ export function partsOf(whole: Experiment, run: Run): RunParts {
     nodes !== undefined && workload !== undefined && failures !== undefined && settings !== undefined,
     'a run names parts of its experiment',
   );
-  return { spec, nodes, workload, failures, settings };
+  const usualVoters = settings.platform === 'kubernetes' ? [] : defaultVoters(nodes);
+  const voters = spec.clusters[run.cluster]?.voters ?? usualVoters;
+  return { spec, nodes, workload, failures, settings, voters: voters === 'external' ? [] : voters };
 }
 
 export const namesScenario = (raw: unknown): boolean => typeof raw === 'object' && raw !== null && 'scenario' in raw;
@@ -112,7 +119,7 @@ export function loadExperiment(file: string, dataDir = dirname(file)): Experimen
     ...base,
     runs,
     points,
-    traces: all.flatMap(({ traces }) => traces),
+    traces: [...new Map(all.flatMap(({ traces }) => traces).map((each) => [JSON.stringify(each), each])).values()],
     notes: [...new Set(all.flatMap(({ notes }) => notes))],
   };
 }
@@ -152,14 +159,24 @@ function build(
     );
   }
   const clusters = loadEach('clusters', spec.clusters, loadCluster);
-  const workloads = loadEach('workloads', spec.workloads, loadWorkload);
+  const workloads = loadEach('workloads', spec.workloads, (workload, section): Workload => {
+    // Samples are drawn in each run, so a sweep of their size reads the traces only once.
+    const key = JSON.stringify({ ...workload, sample: workload.sample !== undefined });
+    if (!loaded.has(key)) loaded.set(key, loadWorkload(workload, section));
+    return { ...(loaded.get(key) as Workload), sample: workload.sample };
+  });
   const failures = loadEach('failures', spec.failures, loadFailures);
   const policies = loadEach('policies', spec.policies, (policy, section) => {
     for (const nodes of clusters.values()) checkDomain(section, ['spread'], policy.spread, nodes);
+    const learns = policy.requests?.cpu === 'learned' || policy.requests?.memory === 'learned';
+    if (learns && ![...workloads.values()].flatMap(templatesOf).some(({ use }) => use)) {
+      throw mistake(section, ['requests'], 'no workload has a "use" to learn from');
+    }
     return [policy, policyFiles(policy, section.baseDir).map((path) => sha256(readFileSync(path)))];
   });
   const fills = [...workloads.values()].some(({ fill }) => fill !== undefined);
   for (const [name, each] of failures) checkFailures(each, [...clusters.values()], fills, sectionAt('failures', name));
+  const withVoters = new Map([...clusters].map(([name, nodes]) => [name, [nodes, spec.clusters[name]?.voters]]));
   return {
     name: basename(file, extname(file)),
     file,
@@ -170,7 +187,7 @@ function build(
     failures,
     traces: [...traces.values()],
     notes: [...notes],
-    runs: listRuns(spec, [clusters, workloads, failures, policies]),
+    runs: listRuns(spec, [withVoters, workloads, failures, policies]),
   };
 }
 
@@ -193,6 +210,7 @@ function listRuns(spec: ExperimentSpec, axes: readonly ReadonlyMap<string, unkno
     spec.images,
     spec.concurrency,
     spec.briefOutage,
+    spec.rowsPerRun,
   ]);
   let cells = [{ names: [] as string[], hash: common }];
   for (const axis of axes) {
@@ -206,14 +224,24 @@ function listRuns(spec: ExperimentSpec, axes: readonly ReadonlyMap<string, unkno
   );
 }
 
-function loadCluster({ nodes: groups, trace }: ClusterSpec, section: Section): readonly ScenarioNode[] {
-  const imported =
-    trace === undefined
-      ? []
-      : section.readTrace(
-          trace.file,
-          trace.format === 'openb' ? openbNodes() : alibaba2018Nodes(quantityValue(trace.memory) ?? 0),
-        );
+function importNodes(trace: ClusterSpec['trace'], section: Section): readonly ScenarioNode[] {
+  if (trace === undefined) return [];
+  if (trace.format === 'csv') return readNodes(trace, section);
+  const format = trace.format === 'openb' ? openbNodes() : alibaba2018Nodes(quantityValue(trace.memory) ?? 0);
+  return section.readTrace(trace.file, format);
+}
+
+function checkVoters(voters: readonly string[], nodes: readonly ScenarioNode[], section: Section): void {
+  const members = membersOf(nodes);
+  const stranger = voters.find((voter) => !members.some(({ name }) => name === voter));
+  if (stranger !== undefined) throw mistake(section, ['voters'], `there is no member "${stranger}"`);
+  const wanted = votersFor(members.length);
+  if (voters.length === wanted && new Set(voters).size === wanted) return;
+  throw mistake(section, ['voters'], `a cluster of ${members.length} members needs exactly ${wanted}`);
+}
+
+function loadCluster({ nodes: groups, trace, voters }: ClusterSpec, section: Section): readonly ScenarioNode[] {
+  const imported = importNodes(trace, section);
   if (groups.reduce((sum, { count = 1 }) => sum + count, imported.length) > labLimits.nodesMax) {
     throw mistake(section, [], `a cluster may have at most ${labLimits.nodesMax} nodes`);
   }
@@ -226,5 +254,6 @@ function loadCluster({ nodes: groups, trace }: ClusterSpec, section: Section): r
     if (Number.isInteger(gpus) && gpus <= labLimits.gpusPerNodeMax) continue;
     throw mistake(section, [], `${name} has ${gpus} GPUs; expected a whole number up to ${labLimits.gpusPerNodeMax}`);
   }
+  if (Array.isArray(voters)) checkVoters(voters, nodes, section);
   return nodes;
 }

@@ -67,9 +67,10 @@ export function withValue(parent: unknown, path: string, value: unknown): unknow
   return Object.assign(Array.isArray(parent) ? [...parent] : { ...parent }, Object.fromEntries(changed));
 }
 
-/** A number, or a duration in seconds. Null for any other value. */
+/** A number, a percentage, or a duration in seconds. Null for any other value. */
 export function numberOf(value: unknown): number | null {
   if (typeof value === 'number') return value;
+  if (typeof value === 'string' && /^\d+(\.\d+)?%/.test(value)) return Number.parseFloat(value);
   const ms = duration.safeParse(value).data;
   return ms === undefined ? null : ms / 1000;
 }

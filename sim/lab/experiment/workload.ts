@@ -5,50 +5,126 @@ import { collectManifests } from '../../scenario/manifests.ts';
 import { drawMs, randomFor } from '../model/distribution.ts';
 import { labLimits } from '../model/limits.ts';
 import type { WorkloadSpec } from '../model/schema.ts';
-import { podSpecOf, templateOf } from '../model/types.ts';
-import type { Replica, Service, Template } from '../model/types.ts';
+import type { Replica, Template } from '../model/types.ts';
+import { readPods } from '../traces/plain/pods.ts';
+import type { PodRow } from '../traces/plain/pods.ts';
 import { dlrmPods, openbPods } from '../traces/pods.ts';
 import { readDeployment } from './deployments.ts';
 import type { ReplicaGroup } from './deployments.ts';
 import { rankerOf } from './priorities.ts';
+import { sampleGroups } from './sample.ts';
 import { mistake } from './section.ts';
 import type { Section } from './section.ts';
+import { templateFor } from './template.ts';
+import { loadUse } from './use.ts';
 
-export interface Workload extends Pick<WorkloadSpec, 'tasks' | 'fill'> {
+export interface Workload extends Pick<WorkloadSpec, 'fill' | 'sample'> {
   readonly groups: readonly ReplicaGroup[];
   readonly traced: readonly Replica[];
+  readonly tasks: readonly TaskKind[];
 }
+
+type TaskKind = WorkloadSpec['tasks'][number] & { readonly name: string; readonly template: Template };
 
 const tooMany = `a workload may have at most ${labLimits.replicasMax} replicas`;
 
-export function loadWorkload({ services, tasks, manifests, trace, fill }: WorkloadSpec, section: Section): Workload {
+export function loadWorkload(spec: WorkloadSpec, section: Section): Workload {
+  const { services, manifests, trace, fill, sample, checkpoint } = spec;
   const objects = collectManifests(manifests, section.baseDir, (path) => section.locate(['manifests', ...path]));
-  const rank = rankerOf(objects),
-    groups = objects.flatMap((manifest) => readDeployment(manifest, section, rank) ?? []);
-  if (
-    fill !== undefined &&
-    [...services, ...tasks, ...groups.map(({ template }) => template.spec)].some((each) => each.priority)
-  ) {
-    throw mistake(section, ['fill'], 'no pod leaves during a fill, so priorities have no effect; remove them');
-  }
-  const traced = trace === undefined ? [] : loadTrace(trace, fill === undefined, section);
+  const rank = rankerOf(objects);
+  const deployments = objects.flatMap((manifest) => readDeployment(manifest, section, rank) ?? []);
+  const rows = trace?.format === 'csv' ? readPods(trace, section) : [];
+  const published = trace === undefined || trace.format === 'csv' ? [] : loadTrace(trace, fill === undefined, section);
   const sizes = services
     .map(({ count = 1, replicas }) => count * replicas)
-    .concat(groups.map(({ replicas }) => replicas));
-  if (sizes.reduce((sum, size) => sum + size, traced.length) > labLimits.replicasMax)
+    .concat([...deployments, ...rows].map(({ replicas }) => replicas));
+  if (sizes.reduce((sum, size) => sum + size, published.length) > labLimits.replicasMax)
     throw mistake(section, [], tooMany);
-  for (const { name, count, replicas, minReady, maxPerNode, ...requests } of services) {
-    for (let n = 1; n <= (count ?? 1); n++) {
-      const service = { name: count === undefined ? name : `${name}-${n}`, minReady, maxPerNode };
-      groups.push({ replicas, template: templateFor(requests, service, service.name) });
-    }
-  }
-  for (const [name, { length }] of Map.groupBy(groups, ({ template }) => template.service?.name)) {
+
+  const groups = [...deployments, ...services.flatMap(expandService), ...rows.filter(isPermanent).map(groupOf)];
+  const timedRows = rows.filter((row) => !isPermanent(row));
+  const serviceNames = [...groups.map(({ template }) => template), ...timedRows].flatMap(
+    ({ service }) => service?.name ?? [],
+  );
+  for (const [name, { length }] of Map.groupBy(serviceNames, String)) {
     if (length > 1) throw mistake(section, [], `${length} services are named ${name}; rename them`);
   }
-  if (groups.length + traced.length + tasks.length === 0)
-    throw mistake(section, [], 'the manifests hold no Deployment');
-  return { groups, traced, tasks, fill };
+  const traced = published.concat(replicasOf(timedRows, checkpoint));
+  const late = traced.filter(({ fromMs }) => fromMs >= section.durationMs).length;
+  if (fill === undefined && late > 0)
+    section.note(`${late} of the ${traced.length} pods in ${trace?.file} arrive after the run ends.`);
+  const tasks = spec.tasks.map((task, i): TaskKind => {
+    const { name = `task-${i + 1}` } = task;
+    return { checkpoint, ...task, name, template: templateFor(task, null, name) };
+  });
+
+  const withUse = loadUse(
+    spec,
+    new Set([...groups, ...traced, ...tasks].flatMap((each) => nameOf(each) ?? [])),
+    section,
+  );
+  const addUse = <T extends Named>(each: T): T => ({ ...each, template: withUse(each.template, nameOf(each)) });
+  const workload = { groups: groups.map(addUse), traced: traced.map(addUse), tasks: tasks.map(addUse), fill, sample };
+  checkWorkload(workload, spec, section);
+  return workload;
+}
+
+type Named = Pick<Replica, 'name' | 'template'>;
+
+const nameOf = ({ name, template }: Named): string | undefined => name ?? template.service?.name;
+
+export const templatesOf = ({ groups, traced, tasks }: Workload): Template[] =>
+  [...groups, ...traced, ...tasks].map(({ template }) => template);
+
+function checkWorkload(workload: Workload, spec: WorkloadSpec, section: Section): void {
+  const templates = templatesOf(workload);
+  if (templates.length === 0) throw mistake(section, [], 'the manifests hold no Deployment');
+  if (spec.fill !== undefined && templates.some((each) => each.spec.priority)) {
+    throw mistake(section, ['fill'], 'no pod leaves during a fill, so priorities have no effect; remove them');
+  }
+  if (spec.sample !== undefined && (workload.groups.length === 0 || spec.manifests.length > 0)) {
+    throw mistake(section, ['sample'], "it draws from services that have no start or end, and can't copy manifests");
+  }
+  if (spec.history !== undefined && spec.use === undefined) throw mistake(section, ['history'], 'add traces of "use"');
+  if (spec.checkpoint !== undefined && ![...workload.traced, ...workload.tasks].some(({ work }) => work)) {
+    throw mistake(section, ['checkpoint'], 'no task has "work"');
+  }
+}
+
+function expandService(given: WorkloadSpec['services'][number]): ReplicaGroup[] {
+  const { count, replicas, minReady, maxPerNode, critical } = given;
+  return Array.from({ length: count ?? 1 }, (_, i) => {
+    const suffix = count === undefined ? '' : `-${i + 1}`;
+    const name = given.name + suffix;
+    const service = { name, minReady, maxPerNode, critical, application: given.application?.concat(suffix) };
+    return { replicas, template: templateFor(given, service, name) };
+  });
+}
+
+const isPermanent = ({ service, fromMs, untilMs }: PodRow): boolean =>
+  service !== null && fromMs === 0 && untilMs === Infinity;
+
+const groupOf = ({ settings, service, name, replicas }: PodRow): ReplicaGroup => ({
+  replicas,
+  template: templateFor(settings, service, name),
+});
+
+/** Alike tasks share a template, so that a long queue of them is tried only once. */
+function replicasOf(rows: readonly PodRow[], checkpoint: WorkloadSpec['checkpoint']): Replica[] {
+  const templates = new Map<string, Template>();
+  return rows.flatMap(({ name, settings, service, replicas, fromMs, untilMs, workMs }) => {
+    const key = JSON.stringify([settings, service]);
+    const template = templates.get(key) ?? templateFor(settings, service, service?.name ?? 'task');
+    templates.set(key, template);
+    const replica = {
+      name,
+      template,
+      fromMs,
+      untilMs,
+      ...(workMs !== undefined && { work: { ms: workMs, checkpoint } }),
+    };
+    return Array.from({ length: replicas }, () => replica);
+  });
 }
 
 function loadTrace(
@@ -57,43 +133,33 @@ function loadTrace(
   section: Section,
 ): readonly Replica[] {
   const replicas = section.readTrace(file, format === 'openb' ? openbPods(timed) : dlrmPods(timed));
-  const late = replicas.filter(({ fromMs }) => fromMs >= section.durationMs).length;
-  if (timed && late > 0) section.note(`${late} of the ${replicas.length} pods in ${file} arrive after the run ends.`);
   if (format === 'dlrm') section.note('The RDMA and disk requests of the DLRM trace are not modelled.');
   return replicas;
 }
 
-export function drawReplicas({ groups, traced, tasks }: Workload, seed: number, durationMs: number): Replica[] {
-  const replicas = groups
+export function drawReplicas({ groups, traced, tasks, sample }: Workload, seed: number, durationMs: number): Replica[] {
+  const replicas = sampleGroups(groups, sample, seed)
     .flatMap(({ template, replicas: length }) =>
       Array.from({ length }, (): Replica => ({ template, fromMs: 0, untilMs: Infinity })),
     )
     .concat(traced);
   for (const [i, task] of tasks.entries()) {
-    const random = randomFor(seed, `tasks ${i}`),
-      template = templateFor(task, null, `task-${i + 1}`);
-    for (let fromMs = drawMs(task.every, random); fromMs < durationMs; fromMs += drawMs(task.every, random)) {
+    const { name, template, every, count = Infinity, work, checkpoint } = task;
+    const random = randomFor(seed, `tasks ${i}`);
+    const gapMs = (): number => (every === undefined ? 0 : drawMs(every, random));
+    for (let n = 0, fromMs = gapMs(); n < count && fromMs < durationMs; n++, fromMs += gapMs()) {
       if (replicas.length >= labLimits.replicasMax) {
         throw new BadInput(`tasks[${i}]: ${tooMany}; choose a longer "every"`);
       }
-      replicas.push({ template, fromMs, untilMs: fromMs + drawMs(task.for, random) });
+      const untilMs = task.for === undefined ? Infinity : fromMs + drawMs(task.for, random);
+      replicas.push({
+        name,
+        template,
+        fromMs,
+        untilMs,
+        ...(work && { work: { ms: drawMs(work, random), checkpoint } }),
+      });
     }
   }
   return replicas;
-}
-
-type Requests = Omit<WorkloadSpec['tasks'][number], 'every' | 'for'>;
-
-function templateFor(requests: Requests, service: Service | null, defaultImage: string): Template {
-  const { cpu, memory, gpu, nodeSelector, labels, image = defaultImage, priority, preemptionPolicy } = requests;
-  const template = templateOf(
-    {
-      ...podSpecOf(cpu, memory, gpu, image),
-      nodeSelector,
-      ...(priority === undefined ? {} : { priority }),
-      ...(preemptionPolicy === undefined ? {} : { preemptionPolicy }),
-    },
-    service,
-  );
-  return { ...template, labels: { ...template.labels, ...labels } };
 }

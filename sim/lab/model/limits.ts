@@ -8,6 +8,11 @@ export const labLimits = {
   gpusPerNodeMax: 1_024,
   /** Replicas of one run, at about 2 kB each. */
   replicasMax: 1_000_000,
+  /** The highest priority that Kubernetes gives to users. */
+  priorityMax: 1_000_000_000,
+  /** Rows that one run adds to a table of details, at about 60 bytes each. A run's result must fit in one string. */
+  rowsPerRunDefault: 10_000,
+  rowsPerRunMax: 2_000_000,
   /** Node outages of one run. */
   outagesMax: 2_000_000,
   /** Runs of one experiment; each leaves a file. */

@@ -1,5 +1,7 @@
 // What a run measures.
 
+import type { Details } from './details.ts';
+
 export const metrics = {
   unavailability: { title: 'Replica time not ready', unit: '%', better: 'lower' },
   downtime: { title: 'Downtime per service', unit: 's', better: 'lower' },
@@ -14,6 +16,19 @@ export const metrics = {
   failedRequests: { title: 'Requests that failed', unit: '%', better: 'lower' },
   latency: { title: '99th percentile of latency', unit: 'ms', better: 'lower' },
   symptoms: { title: 'Symptoms', unit: 'per run', better: 'lower' },
+  quorumLost: { title: 'Time without a quorum', unit: 's', better: 'lower' },
+  servicesUp: { title: 'Services up at the end', unit: '%', better: 'higher' },
+  applicationsServed: { title: 'Applications with all critical services up at the end', unit: '%', better: 'higher' },
+  survived: { title: 'Runs that end with every replica ready, and never lack memory', unit: '%', better: 'higher' },
+  plannedMoves: { title: 'Pods moved or stopped by a plan', unit: 'pods', better: 'lower' },
+  tasksCompleted: { title: 'Tasks completed', unit: '%', better: 'higher' },
+  waitingTime: { title: 'Time from arrival to first start', unit: 's', better: 'lower' },
+  completionTime: { title: 'Time from arrival to completion, of completed tasks', unit: 's', better: 'lower' },
+  workLost: { title: 'Running time lost to interruptions', unit: '%', better: 'lower' },
+  cpuUsed: { title: 'CPU used', unit: '%', better: 'higher' },
+  memoryUsed: { title: 'Memory used', unit: '%', better: 'higher' },
+  cpuShortage: { title: 'Node time short of CPU', unit: '%', better: 'lower' },
+  memoryShortage: { title: 'Node time short of memory', unit: '%', better: 'lower' },
 } as const;
 
 export type MetricName = keyof typeof metrics;
@@ -26,8 +41,8 @@ export interface Measurement {
   readonly curve: Curve;
   /** Only for failures that happen at random times. */
   readonly evidence?: Evidence | undefined;
-  /** Only for the run of a scenario that has some. */
-  readonly warnings?: readonly string[];
+  readonly warnings?: readonly string[] | undefined;
+  readonly details?: Details | undefined;
 }
 
 export interface Evidence {

@@ -6,6 +6,7 @@ import { limits } from '../../../cluster/limits.ts';
 import { defaultTimings } from '../../../cluster/state/timings.ts';
 import type { Timings } from '../../../cluster/state/timings.ts';
 import { schedulerSchemaFor } from '../../world/policy/load.ts';
+import type { SchedulerSpec } from '../../world/policy/load.ts';
 import { faultRule } from '../../scenario/faults.ts';
 import { hostnameLabel, nodeGroup, zoneLabel } from '../../scenario/nodes.ts';
 import {
@@ -16,8 +17,10 @@ import {
   objectName,
   positiveDuration,
   quantity,
+  share,
   timings,
 } from '../../scenario/values.ts';
+import { amounts, nodesSource, outagesSource, podsSource, useSource } from './csv-source.ts';
 import { distribution } from './distribution.ts';
 import { labLimits } from './limits.ts';
 import { metricNames } from './metrics.ts';
@@ -41,8 +44,13 @@ const cluster = z
           file,
           memory: quantity.describe('The memory of the largest machine. The trace only has shares of it.'),
         }),
+        nodesSource,
       ])
       .optional(),
+    voters: z
+      .union([z.literal('external'), z.array(z.string()).min(1)], 'expected a list of nodes, or external')
+      .optional()
+      .describe('The nodes that vote at first, or external for a control plane that never fails.'),
   })
   .refine(({ nodes, trace }) => nodes.length > 0 || trace !== undefined, 'give nodes or a trace');
 
@@ -55,11 +63,33 @@ const requests = {
   image: z.string().min(1).optional().describe('By default each service, and each kind of task, has its own image.'),
   priority: z
     .int32()
-    .max(1_000_000_000)
+    .max(labLimits.priorityMax)
     .optional()
     .describe('A pod that fits nowhere preempts pods of lower priority.'),
   preemptionPolicy: z.enum(['PreemptLowerPriority', 'Never']).optional(),
+  toleration: duration.optional().describe('How long its pods stay on a NotReady node, whatever the policy.'),
+  use: amounts.optional().describe('What each pod really uses. By default its requests.'),
 };
+
+const checkpoint = z.strictObject({
+  every: positiveDuration.describe('The work between two checkpoints.'),
+  takes: duration.prefault(0).describe('The time to write one, in which no work is done.'),
+  restore: duration.prefault(0).describe('The time to read one after an interruption.'),
+});
+
+const task = z
+  .strictObject({
+    name: objectName.max(50).optional(),
+    every: distribution.optional().describe('The time between arrivals. Without it, all arrive at the start.'),
+    count: z.int().min(1).max(labLimits.replicasMax).optional().describe('How many arrive at most.'),
+    work: distribution.optional().describe('The running time that it needs to complete.'),
+    for: distribution.optional().describe('It leaves this long after it arrived, whether it ran or not.'),
+    checkpoint: checkpoint.optional(),
+    ...requests,
+  })
+  .refine((each) => (each.every ?? each.count) !== undefined, 'say how tasks arrive, with "every" or "count"')
+  .refine((each) => (each.work ?? each.for) !== undefined, 'say when a task ends, with "work" or "for"')
+  .refine((each) => each.checkpoint === undefined || each.work !== undefined, '"checkpoint" needs "work"');
 
 const workload = z
   .strictObject({
@@ -72,14 +102,22 @@ const workload = z
             replicas: z.int().min(1).default(1),
             minReady: z.int().min(1).default(1),
             maxPerNode: z.int().min(1).optional(),
+            application: objectName.optional().describe('With a count, they belong to APPLICATION-1 and so on.'),
+            critical: z.boolean().optional().describe('With false, its application is served without it.'),
             ...requests,
           })
           .refine((each) => each.minReady <= each.replicas, 'minReady must not exceed replicas'),
       )
       .default([]),
-    tasks: z.array(z.strictObject({ every: distribution, for: distribution, ...requests })).default([]),
+    tasks: z.array(task).default([]),
+    checkpoint: checkpoint.optional().describe('For all tasks with work that have none of their own.'),
     manifests: z.array(file).default([]).describe('Files with Deployments.'),
-    trace: z.strictObject({ format: z.enum(['openb', 'dlrm']), file }).optional(),
+    trace: z
+      .discriminatedUnion('format', [z.strictObject({ format: z.enum(['openb', 'dlrm']), file }), podsSource])
+      .optional(),
+    use: z.array(useSource).optional().describe('Traces of what the services and tasks really use.'),
+    history: duration.optional().describe('This much of those traces lies before the run, to learn from.'),
+    sample: z.int().min(1).max(labLimits.replicasMax).optional().describe('Each seed draws this many applications.'),
     fill: z
       .strictObject({ resource: z.enum(['gpu', 'cpu']), percent: z.number().min(1).max(1_000) })
       .optional()
@@ -106,28 +144,53 @@ const failures = z.strictObject({
       }),
     )
     .default([]),
-  trace: z.strictObject({ format: z.literal('lanl'), file, system: count }).optional(),
+  trace: z
+    .discriminatedUnion('format', [z.strictObject({ format: z.literal('lanl'), file, system: count }), outagesSource])
+    .optional(),
 });
 
 const schedulers = [...builtInPolicies.keys(), 'fgd'];
 
-const isModelled = ({ restartGraceSeconds, rebalanceIntervalSeconds }: Timings): boolean =>
-  restartGraceSeconds === defaultTimings.restartGraceSeconds && rebalanceIntervalSeconds === 0;
+const isModelled = ({ restartGraceSeconds }: Timings): boolean =>
+  restartGraceSeconds === defaultTimings.restartGraceSeconds;
 
-const policySettings = z.strictObject({
+const size = z.union([z.literal('learned'), share], 'expected learned, or a share of the request such as 50%');
+
+const sizing = z.strictObject({
+  cpu: size.default(1),
+  memory: size.default(1),
+  percentile: z.number().gt(0).max(100).default(100).describe('Of the samples before the run.'),
+  margin: share.default(0.15),
+});
+
+const policyFields = z.strictObject({
+  platform: z.enum(['shoal', 'kubernetes']).default('shoal').describe('Whose rules spread, preempt and evict.'),
   scheduler: schedulerSchemaFor(schedulers).default('default'),
-  timings: timings
-    .refine(isModelled, 'the lab models neither restartGrace nor rebalanceInterval; remove them')
-    .prefault('shoal'),
+  timings: timings.refine(isModelled, 'the lab does not model restartGrace; remove it').optional(),
+  requests: sizing.optional().describe("Replace the pods' requests."),
   spread: domain.optional().describe('Prefer to spread each service over nodes, zones, or any node label.'),
+  priorities: z.boolean().default(true).describe('With false, all pods have the same priority.'),
   preemption: z.boolean().default(true).describe('With false, priorities only order the pods that wait.'),
 });
+
+const policySettings = policyFields.transform((given) => ({
+  ...given,
+  scheduler: given.platform === 'kubernetes' ? withKubernetesRules(given.scheduler) : given.scheduler,
+  timings: given.timings ?? timings.parse(given.platform),
+}));
+
+function withKubernetesRules(scheduler: SchedulerSpec): SchedulerSpec {
+  const settings = typeof scheduler === 'string' ? { policy: scheduler } : scheduler;
+  // Kubernetes picks any of the best nodes. The other built-in policies have their own rule for ties.
+  const isDefault = (settings.policy ?? settings.module ?? 'default') === 'default';
+  return { rules: 'kubernetes', memoryEstimates: false, ...(isDefault && { ties: 'random' }), ...settings };
+}
 
 const policy = z.union(
   [
     z
       .enum([...schedulers, 'kubernetes'])
-      .transform((name) => policySettings.parse(name === 'kubernetes' ? { timings: name } : { scheduler: name })),
+      .transform((name) => policySettings.parse(name === 'kubernetes' ? { platform: name } : { scheduler: name })),
     policySettings,
   ],
   `expected ${schedulers.join(', ')}, kubernetes, or a mapping with scheduler, timings or spread`,
@@ -167,8 +230,17 @@ const sweep = z.strictObject({
     .min(2)
     .max(labLimits.sweepValuesMax)
     .refine((list) => new Set(list.map(String)).size === list.length, 'a value appears twice'),
-  tradeoff: z.tuple([metric, metric]).default(['needlessEvictions', 'downtime']).describe('The axes of the plot.'),
+  tradeoff: z
+    .tuple([metric, metric])
+    .nullable()
+    .default(['needlessEvictions', 'downtime'])
+    .describe('The axes of the plot, or null for none.'),
 });
+
+const rowsPerRun = count
+  .max(labLimits.rowsPerRunMax)
+  .default(labLimits.rowsPerRunDefault)
+  .describe('The most rows that a run adds to each of services.csv, tasks.csv and events.csv. 0 turns them off.');
 
 const variants = named(
   z.record(z.string(), z.unknown()).describe('New values by their paths in the scenario.'),
@@ -211,6 +283,7 @@ export const experimentSchema = z.strictObject({
     .prefault({})
     .describe('How many pulls and start-ups a node runs at a time. The others wait.'),
   briefOutage: duration.prefault('5m').describe('An eviction is needless if the outage lasts no longer than this.'),
+  rowsPerRun,
   sweep: sweep.optional(),
   metrics: z.array(metric).min(1).optional().describe('What to print and plot. Files hold all metrics.'),
 });
@@ -220,3 +293,4 @@ export type ClusterSpec = z.output<typeof cluster>;
 export type WorkloadSpec = z.output<typeof workload>;
 export type FailuresSpec = z.output<typeof failures>;
 export type PolicySpec = z.output<typeof policySettings>;
+export type PodSettings = z.output<z.ZodObject<typeof requests>>;

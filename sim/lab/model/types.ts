@@ -3,6 +3,7 @@
 import { gpuResource } from '../../../actors/leader/scheduler/policies.ts';
 import type { Labels } from '../../../cluster/objects/selector.ts';
 import type { PodSpec, ResourceList } from '../../../cluster/objects/types.ts';
+import type { Use } from './use.ts';
 
 /** Shared by all replicas that ask for the same. */
 export interface Template {
@@ -11,6 +12,7 @@ export interface Template {
   readonly namespace: string;
   readonly labels: Labels;
   readonly spec: PodSpec;
+  readonly use?: Use;
 }
 
 export interface Service {
@@ -18,6 +20,13 @@ export interface Service {
   /** The service is down while fewer replicas are ready, unless it wants fewer. */
   readonly minReady: number;
   readonly maxPerNode?: number | undefined;
+  readonly application?: string | undefined;
+  /** Unless this is false, its application is not served while it is down. */
+  readonly critical?: boolean | undefined;
+  /** The planner must not move or stop its pods. */
+  readonly staysPut?: boolean;
+  /** It never runs an extra pod, as a move would need. */
+  readonly neverSurges?: boolean;
 }
 
 /** One pod is wanted from `fromMs` to `untilMs`, and replaced whenever it is evicted. */
@@ -25,6 +34,16 @@ export interface Replica {
   readonly template: Template;
   readonly fromMs: number;
   readonly untilMs: number;
+  /** For a task: its name in the results and in traces of use. */
+  readonly name?: string;
+  /** It leaves earlier, once this is done. */
+  readonly work?: Work;
+}
+
+export interface Work {
+  readonly ms: number;
+  /** In milliseconds: the work between two checkpoints, and the time to write one and to read one. */
+  readonly checkpoint?: { readonly every: number; readonly takes: number; readonly restore: number } | undefined;
 }
 
 /** As in scenarios. Containers keep running through all but `kill`. */

@@ -13,6 +13,22 @@ const haltsMin = 10;
 
 /** `policies` holds each policy's runs of one case. */
 export function warningsFor(policies: readonly (readonly RunResult[])[], metric: MetricName): string[] {
+  const runs = policies.flat();
+  const warnings = outageWarnings(policies, metric);
+  const withoutQuorum = runs.filter(({ metrics }) => (metrics.quorumLost ?? 0) > 0).length;
+  if (withoutQuorum > 0) {
+    warnings.push(
+      `The quorum was lost in ${withoutQuorum} of ${plural(runs.length, 'run')}, and no pod was placed or evicted meanwhile. ` +
+        'See quorumLost in runs.csv, and the setting "voters".',
+    );
+  }
+  if (metric === 'completionTime' && runs.some(({ metrics }) => (metrics.tasksCompleted ?? 100) < 100)) {
+    warnings.push('completionTime leaves out the tasks that did not complete. Read it beside tasksCompleted.');
+  }
+  return warnings;
+}
+
+function outageWarnings(policies: readonly (readonly RunResult[])[], metric: MetricName): string[] {
   const evidence = policies.map((runs) => runs.flatMap((run) => run.evidence ?? [])).filter(({ length }) => length > 0);
   if (evidence.length === 0) return [];
   const least = (of: (runs: (typeof evidence)[number]) => number): number => Math.min(...evidence.map(of));
@@ -35,8 +51,9 @@ export function warningsFor(policies: readonly (readonly RunResult[])[], metric:
         'so its interval may be too narrow. Add seeds or time.',
     );
   }
-  const halts = Math.max(...evidence.map((runs) => sum(runs.map((run) => run.halts ?? Infinity))));
-  if (halts < haltsMin) {
+  const haltable = evidence.filter((runs) => runs.every((run) => run.halts !== null));
+  const halts = Math.max(...haltable.map((runs) => sum(runs.map((run) => run.halts ?? 0))));
+  if (haltable.length > 0 && halts < haltsMin) {
     warnings.push(
       'Two overlapping outages can stop all evictions here, which is rare and costly. ' +
         `The runs met that ${plural(halts, 'time')}, too few to know its share of the means.`,

@@ -1,10 +1,12 @@
 // The results folder. Each finished run is a file named by its id, so an interrupted or extended experiment only
 // executes what is missing, and a changed one never reuses a stale result.
 
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
+import type { Cell } from '../../scenario/output/csv.ts';
 import { BadInput } from '../../world/artefact.ts';
+import { detailTables } from '../model/details.ts';
 import { metricNames } from '../model/metrics.ts';
 import type { Run, RunResult } from './compare.ts';
 import { messageOf } from '../../../cluster/error-message.ts';
@@ -25,6 +27,8 @@ const runResult = z.object({
       costs: z.partialRecord(z.enum(metricNames), z.tuple([z.number(), z.number()])),
     })
     .optional(),
+  warnings: z.array(z.string()).optional(),
+  details: z.partialRecord(z.enum(detailTables), z.array(z.custom<Cell[]>(Array.isArray))).optional(),
 });
 
 /** Null for anything else, such as a torn file or another line of a pod's log. */
@@ -50,11 +54,13 @@ export function forgetResult(dir: string, run: Run): void {
   rmSync(pathOf(dir, run), { force: true });
 }
 
-export function writeWhole(path: string, text: string): void {
+export function writeWhole(path: string, text: string | Iterable<string>): void {
+  const draft = `${path}.${process.pid}`;
   try {
     mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(`${path}.${process.pid}`, text);
-    renameSync(`${path}.${process.pid}`, path);
+    writeFileSync(draft, '');
+    for (const chunk of typeof text === 'string' ? [text] : text) appendFileSync(draft, chunk);
+    renameSync(draft, path);
   } catch (error) {
     throw new BadInput(`cannot write ${path}: ${messageOf(error)}; choose another folder with --out`);
   }

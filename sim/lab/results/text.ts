@@ -55,9 +55,13 @@ export function verdictText({ winner, policies, differences }: Comparison): stri
 }
 
 export function comparisonText(comparison: Comparison): string {
-  const { policies, differences } = comparison,
-    baseline = policies[0]?.policy;
+  const { policies, differences } = comparison;
+  const first = policies[0]?.policy ?? '';
+  // In a sweep of several policies, named POLICY@VALUE, each is set against the first at the same value.
+  const [firstName = ''] = first.split('@');
+  const isByValue = first !== firstName && policies.some(({ policy }) => !policy.startsWith(`${firstName}@`));
   const rows = policies.map(({ policy, ...own }) => {
+    const baseline = isByValue ? policy.replace(/^[^@]*/, firstName) : first;
     const difference = differences.find((each) => each.policy === policy && each.baseline === baseline);
     const { p50 = own.mean, p95 = own.mean, max = own.mean } = own.percentiles ?? {};
     const cells = [policy, estimateText(own), ...[p50, p95, max].map(figure)];
@@ -72,7 +76,7 @@ export function comparisonText(comparison: Comparison): string {
     'MEDIAN',
     'P95',
     'MAX',
-    ...(rows.length > 1 ? [`VERSUS ${baseline}`, ''] : []),
+    ...(rows.length > 1 ? [`VERSUS ${isByValue ? firstName : first}`, ''] : []),
   ];
   const table = textTable([header, ...rows]);
   const lines = [...table.split('\n'), ...(rows.length > 1 ? [verdictText(comparison)] : [])];
@@ -81,7 +85,7 @@ export function comparisonText(comparison: Comparison): string {
 
 const caseColumns = ['cluster', 'workload', 'failures'] as const;
 const percentileColumns = ['p5', 'p50', 'p95', 'max'] as const;
-const runColumns = [...caseColumns, 'policy', 'seed'] as const;
+export const runColumns = [...caseColumns, 'policy', 'seed'] as const;
 const comparisonColumns = [...caseColumns, 'metric'] as const;
 
 export function csvFiles(results: readonly RunResult[], comparisons: readonly Comparison[]): Record<string, string> {

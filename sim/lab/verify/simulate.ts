@@ -2,6 +2,7 @@
 
 import { dirname } from 'node:path';
 import { assert } from '../../../cluster/assert.ts';
+import { shoalKey } from '../../../cluster/objects/keys.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { ObjectInput } from '../../../sdk/client.ts';
 import { applyManifests } from '../../scenario/runner/apply.ts';
@@ -12,13 +13,18 @@ import { createInjector } from '../../scenario/runner/inject.ts';
 import { startMeasuring } from '../../scenario/runner/measure.ts';
 import type { Sample } from '../../scenario/runner/result.ts';
 import { prepareNodes, settle } from '../../scenario/runner/setup.ts';
-import { defaultVoters } from '../../scenario/load.ts';
+import { vouchedLabel } from '../../../cluster/objects/kinds/failure-domains.ts';
+import { withWorkers } from '../../scenario/nodes.ts';
+import type { ScenarioNode } from '../../scenario/nodes.ts';
+import { controlPlane } from '../../scenario/runner/platform.ts';
 import { podObject } from '../engine/cluster.ts';
 import { needlessTest } from '../engine/needless.ts';
+import { redeclare } from '../experiment/declarations.ts';
 import type { ReplicaGroup } from '../experiment/deployments.ts';
 import { drawOutages } from '../experiment/failures.ts';
 import { partsOf } from '../experiment/load.ts';
 import type { Experiment } from '../experiment/load.ts';
+import { sampleGroups } from '../experiment/sample.ts';
 import type { PolicySpec } from '../model/schema.ts';
 import type { Outage } from '../model/types.ts';
 import type { Run, RunResult } from '../results/compare.ts';
@@ -28,55 +34,55 @@ import { meanOf } from '../results/statistics.ts';
 const placeMs = 300;
 
 export function simulateRun(experiment: Experiment, run: Run): Promise<RunResult> {
-  const {
-      spec,
-      nodes,
-      workload: { groups },
-      failures,
-      settings,
-    } = partsOf(experiment, run),
-    { seed } = run;
+  const { spec, nodes, workload, failures, settings, voters } = partsOf(experiment, run);
+  const { seed } = run;
+  const groups = redeclare(sampleGroups(workload.groups, workload.sample, seed), settings);
+  const machines = voters.length > 0 ? { nodes, voters } : withExternalVoters(nodes);
   const outages = drawOutages(failures, nodes, seed, spec.duration),
     { timings, scheduler } = settings;
   const images = [...spec.images, { match: '*', startup: spec.startup }],
     baseDir = dirname(experiment.file);
-  return withCluster(
-    { seed, nodes, voters: defaultVoters(nodes), images, timings, scheduler, baseDir },
-    async (cluster) => {
-      await prepareNodes(cluster);
-      const rank = ({ template }: ReplicaGroup): number => template.spec.priority ?? 0;
-      for (const group of groups.toSorted((a, b) => rank(b) - rank(a))) {
-        await applyManifests(
-          cluster,
-          objectsOf(group, settings).map((object) => ({ object, locate: () => experiment.file })),
-        );
-        await cluster.sleep(placeMs);
-      }
-      await settle(cluster);
-      const measured = startMeasuring(cluster),
-        evictions = watchEvictions(cluster);
-      injectOutages(cluster, outages);
-      await cluster.sleep(spec.duration);
-      const { applications } = measured(),
-        seconds = spec.duration / 1000,
-        isNeedless = needlessTest(outages, spec.briefOutage);
-      const downtimes = groups.map(({ template, replicas }) => {
-        const found = applications.find(
-          ({ namespace, name }) => namespace === template.namespace && name === nameOf(template),
-        );
-        assert(found !== undefined, 'each service has a Deployment');
-        return secondsBelow(found.timeline, Math.min(replicas, template.service?.minReady ?? 1), seconds);
-      });
-      const missing = meanOf(applications.map(({ replicaSecondsMissing }) => replicaSecondsMissing));
-      const metrics = {
-        unavailability: (100 * missing) / (seconds * meanOf(groups.map(({ replicas }) => replicas))),
-        downtime: meanOf(downtimes),
-        podsMoved: evictions.length,
-        needlessEvictions: evictions.filter(({ node, atMs }) => isNeedless(node, atMs)).length,
-      };
-      return { ...run, metrics, curve: { xLabel: '', yLabel: '', points: [] } };
-    },
-  );
+  return withCluster({ seed, ...machines, images, timings, scheduler, baseDir }, async (cluster) => {
+    await prepareNodes(cluster);
+    const rank = ({ template }: ReplicaGroup): number => template.spec.priority ?? 0;
+    for (const group of groups.toSorted((a, b) => rank(b) - rank(a))) {
+      await applyManifests(
+        cluster,
+        objectsOf(group, settings).map((object) => ({ object, locate: () => experiment.file })),
+      );
+      await cluster.sleep(placeMs);
+    }
+    await settle(cluster);
+    const measured = startMeasuring(cluster),
+      evictions = watchEvictions(cluster);
+    injectOutages(cluster, outages);
+    await cluster.sleep(spec.duration);
+    const { applications } = measured(),
+      seconds = spec.duration / 1000,
+      isNeedless = needlessTest(outages, spec.briefOutage);
+    const downtimes = groups.map(({ template, replicas }) => {
+      const found = applications.find(
+        ({ namespace, name }) => namespace === template.namespace && name === nameOf(template),
+      );
+      assert(found !== undefined, 'each service has a Deployment');
+      return secondsBelow(found.timeline, Math.min(replicas, template.service?.minReady ?? 1), seconds);
+    });
+    const missing = meanOf(applications.map(({ replicaSecondsMissing }) => replicaSecondsMissing));
+    const metrics = {
+      unavailability: (100 * missing) / (seconds * meanOf(groups.map(({ replicas }) => replicas))),
+      downtime: meanOf(downtimes),
+      podsMoved: evictions.length,
+      needlessEvictions: evictions.filter(({ node, atMs }) => isNeedless(node, atMs)).length,
+    };
+    return { ...run, metrics, curve: { xLabel: '', yLabel: '', points: [] } };
+  });
+}
+
+/** One member that never fails, and the study's nodes as its workers. */
+function withExternalVoters(nodes: readonly ScenarioNode[]): { nodes: ScenarioNode[]; voters: string[] } {
+  const member = { ...controlPlane, labels: { ...controlPlane.labels, 'node.kubernetes.io/exclude-disruption': '' } };
+  const vouched = nodes.map((node) => ({ ...node, labels: { ...node.labels, [vouchedLabel]: 'true' } }));
+  return { nodes: [member, ...withWorkers(vouched, Infinity)], voters: [member.name] };
 }
 
 const nameOf = ({ service }: ReplicaGroup['template']): string => service?.name.split('/').at(-1) ?? '';
@@ -93,6 +99,7 @@ function objectsOf({ template, replicas }: ReplicaGroup, { spread, preemption }:
     value: priority,
     preemptionPolicy: policy,
   };
+  const annotations = template.service?.staysPut ? { [shoalKey('rebalance')]: 'false' } : {};
   const deployment = {
     apiVersion: 'apps/v1',
     kind: 'Deployment',
@@ -100,7 +107,8 @@ function objectsOf({ template, replicas }: ReplicaGroup, { spread, preemption }:
     spec: {
       replicas,
       selector: { matchLabels: labels },
-      template: { metadata: { labels }, spec: { ...spec, priorityClassName: name } },
+      ...(template.service?.neverSurges && { strategy: { type: 'Recreate' } }),
+      template: { metadata: { labels, annotations }, spec: { ...spec, priorityClassName: name } },
     },
   };
   return [priorityClass, deployment];

@@ -1,6 +1,7 @@
 // Chooses the runs to repeat in the full simulator, and compares how it and the lab rank the policies.
 
 import { limits } from '../../../cluster/limits.ts';
+import { nameError } from '../../../cluster/objects/values/names.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { textTable } from '../../scenario/output/table.ts';
 import { scenarioLimits } from '../../scenario/limits.ts';
@@ -20,13 +21,15 @@ export function fullRun(experiment: Experiment, run: Run): Run {
     spec,
     nodes,
     workload,
-    settings: { scheduler },
+    settings: { scheduler, requests },
   } = partsOf(experiment, run);
   const obstacle = Object.entries({
     [`more than ${labLimits.verifiedNodesMax} nodes`]: nodes.length > labLimits.verifiedNodesMax,
     'a duration over 1d': spec.duration > scenarioLimits.durationMsMax,
     'tasks, pod traces or fill': workload.tasks.length + workload.traced.length > 0 || workload.fill !== undefined,
     maxPerNode: workload.groups.some(({ template }) => template.service?.maxPerNode !== undefined),
+    'use or replaced requests': requests !== undefined || workload.groups.some(({ template }) => template.use),
+    'node names that Kubernetes would refuse': nodes.some(({ name }) => nameError(name, 'subdomain') !== null),
     'the fgd policy': (typeof scheduler === 'string' ? scheduler : scheduler.policy) === 'fgd',
     'other limits of concurrency':
       spec.concurrency.pulls !== limits.imagePullsMax || spec.concurrency.startups !== undefined,

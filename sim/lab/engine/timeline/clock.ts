@@ -1,0 +1,38 @@
+// Simulated time and its timers. Timers of the same instant run in the order in which they were set.
+
+import { Heap } from '../../../../cluster/heap.ts';
+
+interface Timer {
+  readonly atMs: number;
+  readonly order: number;
+  readonly run: () => void;
+}
+
+export class Clock {
+  nowMs = 0;
+  readonly #endMs: number;
+  readonly #timers = new Heap<Timer>((a, b) => a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order));
+  #count = 0;
+
+  constructor(endMs: number) {
+    this.#endMs = endMs;
+  }
+
+  get nextMs(): number {
+    return this.#timers.peek()?.atMs ?? Infinity;
+  }
+
+  at(atMs: number, run: () => void): void {
+    if (atMs < this.#endMs) this.#timers.push({ atMs, order: this.#count++, run });
+  }
+
+  after(ms: number, run: () => void): void {
+    this.at(this.nowMs + ms, run);
+  }
+
+  /** `ms` must not be later than the next timer. */
+  advanceTo(ms: number): void {
+    this.nowMs = ms;
+    while (this.nextMs === ms) this.#timers.pop()?.run();
+  }
+}

@@ -1,0 +1,29 @@
+// What Shoal would have learned of a service's memory: its peak rises at once, and falls after a day well below it.
+
+import { estimateLimits } from '../../../../cluster/limits/memory-estimates.ts';
+import { indexAt, valuesBetween } from '../../model/use.ts';
+import type { Series } from '../../model/use.ts';
+
+/** The peak at time 0, and each later change. None depends on a sample that is still to come. */
+export function* learnedPeaks(series: Series): Generator<{ atMs: number; bytes: number }> {
+  const { peakKeptMs, lowShare } = estimateLimits;
+  const peakUntil = (atMs: number): number =>
+    valuesBetween(series, atMs - peakKeptMs, atMs).reduce((a, b) => Math.max(a, b), 0);
+  let bytes = peakUntil(0);
+  let highUntilMs = 0;
+  yield { atMs: 0, bytes };
+  for (let at = indexAt(series, 0); at < series.values.length; at++) {
+    const value = series.values[at] ?? 0;
+    const untilMs = series.timesMs[at + 1] ?? Infinity;
+    if (value > bytes) {
+      bytes = value;
+      yield { atMs: series.timesMs[at] ?? 0, bytes };
+    }
+    while (value < bytes * lowShare && highUntilMs + peakKeptMs < untilMs) {
+      highUntilMs += peakKeptMs;
+      bytes = peakUntil(highUntilMs);
+      yield { atMs: highUntilMs, bytes };
+    }
+    if (value >= bytes * lowShare) highUntilMs = untilMs;
+  }
+}

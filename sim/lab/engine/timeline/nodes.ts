@@ -1,0 +1,133 @@
+// Nodes fail and return. A silent node becomes NotReady after the detection time, provided that there is a quorum.
+// Its replicas are down at once if it is off or cut off, and serve until then if only its peer has stopped.
+
+import { createFlapTracker } from '../../../../actors/member/replication/flaps.ts';
+import { peerId } from '../../../../cluster/ids.ts';
+import { limits } from '../../../../cluster/limits.ts';
+import { failoverLimits } from '../../../../cluster/limits/failover.ts';
+import { membersOf } from '../../../scenario/nodes.ts';
+import type { Outage } from '../../model/types.ts';
+import type { LabCluster } from '../cluster.ts';
+import type { Clock } from './clock.ts';
+import type { Evictions } from './evictions.ts';
+import type { Pods } from './pods.ts';
+import { Quorum } from './quorum.ts';
+import type { Host, TimelineOptions } from './types.ts';
+
+/** Gossip doesn't notice a shorter silence. */
+const suspicionMs = limits.probeIntervalMs + limits.probeTimeoutMs;
+
+export class Nodes {
+  readonly quorum: Quorum;
+  /** When each outage began. */
+  readonly causes = new Set<number>();
+  quorumLosses = 0;
+  readonly #cluster: LabCluster;
+  readonly #clock: Clock;
+  readonly #pods: Pods;
+  readonly #evictions: Evictions;
+  readonly #options: TimelineOptions;
+  readonly #flaps = createFlapTracker();
+
+  constructor(cluster: LabCluster, clock: Clock, pods: Pods, evictions: Evictions, options: TimelineOptions) {
+    this.#cluster = cluster;
+    this.#clock = clock;
+    this.#pods = pods;
+    this.#evictions = evictions;
+    this.#options = options;
+    // Kubernetes doesn't replace a lost member of its control plane.
+    this.quorum = new Quorum(options.voters ?? [], cluster.isKubernetes ? [] : membersOf(cluster.nodes));
+  }
+
+  fail(outage: Outage): void {
+    const pods = this.#pods;
+    const host = pods.host(outage.node);
+    const isKill = (outage.action ?? 'kill') === 'kill';
+    host.cause = outage.sinceMs ?? outage.fromMs;
+    pods.latestCause = host.cause;
+    this.causes.add(host.cause);
+    host.wasKilled = isKill || (host.outages > 0 && host.wasKilled);
+    host.outages += 1;
+    if (cutsOff(outage)) host.cuts += 1;
+    for (const slot of host.slots) {
+      if (isKill) pods.cutPower(slot, host);
+      else pods.refresh(slot, host);
+    }
+    if (host.outages > 1) return;
+    host.epoch += 1;
+    host.silentSinceMs = this.#clock.nowMs;
+    const hadQuorum = this.quorum.holds;
+    this.quorum.setUp(outage.node, false);
+    if (hadQuorum && !this.quorum.holds) this.quorumLosses += 1;
+    for (const [slot, { binding }] of pods.moves) {
+      if (binding.node === outage.node || !this.quorum.holds) pods.cancelMove(slot);
+    }
+    this.#detectLater(host);
+  }
+
+  repair(outage: Outage): void {
+    const pods = this.#pods;
+    const host = pods.host(outage.node);
+    host.outages -= 1;
+    if (cutsOff(outage)) host.cuts -= 1;
+    for (const slot of host.slots) pods.refresh(slot, host);
+    if (host.outages > 0) return;
+    host.epoch += 1;
+    this.#suspect(host);
+    this.#flaps.liveness(peerId(outage.node), 'alive', this.#clock.nowMs);
+    for (const slot of host.slots) if (!slot.started && slot.starting === null) pods.start(slot, host);
+    this.#rejoinQuorum(host);
+    if (host.readySinceMs !== null) return;
+    this.#setReady(host, true);
+    this.#evictions.nodeReturned(host);
+    if (!host.wasKilled && this.quorum.holds) this.#takeBack(host);
+    host.replaced.clear();
+  }
+
+  #rejoinQuorum({ node }: Host): void {
+    const hadQuorum = this.quorum.holds;
+    this.quorum.setUp(node.name, true);
+    this.#clock.after(this.#options.detectionMs, () => this.quorum.review());
+    if (hadQuorum || !this.quorum.holds) return;
+    for (const other of this.#pods.hosts.values()) if (other.outages > 0) this.#detectLater(other);
+  }
+
+  #detectLater(host: Host): void {
+    const { detectionMs, timings } = this.#options;
+    const { epoch } = host;
+    this.#clock.after(detectionMs, () => this.quorum.review());
+    this.#clock.after(Math.max(detectionMs, timings.nodeGraceSeconds * 1000), () => {
+      if (host.epoch !== epoch || host.readySinceMs === null || !this.quorum.holds) return;
+      this.#setReady(host, false);
+      this.#suspect(host);
+      for (const slot of host.slots) this.#pods.refresh(slot, host);
+      this.#evictions.nodeFailed(host, !host.wasKilled && this.#flaps.isFlapping(peerId(host.node.name)));
+    });
+  }
+
+  #setReady(host: Host, ready: boolean): void {
+    host.readySinceMs = ready ? this.#clock.nowMs : null;
+    this.#cluster.setReady(host.node, ready);
+    this.#pods.changed.add(host.node.name);
+  }
+
+  /** Tells the flap tracker, after the fact, when gossip first missed the node. */
+  #suspect({ node, silentSinceMs }: Host): void {
+    const atMs = silentSinceMs + suspicionMs;
+    if (atMs <= this.#clock.nowMs) this.#flaps.liveness(peerId(node.name), 'suspect', atMs);
+  }
+
+  /** A replaced pod that kept running serves again, unless its replacement got ready first. */
+  #takeBack(host: Host): void {
+    const { nowMs } = this.#clock;
+    for (const [slot, sinceMs] of host.replaced) {
+      const isStillLost = slot.lostAtMs !== null && slot.lostAtMs <= sinceMs;
+      if (!isStillLost || nowMs - sinceMs >= failoverLimits.replacedKeptMs) continue;
+      this.#pods.displace(slot, 'taken-back', host.cause);
+      const binding = this.#cluster.place(slot.template, nowMs, host.node.name);
+      if (binding.node !== null) this.#pods.bind(slot, binding, binding.node === host.node.name);
+    }
+  }
+}
+
+const cutsOff = ({ action = 'kill' }: Outage): boolean => action === 'kill' || action === 'isolate';

@@ -1,0 +1,324 @@
+// The life of each replica: its pods are bound, start, serve, move and stop. The queue, the failover and the planner
+// decide when, and this carries it out and keeps the accounts.
+
+import { tally } from '../../../../actors/leader/scheduler/tally.ts';
+import { DetailRows } from '../../model/details.ts';
+import type { Replica, Template } from '../../model/types.ts';
+import { Availability } from '../availability.ts';
+import type { Binding, LabCluster } from '../cluster.ts';
+import { Starter, startTimesFor } from '../starter.ts';
+import type { Cancel, StartTimes } from '../starter.ts';
+import type { Clock } from './clock.ts';
+import { Task } from './task.ts';
+import { neededBy } from './types.ts';
+import type { Group, Host, Nomination, Slot, TimelineOptions } from './types.ts';
+import type { Usage } from './usage.ts';
+
+type Displacement = 'evicted' | 'preempted' | 'gave-way' | 'taken-back';
+type PodEvent =
+  | Displacement
+  | 'arrived'
+  | 'bound'
+  | 'ready'
+  | 'unready'
+  | 'moving'
+  | 'moved'
+  | 'move-cancelled'
+  | 'completed'
+  | 'left';
+
+export class Pods {
+  readonly hosts: ReadonlyMap<string, Host>;
+  /** By the name of the service. */
+  readonly groups = new Map<string, Group>();
+  readonly slots = new Set<Slot>();
+  /** In order of arrival. */
+  readonly pending = new Set<Slot>();
+  readonly nominations = new Map<Slot, Nomination>();
+  /** The new pod of each replica that is moving. */
+  readonly moves = new Map<Slot, { readonly binding: Binding; readonly cancel: Cancel }>();
+  /** Nodes that lost a pod or changed otherwise since the last round of scheduling. */
+  readonly changed = new Set<string>();
+  readonly tasks: Task[] = [];
+  readonly availability = new Availability();
+  readonly rows: DetailRows;
+  readonly totals = { events: 0, moved: 0, planned: 0, unplaced: 0, losses: 0, lostMs: 0, needless: 0, preempted: 0 };
+  /** Null unless some pod has a use apart from its requests. */
+  usage: Usage | null = null;
+  /** The outage to blame for a preemption. */
+  latestCause: number | null = null;
+  /** Until time begins, services start at once. */
+  hasBegun = false;
+  readonly #cluster: LabCluster;
+  readonly #clock: Clock;
+  readonly #startTimesOf: (template: Template) => StartTimes;
+  readonly #arrivals = new Map<string, number>();
+  readonly #owners = new Map<Binding, Slot>();
+
+  constructor(cluster: LabCluster, clock: Clock, options: TimelineOptions) {
+    this.#cluster = cluster;
+    this.#clock = clock;
+    this.#startTimesOf = startTimesFor(options.images ?? [], options.startupMs);
+    this.rows = new DetailRows(options.rowsMax ?? 0);
+    const hosts = cluster.nodes.map((node): Host => ({
+      node,
+      starter: new Starter(options.concurrency ?? {}, (ms, run) => clock.after(ms, run)),
+      slots: new Set(),
+      replaced: new Map(),
+      outages: 0,
+      cuts: 0,
+      readySinceMs: -Infinity,
+      silentSinceMs: 0,
+      wasKilled: false,
+      cause: null,
+      epoch: 0,
+    }));
+    this.hosts = new Map(hosts.map((host) => [host.node.name, host]));
+  }
+
+  host(name: string): Host {
+    return this.hosts.get(name) as Host;
+  }
+
+  /** Also for the new pod of a move. */
+  slotOf(binding: Binding): Slot {
+    return this.#owners.get(binding) as Slot;
+  }
+
+  /** How many more replicas the service needs than it has on Ready nodes. */
+  lackOf(group: Group): number {
+    let lack = neededBy(group);
+    for (const { binding } of group.slots) {
+      if (lack === 0) break;
+      if (binding !== null && this.host(binding.node).readySinceMs !== null) lack -= 1;
+    }
+    return lack;
+  }
+
+  arrive({ template, untilMs, work, name = template.service?.name ?? 'task' }: Replica): void {
+    tally(this.#arrivals, name, 1);
+    const number = this.#arrivals.get(name) ?? 1;
+    const task = work === undefined ? null : new Task(name, number, work, this.#clock.nowMs);
+    const slot: Slot = {
+      name,
+      number,
+      template,
+      group: this.#groupOf(template),
+      task,
+      binding: null,
+      starting: null,
+      started: false,
+      listed: false,
+      ready: false,
+      cause: null,
+      lostAtMs: null,
+      restsUntilMs: 0,
+    };
+    if (task !== null) this.tasks.push(task);
+    slot.group?.slots.add(slot);
+    this.slots.add(slot);
+    this.pending.add(slot);
+    this.availability.change(template.service, 1, 0);
+    this.#record(slot, 'arrived');
+    this.#clock.at(untilMs, () => this.#leave(slot));
+  }
+
+  /** With `isRunning`, the pod has started there already. */
+  bind(slot: Slot, binding: Binding, isRunning = false): void {
+    this.pending.delete(slot);
+    this.#record(slot, 'bound', binding.node);
+    this.#attach(slot, binding, isRunning);
+  }
+
+  /** Its pod stops at once, and it waits for another. */
+  displace(slot: Slot, event: Displacement, cause: number | null, reason?: string): void {
+    if (this.#completeIfDue(slot)) return;
+    this.#record(slot, event, slot.binding?.node, reason);
+    this.#setReady(slot, false, cause);
+    this.#unbind(slot);
+    slot.restsUntilMs = 0;
+    this.pending.add(slot);
+  }
+
+  start(slot: Slot, host: Host): void {
+    const times = this.#startTimesOf(slot.template);
+    if (this.hasBegun || slot.task !== null) {
+      slot.starting = host.starter.start(times, () => this.#markStarted(slot, host));
+    } else {
+      host.starter.preload(times);
+      this.#markStarted(slot, host);
+    }
+  }
+
+  /** The pod stays bound, and has to start again. */
+  cutPower(slot: Slot, host: Host): void {
+    if (this.#completeIfDue(slot)) return;
+    this.#stop(slot, host);
+    this.refresh(slot, host);
+  }
+
+  /** A silent node can't report that a pod has become ready. */
+  refresh(slot: Slot, host: Host): void {
+    if (host.outages === 0) setListed(slot, slot.started);
+    else if (host.readySinceMs === null) setListed(slot, false);
+    this.#setReady(slot, slot.listed && host.cuts === 0, host.cause);
+  }
+
+  /** The old pod stops when the new one is ready. */
+  move(slot: Slot, binding: Binding, reason: string): void {
+    const cancel = this.host(binding.node).starter.start(this.#startTimesOf(slot.template), () => {
+      this.moves.delete(slot);
+      this.#unbind(slot);
+      this.#record(slot, 'moved', binding.node);
+      this.#attach(slot, binding, true);
+      this.totals.planned += 1;
+    });
+    this.moves.set(slot, { binding, cancel });
+    this.#owners.set(binding, slot);
+    this.#cluster.setDestination(slot.binding as Binding, binding.node);
+    this.#record(slot, 'moving', binding.node, reason);
+  }
+
+  cancelMove(slot: Slot): void {
+    const move = this.moves.get(slot);
+    if (move === undefined) return;
+    this.moves.delete(slot);
+    move.cancel();
+    this.#release(move.binding);
+    this.#cluster.setDestination(slot.binding as Binding, null);
+    this.#record(slot, 'move-cancelled', move.binding.node);
+  }
+
+  nominate(slot: Slot, nomination: Nomination): void {
+    this.nominations.set(slot, nomination);
+    this.#cluster.nominate(nomination.pod, nomination.node);
+  }
+
+  /** Returns the node that was kept for it, if any. */
+  endNomination(slot: Slot): string | undefined {
+    const nomination = this.nominations.get(slot);
+    if (nomination === undefined) return undefined;
+    this.nominations.delete(slot);
+    this.#cluster.nominate(nomination.pod, null);
+    this.changed.add(nomination.node);
+    return nomination.node;
+  }
+
+  /** Closes the accounts. A replica that never recovers counts with its wait so far. */
+  finish(): void {
+    for (const slot of this.slots) {
+      this.#completeIfDue(slot);
+      this.#endLoss(slot);
+      slot.task?.end(this.#clock.nowMs);
+    }
+  }
+
+  #groupOf(template: Template): Group | null {
+    const { service } = template;
+    if (service === null) return null;
+    const group = this.groups.get(service.name) ?? { service, template, slots: new Set(), listed: 0, hasRun: false };
+    this.groups.set(service.name, group);
+    return group;
+  }
+
+  #completeIfDue(slot: Slot): boolean {
+    const isDue = slot.task?.isDue(this.#clock.nowMs) === true;
+    if (isDue) this.#leave(slot);
+    return isDue;
+  }
+
+  #leave(slot: Slot): void {
+    if (!this.slots.delete(slot)) return;
+    const { nowMs } = this.#clock;
+    this.#record(slot, slot.task?.isDue(nowMs) ? 'completed' : 'left');
+    slot.task?.end(nowMs);
+    slot.group?.slots.delete(slot);
+    if (this.pending.delete(slot)) this.totals.unplaced += 1;
+    this.#unbind(slot);
+    this.#endLoss(slot);
+    this.availability.change(slot.template.service, -1, slot.ready ? -1 : 0);
+  }
+
+  #attach(slot: Slot, binding: Binding, isRunning: boolean): void {
+    const host = this.host(binding.node);
+    slot.binding = binding;
+    host.slots.add(slot);
+    this.#owners.set(binding, slot);
+    if (isRunning) this.#markStarted(slot, host);
+    // The scheduler may pick a failed node that it still believes to be ready.
+    else if (host.outages === 0) this.start(slot, host);
+  }
+
+  #unbind(slot: Slot): void {
+    this.endNomination(slot);
+    if (slot.binding === null) return;
+    const host = this.host(slot.binding.node);
+    this.cancelMove(slot);
+    this.#stop(slot, host);
+    this.#release(slot.binding);
+    host.slots.delete(slot);
+    slot.binding = null;
+  }
+
+  #release(binding: Binding): void {
+    this.#cluster.remove(binding);
+    this.#owners.delete(binding);
+    this.changed.add(binding.node);
+  }
+
+  #markStarted(slot: Slot, host: Host): void {
+    slot.starting = null;
+    slot.started = true;
+    this.usage?.count(host.node.name, slot.template, 1, this.#clock.nowMs);
+    this.refresh(slot, host);
+  }
+
+  #stop(slot: Slot, host: Host): void {
+    if (slot.started) this.usage?.count(host.node.name, slot.template, -1, this.#clock.nowMs);
+    slot.task?.interrupt(this.#clock.nowMs);
+    slot.starting?.();
+    slot.starting = null;
+    slot.started = false;
+    setListed(slot, false);
+  }
+
+  #setReady(slot: Slot, ready: boolean, cause: number | null): void {
+    if (slot.ready === ready || this.#completeIfDue(slot)) return;
+    const { nowMs } = this.#clock;
+    slot.ready = ready;
+    this.availability.change(slot.template.service, 0, ready ? 1 : -1, cause);
+    this.#record(slot, ready ? 'ready' : 'unready');
+    if (!ready) {
+      slot.lostAtMs = nowMs;
+      slot.cause = cause;
+      slot.task?.pause(nowMs);
+      return;
+    }
+    this.#endLoss(slot);
+    if (slot.task === null) return;
+    slot.task.resume(nowMs);
+    this.#clock.at(slot.task.dueMs, () => this.#completeIfDue(slot));
+  }
+
+  #endLoss(slot: Slot): void {
+    if (slot.lostAtMs === null) return;
+    const ms = this.#clock.nowMs - slot.lostAtMs;
+    this.totals.losses += 1;
+    this.totals.lostMs += ms;
+    this.availability.ledger.charge('unavailability', slot.cause, ms);
+    slot.lostAtMs = null;
+  }
+
+  #record({ name, number, binding }: Slot, event: PodEvent, node = binding?.node, reason?: string): void {
+    this.totals.events += 1;
+    this.rows.add('events', { time: this.#clock.nowMs / 1000, event, name, replica: number, node, reason });
+  }
+}
+
+function setListed(slot: Slot, listed: boolean): void {
+  if (slot.group !== null) {
+    slot.group.listed += Number(listed) - Number(slot.listed);
+    slot.group.hasRun ||= listed;
+  }
+  slot.listed = listed;
+}

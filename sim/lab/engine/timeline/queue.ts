@@ -1,0 +1,124 @@
+// Places the replicas that wait, most urgent first, and preempts for them.
+
+import { urgencyOf } from '../../../../actors/leader/node/eviction-rules.ts';
+import { filters } from '../../../../actors/leader/scheduler/filters.ts';
+import { policyPlugin } from '../../../../actors/leader/scheduler/profile.ts';
+import type { Template } from '../../model/types.ts';
+import type { Binding, LabCluster } from '../cluster.ts';
+import type { Clock } from './clock.ts';
+import type { Pods } from './pods.ts';
+import { neededBy, priorityOf } from './types.ts';
+import type { Group, Slot } from './types.ts';
+
+const helpedByBinding = new Set([
+  policyPlugin,
+  ...filters.filter(({ helpedBy }) => helpedBy({ type: 'podChanged' })).map(({ name }) => name),
+]);
+
+export class Queue {
+  /** Only a pod above this priority looks for victims. */
+  preemptsAbove = Infinity;
+  readonly #cluster: LabCluster;
+  readonly #clock: Clock;
+  readonly #pods: Pods;
+  /** Templates that fit nowhere for now, and whether a change on one node may open another to them. */
+  readonly #blocked = new Map<Template, boolean>();
+
+  constructor(cluster: LabCluster, clock: Clock, pods: Pods) {
+    this.#cluster = cluster;
+    this.#clock = clock;
+    this.#pods = pods;
+  }
+
+  schedule(): void {
+    let hasBound = false;
+    do {
+      this.#unblock(hasBound);
+      hasBound = false;
+      for (const slot of this.#inOrder()) {
+        if (this.#isWorthTrying(slot) && this.#place(slot)) hasBound = true;
+      }
+    } while (hasBound || this.#pods.changed.size > 0);
+  }
+
+  /** For a change that may open any node to any pod. */
+  retryAll(): void {
+    this.#blocked.clear();
+  }
+
+  #unblock(hasBound: boolean): void {
+    const changed = [...this.#pods.changed];
+    this.#pods.changed.clear();
+    if (changed.length === 0 && !hasBound) return;
+    const mayFit = (template: Template): boolean =>
+      changed.length > 0 && (this.#mayPreempt(template) || this.#cluster.fitsOnAny(template, changed));
+    for (const [template, spansNodes] of this.#blocked) {
+      if (spansNodes || mayFit(template)) this.#blocked.delete(template);
+    }
+  }
+
+  #isWorthTrying(slot: Slot): boolean {
+    const { nominations, moves } = this.#pods;
+    const nomination = nominations.get(slot);
+    if (nomination === undefined) return !this.#blocked.has(slot.template);
+    return !nomination.leaving.some((other) => moves.has(other));
+  }
+
+  #inOrder(): Slot[] {
+    const lacks = new Map<Group, number>();
+    const isLast = ({ group }: Slot): boolean => {
+      if (group?.hasRun !== true || this.#cluster.isKubernetes) return false;
+      const lack = lacks.get(group) ?? this.#pods.lackOf(group);
+      lacks.set(group, lack - 1);
+      return lack > 0;
+    };
+    return [...this.#pods.pending]
+      .filter((slot) => this.#isWorthTrying(slot))
+      .map((slot) => ({
+        slot,
+        urgency: urgencyOf(priorityOf(slot), isLast(slot), this.#cluster.learnedBytes(slot.template)),
+      }))
+      .sort((a, b) => b.urgency - a.urgency)
+      .map(({ slot }) => slot);
+  }
+
+  #place(slot: Slot): boolean {
+    const { nowMs } = this.#clock;
+    let result = this.#cluster.place(slot.template, nowMs, this.#pods.endNomination(slot));
+    const freed = result.node === null ? this.#preemptFor(slot) : null;
+    if (freed !== null) result = this.#cluster.place(slot.template, nowMs, freed);
+    if (result.node !== null) {
+      this.#pods.bind(slot, result);
+      return true;
+    }
+    const spansNodes = result.filters.some((name) => helpedByBinding.has(name));
+    this.#blocked.set(slot.template, spansNodes);
+    return false;
+  }
+
+  #mayPreempt(template: Template): boolean {
+    return priorityOf({ template }) > this.preemptsAbove;
+  }
+
+  /** Returns the node where it made room. Victims stop at once. */
+  #preemptFor({ template, name }: Slot): string | null {
+    if (!this.#mayPreempt(template)) return null;
+    const pods = this.#pods;
+    const room = this.#cluster.victimsFor(template, (binding) => this.#sparesOf(binding));
+    if (room === null) return null;
+    for (const binding of room.victims) {
+      const victim = pods.slotOf(binding);
+      if (victim.binding === binding) pods.displace(victim, 'preempted', pods.latestCause, `for ${name}`);
+      else pods.cancelMove(victim);
+      pods.totals.preempted += 1;
+      pods.availability.ledger.charge('preemptions', pods.latestCause, 1);
+    }
+    return room.node;
+  }
+
+  #sparesOf(binding: Binding): number {
+    const slot = this.#pods.slotOf(binding);
+    if (slot.group === null || slot.binding !== binding || !slot.listed) return 0;
+    return Math.max(0, slot.group.listed - neededBy(slot.group));
+  }
+}

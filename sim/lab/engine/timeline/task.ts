@@ -1,0 +1,94 @@
+// A task with work to do. Each attempt restores the last checkpoint, if there is one, and then works and writes
+// checkpoints in turn. When its pod stops, the work since the last complete checkpoint is lost.
+
+import type { Measurement } from '../../model/metrics.ts';
+import type { Work } from '../../model/types.ts';
+import { meanOf } from '../../results/statistics.ts';
+
+export class Task {
+  readonly name: string;
+  readonly number: number;
+  readonly work: Work;
+  readonly arrivedMs: number;
+  startedMs: number | null = null;
+  completedMs: number | null = null;
+  /** When it completed, was cancelled, or the run ended. */
+  endedMs: number | null = null;
+  /** Running time of all attempts, and the part of it that came after a failed attempt's last checkpoint. */
+  ranMs = 0;
+  lostMs = 0;
+  interruptions = 0;
+  #savedMs = 0;
+  #attemptMs = 0;
+  #runningSinceMs: number | null = null;
+
+  constructor(name: string, number: number, work: Work, arrivedMs: number) {
+    this.name = name;
+    this.number = number;
+    this.work = work;
+    this.arrivedMs = arrivedMs;
+  }
+
+  /** When it completes if nothing interrupts it. */
+  get dueMs(): number {
+    if (this.#runningSinceMs === null) return Infinity;
+    const { every = Infinity, takes = 0 } = this.work.checkpoint ?? {};
+    const leftMs = this.work.ms - this.#savedMs;
+    const checkpoints = Math.max(0, Math.ceil(leftMs / every) - 1);
+    return this.#runningSinceMs + this.#restoreMs() + leftMs + checkpoints * takes - this.#attemptMs;
+  }
+
+  isDue(nowMs: number): boolean {
+    return this.dueMs <= nowMs;
+  }
+
+  resume(nowMs: number): void {
+    this.startedMs ??= nowMs;
+    this.#runningSinceMs = nowMs;
+  }
+
+  pause(nowMs: number): void {
+    const ms = nowMs - (this.#runningSinceMs ?? nowMs);
+    this.#attemptMs += ms;
+    this.ranMs += ms;
+    this.#runningSinceMs = null;
+  }
+
+  interrupt(nowMs: number): void {
+    this.pause(nowMs);
+    if (this.#attemptMs === 0 || this.endedMs !== null) return;
+    const { every = Infinity, takes = 0 } = this.work.checkpoint ?? {};
+    const workingMs = this.#attemptMs - this.#restoreMs();
+    const checkpoints = Math.floor(workingMs / (every + takes));
+    if (checkpoints > 0) this.#savedMs += checkpoints * every;
+    this.lostMs += checkpoints > 0 ? workingMs % (every + takes) : this.#attemptMs;
+    this.interruptions += 1;
+    this.#attemptMs = 0;
+  }
+
+  end(nowMs: number): void {
+    if (this.isDue(nowMs)) this.completedMs = nowMs;
+    this.pause(nowMs);
+    this.endedMs ??= nowMs;
+  }
+
+  #restoreMs(): number {
+    return this.#savedMs === 0 ? 0 : (this.work.checkpoint?.restore ?? 0);
+  }
+}
+
+/** Call `end` on each task first. One that never started counts with its wait so far. */
+export function taskMetrics(tasks: readonly Task[]): Measurement['metrics'] {
+  if (tasks.length === 0) return {};
+  const waits = tasks.map(({ startedMs, endedMs, arrivedMs }) => (startedMs ?? endedMs ?? arrivedMs) - arrivedMs);
+  const completions = tasks.flatMap(({ completedMs, arrivedMs }) =>
+    completedMs === null ? [] : completedMs - arrivedMs,
+  );
+  const ranMs = meanOf(tasks.map((task) => task.ranMs));
+  return {
+    tasksCompleted: (100 * completions.length) / tasks.length,
+    waitingTime: meanOf(waits) / 1000,
+    ...(completions.length > 0 && { completionTime: meanOf(completions) / 1000 }),
+    workLost: ranMs === 0 ? 0 : (100 * meanOf(tasks.map((task) => task.lostMs))) / ranMs,
+  };
+}

@@ -1,0 +1,64 @@
+// Amounts, times and flags as people, spreadsheets and pandas write them. Each function returns null rather than guess.
+
+import { quantityValue } from '../../../cluster/objects/quantity.ts';
+import { parseDate, parseNumber } from '../../scenario/csv/cells.ts';
+import { duration } from '../../scenario/values.ts';
+import type { Amount, Resource } from './use.ts';
+
+/** `500m`, `8Gi`, `1.5 GB` or `40%`. A bare number is cores or bytes. */
+export function parseAmount(cell: string, delimiter: string, resource: Resource): Amount | null {
+  const suffix = /(%|m|[kKMGT]i?B?|B)$/.exec(cell)?.[0] ?? '';
+  const number = parseNumber(cell.slice(0, cell.length - suffix.length).trim(), delimiter);
+  if (number === null) return null;
+  if (suffix === '%') return { value: number / 100, isShare: true };
+  const unit = resource === 'cpu' ? cpuUnits.get(suffix) : bytesIn(suffix);
+  return unit === undefined ? null : { value: number * unit, isShare: false };
+}
+
+const cpuUnits = new Map([
+  ['', 1000],
+  ['m', 1],
+]);
+
+function bytesIn(suffix: string): number | undefined {
+  // Kubernetes reads 512m as half a byte, and Docker as 512 MiB.
+  if (suffix === 'm') return undefined;
+  return quantityValue(`1${suffix.replace('B', '').replace(/^K$/, 'k')}`) ?? undefined;
+}
+
+/** Milliseconds of `1m30s`, a spreadsheet's `0:01:30`, or pandas' `0 days 00:01:30`. */
+export function parseTimeSpan(cell: string): number | null {
+  const clock = /^(?=\d)(?:(\d{1,6}) days?,? ?)?(?:(\d{1,6}):([0-5]\d):([0-5]\d(?:\.\d+)?))?$/.exec(cell);
+  if (clock === null) return duration.safeParse(cell.replaceAll(/(?<=\d) (?=[a-z])|(?<=[a-z]) /g, '')).data ?? null;
+  const [, days = 0, hours = 0, minutes = 0, seconds = 0] = clock;
+  const wholeMinutes = (Number(days) * 24 + Number(hours)) * 60 + Number(minutes);
+  return Math.round((wholeMinutes * 60 + Number(seconds)) * 1000);
+}
+
+/** Milliseconds since 1970. In 1/2/2025 either number may be the month, so that form is refused. */
+export function parseTimestamp(cell: string): number | null {
+  if (/^\d\d?\//.test(cell)) return null;
+  const parts = /^(.*?:\d\d)(\.\d+)?(?:Z| UTC|([+-])(\d\d):?(\d\d))?$/.exec(cell);
+  if (parts === null) return parseDate(cell) ?? parseDate(`${cell} 0:00`);
+  const [, local = '', fraction = 0, sign, hours = 0, minutes = 0] = parts;
+  const localMs = parseDate(local);
+  if (localMs === null) return null;
+  const offsetMs = (Number(hours) * 60 + Number(minutes)) * (sign === '-' ? -60_000 : 60_000);
+  return localMs + Math.round(Number(fraction) * 1000) - offsetMs;
+}
+
+/** Accepts `2.0`, which pandas writes in a column that has gaps. */
+export function parseInteger(cell: string, delimiter: string): number | null {
+  const digits = cell.replace(/^[-−]/, '');
+  const number = parseNumber(digits, delimiter);
+  if (number === null || !Number.isInteger(number)) return null;
+  return digits === cell ? number : 0 - number;
+}
+
+export function parseFlag(cell: string): boolean | null {
+  if (/^(true|yes|y|1([.,]0+)?)$/i.test(cell)) return true;
+  return /^(false|no|n|0([.,]0+)?)$/i.test(cell) ? false : null;
+}
+
+/** How pandas, R and spreadsheets mark a missing value. */
+export const isMissing = (cell: string): boolean => /^(|nan|nat|na|<na>|#?n\/a|null|none)$/i.test(cell);

@@ -1,0 +1,72 @@
+// How a study names a plain CSV file: its path, what the file calls each column, and the units of its bare numbers.
+
+import { z } from 'zod';
+import { labelKey, positiveDuration } from '../../scenario/values.ts';
+import { parseAmount, parseTimestamp } from './csv-cells.ts';
+import type { Resource } from './use.ts';
+
+export const nodeColumns = ['name', 'cpu', 'memory', 'gpu', 'pods', 'zone', 'region', 'rack', 'group'] as const;
+export const podColumns = [
+  'name',
+  'cpu',
+  'memory',
+  'gpu',
+  'replicas',
+  'minReady',
+  'maxPerNode',
+  'priority',
+  'application',
+  'critical',
+  'image',
+  'toleration',
+  'start',
+  'end',
+  'work',
+  'cpuUse',
+  'memoryUse',
+] as const;
+export const useColumns = ['time', 'name', 'cpu', 'memory'] as const;
+export const outageColumns = ['start', 'end', 'duration', 'node', 'zone', 'action'] as const;
+
+/** A value that is written as in a cell. */
+const cell = <T>(parse: (text: string) => T | null, expected: string): z.ZodType<T, string | number> =>
+  z.union([z.string(), z.number()], expected).transform((given, context) => {
+    const value = parse(String(given));
+    if (value !== null) return value;
+    context.addIssue({ code: 'custom', message: expected });
+    return z.NEVER;
+  });
+
+const amountOf = (resource: Resource, example: string) =>
+  cell((text) => parseAmount(text, ',', resource), `expected a quantity such as ${example}, or a share such as 1%`);
+
+export const amounts = z.strictObject({
+  cpu: amountOf('cpu', '1m').optional(),
+  memory: amountOf('memory', '1Mi').optional(),
+});
+
+const common = z.strictObject({
+  format: z.literal('csv'),
+  file: z.string().min(1),
+  units: amounts.extend({ time: positiveDuration.optional() }).default({}).describe('What a bare 1 stands for.'),
+  origin: cell(parseTimestamp, 'expected a date such as 2025-06-21 10:54').optional().describe('The date of time 0.'),
+});
+
+const renamed = (columns: readonly string[]) =>
+  z
+    .strictObject(Object.fromEntries(columns.map((name) => [name, z.string().min(1).optional()])))
+    .default({})
+    .describe('What the file calls these columns.');
+
+const labels = z.array(labelKey).default([]).describe('Further columns, which become labels.');
+
+export const nodesSource = common.extend({ columns: renamed(nodeColumns), labels });
+export const podsSource = common.extend({ columns: renamed(podColumns), labels });
+export const outagesSource = common.extend({ columns: renamed(outageColumns) });
+export const useSource = common.extend({
+  columns: renamed(useColumns),
+  resource: z.enum(['cpu', 'memory']).optional().describe('For a file with one column for each service or task.'),
+});
+
+export type Source = z.output<typeof outagesSource> & { readonly labels?: readonly string[] };
+export type UseSource = z.output<typeof useSource>;

@@ -1,0 +1,63 @@
+// The tables with a row for each service, task and pod event of a run. Times are in seconds.
+
+import type { Cell } from '../../scenario/output/csv.ts';
+
+export const detailColumns = {
+  services: [
+    'service',
+    'application',
+    'critical',
+    'priority',
+    'cpu',
+    'memory',
+    'minReady',
+    'replicas',
+    'ready',
+    'up',
+    'downtime',
+  ],
+  tasks: ['name', 'replica', 'arrived', 'started', 'completed', 'work', 'ran', 'lost', 'interruptions'],
+  events: ['time', 'event', 'name', 'replica', 'node', 'reason'],
+} as const;
+
+export type DetailTable = keyof typeof detailColumns;
+
+export const detailTables = Object.keys(detailColumns) as DetailTable[];
+
+export type Details = Partial<Record<DetailTable, readonly (readonly Cell[])[]>>;
+
+/** Collects one run's rows. A table with too many is left out whole, because a part of it would mislead. */
+export class DetailRows {
+  readonly #rowsMax: number;
+  readonly #rows: Record<DetailTable, Cell[][]> = { services: [], tasks: [], events: [] };
+  readonly #counts: Record<DetailTable, number> = { services: 0, tasks: 0, events: 0 };
+
+  constructor(rowsMax: number) {
+    this.#rowsMax = rowsMax;
+  }
+
+  add<T extends DetailTable>(
+    table: T,
+    row: Partial<Record<(typeof detailColumns)[T][number], Cell | undefined>>,
+  ): void {
+    this.#counts[table] += 1;
+    if (this.#counts[table] > this.#rowsMax) return;
+    const columns: readonly (keyof typeof row)[] = detailColumns[table];
+    this.#rows[table].push(columns.map((column) => row[column] ?? null));
+  }
+
+  details(): Details {
+    const whole = detailTables.filter((table) => this.#counts[table] <= this.#rowsMax);
+    return Object.fromEntries(whole.map((table) => [table, this.#rows[table]]));
+  }
+
+  warnings(): string[] {
+    if (this.#rowsMax === 0) return [];
+    return detailTables
+      .filter((table) => this.#counts[table] > this.#rowsMax)
+      .map(
+        (table) =>
+          `${table}.csv leaves out runs with more than ${this.#rowsMax} rows, and this one has ${this.#counts[table]}; raise rowsPerRun`,
+      );
+  }
+}

@@ -1,0 +1,37 @@
+// A plain CSV file with a row for each outage of a node or a zone.
+
+import { outageActions } from '../../model/types.ts';
+import type { OutageAction } from '../../model/types.ts';
+import { outageColumns } from '../../model/csv-source.ts';
+import type { Source } from '../../model/csv-source.ts';
+import { readTable } from './table.ts';
+import type { Files } from './table.ts';
+
+export interface OutageRow {
+  /** `node NAME` or `zone NAME`. */
+  readonly target: string;
+  readonly fromMs: number;
+  readonly untilMs: number;
+  readonly action: OutageAction;
+}
+
+export function readOutages(source: Source, files: Files): readonly OutageRow[] {
+  return readTable(source, files, {
+    columns: outageColumns,
+    required: ['start'],
+    read(cells): OutageRow | string {
+      const kind = cells.text('node') === undefined ? 'zone' : 'node';
+      const name = cells.text(kind);
+      if (name === undefined) return 'it names neither a node nor a zone';
+      const fromMs = cells.timeMs('start');
+      if (fromMs === undefined) return 'start is empty';
+      const untilMs = cells.timeMs('end') ?? fromMs + (cells.spanMs('duration') ?? Infinity);
+      if (untilMs < fromMs) cells.refuse('end', 'a time after the start');
+      if (untilMs === fromMs) return 'no downtime';
+      const given = cells.text('action')?.toLowerCase() ?? 'kill';
+      const action = outageActions.find((each) => each === given);
+      if (action === undefined) return cells.refuse('action', `one of ${outageActions.join(', ')}`);
+      return { target: `${kind} ${name}`, fromMs, untilMs, action };
+    },
+  });
+}

@@ -1,0 +1,337 @@
+// The lab's voters, eviction rules, planner, tasks and use, against figures worked out by hand.
+
+import { resolve } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { runScenario } from '../../sim/index.ts';
+import { learnedPeaks } from '../../sim/lab/engine/timeline/estimates.ts';
+import { drawOutages } from '../../sim/lab/experiment/failures.ts';
+import { compare } from '../../sim/lab/results/compare.ts';
+import { comparisonText } from '../../sim/lab/results/text.ts';
+import { asking } from '../unit/actors/leader/scheduler/placement-world.ts';
+import { kill, load, play, timesOf } from './lab-study.ts';
+
+const named = (...numbers) => numbers.map((n) => `node node-${n}`);
+const everywhere = (replicas) => ({ services: [{ name: 'web', replicas }] });
+
+test('nothing is evicted without a quorum, and the result says so', async () => {
+  const faults = [kill('node node-1'), kill('node node-2', '200s')];
+  const run = await play({ cluster: { nodes: [{ count: 3 }] }, workload: everywhere(3), faults });
+  assert.equal([run.quorumLost, timesOf(run, 'evicted')], [200, [310]]);
+  assert.match(compare([run.result])[0].warnings[0], 'The quorum was lost in 1 of 1 run');
+  assert.equal(timesOf(await play({ workload: everywhere(3), faults }), 'evicted'), [110, 110]);
+});
+
+test('Shoal replaces lost voters and spreads them over zones, and Kubernetes keeps its own', async () => {
+  const cluster = { nodes: [{ count: 9 }], voters: [1, 2, 3, 4, 5].map((n) => `node-${n}`) };
+  const inTurn = [kill(named(1, 2)), kill(named(3), undefined, '200s')];
+  assert.is((await play({ cluster, faults: inTurn })).quorumLost, 0);
+  assert.is((await play({ cluster, faults: [kill(named(1, 2, 3))] })).quorumLost, 900);
+  assert.is((await play({ cluster, faults: inTurn, policy: 'kubernetes' })).quorumLost, 800);
+  const nodes = ['a', 'b', 'c'].map((name) => ({ name, count: 5, zones: [name] }));
+  assert.is((await play({ cluster: { nodes }, faults: [kill('zone a')] })).quorumLost, 0);
+  assert.throws(() => load({ cluster: { ...cluster, voters: ['node-1'] } }), /needs exactly 5/);
+});
+
+test('Kubernetes evicts a lost zone node by node, and holds back in one that is mostly down', async () => {
+  const evictions = async (size, target) => {
+    const nodes = [
+      { name: 'home', zones: ['a'] },
+      { count: size, zones: ['b'] },
+    ];
+    const workload = { services: [{ name: 'web', replicas: size + 1, maxPerNode: 1 }] };
+    return timesOf(await play({ nodes, workload, faults: [kill(target)], policy: 'kubernetes' }), 'evicted');
+  };
+  assert.equal(await evictions(4, 'zone b'), [450, 460, 470, 480]);
+  assert.equal(await evictions(4, '75% of zone b'), []);
+  assert.equal(await evictions(60, '75% of zone b'), [450, 550, 650, 750, 850, 950]);
+  assert.equal(await evictions(4, 'all'), []);
+});
+
+test('both platforms put two replicas in two zones', async () => {
+  for (const policy of ['default', 'kubernetes']) {
+    const workload = { services: [{ name: 'web', count: 30, replicas: 2 }] };
+    const run = await play({
+      nodes: [{ count: 9, zones: ['a', 'b', 'c'] }],
+      workload,
+      faults: [kill('zone a')],
+      policy,
+    });
+    assert.is(run.downtime, 0, policy);
+  }
+});
+
+test('while evictions are held back, Shoal replaces only last replicas', async () => {
+  const workload = {
+    services: [
+      { name: 'one', count: 4 },
+      { name: 'many', replicas: 4 },
+    ],
+  };
+  const run = await play({ nodes: [{ count: 4 }], workload, faults: [kill('75%')] });
+  assert.equal([run.podsMoved, run.servicesUp, run.services.at(-1).ready], [3, 100, 1]);
+});
+
+test('a returned node gets its replica back once it is stable, without a gap', async () => {
+  const options = { workload: everywhere(3), faults: [kill('node node-1', '100s')] };
+  const run = await play(options);
+  assert.equal(
+    ['moving', 'moved', 'unready'].map((event) => timesOf(run, event)),
+    [[265], [270], [100]],
+  );
+  for (const policy of [{ timings: { rebalanceInterval: '0s' } }, { platform: 'kubernetes', timings: 'shoal' }]) {
+    assert.is((await play({ ...options, policy })).plannedMoves, 0);
+  }
+  const again = await play({ ...options, faults: [...options.faults, kill('node node-1', undefined, '267s')] });
+  assert.equal([timesOf(again, 'move-cancelled'), again.survived], [[267], 100]);
+});
+
+test('a Deployment that has local data, never surges or opts out is not moved', async () => {
+  const moves = async ({ strategy, annotations }) => {
+    const labels = { app: 'web' };
+    const template = { metadata: { labels, annotations }, spec: asking('1') };
+    const spec = { replicas: 3, strategy, selector: { matchLabels: labels }, template };
+    const files = {
+      'web.json': JSON.stringify({ apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'web' }, spec }),
+    };
+    return (await play({ files, workload: { manifests: ['web.json'] }, faults: [kill('node node-1', '100s')] }))
+      .plannedMoves;
+  };
+  assert.is(await moves({}), 1);
+  assert.is(await moves({ annotations: { 'shoal.dev/local-data': 'important' } }), 0);
+  assert.is(await moves({ strategy: { type: 'Recreate' } }), 0);
+  assert.is(await moves({ annotations: { 'shoal.dev/rebalance': 'false' } }), 0);
+});
+
+test('a spare gives way to the last replica of a neighbour', async () => {
+  const services = [
+    { name: 'only', cpu: 4, application: 'a' },
+    { name: 'many', cpu: 4, replicas: 2, application: 'b' },
+  ];
+  const served = async (repair) => {
+    const policy = { scheduler: { ties: 'name', repair } };
+    return (await play({ workload: { services }, faults: [kill('node node-1')], policy })).applicationsServed;
+  };
+  assert.equal([await served(true), await served(false)], [100, 50]);
+});
+
+const stranded = {
+  nodes: [{ count: 3 }],
+  workload: {
+    services: [
+      { name: 'large', cpu: 3 },
+      { name: 'small', count: 2, cpu: 2 },
+    ],
+  },
+  faults: [kill('node node-1', undefined, '70s')],
+};
+const answering = (script) => ({
+  program: [
+    process.execPath,
+    '--input-type=module',
+    '--no-warnings',
+    '-e',
+    `import { createInterface } from 'node:readline'; import policy from './make-room.mts';
+    for await (const line of createInterface(process.stdin)) console.log(JSON.stringify({ moves: ${script} }));`,
+  ],
+  answers: ['moves'],
+});
+const playStranded = (scheduler) => play({ ...stranded, policy: { scheduler: { ties: 'name', ...scheduler } } });
+
+test('a module and a program propose the same move', async () => {
+  assert.is((await playStranded({ repair: false })).unplaced, 1);
+  const byModule = await playStranded({ module: 'make-room.mts' });
+  assert.equal([byModule.unplaced, byModule.plannedMoves], [0, 1]);
+  assert.equal((await playStranded(answering('policy.plan(JSON.parse(line))'))).events, byModule.events);
+});
+
+test('the same module makes room in the full simulator', async () => {
+  const changes = Object.entries({ large: '3', small1: '2', small2: '2' }).map(([name, cpu], i) => {
+    const labels = { app: name };
+    const spec = { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: asking(cpu) } };
+    return { at: `${1 + 2 * i}s`, apply: [{ apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name }, spec }] };
+  });
+  const scheduler = { ties: 'name', module: resolve('examples/policies/make-room.mts') };
+  const { applications } = await runScenario({
+    nodes: stranded.nodes,
+    faults: stranded.faults,
+    changes,
+    scheduler,
+    duration: '3m',
+  });
+  assert.equal(
+    applications.map(({ timeline }) => timeline.at(-1).ready),
+    [1, 1, 1],
+  );
+});
+
+test('malformed moves fail the run, and forbidden ones are reported', async () => {
+  assert.match(await playStranded(answering('[7]')).catch(String), 'plan must return a list of moves');
+  const { result } = await playStranded(answering('[{ pod: "default/pod-2", to: null }]'));
+  assert.match(result.warnings[0], 'allowed none of the moves');
+});
+
+test('tasks with work wait for each other', async () => {
+  const run = await play({ nodes: [{}], workload: { tasks: [{ count: 4, work: '395s', cpu: 4 }] } });
+  assert.equal(
+    run.tasks.map(({ started, completed }) => [started, completed]),
+    [
+      [5, 400],
+      [405, 800],
+      [805, null],
+      [null, null],
+    ],
+  );
+  assert.equal([run.tasksCompleted, run.waitingTime, run.completionTime], [50, (5 + 405 + 805 + 1000) / 4, 600]);
+});
+
+test('an interrupted task resumes from its last complete checkpoint', async () => {
+  const outcome = async (checkpoint, at = '100s') => {
+    const workload = { tasks: [{ count: 1, work: '120s', checkpoint }] };
+    const { tasks } = await play({ nodes: [{}], startup: 0, workload, faults: [kill('all', '50s', at)] });
+    return [tasks[0].completed, tasks[0].lost];
+  };
+  assert.equal(await outcome(), [150 + 120, 100]);
+  assert.equal(await outcome({ every: '30s' }), [150 + 30, 10]);
+  assert.equal(await outcome({ every: '30s', takes: '4s', restore: '7s' }), [150 + 7 + 60 + 4, 32]);
+  assert.equal(await outcome(undefined, '120s'), [120, 0]);
+});
+
+test('a task stays on a failed node as long as a Job would, unless it has a toleration', async () => {
+  const evictions = async (toleration) => {
+    const workload = { tasks: [{ count: 3, work: '1h', toleration }] };
+    return timesOf(await play({ workload, faults: [kill('node node-1')] }), 'evicted');
+  };
+  assert.equal([await evictions(), await evictions('0s')], [[405], [105]]);
+});
+
+test('requests are learned from the history alone, and a node runs short by true use', async () => {
+  const options = {
+    nodes: [{}],
+    files: { 'use.csv': 'time,name,memory\n0,web,3Gi\n50,web,2Gi\n850,web,5Gi\n' },
+    workload: {
+      services: [{ name: 'web', replicas: 2, memory: '6Gi' }],
+      use: [{ format: 'csv', file: 'use.csv' }],
+      history: '100s',
+    },
+  };
+  const declared = await play(options);
+  assert.equal([declared.unplaced, declared.memoryShortage, declared.memoryUsed], [1, 0, (100 * 2.75) / 8]);
+  const learned = await play({ ...options, policy: { requests: { memory: 'learned', margin: 0 } } });
+  assert.equal(
+    [learned.services[0].memory, learned.unplaced, learned.memoryShortage, learned.survived],
+    [3 * 2 ** 30, 0, 25, 0],
+  );
+});
+
+test("Shoal's estimates keep a pod without requests off a full node, and Kubernetes has none", async () => {
+  const outcome = async (policy) => {
+    const workload = { services: [{ name: 'web', count: 3, memory: 0, use: { memory: '5Gi' } }] };
+    const { unplaced, memoryShortage } = await play({
+      workload,
+      faults: [kill('node node-1')],
+      policy,
+      duration: '8m',
+    });
+    return [unplaced, memoryShortage > 0];
+  };
+  assert.equal(
+    [await outcome('default'), await outcome('kubernetes')],
+    [
+      [1, false],
+      [0, true],
+    ],
+  );
+});
+
+test('a learned peak rises at once and falls after a day', () => {
+  const peaks = learnedPeaks({ timesMs: [-9, -5, 10, 20], values: [50, 10, 80, 30] });
+  assert.equal([...peaks].map(Object.values), [
+    [0, 50],
+    [10, 80],
+    [86_400_020, 30],
+  ]);
+});
+
+test('a share of the nodes is drawn from the seed, and a larger one contains a smaller', () => {
+  const lost = (share, seed) => {
+    const { failures, clusters } = load({ nodes: [{ count: 20 }], faults: [kill(share)] });
+    return drawOutages(failures.get('f'), clusters.get('c'), seed, 1e6).map(({ node }) => node);
+  };
+  assert.equal(
+    ['0%', '33%', '100%'].map((share) => new Set(lost(share, 1)).size),
+    [0, 7, 20],
+  );
+  assert.equal(lost('50%', 1).slice(0, 5), lost('25%', 1));
+  assert.not.equal(lost('25%', 1), lost('25%', 2));
+  assert.throws(() => lost('101%'), /a share of the nodes/);
+  assert.throws(() => lost('5% of group x'), /there is no group "x"/);
+});
+
+test('a sweep of several policies compares them at the same value', () => {
+  const runs = Object.entries({ 'a@1': 10, 'a@2': 20, 'b@1': 13, 'b@2': 27 }).map(([policy, downtime]) => ({
+    policy,
+    seed: 1,
+    metrics: { downtime },
+  }));
+  assert.match(comparisonText(compare(runs)[0]), /b@1 .* \+3 .*\n +b@2 .* \+7 /);
+});
+
+test('a sample draws whole applications', async () => {
+  const services = ['front', 'store'].map((name) => ({ name, count: 2, application: 'shop' }));
+  const run = await play({ workload: { services, sample: 5 } });
+  assert.equal(
+    [...Map.groupBy(run.services, (row) => row.application).values()].map(({ length }) => length),
+    [2, 2, 2, 2, 2],
+  );
+});
+
+test('a table with too many rows is left out, with a warning', async () => {
+  const { events, services, result } = await play({ rowsPerRun: 2 });
+  assert.equal([events, services.length], [undefined, 1]);
+  assert.match(result.warnings[0], 'this one has 3; raise rowsPerRun');
+});
+
+test('under random failures, the events add up to the metrics and no node is overbooked', async () => {
+  const random = ['kill', 'isolate', 'pause'].map((action) => ({
+    action,
+    uptime: { exponential: '40m' },
+    downtime: { exponential: '2m' },
+  }));
+  const workload = {
+    services: [
+      { name: 'high', count: 3, priority: 1, cpu: 2 },
+      { name: 'low', count: 4, replicas: 3, cpu: 1 },
+    ],
+    tasks: [{ every: '5m', work: '4m', cpu: 1, checkpoint: { every: '1m' } }],
+  };
+  for (let seed = 1; seed <= 10; seed++) {
+    const run = await play({
+      cluster: { nodes: [{ count: 6 }] },
+      workload,
+      failures: { random },
+      duration: '1h',
+      seeds: [seed],
+    });
+    const replicas = new Map();
+    const seconds = { at: 0, wanted: 0, ready: 0 };
+    for (const { time, event, name, replica, node } of [...run.events, { time: 3600, name: '' }]) {
+      seconds.wanted += (time - seconds.at) * replicas.size;
+      seconds.ready += (time - seconds.at) * [...replicas.values()].filter(({ ready }) => ready).length;
+      seconds.at = time;
+      const key = `${name} ${replica}`;
+      if (event === 'arrived') replicas.set(key, { cpu: name.startsWith('high') ? 2 : 1 });
+      if (['ready', 'unready'].includes(event)) replicas.get(key).ready = event === 'ready';
+      if (['bound', 'moved'].includes(event)) replicas.get(key).node = node;
+      if (['evicted', 'preempted', 'gave-way', 'taken-back'].includes(event)) delete replicas.get(key).node;
+      if (event === 'completed') replicas.delete(key);
+      const there = [...replicas.values()].filter((each) => node && each.node === node);
+      assert.ok(there.reduce((sum, { cpu }) => sum + cpu, 0) <= 4, `seed ${seed}`);
+    }
+    assert.is((100 - (100 * seconds.ready) / seconds.wanted).toFixed(6), run.unavailability.toFixed(6));
+    for (const { ran, lost, work } of run.tasks.filter(({ completed }) => completed))
+      assert.is(Math.round(ran - lost), work);
+  }
+});
+
+test.run();
