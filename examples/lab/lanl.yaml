@@ -5,6 +5,7 @@
 
 duration: 90d
 seeds: 10
+rowsPerRun: 0
 startup: 20s
 
 clusters:
@@ -27,9 +28,9 @@ failures:
       - {at: 45d, kill: random zone, for: 1h}
 
 policies:
-  shoal-nodes: {timings: shoal}
-  shoal-zones: {timings: shoal, spread: zone}
-  shoal-packed: {timings: shoal, scheduler: packing}
-  kubernetes-nodes: {timings: kubernetes}
-  kubernetes-zones: {timings: kubernetes, spread: zone}
-  kubernetes-packed: {timings: kubernetes, scheduler: packing}
+  shoal: default
+  shoal-zones: {spread: zone}
+  shoal-packed: packing
+  kubernetes: kubernetes
+  kubernetes-zones: {platform: kubernetes, spread: zone}
+  kubernetes-packed: {platform: kubernetes, scheduler: packing}

@@ -4,6 +4,7 @@
 
 duration: 1d
 seeds: 1
+rowsPerRun: 0
 metrics: [unavailability, podsMoved, unplaced]
 
 clusters:

@@ -27,7 +27,7 @@ failures:
 
 policies:
   shoal: default
-  kubernetes-timings: kubernetes
+  kubernetes: kubernetes
   packing: packing
   zone-spread: {spread: zone}
   custom: {scheduler: {module: ../policies/zone-spread.mts}}
