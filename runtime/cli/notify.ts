@@ -15,6 +15,7 @@ import type { NotifySettings, Receiver } from '../../cluster/objects/records/not
 import type { KubeObject } from '../../cluster/objects/types.ts';
 import type { Client, ClientFlags } from '../client/requests.ts';
 import { WrongCall } from './terminal/arguments.ts';
+import { ifPeerIsTooOld } from '../client/old-peers.ts';
 
 interface NotifyFlags extends ClientFlags {
   readonly heartbeat?: string;
@@ -97,11 +98,7 @@ async function test(client: Client, receiver: Receiver, settings: Settings, isCh
   const request = { receiver, url: settings[receiver], name: settings.name };
   const { failure } = await client
     .json<{ failure: string | null }>('POST', notifyTestPath, request)
-    .catch((error: Error) => {
-      throw error.message.startsWith('no such path')
-        ? new Error('this peer is too old to notify; upgrade every member')
-        : error;
-    });
+    .catch(ifPeerIsTooOld('this peer is too old to notify; upgrade every member'));
   if (failure !== null)
     throw new Error(
       `the cluster's call to the ${receiver} failed: ${failure}${isChanged ? '. Nothing was changed' : ''}`,

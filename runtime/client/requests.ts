@@ -2,6 +2,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import { text as readText } from 'node:stream/consumers';
+import { ApiError } from '../../sdk/client.ts';
 import { workerKubeconfig } from '../host/data-layout.ts';
 import { localWorker } from './kubeconfig-choice.ts';
 import type { KubeconfigFlags } from './kubeconfig-choice.ts';
@@ -79,11 +80,11 @@ export function openLocalClient(dir: string): Client {
   return openClient(localWorker({ dir }) === null ? { dir, server: openClient({ dir }).server } : { kubeconfig: workerKubeconfig(dir) });
 }
 
-function errorOf(status: number, body: string): Error {
+export function errorOf(status: number, body: string): ApiError {
   if (status === 401) {
-    return new Error('Unauthorized: this kubeconfig has expired or was revoked; get a new one with `shoal add MEMBER`, or from an administrator');
+    return new ApiError(status, { message: 'Unauthorized: this kubeconfig has expired or was revoked; get a new one with `shoal add MEMBER`, or from an administrator' });
   }
-  return new Error((JSON.parse(body) as { message?: string }).message ?? `HTTP ${status}`);
+  return new ApiError(status, { message: `HTTP ${status}`, ...JSON.parse(body) as object });
 }
 
 function exchange(

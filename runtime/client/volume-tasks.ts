@@ -11,17 +11,16 @@ import type {
   TaskSummary,
   VolumeList,
 } from '../../cluster/state/volume-listing.ts';
+import { nullIfMissing } from '../../sdk/client.ts';
+import { errorOf } from './requests.ts';
 import type { Answer, Client } from './requests.ts';
+import { ifPeerIsTooOld } from './old-peers.ts';
 
 export const taskPath = ({ metadata }: Pick<TaskSummary, 'metadata'>): string =>
   `${volumesPath}/tasks/${metadata.name}`;
 
 export async function listVolumes(client: Client): Promise<VolumeList> {
-  return client.json<VolumeList>('GET', volumesPath).catch((error: Error) => {
-    throw error.message.startsWith('no such path')
-      ? new Error('this peer is too old to manage volumes; upgrade it')
-      : error;
-  });
+  return client.json<VolumeList>('GET', volumesPath).catch(ifPeerIsTooOld('this peer is too old to manage volumes; upgrade it'));
 }
 
 /** Polls until `pick` returns something. */
@@ -47,10 +46,9 @@ export async function poll<Found, T>(fetch: () => Promise<Found>, pick: (found: 
 
 /** For requests that are safe to repeat: waits out an election, or the loss of the member that it talks to. */
 export function patient(client: Client): Client {
-  const errorOf = ({ body }: Answer): Error => new Error((JSON.parse(body) as Error).message);
   async function attempt(...request: Parameters<Client['send']>): Promise<Answer> {
     const answer = await client.send(...request);
-    if ([429, 503, 504].includes(answer.status)) throw errorOf(answer);
+    if ([429, 503, 504].includes(answer.status)) throw errorOf(answer.status, answer.body);
     return answer;
   }
   const send: Client['send'] = (...request) =>
@@ -60,7 +58,7 @@ export function patient(client: Client): Client {
     );
   async function json<T>(...request: Parameters<Client['send']>): Promise<T> {
     const answer = await send(...request);
-    if (answer.status >= 400) throw errorOf(answer);
+    if (answer.status >= 400) throw errorOf(answer.status, answer.body);
     return JSON.parse(answer.body) as T;
   }
   return { ...client, send, json };
@@ -141,10 +139,7 @@ export async function runBackup(
 }
 
 const fetchTask = <Task>(client: Client, path: string): Promise<Task | null> =>
-  client.json<Task>('GET', path).catch((error: Error) => {
-    if (error.message.startsWith('no such path')) return null;
-    throw error;
-  });
+  client.json<Task>('GET', path).catch(nullIfMissing);
 
 /** Resolves with the task once it is done, and rejects with its message if it fails. */
 export function followTask<Task extends TaskSummary | RepositoryTaskSummary>(

@@ -13,7 +13,7 @@ export function problemOf(status: ClusterStatus, node: string, version?: string)
   const peer = [...status.members, ...(status.workers ?? [])].find(({ name }) => name === node);
   if (peer === undefined) return `${node} is not in the cluster`;
   const problem = status.problems?.find(
-    ({ reason, message }) => failures.includes(reason) && message.startsWith(`${node} `),
+    (each) => failures.includes(each.reason) && isAbout(each, node),
   );
   if (problem !== undefined) return problem.message.replace(/\.$/, '');
   if (peer.liveness !== 'alive') return `${node} is unreachable`;
@@ -21,6 +21,10 @@ export function problemOf(status: ClusterStatus, node: string, version?: string)
   if (!status.quorum) return 'the cluster has no quorum';
   return version === undefined || peer.version === version ? null : `${node} still reports version ${peer.version}`;
 }
+
+/** The first releases gave a problem no subject, but began its message with the node's name. */
+const isAbout = ({ subject, message }: { subject?: string; message: string }, node: string): boolean =>
+  subject === undefined ? message.startsWith(`${node} `) : subject === `node/${node}`;
 
 /** Why restarting `node` now could cost the cluster its quorum, or null. Its own health doesn't matter. */
 export function obstacleTo(status: ClusterStatus, node: string): string | null {

@@ -18,7 +18,7 @@ import type { Applications } from './applications.ts';
 import { budgetObstacle, budgetWarnings, drain, podsOn, sharedNodeWarnings, unfinishedWork } from './drain.ts';
 import { markNode, progressOf } from './maintenance.ts';
 import { dependenciesOn, insist, nodeNamed, nodesOf, statusOf, takesPods, waitFor } from './site.ts';
-import type { Site } from './site.ts';
+import type { Obstacle, Site } from './site.ts';
 import { on, runSteps } from './steps.ts';
 import type { Dialogue, Step } from './steps.ts';
 import { missingCopy, replicatedVolumesOf } from './volumes.ts';
@@ -133,7 +133,7 @@ async function resume(site: Site, hosts: readonly Host[], run: string, options: 
     host.report('it has rebooted already, in a run that did not finish');
     await on(host.destination, () => awaitNode(site, node, options.timeoutMs));
     // What worked before that run is not known, so nothing is insisted on.
-    const look = async (): Promise<string | null> =>
+    const look: Obstacle = async () =>
       (await missingCopy(site)) ?? shortfallOf(await applicationsOf(site), everything);
     await waitFor(site, look, site.timing.settleMs * 6);
     await markNode(site, node, released);

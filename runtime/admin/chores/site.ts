@@ -30,7 +30,13 @@ export interface Clock {
 export const systemClock: Clock = { nowMs: () => performance.now(), wallMs: () => Date.now(), sleep };
 
 /** Says what is still in the way, or null. */
-export type Obstacle = () => Promise<string | null>;
+export type Obstacle = () => Promise<string | Progress | null>;
+
+/** An obstacle that the cluster is working on. */
+export interface Progress {
+  readonly text: string;
+  readonly percent: number;
+}
 
 /** A wait is explained once it has lasted this long, and then at most this often. */
 const reportMs = 5_000;
@@ -45,10 +51,12 @@ export async function waitFor(
   let sinceMs = clock.nowMs();
   let reported = { obstacle: '', atMs: sinceMs };
   for (; ; await clock.sleep(timing.pollMs)) {
-    const obstacle = await look();
-    if (obstacle === null) return null;
+    const found = await look();
+    if (found === null) return null;
+    const isUnderWay = typeof found !== 'string';
+    const obstacle = isUnderWay ? `${found.text} (${found.percent}%)` : found;
     const nowMs = clock.nowMs();
-    if (/\(\d+%\)$/.test(obstacle) && !progress.has(obstacle)) {
+    if (isUnderWay && !progress.has(obstacle)) {
       progress.add(obstacle);
       sinceMs = nowMs;
     }

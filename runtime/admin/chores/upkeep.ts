@@ -5,7 +5,7 @@ import { claimText, isFinished } from '../../../cluster/objects/records/volume-t
 import { backupPath } from '../../../cluster/protocol/backups.ts';
 import { applicationsOf, everything, shortfallOf } from './applications.ts';
 import { claimsAmong, dependenciesOn, insist, statusOf, volumesOf, waitFor } from './site.ts';
-import type { Site } from './site.ts';
+import type { Progress, Site } from './site.ts';
 import type { Step } from './steps.ts';
 import { missingCopy, moveClaims, restoreMinimums } from './volumes.ts';
 import { installedDns } from '../ingress/dns-installation.ts';
@@ -158,7 +158,7 @@ export async function awaitRestored(site: Site): Promise<void> {
 /** Gives new nodes a moment to get their copies and pods, so that the last words describe what lasts. */
 export async function settle(site: Site, { moveClaims: isMoving }: UpkeepOptions): Promise<void> {
   if (isMoving === true) await insist(site, () => missingCopy(site));
-  async function look(): Promise<string | null> {
+  async function look(): Promise<string | Progress | null> {
     const { survival, survives } = await statusOf(site);
     // Only the owner can correct DNS.
     const passing = survival?.exceptions.find(

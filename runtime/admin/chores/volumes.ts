@@ -5,7 +5,7 @@ import type { PersistentVolume } from '../../../cluster/objects/kinds/storage.ts
 import { volumeText } from '../../../cluster/state/last-copies.ts';
 import type { VolumeSummary } from '../../../cluster/state/volume-listing.ts';
 import { insist, nodesOf, takesPods, volumesOf } from './site.ts';
-import type { Site } from './site.ts';
+import type { Progress, Site } from './site.ts';
 import type { Step } from './steps.ts';
 
 const volumeKind = { apiVersion: 'v1', kind: 'PersistentVolume' };
@@ -68,7 +68,7 @@ export async function restoreMinimums({ api }: Site, nodes: number): Promise<Ste
 }
 
 /** Names a claim that has fewer good copies than the nodes allow, or than it had `before`. */
-export async function missingCopy(site: Site, before?: readonly VolumeSummary[]): Promise<string | null> {
+export async function missingCopy(site: Site, before?: readonly VolumeSummary[]): Promise<string | Progress | null> {
   const { volumes, nodes: reports = [] } = await volumesOf(site);
   const unable = new Set(reports.filter(({ problem }) => problem !== null).map(({ name }) => name));
   const able = (await nodesOf(site)).filter((node) => takesPods(node) && !unable.has(node.metadata.name)).length;
@@ -77,7 +77,8 @@ export async function missingCopy(site: Site, before?: readonly VolumeSummary[])
     const wanted = Math.min(volume.wantedCopies, possible);
     if (volume.goodCopies >= wanted) continue;
     const progress = volume.copies.find((copy) => copy.progress !== undefined)?.progress;
-    return `${volumeText(volume)} has ${volume.goodCopies} of ${wanted} copies${progress ? ` (${progress.percent}%)` : ''}`;
+    const text = `${volumeText(volume)} has ${volume.goodCopies} of ${wanted} copies`;
+    return progress === undefined ? text : { text, percent: progress.percent };
   }
   return null;
 }

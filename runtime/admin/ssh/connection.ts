@@ -31,6 +31,9 @@ export interface ConnectionOptions {
   sudoPassword(destination: string, attempt: number): Promise<string | null>;
 }
 
+/** ssh itself failed, so the script may or may not have run. */
+export class ConnectionLost extends Error {}
+
 /** A login shell may print things of its own before this line. */
 const marker = '-- shoal --';
 const sshFailed = 255;
@@ -177,7 +180,7 @@ async function runScript(ssh: Ssh, root: Root, script: string, { input = [], onL
   });
   if (code === 0) return output.slice(output.indexOf(marker) + marker.length + 1);
   if (code === sshFailed || code === null)
-    throw new Error(`the connection was lost${errors === '' ? '' : `: ${errors}`}`);
+    throw new ConnectionLost(`the connection was lost${errors === '' ? '' : `: ${errors}`}`);
   // Whoever follows the lines has seen all but needs the last as the reason.
   const reason = onLine === undefined ? errors : (errors.split('\n').at(-1) ?? '');
   throw new Error(reason.replace(/^shoal: /, '') || `a command failed with exit code ${code}`);

@@ -3,6 +3,7 @@
 import { insist, statusOf } from '../chores/site.ts';
 import type { Site } from '../chores/site.ts';
 import type { ClusterStatus } from '../chores/health.ts';
+import { ConnectionLost } from './connection.ts';
 import { hasJoined } from './plan.ts';
 import { runUsersCommand, upgradePackages } from './provision.ts';
 import { nodeOf, openSession, refuseMixedClusters, requireSite } from './session.ts';
@@ -61,7 +62,7 @@ function hostOf(machine: Machine): Host {
     kernel: () => connection.run('uname -r'),
     async reboot() {
       await connection.run('systemctl reboot').catch((error: Error) => {
-        if (!error.message.startsWith('the connection was lost')) throw error;
+        if (!(error instanceof ConnectionLost)) throw error;
       });
     },
     currentBoot: async () => (connection.reconnect() ? connection.run(identityScript).catch(() => null) : null),

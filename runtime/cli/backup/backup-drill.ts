@@ -10,6 +10,7 @@ import { poll } from '../../client/volume-tasks.ts';
 import { WrongCall } from '../terminal/arguments.ts';
 import { describeDrills } from '../status/backup-status.ts';
 import { table } from '../status.ts';
+import { ifPeerIsTooOld } from '../../client/old-peers.ts';
 
 export interface DrillFlags extends ClientFlags {
   readonly every?: number;
@@ -25,11 +26,7 @@ export async function drill(flags: DrillFlags): Promise<void> {
   const fetch = async (): Promise<DrillStatus | undefined> =>
     (await client.json<PeerStatus>('GET', '/shoal/v1/status')).backups?.find(({ owner }) => owner === null)?.drills;
   const change = (body: DrillChange): Promise<unknown> =>
-    client.json('PATCH', drillPath, body).catch((error: Error) => {
-      throw error.message.startsWith('no such path')
-        ? new Error('this peer is too old to run drills; upgrade it')
-        : error;
-    });
+    client.json('PATCH', drillPath, body).catch(ifPeerIsTooOld('this peer is too old to run drills; upgrade it'));
   if (every !== undefined || off === true) {
     await change({ intervalMs: every ?? null });
     return console.log(describeDrills(required(await fetch())));

@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { refuseMisnamed } from '../../../../runtime/admin/chores/health.ts';
 import { changeNetwork, networkSettingsIn } from '../../../../runtime/admin/chores/network.ts';
-import { systemClock } from '../../../../runtime/admin/chores/site.ts';
+import { systemClock, waitFor } from '../../../../runtime/admin/chores/site.ts';
 import { runSteps } from '../../../../runtime/admin/chores/steps.ts';
 import { publicAddresses, reunionArguments } from '../../../../runtime/admin/ssh/addresses.ts';
 import { planMachine, rankOf } from '../../../../runtime/admin/ssh/plan.ts';
@@ -164,6 +164,15 @@ test('without a quorum, stopped peers are started before running ones are restar
   const status = { quorum: false, members: [{ name: 'a', liveness: 'alive' }] };
   const rank = (survey) => rankOf(survey, { peer: 'restart' }, status);
   assert.ok(rank({ ...running, isServing: false }) < rank(running));
+});
+
+test('a wait starts over while a percentage rises, but not for a text that merely ends with one', async () => {
+  let nowMs = 0;
+  const clock = { nowMs: () => nowMs, sleep: async (ms) => void (nowMs += ms) };
+  const site = { clock, timing: { pollMs: 1 }, print() {} };
+  assert.is(await waitFor(site, async () => `a disk is filling (${nowMs}%)`, 3), 'a disk is filling (3%)');
+  assert.is(await waitFor(site, async () => ({ text: 'copying', percent: Math.min(nowMs, 50) }), 3), 'copying (50%)');
+  assert.is(nowMs, 53);
 });
 
 test.run();
