@@ -20,7 +20,9 @@ export const taskPath = ({ metadata }: Pick<TaskSummary, 'metadata'>): string =>
   `${volumesPath}/tasks/${metadata.name}`;
 
 export async function listVolumes(client: Client): Promise<VolumeList> {
-  return client.json<VolumeList>('GET', volumesPath).catch(ifPeerIsTooOld('this peer is too old to manage volumes; upgrade it'));
+  return client
+    .json<VolumeList>('GET', volumesPath)
+    .catch(ifPeerIsTooOld('this peer is too old to manage volumes; upgrade it'));
 }
 
 /** Polls until `pick` returns something. */

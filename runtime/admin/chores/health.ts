@@ -12,9 +12,7 @@ const failures: readonly string[] = ['Unreachable', 'Behind', 'NotReady', 'NodeD
 export function problemOf(status: ClusterStatus, node: string, version?: string): string | null {
   const peer = [...status.members, ...(status.workers ?? [])].find(({ name }) => name === node);
   if (peer === undefined) return `${node} is not in the cluster`;
-  const problem = status.problems?.find(
-    (each) => failures.includes(each.reason) && isAbout(each, node),
-  );
+  const problem = status.problems?.find((each) => failures.includes(each.reason) && isAbout(each, node));
   if (problem !== undefined) return problem.message.replace(/\.$/, '');
   if (peer.liveness !== 'alive') return `${node} is unreachable`;
   if ('ready' in peer && !peer.ready) return `${node} is not ready`;

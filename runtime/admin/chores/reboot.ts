@@ -133,8 +133,7 @@ async function resume(site: Site, hosts: readonly Host[], run: string, options: 
     host.report('it has rebooted already, in a run that did not finish');
     await on(host.destination, () => awaitNode(site, node, options.timeoutMs));
     // What worked before that run is not known, so nothing is insisted on.
-    const look: Obstacle = async () =>
-      (await missingCopy(site)) ?? shortfallOf(await applicationsOf(site), everything);
+    const look: Obstacle = async () => (await missingCopy(site)) ?? shortfallOf(await applicationsOf(site), everything);
     await waitFor(site, look, site.timing.settleMs * 6);
     await markNode(site, node, released);
   }

@@ -13,6 +13,7 @@ import { checkEveryNode } from '../../admin/backup/repository-checks.ts';
 import { repositoryAt } from '../../admin/backup/repository.ts';
 import type { RepositoryFlags } from '../../admin/backup/repository.ts';
 import { refuseTemporaryKey } from '../../admin/temporary-key.ts';
+import { ifPeerIsTooOld } from '../../client/old-peers.ts';
 import { openClient } from '../../client/requests.ts';
 import type { Client, ClientFlags } from '../../client/requests.ts';
 import { poll } from '../../client/volume-tasks.ts';
@@ -152,8 +153,4 @@ async function awaitBackup(client: Client, requestedAtMs: number): Promise<void>
     throw new Error(`the backup ${last.outcome === 'failed' ? 'failed' : 'is incomplete'}`);
 }
 
-function explainOldPeer(error: Error): never {
-  throw error.message.startsWith('no such path')
-    ? new Error('this peer is too old to schedule backups; upgrade it')
-    : error;
-}
+const explainOldPeer = ifPeerIsTooOld('this peer is too old to schedule backups; upgrade it');
