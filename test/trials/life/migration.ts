@@ -16,6 +16,7 @@ const migration = {
 };
 
 export async function undoBadMigration(site, chore) {
+  if ((await site.status()).upgrade?.nextLevel) await site.type('shoal upgrade finish');
   // Going back gives up the rows from after the restore point, and the site's check allows no loss.
   await site.stopVisits();
   await site.ask(`echo '${JSON.stringify(migration)}' >../migration.yaml`);
