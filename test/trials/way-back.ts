@@ -72,6 +72,7 @@ async function countPointSnapshots() {
 try {
   write({ key: 'a throwaway passphrase' });
   writeProject('1', saving('saved'));
+  await host.kubectl('create', 'namespace', 'shop');
   await owner('access grant ada --namespace shop --output ada');
   await ada('deploy --yes');
   writeProject('2', 'true', { 'x-shoal': { restore_point: 'required' } });
