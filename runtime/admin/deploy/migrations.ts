@@ -1,4 +1,4 @@
-// Which deployments may migrate data, and which claims a restore point then holds.
+// Which deployments may migrate data, which claims a restore point then holds, and how a rollback skips migrations.
 
 import { sameContent } from '../../../cluster/canonical.ts';
 import { listAt, textAt } from '../../../cluster/objects/fields.ts';
@@ -38,6 +38,20 @@ export function projectClaims(installed: readonly KubeObject[], planned: readonl
   return installed
     .filter((object) => object.kind === kinds.claim.kind && (isOurs(object) || mounted.has(object.metadata.name)))
     .map(({ metadata }) => metadata.name);
+}
+
+/** A service that waited for a one-off waits for that one's dependencies instead, such as its database. */
+export function withoutOneOffs(units: readonly Unit[]): Unit[] {
+  const oneOffs = units.filter(({ workload }) => workload.kind === 'Job');
+  function dependenciesOf(unit: Unit): Unit['after'] {
+    const found = new Set(unit.after);
+    for (const { name } of found) {
+      const inherited = oneOffs.find((oneOff) => oneOff.name === name)?.after ?? [];
+      for (const dependency of inherited) found.add(dependency);
+    }
+    return [...new Map([...found].map((each) => [`${each.name} ${each.needsHealth}`, each])).values()];
+  }
+  return units.filter((unit) => !oneOffs.includes(unit)).map((unit) => ({ ...unit, after: dependenciesOf(unit) }));
 }
 
 /** Only a one-off has a hash, which covers all of its settings. */

@@ -4,6 +4,7 @@ import type { Client } from '../../../sdk/client.ts';
 import { readHistory, rollbackTarget } from '../../admin/deploy/history.ts';
 import { createImageReader } from '../../admin/deploy/image-configs.ts';
 import { findIn, kinds } from '../../admin/deploy/installed.ts';
+import { withoutOneOffs } from '../../admin/deploy/migrations.ts';
 import { preflight } from '../../admin/deploy/preflight.ts';
 import { refuse } from '../../admin/deploy/request.ts';
 import { askCluster } from '../../admin/deploy/surroundings.ts';
@@ -44,7 +45,7 @@ export async function rollbackPlan(client: Client, namespace: string): Promise<P
 async function rollBackServices(client: Client, name: string, namespace: string, flags: DeployFlags): Promise<Plan> {
   const whole = await rollbackPlan(client, namespace);
   const facts = await askCluster(client, namespace);
-  const plan = { ...whole, units: whole.units.filter(({ workload }) => workload.kind !== 'Job') };
+  const plan = { ...whole, units: withoutOneOffs(whole.units) };
   const missing = [...new Set(plan.units.flatMap(({ workload }) => claimsNamedBy(workload)))].filter(
     (claim) => findIn(facts.installed, { ...kinds.claim, metadata: { name: claim } }) === undefined,
   );

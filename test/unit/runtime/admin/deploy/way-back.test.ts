@@ -13,7 +13,7 @@ import {
   rollbackTarget,
   wayBackText,
 } from '../../../../../runtime/admin/deploy/history.ts';
-import { migratingServices } from '../../../../../runtime/admin/deploy/migrations.ts';
+import { migratingServices, withoutOneOffs } from '../../../../../runtime/admin/deploy/migrations.ts';
 import { imageIn } from '../../../../../runtime/admin/deploy/translate/deployed.ts';
 import { checkKeys } from '../../../../../runtime/admin/deploy/translate/keys.ts';
 import { parseMoment } from '../../../../../runtime/cli/backup/moment.ts';
@@ -44,6 +44,16 @@ test('a new image near a volume, and a new or changed one-off, may migrate data'
   assert.not.ok(migrates('db', { env: [{ name: 'A' }] }));
   assert.ok(migrates('seed', { hash: 'a' }));
   assert.ok(migrates('setup', { hash: 'b' }, [unit('setup', { hash: 'b' })]), 'again after a rollback');
+});
+
+test('a rollback starts a service after the database that its one-offs waited for', () => {
+  const oneOffs = [unit('migrate', { hash: 'a', needs: 'db' }), unit('seed', { hash: 'b', needs: 'migrate' })];
+  const units = withoutOneOffs([unit('db'), ...oneOffs, unit('web', { needs: 'seed' })]);
+  assert.equal(
+    units.map(({ name }) => name),
+    ['db', 'web'],
+  );
+  assert.ok(units[1].after.some(({ name }) => name === 'db'));
 });
 
 const planOf = (image) => ({ units: [unit('web', { image })] });
