@@ -95,19 +95,21 @@ export async function lastLinesOf(
 }
 
 export async function addressLines(client: Client, { units }: Plan): Promise<string[]> {
-  const lines: string[] = [],
-    width = Math.max(...units.map(({ name }) => name.length));
-  for (const { name, network } of units) {
+  const width = Math.max(...units.map(({ name }) => name.length));
+  async function linesOf({ name, network }: Plan['units'][number]): Promise<string[]> {
     const hosts = network.flatMap((object) => listAt(object, 'spec.rules').map((rule) => textAt(rule, 'host')));
     const domains = hosts.map((host) => (host === '' ? 'port 80 of every node' : `https://${host}`));
     const balancer = network.find((object) => textAt(object, 'spec.type') === 'LoadBalancer');
     const ports = balancer === undefined ? [] : await publishedAt(client, name, balancer);
-    lines.push(...[...domains, ...ports].map((address) => `${name.padEnd(width)}  ${address}`));
+    return [...domains, ...ports].map((address) => `${name.padEnd(width)}  ${address}`);
   }
-  const classes = await listIfAllowed(client, { apiVersion: 'networking.k8s.io/v1', kind: 'IngressClass' });
+  const [lines, classes] = await Promise.all([
+    Promise.all(units.map(linesOf)),
+    listIfAllowed(client, { apiVersion: 'networking.k8s.io/v1', kind: 'IngressClass' }),
+  ]);
   if (classes?.length === 0 && units.some(({ network }) => network.some(({ kind }) => kind === 'Ingress')))
     warn('nothing serves domains yet; run `shoal ingress enable --acme YOUR_EMAIL`');
-  return lines;
+  return lines.flat();
 }
 
 /** Says what the cluster finds when it visits each domain. A wrong DNS record is no reason to fail a deployment. */
