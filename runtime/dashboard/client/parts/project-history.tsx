@@ -129,7 +129,7 @@ function ProjectBackups({ project: { namespace }, details: { excludedClaims }, v
         <Commands
           commands={{
             'Back up now': 'shoal backup schedule --now',
-            'List the backups': 'shoal backup list',
+            'List the backups': 'shoal backup list --key-file KEY',
             'Restore a copy from an hour ago': `shoal restore --namespace ${namespace} --before 1h --as ${namespace}-copy --key-file KEY`,
           }}
         />
