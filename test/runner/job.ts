@@ -59,7 +59,7 @@ export async function runJob({ files, kind, user }, slot) {
 /** The limit only ends jobs that hang. */
 function timeLimitMs(files, kind) {
   // A simulation gets hardly any CPU time until the last cluster has stopped, so its limit covers the whole run.
-  if (kind === 'simulation') return 60 * minute;
+  if (kind === 'simulation') return 80 * minute;
   // These install packages, and as the slowest jobs they all start together.
   return releaseTests.includes(files[0]) ? 25 * minute : 15 * minute;
 }
