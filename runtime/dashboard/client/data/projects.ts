@@ -24,6 +24,10 @@ const domainMarks: Record<DomainStatus['state'], Marked> = {
   Waiting: { status: 'Not ready yet', tone: 'warn' },
   Failing: { status: 'Fails', tone: 'bad' },
 };
+const outageMarks = {
+  down: { status: 'Fails', tone: 'bad', cause: 'its service or the ingress has no working pod' },
+  partial: { status: 'May be failing', tone: 'warn', cause: 'a service of the project has no working pod' },
+} as const;
 const healthyClaims = ['Healthy', 'Bound', 'Unused'];
 /** Every node publishes a port, and a few of them are enough to try it. */
 const hostsMax = 3;
@@ -46,9 +50,12 @@ export function shownProject(view: View, project: ProjectView): ShownProject {
   return { ...project, ...parts, ...markOf(parts) };
 }
 
-function domainAddress({ host, state, isSecure, message }: DomainStatus): Address {
+function domainAddress({ host, state, isSecure, message, outage }: DomainStatus): Address {
   const url = `${isSecure ? 'https' : 'http'}://${host}`;
-  return { text: host, ...(!host.includes('*') && { url }), ...domainMarks[state], cause: message };
+  // The state ignores the site's database, and stands still without a quorum.
+  const isExplained = outage === undefined || state === 'Failing' || state === 'Waiting';
+  const mark = isExplained ? { ...domainMarks[state], cause: message } : outageMarks[outage];
+  return { text: host, ...(!host.includes('*') && { url }), ...mark };
 }
 
 /** Nothing visits such an address, so only a known obstacle says anything about it. */

@@ -1,0 +1,30 @@
+// What a project's page says about its addresses.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { shownProject } from '../../../../runtime/dashboard/client/data/projects.ts';
+
+function shown(domain) {
+  const view = { applications: [{ namespace: 'shop', service: 'web', tone: 'good' }], workloads: {}, claims: [] };
+  return shownProject(view, { namespace: 'shop', domains: [{ host: 'shop.test', message: '', ...domain }] });
+}
+
+test('a site with an outage is never shown as answering', () => {
+  for (const [outage, expected] of [
+    [undefined, ['Running', 'Answers']],
+    ['partial', ['Needs attention', 'May be failing']],
+    ['down', ['Failing', 'Fails']],
+  ]) {
+    const { status, addresses } = shown({ state: 'Serving', outage });
+    assert.equal([status, addresses[0].status], expected);
+  }
+});
+
+test('a failing domain keeps its own explanation', () => {
+  assert.is(
+    shown({ state: 'Failing', outage: 'down', message: 'no certificate' }).addresses[0].cause,
+    'no certificate',
+  );
+});
+
+test.run();
