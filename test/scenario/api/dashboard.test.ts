@@ -219,6 +219,18 @@ test('Services and Ingresses that lead nowhere say why', () => {
   assert.equal([workloads.services, workloads.ingresses, workloads.claims], [[], [], []]);
 });
 
+test("a project's Service without pods needs attention only if its service should be running", () => {
+  const labels = { 'app.kubernetes.io/managed-by': 'shoal-deploy', 'app.kubernetes.io/name': 'migrate' };
+  const metadata = { name: 'migrate', labels };
+  const cause = () => ask('overview').json.workloads.services.find(({ name }) => name === 'migrate').cause;
+  create('/api/v1/namespaces/default/services', { metadata, spec: { selector: labels, clusterIP: 'None' } });
+  assert.is(cause(), '');
+  create(deploymentsPath, { metadata, spec: { ...deployment('migrate', 1).spec, paused: true } });
+  assert.match(cause(), 'no running pod');
+  accepted(scene.call(1, 'PATCH', `${deploymentsPath}/migrate`, { spec: { replicas: 0 } }), 200);
+  assert.is(cause(), '');
+});
+
 test('a claim without a volume says what it waits for', () => {
   for (const [name, storageClassName] of [
     ['later', undefined],

@@ -4,8 +4,10 @@ import { objectKey } from '../../../../cluster/ids.ts';
 import type { ResourceName } from '../../../../cluster/ids.ts';
 import { at, listAt, numberAt, textAt } from '../../../../cluster/objects/fields.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
+import { composeServiceOf } from '../../../../cluster/objects/records/project-runs.ts';
 import type { KubeObject, Service, ServicePort } from '../../../../cluster/objects/types.ts';
 import type { IngressView, RouteView, ServiceView } from '../../../../cluster/protocol/dashboard.ts';
+import { wantsPods } from '../../../../cluster/state/handovers.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import { slicesOfService } from '../../../../cluster/state/service-slices.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -29,7 +31,7 @@ export function serviceView(state: State, service: Service, mayList: MayList): S
     type: spec.clusterIP === 'None' ? 'Headless' : (spec.type ?? 'ClusterIP'),
     address: spec.externalName ?? (spec.clusterIP === 'None' ? '' : (spec.clusterIP ?? '')),
     ports: (spec.ports ?? []).map(portText),
-    cause: endpointsCause(service, endpoints) || (isUnassigned ? 'it has no external address yet' : ''),
+    cause: endpointsCause(state, service, endpoints) || (isUnassigned ? 'it has no external address yet' : ''),
   };
 }
 
@@ -45,9 +47,12 @@ function endpointsOf(state: State, service: Service): ServiceView['endpoints'] {
   return { ready: all.filter(({ conditions }) => conditions?.ready !== false).length, total: all.length };
 }
 
-function endpointsCause({ spec: { selector = {} } }: Service, endpoints: ServiceView['endpoints']): string {
+function endpointsCause(state: State, service: Service, endpoints: ServiceView['endpoints']): string {
   if (endpoints === null || endpoints.ready > 0) return '';
   if (endpoints.total > 0) return 'none of its endpoints is ready';
+  const { selector = {}, type } = service.spec;
+  // A project's one-offs and stopped services have no pod on purpose. A published port still says why it is closed.
+  if (type !== 'LoadBalancer' && composeServiceOf(service) !== undefined && !wantsPods(state, service)) return '';
   const labels = Object.entries(selector)
     .map(([key, value]) => `${key}=${value}`)
     .join(',');

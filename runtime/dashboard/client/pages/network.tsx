@@ -63,7 +63,7 @@ export function NetworkPage({ view, route }: PageProps): VNode {
 function markOf({ endpoints, cause }: ServiceView): Marked {
   if (endpoints === null) return { status: '–', tone: cause === '' ? 'idle' : 'warn' };
   const status = `${endpoints.ready}/${endpoints.total} ready`;
-  if (endpoints.ready === 0) return { status, tone: 'bad' };
+  if (endpoints.ready === 0) return { status, tone: cause === '' ? 'idle' : 'bad' };
   return { status, tone: cause === '' && endpoints.ready === endpoints.total ? 'good' : 'warn' };
 }
 
