@@ -43,6 +43,8 @@ const patienceMs = 30_000;
 /** For what can only end in a warning. */
 const briefPatienceMs = 5_000;
 const pollMs = 1_000;
+/** Each request may add a line to the log of a broken site, and must leave room in its last lines for the cause. */
+const brokenPollMs = 6_000;
 /** Lets the nodes stop sending requests to the old pods, whose answer would say nothing. */
 const settleMs = 500;
 const quietTries = 7;
@@ -131,7 +133,7 @@ async function awaitVerdict(
     const verdict = judge(site, answer);
     if (clock.nowMs() - startMs >= patienceFor(verdict, answer)) return verdict;
     if (tries === quietTries) step(`Waiting, because ${verdict.text}.`);
-    await clock.sleep(pollMs);
+    await clock.sleep(verdict.state === 'broken' && tries >= quietTries ? brokenPollMs : pollMs);
   }
 }
 
