@@ -32,8 +32,7 @@ export function describePoints(namespace: string, points: readonly PointSummary[
   if (points.length === 0) return `${namespace} has no restore points.`;
   const rows = points.map((point) => [
     point.name,
-    // Rounded up, so that --before with this time takes this point.
-    rfc3339(Math.ceil((point.capturedAtMs ?? point.takenAtMs) / 1000) * 1000),
+    timeOf(point),
     ageOf(point),
     `a ${point.reason}`,
     point.claims.join(),
@@ -44,6 +43,14 @@ export function describePoints(namespace: string, points: readonly PointSummary[
     table(['POINT', 'TIME', 'AGE', 'BEFORE', 'VOLUMES', 'SIZE', 'STATE'], rows),
     `To restore only the data of one, run \`shoal restore --namespace ${namespace} --before TIME\`.`,
   ].join('\n');
+}
+
+/** After a rollback of only the services, `--rollback --data` would aim at another deployment. */
+export function describeDataLeft(namespace: string, point: PointSummary): string {
+  return (
+    'The data was not rolled back. To set it back too, without what was written since, run ' +
+    `\`shoal restore --namespace ${namespace} --before ${timeOf(point)}\`.`
+  );
 }
 
 export async function confirmRestore(namespace: string, { yes }: { readonly yes?: boolean }): Promise<void> {
@@ -67,5 +74,9 @@ export async function takeUndoPoint(
     return undefined;
   }
 }
+
+/** Rounded up, so that --before with this time takes this point. */
+const timeOf = ({ capturedAtMs, takenAtMs }: PointSummary): string =>
+  rfc3339(Math.ceil((capturedAtMs ?? takenAtMs) / 1000) * 1000);
 
 const ageOf = ({ takenAtMs }: PointSummary): string => humanDuration(Math.max(0, Date.now() - takenAtMs));

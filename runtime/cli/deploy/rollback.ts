@@ -1,7 +1,8 @@
 // `shoal deploy --rollback`: releases the deployment that the history names, and with --data first returns its data.
 
 import type { Client } from '../../../sdk/client.ts';
-import { readHistory, rollbackTarget } from '../../admin/deploy/history.ts';
+import { listPoints } from '../../admin/backup/points.ts';
+import { readHistory, rollbackPoint, rollbackTarget } from '../../admin/deploy/history.ts';
 import { createImageReader } from '../../admin/deploy/image-configs.ts';
 import { findIn, kinds } from '../../admin/deploy/installed.ts';
 import { withoutOneOffs } from '../../admin/deploy/migrations.ts';
@@ -10,6 +11,7 @@ import { refuse } from '../../admin/deploy/request.ts';
 import { askCluster } from '../../admin/deploy/surroundings.ts';
 import { claimsNamedBy, guestsOf, notesOf } from '../../admin/deploy/translate/deployed.ts';
 import type { Plan } from '../../admin/deploy/translate/translate.ts';
+import { describeDataLeft } from '../backup/point-restore.ts';
 import { rollBackData } from './data-rollback.ts';
 import type { DeployFlags } from './deploy.ts';
 import { release } from './release.ts';
@@ -32,7 +34,20 @@ export async function rollBackProject(
     return plan;
   }
   // The consent to the data's rollback covered this plan.
-  return releaseWith(flags.data === true ? { yes: true } : {});
+  if (flags.data === true) return releaseWith({ yes: true });
+  const advice = await dataAdvice(client, namespace);
+  const plan = await releaseWith({});
+  if (advice !== undefined) console.log(advice);
+  return plan;
+}
+
+/** How the data can follow a rollback of the services. Call it first, since that rollback changes the history. */
+export async function dataAdvice(client: Client, namespace: string): Promise<string | undefined> {
+  const name = rollbackPoint(await readHistory(client, namespace));
+  if (name === undefined) return undefined;
+  const { points } = await listPoints({ client, namespace });
+  const point = points.find((each) => each.name === name && each.phase === 'stored');
+  return point && describeDataLeft(namespace, point);
 }
 
 export async function rollbackPlan(client: Client, namespace: string): Promise<Plan> {

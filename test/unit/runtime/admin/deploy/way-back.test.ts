@@ -17,12 +17,13 @@ import { migratingServices, withoutOneOffs } from '../../../../../runtime/admin/
 import { imageIn } from '../../../../../runtime/admin/deploy/translate/deployed.ts';
 import { checkKeys } from '../../../../../runtime/admin/deploy/translate/keys.ts';
 import { parseMoment } from '../../../../../runtime/cli/backup/moment.ts';
+import { dataAdvice } from '../../../../../runtime/cli/deploy/rollback.ts';
 
 function unit(name, { image = '1', claim, needs, hash, env } = {}) {
   const volumes = claim ? [{ persistentVolumeClaim: { claimName: claim } }] : [];
   const workload = {
     kind: hash ? 'Job' : 'Deployment',
-    metadata: { name, annotations: { 'shoal.dev/compose': JSON.stringify({ hash }) } },
+    metadata: { name, namespace: 'shop', annotations: { 'shoal.dev/compose': JSON.stringify({ hash }) } },
     spec: { template: { spec: { containers: [{ image, ...(env && { env }) }], volumes } } },
   };
   return { name, workload, network: [], secrets: [], after: needs ? [{ name: needs }] : [] };
@@ -87,6 +88,27 @@ test('a rollback of the data can be resumed and undone', () => {
     assert.is(succeed(interrupted, '2').returning, undefined);
     assert.equal(wayBack(fail(switched, '4', 'again')), ['2', 'again']);
   }
+});
+
+test('a rollback of only the services names the command that restores their data', async () => {
+  const points = [
+    { name: 'ruined', phase: 'stored', capturedAtMs: 9_000 },
+    { name: 'of-2', phase: 'stored', capturedAtMs: 5_400 },
+    { name: 'of-1', phase: 'failed' },
+  ];
+  const adviceAfter = (history) =>
+    dataAdvice(
+      { get: async () => ({ data: { history: JSON.stringify(history) } }), request: async () => ({ points }) },
+      'shop',
+    );
+  for (const deploy of [succeed, fail]) {
+    const [, time] = /`shoal restore --namespace shop --before (.+)`/.exec(
+      await adviceAfter(deploy(second, '3', 'of-2')),
+    );
+    assert.is(pointBefore(points, parseMoment(time, 0), null).name, 'of-2');
+    assert.is(await adviceAfter(deploy(second, '3')), undefined);
+  }
+  assert.is(await adviceAfter(second), undefined);
 });
 
 test('--before takes a stored point only if it is the newest thing before that time', () => {
