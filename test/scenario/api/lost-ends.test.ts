@@ -6,7 +6,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { accepted, calmPlan, createScene, isReady } from '../world.ts';
 
-const rounds = 120, lossMs = 500, patienceMs = 45_000, podsPath = '/api/v1/namespaces/default/pods';
+const rounds = 140, harshRounds = 120, lossMs = 500, patienceMs = 45_000, podsPath = '/api/v1/namespaces/default/pods';
 const pod = {
   apiVersion: 'v1', kind: 'Pod', metadata: { name: 'app' },
   spec: {
@@ -39,7 +39,7 @@ function ask(subresource: string, query: string, headers: Readonly<Record<string
   assert.is.not(whole, '');
   let well = 0;
   for (let round = 1; round <= rounds; round += 1) {
-    const conditions = { ...plan.links, lossPpm: 500_000 };
+    const conditions = { ...plan.links, lossPpm: round <= harshRounds ? 500_000 : 100_000 };
     scene.strike({ kind: 'links', forMs: lossMs, links: [[runs, asked]], conditions });
     const text = read(`request ${round}`);
     if (text !== '') {
