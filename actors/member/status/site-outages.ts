@@ -20,6 +20,7 @@ import { readyProxies } from '../../../cluster/state/ingress.ts';
 import { podsMatching } from '../../../cluster/state/pods-by-label.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import { groupedTasks } from '../../../cluster/state/volume-tasks.ts';
 import type { PeerStatus } from '../../peer/status.ts';
 
 interface Knowledge {
@@ -72,8 +73,9 @@ function routeHealth(known: Knowledge, route: Domain['routes'][number]): RouteHe
   return ready.length > 0 && ready.every((pod) => isGone(known, pod)) ? 'failing' : 'serving';
 }
 
-/** Its owner has scaled every workload behind the Service to 0. */
+/** Its owner has scaled every workload behind the Service to 0. A restore does that too, but owes them a restart. */
 function isStopped(state: State, { metadata, spec }: Service): boolean {
+  if (groupedTasks(state).some(({ claim }) => claim.namespace === metadata.namespace)) return false;
   const labelsOf = (workload: KubeObject): Labels => fieldsOf(at(workload, 'spec.template.metadata.labels')) as Labels;
   const behind = [resources.deployments, workloads.statefulSets]
     .flatMap((resource) => list(state, resource, metadata.namespace))

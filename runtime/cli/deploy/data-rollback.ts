@@ -42,6 +42,7 @@ export async function rollBackData(rollback: DataRollback, flags: DeployFlags): 
   const claims = projectClaims(installed, history.previous);
   await rollback.showPlan();
   console.log(describePoint(point, claims));
+  console.log('Every service stops while the volumes switch, even one that is unchanged.');
   if (flags.dryRun === true) return;
   await confirmRestore(namespace, flags);
 

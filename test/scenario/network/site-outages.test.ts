@@ -4,6 +4,10 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { notifySecret } from '../../../cluster/objects/records/notifications.ts';
 import { sitesCount, sitesHeadline } from '../../../cluster/protocol/sites.ts';
+import { withSiteOutages } from '../../../actors/member/status/site-outages.ts';
+import { taskKey } from '../../../cluster/objects/records/volume-task.ts';
+import { place } from '../../../cluster/state/indexes.ts';
+import { contentsOf } from '../../../cluster/state/state.ts';
 import { accepted, deploymentsPath } from '../world.ts';
 import { ingressCluster } from './ingress.ts';
 
@@ -78,6 +82,18 @@ test('a site may be failing while a service of its project has no ready pod, and
   scene.change('web', { replicas: 0 });
   scene.pass(3_000);
   assert.is(scene.headline(), null);
+});
+
+test('a site whose services a restore has stopped is down', () => {
+  const scene = site();
+  scene.change('web', { replicas: 0 });
+  scene.pass(3_000);
+  const state = { ...contentsOf(scene.world.checker.history.state) };
+  const claim = { namespace: 'default', name: 'data' };
+  const task = { metadata: { name: 'data', uid: 'task' }, action: 'replace', phase: 'holding', group: {}, claim };
+  place(state, taskKey('data'), task);
+  const { domains } = withSiteOutages(scene.world.machine(1).life.peer.status(), state);
+  assert.is(sitesHeadline(domains), 'shop.example.com is down');
 });
 
 test('without a quorum, a site whose pods are on lost members is down', () => {

@@ -110,7 +110,8 @@ function Points({ project, details: { points }, view }: Props): VNode {
       </Table>
       <Commands
         commands={{
-          'Undo the last deployment, with its data': isAnyStored && `shoal deploy -p ${project.name} --rollback --data`,
+          'Undo the last deployment with its data, if it took a point':
+            isAnyStored && `shoal deploy -p ${project.name} --rollback --data`,
         }}
       />
     </>
