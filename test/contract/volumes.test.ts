@@ -328,9 +328,10 @@ rootTest('an NFS export is mounted once, and keeps its data', async () => {
     process.env.PATH = PATH;
   }
   await volumes.tearDown();
+  const address = fs.existsSync('/sbin/mount.nfs') ? '' : ',addr=::1';
   assert.equal(
     [read(join(dir, 'calls')), read(join(hostPath, 'file'))],
-    ['-t nfs -o hard,nfsvers=4.1 -- [::1]:/export\n', 'kept'],
+    [`-t nfs -o hard,nfsvers=4.1${address} -- [::1]:/export\n`, 'kept'],
   );
 });
 
