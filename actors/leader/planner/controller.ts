@@ -36,6 +36,13 @@ export function createPlanner(services: PeerServices, scheduling: SchedulerActor
   const moving = new Set<string>();
   const round = { startMs: services.nowMs(), turn: 0, plansLeft: 0 };
   let lastPlan: Plan | null = null;
+  const firstSeenMs = new WeakMap<Pod, number>();
+
+  function seenForMs(version: Pod): number {
+    const sinceMs = firstSeenMs.get(version) ?? services.nowMs();
+    firstSeenMs.set(version, sinceMs);
+    return services.nowMs() - sinceMs;
+  }
 
   function isHeard(name: string): boolean {
     const node = get<Node>(services.state(), objectKey(resources.nodes, '', name));
@@ -134,7 +141,7 @@ export function createPlanner(services: PeerServices, scheduling: SchedulerActor
       moving.delete(key);
       if (pod === null || !isMoving(pod)) return nothing;
       moving.add(key);
-      return followMove(state, pod, context, isHeard);
+      return followMove(state, pod, context, isHeard, seenForMs);
     },
   };
 }

@@ -19,12 +19,16 @@ import { get } from '../../../cluster/state/query.ts';
 
 const later: Reconciliation = { steps: [], requeueAfterMs: plannerLimits.recheckMs };
 
-/** `isHeard` says whether gossip hears from a node, which it knows seconds before the Node shows it. */
+/**
+ * `isHeard` says whether gossip hears from a node, which it knows seconds before the Node shows it.
+ * `seenForMs` times the overlap on the leader's clock, because the time in a pod's condition comes from its node's.
+ */
 export function followMove(
   state: State,
   pod: Pod,
   { nowWallMs, refusal }: ReconcileContext,
   isHeard: (node: string) => boolean,
+  seenForMs: (version: Pod) => number,
 ): Reconciliation {
   const set = setOf(state, pod);
   const [successor] = podsControlledBy(state, set?.metadata.uid ?? '')
@@ -37,7 +41,8 @@ export function followMove(
   if (obstacle !== null) return giveUp(obstacle);
 
   const node = successor.spec.nodeName ?? '';
-  const readySeconds = Math.max(set.spec.minReadySeconds ?? 0, plannerLimits.overlapSeconds);
+  if (seenForMs(successor) < plannerLimits.overlapSeconds * 1000) return later;
+  const readySeconds = set.spec.minReadySeconds ?? 0;
   if (availableInMs(successor, readySeconds, nowWallMs) !== 0 || !isHeard(node)) return later;
   const ops = evictions(state, [pod], `Moved to ${node}, where ${successor.metadata.name} is ready`, nowWallMs);
   return ops === null ? later : { steps: [{ ops }] };
