@@ -339,8 +339,13 @@ for (const policy of ['default', 'best-fit']) {
       .map(([pod, node]) => `${pod.split(/[/-]/)[1]} ${node}`);
     assert.equal(fast.sort(), slow.sort());
     assert.equal([fast.length, metrics.podsMoved], [15, policy === 'default' ? 2 : 1]);
-    const { bindSeconds } = full.applications.find(({ name }) => name === 'db');
-    assert.ok(Math.abs(bindSeconds - metrics.recovery) < 5, `${bindSeconds} s against ${metrics.recovery} s`);
+    const hit = full.applications.filter(({ bindSeconds }) => bindSeconds !== null);
+    assert.equal(
+      hit.map(({ name }) => name),
+      policy === 'default' ? ['web', 'worker'] : ['db'],
+    );
+    for (const { bindSeconds } of hit)
+      assert.ok(Math.abs(bindSeconds - metrics.recovery) < 5, `${bindSeconds} s against ${metrics.recovery} s`);
   });
 }
 
