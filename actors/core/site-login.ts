@@ -9,7 +9,9 @@ import type { KubeObject, Secret } from '../../cluster/objects/types.ts';
 import { get } from '../../cluster/state/query.ts';
 import type { State } from '../../cluster/state/state.ts';
 
-/** Null if the Ingress has no password, or if its Secret is missing or unusable. */
+/**
+ * The Ingress's basic-auth user name and password. Null if it has no password, or if its Secret is missing or unusable.
+ */
 export function loginOf(
   state: State,
   { metadata }: KubeObject,
@@ -22,6 +24,6 @@ export function loginOf(
   return isUserName(user) && password !== '' ? { user, password } : null;
 }
 
-/** Decodes a Secret's value, or returns '' if it is too long. The limit allows four base64 characters per character. */
+/** Decodes a Secret's base64 value. Returns '' if the value is invalid or far longer than a password may be. */
 const decode = (value = ''): string =>
   value.length > 4 * domainLimits.passwordCharsMax ? '' : (decodeBase64Text(value) ?? '');

@@ -3,7 +3,10 @@
 export const autoscalerLimits = {
   /** Time between evaluations of one autoscaler. */
   syncPeriodMs: 15_000,
-  /** Time for an adapter to read one metric. It may have to wait for its own source to time out first. */
+  /**
+   * The timeout for reading one metric from a metrics adapter. It is long, because the adapter may first have to wait
+   * for its own data source to time out.
+   */
   metricTimeoutMs: 30_000,
   /** By default, scale down only to the highest recommendation of this window, so that brief lulls don't count. */
   scaleDownWindowSeconds: 300,

@@ -4,13 +4,13 @@ export const handoverLimits = {
   /** How long new connections wait for the replacement pod. */
   holdMs: 30_000,
   /**
-   * How long the last pod's stop signal is delayed, so that every node starts holding new connections and short
-   * requests can finish.
+   * How long the last pod's stop signal is delayed, so that short requests can finish and every node starts making new
+   * connections wait.
    */
   pauseMs: 2_000,
   /**
-   * Traefik's dial timeout, which must outlast a handover. A held connection succeeds only at its next SYN retry.
-   * Linux's first retry after `holdMs` comes 31 or 35 s after the initial SYN.
+   * Traefik's dial timeout, which must outlast the wait for a replacement pod. A waiting connection succeeds only at
+   * its next SYN retry. Linux's first retry after `holdMs` comes 31 or 35 s after the initial SYN.
    */
   dialSeconds: 38,
 } as const;

@@ -5,7 +5,10 @@ const mebibyte = 2 ** 20;
 export const estimateLimits = {
   /** How often the leader asks nodes for their memory usage. */
   roundMs: 15_000,
-  /** Nodes that the leader queries in one round. A larger cluster takes more rounds, so a round's cost stays constant. */
+  /**
+   * The most nodes that the leader measures every `roundMs`. In a larger cluster the nodes take turns, so the cost
+   * stays constant.
+   */
   nodesPerRoundMax: 16,
   /**
    * No estimate is stored until some pod has used this much memory. With smaller pods, a node reaches its pod limit
@@ -27,16 +30,19 @@ export const estimateLimits = {
    * command on the host is ignored.
    */
   roomReadings: 4,
-  /** A node's room is raised once readings have been higher for this long. */
+  /** The estimate of the memory available to a node's pods is raised once readings have been higher for this long. */
   roomKeptMs: 900_000,
   /**
-   * If a node's room falls within this time of being raised, as under a nightly backup, readings must stay higher for
-   * this long before it is raised again.
+   * If the memory available to a node's pods falls within this time of its estimate being raised, as under a nightly
+   * backup, readings must stay higher for this long before the estimate is raised again.
    */
   recurringDipMs: 25 * 3_600_000,
   /** How long the cluster status keeps reporting a memory shortage that disappeared while pods were being replaced. */
   shortageHeldMs: 120_000,
-  /** A change in a node's room is ignored as noise unless it exceeds both this share and `roomNoiseBytesMin`. */
+  /**
+   * A change in the memory available to a node's pods is ignored as noise unless it exceeds both this share and
+   * `roomNoiseBytesMin`.
+   */
   roomNoiseShare: 0.03,
   roomNoiseBytesMin: 16 * mebibyte,
   /**

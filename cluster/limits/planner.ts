@@ -3,9 +3,12 @@
 import { failoverLimits } from './failover.ts';
 
 export const plannerLimits = {
-  /** Default time between rounds. An application without a replica may have to wait this long for room. */
+  /**
+   * The default time between the planner's runs (rounds). An application with no running replica may wait this long
+   * before the planner makes room for it.
+   */
   intervalSeconds: 5,
-  /** The most plans that start in one round. */
+  /** The most plans that one run of the planner starts. */
   plansPerRound: 5,
   /**
    * The most pods that one plan moves. While this many moves are in progress, the planner only makes room for pending

@@ -55,7 +55,10 @@ export const podNetworkLimits = {
   commandTimeoutMs: 60_000,
   /** Enough for a listing of a full default conntrack table. */
   commandOutputBytesMax: 64 * 1024 * 1024,
-  /** How long connections are refused to a lost pod on an unreachable or deleted node. It outlasts clients' DNS caches. */
+  /**
+   * How long a node refuses new connections to the former address of a pod whose node is unreachable or deleted. It
+   * outlasts clients' DNS caches.
+   */
   refuseLostMs: 60_000,
   /**
    * The most nodes whose lost pod addresses are refused at once. For further nodes, existing connections are closed,

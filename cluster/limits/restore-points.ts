@@ -1,4 +1,4 @@
-// Bounds of restore points.
+// Limits of restore points: the snapshots of a project's volumes that are taken before a deployment or a rollback.
 
 export const pointLimits = {
   /** The most restore points that a namespace keeps. A new point replaces the oldest. */
@@ -8,15 +8,20 @@ export const pointLimits = {
    * space.
    */
   keptRestoresMax: 2,
-  /** How long points and replaced volumes are kept. */
+  /** How long restore points are kept, and the old volumes that a restore has replaced. */
   ageMsMax: 14 * 24 * 3_600_000,
   /**
    * The most claims in one restore point. Each claim ties up a process and a snapshot on its node until it is uploaded.
    */
   claimsMax: 20,
-  /** The most points of one namespace that may upload at once. Each upload holds processes and snapshots on nodes. */
+  /**
+   * The most restore points of one namespace that may upload at once. Each upload ties up processes and snapshots on
+   * nodes.
+   */
   uploadsMax: 2,
-  /** The most points that a namespace may take between two backups, because only a backup prunes the repository. */
+  /**
+   * The most restore points that a namespace may take between two backups, because only a backup prunes the repository.
+   */
   betweenBackupsMax: 30,
   /**
    * How long taking a restore point may pause a pod, and how long it may delay a deployment. Neither limit applies if

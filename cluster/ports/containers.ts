@@ -127,7 +127,7 @@ export interface SandboxSpec {
   readonly hidden?: true;
   /** The handler of the pod's RuntimeClass. A runtime that doesn't have it fails with `CreatePodSandboxError`. */
   readonly runtimeHandler?: string;
-  /** For the pod's cgroup, which holds all its containers. Needs `PodLevelResources`. */
+  /** The resources of the pod's cgroup, which holds all its containers. Needs `PodLevelResources`. */
   readonly resources?: ContainerResources;
   /** The pod's users are mapped to unprivileged ones of the host. Needs `UserNamespaces`. */
   readonly userNamespace?: true;

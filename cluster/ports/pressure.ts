@@ -11,7 +11,7 @@ export interface PressurePort {
 
 export interface RunningContainer {
   readonly id: string;
-  /** If absent, the container keeps its current OOM score. */
+  /** The values from which to set the container's OOM score. If absent, the container keeps its current score. */
   readonly rank?: OomRank;
 }
 

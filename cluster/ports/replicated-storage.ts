@@ -75,8 +75,8 @@ export type StoreCall =
       readonly ticks?: boolean;
       readonly writeThrough?: boolean;
       /**
-       * Uses the write-through method of release 0.6.0, which fronts started by that release need. The method can lose
-       * writes on QEMU 10.
+       * Uses the write-through method of release 0.6.0, which block devices started by that release need. The method
+       * can lose writes on QEMU 10.
        */
       readonly forOlderWriters?: boolean;
     }
@@ -264,7 +264,7 @@ export interface WriterStatus {
   readonly failedNodes: readonly string[];
   /**
    * This writer was started before `restore-barriers`, so it still syncs every write. That is no longer needed, because
-   * the front now forwards the file system's flushes.
+   * the block device now forwards the file system's flushes.
    */
   readonly syncsNeedlessly?: boolean;
 }
@@ -279,9 +279,11 @@ export interface FrontStatus {
   readonly isDamaged?: boolean;
   /** The file system is mounted without a write-back daemon: the daemon has died, or an older release made the mount. */
   readonly lacksWriteBack?: boolean;
-  /** The front was started with `writeThrough`, and `restore-barriers` has not run. */
+  /**
+   * The block device doesn't forward flushes: it was started with `writeThrough`, and `restore-barriers` has not run.
+   */
   readonly skipsFlushes?: boolean;
-  /** Why the front should not skip flushes, although it was started with `writeThrough`. */
+  /** Why the block device should not skip flushes, although it was started with `writeThrough`. */
   readonly writeThroughProblem?: string;
 }
 

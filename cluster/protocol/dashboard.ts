@@ -49,7 +49,7 @@ export interface ProjectView {
   readonly domains: readonly DomainStatus[];
 }
 
-/** A field is null if the user's roles don't let them read its data. */
+/** A project's details for the dashboard. A field is null if the user's roles don't let them read its data. */
 export interface ProjectDetails {
   /** Newest first, as is `points`. */
   readonly deployments: readonly DeploymentView[] | null;

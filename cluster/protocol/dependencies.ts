@@ -52,13 +52,16 @@ export interface Survival {
   readonly verdict: 'yes' | 'no' | 'unknown';
   /** The first exceptions, with those that the owner chose last. Votes and grants are not among them. */
   readonly exceptions: readonly Dependency[];
-  /** Set if the cluster has memory estimates, and is small enough to check. */
+  /**
+   * The free memory after the worst single-node failure. Set if the cluster has memory estimates, and is small enough
+   * to check.
+   */
   readonly room?: RoomLeft;
   /** How many more there are. */
   readonly omitted: number;
   /** Each completes "Not checked: …". */
   readonly notChecked: readonly string[];
-  /** Present in a cluster with several zones. */
+  /** Whether the cluster survives the loss of any one zone. Set only if it has several zones. */
   readonly zones?: ZoneSurvival;
 }
 

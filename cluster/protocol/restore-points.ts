@@ -15,9 +15,9 @@ export const pointsPath = '/shoal/v1/points';
 export interface PointList {
   /** Newest first. */
   readonly points: readonly PointSummary[];
-  /** Why no point can be taken, and what to do about it. */
+  /** Why no restore point can be taken, and what to do about it. */
   readonly obstacle: string | null;
-  /** The latest restore of a point, unless it has succeeded. */
+  /** The latest attempt to restore one of these restore points, unless it has succeeded. */
   readonly restore: PointRestore | null;
 }
 
@@ -37,8 +37,8 @@ export interface PointRestore {
 
 export interface PointRequest extends Pick<RestorePoint, 'name' | 'reason'> {
   readonly claims: readonly string[];
-  /** The project requires the point, so pods may be paused for as long as the backup schedule allows. */
+  /** The project makes restore points mandatory, so pods may be paused for as long as the backup schedule allows. */
   readonly isRequired?: boolean | undefined;
-  /** The name of an existing point that must not be deleted to make room for the new one. */
+  /** The name of an existing restore point that must not be deleted to make room for the new one. */
   readonly keep?: string | undefined;
 }

@@ -1,4 +1,5 @@
-// Distinguishes a planned handover of a deployed service, such as an update or a drain, from a failure or a stop.
+// Recognises a handover: the planned replacement of a deployed service's last pod, as in an update or a drain. A
+// failure, or stopping the service, is not a handover.
 
 import { objectKey } from '../ids.ts';
 import { conditionOf, isReady, isReadyNode } from '../objects/conditions.ts';
@@ -14,7 +15,8 @@ import type { State } from './state.ts';
 /** Whether the pod is being stopped on purpose, and its service has no other ready pod until a replacement starts. */
 export function isHandingOver(state: State, pod: Pod, isWorker = false): boolean {
   if (!supports(state, 'handovers') || !leavesOnPurpose(state, pod)) return false;
-  // A worker sees neither Deployments nor the pods of other nodes, so it assumes a handover.
+  // A worker sees neither Deployments nor the pods of other nodes, so it assumes that this is the service's last pod
+  // and that a replacement will follow.
   if (isWorker) return true;
   return wantsPods(state, pod) && !podsOfService(state, pod).some(takesConnections);
 }

@@ -47,11 +47,11 @@ const largest = (amounts: readonly number[]): number | null =>
 const storedPeak = (state: State, name: string): number =>
   get<WorkloadEstimate>(state, workloadMemoryKey(name))?.peak.bytes ?? 0;
 
-/** The record of the pod's workload. */
+/** The stored memory estimate of the pod's workload. */
 export const estimateOf = (state: State, pod: Pod): WorkloadEstimate | null =>
   get<WorkloadEstimate>(state, workloadMemoryKey(estimateNameOf(pod) ?? ''));
 
-/** The peak of the pod's workload, or 0 if it is unknown. */
+/** The measured memory peak of the pod's workload, or 0 if it is unknown. */
 export const learnedPeakOf = (state: State, pod: Pod): number => estimateOf(state, pod)?.peak.bytes ?? 0;
 
 export const memorySettingsKey = keyOf(resources.configMaps, {

@@ -1,4 +1,4 @@
-// Whether the planner repairs placement in this cluster, and how often.
+// Decides whether the planner, which moves running pods to better nodes, is on in this cluster, and how often it runs.
 
 import { plannerLimits } from '../limits/planner.ts';
 import { keyOf } from '../objects/objects.ts';

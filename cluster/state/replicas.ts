@@ -9,7 +9,7 @@ import { needsIn, workloadOf } from './applications.ts';
 import { dependents } from './query.ts';
 import type { State } from './state.ts';
 
-/** Sorted by name. */
+/** The pods whose controller has the uid `owner`, sorted by name. */
 export function podsControlledBy(state: State, owner: string): Pod[] {
   return dependents(state, owner)
     .map(({ object }) => object as Pod)
@@ -26,8 +26,8 @@ export const neededReplicas = (state: State, pod: Pod): number =>
   needsIn(state, { workload: workloadOf(state, pod), pods: [pod] }).replicas;
 
 /**
- * Returns a function that counts the spare replicas of a pod's application, or gives 0 if that pod can't be a spare. It
- * is valid until the state changes.
+ * Returns a function that counts how many more ready replicas a pod's application has than it needs, or gives 0 if that
+ * pod can't count as one of the surplus. The function is valid until the state changes.
  */
 export function createSpareCounter(state: State): (pod: Pod) => number {
   const known = new Map<string, number>();

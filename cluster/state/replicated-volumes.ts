@@ -56,7 +56,10 @@ export interface VolumeHealth {
   readonly comparison: Comparison | null;
   /** What happened to its data that its owner should know. */
   readonly notice?: string;
-  /** A salvage has picked a copy that has yet to open, and can still be undone. */
+  /**
+   * The volume is being rebuilt from one chosen copy (a salvage). That copy hasn't opened yet, so the salvage can still
+   * be undone.
+   */
   readonly isSalvaging?: boolean;
   /** Why the last salvage was undone. */
   readonly salvageFailure?: string;

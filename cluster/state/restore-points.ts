@@ -55,7 +55,10 @@ export function updatePoint(record: PointRecord, point: RestorePoint): Op {
   return updateOp(pointRecords, record, { ...record, points });
 }
 
-/** Records the point's result and ends its tasks. A quiesce task that is still running goes on to its post hooks. */
+/**
+ * Records the restore point's result and ends its tasks. A quiesce task that is still running goes on to its post
+ * hooks.
+ */
 export function endPoint(state: State, record: PointRecord, point: RestorePoint, nowWallMs: number): Op[] {
   const { backups, helpers } = tasksOfPoint(state, point);
   const running = backups.filter((task) => !isFinished(task));

@@ -31,7 +31,8 @@ export function tasksBefore(state: State, task: BackupTask, planned: readonly Ba
 export function isInTheWay(state: State, name: string): boolean {
   const task = get<Task>(state, taskKey(name));
   if (task === null || isFinished(task)) return false;
-  // A quiesce task has a message only while its node is down, and doesn't block other tasks during that time.
+  // A backup blocks other tasks until it has fully copied its volume. A quiesce task blocks them unless its node is
+  // down, which is the only time that it has a message.
   return task.action === 'backup' ? !hasFullCopy(task) : task.message === '';
 }
 

@@ -16,9 +16,11 @@ export interface Timings {
   readonly restartGraceSeconds: number;
   /** Time between batches of failed nodes whose pods are evicted. 0: no limit. */
   readonly evictionIntervalSeconds: number;
-  /** The time between the planner's rounds. 0 means the cluster's default: see repair.ts. */
+  /**
+   * The time between the planner's runs. 0 means the cluster's default (see repair.ts), unless `isRepairOff` is set.
+   */
   readonly rebalanceIntervalSeconds: number;
-  /** `rebalanceIntervalSeconds` was explicitly set to 0. */
+  /** The planner is off, because `rebalanceIntervalSeconds` was explicitly set to 0. */
   readonly isRepairOff?: true;
 }
 

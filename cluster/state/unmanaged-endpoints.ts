@@ -10,7 +10,10 @@ import type { State } from './state.ts';
 export const managedByLabel = 'endpoints.kubernetes.io/managed-by';
 export const managedBy = 'endpoint-controller';
 
-/** Null if the Service has no such Endpoints, or if the key isn't a Service's. */
+/**
+ * The Endpoints that another program manages for the Service with this key. Null if there are none, or if the key isn't
+ * a Service's.
+ */
 export function unmanagedEndpointsOf(state: State, key: ObjectKey): Endpoints | null {
   const { resource, namespace, name } = splitKey(key);
   if (resource !== resources.services) return null;

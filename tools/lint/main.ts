@@ -14,7 +14,7 @@ const older = new Set(readFileSync(new URL('./older-files.txt', import.meta.url)
 const newFiles = files.filter((path) => !older.has(path));
 
 function passes(program: string, args: readonly string[], paths: readonly string[] = files): boolean {
-  // Given no paths, the linter and the formatter would process the whole checkout.
+  // Skip the run if there are no paths, because the linter and the formatter would then process the whole checkout.
   if (paths.length === 0) return true;
   const { status, error } = spawnSync(`node_modules/.bin/${program}`, [...args, ...paths], { stdio: 'inherit' });
   if (error !== undefined) throw error;

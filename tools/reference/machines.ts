@@ -26,7 +26,10 @@ export async function findMachines(): Promise<readonly FoundMachine[]> {
   return found.sort((a, b) => (a.machine.id < b.machine.id ? -1 : 1));
 }
 
-/** The machines that a module exports. Factories are called without arguments, which only actions and guards need. */
+/**
+ * The machines that a module exports. Machine factories are called without arguments: only actions and guards use
+ * those, and neither runs here.
+ */
 function machinesAmong(exports: Readonly<Record<string, unknown>>): readonly AnyStateMachine[] {
   return Object.entries(exports)
     .map(([name, value]) => (typeof value === 'function' && name.endsWith('Machine') ? value() : value))

@@ -2,7 +2,10 @@
 
 import type { ChartState, ChartTransition } from '../../cluster/protocol/dashboard.ts';
 
-/** Mermaid moves a state into any box that mentions it, so all arrows come last, outside the boxes. */
+/**
+ * Returns the chart's Mermaid source. All arrows come last, outside the composite states, because Mermaid moves a state
+ * into any composite state that mentions it.
+ */
 export function mermaidOf(chart: ChartState): string {
   const states = chart.type === 'parallel' ? declaration(chart) : contents(chart);
   const anyState =
@@ -10,7 +13,7 @@ export function mermaidOf(chart: ChartState): string {
   return ['stateDiagram-v2', ...indented([...states, ...anyState, ...arrows(chart)])].join('\n');
 }
 
-/** The prefix keeps a state's name from being one of Mermaid's keywords. */
+/** A state's Mermaid id. The prefix keeps it from being one of Mermaid's keywords. */
 const idOf = (path: string): string => `s_${path.replaceAll(/\W/g, '_')}`;
 
 const indented = (lines: readonly string[]): readonly string[] => lines.map((line) => `  ${line}`);
@@ -30,7 +33,7 @@ function contents({ type, initial, states }: ChartState): readonly string[] {
   ];
 }
 
-/** Transitions between the same two states share an arrow. */
+/** The Mermaid arrows for a state and its descendants. Transitions between the same two states share an arrow. */
 function arrows({ path, transitions, states }: ChartState): readonly string[] {
   const own = [...Map.groupBy(transitions, ({ target }) => target)].map(([target, group]) => {
     const labels = [...new Set(group.map(labelOf))];

@@ -78,7 +78,8 @@ export async function statechartsPage(): Promise<string> {
 
 function section({ file, machine }: FoundMachine, summary: string): string {
   const chart = chartOf(machine.root);
-  // Mermaid fails to lay out an outermost box that no arrow touches, so such regions get a diagram each.
+  // Draw each region of a parallel machine separately if the machine has no top-level transitions. Mermaid fails to lay
+  // out an outermost state that no arrow touches.
   const diagrams =
     chart.type === 'parallel' && chart.transitions.length === 0
       ? chart.states.map((region) => `The parallel region \`${region.path}\`:\n\n${diagramOf(region)}`)

@@ -21,13 +21,14 @@ import type { Holder, KnownAddresses, NodeAddresses } from '../../../cluster/sta
 
 export interface NodeChange {
   /**
-   * The node's addresses before the change. Also `unknown` if this peer has just started, and has no earlier version.
+   * The node's pod addresses before the change. `unknown` if this peer has no record of them, as when it has just
+   * started.
    */
   readonly before: KnownAddresses;
   readonly after: KnownAddresses;
   /** The changed node is the local one. It can reach its own pods even if the cluster considers it unreachable. */
   readonly isOwn: boolean;
-  /** The last decision about this node returned `awaitsAudit`. */
+  /** The previous check of this node was incomplete, and must be repeated (see `Loss.awaitsAudit`). */
   readonly awaitsAudit: boolean;
 }
 

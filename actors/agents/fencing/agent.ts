@@ -42,8 +42,8 @@ type Lease = Guarding & { readonly terms: LeaseTerms };
 const leasesOfPeers = new WeakMap<PeerServices['self'], Map<string, Lease>>();
 
 /**
- * Why the watchdog killed a container, or null. Works while the agent is down, so that fencing is never mistaken for a
- * crash.
+ * Why the watchdog killed a container, or null if it didn't. Works even while the fencing agent is down, so that the
+ * kill is never mistaken for a crash.
  */
 export function fenceCause(services: PeerServices, pod: Pod, container: string): string | null {
   if (services.host?.ports.watchdog?.hasKilled?.(container) !== true) return null;

@@ -37,7 +37,7 @@ export interface Guarding {
   isAdopted: boolean;
   /** Set once the lease has been lengthened for a restart. A successor must not shorten it. */
   restartSeconds: number | null;
-  /** Why the lease last expired. Null if it hasn't. */
+  /** Why the fencing lease last expired. Null if it never has. */
   lapseCause?: () => string | null;
 }
 

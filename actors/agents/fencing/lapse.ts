@@ -1,4 +1,4 @@
-// Works out why a lease has expired, from what the peer saw while its renewals went unanswered.
+// Works out why a fencing lease has expired, from what the peer saw while its renewals went unanswered.
 
 import type { PeerServices } from '../../core/services.ts';
 

@@ -43,7 +43,7 @@ export interface ContainerContext extends ContainerInput {
   readonly stopCause: StopCause | null;
   /** Restarts since the last long run. */
   readonly backOffStep: number;
-  /** The services whose recovery has already cut a back-off short since this container last ran stably. */
+  /** The services whose recovery has already let this container skip a restart back-off since it last ran stably. */
   readonly restartedFor: readonly string[];
   /** The resources that were allocated when the last run was launched. */
   readonly launchedWith: ResourceRequirements | undefined;

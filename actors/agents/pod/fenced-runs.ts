@@ -6,10 +6,16 @@ import type { ContainerFact } from '../../../cluster/ports.ts';
 import { storedStatus } from './context.ts';
 import type { PodContext } from './context.ts';
 
-/** The exits that were already checked. Once is enough, because the watchdog records a container before killing it. */
+/**
+ * The container exits that the watchdog is known not to have caused. One check per exit is enough, because the watchdog
+ * records a container before killing it.
+ */
 const examined = new WeakSet<ContainerFact>();
 
-/** `fenceCause` says why the watchdog killed a container, or null if it didn't. */
+/**
+ * Sets the `Fenced` reason on each of the pod's containers that the watchdog has killed. `fenceCause` says why the
+ * watchdog killed a container, or returns null if it didn't.
+ */
 export function markFencedRuns(facts: PodContext, fenceCause: (id: string) => string | null): void {
   for (const run of facts.containers) {
     const { fact } = run;

@@ -75,9 +75,9 @@ export const runHandler = fromCallback<EventObject, HandlerInput>(({ input, send
 });
 
 /**
- * Whether this is the preStop sleep that `shoal deploy` adds for in-flight requests, and can be skipped if the pod
- * listens on no port. Checking that needs the pod's own network namespace, and a runtime such as gVisor keeps its
- * sockets elsewhere.
+ * Whether this hook is the preStop sleep that `shoal deploy` adds for in-flight requests, in a container that declares
+ * no port. That sleep is skipped if the pod has no listening socket. False for pods whose sockets can't be checked:
+ * those on the host network, or with a RuntimeClass such as gVisor.
  */
 function isDrain({ deps: { facts }, name, isPreStop }: HandlerInput): boolean {
   const { pod } = facts;

@@ -1,5 +1,5 @@
-// Computes the pause before a deployed service's last pod is stopped for replacement. The pause gives every node time
-// to start holding new connections to the service.
+// Computes the pause before a deployed service's last pod is stopped for replacement. During the pause, every node
+// starts making new connections to the service wait for the replacement.
 
 import { handoverLimits } from '../../../cluster/limits/handover.ts';
 import type { PodDependencies } from './dependencies.ts';

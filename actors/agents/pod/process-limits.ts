@@ -9,7 +9,9 @@ import { resourcesInPod } from './resize.ts';
 export interface NodeRules {
   /** 0 or undefined for no limit. */
   readonly pidsMax: number | undefined;
-  /** Pods in this namespace may lower the node's default limits, but not raise them. */
+  /**
+   * Whether the pod's namespace is confined, so that the pod may lower the node's default limits but not raise them.
+   */
   readonly isConfined: boolean;
 }
 

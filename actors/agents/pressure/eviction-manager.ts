@@ -145,13 +145,13 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
     });
   }
 
-  // Chooses the pod to evict. Waits up to `figuresWaitMs` for missing usage figures, without which the choice would be
-  // arbitrary.
+  // Chooses the pod to evict. If the usage of some pods is unknown, it chooses none for up to `figuresWaitMs`, because
+  // the choice would be arbitrary.
   function choose(shortage: Shortage, { measured, isIncomplete }: RuntimeShares): Victim[] {
     figuresMissingMs = isIncomplete ? Math.min(figuresMissingMs, services.nowMs()) : Infinity;
     if (isIncomplete && services.nowMs() - figuresMissingMs < pressureLimits.figuresWaitMs) return [];
-    // If some figures are missing, consider only pods with measured usage. A pod whose containers are all waiting
-    // counts as measured, but can't have caused the shortage.
+    // If the usage of some pods is unknown, consider only pods with a measured usage above zero. A pod whose containers
+    // are all waiting counts as measured, but can't have caused the shortage.
     const running = measured.filter(({ containers }) => Object.values(containers).some((amount) => amount > 0));
     const victim = victimOf(shortage, isIncomplete ? running : measured);
     if (victim === null && isIncomplete)

@@ -15,12 +15,14 @@ import { keepsGrowing, recordSize, settledBytes } from './growth.ts';
 import type { SizeHistory } from './growth.ts';
 
 export interface MemoryTracker {
-  /** The running containers and their OOM ranks, for the pressure port's next measurement. */
+  /** The running containers to pass to `PressurePort.measure`, with the values from which it sets their OOM scores. */
   running(): RunningContainer[];
   observe(reading: PressureReading): void;
-  /** Records the engine's usage figures for containers whose cgroups the pressure port can't read. */
+  /**
+   * Records the memory usage that the container engine reports, for containers whose cgroups can't be read directly.
+   */
   observeEngine(usage: RuntimeUsage): void;
-  /** Whether the last reading missed some container, whose size only the engine can tell. */
+  /** Whether the container engine must be asked for memory usage, because two readings in a row missed a container. */
   needsEngine(): boolean;
   bytesOf(container: string): number | undefined;
   growthOf(pod: PodContext): Growth;

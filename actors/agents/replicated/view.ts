@@ -31,7 +31,10 @@ export interface View {
 export interface Memory {
   /** The id of the retired copy that has been deleted. */
   readonly deleted: string | null;
-  /** For a store that can't start, `export` is null and `copy` is the id of its copy. */
+  /**
+   * The last failure of the store that serves this node's copy. If the store couldn't start, `export` is null and
+   * `copy` is the copy's id.
+   */
   readonly problem: {
     readonly export: string | null;
     readonly copy?: string;

@@ -17,7 +17,7 @@ import type { Job } from './jobs.ts';
 import * as steps from './steps.ts';
 import type { Attempt, Change, Step, StepEvent } from './steps.ts';
 
-/** The right to use a session of the `VolumeTasksPort`. */
+/** A task's lock on a session of the `VolumeTasksPort`. Only one task uses a session at a time. */
 export interface Turn {
   isFree(): boolean;
   take(): void;

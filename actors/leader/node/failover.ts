@@ -63,8 +63,8 @@ export function createFailover(services: PeerServices): Failover {
   /** For each zone with slowed evictions, the one node whose pods may be evicted in the current interval. */
   const slowTurns = new Map<string, { readonly node: string; readonly untilMs: number }>();
   /**
-   * The nodes that have already passed their zone's slow eviction rate limit. The Node object works as a key, because
-   * it doesn't change while the node is unreachable.
+   * The failed nodes that their zone's slow eviction rate limit has already let through. The Node object works as a
+   * key, because it doesn't change while the node is unreachable.
    */
   const admittedSlowly = new WeakSet<Node>();
   let ranking = { untilMs: -Infinity, urgencies: new Map<Node, number>() };

@@ -22,7 +22,10 @@ export function trustedForMs(node: Node, nowWallMs: number): number {
   return isAhead(sinceMs, nowWallMs) ? 0 : Math.max(0, sinceMs + failoverLimits.kubernetesNodeGraceMs - nowWallMs);
 }
 
-/** Whether each of the pod's Services has another replica. A standby doesn't serve in its primary's Service. */
+/**
+ * Whether the pod has a ready replica on another node, and every Service that selects the pod also selects such a
+ * replica. A database's standby, for example, doesn't back the primary's Service.
+ */
 export function isServedElsewhere(state: State, pod: Pod): boolean {
   if (!hasReadyReplicaElsewhere(state, pod)) return false;
   const selects = ({ spec }: Service, { metadata }: Pod): boolean => matchesLabels(spec.selector, metadata.labels);

@@ -1,4 +1,5 @@
-// Which pods are evicted first when many nodes are down, and which are replaced even while evictions are held back.
+// Decides which pods are evicted first when many nodes are down, and which are replaced even while evictions are
+// suspended.
 
 import { objectKey } from '../../../cluster/ids.ts';
 import { isReadyNode } from '../../../cluster/objects/conditions.ts';
@@ -17,7 +18,10 @@ import type { State } from '../../../cluster/state/state.ts';
 import { urgencyOf } from './eviction-rules.ts';
 import { readyStatus } from './lifecycle.ts';
 
-/** Whether the pod gets a replacement although evictions are held back. */
+/**
+ * Whether this pod of a failed node gets a replacement even while evictions are suspended because too many nodes are
+ * down.
+ */
 export function isReplacedAnyway(state: State, pod: Pod): boolean {
   if (!supports(state, 'replace-first') || get(state, fenceLeaseKey(pod.metadata.uid)) !== null) return false;
   return isLastReplica(state, pod) && list<Node>(state, resources.nodes).some(isReadyNode);
@@ -49,7 +53,7 @@ function findLastReplicas(state: State, pod: Pod): Set<string> {
   const wanted = numberAt(findController(state, directController(pod)), 'spec.replicas') ?? 0;
   const left = Math.max(wanted, replicas.length) - lost.length;
   const missing = Math.max(0, neededReplicas(state, pod) - left);
-  // Prefer pods on unreachable nodes. A pod on a live but failing node is never replaced while evictions are held back.
+  // Prefer pods on unreachable nodes. A pod on a live but failing node is never replaced while evictions are suspended.
   const isSilent = (each: Pod): number => Number(readyStatusAt(state, each) === 'Unknown');
   lost.sort((a, b) => isSilent(b) - isSilent(a));
   return new Set(lost.slice(0, missing).map(({ metadata }) => metadata.uid));

@@ -1,5 +1,5 @@
-// Shows operators the loss of a node no sooner than Kubernetes would. Until then their pods stay Ready, with a
-// condition that makes Shoal itself treat them as unready, so traffic still leaves them at once.
+// Keeps an operator's pods on a lost node Ready for as long as Kubernetes would, so that the operator doesn't fail over
+// too early. Meanwhile a pod condition makes Shoal itself treat them as unready, so they stop getting traffic at once.
 
 import { limits } from '../../../cluster/limits.ts';
 import {
@@ -24,8 +24,8 @@ import { toleratedSeconds } from './eviction-rules.ts';
 import { notReady } from './lifecycle.ts';
 
 /**
- * Updates a ready pod whose node has just been lost. It becomes unready, or gets the node-lost condition if it keeps
- * Kubernetes' timings.
+ * Marks a ready pod as unready, because its node has just been lost. An operator's pod that keeps Kubernetes' slower
+ * timings stays Ready instead, and gets the node-lost condition.
  */
 export function withoutReadiness(state: State, pod: Pod, nowWallMs: number): Pod {
   if (kubernetesLagMs(timingsOf(state)) === 0 || !keepsKubernetesTimings(state, pod)) return notReady(pod, nowWallMs);
@@ -36,8 +36,9 @@ export function withoutReadiness(state: State, pod: Pod, nowWallMs: number): Pod
 }
 
 /**
- * Marks the node's pods as unready once their delay is over. The fencing controller does that for pods with a lease. An
- * earlier leader's clock may have been behind, so a new leader waits the whole delay again, as on Kubernetes.
+ * Marks operators' pods on a lost node as unready, once Kubernetes would have noticed the loss. Pods with a fencing
+ * lease are left to the fencing controller. An earlier leader's clock may have been behind, so a new leader waits the
+ * whole delay again, as on Kubernetes.
  */
 export function revealDueLosses(state: State, node: Node, nowWallMs: number, leadingForMs: number): Reconciliation {
   if (isReadyNode(node)) return { steps: [] };

@@ -1,4 +1,5 @@
-// Runs the planner on the leader, in rounds, and follows each move that is under way.
+// Runs the planner, which moves running pods to better nodes, on the leader. Each periodic run is called a round. This
+// controller also takes each move that has begun to its end.
 
 import { objectKey, peerId } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';

@@ -46,8 +46,8 @@ export class Draft {
   }
 
   /**
-   * Whether the pod may be stopped. Only a spare replica may be, and only if the pending pod's application can't serve
-   * without the room that this frees.
+   * Whether the pod may be stopped to make room for the pending pod. The pod's own application must have more ready
+   * replicas than it needs, and the pending pod's application must be unable to serve without that room.
    */
   mayStop(pod: Pod): boolean {
     const search = this.#search;

@@ -1,4 +1,4 @@
-// Follows a move that has begun: evicts the old pod once the new one is available, or gives the move up.
+// Completes a pod's move to another node: evicts the old pod once the new one is available, or cancels the move.
 
 import { plannerLimits } from '../../../cluster/limits/planner.ts';
 import { availableInMs, compareRanks } from '../../../cluster/objects/kinds/pod-state.ts';
@@ -20,9 +20,10 @@ import { get } from '../../../cluster/state/query.ts';
 const later: Reconciliation = { steps: [], requeueAfterMs: plannerLimits.recheckMs };
 
 /**
- * Decides the next step of a move. `isHeard` says whether gossip still reaches a node; gossip notices a failure seconds
- * before the Node shows it. `seenForMs` says how long the old and new pods have both been ready. It uses the leader's
- * clock, because the pods' own timestamps come from their nodes' clocks.
+ * Decides the next step of a pod's move. `isHeard` says whether gossip still reaches a node; gossip notices a failure
+ * seconds before the Node shows it. `seenForMs` says how long the leader has seen the new pod unchanged, and so how
+ * long a ready pod has at least been ready. The pod's own timestamps can't tell that, because they come from its node's
+ * clock.
  */
 export function followMove(
   state: State,

@@ -13,7 +13,10 @@ import { includesPod, nameOf } from './search.ts';
 import type { Search } from './search.ts';
 import type { Move, Plan } from './types.ts';
 
-/** The ways to make room, least disruptive first. A plan that uses one may also use those listed before it. */
+/**
+ * The ways to make room for a pending pod, least disruptive first: move other pods, stop replicas that their
+ * applications can do without, or preempt. A plan that uses one way may also use those before it.
+ */
 const allMeans = ['moves', 'spares', 'preemption'] as const;
 type Means = (typeof allMeans)[number];
 
@@ -51,7 +54,7 @@ function planFor(search: Search, waiting: Candidate): Plan | null {
 
 const costOf = (moves: readonly Move[]): number[] => [moves.filter(({ to }) => to === null).length, moves.length];
 
-/** The moves after which the pod fits on this node, or null. */
+/** Finds the pods to move or stop so that the pending pod fits on this node. Null if it finds no way. */
 function clear(search: Search, waiting: Candidate, node: NodeView, means: Means): readonly Move[] | null {
   const fits = (gone: readonly { readonly pod: Pod }[]): boolean =>
     fitsWithout(search, waiting, node, gone, means === 'preemption');

@@ -28,7 +28,10 @@ export class Search {
     this.#checks += checks;
   }
 
-  /** Yields this round's page of `items`, and stops early when the search's work budget runs out. */
+  /**
+   * Yields one page of `items`, and stops early when the search's work budget runs out. Each run of the planner gets
+   * the next page.
+   */
   *inTurn<T>(items: readonly T[]): Generator<T> {
     const { examinedMax } = plannerLimits;
     const { turn = 0 } = this.input;

@@ -28,7 +28,7 @@ import type { Plan } from './types.ts';
  */
 export const surgeMarginMs = 60_000;
 
-/** Null if the plan can't be carried out. */
+/** Builds the writes and events that start a plan. Null if the plan can't be carried out. */
 export function beginPlan(state: State, plan: Plan, context: ReconcileContext): Step | null {
   const { nowWallMs } = context;
   const parts: Step[] = [];

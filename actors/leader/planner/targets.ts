@@ -8,7 +8,7 @@ import type { Search } from './search.ts';
 import { withMargin } from '../../../cluster/objects/records/memory-estimates.ts';
 import { hasEstimates, memoryOf, memoryOn } from '../scheduler/memory.ts';
 
-/** The scores that express what a pod's author or a node's owner asked for. */
+/** The scheduler scores that reflect users' explicit placement preferences. */
 const preferences = new Set(['NodeAffinity', 'InterPodAffinity', 'TaintToleration']);
 
 /** Returns a predicate for the nodes that meet the pod's preferences at least as well as its current node. */

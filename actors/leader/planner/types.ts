@@ -1,4 +1,4 @@
-// The planner's input and output types. The leader and the lab each supply the input from their own records.
+// The planner's input and output types. The leader and the scheduling lab each build the input from their own records.
 
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { VictimSource } from '../scheduler/preemption.ts';
@@ -19,7 +19,7 @@ export interface PlannerInput extends Pick<VictimSource, 'count'> {
    * that node.
    */
   isMemorySteady?(node: string): boolean;
-  /** The round number. It selects the part of a large cluster that this round examines. */
+  /** Counts the planner's runs, and so selects the part of a large cluster that this run examines. */
   readonly turn?: number;
   /** False if the scheduler won't preempt lower-priority pods. */
   readonly preempts?: boolean;
@@ -34,7 +34,7 @@ export interface Application {
   readonly ready: readonly Pod[];
   /** The ready pods that may be started elsewhere and then stopped. */
   readonly movable: readonly Pod[];
-  /** The ready pods that may be stopped to make room, as long as the application has spare replicas. */
+  /** The ready pods that may be stopped to make room for a pending pod, as long as `needed` ready replicas remain. */
   readonly stoppable: readonly Pod[];
   /** The application was serving until it lost its pods in a failure. */
   readonly ranBefore: boolean;
@@ -59,6 +59,9 @@ export interface Plan {
 export interface Move {
   readonly pod: Pod;
   readonly from: string;
-  /** The target node. Null stops a spare replica to make room, and its replacement is scheduled like any other pod. */
+  /**
+   * The target node. Null means that the pod, which its application can do without, is stopped to make room. Its
+   * replacement is then scheduled like any other pod.
+   */
   readonly to: string | null;
 }

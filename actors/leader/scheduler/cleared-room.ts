@@ -17,7 +17,10 @@ interface Scheduling extends Pick<VictimSource, 'count'> {
   readonly profile: Profile;
 }
 
-/** Ignores the node's terminating and moving pods, and any others for which `isGone` returns true. */
+/**
+ * Whether the candidate fits on the node without the node's terminating and moving pods, and without any others for
+ * which `isGone` returns true.
+ */
 export function fitsOnceCleared(
   candidate: Candidate,
   node: NodeView,

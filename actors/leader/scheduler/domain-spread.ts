@@ -12,8 +12,8 @@ import type { DomainCounts, NodeScope } from './topology.ts';
 import type { ClusterView } from './view.ts';
 
 /**
- * Prefers the regions, zones and racks with the fewest replicas. It weighs less than `Spread`, since nodes fail more
- * often.
+ * Prefers the regions, zones and racks with the fewest replicas. It weighs less than `Spread`, which spreads over
+ * nodes, because a single node fails more often than a whole domain.
  */
 export const domainSpreadScore: Score = {
   name: 'DomainSpread',
@@ -23,7 +23,7 @@ export const domainSpreadScore: Score = {
     const levels = countsByLevel(candidate, view);
     const narrowest = levels.at(-1);
     if (narrowest === undefined) return [];
-    // All nodes of the narrowest domain get the same score, so it is computed once for each domain.
+    // Nodes in the same narrowest domain, such as a rack, get the same score, so compute it once per domain.
     const { domains, size } = narrowest.topology;
     const crowding = new Int32Array(size).fill(-1);
     let most = 1;

@@ -36,8 +36,8 @@ export const measuredMemoryFilter: Filter = {
 };
 
 /**
- * The node's memory that pods don't actually use. As in Kubernetes, unused requests don't block a pod without a
- * request.
+ * The memory available to the node's pods, minus their measured peaks. Memory that is requested but unused counts as
+ * free, because on Kubernetes it wouldn't block a pod without a request either.
  */
 function unusedBytes(view: ClusterView, node: NodeView): number {
   if (!view.memory.nodes.has(node.name)) return Infinity;

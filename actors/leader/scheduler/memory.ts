@@ -62,7 +62,7 @@ export function setWorkloadMemory(view: ClusterView, name: string, figures: Work
 
 const factsOf = memoize((pod: Pod) => ({ name: estimateNameOf(pod) ?? '', limitBytes: memoryLimitOf(pod) }));
 
-/** The peak of the pod's workload, or 0 if it is unknown. */
+/** The measured memory peak of the pod's workload, or 0 if it is unknown. */
 export function learnedBytes({ memory: { workloads } }: ClusterView, pod: Pod): number {
   return workloads.size === 0 ? 0 : (workloads.get(factsOf(pod).name)?.peak.bytes ?? 0);
 }
@@ -86,8 +86,8 @@ export function memoryOf({ memory }: ClusterView, { pod, request }: SizedPod, no
 }
 
 /**
- * A node's memory totals, including the pods added or removed in a trial placement. An unmeasured node's room is its
- * allocatable memory.
+ * A node's memory totals, including the pods added or removed in a trial placement. For an unmeasured node, `roomBytes`
+ * is its allocatable memory.
  */
 export function memoryOn(view: ClusterView, node: NodeView): PolicyNodeMemory {
   let sums = countedOn(view, view.nodes.get(node.name) ?? node);

@@ -17,7 +17,10 @@ export interface Refusal {
   readonly missingBytes?: number;
 }
 
-/** Counts the larger of request and measured peak for every pod, without a margin. Throws as `placePod` does. */
+/**
+ * Picks a node as `placePod` does, but refuses the pod if its memory wouldn't fit. Every pod counts as the larger of
+ * its request and its measured peak, without a margin. Throws as `placePod` does.
+ */
 export function promisePlace(
   candidate: Candidate,
   view: ClusterView,

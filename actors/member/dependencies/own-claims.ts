@@ -1,4 +1,4 @@
-// Recognises the claims of replicas that copy their data themselves, as the members of a database do.
+// Recognises volume claims whose data the application replicates itself, as a database does with one claim per replica.
 
 import { isReady } from '../../../cluster/objects/conditions.ts';
 import { isBuiltIn } from '../../../cluster/objects/kinds/applications.ts';
@@ -14,13 +14,15 @@ import { list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 
 /**
+ * Whether an application replicates a claim's data itself.
  * - `none`: no other replica has a claim of its own.
- * - `presumed`: others have, but nothing says that they hold the same data, or too few of them are ready elsewhere.
+ * - `presumed`: other replicas have their own claims, but nothing says that those hold the same data, or too few of the
+ *   replicas are ready on other nodes.
  * - `sufficient`: the workload says how many replicas it needs, and that many are ready on other nodes.
  */
 export type Replication = 'none' | 'presumed' | 'sufficient';
 
-/** `node` is the one that holds the claim's data. */
+/** Says whether other replicas of the application also have the claim's data. `node` is where the claim's volume is. */
 export type ReplicationFinder = (claim: PersistentVolumeClaim, node: string) => Replication;
 
 /** The workloads of one namespace, each with only the pods that have an unshared claim. */
@@ -29,7 +31,7 @@ interface Replicas {
   readonly bySubject: ReadonlyMap<string, ServingWorkload>;
 }
 
-/** The returned function reads the pods of each namespace only once. */
+/** Creates a `ReplicationFinder` for this state. It reads the pods of each namespace only once. */
 export function replicationFinder(state: State): ReplicationFinder {
   const namespaces = new Map<string, Replicas>();
   return (claim, node) => {
@@ -38,7 +40,8 @@ export function replicationFinder(state: State): ReplicationFinder {
     const { namespace = '', name } = claim.metadata;
     const replicas = namespaces.get(namespace) ?? replicasIn(state, namespace);
     namespaces.set(namespace, replicas);
-    // While an operator replaces a pod, only the claim's owner tells where the claim belongs.
+    // Fall back to the claim's owner to find its workload, because no pod uses the claim while an operator replaces the
+    // pod.
     const owner = controllerOf(claim);
     const ownersWorkload = owner === null ? undefined : replicas.bySubject.get(subjectOf({ ...owner, namespace }));
     const workload = replicas.byClaim.get(name) ?? ownersWorkload;

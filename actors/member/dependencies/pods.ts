@@ -183,7 +183,10 @@ function leftToOperators(state: State, workloads: readonly NeedyWorkload[]): Dep
     });
 }
 
-/** `relationOf` returns the verb phrase for the message "Deployment web … on NODE". */
+/**
+ * Reports the pods in `sole` that couldn't be replaced if their node failed. `relationOf` returns the verb phrase for
+ * the message "Deployment web … on NODE".
+ */
 function findDependencies(
   state: State,
   sole: readonly Pod[],

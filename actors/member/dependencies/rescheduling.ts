@@ -88,8 +88,9 @@ export function steadyViewOf(state: State): ClusterView {
 }
 
 /**
- * Whether the pod's measured memory will soon be free again: it is stopping, runs to completion, or is the extra pod of
- * an update. Counting it would flip the survival verdict with every deployment and every run of a CronJob.
+ * Whether the pod has no memory request, and its measured memory will soon be free again: it is stopping, runs to
+ * completion, or is the extra pod of an update. If such pods counted, every deployment and CronJob run could change
+ * whether the status says that the cluster survives a node failure.
  */
 export function isPassing(state: State, pod: Pod): boolean {
   if (state.objects.count(nodeMemories) === 0 || requestOf(pod).memoryBytes > 0) return false;

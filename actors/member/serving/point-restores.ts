@@ -58,7 +58,8 @@ export function restorePoint(
   if (groupedTasks(state).some((task) => task.group.id === group)) return [];
 
   const earlier = tasks.flatMap((task) => get<SwapTask>(state, keyOf(volumeTasks, task)) ?? []);
-  // Allow one extra entry, because `kept` may also hold the latest failed restore.
+  // Refuse a new restore until the leader has pruned the entries of earlier ones. Allow one entry over the limit,
+  // because `kept` may also hold the latest failed restore.
   const isUnpruned = record.kept.length > pointLimits.keptRestoresMax + 1;
   if (isUnpruned || earlier.some((task) => moveTargetClaim(state, task) !== null))
     return problem(429, 'TooManyRequests', 'an earlier restore is being cleaned up; try again in a moment');

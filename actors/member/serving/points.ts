@@ -1,5 +1,6 @@
-// The routes of restore points (protocol/restore-points.ts). They are open to whoever controls a namespace's claims, so
-// a request names only claims and points. The repository, its key and the snapshots all come from the state.
+// Serves the HTTP routes for restore points (protocol/restore-points.ts). Anyone who controls a namespace's claims may
+// call them, so a request can name only claims and restore points. The repository, its key and the snapshots all come
+// from the cluster's state.
 
 import { authorize } from '../../../cluster/api/access/authorize.ts';
 import { workerOf } from '../../../cluster/api/access/workers.ts';

@@ -22,7 +22,10 @@ import type { TaskPlan } from './task-requests.ts';
 import { neededLevel } from '../../../cluster/features.ts';
 import { tasksBefore } from '../../../cluster/state/snapshot-order.ts';
 
-/** Adds the quiesce tasks that a backup needs. `planned` holds the other tasks created in the same command. */
+/**
+ * Plans a backup together with its quiesce tasks, which run hooks and flush or freeze file systems for the snapshot.
+ * `planned` holds the other tasks created in the same command.
+ */
 export function withQuiescing(
   state: State,
   backup: BackupTask,

@@ -29,7 +29,10 @@ export interface ApplicationHistory {
   flappingPods(state: State, nowMs: number): Pod[];
   /** One current pod of each workload whose pods keep being evicted, and the cause of the last eviction. */
   evictedAgain(state: State, nowMs: number): { readonly pod: Pod; readonly cause: string }[];
-  /** The pods that keep being fenced, and why their leases last expired. */
+  /**
+   * The pods that the watchdog keeps killing because their fencing leases expire, each with the cause of the last
+   * expiry.
+   */
   fencedAgain(state: State, nowMs: number): { readonly pod: Pod; readonly cause: string }[];
   /** The last Job that was deleted without having succeeded. */
   lastFailedJob(cronJob: KubeObject): Run | undefined;

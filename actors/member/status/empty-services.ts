@@ -1,5 +1,6 @@
-// An operator gives its replicas roles, and each role a Service. A database without a primary is down however many
-// standbys are ready, and only its Service shows that.
+// Finds an operator's Services that have no ready pod. Operators create a Service for each role, such as primary or
+// standby. A database without a primary is down however many standbys are ready, and only the primary's empty Service
+// shows that.
 
 import { isReady } from '../../../cluster/objects/conditions.ts';
 import { isBuiltIn } from '../../../cluster/objects/kinds/applications.ts';
@@ -12,7 +13,7 @@ import { podsMatching } from '../../../cluster/state/pods-by-label.ts';
 import { list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 
-/** Names the Services that the workload's operator keeps for it, and that lead to no ready pod. */
+/** The names of the Services that an operator manages for this workload, and that select no ready pod. */
 export function emptyServicesOf(state: State, { pods }: ServingWorkload): string[] {
   const application = applicationOf(state, pods[0]);
   if (isBuiltIn(application)) return [];
@@ -27,7 +28,7 @@ export function emptyServicesOf(state: State, { pods }: ServingWorkload): string
   function isEmpty({ metadata, spec }: Service): boolean {
     const matchLabels = spec.selector ?? {};
     const values = Object.values(matchLabels);
-    // The address of one replica, such as a Kafka broker, says nothing about the whole.
+    // Skip a Service for a single replica, such as one Kafka broker. The workload may still serve without that replica.
     const isForOneReplica = [metadata.name, ...values].some((name) => podNames.has(name));
     if (values.length === 0 || isForOneReplica) return false;
     const selected = podsMatching(state, namespace, { matchLabels }).filter(isActive);

@@ -29,7 +29,10 @@ export function possibleRepairs(state: State, policy: SchedulingPolicy | undefin
   return repairs;
 }
 
-/** The first plan for each of a few applications. Each plan is computed independently of the others. */
+/**
+ * Runs the planner without applying its plans, and describes the first plan for each of a few applications. Each plan
+ * is computed independently of the others.
+ */
 function findRepairs(state: State, policy: SchedulingPolicy | undefined): Repair[] {
   const view = steadyViewOf(state);
   const profile = profileOf(policy);

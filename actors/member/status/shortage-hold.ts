@@ -12,7 +12,10 @@ import { list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { allWorkloads } from '../dependencies/pods.ts';
 
-/** Takes the exceptions to survival that were `found` in the current state, and returns the exceptions to report. */
+/**
+ * Takes what wouldn't survive a node failure in the current state (`found`), and returns the list to report, which may
+ * still include a recent memory shortage.
+ */
 export type ShortageHold = (found: readonly Dependency[], state: State, nowMs: number) => readonly Dependency[];
 
 export function createShortageHold(): ShortageHold {

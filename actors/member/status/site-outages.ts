@@ -55,7 +55,7 @@ export function withSiteOutages(status: PeerStatus, state: State): PeerStatus {
 
 function outageOf(known: Knowledge, domain: DomainStatus, hasProxy: boolean): 'down' | 'partial' | null {
   const { routes = [] } = domainsIn(known.state).get(domain.host) ?? {};
-  // The route with the shortest path serves the front page.
+  // Sort the routes by path length, so that the first is the one that serves the site's home page.
   const byPath = routes.toSorted((a, b) => a.path.length - b.path.length).map((route) => routeHealth(known, route));
   if (byPath.every((health) => health === 'stopped')) return null;
   if (!hasProxy || byPath[0] === 'failing') return 'down';

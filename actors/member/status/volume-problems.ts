@@ -59,7 +59,10 @@ function isShrunkOnPurpose(state: State, { name, health, goodCopies }: VolumeHea
   );
 }
 
-/** Whether it is the local claim of a lost replica, whose workload has enough others. That is no outage. */
+/**
+ * Whether this unavailable local volume belongs to one replica of a workload that has enough ready replicas on other
+ * nodes. Losing such a volume causes no outage.
+ */
 function isSpare(state: State, volume: VolumeSummary, replicationOf: ReplicationFinder): boolean {
   if (volume.type !== 'local' || volume.health !== 'Unavailable' || volume.claim === null) return false;
   const [namespace = '', name = ''] = volume.claim.split('/');

@@ -36,7 +36,10 @@ export const isVouchedFor = (node: KubeObject): boolean =>
 export class Exposure {
   readonly #levels;
 
-  /** `held` has an entry for each replica, and `open` one for each node that could take a replica. */
+  /**
+   * Counts the replicas in each failure domain. `held` lists the domains of each replica's node, and `open` those of
+   * each node that could take a replica.
+   */
   constructor(held: readonly NodeDomains[], open: readonly NodeDomains[]) {
     this.#levels = domainLevels.map((level) => {
       const counts = new Map(open.map((domains) => [domains[level], 0]));

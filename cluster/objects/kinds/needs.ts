@@ -11,9 +11,11 @@ export const needsAnnotation = shoalKey('needs-replicas');
 export interface Needs {
   readonly replicas: number;
   /**
+   * Where the number of needed replicas comes from.
    * - `annotation`: with fewer replicas, the workload is down.
-   * - `budget`: with fewer, it is below its disruption budget, but serves while it has one.
-   * - `image`: its program usually needs a quorum. This is a guess, which means "not checked" and raises no alarm.
+   * - `budget`: with fewer, the workload is below its disruption budget, but serves as long as one replica is ready.
+   * - `image`: the image's program usually needs a quorum. This is a guess, which is reported as "not checked" and
+   *   raises no alarm.
    * - `default`: nothing says that one replica is too few.
    */
   readonly source: 'annotation' | 'budget' | 'image' | 'default';
@@ -46,7 +48,7 @@ export function needsOf(workload: Replicated): Needs {
 /** With fewer ready replicas than this, the workload is known to be down. */
 export const replicasToServe = ({ replicas, source }: Needs): number => (source === 'annotation' ? replicas : 1);
 
-/** Whether the workload's owner has said what it needs, with the annotation or a budget. */
+/** Whether the user has stated how many replicas the workload needs, with the annotation or a disruption budget. */
 export const isStated = ({ source }: Needs): boolean => source === 'annotation' || source === 'budget';
 
 function statedNeed({ object, pods }: Replicated): string | undefined {

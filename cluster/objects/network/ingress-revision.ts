@@ -11,6 +11,8 @@ export const isIngressOutdated = (daemonSet: KubeObject | null): boolean =>
   daemonSet?.metadata.labels?.['app.kubernetes.io/managed-by'] === 'shoal' &&
   Number(daemonSet.metadata.annotations?.[ingressRevisionAnnotation] ?? 0) < ingressRevision;
 
-/** Whether this Traefik reads the Secret of middlewares. */
+/**
+ * Whether this Traefik workload is of a revision that reads the Secret with Shoal's password and redirect middlewares.
+ */
 export const readsMiddlewares = ({ metadata }: KubeObject): boolean =>
   Number(metadata.annotations?.[ingressRevisionAnnotation] ?? 0) >= 2;

@@ -22,7 +22,10 @@ export const stickyAnnotation = 'traefik.ingress.kubernetes.io/service.sticky.co
 export const webPortName = 'web';
 
 export const isCheckPath = (text: string): boolean => /^\/[!-~]{0,1023}$/.test(text);
-/** Allows only safe characters, because the name is written to a file that Traefik evaluates as a template. */
+/**
+ * Validates a basic-auth user name. Only safe characters are allowed, because the name is written to a file that
+ * Traefik evaluates as a template.
+ */
 export const isUserName = (text: string): boolean => /^[\w.@+-]{1,64}$/.test(text);
 
 export const hasPassword = (
@@ -46,11 +49,17 @@ export function pageHostsOf(ingress: KubeObject): string[] {
 
 export const middlewarePrefix = 'shoal_';
 
-/** Joins the parts with underscores. Object names can't contain those, so each Ingress gets a unique middleware name. */
+/**
+ * The name of one of an Ingress's Traefik middlewares. It is unique, because its parts are joined with underscores,
+ * which object names can't contain.
+ */
 export const middlewareName = ({ metadata }: KubeObject, purpose: 'www' | 'password'): string =>
   `${middlewarePrefix}${metadata.namespace}_${metadata.name.replaceAll('.', '_')}_${purpose}`;
 
-/** Followed by `/NAMESPACE/HOST`. A GET has the peer visit the host's page, and returns a `PageAnswer`. */
+/**
+ * The route for checking a site. On `GET …/NAMESPACE/HOST`, the peer requests the host's page and returns a
+ * `PageAnswer`.
+ */
 export const pagesPath = '/shoal/v1/pages';
 
 export interface PageAnswer {

@@ -7,7 +7,9 @@ import { parseTime } from '../values/time.ts';
 
 export const memoryShortageCondition = 'shoal.dev/CausedMemoryShortage';
 
-/** The condition's reason. `DoesNotFit`: the pod had just started, or grew in one step. */
+/**
+ * How an evicted pod caused a memory shortage. `DoesNotFit` means that the pod had just started, or grew in one step.
+ */
 export type MemoryCause = 'KeepsGrowing' | 'DoesNotFit';
 
 const memoryShortageOf = ({ status }: Pod): Condition | null =>

@@ -4,7 +4,8 @@ import { shoalKey } from '../keys.ts';
 import type { Pod } from '../types.ts';
 
 /**
- * Set on a pod that is being moved, and names the target node. Empty on a spare replica that is stopped to make room.
+ * Set on a pod that is being moved, and names the target node. Empty if the planner only stops the pod, to make room
+ * for a pending one.
  */
 export const movingToAnnotation = shoalKey('moving-to');
 

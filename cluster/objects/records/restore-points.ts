@@ -9,35 +9,38 @@ import type { UnsavedClaim } from './backup-record.ts';
 import type { Snapshot } from './volume-task.ts';
 
 /**
- * The record's name comes from the namespace's uid, so that a recreated namespace of the same name can't read the old
- * one's data.
+ * One namespace's restore points. The record is named after the namespace's uid, so that a recreated namespace of the
+ * same name can't read the old one's data.
  */
 export interface PointRecord extends KubeObject {
   readonly namespace: string;
   /** Newest first, like `kept`. */
   readonly points: readonly RestorePoint[];
   readonly kept: readonly KeptVolumes[];
-  /** How many points were started since the last complete backup, whose time is `atMs`. */
+  /** How many restore points were started since the last complete backup, whose time is `atMs`. */
   readonly sinceBackup: { readonly atMs: number | null; readonly count: number };
 }
 
 export interface RestorePoint {
   /** Chosen by the client, so that retrying a request is safe. */
   readonly name: string;
-  /** Tags the point's snapshots in the repository. */
+  /** Tags the restore point's snapshots in the repository. */
   readonly uid: string;
-  /** The operation that the point was taken before. */
+  /** The operation before which the restore point was taken. */
   readonly reason: 'deployment' | 'rollback';
-  /** From `uploading` on, changes to the claims no longer affect the point. Only a `stored` point can be restored. */
+  /**
+   * From `uploading` on, writes to the volumes no longer affect the restore point. It can be restored only once it is
+   * `stored`.
+   */
   readonly phase: 'taking' | 'uploading' | 'stored' | 'failed';
-  /** The point contains every write from before `takenAtMs`, and none from after `capturedAtMs`. */
+  /** The restore point contains every write from before `takenAtMs`, and none from after `capturedAtMs`. */
   readonly takenAtMs: number;
   readonly capturedAtMs?: number;
   readonly repositoryId: string | null;
   readonly parts: readonly PointPart[];
-  /** The claims that the point can't include. */
+  /** The volume claims that the restore point can't include. */
   readonly lacking: readonly UnsavedClaim[];
-  /** Why the point failed, or else the warnings from its hooks. */
+  /** Why the restore point failed, or else the warnings from its hooks. */
   readonly message: string;
 }
 
@@ -49,7 +52,7 @@ export interface PointPart {
   readonly snapshot?: Snapshot | null;
 }
 
-/** The volumes that one restore of a point replaces. */
+/** The old volumes that one restore replaces with a restore point's data. They are kept for a while afterwards. */
 export interface KeptVolumes {
   /** The id of the restore's group of tasks. */
   readonly group: string;

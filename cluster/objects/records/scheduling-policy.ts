@@ -60,7 +60,7 @@ export interface PolicyPodMemory extends MemoryAmounts {
   readonly isMeasured: boolean;
 }
 
-/** The amounts are sums over the node's pods. */
+/** A node's memory. The fields of `MemoryAmounts` are sums over the node's pods. */
 export interface PolicyNodeMemory extends MemoryAmounts {
   /** The total memory that pods can use before the node evicts one. */
   readonly roomBytes: number;
@@ -137,14 +137,17 @@ export interface PolicyReplica {
   readonly request: PodRequest;
   readonly priority: number;
   readonly movable: boolean;
-  /** Whether the pod may be stopped to make room, as long as its application has spare replicas. */
+  /**
+   * Whether the pod may be stopped to make room for a pending pod, as long as its application keeps `needed` ready
+   * replicas.
+   */
   readonly stoppable: boolean;
 }
 
 export interface PolicyMove {
   /** `namespace/name`. */
   readonly pod: string;
-  /** The target node, or null to stop a spare replica. */
+  /** The target node, or null to stop a replica that its application can do without. */
   readonly to: string | null;
   /** The pending pod that this move makes room for. */
   readonly for?: string | null;

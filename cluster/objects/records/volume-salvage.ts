@@ -23,8 +23,8 @@ export function setAside(record: VolumeRecord): VolumeRecord {
  */
 export function undoSalvage(record: VolumeRecord, before: VolumeRecord, reason: string): VolumeRecord {
   const { metadata, epoch, serial, mark, retired } = record;
-  // The salvage is undone because its source copy went missing, but that copy's file may be found later. Keep the
-  // copy's `lastMark` from the salvage, so that the higher mark in the file isn't mistaken for newer data.
+  // Keep the source copy's `lastMark` (the number of its latest write-tracking checkpoint) from the salvage. The
+  // missing copy's file may be found later, and the higher number in it must not be mistaken for newer data.
   const copies = before.copies.map((copy) => {
     const source = record.copies.find(({ id }) => id === copy.id);
     return { ...copy, lastMark: Math.max(copy.lastMark, source?.lastMark ?? 0) };

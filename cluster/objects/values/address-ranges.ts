@@ -39,7 +39,7 @@ export function rangeWithout(whole: AddressRange, excluded: readonly AddressRang
   return rest;
 }
 
-/** `merged` must come from `mergeRanges`. */
+/** Whether any of the ranges contains `ip`. This is a binary search, so `merged` must come from `mergeRanges`. */
 export function rangesContain(merged: readonly AddressRange[], ip: string): boolean {
   const address = parseAddress(ip);
   if (address === null) return false;

@@ -72,7 +72,10 @@ function wantedMiddlewares(state: State, each: PerObject): Middleware[] {
   return [...byIngress.values()].flat();
 }
 
-/** The API has validated the hosts as DNS names, so only their dots need escaping. */
+/**
+ * Builds the middleware that redirects `www.HOST` to `HOST`. The API has validated the hosts as DNS names, so only
+ * their dots need escaping in the regular expression.
+ */
 function redirectOf(ingress: KubeObject): Middleware[] {
   const hosts = wwwTargetsOf(ingress).map((host) => host.replaceAll('.', '[.]'));
   if (hosts.length === 0) return [];

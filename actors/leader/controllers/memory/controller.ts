@@ -48,7 +48,10 @@ export function createMemoryController(services: Pick<PeerServices, 'usage' | 'n
   let round: Round = { phase: 'idle' };
   /** The index in the node list at which the next round of measurements starts. */
   let cursor = 0;
-  /** `withNewPods` and `histories` each hold at most one entry per node. */
+  /**
+   * The nodes on which a pod has just started, which are measured first. Like `histories`, it has at most one entry per
+   * node.
+   */
   const withNewPods = new Set<string>();
   const histories = new Map<string, RoomHistory>();
 

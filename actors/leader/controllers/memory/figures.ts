@@ -3,7 +3,10 @@
 import { estimateLimits } from '../../../../cluster/limits/memory-estimates.ts';
 import type { Peak } from '../../../../cluster/objects/records/memory-estimates.ts';
 
-/** Raises a peak at once, and lowers it after a day of low readings. `lowSinceMs` is stored to survive leader changes. */
+/**
+ * Returns the memory peak to store after a measurement. The peak rises at once, but falls only after a day of low
+ * readings. `lowSinceMs` is stored too, so that a new leader continues that wait.
+ */
 export function followPeak(stored: Peak | undefined, measuredBytes: number, nowWallMs: number): Peak {
   const bytes = roundUp(measuredBytes);
   if (stored === undefined || bytes >= stored.bytes) return { bytes };
@@ -26,15 +29,20 @@ export const atMost = (peak: Peak, limitBytes: number): Peak =>
 export interface RoomHistory {
   /** The latest readings. */
   readings: readonly number[];
-  /** Since when the readings have shown more room than is stored. */
+  /** Since when the readings have shown more memory available to pods than the node's record does. */
   higherSinceMs: number | null;
-  /** When the stored room last rose. */
+  /** When `roomBytes` in the node's record was last raised. */
   roseAtMs?: number;
-  /** The room fell soon after it last rose, so the next rise must wait for `recurringDipMs`. */
+  /**
+   * The available memory fell soon after `roomBytes` was last raised, so the next raise must wait for `recurringDipMs`.
+   */
   dipsRecur?: boolean;
 }
 
-/** Adds the reading to the history, and returns the room to store. */
+/**
+ * Adds a reading of the memory available to a node's pods to `history`, and returns the `roomBytes` to store. Small or
+ * brief changes are ignored.
+ */
 export function followRoom(
   history: RoomHistory,
   stored: { readonly roomBytes: number; readonly ageMs: number } | null,
@@ -48,8 +56,8 @@ export function followRoom(
   const noise = Math.max(roomNoiseBytesMin, stored.roomBytes * roomNoiseShare);
   if (lasting > stored.roomBytes + noise) {
     history.higherSinceMs ??= nowWallMs;
-    // If the node's record is new, raise its room at once. The first readings are often low, because the node is
-    // pulling images.
+    // If the node's record is new, store the higher value at once. The first readings are often low, because the node
+    // is pulling images.
     if (stored.ageMs < estimateLimits.settlingMs) return lasting;
     const keptMs = history.dipsRecur === true ? recurringDipMs : roomKeptMs;
     if (nowWallMs - history.higherSinceMs < keptMs) return stored.roomBytes;

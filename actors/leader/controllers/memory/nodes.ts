@@ -94,8 +94,9 @@ function peaksOf(
 function hasReachedPeak(state: State, pod: Pod, bytes: number, nowWallMs: number): boolean {
   const estimate = estimateOf(state, pod);
   if (estimate === null || isEnded(pod)) return true;
-  // Wait until a starting pod nears its workload's known peak. Recording its smaller startup size would briefly
-  // overstate the node's free memory, and could make the survival verdict flap.
+  // Don't record a starting pod's size until it nears its workload's known peak, or has been ready for `settlingMs`.
+  // The smaller startup size would overstate the node's free memory, and the status could briefly claim that the
+  // cluster survives a node failure.
   const expectedBytes = Math.max(estimate.confirmed.bytes, estimate.peak.bytes * estimateLimits.lowShare);
   if (roundUp(bytes) >= expectedBytes) return true;
   return isReady(pod) && readinessAgeMs(pod, nowWallMs) >= estimateLimits.settlingMs;

@@ -102,8 +102,9 @@ const hasLeaked = (pods: readonly Pod[], nowWallMs: number): boolean =>
 const isWaiting = (pod: Pod): boolean => isActive(pod) && !pod.spec.nodeName;
 
 /**
- * Whether the workload has no ready pod, and one that has been pending for `waitMsMax`. A workload that doesn't run is
- * never measured again, so a wrong estimate could keep it down for good.
+ * Whether the workload has no ready pod, and has a pod that has been pending for `waitMsMax`. Its estimate then stops
+ * blocking scheduling: a workload that doesn't run is never measured again, so a wrong estimate could keep it down for
+ * good.
  */
 function hasWaitedEnough(pods: readonly Pod[], nowWallMs: number): boolean {
   if (pods.some((pod) => isActive(pod) && isReady(pod))) return false;

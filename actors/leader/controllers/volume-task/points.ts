@@ -42,8 +42,8 @@ function advance(state: State, record: PointRecord, point: RestorePoint, nowWall
     return held.map((task) => updateOp(volumeTasks, task, { ...task, point: { holdsUpload: false } }));
 
   if (point.phase === 'taking') {
-    // Wait until every volume is fully copied and every hook has finished. The deployment that waits for this point
-    // will restart pods, which would abort a live snapshot or a post hook.
+    // Wait until every volume is fully copied and every hook has finished. The deployment that waits for this restore
+    // point will restart pods, which would abort a live snapshot or a post hook.
     if (!uploading.every(hasFullCopy) || !helpers.every(isFinished)) return [];
     const warnings = [...backups, ...helpers].flatMap((task) => [task.message, ...(task.warnings ?? [])]);
     const message = [...new Set(warnings.filter(Boolean))]

@@ -16,7 +16,8 @@ import { betterHome, crowdingOf, incomingCopy } from './spread.ts';
 
 export function reviewPlacement(given: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   let record = withRedundancy(given, facts);
-  // Place no new copies while a salvage can still be undone, because undoing it restores the volume's previous copies.
+  // Place no new copies while a salvage (a rebuild from one chosen copy) can still be undone, because undoing it
+  // restores the volume's previous copies.
   if (record.beforeSalvage) return record;
   const lost = record.copies.filter((copy) => isLost(copy, facts));
   const isBlank = record.checkpoint === 0 && !record.unconfirmed;

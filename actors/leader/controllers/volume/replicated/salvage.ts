@@ -1,5 +1,5 @@
-// Undoes a salvage whose source copy turns out to be lost. A source that merely reports errors or is unreachable may
-// still open, so the volume waits for it.
+// Undoes a salvage, which rebuilds a volume from one chosen copy, if that copy turns out to be lost. A copy that merely
+// reports errors or is unreachable may still open, so the volume waits for it.
 
 import type { VolumeRecord } from '../../../../../cluster/objects/records/replicated-volume.ts';
 import { undoSalvage } from '../../../../../cluster/objects/records/volume-salvage.ts';
@@ -10,7 +10,8 @@ export function reviewSalvage(record: VolumeRecord, facts: VolumeFacts): VolumeR
   const { beforeSalvage } = record;
   const [source] = record.copies;
   if (!beforeSalvage || source === undefined) return null;
-  // Never undo after `shoal recover`: the nodes that were lost may have opened the source copy and written to it.
+  // Never undo a salvage after `shoal recover`: the nodes that were lost may have opened the source copy and written to
+  // it.
   if (record.recoveries !== facts.recoveries || record.unconfirmed) return null;
   if (facts.node(source.node).presence === 'gone')
     return undoSalvage(record, beforeSalvage, `node ${source.node} has left the cluster`);

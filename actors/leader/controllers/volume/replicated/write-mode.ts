@@ -76,6 +76,9 @@ export function mayWriteThrough(attachment: Attachment | null, { writeThrough }:
     : attachment.writeMode === 'undecided' || attachment.writeMode === 'through';
 }
 
-/** Whether the stores still write through as in release 0.6.0. A new epoch upgrades them without restarting pods. */
+/**
+ * Whether the volume still uses the write-through method of release 0.6.0, although the cluster supports the current
+ * one. Starting a new epoch switches the method without restarting pods.
+ */
 export const hasOlderStores = (record: VolumeRecord, facts: VolumeFacts): boolean =>
   facts.syncsAfterWrite === true && record.syncsAfterWrite !== true && record.attachment?.writeMode === 'through';
