@@ -1,6 +1,10 @@
-// What Kubernetes has no path for: `/shoal/v1/status`, `/shoal/v1/loop`, `/shoal/v1/leave`, `/shoal/v1/promote`,
-// `/shoal/v1/recover`, `/shoal/v1/certificates` and `/shoal/v1/rotate-token-keys`. For the cluster's
-// administrators (`system:masters`) alone, except for reading the status and the list of volumes, and for restore points.
+// Routes Shoal's administrative API under `/shoal/v1/`: operations that the Kubernetes API lacks, such as cluster
+// status, membership changes, certificates, upgrades, backups and volume management.
+//
+// Only administrators (`system:masters`) may call these routes, with three exceptions:
+// - Some GET routes are open to users who may list the objects that they describe (observers.ts).
+// - The routes for restore points check the caller's permissions in the namespace (points.ts).
+// - A worker may ask what depends on it, and remove itself from the cluster.
 
 import { workerOf } from '../../../cluster/api/access/workers.ts';
 import type { PeerId } from '../../../cluster/ids.ts';
