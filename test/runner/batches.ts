@@ -4,8 +4,23 @@
 
 import { readFileSync } from 'node:fs';
 
-/** Small enough that the last batch doesn't keep one core busy for long. */
-const filesPerBatch = 12;
+/**
+ * The size of a batch, by folder. Each process must warm up V8's compilers again, so large batches save CPU time. At
+ * these sizes, no batch runs for more than a few minutes.
+ */
+const filesPerBatch = { unit: 45, scenario: 28, sim: 12 };
+
+/**
+ * These flags save about a sixth of a simulation's CPU time. A larger heap needs fewer garbage collections, and most
+ * functions run too rarely to be worth optimizing.
+ */
+const simulationFlags = [
+  '--min-semi-space-size=32',
+  '--max-semi-space-size=64',
+  '--initial-old-space-size=512',
+  '--single-threaded-gc',
+  '--invocation-count-for-turbofan=50000',
+];
 
 const canShare = (file) =>
   /^test\/(unit|scenario|sim)\//.test(file) &&
@@ -15,8 +30,8 @@ const sharedClusterOf = (file) => /\bshared: '([\w-]+)'/.exec(readFileSync(file,
 
 export function batches(files) {
   const sharing = files.filter(canShare);
-  const shared = [...Map.groupBy(sharing, (file) => file.split('/')[1]).values()].flatMap((folder) =>
-    Object.values(Object.groupBy(folder, (_, i) => Math.floor(i / filesPerBatch))),
+  const shared = [...Map.groupBy(sharing, (file) => file.split('/')[1])].flatMap(([folder, inFolder]) =>
+    Object.values(Object.groupBy(inFolder, (_, i) => Math.floor(i / filesPerBatch[folder]))),
   );
   const others = Map.groupBy(
     files.filter((file) => !sharing.includes(file)),
@@ -27,7 +42,7 @@ export function batches(files) {
 
 /** Node's arguments for a batch. With static imports, every file registers its tests before uvu runs any. */
 export function nodeArguments(batch) {
-  if (batch.length === 1) return batch;
+  if (batch.length === 1) return /^test\/(scenario|sim)\//.test(batch[0]) ? [...simulationFlags, ...batch] : batch;
   const imports = batch.map((file) => `import ${JSON.stringify(`./${file}`)};`);
-  return ['--max-semi-space-size=64', '--input-type=module', '--eval', imports.join('')];
+  return [...simulationFlags, '--input-type=module', '--eval', imports.join('')];
 }

@@ -7,10 +7,13 @@ import { keyOf } from './records.ts';
 const timesFile = new URL('./times.json', import.meta.url);
 const usualTimes = JSON.parse(readFileSync(timesFile, 'utf8'));
 
-/** Only jobs at least this slow have their time saved. A job without a saved time is assumed to take half as long. */
+/** Only jobs that take at least this many seconds have their time saved. */
 const slowSeconds = 10;
 
-export const usualSeconds = (job) => usualTimes[keyOf(job)] ?? slowSeconds / 2;
+/** The estimate for a job without a saved time. A batch loses its saved time when its first file changes. */
+const secondsPerFile = 5;
+
+export const usualSeconds = (job) => usualTimes[keyOf(job)] ?? secondsPerFile * job.files.length;
 
 /** A job's cost, for ordering. Simulations mostly wait for a free core, so they count by CPU time, not wall time. */
 export function costSeconds(job, { seconds, cpuSeconds }) {
