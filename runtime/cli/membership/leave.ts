@@ -34,7 +34,7 @@ export async function leave(name: string | undefined, flags: LeaveFlags, isConfi
       if (flags.yes !== true) await agreed(wanted, '');
     });
   }
-  console.log(await requestLeave(client, { ...name !== undefined && { name }, ...flags.force === true && { force: true } }));
+  console.log(await requestLeave(client, { ...name !== undefined && { name }, ...flags.force === true && { force: true } }, member?.name));
   console.error(member?.liveness === 'alive'
     ? 'It erases its keys, and its kubeconfig is revoked. If they may have been copied, run `shoal certs rotate`.'
     : 'Its kubeconfig is revoked, but its disk still holds the CA key, the token keys and all Secrets. '
@@ -44,7 +44,7 @@ export async function leave(name: string | undefined, flags: LeaveFlags, isConfi
 
 async function removeWorker(client: Client, name: string, mayBeAlive: boolean, { yes, force }: LeaveFlags): Promise<void> {
   if (yes !== true && mayBeAlive) await agreed(name, removalWarning(name));
-  console.log(await requestLeave(client, { name, ...force === true && { force } }));
+  console.log(await requestLeave(client, { name, ...force === true && { force } }, name));
   console.error('It held no key of the cluster, so nothing needs to be rotated. If it was stolen, change the Secrets that its pods used.');
 }
 

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { requestLeave } from '../../../../runtime/client/leave.ts';
 import { createOnce, NoAnswer, sendPatiently } from '../../../../runtime/client/repeats.ts';
 import { createHttpTransport } from '../../../../runtime/client/transport.ts';
 import { within } from '../../../../runtime/client/waiting.ts';
@@ -45,6 +46,12 @@ test('a request is repeated during an outage only if it had no effect, or is ide
     await sendPatiently({ method, path, body: JSON.stringify(body) }, send, patience).catch(String);
     assert.is(attempts, isRepeated ? 4 : 1, `${method} ${path} after ${failure}`);
   }
+});
+
+test('`shoal leave` succeeds if a node that the status listed is already gone, but fails for an unknown name', async () => {
+  const client = { send: async () => ({ status: 404, body: '{"message":"no such member"}' }) };
+  assert.is(await requestLeave(client, { name: 'a' }, 'a'), 'a has left the cluster');
+  assert.is(await requestLeave(client, { name: 'typo' }).catch(String), 'Error: no such member');
 });
 
 test('a conflict counts as success only after a create whose answer was lost', async () => {
