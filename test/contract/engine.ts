@@ -217,7 +217,7 @@ export function engineContract(it) {
     }
   });
 
-  it("ulimits apply from a container's start, and a confined container can't exceed the node's limits", async (harness) => {
+  it("ulimits apply from a container's start, and `capsUlimits` caps them at the node's own limits", async (harness) => {
     const ulimits = [
       { name: 'nofile', soft: 100, hard: 200 },
       { name: 'cpu', soft: 500, hard: -1 },
@@ -229,7 +229,7 @@ export function engineContract(it) {
     assert.is((await exited(harness, id)).exitCode, 0);
   });
 
-  it("a container's memory is found in its cgroup without page cache, and its OOM score can be lowered", async (harness) => {
+  it("a container's memory use, excluding page cache, is read from its cgroup, and its OOM score can be lowered", async (harness) => {
     if (!isLinuxRoot()) return console.log("SKIP containers' OOM scores need root");
     const source = mkdtempSync(join(harness.dir, 'signal-'));
     const script = `dd if=/dev/zero of=/cached bs=1M count=40; dd if=/dev/zero of=/dev/shm/held bs=1M count=20

@@ -1,4 +1,6 @@
-// In write-through mode, a volume's FUSE front answers flushes locally. That must not hide any I/O error.
+// Tests that skipping flushes hides no I/O error. A replicated volume's "front" daemon provides its block device, and
+// its "writer" daemon sends I/O to the copies. In write-through mode, a front that uses FUSE acknowledges flushes
+// itself instead of passing them to the writer.
 
 import { execFile } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
@@ -29,7 +31,7 @@ const run = promisify(execFile);
 let root;
 let volume;
 
-/** With the nbd module loaded, a volume gets an NBD device instead of a FUSE front. */
+/** Whether volumes get their block device through FUSE. They use NBD instead if the nbd module is loaded. */
 const hasFuseFront = () => !existsSync('/sys/block/nbd0');
 
 test.before(() => {
@@ -42,7 +44,7 @@ test.after(async () => {
   rmSync(root, { recursive: true });
 });
 
-step('a read or a write that the writer fails is not reported as a success', async () => {
+step('when flushes are acknowledged locally, a failed read or write is not reported as a success', async () => {
   const daemon = join(root, 'front');
   const failing = {
     driver: 'blkdebug',
@@ -75,7 +77,8 @@ step("zeroing a range of the device doesn't mark any copy as failed", async () =
   await volume.must('start-front', { attachment: 'zeroed', writeThrough: true });
   const device = `/dev/${recordedFront(volume.paths).device}`;
   await run('dd', ['if=/dev/urandom', `of=${device}`, 'bs=64k', 'count=1', 'conv=fsync']);
-  // The kernel may refuse to punch a hole, which is harmless. If a store refused, the writer would freeze.
+  // Ignore a failure: the kernel may refuse to punch a hole. What matters is that no copy rejects the request, because
+  // that would freeze the volume's I/O.
   await run('fallocate', ['--punch-hole', '--length', '64k', device], { timeout: 60_000 }).catch(() => undefined);
   await run('blkdiscard', ['--zeroout', '--length', '64k', device]);
   await run('cmp', ['--bytes', '64k', join(root, 'volumes/pvc-lone.copy.img'), '/dev/zero']);
@@ -83,7 +86,7 @@ step("zeroing a range of the device doesn't mark any copy as failed", async () =
   await volume.detach();
 });
 
-step('a flush succeeds without the writer daemon, but fails once the front daemon has died', async () => {
+step('a flush succeeds without the replication daemon, but fails once the block device daemon has died', async () => {
   const file = await open(join(await volume.attach(true), 'log'), 'w');
   try {
     await file.write('commit');
@@ -91,7 +94,7 @@ step('a flush succeeds without the writer daemon, but fails once the front daemo
     await volume.must('stop-writer');
     await file.datasync();
     await killFront(volume.paths);
-    // A FUSE front must fail the sync even if nothing new was written, because the kernel may have reported an
+    // With FUSE, skip this write: the sync must fail even without new data, because the kernel may have reported an
     // interrupted write as complete.
     if (!hasFuseFront()) await file.write('commit', 0);
     assert.is(await file.datasync().catch(({ code }) => code), 'EIO');
@@ -101,7 +104,7 @@ step('a flush succeeds without the writer daemon, but fails once the front daemo
   }
 });
 
-step("a FUSE front whose QEMU can't answer flushes locally still works, and reports the problem", async () => {
+step("a FUSE-backed volume still works if QEMU can't acknowledge flushes locally, and reports that", async () => {
   if (!hasFuseFront()) return;
   await withoutDriver('blkdebug', root, async () => {
     await writeFile(join(await volume.attach(true), 'log'), 'commit', { flush: true });

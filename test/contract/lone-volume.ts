@@ -1,4 +1,4 @@
-// A replicated volume with one copy, which the real engine mounts on the copy's own node.
+// A test fixture: a replicated volume with a single copy, mounted by the real storage engine on the copy's node.
 
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync } from 'node:fs';
@@ -16,9 +16,9 @@ export interface LoneVolume {
   readonly paths: VolumePaths;
   must(call: string, fields?: object): Promise<{ status: StorageStatus }>;
   status(): Promise<StorageStatus>;
-  /** Starts the next epoch's writer. */
+  /** Starts a new writer, the daemon that sends the volume's I/O to its copies, with the next epoch number. */
   startWriter(writeThrough: boolean): Promise<void>;
-  /** Starts a writer and a front, and resolves to the mounted directory. */
+  /** Starts the volume's daemons, formats and mounts its block device, and resolves to the mounted directory. */
   attach(writeThrough: boolean): Promise<string>;
   detach(): Promise<void>;
 }
@@ -27,7 +27,9 @@ const volume = 'pvc-lone';
 const sizeBytes = 32 * 2 ** 20;
 let epoch = 0;
 
-/** A second instance for the same directory adopts the first one's daemons, as a restarted peer does. */
+/**
+ * Creates the fixture in `dir`. A second call with the same `dir` adopts the running daemons, like a restarted peer.
+ */
 export function loneVolume(dir: string): LoneVolume {
   mkdirSync(join(dir, 'volumes'), { recursive: true });
   const client = clientOf((deliver) =>

@@ -15,7 +15,7 @@ async function serve(calls) {
   process.exit();
 }
 
-/** Holds named connections, and echoes on port 80. */
+/** Opens named TCP connections on request and reports their events. `listen` starts an echo server on port 80. */
 export function serveSockets() {
   const sockets = new Map();
   return serve({
@@ -33,7 +33,7 @@ function echo(socket) {
   socket.on('error', ({ code }) => report(`served ${code}`)).pipe(socket);
 }
 
-/** Runs the real traffic adapter, with one pod sandbox. */
+/** Runs the real adapter that sets up a node's pod network and Service rules, and lets the test call its methods. */
 export async function serveTraffic(hostIP, dir) {
   const { createTraffic } = await import('../../runtime/network/traffic.ts');
   const { resetFlowsTo } = await import('../../runtime/network/connections/flows.ts');

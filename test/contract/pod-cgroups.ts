@@ -1,4 +1,4 @@
-// A pod's cgroup, on Docker and containerd alike, with either cgroup driver and version.
+// Contract tests for a pod's cgroup, which Docker and containerd must pass with either cgroup driver and version.
 
 import { globSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';

@@ -217,7 +217,7 @@ step('a FUSE mount from release 0.6.0 turns write barriers back on without being
   await fence(true);
   await attach(a, false);
   await run('mount', ['-o', 'remount,barrier=0', dirname(data)]);
-  // Make the front's record look like one from release 0.6.0, which had no `answersFlushes`.
+  // Make the block device daemon's state file look like one from release 0.6.0, which had no `answersFlushes`.
   updateRecord(frontDaemon(volumePaths(a.dir, volume)), { writeThrough: true, answersFlushes: undefined });
   user = nodeIn('a');
   assert.match((await user.status()).front.writeThroughProblem, /FUSE/);
@@ -258,7 +258,7 @@ step('write-through loses no commit that is smaller than a disk sector', async (
   assert.ok(readFileSync(image).includes(small));
 });
 
-step('no commit is lost under a writer without write-through, which flushes after each write', async () => {
+step('a power cut loses no commit after write-through falls back to flushing after each write', async () => {
   await fence(false);
   await startWriter(false);
   await expectNoLoss();
@@ -308,7 +308,7 @@ step('nor during a backup of that copy', async () => {
   }
 });
 
-step("no commit is lost if a store's QEMU can't write through, and write barriers come back on", async () => {
+step("if QEMU on a copy's node lacks write-through, write barriers come back on and no commit is lost", async () => {
   await c.must('close-store');
   await withoutDriver('blklogwrites', root, () => openStore(c));
   await fence(true);

@@ -1,4 +1,4 @@
-// A QEMU that was built without one of its block drivers.
+// Emulates a QEMU that was built without one of its block drivers.
 
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ const program = 'qemu-storage-daemon';
 /** Runs `start` with a QEMU that lacks `driver`: a copy of the binary, in `scratch`, with the driver renamed. */
 export async function withoutDriver(driver: string, scratch: string, start: () => Promise<unknown>): Promise<void> {
   const found = execFileSync('sh', ['-c', `which -a ${program}`], { encoding: 'utf8' });
-  // A script that wraps the program may come first on the PATH.
+  // Search all matches for the real binary, because a wrapper script may come first on the PATH.
   const binary = found
     .trim()
     .split('\n')

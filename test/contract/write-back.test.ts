@@ -25,7 +25,9 @@ if (obstacle !== null) console.log(`SKIP ${obstacle}`);
 /** The tests run in order, and each starts from the state that the previous one left. */
 const step = obstacle === null ? test : test.skip;
 const run = promisify(execFile);
-/** Less than the 30 s after which Linux itself writes a page back. */
+/**
+ * How long to wait for data to reach the disk. It is under 30 s, so that Linux's own write-back can't pass the test.
+ */
 const patienceMs = 25_000;
 let root;
 let disk;
@@ -52,7 +54,7 @@ async function expectKept(letter, flag) {
   await until('the file on the disk', async () => (await afterPowerCut()) === contents(letter), patienceMs);
 }
 
-/** Resolves once the device has completed neither a write nor a flush for several rounds of the write-back daemon. */
+/** Resolves once the device has completed no write or flush for 2.5 times the write-back daemon's sync interval. */
 function silence() {
   const { device } = recordedFront(volume.paths);
   let last = { count: -1, atMs: 0 };

@@ -25,8 +25,9 @@ export function describe({ source, eventType, guard, target }: AnyTransitionDefi
 }
 
 /**
- * Returns the growing set of the keys of all transitions taken. Call it before any machine is made. It hooks into the
- * machines and not into `startRoot`, because tests start actors of their own, and one machine runs without an actor.
+ * Starts recording, and returns a live set with the key of every transition taken. Call it before any machine is
+ * created. It patches `StateMachine` rather than `startRoot`, because tests start their own actors, and one machine
+ * runs without an actor.
  */
 export function recordTransitions(): ReadonlySet<string> {
   const taken = new Set<string>();

@@ -18,7 +18,7 @@ interface Flags extends DrawFlags {
   readonly unreached?: boolean;
 }
 
-// The transition report parses its own flags, and needs no profiler.
+// With --transitions, hand over to transitions.ts, which parses its own flags and needs no profiler.
 if (process.argv.includes('--transitions')) {
   await import('./transitions.ts');
   process.exit();

@@ -88,7 +88,7 @@ const chart = (folder, manifests) => ({
 const released = readFileSync('examples/check/job-changed/released.yaml', 'utf8');
 const flawed = readFileSync('examples/check/job-changed/flawed.yaml', 'utf8');
 
-test('the workflow finds charts in any folder, but no subchart or library', async () => {
+test('the GitHub workflow finds Helm charts in any folder, but skips subcharts and library charts', async () => {
   const checkout = pullRequest(
     { 'charts/app/Chart.yaml': chartFile, 'charts/app/charts/db/Chart.yaml': chartFile },
     { 'charts/common/Chart.yaml': `${chartFile}type: library\n`, 'my deploy/$(id)/Chart.yaml': chartFile },
@@ -98,7 +98,7 @@ test('the workflow finds charts in any folder, but no subchart or library', asyn
   assert.equal(await chartsIn(pullRequest({}, {})), []);
 });
 
-test('the workflow never asks the npm registry for a package by name', async () => {
+test("the workflow's install step fails if SHOAL_PACKAGE is empty or a bare npm package name", async () => {
   for (const value of ['', 'shoal']) {
     const variables = { SHOAL_PACKAGE: value, npm_config_offline: 'true' };
     const { code, output } = await play(stepNamed(example.jobs.check, 'Install Shoal'), dir, variables);

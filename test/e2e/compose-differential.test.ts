@@ -52,7 +52,7 @@ test('the usual seeds take every kind of step', () => {
   );
 });
 
-needingCompose(test)('any value comes back from Compose as it was typed', async () => {
+needingCompose(test)('awkward strings in a compose file are read back unchanged through Compose', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'shoal-values-'));
   try {
     const command = awkwardValues(seededPicker(seeds[0]), 2000);

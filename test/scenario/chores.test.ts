@@ -38,7 +38,7 @@ function stage(peers, className) {
   scene.pass(2_000);
 
   const podsOf = (app) => scene.pods().filter(({ metadata }) => metadata.labels?.app === app);
-  // Record the initial database pod now, because a chore may evict it before the first call to `sleep`.
+  // Record the initial database pod now, because the command under test may evict it before it first calls `sleep`.
   const databases = new Set(podsOf('db').map(({ metadata }) => metadata.uid));
   const seen = { printed: [], rebooted: [], databases, webGaps: 0 };
   async function sleep(ms) {
@@ -146,11 +146,11 @@ test('local data needs consent, and a reboot stops at a budget and at a machine 
   assert.equal([seen.rebooted, seen.databases.size], [[3, 1], 1]);
 });
 
-test("a reboot waits for each replica of an operator's database, and needs no consent while the others serve", async () => {
+test("a rolling reboot waits for each replica of an operator's database to recover, and needs no consent to downtime", async () => {
   const { scene, site, seen, reboot } = stage(3);
   const database = operatorDatabase(scene, { needs: 'majority' });
   database.untilReady(3);
-  // The operator is slow: it deletes the pod of a machine that has gone down, and replaces it some time later.
+  // Simulate a slow operator: it deletes a rebooted machine's pod once the machine is back, and recreates it 8 s later.
   const { sleep } = site.clock;
   const readyAtReboot = [];
   let replaceAtMs = Infinity;
@@ -172,7 +172,7 @@ test("a reboot waits for each replica of an operator's database, and needs no co
   assert.match(seen.printed.join('\n'), 'Waiting, because Database default/orders has 2 of 3 pods ready');
 });
 
-test('a reboot waits for the end of the switchover that its cordon sets off', async () => {
+test("if cordoning a node makes an operator switch its database's primary, the reboot waits for the new primary", async () => {
   const { scene, site, seen, reboot } = stage(3);
   const database = operatorDatabase(scene, { needs: '1' });
   database.untilReady(3);

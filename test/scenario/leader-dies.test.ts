@@ -1,4 +1,4 @@
-// The everyday commands, over real connections to a simulated cluster whose leader dies at each of their writes.
+// Runs common CLI commands over real HTTP against a simulated cluster, and kills the leader at each of their writes.
 
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -45,7 +45,10 @@ function killLeader(scene) {
   scene.until('a new leader', () => scene.leader() !== null, 60_000);
 }
 
-/** The kubeconfig has three addresses. Each leads to the current leader, so that a command always asks the one that dies. */
+/**
+ * Runs `work` against a cluster whose leader is killed 'before' or 'after' (`moment`) each distinct write. All three
+ * addresses in the kubeconfig lead to the current leader, so a command always talks to the peer that is killed.
+ */
 async function withDyingLeaders(moment, work) {
   const founding = [tokenKeysObject(), simNetworkConfig];
   const nodes = [1, 2, 3].map((n) => ({ name: `peer-${n}`, voter: true, config: { founding } }));
@@ -57,7 +60,8 @@ async function withDyingLeaders(moment, work) {
   const server = createServer({ keepAliveTimeout: 0 }, async (request, response) => {
     const body = await buffer(request);
     const isWrite = request.method !== 'GET' && !`${request.url}${body}`.includes('dryRun');
-    // All commands lock a project alike, so the leader dies once at each kind of write to the lock.
+    // Kill the leader only once for each kind of write to the project's lock, because all commands lock in the same
+    // way.
     const isLock = request.url.includes('/leases');
     const detail = isLock ? body.includes('"holderIdentity":""') : `${commands} ${body}`;
     const key = `${request.method} ${request.url} ${detail}`;
@@ -79,7 +83,7 @@ async function withDyingLeaders(moment, work) {
   // Mock the renewal timer, so that the project's lock is renewed only before writes.
   mock.timers.enable({ apis: ['setInterval'] });
 
-  /** Resolves with what the command prints. */
+  /** Runs a command, and resolves to its output. */
   async function run(command) {
     commands += 1;
     let printed = '';
@@ -108,7 +112,7 @@ function kubeconfigFor(port) {
   };
 }
 
-/** `shoal deploy`, from the point where Compose has read the file and the images are known. */
+/** Does what `shoal deploy` does after it has read the compose file and resolved the images. */
 function deployVersion(version, flags) {
   const services = {
     migrate: { restart: 'no', environment: { SIM_EXIT_AFTER_MS: '10' } },
@@ -134,7 +138,7 @@ for (const [moment, title] of [
   ['before', 'before each write'],
   ['after', 'between each commit and its answer'],
 ]) {
-  test(`the everyday commands do nothing twice if the leader dies ${title}`, () =>
+  test(`common CLI commands apply no change twice if the leader dies ${title}`, () =>
     withDyingLeaders(moment, async ({ scene, run, applied, flags }) => {
       const stored = (resource, namespace) => list(scene.world.checker.history.state, resource, namespace);
       const seen = new Set();

@@ -1,4 +1,4 @@
-// A database whose operator creates its pods itself: one on each of three nodes, each with a local claim of its own.
+// A test fixture: a database whose operator creates its pods directly, one on each of three nodes, with local claims.
 
 import { claims, claimSpec } from './volumes/replicated.ts';
 import { accepted, isReady } from './world.ts';
@@ -15,7 +15,7 @@ const definition = {
   },
 };
 
-/** The test plays the operator, with `create` and `remove`. Replica N runs on peer N. */
+/** Creates the database, with replica N on peer N. The test acts as the operator by calling `create` and `remove`. */
 export function operatorDatabase(scene, { needs } = {}) {
   const call = (...request) => scene.call(scene.leader().number, ...request);
   accepted(call('POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', definition), 201);
@@ -28,7 +28,7 @@ export function operatorDatabase(scene, { needs } = {}) {
   const ownerReferences = [{ ...identity, name: 'orders', uid: created.object.metadata.uid, controller: true }];
   const metadataOf = (replica) => ({ name: `orders-${replica}`, labels: { app: 'orders' }, ownerReferences });
 
-  /** With `isBroken`, the pod never becomes ready. */
+  /** Creates a replica's pod. With `isBroken`, the pod never becomes ready. */
   function create(replica, { isBroken = false } = {}) {
     const spec = {
       nodeSelector: { 'kubernetes.io/hostname': `peer-${replica}` },

@@ -148,7 +148,7 @@ test('pods that fit nowhere else are an alarm, and pods that stay by their own d
   assert.is(alarms(scene).filter((alarm) => alarm.endsWith('/pair')).length, 1);
 });
 
-test("an operator's replicas with local claims raise no alarm, and count as surviving once needs-replicas is set", () => {
+test("an operator's database on local claims is not reported as a problem, and counts as surviving a node failure once needs-replicas is set", () => {
   const scene = cluster();
   const database = operatorDatabase(scene);
   database.untilReady(3);

@@ -1,4 +1,4 @@
-// Watching the actors of a simulation: the option `inspect`, the flag `--actors`, and the example that uses them.
+// Tests the ways to observe a simulation's XState actors: the `inspect` option, the `--actors` flag, and the example.
 
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,5 +1,5 @@
-// Tests that `shoal check` finds unreachable services and lost data. Each case has its own namespace, so that one
-// search covers a whole table.
+// Tests that `shoal check` finds unreachable services and lost data. Each case has its own namespace, so that one run
+// of the check covers a whole table of cases.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -132,7 +132,7 @@ table('policies', [
   ],
   ['traffic blocked from the first install is a warning', [], [...site, policy({})], `warning ${blocked}`],
   [
-    'an egress policy must allow DNS',
+    'an egress policy that blocks DNS for a client of a Service is an error',
     [],
     [...site, caller, policy({ egress: [{ to: [{ podSelector: {} }] }] }, 'api')],
     'error network NetworkPolicy/wall dns-policy',
@@ -260,7 +260,12 @@ table('ports', [
     'warning endpoints Service/web port-unconfirmed',
   ],
   ['a pod that declares no ports may be targeted on any port', [], [workload('web', 1), service(80, 1234)]],
-  ['a port name must be declared', [], [server(), service(80, 'https')], 'error endpoints Service/web port-name'],
+  [
+    'an undeclared targetPort name is an error',
+    [],
+    [server(), service(80, 'https')],
+    'error endpoints Service/web port-name',
+  ],
   [
     "a Service selector that doesn't match the only workload is an error",
     [],
@@ -274,7 +279,7 @@ table('ports', [
     'warning endpoints Service/web stray-pods',
   ],
   [
-    'scaling to 0 is a warning',
+    'scaling the workload behind a Service to 0 is a warning',
     site,
     [server(8080, {}, { replicas: 0 }), service()],
     'warning endpoints Service/web scaled-to-zero',

@@ -1,5 +1,5 @@
-// The findings of `shoal check` must not depend on object names or document order. Each example runs only the plan that
-// exposes its flaw; `npm run trial check-names` runs all plans.
+// Tests that the findings of `shoal check` don't depend on object names or document order. Each example runs only the
+// plan (a simulated operation, such as a drain) that exposes its flaw; `npm run trial check-names` runs all plans.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,7 +15,10 @@ const folder = mkdtempSync(join(tmpdir(), 'shoal-check-names-'));
 test.after(() => rmSync(folder, { recursive: true }));
 
 const rollout = 'a rollout of every workload';
-/** The plan that exposes each example's flaw; the first match wins. Other flaws show in the upgrade or the install. */
+/**
+ * Maps example names to the simulated operation that exposes their flaw. The first match wins. The flaws of other
+ * examples show during the upgrade or the install.
+ */
 const plans = [
   [/^budget-below/, 'as many evictions at once as the budgets allow'],
   [/budget/, 'a drain of every node in turn'],
@@ -35,7 +38,7 @@ for (const [seed, flaw] of flaws.entries()) {
   });
 }
 
-test('a worker without a readiness probe gets a note, whatever it is called', async () => {
+test('a background workload without a readiness probe gets a finding of severity `note`, whatever its name', async () => {
   const file = join(folder, 'workers.json');
   writeFileSync(file, JSON.stringify({ kind: 'List', items: [workload('mailer', 2), workload('needs-mailer', 2)] }));
   const { findings } = await checkManifests({ files: [file], nodes: '1' }, (plan) => plan.title === rollout);

@@ -27,7 +27,7 @@ function saved(name, content) {
 }
 const flaw = (name) => [...flaws, ...furtherFlaws].find((each) => each.name === name);
 const check = (options, title) => checkManifests(options, (plan) => plan.title === title);
-/** The errors and warnings of an install, and of an upgrade if there is one. */
+/** Runs `shoal check` on just the install and any upgrade, and returns the errors and warnings. */
 const played = async (input) =>
   serious((await check({ ...input, nodes: '1', patches: false }, 'the upgrade')).findings);
 const failing = ({ findings }) => findings.filter(({ fails }) => fails);
@@ -308,7 +308,7 @@ test('an upgrade that drops a Service, claim or custom resource is reported only
   ]);
 });
 
-test('every Service and every named port must lead to a pod', async () => {
+test('a Service whose selector or named targetPort matches no pod is reported', async () => {
   const ports = [
     { name: 'a', port: 80 },
     { name: 'b', port: 443, targetPort: 'https' },

@@ -1,4 +1,5 @@
-// Importing nodes, pods, resource usage and outages from CSV files, as people, spreadsheets and pandas save them.
+// Tests the lab's import of nodes, pods, resource usage and outages from CSV files, as editors, spreadsheets and pandas
+// save them.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -24,7 +25,7 @@ function study(texts = {}, settings = {}) {
   };
 }
 
-test('a study runs from CSV files of nodes, pods, usage and outages', async () => {
+test('a lab simulation runs from CSV files of nodes, pods, usage and outages', async () => {
   const { services, tasks, events, cpuShortage } = await play(study());
   assert.equal(
     services.map(({ service, cpu, memory, ready, critical }) => [service, cpu, memory, ready, critical]),
@@ -57,7 +58,7 @@ test('an outages file without rows is accepted, but one whose rows are all unusa
   assert.throws(() => load(study({ outages: 'host,start\nn1,100\n' })), /no usable rows/);
 });
 
-test('a study warns of outages that never end, and of pods that fit on no node', async () => {
+test('a lab simulation warns of outages that never end, and of pods that fit on no node', async () => {
   assert.match(load(study({ outages: 'node,start,until\nn1,100,200\n' })).notes.join(), 'the nodes never return');
   const { result } = await play(study({ pods: 'name,cpu\nweb,500\n' }));
   assert.match(result.warnings[0], 'no node is large enough for web, which requests 500 cores');

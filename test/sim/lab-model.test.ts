@@ -1,4 +1,5 @@
-// Compares the lab's model of voters, evictions, the planner, tasks and resource usage with precalculated figures.
+// Tests the lab, the fast simulator for placement studies. Compares its model of voters, evictions, pod moves, batch
+// tasks and resource usage with precalculated results.
 
 import { resolve } from 'node:path';
 import { test } from 'uvu';
@@ -115,7 +116,7 @@ test('a replica moves back to a recovered node once the node is stable, without 
   assert.equal([timesOf(again, 'move-cancelled'), again.survived], [[267], 100]);
 });
 
-test('a Deployment that has local data, never surges or opts out is not moved', async () => {
+test('the pods of a Deployment that has local data, uses Recreate or opts out of rebalancing are not moved', async () => {
   const moves = async ({ strategy, annotations }) => {
     const labels = { app: 'web' };
     const template = { metadata: { labels, annotations }, spec: asking('1') };
@@ -144,7 +145,7 @@ test("the planner stops one application's spare replica to make room for another
   assert.equal([await served(true), await served(false)], [100, 50]);
 });
 
-test('the planner skips the application lookups for a full node if none of its pods fits on another node', () => {
+test("the planner doesn't look up the owners of a full node's pods if none of those pods fits on another node", () => {
   const cluster = new LabCluster(load({}).clusters.get('c'), { policy: {}, seed: 1 });
   for (const memory of ['7Gi', '1Gi']) cluster.place(templateOf(podSpecOf('1', memory, 0), { name: memory }));
   assert.is(cluster.plan({ waiting: [], isStable: () => true, applicationOf: assert.unreachable }), null);
@@ -173,7 +174,7 @@ const answering = (script) => ({
 });
 const playStranded = (scheduler) => play({ ...stranded, policy: { scheduler: { ties: 'name', ...scheduler } } });
 
-test('a policy makes the same move whether it runs as a module or as an external program', async () => {
+test('a scheduling policy moves the same pod whether it runs as a module or as an external program', async () => {
   assert.is((await playStranded({ repair: false })).unplaced, 1);
   const byModule = await playStranded({ module: 'make-room.mts' });
   assert.equal([byModule.unplaced, byModule.plannedMoves], [0, 1]);
@@ -200,7 +201,7 @@ test('the example policy make-room.mts also makes room for a pod in the full sim
   );
 });
 
-test("a policy's malformed moves fail the run, and its forbidden moves cause a warning", async () => {
+test('a scheduling policy that proposes malformed pod moves fails the run, and one that proposes forbidden moves causes a warning', async () => {
   assert.match(await playStranded(answering('[7]')).catch(String), 'plan must return a list of moves');
   const { result } = await playStranded(answering('[{ pod: "default/pod-2", to: null }]'));
   assert.match(result.warnings[0], 'allowed none of the moves');
@@ -240,7 +241,7 @@ test('a task stays on a failed node as long as a Job would, unless it has a tole
   assert.equal([await evictions(), await evictions('0s')], [[405], [105]]);
 });
 
-test('requests that the lab estimates use only past usage, while memory shortages depend on actual usage', async () => {
+test("with `learned` requests, the lab derives a pod's request from past usage only, so later growth causes a memory shortage", async () => {
   const options = {
     nodes: [{}],
     files: { 'use.csv': 'time,name,memory\n0,web,3Gi\n50,web,2Gi\n850,web,5Gi\n' },
@@ -327,7 +328,7 @@ test('a result table that exceeds rowsPerRun is omitted, with a warning', async 
   assert.match(result.warnings[0], 'this one has 3; raise rowsPerRun');
 });
 
-test('under random failures, the events add up to the metrics and no node is overbooked', async () => {
+test("under random failures, the lab's metrics agree with its event log, and no node's CPU is overcommitted", async () => {
   const random = ['kill', 'isolate', 'pause'].map((action) => ({
     action,
     uptime: { exponential: '40m' },

@@ -53,7 +53,7 @@ test('status, deploy and rehearse report the same memory shortage, and steady us
     assert.is(site.cluster.state().revision, revision);
   }));
 
-test('a pod from a failed leader stays pending while its measured memory peak fits on no node, but starts after a timeout', () =>
+test("after the leader's node fails, a replacement pod whose measured memory peak fits on no node stays pending, but starts after a timeout", () =>
   withOneHeavyEach(async (site) => {
     const leader = site.cluster.leader().name;
     const homeless = names.find((name) => site.nodeOf(name) === leader);
@@ -88,7 +88,7 @@ test('a rolling update reports when there is no memory for both the old and the 
     assert.equal(site.kills(), []);
   }));
 
-test("a new service avoids the node whose memory is full, and a rolling update doesn't change the survival verdict", () =>
+test('a new service avoids a node whose memory is full, and during a rolling update the status still says that a node failure is survivable', () =>
   onSmallMachines(machines, async (site) => {
     await site.deploy(service('db', 400));
     for (const pair of ['ab', 'cd']) await site.deploy(...[...pair].map((name) => service(name, 12)));
@@ -129,13 +129,13 @@ const besideDatabase = (neighbour, script) =>
     await script(site);
   });
 
-test('the planner moves a pod off a node whose memory is filled by steady services', () =>
+test('the planner moves a pod off a node that is nearly full of services with constant memory use', () =>
   besideDatabase(service('app', 200), async (site) => {
     await site.cluster.sleep(45_000);
     assert.is.not(site.nodeOf('db'), site.nodeOf('app'));
   }));
 
-test('a pod whose memory leak fills a node is evicted, and a steady pod on that node is not moved', () =>
+test('a pod whose memory leak fills a node is evicted, and a pod with constant memory use stays on that node', () =>
   besideDatabase(
     service('worker', 0, { image: 'leak', env: [{ name: 'SIM_LEAK_MIB_PER_S', value: '3' }] }),
     async (site) => {

@@ -378,7 +378,7 @@ test('the model predicts what simulated peers do', async () => {
   }
 });
 
-test("the stand-in of an operator's workload keeps Kubernetes' delays on simulated peers", async () => {
+test("in a simulated copy of a cluster, an operator's pod is not yet replaced 30 s after its node fails, but an ordinary pod is", async () => {
   const manifests = [workload('plain', 1, near('node-2')), workload('pooler', 1, near('node-2'))];
   const { snapshot } = await fromScenario(await loadScenario({ nodes: three, manifests }));
   const ownerReferences = [{ apiVersion: 'example.com/v1', kind: 'Database', name: 'db', uid: 'db', controller: true }];

@@ -1,4 +1,5 @@
-// Simulated machines that run short of memory, and services without memory requests. The image `mib-400` uses 400 MiB.
+// Test fixtures: simulated machines with little memory, and services without memory requests. A container with the
+// image `mib-400` uses 400 MiB.
 
 import { isReady } from '../../cluster/objects/conditions.ts';
 import { isActive } from '../../cluster/objects/kinds/pod-state.ts';
@@ -17,7 +18,7 @@ export function service(name, mib, container = {}) {
   return { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name, namespace: 'default' }, spec };
 }
 
-/** Three machines, whose pods are evicted once they use more than `roomMiB` together. */
+/** Runs `script` on three simulated machines. Each evicts pods once its pods use more than `roomMiB` in total. */
 export async function onSmallMachines({ roomMiB, sizes, seed = 1 }, script) {
   const scenario = await loadScenario({
     duration: '1h',

@@ -104,7 +104,7 @@ test('needs-replicas means the same on a workload, on its template and on its po
   }
 });
 
-test('a DaemonSet affects the survival verdict only if it has a needs-replicas annotation', async () => {
+test('a DaemonSet counts towards surviving a node failure only if it has a needs-replicas annotation', async () => {
   assert.is((await judge([{ kind: 'DaemonSet', cpu: 1 }])).survival.verdict, 'yes');
   const { survival, staysDown } = await judge([{ kind: 'DaemonSet', cpu: 1, needs: '3' }]);
   assert.equal([survival.verdict, staysDown], ['no', true]);
@@ -117,14 +117,14 @@ test("an operator's application survives a node failure only if enough of its po
   assert.is((await judge([{ kind: 'Database', cpu: 1, placement: ['a', 'b'] }])).survival.verdict, 'yes');
 });
 
-test('a disruption budget that a node failure would break permanently fails the survival verdict, but raises no alarm', async () => {
+test("if a node failure would break a disruption budget for good, the status's survival verdict is 'no', but it lists no problem", async () => {
   const { survival, alarms, staysDown, staysBelowBudget } = await judge([{ minAvailable: 3 }]);
   assert.equal([survival.verdict, alarms, staysDown, staysBelowBudget], ['no', [], false, true]);
   assert.match(survival.exceptions[0].message, 'would fall below its disruption budget');
   assert.is((await judge([{ minAvailable: 2 }])).survival.verdict, 'yes');
 });
 
-test("if only a workload's image suggests that it needs a quorum, the status lists it as not checked and raises no alarm", async () => {
+test("if only a workload's image suggests that it needs a quorum, the status lists it as not checked rather than as a problem", async () => {
   const etcd = { kind: 'StatefulSet', image: 'etcd', cpu: 1, placement: ['a', 'a', 'b'] };
   const { survival, alarms } = await judge([etcd]);
   assert.equal([survival.verdict, survival.exceptions, alarms], ['unknown', [], []]);

@@ -1,11 +1,13 @@
-// WordPress with MariaDB, and Gitea with SQLite, go through a cut of each of their hosts, a loss of the quorum and a
-// power cut of all three machines. Meanwhile an author on each publishes posts and uploads files, and afterwards reads them
-// back over HTTPS. No post may be lost, and no upload from two seconds or more before a fault may be damaged.
+// Tests WordPress with MariaDB, and Gitea with SQLite, under faults: each service's host is disconnected, the quorum is
+// lost, and all three machines lose power. Meanwhile a client publishes posts and uploads files on each site, and
+// afterwards reads them back over HTTPS. No post may be lost, and no upload from two seconds or more before a fault may
+// be damaged.
 //
 //     npm run trial applications -- [--release FOLDER] [--images FOLDER] [wordpress] [mariadb] [gitea] [quorum] [power]
 //
-// A service's name stands for a cut of its host. --images keeps the images for the next run. Needs root on Debian, what
-// `.ci/run --install` installs, and `gitea` on the PATH: `micromamba create -p FOLDER -c conda-forge gitea` puts it in FOLDER/bin.
+// Naming a service disconnects its host. --images keeps the images for the next run. Needs root on Debian, what
+// `.ci/run --install` installs, and `gitea` on the PATH: `micromamba create -p FOLDER -c conda-forge gitea` puts it in
+// FOLDER/bin.
 
 import { spawnSync } from 'node:child_process';
 import { loadavg } from 'node:os';

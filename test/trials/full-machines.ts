@@ -1,7 +1,7 @@
-// Fills three simulated machines with services that request no memory, and tests the status's survival verdict by
-// failing each node. Arguments: [SEEDS [PERCENT…]]. The trial fails if a service is killed, or stays down although the
-// verdict was "survives". It also fails if the status gives more than one false alarm in ten on machines that are at
-// most half full.
+// Fills three simulated machines with services that request no memory, and fails each node to test whether
+// `shoal status` predicted the outcome. Arguments: [SEEDS [PERCENT…]]. The trial fails if a service is killed after the
+// node failure, or stays down although the status said "survives". It also fails if the status gives more than one
+// false alarm in ten on machines that are at most half full.
 
 import { onSmallMachines, service } from '../sim/small-machines.ts';
 

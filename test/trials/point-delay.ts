@@ -1,4 +1,5 @@
-// How long a restore point delays a deployment, on one host with a volume of random data. Needs root and Docker.
+// Measures how long `shoal deploy` is delayed by taking a restore point (a snapshot of the project's volumes), on one
+// host with a volume of random data. Needs root and Docker.
 //
 //     npm run trial point-delay -- [MEGABYTES…]
 

@@ -5,7 +5,7 @@
 //     npm install --prefix /tmp/drivers pg && apt-get install python3-sqlalchemy python3-psycopg2
 //     NODE_PATH=/tmp/drivers/node_modules npm run trial pools -- [--cuts 3] [--within 20]
 //
-// The time holds for an idle machine. Needs root, and what `.ci/run --install` installs.
+// The 20 s limit assumes an idle machine. Needs root, and what `.ci/run --install` installs.
 
 import { spawnSync } from 'node:child_process';
 import { loadavg } from 'node:os';
@@ -33,7 +33,7 @@ interface Answer {
 /** The number of concurrent workers for each kind of client. The pool sizes are the drivers' defaults. */
 const workers = { fresh: 1, waiting: 1, 'node-postgres': 10, SQLAlchemy: 5 };
 const kinds = Object.keys(workers);
-/** Debian's packages are for its own Python, which may not be the first on the PATH. */
+/** Use Debian's own Python, which sees the drivers installed by apt, but may not be the first on the PATH. */
 const python = '/usr/bin/python3';
 
 const { values } = parseArgs({
@@ -66,7 +66,10 @@ async function deploy(): Promise<void> {
   await shoal.ok('up', '-d', '--wait');
 }
 
-/** Waits until the status says that the database survives a failure. Returns its host, and an app's pod on another. */
+/**
+ * Returns the database's host, and an `app` container on another host. Throws unless the status says that the cluster
+ * survives a node failure, so that the caller can retry.
+ */
 async function chooseHosts() {
   await sleep(1_000);
   const { survival } = JSON.parse(await first.kubectl('get', '--raw', '/shoal/v1/status'));

@@ -1,5 +1,5 @@
 // Cuts off one of three hosts. When the host returns, a replica must move back to it without any request failing.
-// Then the peers restart with the example policy that proposes moves, which must make room for a large pod.
+// Then the peers restart with the example scheduling policy make-room.mts, which must move pods to fit a large one.
 
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';

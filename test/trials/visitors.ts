@@ -1,5 +1,6 @@
-// What visitors get through Traefik while a site is updated, moved, broken and given a password. Needs root, Docker,
-// Docker Compose 2, pebble and traefik. With SHOAL_PREVIOUS, that checkout sets up the ingress and the site.
+// Tests the responses that visitors get through Traefik while a site is updated, moved, broken and given a password.
+// Needs root, Docker, Docker Compose 2, pebble and traefik. If SHOAL_PREVIOUS names a checkout of an earlier release,
+// that release sets up the ingress and the site.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

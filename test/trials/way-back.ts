@@ -1,5 +1,6 @@
-// A colleague ruins a project's data with a migration, rolls it back, and undoes the rollback. The project's owner then
-// restores by time and refreshes a staging copy. Needs root, Docker, Docker Compose, restic and QEMU's storage daemon.
+// Tests data rollbacks. A user with access to one namespace corrupts its data with a migration, rolls back, undoes the
+// rollback, and restores to a given time. The administrator then creates and refreshes a staging copy. Needs root,
+// Docker, Docker Compose, restic and QEMU's storage daemon.
 
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';

@@ -1,5 +1,5 @@
-// Compares the lab's policy `kubernetes` with a real Kubernetes on fake nodes: how replicas spread over zones, and
-// which nodes lose their pods, and when, after a failure. Use a throwaway cluster.
+// Compares the lab simulator's model of Kubernetes with a real Kubernetes on fake nodes: how replicas spread over
+// zones, and how many pods are evicted after a failure, and when. Use a throwaway cluster.
 //
 //     npm run differential:lab -- KUBECONFIG
 //
@@ -21,7 +21,8 @@ const grace = Number(process.env.GRACE ?? 50);
 const toleration = Number(process.env.TOLERATION ?? 300);
 const watchedSeconds = grace + toleration + 75;
 /**
- * The timing tolerance: the last heartbeat's age when the node fails, plus two of the node controller's 5 s periods.
+ * How far real and simulated eviction times may differ: one heartbeat interval, plus two of the node controller's 5 s
+ * periods.
  */
 const slackSeconds = grace / 5 + 10;
 

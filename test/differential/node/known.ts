@@ -1,7 +1,8 @@
 // Differences from a kubelet that are intended or accepted. docs/reference/kubelet.md lists them for users.
 
 /**
- * Matches fields that only Kubernetes has. Their path is `prefix` plus one of the space-separated patterns in `words`.
+ * Builds a pattern for differences in which Shoal lacks a field that Kubernetes has. The field's path is `prefix`
+ * followed by one of the space-separated patterns in `words`.
  */
 const absent = (prefix, words) => new RegExp(`^${prefix}(${words.match(/\S+/g).join('|')}): Shoal undefined,`);
 

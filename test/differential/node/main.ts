@@ -1,5 +1,6 @@
-// Runs the same pods on a Shoal node and on a kubelet, and compares the Node, the kubelet's pages, logs, and what
-// containerd is told. Each cluster has one node, on this machine, with its own containerd and the same busybox:1.36.
+// Runs the same pods on a Shoal node and on a kubelet, and compares the Node objects, the kubelet's HTTP endpoints, pod
+// logs, and the configuration passed to containerd. Each cluster has one node, on this machine, with its own containerd
+// and the same busybox:1.36.
 
 import { readFileSync } from 'node:fs';
 import { parseAllDocuments } from 'yaml';
@@ -24,7 +25,8 @@ async function examine(kubeconfig, socket) {
   try {
     await runPods(api);
     await until('a measurement of the pod', () => hasMeasuredPod(kubelet), patienceMs);
-    // A Node's image list is refreshed once a minute. Ignore a timeout: the comparison reports the missing image.
+    // Wait for the Node's image list, which is refreshed once a minute. After a timeout, the comparison reports the
+    // gap.
     const listsImage = async () => JSON.stringify((await api.send('GET', '/api/v1/nodes')).body).includes(image);
     await until("the Node's images", listsImage, 90_000).catch(() => undefined);
     return await observe({ api, kubelet, socket, namespace, image, node: metadata.name });
@@ -52,7 +54,10 @@ async function runPods(api) {
   await until('the pods', async () => (await api.send('GET', podsPath)).body.items.every(hasSettled), patienceMs);
 }
 
-/** Volumes are measured in the background, and a kubelet reports page faults only once cAdvisor has found the container. */
+/**
+ * Whether /stats/summary has all statistics of the pod `full`. Volume usage and page faults appear late, because they
+ * are collected in the background.
+ */
 async function hasMeasuredPod(kubelet) {
   const { pods = [] } = (await kubelet.send('GET', '/stats/summary')).body;
   const pod = pods.find(({ podRef }) => podRef.namespace === namespace && podRef.name === 'full');

@@ -83,7 +83,10 @@ async function observePages({ kubelet, namespace }) {
   return found;
 }
 
-/** Each metric's type and label names, keyed by subject and metric name. Ignores empty labels, as Prometheus does. */
+/**
+ * Parses a Prometheus page into each metric's type and label names, keyed by what it measures (node, pod, container…)
+ * and its name. Ignores empty labels, as Prometheus does.
+ */
 function seriesOf(page, namespace) {
   const found = {};
   let family;
@@ -141,7 +144,10 @@ async function observeLogs({ api, namespace }) {
   return found;
 }
 
-/** With `verbose`, containerd returns the configuration that it was given, with the fields that Shoal doesn't know. */
+/**
+ * The CRI service, with ContainerStatus redefined to support `verbose`. containerd then returns a container's whole
+ * configuration, including fields that Shoal's CRI client doesn't define.
+ */
 const cri = {
   name: 'runtime.v1.RuntimeService',
   methods: { ...runtimeService, ContainerStatus: runtimeService.PodSandboxStatus },

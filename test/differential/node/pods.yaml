@@ -55,7 +55,7 @@ spec:
   hostIPC: true
   containers: [{ name: main, securityContext: { privileged: true } }]
 ---
-# Its first run fails. The second writes a long line, standard error and a last line without a newline, and succeeds.
+# This pod fails once. Its second run logs a long line, a line on stderr and a line without a newline, and succeeds.
 metadata: { name: talker }
 spec:
   restartPolicy: OnFailure

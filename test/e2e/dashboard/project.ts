@@ -1,4 +1,4 @@
-// A project as `shoal deploy` leaves it after a failed update, for peers that have no container engine.
+// Creates the objects that `shoal deploy` leaves after a failed update, for test peers that can't run containers.
 
 import { application, markup } from './fixtures.ts';
 

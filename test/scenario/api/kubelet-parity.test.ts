@@ -1,4 +1,5 @@
-// Tests what third-party software expects of a node and its API. test/differential/node compares with a real kubelet.
+// Tests node and API behaviour that third-party software relies on. For a comparison with a real kubelet, see
+// test/differential/node.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,4 +1,4 @@
-// A compose service with a domain, translated as `shoal deploy` does it, on the simulated cluster with an ingress.
+// A test fixture: a simulated cluster with an ingress, which runs one compose service that has a domain.
 
 import { objectsOf, translate } from '../../../runtime/admin/deploy/translate/translate.ts';
 import { createClient } from '../../../sdk/client.ts';

@@ -1,4 +1,4 @@
-// Tests that the status and every notification begin with the sites that are down.
+// Tests that `shoal status` and every notification begin by naming the websites that are down.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -96,7 +96,7 @@ test('a site is reported as down while a restore has its services stopped', () =
   assert.is(sitesHeadline(domains), 'shop.example.com is down');
 });
 
-test('without a quorum, a site whose pods are on lost members is down', () => {
+test('even without a quorum, a site is reported as down if its pods are on unreachable nodes', () => {
   const scene = site();
   for (const peer of [2, 3]) scene.world.crash(peer, true);
   assert.match(scene.hears('firing NoQuorum'), /^Shoal: shop\S+ is down, as far as peer-1 can tell\. peer-1 can't/);

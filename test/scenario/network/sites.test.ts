@@ -1,4 +1,5 @@
-// How deployments and the leader judge a site's page, and how passwords and redirects reach Traefik.
+// Tests the HTTP checks that `shoal deploy` and the leader run on a website, and how its password and redirect are
+// configured in Traefik.
 
 import { createHash } from 'node:crypto';
 import { test } from 'uvu';
@@ -63,7 +64,7 @@ test("a site's check path is monitored, and only users with access to its namesp
   accepted(callAs('stranger', 'GET', `/shoal/v1/pages/default/${host}`), 403);
 });
 
-test('a password and a redirect become middlewares that only their own Ingress can use', async () => {
+test("a site's password and www redirect become Traefik middlewares that no other Ingress can use", async () => {
   const { scene, call, deploy } = stage({ www: true, password: 'ada:sé:same' });
   function stored() {
     scene.pass(500);

@@ -1,4 +1,5 @@
-// Restore points of a project with two local claims in one pod, and a replicated claim whose pod has backup hooks.
+// Tests restore points, the snapshots of a project's volumes that are taken before a deployment. The test project has
+// two local claims in one pod, and a replicated claim whose pod has a backup hook.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -30,7 +31,7 @@ const failureOf = (promise) =>
   );
 
 function shop() {
-  /** A test may replace `replyTo` and `takesMs`. */
+  /** Fake backup tools. A test may replace `replyTo` and `takesMs` to set each call's result and duration. */
   const tools = { calls: [], replyTo: () => ({}), takesMs: () => 1_000 };
   const volumeTasks = (node, schedule, deliver) =>
     withSessions(() => ({
@@ -101,7 +102,7 @@ test('taking a restore point snapshots all claims before uploading, and waits on
   assert.is((await take()).phase, 'stored');
 });
 
-test("a restore point and a backup never snapshot a pod at once, and the point doesn't wait for the backup's upload", async () => {
+test("a restore point and a backup never snapshot a pod's volumes at the same time, and the restore point doesn't wait for the backup's upload", async () => {
   const { tools, take, calls, call, until, state, world } = shop();
   tools.takesMs = (each) => (each.call === 'upload' && each.tags.length === 0 ? 30_000 : 2_000);
   let hooksAtOnce = 0;

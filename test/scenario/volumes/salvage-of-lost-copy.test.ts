@@ -1,5 +1,5 @@
-// A regression test for seed 840087 of release 0.6.0. A salvage chose a copy whose file had just been lost, and
-// abandoned two in-sync copies, so the volume never became available again.
+// Tests `shoal volume salvage`, which restarts a volume from one chosen copy, when that copy's file has just been lost.
+// Release 0.6.0 abandoned the two in-sync copies, so the volume never became available again (seed 840087).
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -7,7 +7,7 @@ import { allLeftovers, leftoverName } from '../../../cluster/state/leftovers.ts'
 import { database, sets } from './replicated.ts';
 import { accepted } from '../world.ts';
 
-/** A volume with data on three copies, which no pod uses. */
+/** Starts a cluster with an unmounted replicated volume that has data on three copies. */
 function idleVolume() {
   const scene = database();
   const volume = scene.record().metadata.name;
@@ -36,7 +36,7 @@ function idleVolume() {
   };
 }
 
-test('a salvage from a copy whose file has just been lost is undone, and the other copies stay in use', () => {
+test('salvaging a volume from a copy whose file has just been lost is undone, and the other copies stay in use', () => {
   const scene = idleVolume();
   const others = ['peer-1', 'peer-2'].map(scene.idOn);
   scene.loseFile(3, scene.idOn('peer-3'));
@@ -49,7 +49,7 @@ test('a salvage from a copy whose file has just been lost is undone, and the oth
   assert.match(scene.events(), /SalvageUndone: The salvage was undone, because the copy on node peer-3 is missing/);
 });
 
-test("until the salvaged copy has opened, the other copies can't be pruned, and can be salvaged instead", () => {
+test("until the copy chosen to salvage a volume has been opened, the other copies can't be pruned, and can be chosen instead", () => {
   const scene = idleVolume();
   const { name } = scene.record().metadata;
   const kept = scene.idOn('peer-1');
@@ -73,7 +73,7 @@ test("until the salvaged copy has opened, the other copies can't be pruned, and 
   assert.is(scene.idOn('peer-1'), kept);
 });
 
-test('a volume whose only copy is missing lists its leftover copies, and the suggested command recovers from one', () => {
+test("if a volume's only copy is missing, the status lists the files of its former copies, and salvaging one recovers the volume", () => {
   const scene = idleVolume();
   const { name } = scene.record().metadata;
   const annotations = { 'shoal.dev/copies': '1', 'shoal.dev/min-copies': '1' };
@@ -83,7 +83,7 @@ test('a volume whose only copy is missing lists its leftover copies, and the sug
   accepted(scene.post('salvage', { node: 'peer-3' }), 200);
   accepted(scene.call(1, 'PATCH', `/api/v1/persistentvolumes/${name}`, { metadata: { annotations } }), 200);
   scene.until('the salvage', () => scene.record().phase === 'open' && scene.record().copies.length === 1, 30_000);
-  // Put a leftover copy on the missing copy's node. It must not inherit the missing copy's failure.
+  // Put a former copy's file on peer 3, whose current copy is about to be lost. That file must remain usable.
   engine.files.set(`${name}/spare`, structuredClone(file));
   scene.loseFile(3, first);
   scene.awaitLeftovers(3);

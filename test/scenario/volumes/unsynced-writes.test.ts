@@ -35,7 +35,7 @@ for (const [name, fail] of Object.entries(failures)) {
   });
 }
 
-test("with Linux's default write-back delay of 30 s, the simulator's check detects lost writes", () => {
+test("the simulator detects lost unsynced writes if the write-back delay is raised to Linux's default of 30 s", () => {
   const { writeBackMs } = volumeEngineLimits;
   volumeEngineLimits.writeBackMs = 30_000;
   try {

@@ -83,7 +83,7 @@ test('`shoal volume salvage` fails if the salvaged copy turns out to be missing'
   const { metadata, copies } = scene.record();
   accepted(scene.call(1, 'DELETE', `${sets}/db`), 200);
   scene.until('the unmount', () => scene.record().attachment === null && scene.record().phase === 'open', 30_000);
-  // The store holds the file open, so the loss shows only when the store restarts.
+  // Delete the copy's file. Its storage daemon has the file open, so the loss shows only when the daemon restarts.
   const { engine } = scene.world.machine(3);
   engine.files.delete(`${metadata.name}/${copies.find(({ node }) => node === 'peer-3').id}`);
   const { call } = scene;

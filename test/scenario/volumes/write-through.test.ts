@@ -72,7 +72,7 @@ function engineStatus(scene) {
   return engine.statusOf(metadata.name);
 }
 
-/** Waits until the file system has write barriers again, and the writer no longer syncs each write. */
+/** Waits until the volume has left write-through mode: write barriers are on, and writes aren't synced one by one. */
 function awaitFlushMode(scene) {
   scene.until(
     'the end of write-through',
@@ -101,7 +101,7 @@ function upgrade(scene, n) {
   scene.pass(4_000);
 }
 
-test("a volume is mounted without write-through if one of its stores doesn't support it", () => {
+test("a volume is mounted without write-through if the node of one of its copies doesn't support it", () => {
   const { className, prepare } = ofClass('always');
   const scene = database({
     className,
@@ -114,7 +114,7 @@ test("a volume is mounted without write-through if one of its stores doesn't sup
   assert.equal(scene.inSync(), everyCopy);
 });
 
-test('a mounted volume that loses write-through turns write barriers back on, and keeps its pod and its copies', () => {
+test('a mounted volume whose nodes stop supporting write-through turns write barriers back on, and keeps its pod and its copies', () => {
   const scene = database(ofClass('always'));
   const running = scene.running();
   for (const n of [1, 3]) scene.world.machine(n).engine.canWriteThrough = false;
@@ -141,7 +141,7 @@ test("a mounted volume whose device can't skip flushes safely turns write barrie
   assert.equal(scene.inSync(), everyCopy);
 });
 
-test("a mounted volume's stores start syncing after each write once all nodes are upgraded, without a pod restart", () => {
+test("a mounted volume's copies start syncing after each write once all nodes are upgraded, without a pod restart", () => {
   const scene = database({ ...ofClass('always'), peers: 4, workers: 1, plan: onLevel(6) });
   for (const n of [1, 2, 3]) upgrade(scene, n);
   scene.writes();

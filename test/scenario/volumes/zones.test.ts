@@ -1,4 +1,4 @@
-// Copies of a volume that share a zone are moved to separate zones.
+// Tests that a replicated volume's copies are moved to separate zones if they share one.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

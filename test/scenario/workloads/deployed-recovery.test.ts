@@ -11,7 +11,7 @@ const deployed = (name) => ({ 'app.kubernetes.io/managed-by': 'shoal-deploy', 'a
 const readinessProbe = { tcpSocket: { port: 1 }, periodSeconds: 30, failureThreshold: 3 };
 const crashing = { SIM_EXIT_AFTER_MS: 200, SIM_EXIT_CODE: 1 };
 
-/** With `onWorker`, the pods run on a worker beside one member. */
+/** Starts a one-node cluster. With `onWorker`, adds a worker node and runs the pods there. */
 function cluster({ onWorker = false } = {}) {
   const plan = onWorker ? calmPlan(1, 2, { workers: 1, setup: { authority: 'fresh' } }) : calmPlan(1, 1);
   const scene = createScene(plan);
@@ -39,7 +39,7 @@ function cluster({ onWorker = false } = {}) {
   };
 }
 
-test('a deployed container that is not ready is probed every second, but only for five minutes', () => {
+test('an unready container of `shoal deploy` is probed every second, but only for five minutes', () => {
   const scene = cluster();
   scene.run('db', { SIM_SERVES_AFTER_MS: 35_000 }, { readinessProbe });
   scene.run('other', { SIM_SERVES_AFTER_MS: 35_000 }, { readinessProbe, labels: {} });
@@ -98,7 +98,7 @@ test("a container that was already crashing before another service's outage keep
   assert.equal([scene.isReady('db'), scene.status('web').restartCount], [true, 3]);
 });
 
-test('two services that keep crashing do not restart each other for ever', () => {
+test("two crash-looping services don't keep resetting each other's restart back-off", () => {
   const scene = cluster();
   for (const name of ['a', 'b']) {
     scene.service(name);
@@ -109,14 +109,14 @@ test('two services that keep crashing do not restart each other for ever', () =>
   for (const name of ['a', 'b']) assert.ok(scene.status(name).restartCount <= 7, name);
 });
 
-// Seed 7700302: the simulator's check wrongly assumed that the restarted kubelet had received the probe's result.
+// A regression test for seed 7700302, where the simulator assumed that the restarted kubelet got the probe's result.
 test("a liveness probe that was in flight when the kubelet crashed doesn't restart the container", () => {
   const scene = cluster();
   const livenessProbe = { tcpSocket: { port: 2 }, periodSeconds: 20, timeoutSeconds: 15, failureThreshold: 1 };
   scene.run('app', { SIM_HANGS_AFTER_MS: 10_000, SIM_HANGS_FOR_MS: 12_000 }, { livenessProbe, labels: {} });
   scene.pass(24_000);
   scene.strike({ kind: 'throws', unit: 'agents/kubelet', oneIn: 1, forMs: 100 });
-  // The kubelet fails at its next input.
+  // Create a pod to trigger the injected crash, which happens when the kubelet next handles an event.
   scene.run('trigger', {}, { labels: {} });
   scene.pass(45_000);
   assert.is(scene.status('app').restartCount, 0);

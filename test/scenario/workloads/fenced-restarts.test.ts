@@ -1,4 +1,5 @@
-// Tests what the status reports after the watchdog kills a fenced pod, and how soon the pod restarts.
+// Tests what the status reports after a pod is fenced (killed because its node's lease expired), and how soon the pod
+// restarts.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -54,7 +55,7 @@ test('a fenced container on a worker also terminates with the reason Fenced', ()
   assert.match(scene.suffer(cutOff(4, [1, 2, 3])), 'Fenced: its lease expired because peer-4 could not reach a quorum');
 });
 
-// The simulator's audits fail this test if a fenced container restarts with a back-off.
+// The back-off isn't asserted here: `startAudits` fails the test if a fenced container restarts with one.
 test('repeated fencing causes no crash back-off, and is reported as a problem that names the slow disk', () => {
   const scene = fencedPod();
   const conditions = { syncMsMin: 9_000, syncMsMax: 10_000 };

@@ -1,4 +1,5 @@
-// An author who uploads files and publishes posts on one site, and later reads back whatever the site acknowledged.
+// A test client that uploads files and publishes posts on one site, and later reads back all that the site
+// acknowledged.
 
 import { randomBytes, randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -8,7 +8,7 @@ trap 'rm -rf "$work"' EXIT
 mkdir -p "$out" "$work/debs/partial" "$all"/usr/{bin,sbin,lib,lib64}
 for top in bin sbin lib lib64; do ln -s "usr/$top" "$all/$top"; done
 
-# With an empty list of installed packages, apt fetches every dependency.
+# Give apt an empty list of installed packages, so that it downloads every dependency.
 touch "$work/status"
 apt-get install -qq -y --download-only --no-install-recommends -o Debug::NoLocking=1 -o APT::Sandbox::User=root \
   -o Dir::State::status="$work/status" -o Dir::Cache="$work" -o Dir::Cache::archives="$work/debs" \
@@ -21,10 +21,10 @@ cp /bin/busybox "$(command -v gitea)" "$all/usr/bin/"
 mkdir "$all/applets"
 chroot "$all" /usr/bin/busybox --install -s /applets
 inside() { chroot "$all" /applets/env PATH=/applets sh -ec "$1"; }
-# Some links lead to files that only the packages' own scripts would make, or to packages that are only recommended.
+# Delete dangling symlinks. Their targets would come from install scripts, or from packages that are only recommended.
 inside 'find /usr/share/wordpress /var/lib/wordpress /usr/share/zoneinfo -type l ! -exec test -e {} \; -exec rm {} \;'
 
-# image NAME PROGRAMS FILES: the programs come with their libraries. Both lists may hold patterns.
+# image NAME PROGRAMS FILES: writes NAME.tar with the programs, their libraries and the files. Both lists may use globs.
 image() {
   local root=$work/$1 libraries
   mkdir -p "$root"/{bin,etc,run} && mkdir -m 1777 "$root/tmp"

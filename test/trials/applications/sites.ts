@@ -1,4 +1,4 @@
-// How an author uses WordPress and Gitea, through their public APIs.
+// Clients that publish posts and upload files through the public APIs of WordPress and Gitea.
 
 import * as assert from 'uvu/assert';
 
@@ -35,7 +35,7 @@ export function wordpress(curl: Curl): Site {
     );
     const xml = `<?xml version="1.0"?><methodCall><methodName>${method}</methodName><params>${params.join('')}</params></methodCall>`;
     const answer = await curl(['-H', 'Content-Type: text/xml', '--data-binary', '@-', `${home}/xmlrpc.php`], xml);
-    // XML-RPC reports a failure with the status 200.
+    // Check the body, because XML-RPC returns status 200 even for a failure.
     assert.ok(answer.includes('<params>'), `${method} failed: ${answer.slice(0, 500)}`);
     return answer;
   }

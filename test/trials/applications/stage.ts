@@ -1,4 +1,5 @@
-// Three machines that serve WordPress and Gitea over HTTPS. Each keeps Shoal's data on a disk that can lose power.
+// Sets up three machines that serve WordPress and Gitea over HTTPS. Each keeps Shoal's data on a disk that can simulate
+// a power cut.
 
 import { execFile } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -10,9 +10,9 @@ services:
     image: postgres
     environment:
       POSTGRES_PASSWORD: example
-      # PostgreSQL syncs this folder when it recovers, so the site's files lie beside it.
+      # Use a subfolder: PostgreSQL syncs all of PGDATA when it recovers, and the site's files must stay unsynced.
       PGDATA: /var/lib/postgresql/data/main
-    # As in the official image. After SIGTERM, PostgreSQL would wait for the pools to disconnect.
+    # Stop with SIGINT, as the official image does. After SIGTERM, PostgreSQL would wait for its clients to disconnect.
     stop_signal: SIGINT
     volumes: ['data:/var/lib/postgresql/data']
     healthcheck:

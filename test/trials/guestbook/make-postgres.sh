@@ -1,6 +1,6 @@
 #!/bin/sh
 # Makes the image `postgres` of Debian's programs. It starts as the official image does, and has the table `rows`.
-# It also holds PgBouncer, for the guestbook's web service.
+# The image also contains PgBouncer, for the guestbook's web service.
 set -eu
 root=$(mktemp -d) home=$(ls -d /usr/lib/postgresql/* | tail -n 1)
 trap 'rm -rf "$root"' EXIT

@@ -1,6 +1,7 @@
 #!/bin/sh
 # POST adds a row and a file, and answers with their number. GET lists all rows.
-# The database's server writes the file, and never syncs it. So cutting off its host tests both files and pools.
+# PostgreSQL writes the file and never syncs it, so cutting off its host tests unsynced files as well as connection
+# pools.
 add() {
   psql -XAtq -v ON_ERROR_STOP=1 <<'END'
 insert into rows default values returning id, '/var/lib/postgresql/data/file-' || id as path \gset

@@ -54,8 +54,8 @@ export async function typeOn(laptop: Machine, folder: string, command: string): 
 }
 
 /**
- * The servers lack the `removed` packages, so `shoal add` has to install them. Files written less than `unsyncedMs`
- * before a host is cut off may be damaged.
+ * Starts the test machines for the guestbook site. The servers lack the `removed` packages, so `shoal add` has to
+ * install them. The checks allow damage to files written less than `unsyncedMs` before a host is cut off.
  */
 export async function startGuestbook(removed: readonly string[], unsyncedMs: number, engine?: Engine) {
   const machines = await startMachines(['a', 'b', 'c'], removed, engine);

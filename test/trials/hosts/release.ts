@@ -5,7 +5,7 @@ import { cp } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { hostArchitecture } from '../../../runtime/host/architecture.ts';
 
-/** Under the test runner, all tests share one build, which always has the npm package. */
+/** Builds a release into `folder`. Under the test runner, copies one shared build, which always has the npm package. */
 export async function buildRelease(folder: string, { npm = false } = {}): Promise<void> {
   const shared = process.env['SHOAL_TEST_RELEASE'];
   if (shared === undefined) return buildOnce(folder, npm);

@@ -58,8 +58,8 @@ function awaitCalm(site, ignored = []) {
 }
 
 /**
- * Tests the survival verdict by cutting off a machine. It picks the database's machine half of the time, or always if
- * `hitsDatabase` is set.
+ * Cuts off a machine to verify that the site survives, as `shoal status` claims. It picks the database's machine half
+ * of the time, or always if `hitsDatabase` is set, and otherwise a random machine.
  */
 export async function checkSurvival(site, random, hitsDatabase = false) {
   await awaitCalm(site);

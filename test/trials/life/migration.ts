@@ -1,4 +1,5 @@
-// A migration drops the site's table and then fails. The owner rolls back both the services and the data.
+// A step of the `life` trial: deploys a migration that drops the site's table and fails, then rolls back both the
+// services and the data.
 
 import * as assert from 'uvu/assert';
 import { say } from '../guestbook/stage.ts';

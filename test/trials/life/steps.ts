@@ -111,7 +111,7 @@ export const steps = {
       site.isVisited = true;
     },
   },
-  /** Applies only to a run that started on another release, with --from. */
+  /** Upgrades the cluster to the release under test. Used only if --from started the run on another release. */
   upgrade: {
     from: [],
     stages: ['installing', 'restarting the peer', 'is healthy'],

@@ -1,4 +1,5 @@
-# clients.py HOST: SQLAlchemy's default pool on psycopg2, with a worker for each connection. It prints as clients.ts does.
+# clients.py HOST: queries PostgreSQL through SQLAlchemy's default pool on psycopg2, with one thread per connection. The
+# output has the same format as that of clients.ts.
 
 import json
 import os

@@ -25,13 +25,13 @@ const sources = new Map(
 const tests = [...sources.keys()].filter((path) => path.endsWith('.test.ts'));
 
 for (const [rule, changed, expected] of [
-  ['a source picks the tests that import it, however indirectly', 'cluster/a.ts', ['test/unit/b.test.ts']],
-  ["a source's data file counts as the source", 'cluster/table.json', ['test/unit/b.test.ts']],
-  ['a source of the CLI picks every end-to-end test', 'runtime/cli/program.ts', ['test/e2e/e.test.ts']],
-  ['a transcript picks the test that names its folder', 'test/data/pod/new.txt', ['test/unit/pod.test.ts']],
-  ['a test picks itself', 'test/unit/pod.test.ts', ['test/unit/pod.test.ts']],
-  ['a docs page that is only mentioned in a message picks no test', 'docs/page.md', []],
-  ['a change to package-lock.json picks every test', 'package-lock.json', tests],
+  ['a source file selects the tests that import it, even indirectly', 'cluster/a.ts', ['test/unit/b.test.ts']],
+  ['a data file selects the tests of the code that reads it', 'cluster/table.json', ['test/unit/b.test.ts']],
+  ['a source file of the CLI selects every end-to-end test', 'runtime/cli/program.ts', ['test/e2e/e.test.ts']],
+  ['a transcript selects the test that names its folder', 'test/data/pod/new.txt', ['test/unit/pod.test.ts']],
+  ['a test file selects itself', 'test/unit/pod.test.ts', ['test/unit/pod.test.ts']],
+  ['a docs page that is only mentioned in a message selects no test', 'docs/page.md', []],
+  ['a change to package-lock.json selects every test', 'package-lock.json', tests],
 ]) {
   test(`--changed: ${rule}`, () => {
     const withStructure = [...new Set([...expected, 'test/tidy.test.ts'])].toSorted();

@@ -1,4 +1,4 @@
-// The manual's diagrams of statecharts, and the coverage of their transitions.
+// Tests the generation of the manual's statechart diagrams, and how transitions are identified for coverage.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,5 +1,5 @@
 set -e
-# The default log of 96 MiB would only make the first start slower.
+# Use a small InnoDB log, because the default of 96 MiB slows down the first start.
 flags='--no-defaults --datadir=/data/mysql --socket=/tmp/socket --skip-name-resolve --innodb-log-file-size=16M'
 if [ ! -e /data/installed ]; then
   rm -rf /data/mysql

@@ -6,7 +6,7 @@ const DB_PASSWORD = 'example';
 const WP_HOME = 'https://wordpress.example.test';
 const WP_SITEURL = WP_HOME;
 const WP_CONTENT_DIR = '/data';
-// The test network has no uplink.
+// Block WordPress's outgoing requests, because the test network has no internet access.
 const WP_HTTP_BLOCK_EXTERNAL = true;
 const DISABLE_WP_CRON = true;
 

@@ -1,4 +1,5 @@
-// Which pod addresses a node considers lost, given another node and its pods before and after a change.
+// Tests which pod IPs count as "lost": they no longer belong to their pod, so connections to them must be aborted. Each
+// case gives a node and its pods before and after a change.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -52,43 +53,63 @@ const cases = [
   ['a deleted pod loses its address', [ready, db, web], [ready, web], '1.5'],
   ['a failed pod loses its address', [ready, db], [ready, pod('db', '10.244.1.5', { phase: 'Failed' })], '1.5'],
   ['a pod with a new address loses the old one', [ready, db], [ready, pod('db', '10.244.1.9')], '1.5'],
-  ['an address that goes straight to another pod is lost', [ready, db], [ready, pod('next', '10.244.1.5')], '1.5'],
-  ['a free address that a pod takes is not lost', [ready], [ready, db], ''],
+  [
+    'connections to an IP are aborted if a new pod takes it over',
+    [ready, db],
+    [ready, pod('next', '10.244.1.5')],
+    '1.5',
+  ],
+  ['no connection is aborted when a pod takes a free IP', [ready], [ready, db], ''],
   ['a terminating pod keeps its address', [ready, db], [ready, endingDb], ''],
   ['a terminating pod keeps its address on a reachable NotReady node', [ready, db], [broken, endingDb], ''],
   ['a pod keeps its address when its node becomes unreachable', [ready, db], [silent, db], ''],
   ['a pod deleted on an unreachable node loses its address', [silent, db, web], [silent, endingDb, web], '1.5'],
   ['a terminating pod loses its address once its node is unreachable', [ready, endingDb], [silent, endingDb], '1.5'],
-  ["an address lost on an unreachable node isn't lost again when its pod is removed", [silent, endingDb], [silent], ''],
-  ['no address is lost when a node becomes reachable again', [silent, endingDb, web], [ready, endingDb, web], ''],
-  ["a pod's address is lost if its node returns without the pod", [silent, db], [ready], '1.5'],
+  [
+    "connections to a terminating pod on an unreachable node aren't aborted a second time when it is removed",
+    [silent, endingDb],
+    [silent],
+    '',
+  ],
+  ['no connection is aborted when a node is reachable again', [silent, endingDb, web], [ready, endingDb, web], ''],
+  ["a pod's connections are aborted if its node returns without the pod", [silent, db], [ready], '1.5'],
   ['a node never treats itself as unreachable', [ready, db], [silent, endingDb], '', { isOwn: true }],
   ["a deleted node loses its pods' addresses", [ready, db, web], [db, web], '1.5-1.6'],
   ['a node with a new subnet loses the old addresses', [ready, db], [node('True', '10.244.2.0/24'), db], '1.5 awaits'],
-  ['deleting a hostNetwork pod loses no address', [ready, onHost], [ready], ''],
-  ['an address outside the subnet is never lost', [ready, pod('forged', '192.0.2.1')], [ready], ''],
-  ["the node's own addresses are never lost", [ready, pod('a', '10.244.1.1'), pod('b', '10.244.1.254')], [ready], ''],
+  ['deleting a hostNetwork pod aborts no connection', [ready, onHost], [ready], ''],
+  ['connections to an IP outside the pod subnet are never aborted', [ready, pod('forged', '192.0.2.1')], [ready], ''],
   [
-    "deleting a pod that reported another pod's address doesn't lose that address",
+    "connections to the node's own IPs in its pod subnet are never aborted",
+    [ready, pod('a', '10.244.1.1'), pod('b', '10.244.1.254')],
+    [ready],
+    '',
+  ],
+  [
+    "deleting a pod that reported another pod's IP doesn't abort the connections to that IP",
     [ready, db, pod('forged', '10.244.1.5')],
     [ready, db],
     '',
   ],
   [
-    "a deleted pod's address is lost even while another pod is starting",
+    "a deleted pod's connections are aborted even while another pod is starting",
     [ready, db, starting],
     [ready, starting],
     '1.5',
   ],
-  ['after a peer restart, all unused addresses count as lost', 'unknown', [ready, db, onHost], '1.2-1.4 1.6-1.253'],
   [
-    "after a peer restart, unused addresses aren't lost while a pod is starting",
+    'after a peer restart, connections to all unused pod IPs are aborted',
+    'unknown',
+    [ready, db, onHost],
+    '1.2-1.4 1.6-1.253',
+  ],
+  [
+    "after a peer restart, connections to unused pod IPs aren't aborted while a starting pod has yet to report its IP",
     'unknown',
     [ready, db, starting],
     'awaits',
   ],
   [
-    'the postponed check of unused addresses runs once the starting pod has its address',
+    'after a peer restart, connections to unused pod IPs are aborted once the last starting pod reports its IP',
     [ready, starting],
     [ready, pod('new', '10.244.1.2')],
     '1.3-1.253',
@@ -106,7 +127,7 @@ const cases = [
     [silent, endingDb, web, starting],
     '1.5 awaits',
   ],
-  ['a worker without a record of the node treats no address as lost', [ready, db], 'unknown', ''],
+  ['a worker that has no record of a node aborts no connection to it', [ready, db], 'unknown', ''],
 ];
 
 for (const [title, before, after, expected, options] of cases) {

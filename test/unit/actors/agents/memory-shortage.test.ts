@@ -68,7 +68,7 @@ function startNode() {
   return Object.assign(node, { manager, add, run });
 }
 
-test('a leaking pod is evicted before a larger, steady pod, however slow the leak is', () => {
+test('a leaking pod is evicted before a larger pod with constant memory use, however slow the leak is', () => {
   for (const mibPerSecond of [20, 0.25]) {
     const node = startNode();
     node.add('db', () => 500);
@@ -106,7 +106,7 @@ test("if no pod's memory is growing, the largest pod is evicted, and MemoryPress
   assert.equal(node.manager.active(), []);
 });
 
-test("a container's OOM score discounts only its steady memory use above its request", () => {
+test("a container's OOM score is lowered only for memory above its request that it has used for a while", () => {
   const node = startNode();
   node.add('db', () => 300, { request: '100Mi' });
   node.add('spike', (seconds) => (seconds < 58 ? 50 : 200));
@@ -116,7 +116,7 @@ test("a container's OOM score discounts only its steady memory use above its req
   assert.equal(node.ranks, { db: 200, spike: 50, new: 0 });
 });
 
-test('a replaceable pod without a memory limit is evicted when it is OOM-killed after a restart', () => {
+test("a ReplicaSet's pod without a memory limit is evicted when it is OOM-killed after a restart", () => {
   const node = startNode();
   const killed = {
     state: 'exited',

@@ -36,7 +36,7 @@ function register(objects, { level = 7, levelIndex = 1, ...self } = {}) {
 }
 
 for (const [who, expected, objects, options] of [
-  ['a founder', true, []],
+  ['the first node of a new cluster', true, []],
   ['a member that joins labelled members', true, [node('a', role), node('b', worker)], { levelIndex: 90 }],
   ['a promoted worker', true, [node('a', role), node('new', worker)]],
   ['the first node after the restore of a labelled cluster', true, [restored, awaited('a', role)]],

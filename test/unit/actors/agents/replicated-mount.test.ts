@@ -1,4 +1,4 @@
-// What a node does for a replicated volume that is already mounted, as after an upgrade.
+// Tests which storage calls a node makes for a replicated volume that is already mounted, as after an upgrade.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -17,7 +17,7 @@ const pod = (status) => ({
   status: { podIP: '10.244.1.5', ...status },
 });
 
-/** A worker that follows a member, in a cluster with one other node and its pod. */
+/** Simulates a worker node that receives state updates from a member. The cluster has one other node, with one pod. */
 function follow(level) {
   let state = { ...emptyContents('10.96.0.0/16'), level };
   let held = nothingHeld;

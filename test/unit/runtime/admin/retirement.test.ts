@@ -1,4 +1,4 @@
-// What the removal of nodes means for their data, their pods and the volumes that remain.
+// Tests the planning of a node removal: when it is refused, which nodes are drained, and which data is moved or lost.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -23,7 +23,7 @@ const replicatedOn = (...nodes) => ({
   copies: nodes.map((node) => ({ node, state: 'InSync' })),
 });
 
-/** Decides a removal from a cluster of the members a, b and c. By default, c leaves. */
+/** Plans the removal of the `leaving` nodes, by default c, from a cluster of a, b and c. */
 function decide({ leaving = ['c'], dead = [], cordoned = [], maxLevel, dependencies = [], volumes = [], ...flags }) {
   const names = ['a', 'b', 'c'];
   const nodes = names.map((name) => ({
@@ -53,7 +53,7 @@ const cases = [
     { dependencies: [lacksMemory], dead: ['c'] },
     { refusal: null },
   ],
-  ['a live node is drained', {}, { refusal: null, drained: ['c'], stopsPods: false }],
+  ['a live node is drained before it is removed', {}, { refusal: null, drained: ['c'], stopsPods: false }],
   ['a dead node has no pods left to stop', { dead: ['c'] }, { drained: [], stopsPods: false }],
   ["--force stops a node's pods without a drain", { force: true }, { drained: [], stopsPods: true }],
   ['nothing is drained if no other node takes pods', { cordoned: ['a', 'b'] }, { drained: [], stopsPods: true }],
@@ -69,7 +69,7 @@ const cases = [
     { refusal: null, claimsToMove: [], lost: ['claim/shop/db'] },
   ],
   [
-    '--move-claims wins over --force',
+    'with --move-claims, a local claim is moved even if --force is given',
     { dependencies: [localClaim], force: true, moveClaims: true },
     { claimsToMove: ['shop/db'], lost: [] },
   ],

@@ -145,11 +145,11 @@ test('a destination is never an option or a command', () => {
   }
 });
 
-test('a login after a reboot may take as long as the first login', () =>
+test('reconnecting over SSH after a reboot uses the same timeouts as the first connection', () =>
   using('root@host', [], async (machine) => {
     assert.ok(machine.reconnect());
     const last = readFileSync(join(dir, 'arguments'), 'utf8').trim().split('\n').at(-1);
-    // Of two values for an option, ssh takes the first.
+    // Read each option's first occurrence, because that is the one that ssh uses.
     const option = (name) => Number(new RegExp(`${name}=(\\d+)`).exec(last)[1]);
     assert.is(option('ConnectTimeout'), 30);
     assert.is(option('ServerAliveInterval') * option('ServerAliveCountMax'), 120);

@@ -1,4 +1,4 @@
-// The script of `shoal reboot --upgrade`, run by the real apt and dpkg on a private root with made-up packages.
+// Tests the script of `shoal reboot --upgrade` with the real apt and dpkg, in a temporary root with made-up packages.
 
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { hash } from 'node:crypto';

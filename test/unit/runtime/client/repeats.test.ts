@@ -1,4 +1,4 @@
-// Which requests are sent again, to whom, and for how long.
+// Tests which requests the API client retries, on which server, and for how long.
 
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -106,7 +106,7 @@ test('a request times out if the body of its answer never ends', async () => {
   }
 });
 
-test('a wait checks at once and at its deadline, and takes 0 as a result', async () => {
+test('`within` runs its check immediately and also at the deadline, and accepts 0 as a result', async () => {
   const pace = { pollMs: 5, timeoutMs: 10, clock: fakeClock() };
   const times = [];
   assert.is(await within(pace, (waitedMs) => void times.push(waitedMs())), null);

@@ -1,4 +1,4 @@
-// What a project's page says about its addresses.
+// Tests the status that the dashboard's project page shows for each of the project's domains.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -35,7 +35,7 @@ test("a container's memory use includes shared memory but not page cache, on cgr
   assert.equal(await createContainerMemory(v2).read(running), { aaa: 123, bbb: 7 });
 });
 
-test("a container's memory credit lowers a process's OOM score by at most that process's own memory, and can be withdrawn", async () => {
+test("`creditBytes` lowers a process's OOM score by at most that process's own memory, and a value of 0 restores the score", async () => {
   const process = (pid, group, kibibytes) => ({
     [`proc/${pid}/cgroup`]: `4:memory:/${group}\n`,
     [`proc/${pid}/status`]: `RssAnon:\t ${kibibytes} kB\nRssFile:\t 90 kB\nRssShmem:\t 10 kB\n`,

@@ -106,7 +106,7 @@ test('a join adds only elements, however many nodes there are', () => {
   assert.ok(difference('t', table(1, 2), table(1, 3)).includes('flush set t all-pods'));
 });
 
-test("reloading the rules neither extends a held address's timeout nor deletes a set element that may have expired", () => {
+test('while connections to a Service are delayed, reloading the rules neither extends the delay nor deletes a set element that may have expired', () => {
   const holdsAt = trackHolds();
   const setsAt = (nowMs, handover) => holdSets(holdsAt(three.with(1, { ...route(2), handover }), nowMs));
   assert.equal(difference('t', setsAt(0, 'first'), setsAt(12_000, 'first')), [

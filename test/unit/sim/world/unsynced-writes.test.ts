@@ -1,4 +1,4 @@
-// Which unsynced writes the simulator's check expects the next mount to find.
+// Tests the simulator's rule for which unsynced writes must still be on a volume when it is next mounted.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -28,7 +28,7 @@ test('an unsynced write must survive once it is two seconds old, whatever happen
   assert.is(promisedAfter({ 100: request, 599: answer, 1900: request, 2001: fail }), 7);
 });
 
-test('an unsynced write may be lost if the device fails or falls behind within two seconds', () => {
+test('an unsynced write may be lost if, within two seconds, the device fails or takes 500 ms to answer a request', () => {
   assert.is(promisedAfter({ 1999: fail }), undefined);
   assert.is(promisedAfter({ 100: request, 600: answer }), undefined);
   assert.is(promisedAfter({ 1400: request }), undefined);

@@ -145,13 +145,13 @@ test('reads Pods and Object metrics and follows the highest', () => {
   );
 });
 
-test('scales on a metric that the adapter needs 20 s to read', () => {
+test('the autoscaler scales on a metric even if the metrics adapter takes 20 s to respond', () => {
   const { adapter, replicasAfter } = autoscaled({}, values('20'));
   Object.assign(adapter, { needsMs: 20_000, body: values('50') });
   assert.is(replicasAfter(15), 5);
 });
 
-test("reports the adapter's own error message", () => {
+test("the autoscaler's failure event includes the metrics adapter's own error message", () => {
   const { cluster, adapter, replicasAfter } = autoscaled({}, values('20'));
   for (const [body, expected] of [
     [

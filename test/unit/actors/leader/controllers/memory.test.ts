@@ -38,7 +38,7 @@ test('a memory peak is rounded up only slightly when it is stored, and rounding 
   }
 });
 
-test("a node's recorded memory for pods ignores noise and short dips, and rises only after a delay", () => {
+test('the recorded amount of memory that a node has for pods ignores noise and short dips, and rises only after a delay', () => {
   const history = { readings: [], higherSinceMs: null };
   let roomBytes = 600 * MiB;
   const read = (mib, nowMs) =>
@@ -47,7 +47,7 @@ test("a node's recorded memory for pods ignores noise and short dips, and rises 
   assert.equal([read(600, 10), read(600, roomKeptMs), read(600, roomKeptMs + 10)], [300, 300, 600]);
 });
 
-test("a nightly dip in a node's available memory is remembered from the second night, until a night without it", () => {
+test("if a node's available memory dips two nights in a row, the lower value stays recorded until a night passes without a dip", () => {
   const history = { readings: [], higherSinceMs: null };
   let roomBytes = 600 * MiB;
   const changes = [];
@@ -114,7 +114,7 @@ function clusterOf(nodes) {
   };
 }
 
-test("a node's memory report counts only for its own pods, and a worker's report doesn't raise a workload's confirmed peak", () => {
+test("a node's memory report counts only for its own pods, and an untrusted worker's report raises `peak` but not `confirmed`", () => {
   const cluster = clusterOf(2);
   cluster.put(workerRecords, { metadata: { name: 'n1' } });
   cluster.run('a', 'n0');
@@ -152,7 +152,7 @@ test("a new pod that uses slightly less memory than its workload's peak is still
   assert.equal(cluster.node('n0').pods.b, { bytes: 400 * MiB });
 });
 
-test("a workload's confirmed memory peak is cleared if its pod stays pending too long, and even an evicted pod then sets a new one", () => {
+test('a memory estimate that keeps a pod pending for too long is cleared, and is measured again even if the pod is then evicted', () => {
   const cluster = clusterOf(1);
   cluster.run('a', 'n0');
   cluster.reports.n0 = { a: 400 };

@@ -1,4 +1,5 @@
-// Random clusters whose nodes keep failing and returning. Set SEEDS and FIRST_SEED to run more of them.
+// Tests the planner's pod moves on random clusters whose nodes keep failing and returning. Set SEEDS and FIRST_SEED to
+// test more clusters.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -41,7 +42,8 @@ function play(seed, totals) {
 
   for (let flap = 0; flap < 8; flap++) {
     const node = random.between(1, zones.length);
-    // Time about half of the failures to hit just after the previous node has become stable, while pods move to it.
+    // Time about half of the failures for a minute after the last failed node returned, when pods are moving back to
+    // it.
     cluster.pass(random.below(2) === 0 ? random.between(60, 70) : random.between(2, 40));
     cluster.fail(node);
     cluster.pass(random.between(1, 30));
@@ -49,7 +51,7 @@ function play(seed, totals) {
     cluster.revive(node);
   }
   cluster.pass(150);
-  // A moved pod may move again after an hour's cooldown. After that, the passing of time alone must cause no move.
+  // Let an hour pass, since a moved pod may move again after that cooldown. In later hours, no pod may move.
   const passHour = () => {
     for (let minute = 0; minute < 65; minute++) {
       cluster.world.run(59_000);

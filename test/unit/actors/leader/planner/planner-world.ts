@@ -9,7 +9,7 @@ import { addNode, kubelet } from '../leader-world.ts';
 import { thisRelease } from '../../../../../cluster/release.ts';
 import { contentsOf, createState, moveOn } from '../../../../../cluster/state/state.ts';
 
-/** Node N is in the zone that the Nth letter names; `-` is a node without a zone. */
+/** Creates a cluster with one node per letter of `zones`. The letter is the node's zone, and `-` means no zone. */
 export function site(zones, { policy, isNew = true } = {}) {
   const state = createState();
   moveOn(state, { ...contentsOf(state), level: thisRelease.maxLevel });

@@ -1,5 +1,6 @@
-// Tests the rules of the scheduler and the planner on a simulated leader. test/trials/placement-mutants.ts breaks each
-// rule in turn, to check that its test fails.
+// Tests the rules of the scheduler and of the planner, which moves running pods, on a simulated leader. A "spare"
+// replica is one beyond the number that its application needs. test/trials/placement-mutants.ts breaks each rule in
+// turn, to check that its test fails.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -323,7 +324,7 @@ rule('the planner moves a pod to make room for a pending pod, and no other pod c
   assert.match(cluster.events('Rebalanced').join(), /^[^,]* to make room for default\/large-[^,]*$/);
 });
 
-rule("spare replicas stop to make room for another application's only replica, across a leader change", () => {
+rule("redundant replicas are stopped to fit another application's only replica, even across a leader change", () => {
   const cluster = full({ others: [budget('web', { minAvailable: 2 })] });
   cluster.pass(2);
   cluster.world.lead();
@@ -370,7 +371,7 @@ rule('the planner moves a pod off a node that is low on memory, unless that woul
   cluster.assertQuiet();
 });
 
-rule('no running pod moves to a worker for its zone or memory until an administrator vouches for it', () => {
+rule('no pod moves to a worker node to balance zones or memory until an administrator vouches for the node', () => {
   const cluster = site('aa');
   const heavy = ['one', 'two', 'three', 'four'];
   cluster.deploy(app('web', 2), ...heavy.map((name) => app(name, 1, { memory: '3600Mi' })));
@@ -428,7 +429,7 @@ rule("a custom policy's moves obey the planner's safety rules, and no pod moves 
   assert.is(cluster.homes('web'), '11');
 });
 
-rule("a policy can't stop more spare replicas than it takes to fit another application's only replica", () => {
+rule("a policy can't stop more redundant replicas than it takes to fit another application's only replica", () => {
   const plan = ({ applications }) =>
     applications
       .flatMap(({ waiting }) => waiting)

@@ -30,7 +30,10 @@ function learn(view, peak, confirmed = peak) {
     });
 }
 
-/** Nodes n0, n1… have room for 600 MiB, and each runs a pod with the given peak. A new pod needs 400 MiB. */
+/**
+ * Builds a scheduler view with one node (n0, n1…) per argument. Each has 600 MiB for pods, and runs a pod with the
+ * given memory peak in MiB. A new pod is estimated at 400 MiB.
+ */
 function viewWith(...peaks) {
   const view = createView();
   for (const [n, peak] of peaks.entries()) {
@@ -107,7 +110,7 @@ test("a pod's memory estimate is capped at its memory limit", () => {
   assert.equal([peakBytes, estimatedBytes], [300 * MiB, 300 * MiB]);
 });
 
-test("adding and removing pods on a trial copy of a node updates the copy's memory, but not the original's", () => {
+test("adding and removing pods on the scheduler's scratch copy of a node changes the copy's memory total, but not the original's", () => {
   const [node] = viewWith(100).ordered;
   const trial = trialOf(node);
   countPod(trial, candidateOf(node.pods[0].pod), -1);

@@ -1,5 +1,5 @@
-// What the status says about zones, and about the moves that the planner would make in an upgraded cluster, where it is
-// off.
+// Tests what `shoal status` says about zone failures, and which pod moves it suggests in an upgraded cluster, where
+// automatic rebalancing is off by default.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -27,7 +27,7 @@ test('with several zones, the status lists what would go down if one zone failed
   assert.equal(forStranger(cluster).survival.zones, { verdict: 'no', exceptions: [], omitted: 1 });
 });
 
-test("an upgraded cluster's status lists the moves that the planner would make, until the planner is configured", () => {
+test("an upgraded cluster's status lists the pods that rebalancing would move, until rebalancing is explicitly configured", () => {
   const cluster = site('a', { isNew: false });
   cluster.deploy(app('web', 2));
   assert.equal(placementLines(statusOf(cluster)), []);

@@ -1,4 +1,5 @@
-// How many replicas a workload needs, and where the number comes from.
+// Tests how many ready replicas a workload needs to stay available, and whether an annotation, a disruption budget or
+// the image determines that number.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -21,8 +22,8 @@ const cases = [
   ['one replica is enough by default', {}, 1, 'default'],
   ["the workload's annotation wins over its template's", { own: '2', template: '3' }, 2, 'annotation'],
   ["the template's annotation wins over a pod's", { template: '3', pod: '4' }, 3, 'annotation'],
-  ["a pod's annotation counts", { pod: ' majority ' }, 3, 'annotation'],
-  ['an annotation wins over a budget', { own: '2', budgetMinimums: [4] }, 2, 'annotation'],
+  ["a pod's needs-replicas annotation applies to its workload", { pod: ' majority ' }, 3, 'annotation'],
+  ['needs-replicas wins over a disruption budget', { own: '2', budgetMinimums: [4] }, 2, 'annotation'],
   ['the strictest budget wins over a guess from the image', { image: 'etcd', budgetMinimums: [1, 4] }, 4, 'budget'],
   ['a disruption budget with a minimum of 0 is ignored', { budgetMinimums: [0] }, 1, 'default'],
   ['etcd is guessed to need a majority', { image: 'example.com/etcd:3' }, 3, 'image'],

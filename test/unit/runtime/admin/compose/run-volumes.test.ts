@@ -42,7 +42,7 @@ test('in `compose run`, an unnamed volume that is seeded from the image is repla
   ]);
 });
 
-test('without the compose file, unnamed volumes are recognised by their claims alone', () => {
+test("without the compose file, `compose run` recognises unnamed volumes by their claims' annotations", () => {
   assert.equal(given({}), [['rows'], ['/new', '/old']]);
 });
 

@@ -1,4 +1,4 @@
-// Reading what `docker compose config` prints.
+// Tests the parsing of the output of `docker compose config`.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

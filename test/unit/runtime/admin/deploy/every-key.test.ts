@@ -1,4 +1,4 @@
-// Every key of a compose file, at any depth, either changes the plan or gets a warning.
+// Tests that no key of a compose file is silently ignored: each changes the generated objects or causes a warning.
 
 import { readFileSync } from 'node:fs';
 import { test } from 'uvu';

@@ -1,4 +1,4 @@
-// The modes and owners of copied files.
+// Tests the mode and owner that a local file gets when `shoal deploy` copies it into a container.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -41,7 +41,7 @@ const cases = [
     '400 0:0, with a warning',
   ],
   ['on Windows, everyone may read a file', {}, {}, '444 0:0'],
-  ['uid, gid and mode apply', key, { use: { uid: '7', gid: '8', mode: '0440' } }, '440 7:8'],
+  ["a secret's uid, gid and mode override the file's", key, { use: { uid: '7', gid: '8', mode: '0440' } }, '440 7:8'],
   [
     "a file given a private mode belongs to the service's user",
     { ...key, mode: 0o644 },
@@ -49,8 +49,13 @@ const cases = [
     '400 33:0',
   ],
   ['a non-numeric uid is ignored', key, { use: { uid: 'www' } }, '400 1000:100, with a warning'],
-  ['on an older cluster, the copy is world-readable', key, { level: 6 }, '444 0:0, with a warning'],
-  ['a running service keeps its world-readable copy', key, { workloads: open }, '444 0:0, with a warning'],
+  ['below feature level 7, a private file is world-readable', key, { level: 6 }, '444 0:0, with a warning'],
+  [
+    'a private file that an older release deployed stays world-readable',
+    key,
+    { workloads: open },
+    '444 0:0, with a warning',
+  ],
   ['--force-recreate makes a world-readable copy private', key, { workloads: open, renews: true }, '400 1000:100'],
   [
     'a chmod of an already deployed file is applied by the next deployment',
@@ -61,7 +66,7 @@ const cases = [
 ];
 for (const [title, file, changes, seen] of cases) test(title, () => assert.is(deployed(file, changes).seen, seen));
 
-test('ownerInKey finds no file owner in a malformed key', () => {
+test('ownerInKey returns undefined for a Secret key without a valid -owner-UID-GID suffix', () => {
   for (const text of ['0-0', 'a-owner-1', 'a-owner--1-0', 'a-owner-4294967295-0', 'a-owner-1-2.txt'])
     assert.is(ownerInKey(text), undefined, text);
 });

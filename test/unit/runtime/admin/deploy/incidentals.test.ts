@@ -1,4 +1,4 @@
-// Which differences from the running pod template are not worth a restart.
+// Tests which changes to a pod template `shoal deploy` skips, because they aren't worth restarting the pod.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -41,7 +41,7 @@ const cases = [
   ['a deleted claim is removed from the pod template', { live: { near: ['gone'] } }, allButClaims],
   ["a change to the service's own mounts is applied", { wanted: backup }, allButClaims],
   ["a pod that isn't ready gets the new ports and selector", { live: { readyReplicas: 0 } }, ['claims']],
-  ['a node selector from the file is applied', { wanted: selected }, ['claims', 'readyPorts']],
+  ['a node selector from the compose file is applied', { wanted: selected }, ['claims', 'readyPorts']],
   [
     "a selector for an image's architecture doesn't move a ready pod",
     { wanted: { ...selected, architecture: 'arm64' } },

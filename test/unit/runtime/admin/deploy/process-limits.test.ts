@@ -51,7 +51,7 @@ test('the ingress proxy and a pod that copies files get the same CPU weight as a
   assert.equal(limitsOnNode(copier, { name: 'mover' }, {}), limitsFor({}));
 });
 
-test("a confined namespace can lower the node's default process limits, but not raise them", () => {
+test("a pod in a confined (untrusted) namespace can lower the node's default process limits, but not raise them", () => {
   const rules = { isConfined: true, pidsMax: 50 };
   const limits = limitsFor({ ...all, ulimits: { cpu: -1, fsize: -1, memlock: -1, rtprio: 99, nofile: 64 } }, rules);
   assert.equal([limits.cpuRequestMilli, limits.pidsLimit], [1_000, 50]);

@@ -38,7 +38,7 @@ test('it is built if it was never pulled, if the user asks, or if the registry l
   assert.is(await digestFor(service('mine'), pulled), built);
 });
 
-/** An empty cluster whose nodes can read any image. */
+/** A fake client for an empty cluster, in which every Job that inspects an image succeeds. */
 function clusterThatReadsImages() {
   const pods = [];
   async function create({ metadata: { name } }) {

@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { visitAfter } from '../../../../../runtime/admin/deploy/site-checks.ts';
 
-test('a broken site is retried for 30 s, but rarely enough not to flood the tail of its log', async () => {
+test("`shoal deploy` retries a failing site for 30 s, with few enough requests not to flood the site's log", async () => {
   let nowMs = 0;
   const clock = { nowMs: () => nowMs, wallMs: () => nowMs, sleep: async (ms) => (nowMs += ms) };
   const visits = [];

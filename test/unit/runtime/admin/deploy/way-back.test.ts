@@ -1,4 +1,5 @@
-// When a deployment takes a restore point, and which point a rollback or `--before` may use.
+// Tests when `shoal deploy` takes a restore point (a snapshot of the project's volumes), and which restore point a
+// rollback or `--before` may use.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -29,7 +30,7 @@ function unit(name, { image = '1', claim, needs, hash, env } = {}) {
   return { name, workload, network: [], secrets: [], after: needs ? [{ name: needs }] : [] };
 }
 
-test('a deployment may migrate data if it changes the image of a service that depends on a volume, or adds or changes a one-off', () => {
+test('a deployment counts as a possible data migration if it changes the image of a service that depends on a volume, or adds or changes a one-off Job', () => {
   const file = { db: { claim: 'data' }, api: { needs: 'db' }, web: { needs: 'api' }, docs: {}, setup: { hash: 'a' } };
   const deployed = Object.entries(file).map(([name, settings]) => unit(name, settings));
   const migrates = (name, change, live = deployed) =>
