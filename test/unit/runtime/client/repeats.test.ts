@@ -54,7 +54,7 @@ test('`shoal leave` succeeds if a node that the status listed is already gone, b
   assert.is(await requestLeave(client, { name: 'typo' }).catch(String), 'Error: no such member');
 });
 
-test('a conflict counts as success only after a create whose answer was lost', async () => {
+test('createOnce treats a 409 as success only if the response to an earlier attempt was lost', async () => {
   const conflict = new ApiError(409, {});
   const outcomeOf = (failures, found) =>
     createOnce(
