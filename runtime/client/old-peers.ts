@@ -12,7 +12,10 @@ export function ifPeerIsTooOld(message: string): (error: unknown) => never {
   };
 }
 
-/** Whether a refused eviction will stay refused. Before release 0.7.0, only the message says so. */
+/**
+ * Whether retrying a refused eviction is pointless. Peers before release 0.7.0 send no cause, so their message is
+ * matched.
+ */
 export function isHopelessEviction({ details, message }: ApiError): boolean {
   return details?.causes?.some(({ reason }) => reason === noNodeForCopy) ?? message.includes('can never finish');
 }

@@ -24,7 +24,8 @@ export function isIdempotent(request: HttpRequest): boolean {
   if (method === 'GET' || isDryRun(request)) return true;
   if (path.startsWith(ownRoutes))
     return isIdempotentRoute(`${method} ${path.slice(ownRoutes.length)}`, JSON.parse(body));
-  // The commands' patches only set fields, and their evictions name the pod's UID. A token request stores nothing.
+  // Of the POSTs, only evictions (which name the pod's UID) and token requests (which store nothing) are safe to
+  // repeat. PATCH is safe because the commands' patches only set fields.
   return method !== 'POST' || /\/(eviction|token)$/.test(path);
 }
 
@@ -37,10 +38,10 @@ function isIdempotentRoute(route: string, body: unknown): boolean {
     case 'POST volumes/switch':
     case 'POST volumes/open':
       return true;
-    // Safe to repeat only with a name. Without one, whichever member answers would leave.
+    // Safe to repeat only if the body names the node. Otherwise each member that receives the request would leave.
     case 'POST leave':
       return textAt(body, 'name') !== '';
-    // The cluster starts no second restore of a claim while the first is under way.
+    // Restores are safe to repeat: the cluster starts no second restore of a claim while the first is under way.
     case 'POST volumes/tasks':
       return ['restore', 'restore-group'].includes(textAt(body, 'action'));
     case 'PATCH backup/schedule':
@@ -52,20 +53,21 @@ function isIdempotentRoute(route: string, body: unknown): boolean {
 
 function hadNoEffect({ path }: HttpRequest, failure: NoAnswer | ApiError): boolean {
   if (failure instanceof NoAnswer) return !failure.wasSent;
-  // For a write that is not confirmed, the Kubernetes API answers 504, but Shoal's own routes answer 503.
+  // A 503 from the Kubernetes API means that nothing was written, because it reports an unconfirmed write as 504.
+  // Shoal's own routes use 503 for both cases.
   return failure.code < 500 || (failure.code === 503 && !path.startsWith(ownRoutes));
 }
 
 export interface Patience extends Pace {
-  /** How long a request is repeated. */
+  /** How long to keep retrying a request. */
   readonly outageMs: number;
   /** The HTTP statuses that count as an outage. */
   readonly statuses: readonly number[];
-  /** Called before each pause. */
+  /** Called with the last failure, before each pause between attempts. */
   waiting?(failure: Error): void;
 }
 
-/** Calls `send` again during an outage, unless that could do something twice. */
+/** Calls `send`, and retries during an outage, unless a retry could make the request take effect twice. */
 export function sendPatiently<Response extends HttpResponse>(
   request: HttpRequest,
   send: () => Promise<Response>,
@@ -90,7 +92,10 @@ export function sendPatiently<Response extends HttpResponse>(
 /** Enough attempts to outlast the loss of two members, the most that a cluster of five voters survives. */
 const createAttemptsMax = 3;
 
-/** Creates an object whose name was free. If the answer is lost, `find` tells whether it must be created again. */
+/**
+ * Creates an object under a name that is known to be unused. If the response is lost, looks the object up with `find`,
+ * and retries only if it is missing.
+ */
 export async function createOnce<T>(create: () => Promise<T>, find: () => Promise<T | null>): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {

@@ -11,7 +11,10 @@ import { openRequest } from './open-request.ts';
 import { isIdempotent, NoAnswer } from './repeats.ts';
 
 export interface TransportOptions {
-  /** Also repeat idempotent writes. The library doesn't, because a user's patch may append to a list. */
+  /**
+   * Whether to retry idempotent writes as well as reads. The client library leaves this off, because a user's patch may
+   * append to a list.
+   */
   readonly repeatsWrites?: boolean;
   /** How long a server may take to accept the connection. */
   readonly connectMs?: number;
@@ -19,7 +22,9 @@ export interface TransportOptions {
   readonly silenceMs?: number;
   /** How long one attempt may take, including the answer's body. By default there is no limit. */
   readonly attemptMs?: number;
-  /** False: each request gets a new connection, because a pooled one may lead to a machine that has rebooted. */
+  /**
+   * Set to false to open a new connection for each request, if a pooled one may lead to a machine that has rebooted.
+   */
   readonly isPooled?: boolean;
   readonly signal?: AbortSignal;
   /** Runs before each attempt at a write, and prevents it by rejecting. */
@@ -65,7 +70,10 @@ export function sendRequest(endpoint: Endpoint, request: HttpRequest, options: T
 export const openStream = (endpoint: Endpoint, path: string, options: TransportOptions): Promise<IncomingMessage> =>
   tryServers(endpoint, { method: 'GET', path }, options, async (response) => response);
 
-/** A server that fails moves to the end of its endpoint's order, so that later requests don't wait for it again. */
+/**
+ * The order in which to try each endpoint's servers. A server that fails moves to the end, so that later requests don't
+ * wait for it again.
+ */
 const serverOrders = new WeakMap<Endpoint, Set<string>>();
 
 async function tryServers<T>(
@@ -131,7 +139,7 @@ function exchange(
       clearTimeout(timer);
     }
     outgoing.on('socket', (socket) => {
-      // A socket from the pool or through a proxy is handed over connected.
+      // A pooled or proxied socket is already connected, and emits no connect event.
       if (socket.connecting) socket.once(server.startsWith('https:') ? 'secureConnect' : 'connect', connected);
       else connected();
     });

@@ -13,7 +13,7 @@ export interface Pace {
   /** The pause between two checks. If it is a function, it is called before each pause. */
   readonly pollMs: number | (() => number);
   readonly clock?: Clock;
-  /** Ends a pause, and the wait, with an `AbortError`. */
+  /** Aborting interrupts the pause between checks, and the wait rejects with an `AbortError`. */
   readonly signal?: AbortSignal;
 }
 

@@ -64,7 +64,8 @@ export function createWatchdog(options: WatchdogOptions): WatchdogPort & { close
     const deadlineMs = (renewed ? Math.max : Math.min)(known?.deadlineMs ?? orderedMs, orderedMs);
     const fronts = volumes.flatMap((handle) => options.frontRecord?.(handle) ?? []);
     const ids = bounded([...new Set([...(known?.ids ?? []), ...sandboxes, ...containers])], processDir);
-    // Clear old kill markers of containers that are about to start: the process runtime may reuse a container's id.
+    // Delete the `ID.killed` files of containers that are about to start: the process runtime may reuse a container's
+    // id.
     if (renewed) for (const id of containers) forgetKill(dir, id);
     writeRecord(dir, { podUid, deadlineMs, ids, processDir, fronts, writtenMs: bootMs() });
     for (const id of known?.ids ?? []) if (!ids.includes(id)) forgetKill(dir, id);

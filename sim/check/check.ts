@@ -99,8 +99,8 @@ export async function checkManifests(options: CheckOptions, only?: (plan: Plan) 
 }
 
 /**
- * Compares causes, so that an old mistake with the same symptom doesn't hide a new one. If `one` is unknown, it matches
- * any cause.
+ * Whether two findings have the same cause. Comparing symptoms alone would let an old mistake hide a new one. If `one`
+ * is unknown, it matches any cause.
  */
 const isSameCause = (one: Cause, other: Cause): boolean =>
   one.kind === 'unknown' || (one.kind === other.kind && one.detail === other.detail);

@@ -1,4 +1,4 @@
-// Advice and patches for requests that no longer arrive, and for files that can no longer be read.
+// Advice and patches for findings about unreachable Services, and about stored data that can no longer be read.
 
 import type { Container, Service } from '../../cluster/objects/types.ts';
 import type { ObjectInput } from '../../sdk/client.ts';

@@ -93,8 +93,8 @@ function followsFrom({ rule, object, cause }: Observation, other: Observation): 
 }
 
 /**
- * Causes that appear in a rollback whenever the upgrade changed a port or a policy. No change to the new version can
- * avoid them.
+ * Causes that a rollback triggers just by undoing the upgrade's changes, such as to a port or a NetworkPolicy. No edit
+ * of the new manifests can avoid them.
  */
 const undoing: readonly CauseKind[] = [
   'port-closed',

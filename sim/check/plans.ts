@@ -83,7 +83,10 @@ export function plansFor(
   ];
 }
 
-/** Separate plans for CustomResourceDefinitions. The other plans leave them out, because they are slow to install. */
+/**
+ * Plans separate test runs for CustomResourceDefinitions. The other runs leave CRDs out, because they are slow to
+ * install.
+ */
 function definitionPlans({ objects, released = [] }: Versions): Plan[] {
   const [before = [], after = []] = [released, objects].map((each) => listOf(ofKind(each, 'CustomResourceDefinition')));
   if (after.length === 0) return [];

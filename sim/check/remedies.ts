@@ -41,7 +41,7 @@ export function remediesFor(finding: Observation, versions: Versions): Remedy[] 
   return [rolling(subject, { maxSurge: 0, maxUnavailable: 1 }, advice)];
 }
 
-/** Advice about a field of the pod's spec. */
+/** Builds a remedy that has no patch, only advice that points at a field of the pod spec. */
 const about =
   (field: string, advice: string) =>
   ({ subject }: Case): Remedy[] => [{ advice, culprit: [subject, `${podSpecPathOf(subject)}.${field}`] }];

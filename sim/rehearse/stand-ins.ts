@@ -106,11 +106,15 @@ export function workloadStandIn(workload: Workload, startupSeconds: number): Sta
   return { ...operatedStandIn(workload), spec };
 }
 
-/** Keeps the reference to an operator's resource, which sets the delays of a failover. Built-in owners adopt anew. */
+/**
+ * Like `standIn`, but keeps an owner reference to an operator's custom resource, because it affects the failover
+ * delays. Other owner references are dropped, since built-in controllers adopt their objects again.
+ */
 function operatedStandIn(object: KubeObject): StandIn {
   const plain = standIn(object);
   const owner = controllerOf(object);
-  // The garbage collector leaves only an unknown kind alone. A static pod's Node has another uid here.
+  // Keep only an owner of a custom kind, which the garbage collector ignores. A built-in owner, such as a static pod's
+  // Node, has a different uid in the simulation, so the object would be collected.
   const isCustom = owner !== null && owner.apiVersion.includes('.');
   return isCustom ? { ...plain, metadata: { ...plain.metadata, ownerReferences: [owner] } } : plain;
 }

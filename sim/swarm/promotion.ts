@@ -1,5 +1,6 @@
-// An operator that takes an unready pod for a stopped one must never get two primaries. Its database works like
-// CloudNativePG: a primary that is cut off fails its liveness probe, and serves its own node until that stops it.
+// Checks that a database never has two primaries, even though its operator assumes that an unready pod has stopped. The
+// database works like CloudNativePG: a partitioned primary keeps serving clients on its own node until its failing
+// liveness probe kills it.
 
 import { resources } from '../../cluster/objects/objects.ts';
 import type { Pod } from '../../cluster/objects/types.ts';
@@ -30,7 +31,7 @@ export function judgePromotion(world: World): void {
   });
 }
 
-/** The node's programs fail their probes while it is among the `isolated`. */
+/** Configures a voting node whose containers fail their probes while its name is in `isolated`. */
 function nodeSetup(name: string, isolated: ReadonlySet<string>): NodeSetup {
   const waitOf = (_container: unknown, probe?: unknown): string | undefined =>
     probe !== undefined && isolated.has(name) ? 'the instance reaches no other' : undefined;
@@ -53,7 +54,10 @@ function* cutOffPrimary(world: World, client: UserClient, isolated: Set<string>)
   if (takesWrites(first)) world.report(oracle, `a standby was promoted while ${first.name} still took writes`);
 }
 
-/** An instance learns its role from its own node. One that was restarted in isolation waits for the API first. */
+/**
+ * Whether the machine runs a database instance that accepts writes. An instance reads its role from its own node's
+ * state, which may be stale. A restarted instance doesn't count, because in a partition it would wait for the API.
+ */
 function takesWrites({ life, host }: Machine): boolean {
   const pods = life === null ? [] : list<Pod>(life.peer.state(), resources.pods);
   const primaries = pods.filter(({ metadata }) => metadata.labels?.['role'] === 'primary');

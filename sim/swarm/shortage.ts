@@ -1,5 +1,6 @@
-// Checks that a leak hurts no steady pod, and that the status's "survives" holds. Each check runs in a small cluster
-// whose nodes add up their programs' memory usage. None of the programs requests memory, as in most compose files.
+// Checks that a memory leak never gets a pod with steady usage killed, and that the cluster survives a node's loss
+// whenever its status says that it would. Each check runs in a small cluster whose nodes add up their programs' memory
+// usage. None of the programs requests memory, as in most compose files.
 
 import { resources } from '../../cluster/objects/objects.ts';
 import type { ResourceName } from '../../cluster/ids.ts';
@@ -17,7 +18,7 @@ import { pick } from './users/pick.ts';
 import { environment, insist, post } from './users/project.ts';
 
 const nodeNames = ['peer-1', 'peer-2', 'peer-3'];
-/** The memory that one node's pods can use before the node evicts one. */
+/** How much memory a node's pods can use in total before the node starts evicting them. */
 const usableMib = 1_000;
 
 export const judgeGrowth = (world: World): void =>
@@ -32,7 +33,7 @@ function judge(world: World, story: Pick<SideStory, 'oracle' | 'where' | 'steps'
   judgeAside(world, { ...story, random, seed: random.u32(), peers: nodes.length, nodes });
 }
 
-/** Checks that a leaking pod is stopped rather than a steady one, although each node's steady pod is larger. */
+/** Checks that the pod that leaks memory is the one stopped, although each node has a larger pod with steady usage. */
 function* leakBesideSteady(world: World, client: UserClient): Generator<string> {
   const { random } = client;
   const victims = countMemory(world);
@@ -67,7 +68,10 @@ function* leakBesideSteady(world: World, client: UserClient): Generator<string> 
   else yield* runOutOfPids(world, pick(random, world.machines));
 }
 
-/** The main run can't judge this taint, because it ends sooner than the faults there may delay it. */
+/**
+ * Checks that a node is tainted while it is short of process IDs, and untainted afterwards. The main simulation can't
+ * check this, because its faults may delay the taint for longer than the shortage lasts.
+ */
 function* runOutOfPids(world: World, { name, pressure }: Machine): Generator<string> {
   const isClosed = (): boolean => taintedNodes(world, 'pid').includes(name);
   const end = pressure.begin('pids');
@@ -76,7 +80,10 @@ function* runOutOfPids(world: World, { name, pressure }: Machine): Generator<str
   while (isClosed()) yield `${name} has process IDs again, but keeps its taint`;
 }
 
-/** Fails one node. If the status said "survives", every service must recover without any other pod being stopped. */
+/**
+ * Fails one node. If the status said that the cluster would survive that, every service must recover without any other
+ * pod being stopped.
+ */
 function* loseNode(world: World, client: UserClient): Generator<string> {
   const { random } = client;
   const victims = countMemory(world);
@@ -84,7 +91,7 @@ function* loseNode(world: World, client: UserClient): Generator<string> {
   const witness = world.machines.find((each) => each !== lost);
   yield* wait(3, 'the cluster is forming');
   const names: string[] = [];
-  // Size the peaks so that they fit on the two remaining nodes in about half of the seeds.
+  // Size the services' peak memory so that they fit on the two remaining nodes in about half of the seeds.
   const peakMibPerNode = usableMib * (random.between(45, 85) / 100);
   for (const share of pick(random, [[1], [0.5, 0.5], [0.5, 0.3, 0.2]])) {
     for (let count = 0; count < nodeNames.length; count++) {

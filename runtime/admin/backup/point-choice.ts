@@ -3,7 +3,10 @@
 import type { PointSummary } from '../../../cluster/protocol/restore-points.ts';
 import type { OpenedBackup } from './open.ts';
 
-/** The newest stored restore point captured by `beforeMs`. Undefined if there is none, or the backup is newer. */
+/**
+ * Returns the newest stored restore point captured by `beforeMs`. Undefined if there is none, or if the `opened` backup
+ * is newer.
+ */
 export function pointBefore(
   newestFirst: readonly PointSummary[],
   beforeMs: number,
@@ -15,7 +18,10 @@ export function pointBefore(
   );
 }
 
-/** Combines the backup's objects with the restore point's data. Claims missing from the point use the backup's data. */
+/**
+ * Combines the backup's objects with the restore point's data. Claims that the restore point lacks use the backup's
+ * data.
+ */
 export function withPoint(opened: OpenedBackup, namespace: string, point: PointSummary): OpenedBackup {
   if (opened.contents === null) return opened;
   const others = opened.contents.claims.filter(

@@ -18,7 +18,8 @@ export interface PointScope {
 }
 
 /**
- * Failed download attempts that the client tolerates, enough for the loss of a host. The node itself retries forever.
+ * How many failed downloads the client tolerates during a restore: enough to ride out the loss of a host. The
+ * downloading node itself retries forever.
  */
 const downloadAttemptsMax = 3;
 
@@ -34,8 +35,8 @@ export async function listPoints(scope: PointScope): Promise<PointList> {
 }
 
 /**
- * Takes a restore point, and resolves once new writes to the claims can no longer affect the point. With
- * `request.isRequired`, also waits until the point has been uploaded.
+ * Takes a restore point, and resolves once new writes to the claims can no longer affect it. With `request.isRequired`,
+ * also waits for its upload.
  */
 export async function takePoint(
   scope: PointScope,
@@ -58,7 +59,7 @@ export async function takePoint(
   }
 }
 
-/** Waits until the restore point satisfies `isReady`. Rejects if the point fails. */
+/** Waits until the restore point satisfies `isReady`. Rejects if taking the restore point fails. */
 export function watchPoint(
   scope: PointScope,
   name: string,

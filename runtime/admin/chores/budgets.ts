@@ -1,4 +1,4 @@
-// Reads the disruption budgets of the pods that a chore will stop.
+// Reads the disruption budgets of the pods that a maintenance command, such as `shoal reboot`, will stop.
 
 import type { PodDisruptionBudget } from '../../../cluster/api/verbs/budget.ts';
 import { isReady } from '../../../cluster/objects/conditions.ts';
@@ -9,7 +9,7 @@ import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import type { Obstacle, Site } from './site.ts';
 
-/** A budget, with those of the given pods that count for it. */
+/** A disruption budget, and the ready pods that it covers among those that will be stopped. */
 interface Coverage {
   readonly budget: PodDisruptionBudget;
   readonly covered: readonly Pod[];
@@ -21,7 +21,10 @@ export async function budgetObstacle(site: Site, pods: readonly Pod[]): Promise<
   return blocking === undefined ? null : describeRefusal(blocking);
 }
 
-/** For a plan: the budgets that allow none of these pods to stop. An operator would undo an edit of its own budget. */
+/**
+ * Returns a warning for each disruption budget that allows none of these pods to stop. If an operator owns the budget,
+ * the warning doesn't suggest editing it, because the operator would undo the edit.
+ */
 export async function closedBudgetWarnings(site: Site, pods: readonly Pod[]): Promise<string[]> {
   const closed = (await coverageOf(site, pods)).filter(({ budget }) => allowanceOf(budget) === 0);
   return closed.map((coverage) => {
@@ -35,11 +38,12 @@ export async function closedBudgetWarnings(site: Site, pods: readonly Pod[]): Pr
 }
 
 /**
- * An operator answers a cordon with a switchover. Its old primary is unready before the new one serves, and still
- * needs its machine. So the returned obstacle lasts while a budget of these pods that is met now is no longer met.
+ * Records which of these pods' disruption budgets are met now, and returns a check that names one that is no longer
+ * met. This lets a command wait for the switchover that an operator starts when a node is cordoned: the old primary
+ * turns unready before the new one serves, but still needs its machine.
  */
 export async function watchBudgets(site: Site, pods: readonly Pod[]): Promise<Obstacle> {
-  // The budget of a pod that runs to completion is never met again once that has finished.
+  // Ignore pods that run to completion. Once such a pod finishes, its budget is never met again.
   const budgets = (await coverageOf(site, pods.filter(isServingPod))).map(({ budget }) => budget);
   const watched = new Set(budgets.filter(isMet).map(nameOf));
   return async () => {

@@ -97,7 +97,10 @@ async function evictTogether(site: Site, request: Drain, pods: readonly Pod[]): 
 const servesDomain = (pod: Pod): boolean =>
   composeServiceOf(pod) !== undefined && namedPort(pod, webPortName, 'TCP') !== null;
 
-/** Warnings for the plan about workloads whose replicas all run on the node, and can't move one by one. */
+/**
+ * Returns a warning for each workload whose replicas all run on the node being drained, and must stop together because
+ * they share a volume.
+ */
 export async function sharedNodeWarnings(site: Site, request: Drain): Promise<string[]> {
   const together = (await groupsOn(site, request)).filter((group) => !group.surges && mayShareClaim(group));
   return together.flatMap(({ pods, set }) => {

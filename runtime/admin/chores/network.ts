@@ -35,8 +35,8 @@ export const networkSettingsIn = (peerArguments: readonly string[]): NetworkSett
   );
 
 /**
- * Removes the cluster-wide address flags for a joining peer. The cluster gets those addresses only after the join, so
- * the peer would warn of a mismatch.
+ * Removes the flags that set cluster-wide addresses from a joining peer's arguments. The cluster's configuration gets
+ * those addresses only after the join, so the peer would warn that its flags differ from it.
  */
 export const withoutAddressFlags = (peerArguments: readonly string[]): string[] =>
   peerArguments.filter((argument) => !Object.keys(networkSettingsIn([argument])).some((key) => key in addressNames));

@@ -28,9 +28,9 @@ import type { Node } from '../../../cluster/objects/types.ts';
 import { maintenanceAnnotation } from '../../../cluster/objects/records/outages.ts';
 
 export interface RebootOptions extends Dialogue {
-  /** Upgrades each machine's packages, after its drain. */
+  /** Whether to upgrade each machine's packages after draining it. */
   readonly upgrade?: boolean | undefined;
-  /** Runs as root on each machine, after its drain and its upgrade. */
+  /** A shell command to run as root on each machine, after the drain and any package upgrade. */
   readonly command?: string | undefined;
   readonly allowOutage?: boolean | undefined;
   /** How long a machine may take to come back. */
@@ -164,7 +164,8 @@ async function stayingOn(site: Site, node: string): Promise<Dependency[]> {
 }
 
 /**
- * What goes down while the node reboots. Excludes a replica tied to the node by its claim if enough others are ready.
+ * Lists what goes down while the node reboots. A replica that can't leave the node because of its claim isn't listed if
+ * enough other replicas are ready.
  */
 async function outagesOf(site: Site, node: string): Promise<Dependency[]> {
   return (await stayingOn(site, node)).filter(({ hasReplicas }) => hasReplicas !== true);

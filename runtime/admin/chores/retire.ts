@@ -101,8 +101,8 @@ export async function planRetirement(
 }
 
 /**
- * Whether a warning covers `subject`. A domain's pods and addresses are unknown, so any pod or address warning covers
- * every domain.
+ * Whether the warning told the user that `subject` may stop. We don't know which pods and addresses serve a domain, so
+ * any warning about a pod or an address counts for every domain.
  */
 function warnsOf(warning: Dependency, subject: string): boolean {
   if (warning.subject === subject) return true;

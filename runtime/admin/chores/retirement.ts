@@ -42,7 +42,7 @@ export interface RetirementDecision {
 }
 
 export interface Shrinking {
-  /** How many copies the remaining nodes can hold. */
+  /** How many copies of each replicated volume the remaining nodes can hold. */
   readonly copies: number;
   /** The claims that need more than `copies` copies to accept writes. */
   readonly claims: readonly string[];

@@ -1,4 +1,5 @@
-// Reaches the API while members restart, leave and change their addresses. After a failure it chooses a member afresh.
+// An API transport that keeps working while members restart, leave and change their addresses. After a failed request,
+// it chooses again which member to talk to.
 
 import { addLimits } from '../../../cluster/limits/add.ts';
 import { createClient } from '../../../sdk/client.ts';

@@ -22,7 +22,7 @@ export interface Usage {
 export interface Place {
   /** As messages name it. */
   readonly name: string;
-  /** What the user can do if the place is full, or if its files may not be read or written. */
+  /** Advice to append to a copy error: `full` if there is no space left, and `denied` if file access is refused. */
   readonly advice?: { readonly full?: string; readonly denied?: string };
   /** Null for an archive. */
   measure(): Promise<Usage | null>;

@@ -28,8 +28,8 @@ export function runVolumesOf(workload: unknown, { service, claims, isSeeded }: V
     if (!unnamedClaims.includes(textAt(volume, 'persistentVolumeClaim.claimName'))) return [volume];
     return isSeeded ? [{ name: textAt(volume, 'name'), emptyDir: {} }] : [];
   });
-  // Drop the mounts of unnamed volumes, as the compose file lists them, but keep their claims: an unnamed volume may
-  // have inherited a named claim from an earlier version of the file, and that claim may still be mounted elsewhere.
+  // Drop the mounts that the compose file lists as unnamed volumes, but keep their claims in `volumes`. Such a claim
+  // may come from a named volume in an earlier version of the file, and may still be mounted at another path.
   const unnamedTargets = unnamedTargetsOf(service, workload);
   const volumeMounts = listAt(containerIn(workload), 'volumeMounts').filter((mount) => {
     const volume = volumes.find((each) => textAt(each, 'name') === textAt(mount, 'name'));

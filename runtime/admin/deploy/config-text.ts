@@ -7,10 +7,13 @@ import { fieldsOf } from '../../../cluster/objects/fields.ts';
 import { unescaped } from './translate/project.ts';
 import type { Project } from './translate/project.ts';
 
-/** `askJson` gives the same project with `--format json`. It is called only if the YAML may have damaged a string. */
+/**
+ * Parses the YAML into a project. `askJson` returns the same project with `--format json`, and is called only if the
+ * YAML may have corrupted a string.
+ */
 export async function parseConfig(yaml: string, askJson: () => Promise<string>): Promise<Project> {
   const readable = yaml
-    // Go treats U+2028 and U+2029 as line breaks, and indents what follows them.
+    // Normalize U+2028 and U+2029, because Go's YAML writer treats them as line breaks and indents what follows them.
     .replaceAll(/[\u2028\u2029]+(?='\n)/g, '')
     .replaceAll(/[\u2028\u2029]/g, '\n')
     // Add the indentation indicator, which Go omits from a block scalar that starts with an empty line.

@@ -23,8 +23,8 @@ export interface History {
   /** A later deployment has failed or was interrupted. */
   readonly isUnfinished?: boolean;
   /**
-   * The units of the unfinished deployment, recorded only if it took a restore point. If the user undoes a `--rollback
-   * --data`, these units are deployed again.
+   * The services that the unfinished deployment tried to deploy, recorded only if there is a restore point to roll back
+   * to. If the user undoes a `--rollback --data`, they are deployed again.
    */
   readonly attempted?: readonly Unit[] | undefined;
   /** The restore point that was taken just before the deployment with this hash was replaced. */
@@ -140,7 +140,10 @@ export function finished(
   };
 }
 
-/** Adds `deployedAt` to a history that `finished` returned. The second argument is the history before that call. */
+/**
+ * Sets `deployedAt` in the history of a deployment that has just finished. The second argument is the history from
+ * before it finished.
+ */
 export function dated(history: History, { current, deployedAt }: History, now: string): History {
   if (isSame(current, history.current ?? [])) return { ...history, deployedAt };
   return { ...history, deployedAt: { current: now, previous: deployedAt?.current } };
@@ -196,7 +199,7 @@ export function dataReturned(history: History, now: string): History {
   };
 }
 
-/** The last line of a failed deployment's message. */
+/** Advice on how to retry or roll back, printed as the last line when a deployment fails. */
 export function wayBackText(history: History): string {
   if (rollbackTarget(history) === undefined) return 'Fix it and deploy again.';
   if (rollbackPoint(history) === undefined)

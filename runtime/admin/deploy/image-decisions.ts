@@ -17,7 +17,7 @@ export interface BuildFacts {
   readonly build: NonNullable<Request['build']>;
   /** The user's Docker has an image with the service's tag. */
   readonly isLocal: boolean;
-  /** The cluster knows a digest for that tag. */
+  /** The cluster knows a digest for the service's tag. */
   readonly isKnown: boolean;
 }
 
@@ -43,7 +43,7 @@ export interface TagFacts {
   readonly tag: string;
   /** The `TAG@DIGEST` that the service is about to run. */
   readonly pinned: string;
-  /** The user or the file has asked for the registry's newest image. */
+  /** The command line or the compose file asks for the registry's newest image. */
   readonly isPulled: boolean;
   /** The image is about to run for the first time, and comes from a registry rather than from the cluster's store. */
   readonly isNewFromRegistry: boolean;
@@ -65,7 +65,10 @@ export function choicesForTag(facts: TagFacts): Choices {
   return { images: Object.fromEntries(unrecorded.map((name) => [objectName(name), pinned])) };
 }
 
-/** Whether the service has the tag, but no workload that would record the tag's digest. */
+/**
+ * Whether the tag's digest must be recorded separately for the service `name`, because the service uses the tag but
+ * will have no workload that pins it.
+ */
 function lacksRecord(name: string, { service, tag, services, request, ownImagesOf }: TagFacts): boolean {
   if (name === service) return name === request.oneOff;
   if (services[name]?.image !== tag || request.services.includes(name)) return false;

@@ -32,7 +32,10 @@ export const unknownDigest = `sha256:${'0'.repeat(64)}`;
 export const hasCopy = (stored: ImageList['items'], digest: string): boolean =>
   stored.some((each) => each.digest === digest && each.copies.length > 0);
 
-/** `live` has a workload for each running service, and `storedBefore` is what the store had when the command began. */
+/**
+ * Creates the image pusher for one command. `live` has a workload for each running service, and `storedBefore` lists
+ * the images in the cluster's store when the command began.
+ */
 export function createImagePusher(
   client: Client,
   request: Request,
@@ -73,7 +76,7 @@ export function createImagePusher(
     return { image, config: { ...local.config, id: local.id, architecture: soleArchitecture(platforms) } };
   }
 
-  /** `source` is the name that the image has in the user's Docker, and `tag` its name in the file. */
+  /** Pushes one image. `source` is its name in the user's Docker, and `tag` is its name in the compose file. */
   const pushAs = once(async (source: string, tag: string): Promise<string> => {
     await pushTogether([source]);
     const local = await inspect(source);

@@ -18,9 +18,9 @@ type Facts = Pick<ClusterFacts, 'installed' | 'hasOneNode'>;
 
 /** Which parts of the running pod template are kept instead of updated. Pod affinity is always kept. */
 export interface Incidentals {
-  /** The claims that the pod lists without mounting them, only to run on the same node as other services. */
+  /** Whether to keep the claims that the pod lists without mounting them, only to share a node with other services. */
   readonly claims: boolean;
-  /** The ports that must be open for the pod to be ready. */
+  /** Whether to keep the list of ports that must be open for the pod to be ready. */
   readonly readyPorts: boolean;
   readonly nodeSelector: boolean;
 }
@@ -58,7 +58,7 @@ function keepsClaims(live: KubeObject, wanted: Manifest, { units }: Plan, { inst
     .every((mounted) => mounted.some((claim) => named.includes(claim)));
 }
 
-/** The wanted workload, with the incidental parts of the running one. */
+/** Returns the `wanted` workload, but with the running workload's values wherever a change isn't worth a restart. */
 export function withIncidentalsOf(live: KubeObject, wanted: Manifest, plan: Plan, facts: Facts): Manifest {
   const kept = incidentalsOf(live, wanted, plan, facts);
   const before = templateOf(live);

@@ -93,7 +93,8 @@ const restartedAt = 'kubectl.kubernetes.io/restartedAt';
 const podAnnotationsPath = 'spec.template.metadata.annotations';
 
 /**
- * Marks a Deployment as `kubectl rollout restart` does. Also applies process limits that were deferred until a restart.
+ * Adds the annotation with which `kubectl rollout restart` restarts a Deployment. Also applies process limits that were
+ * deferred until a restart.
  */
 export const withRestart = (object: Manifest): Manifest =>
   withAt(object, podAnnotationsPath, {

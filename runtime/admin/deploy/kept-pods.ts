@@ -18,7 +18,10 @@ import { translate } from './translate/translate.ts';
 import type { Plan } from './translate/translate.ts';
 import type { Unit } from './translate/workload.ts';
 
-/** Returns the plan's units. Each keeps its running pod template if the planned one differs only incidentally. */
+/**
+ * Returns the planned services. Each keeps its running pod template if the planned changes to it aren't worth a
+ * restart.
+ */
 export async function keepingPods(
   client: Client,
   project: Project,
@@ -61,7 +64,10 @@ function workloadsAsOfRelease04(project: Project, surroundings: Surroundings): M
   return translate(project, asBefore).plan.units.map(({ workload }) => withAt(workload, 'metadata.annotations', {}));
 }
 
-/** Replaces all of a service's units with the single workload that release 0.4.0 ran, which has no volumes to seed. */
+/**
+ * Replaces a service's planned workloads with the single one that release 0.4.0 ran, which has no volumes to fill from
+ * the image.
+ */
 function withOldWorkload(units: readonly Unit[], unit: Unit, workload: Manifest): Unit[] {
   return units
     .filter((each) => each === unit || each.name !== unit.name)

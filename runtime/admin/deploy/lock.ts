@@ -17,7 +17,9 @@ import { managedByLabel, manager } from './translate/context.ts';
 export interface LockOptions {
   /** The command, as others who wait for it will see it. */
   readonly holder: string;
-  /** Called once for each holder that this command has to wait for, and when the cluster is unavailable. */
+  /**
+   * Prints why this command is waiting: once for each other holder of the lock, and when the cluster is unavailable.
+   */
   waiting(text: string): void;
   readonly durationMs?: number;
 }
@@ -25,7 +27,10 @@ export interface LockOptions {
 /** How long a killed command blocks the next one. */
 const durationMsDefault = 15_000;
 
-/** Waits for the lock, and runs `work` with a client that waits out outages, and refuses to write once the lock is lost. */
+/**
+ * Acquires the project's lock, and runs `work`. The client passed to `work` retries through outages, and refuses to
+ * write once the lock is lost.
+ */
 export async function withProjectLock<T>(
   endpoint: Endpoint,
   namespace: string,

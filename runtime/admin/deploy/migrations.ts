@@ -1,4 +1,5 @@
-// Which deployments may migrate data, which claims a restore point then holds, and how a rollback skips migrations.
+// Decides which deployments may migrate data, and which claims their restore point covers. Also removes migration Jobs
+// from a rollback.
 
 import { sameContent } from '../../../cluster/canonical.ts';
 import { listAt, textAt } from '../../../cluster/objects/fields.ts';
@@ -64,13 +65,13 @@ export function isRolledBack(live: KubeObject, { current = [], isUnfinished }: H
   return deployed !== undefined && !sameContent(versionOf(deployed), versionOf(live));
 }
 
-/** Identifies a workload's version by its images and, for a one-off, by the hash of all its settings. */
+/** Identifies a workload's version by its images and, for a Job, by the hash of its spec. */
 const versionOf = (workload: unknown): string[] => [
   notesOf(workload)?.hash ?? '',
   ...listAt(workload, containersPath).map((container) => textAt(container, 'image')),
 ];
 
-/** Whether the unit has a volume, or depends directly or transitively on a service that has one. */
+/** Whether the service has a claim, or depends directly or transitively on a service that has one. */
 function reachesVolume(unit: Unit, all: readonly Unit[]): boolean {
   const reached = new Set([unit]);
   for (const { workload, after } of reached) {

@@ -20,7 +20,10 @@ export interface Request {
   readonly services: readonly string[];
   /** The one among them that is only to run a command, and so takes no ports or domains. */
   readonly oneOff?: string | undefined;
-  /** Copies images to the cluster's store, and returns their digests. Without it, nothing is built or pushed, as in a dry run. */
+  /**
+   * Copies images to the cluster's store, and returns their digests. If this is omitted, as in a dry run, nothing is
+   * built or pushed.
+   */
   readonly push?: ((images: readonly string[]) => Promise<string[]>) | undefined;
   /** `missing` builds only the images that neither the user's Docker nor the cluster has, and `always` also published ones. */
   readonly build?: boolean | 'missing' | 'always';

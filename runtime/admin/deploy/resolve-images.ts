@@ -1,5 +1,5 @@
-// Gives each service an image that the nodes can get, pinned by its digest, with its configuration. The steps are to
-// build, pin and inspect. This file does the I/O; `image-decisions.ts` and `images.ts` decide.
+// Resolves each service's image to a digest that the nodes can pull, and reads the image's configuration. The steps are
+// to build, pin and inspect. This file does the I/O, while `image-decisions.ts` and `images.ts` make the decisions.
 
 import { messageOf } from '../../../cluster/error-message.ts';
 import { levelSupports } from '../../../cluster/features.ts';
@@ -197,7 +197,10 @@ async function usesPublishedImage(resolution: Resolution, service: string): Prom
   return sources.registryDigest(tag).then(Boolean, () => false);
 }
 
-/** Returns the tags whose images come from a build on this computer. A service without `build` may use one too. */
+/**
+ * Builds the images that need it, and returns the tags to push from this computer. A service without a `build` key may
+ * use such a tag too.
+ */
 async function buildImages(resolution: Resolution, services: readonly string[]): Promise<Set<string>> {
   const { compose, project, build = true, pull = false } = resolution.request;
   const tags = new Set<string>();

@@ -19,8 +19,9 @@ export interface Follower {
 }
 
 /**
- * The services to restart because a dependency is updated. As in Compose, only direct dependents restart. With
- * `wasUnfinished`, the previous deployment may have updated a dependency and stopped before restarting them.
+ * Lists the services to restart because a dependency is updated. As in Compose, only direct dependents restart. With
+ * `wasUnfinished`, dependencies that the previous deployment updated count too, because it may have stopped before
+ * restarting their dependents.
  */
 export function followersOf(situation: Situation, wasUnfinished: boolean): Follower[] {
   const { plan, whole, before, restarting } = situation;

@@ -150,8 +150,8 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
         unit.name === name && unit.workload.kind === 'Deployment' && findIn(options.installed, unit.workload),
     );
     if (isSiblingBusy || obstaclesOf(task).some((each) => taskOf(each)?.phase === 'rolling')) return false;
-    // Only a Job waits for its dependencies' old pods to stop. They get no new connections, but may still write, which
-    // could conflict with a migration.
+    // Only a Job waits for its dependencies' old pods to stop. Those pods get no new connections, but may still write,
+    // which could conflict with a migration that the Job runs.
     const isJob = task.unit.workload.kind === 'Job';
     if (isJob && dependenciesOf(task).some(isStopping)) return false;
     return after.every(({ name: needed, needsHealth }) =>
@@ -250,7 +250,10 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
 /** Whether the task's new pods are available, and it is only waiting for the old pods to terminate. */
 const isStopping = ({ phase, verdict }: Task): boolean => phase === 'rolling' && verdict.state === 'stopping';
 
-/** The verdict for a service that needs no write and is already known to be ready. Otherwise null. */
+/**
+ * Returns the rollout result of a service that is unchanged and already known to be ready, or null for any other
+ * service.
+ */
 function settledVerdict(task: Task, { installed, pods, unchanged, forced, stopFirst }: RolloutOptions): Verdict | null {
   const { workload, secrets, network } = task.unit;
   const { name } = workload.metadata;

@@ -62,7 +62,10 @@ const annotationOf = (ingress: KubeObject | undefined, key: string): string | un
 const isChecked = (ingress: KubeObject): boolean => annotationOf(ingress, siteCheckAnnotation) !== checkOff;
 const hasFailed = ({ oldIngress }: Site): boolean => annotationOf(oldIngress, siteFailedAnnotation) !== undefined;
 
-/** The sites to check, including those of services outside the plan, which a migration or a database can also break. */
+/**
+ * Lists the sites to check. Sites of services that aren't being deployed are included, because a migration or a
+ * database update can break them too.
+ */
 export function sitesToCheck(
   { plan, installed, inFile }: Pick<Situation, 'plan' | 'installed' | 'inFile'>,
   changesPods: boolean,

@@ -123,8 +123,8 @@ const isBefore364 = (image: string): boolean => /:v?3\.([0-5]|6\.[0-3])(?!\d)/.t
 export const earlierDialTimeout = '--serverstransport.forwardingtimeouts.dialtimeout=5s';
 
 /**
- * The Traefik flags that Shoal sets. With `earlierDialTimeout` they cover all earlier releases, so any other flag is
- * the user's.
+ * The Traefik flags that Shoal sets. Together with `earlierDialTimeout`, they include every flag that an earlier
+ * release set, so any other flag was added by the user.
  */
 export function ownArgs({ image, isDefault, acme }: Omit<ManifestOptions, 'extraArgs'>): readonly string[] {
   return [
@@ -148,7 +148,7 @@ export function ownArgs({ image, isDefault, acme }: Omit<ManifestOptions, 'extra
     // Without this, Traefik also serves the Ingresses that have no class.
     ...(isDefault ? [] : [`--providers.kubernetesingress.ingressclass=${name}`]),
     `--providers.file.directory=${routesPath}`,
-    // Exempts ACME challenges from a redirect of the whole entry point.
+    // Keep ACME challenges working even if Traefik is configured to redirect all plain HTTP requests.
     ...(acme ? ['--entrypoints.web.allowacmebypass=true'] : []),
   ];
 }

@@ -93,7 +93,7 @@ export async function connect(
     if (performance.now() - lastTryMs < addLimits.loginIntervalMs) return false;
     lastTryMs = performance.now();
     disconnect();
-    // Frequent probes soon notice that the machine has rebooted. A slow login still gets as long as the first one did.
+    // Send keep-alives more often, to notice a reboot sooner. The total timeout stays at 120 s, as for the first login.
     const quick = ['ServerAliveInterval=3', 'ServerAliveCountMax=40'].flatMap((option) => ['-o', option]);
     return (
       spawnSync('ssh', [...sshArguments, ...quick, ...shared, ...(target ?? []), 'true'], { stdio: 'ignore' })

@@ -22,7 +22,8 @@ const aptUpgrade = [
   finishDpkg,
   // Fail on an unreachable mirror. By default apt only warns, and would then find nothing to upgrade.
   patientAptGet('-o APT::Update::Error-Mode=any update'),
-  // Each kernel is a new package, which a plain `upgrade` holds back. `dist-upgrade` could remove packages.
+  // Pass `--with-new-pkgs`, because each kernel is a new package, which a plain `upgrade` wouldn't install. Avoid
+  // `dist-upgrade`, which could remove packages.
   patientAptGet('--with-new-pkgs --no-remove -o APT::Get::AutomaticRemove=false upgrade'),
 ].join('\n');
 

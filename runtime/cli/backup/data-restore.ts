@@ -1,4 +1,5 @@
-// The two forms of `shoal restore --namespace` that replace only data: a restore point, and the refresh of a copy.
+// The two forms of `shoal restore --namespace` that replace only volume data: going back to a restore point, and
+// refreshing a copied namespace with `--refresh`.
 
 import { basename } from 'node:path';
 import { shoalKey } from '../../../cluster/objects/keys.ts';

@@ -1,4 +1,5 @@
-// Shared by the commands that use a restore point: describing it, asking for confirmation, and taking an undo point.
+// Steps shared by the commands that go back to a restore point: describing it, asking for confirmation, and saving the
+// current data so that the restore can be undone.
 
 import { messageOf } from '../../../cluster/error-message.ts';
 import { pointLimits } from '../../../cluster/limits/restore-points.ts';
@@ -10,7 +11,7 @@ import type { PointScope } from '../../admin/backup/points.ts';
 import { table } from '../status.ts';
 import { agreed } from '../terminal/ask.ts';
 
-/** Describes what restoring the point would do to `claims`, the project's current claims. */
+/** Describes what going back to the restore point would do to `claims`, the project's current claims. */
 export function describePoint(point: PointSummary, claims: readonly string[]): string {
   const { name, takenAtMs, lacking, message } = point;
   const whyLacking = (claim: string): string =>

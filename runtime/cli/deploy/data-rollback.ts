@@ -23,7 +23,7 @@ import { warn } from './report.ts';
 export interface DataRollback extends PointScope {
   readonly client: Client;
   readonly project: string;
-  /** Prints what will happen to the services, and rejects if they can't go back. */
+  /** Prints what will happen to the services, and rejects if they can't be rolled back. */
   showPlan(): Promise<unknown>;
 }
 
@@ -31,8 +31,8 @@ export interface DataRollback extends PointScope {
 const stopSlackMs = 15_000;
 
 /**
- * Restores the data, leaving the services stopped and the claims closed to pods. Deploying the rollback target then
- * reopens the claims and starts the services.
+ * Restores the data. Afterwards the services are stopped and no pod can mount the claims, until the caller deploys the
+ * rollback target.
  */
 export async function rollBackData(rollback: DataRollback, flags: DeployFlags): Promise<void> {
   const { client, namespace, project } = rollback;
@@ -91,7 +91,7 @@ async function usablePoint(scope: PointScope, history: History): Promise<PointSu
 }
 
 /**
- * The units that a failed deployment left running. They are deployed again if the user undoes the rollback. Services
+ * Lists the services as a failed deployment left them, to be deployed again if the user undoes the rollback. Services
  * that the failed deployment never reached keep their earlier version.
  */
 async function unitsReached(

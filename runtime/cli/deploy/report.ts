@@ -48,7 +48,7 @@ export async function failureText(
   } = (deployment as { status?: Record<string, number> } | null)?.status ?? {};
   return [
     `${service} failed: ${verdict.text}`,
-    // The last warning of a pod that can't be scheduled is the verdict itself.
+    // Don't print the reason twice: for an unschedulable pod, its last warning event is the same as `verdict.text`.
     ...details.filter((line) => line !== verdict.text),
     ...(readyReplicas > 0 && replicas > updatedReplicas ? [`The previous version of ${service} keeps serving.`] : []),
     ...(skipped.length > 0 ? [`Not deployed: ${skipped.join(', ')}.`] : []),

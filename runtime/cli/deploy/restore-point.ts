@@ -58,7 +58,7 @@ export async function planPoint(
   return null;
 }
 
-/** Returns the point's name, or undefined if the deployment goes on without one. */
+/** Takes the planned restore point and returns its name, or undefined if the deployment goes on without one. */
 export async function takePlannedPoint(planned: PlannedPoint | null, flags: DeployFlags): Promise<string | undefined> {
   if (planned === null) return undefined;
   const { claims, isRequired, keep, print } = planned;
@@ -95,8 +95,8 @@ export async function reportUpload(scope: PointScope, name: string | undefined):
 }
 
 /**
- * Cleans up after an interrupted `--rollback --data`, which would otherwise keep the claims closed to pods, or switch
- * their volumes during this deployment.
+ * Cleans up after an interrupted `--rollback --data`, which would otherwise keep pods from mounting the claims, or
+ * switch the claims' volumes during this deployment.
  */
 export async function settleDataRollback(scope: PointScope, { returning }: History): Promise<void> {
   if (returning === undefined) return;

@@ -5,7 +5,8 @@ import { memoryPath } from '../../../cluster/protocol/memory.ts';
 import type { Client } from '../../../sdk/client.ts';
 
 /**
- * Returns no warnings if the request fails, as it does on an older peer, because the deployment itself has succeeded.
+ * Asks the cluster for the namespace's memory warnings. If the request fails, as it does on an older peer, returns
+ * none, because the deployment itself has succeeded.
  */
 export async function shortageWarnings(client: Client, namespace: string): Promise<string[]> {
   const path = `${memoryPath}/${namespace}/shortages`;

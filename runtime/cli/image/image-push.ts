@@ -112,7 +112,8 @@ export async function pushUntagged(
       const named = source.images.filter(({ names }) => names.some((name) => isNameOf(image, name)));
       if (images.length === 1) digests.push(await pushOne(image, source.images));
       else if (named.length > 0) digests.push(await pushOne(image, named));
-      // Push an unmatched image on its own. The engine may have renamed it, as Podman does with `localhost/`.
+      // Push an image on its own if its name isn't found in the export. The container engine may have renamed it, as
+      // Podman does with `localhost/`.
       else digests.push(...(await pushUntagged([image], flags, namespace, progress)));
     }
     return digests;

@@ -1,4 +1,4 @@
-// The lines of `shoal status` about zones, and about the moves that the planner would make if it were on.
+// The lines of `shoal status` about zones, and about the pod moves that the planner would make if it were enabled.
 
 import type { PeerStatus } from '../../../actors/peer/status.ts';
 

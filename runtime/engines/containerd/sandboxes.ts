@@ -238,7 +238,10 @@ export async function sandboxInfo(cri: CriClient, id: string): Promise<{ pid?: n
 
 const cgroupOf = (labels: Labels): string => labels[label.cgroupParent] ?? '';
 
-/** The pod's labels, minus `dev.shoal.*`: the peer trusts those for a sandbox's address and user namespace. */
+/**
+ * The pod's labels, minus `dev.shoal.*`. Users must not set those labels, because the peer reads a sandbox's address
+ * and user namespace from them.
+ */
 function usersLabels({ labels = {} }: SandboxSpec): Labels {
   return bounded(Object.fromEntries(Object.entries(labels).filter(([key]) => !key.startsWith('dev.shoal.'))));
 }

@@ -1,6 +1,6 @@
-// Fetches a registry image, either from the registry or from another node that has pulled it. For a spare copy or an
-// image pinned by digest, other nodes are tried first, to stay within the registry's rate limit. For any other image,
-// the registry is tried first.
+// Fetches a registry image, either from the registry or from another node that has pulled it. For an image that is
+// pre-pulled for failover (a spare) or pinned by digest, other nodes are tried first, to stay within the registry's
+// rate limit. For any other image, or a pod whose pull policy is `Always`, the registry is tried first.
 
 import { spareLimits } from '../../../cluster/limits/spare-images.ts';
 import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';

@@ -15,7 +15,10 @@ export const label = {
   image: 'dev.shoal.image',
   imageRef: 'dev.shoal.image-ref',
   messageFromLog: 'dev.shoal.message-from-log',
-  /** On a container: its pod's cgroup, if that cgroup's CPU weight is the sum of its containers'. Otherwise empty. */
+  /**
+   * A container label with the path of the pod's cgroup, whose CPU weight `weighPodOf` keeps at the sum of its
+   * containers' weights. Empty if the pod's weight isn't managed that way.
+   */
   weighedCgroup: 'dev.shoal.weighed-cgroup',
 } as const;
 

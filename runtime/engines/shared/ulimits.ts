@@ -1,11 +1,14 @@
-// Keeps a confined container's ulimits within the node's defaults.
+// Caps a container's ulimits at the node's default hard limits, if the container isn't allowed to exceed them.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { amountOf, ulimitNames } from '../../../cluster/objects/records/process-limits.ts';
 import type { Ulimit } from '../../../cluster/objects/records/process-limits.ts';
 import type { ContainerSpec } from '../../../cluster/ports.ts';
 
-/** systemd's default hard limits, where they are fixed numbers. The peer's own limits may exceed the engine's. */
+/**
+ * systemd's default hard limits, where they are fixed numbers. They serve as a second cap, because the peer's own
+ * limits may exceed the container engine's.
+ */
 const usualHardLimits: Readonly<Record<string, number>> = {
   nofile: 524_288,
   memlock: 8 * 2 ** 20,
@@ -14,7 +17,10 @@ const usualHardLimits: Readonly<Record<string, number>> = {
   rtprio: 0,
 };
 
-/** The container's ulimits, capped if it is confined. Engines don't report their limits, so the cap uses the peer's. */
+/**
+ * Returns the container's ulimits, capped if `capsUlimits` is set. Container engines don't report their own hard
+ * limits, so the peer process's limits stand in for them.
+ */
 export function ulimitsOf({ ulimits = [], capsUlimits }: ContainerSpec, read = ownLimits): readonly Ulimit[] {
   if (capsUlimits !== true) return ulimits;
   const ownHardLimits = [...read().matchAll(/^Max .*? +(?:\d+|unlimited) +(\d+|unlimited)/gm)].map(([, hard]) =>

@@ -34,7 +34,7 @@ export function createEnforcer(dir: string): (nowMs: number) => boolean {
 /** Returns how many processes were still there. */
 function kill(dir: string, { ids, processDir, fronts = [] }: PodRecord, processes: ProcessTable): number {
   const found = ids.map((id) => ({ id, pids: processes(id, processDir) }));
-  // Write the kill marker before killing, because the peer looks for it as soon as it sees the exit.
+  // Write the `ID.killed` file before killing, because the peer looks for it as soon as it sees the container exit.
   for (const each of found) if (each.pids.length > 0) noteKill(dir, each.id);
   const pids = found.flatMap((each) => each.pids);
   for (const pid of pids) send(pid, 'SIGKILL');

@@ -49,7 +49,8 @@ export function noteKill(dir: string, id: string): void {
   try {
     writeFileSync(killFile(dir, id), '');
   } catch {
-    // Ignore the error: the container must be killed even without a marker. Its exit then looks like a crash.
+    // Ignore the error: the container must be killed even without its `ID.killed` file. Its exit then looks like a
+    // crash.
   }
 }
 

@@ -23,7 +23,10 @@ export interface Flow {
   readonly server: SocketPair;
 }
 
-/** Filters with `grep`, because parsing a table of up to a million entries would block the peer's event loop. */
+/**
+ * A shell script that lists conntrack entries. It filters with `grep`, because parsing up to a million entries would
+ * block the peer's event loop.
+ */
 const listScript = [
   'family=$1; shift',
   '{ conntrack -L -f "$family" -p tcp || echo failed; } | grep -v -e " TIME_WAIT " -e " CLOSE " | grep -F -e failed "$@"',
@@ -56,7 +59,10 @@ export function parseFlows(listing: string): Flow[] {
   }));
 }
 
-/** The exit status is ignored, because both commands fail if no entry matches. */
+/**
+ * A shell script that deletes or marks an address's conntrack entries. Its exit status is ignored, because both
+ * commands fail if no entry matches.
+ */
 const resetScript = [
   'conntrack -D -f "$1" -p tcp --reply-src "$2" --dst-nat >/dev/null',
   `conntrack -U -f "$1" -p tcp --reply-src "$2" --mark ${lostMark} >/dev/null`,

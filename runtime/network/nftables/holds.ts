@@ -1,6 +1,6 @@
-// Holds new TCP connections to a Service while its pod is being replaced (a handover). Their SYNs are dropped before
-// NAT, so the client retransmits them, and the first SYN after the hold reaches the new pod. Each nftables set element
-// has a timeout, so the kernel ends a hold even if the peer has stopped.
+// Delays new TCP connections to a Service while its pod is being replaced. This delay is called a hold. SYNs are
+// dropped before NAT, so the client retransmits them, and the first SYN after the hold reaches the new pod. Each
+// nftables set element has a timeout, so the kernel ends a hold even if the peer has stopped.
 
 import { handoverLimits } from '../../../cluster/limits/handover.ts';
 import { isLoopback } from '../../../cluster/objects/values/ipv4.ts';
@@ -14,8 +14,8 @@ export interface Hold {
 }
 
 /**
- * Returns a function that lists the active holds. A hold's timeout counts from when this node first saw the hold, so it
- * doesn't depend on the leader's clock.
+ * Returns a function that lists the Service routes whose new connections must be delayed, and for how much longer. The
+ * time counts from when this node first saw the pod's replacement, so it doesn't depend on the leader's clock.
  */
 export function trackHolds(): (routes: readonly Route[], nowMs: number) => readonly Hold[] {
   let endsMs = new Map<string, number>();
@@ -36,7 +36,7 @@ export function holdSets(holds: readonly Hold[]): readonly TableObject[] {
   for (const { route, leftMs } of holds) {
     clusterIPs.set(route.clusterIP, leftMs);
     if (route.protocol !== 'TCP') continue;
-    // Don't hold external IPs: unlike a load balancer's addresses, they may belong to another Service.
+    // Don't delay connections to `externalIPs`: unlike a load balancer's addresses, they may belong to another Service.
     const granted = (route.externalAddresses ?? []).filter(({ ip, isExternalIP }) => !isExternalIP && !isLoopback(ip));
     for (const { ip } of granted) frontends.set(`${ip} . ${route.port}`, leftMs);
   }

@@ -111,8 +111,8 @@ export async function mount(paths: VolumePaths, grow: boolean, check?: FileSyste
 }
 
 /**
- * Makes a write-through mount, which skips flushes, start sending them to the stores. `hasBarriers` is recorded last,
- * because that field allows the next writer to stop syncing each write.
+ * Makes a write-through mount, which skips flushes, start sending them to the volume's copies. `hasBarriers` is
+ * recorded last, because that field allows the next writer daemon to stop syncing each write.
  */
 export async function restoreBarriers(paths: VolumePaths): Promise<void> {
   const front = requireDevice(paths);

@@ -25,12 +25,16 @@ import { frontExport, writerSocket } from './writer.ts';
 
 export interface Front {
   readonly attachment: string;
-  /** Whether the front opens the writer's durable export, which syncs every write. */
+  /** Whether this daemon connects to the writer daemon's durable NBD export, which syncs every write. */
   readonly writeThrough?: boolean;
-  /** Whether this is a FUSE front that was started to answer flushes locally. See local-flushes.ts. */
+  /**
+   * Whether this daemon uses FUSE, and was started to acknowledge flushes without forwarding them. See
+   * local-flushes.ts.
+   */
   readonly answersFlushes?: boolean;
   /**
-   * Set once `restoreBarriers` has run: flushes reach the stores despite `writeThrough`, so writes needn't be synced.
+   * Set once `restoreBarriers` has run: flushes reach the volume's copies despite `writeThrough`, so writes needn't be
+   * synced.
    */
   readonly hasBarriers?: boolean;
   readonly phase: 'starting' | 'started' | 'mounted' | 'unmounting' | 'removing';
@@ -49,11 +53,14 @@ export const recordedFront = (paths: VolumePaths): (Front & ProcessIdentity) | n
 
 export const isFuse = ({ device }: Front): boolean => device?.startsWith('loop') === true;
 
-/** Whether the front sends no flushes to the stores, and so relies on every completed write being durable. */
+/**
+ * Whether the block device sends no flushes to the volume's copies, and so relies on every completed write being
+ * durable.
+ */
 export const skipsFlushes = ({ writeThrough, hasBarriers }: Front): boolean =>
   writeThrough === true && hasBarriers !== true;
 
-/** The options of a block node that connects to the writer. */
+/** The options of a QEMU block node that connects to the volume's writer daemon over NBD. */
 export const writerConnection = (paths: VolumePaths, writeThrough: boolean): object => ({
   driver: 'nbd',
   server: { type: 'unix', path: writerSocket(paths) },

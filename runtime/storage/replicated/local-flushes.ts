@@ -1,4 +1,5 @@
-// Lets a FUSE front that writes through answer flushes itself.
+// Lets the front (the daemon that provides a volume's block device) acknowledge flushes without forwarding them to the
+// stores (the daemons that serve the volume's copies). This applies only to a FUSE front in write-through mode.
 //
 // Its file system must keep its barriers. If the front dies during a write, the loop driver of some kernels reports
 // the write as complete, and only the failure of the next flush tells the program. But the stores have already synced

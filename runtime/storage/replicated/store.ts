@@ -166,20 +166,21 @@ export async function serve(
 export const durableExport = (name: string): string => `${name}.durable`;
 
 /**
- * The durable export needs a node that doesn't offer FUA, so that QEMU flushes after `disk` has counted the write.
- * If FUA reaches `disk`, QEMU may flush before it counts, and skips that flush when nothing else is new. A `raw` node
- * passes FUA on since QEMU 10. `blklogwrites` never does, and its log is thrown away.
+ * The QEMU block node behind the durable export, which syncs every write. It must not offer FUA (force unit access), so
+ * that QEMU sends a separate flush after the `disk` node has counted the write. If FUA reaches `disk`, QEMU may flush
+ * before counting the write, and skips that flush if it sees no new writes. A `raw` node passes FUA on since QEMU 10.
+ * `blklogwrites` never does, and its log is discarded.
  */
 const durableNode = { driver: 'blklogwrites', file: 'disk', log: { driver: 'null-co', size: 2 ** 52 } };
 
 /**
- * The durable node for FUSE fronts of release 0.6.0. They request fast zeroing, which `blklogwrites` refuses, and that
- * error would fail the copy.
+ * Replaces `durableNode` for volumes that release 0.6.0 attached through FUSE. Those attachments request fast zeroing,
+ * which `blklogwrites` refuses, and that error would mark this copy of the volume as failed.
  */
 const olderDurableNode = { driver: 'raw', file: 'disk' };
 
 /**
- * Adds the store's durable export and resolves to null. If this QEMU can't write through, resolves to the reason
+ * Adds the NBD export that syncs every write, and resolves to null. If this QEMU can't do that, resolves to the reason
  * instead.
  */
 async function serveDurably(monitor: Monitor, file: string, name: string, options: object): Promise<string | null> {

@@ -30,7 +30,7 @@ static long call(long n, long a, long b, long c, long d) {
 __asm__(".globl _start\n_start:\n mov x0,sp\n b start\n");
 #endif
 
-// ST_DEV and ST_RDEV are positions in a struct stat, in words. SECTORS_WRITTEN is one among a device's counters.
+// ST_DEV and ST_RDEV are word offsets in a struct stat. SECTORS_WRITTEN is a field index in the device's stat file.
 enum { ST_DEV = 0, STAT_WORDS = 18, AT_EMPTY_PATH = 0x1000, SECTORS_WRITTEN = 6 };
 
 static _Noreturn void quit(long code) {
@@ -50,7 +50,7 @@ static long statField(long directory, const char *path, int field) {
   return words[field];
 }
 
-// The number at this position, counted from 0, in a text of numbers and spaces.
+// Parses the field at this zero-based position in a string of space-separated numbers.
 static long numberAt(const char *text, int position) {
   long value = 0;
   for (int at = 0; at <= position; at++) {
@@ -60,7 +60,7 @@ static long numberAt(const char *text, int position) {
   return value;
 }
 
-// Unlike the count of writes, this one ignores flushes.
+// Reads how many sectors were written to the device. Unlike its count of write requests, this ignores flushes.
 static long sectorsWritten(const char *statPath) {
   char text[512];
   long file = openPath(statPath);
@@ -76,7 +76,8 @@ __attribute__((used)) void start(long *stack) {
   const char *statPath = arguments[2];
   long device = statField(AT_FDCWD, arguments[1], ST_RDEV);
   long intervalNs = 1000000 * numberAt(arguments[3], 0);
-  // The count when the last syncfs began. One that writes is thus followed by another, for what it may have missed.
+  // The sector count when the last syncfs began. A syncfs that writes anything raises the count, and so triggers
+  // another, which catches changes made in the meantime.
   long syncedSectors = -1;
   for (;;) {
     struct { long seconds, nanoseconds; } next;
@@ -84,7 +85,7 @@ __attribute__((used)) void start(long *stack) {
     next.seconds += (next.nanoseconds + intervalNs) / 1000000000;
     next.nanoseconds = (next.nanoseconds + intervalNs) % 1000000000;
 
-    // It is opened anew each time, so that this program keeps no unmounted file system alive.
+    // Reopen the directory each time, because an open descriptor would keep an unmounted file system alive.
     long directory = openPath(arguments[0]);
     if (statField(directory, "", ST_DEV) != device) quit(0);
     // Errors are ignored: the file system reports them to its programs, and the peer sees it become read-only.

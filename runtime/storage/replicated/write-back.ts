@@ -12,7 +12,7 @@ import { tool } from './tools.ts';
 
 const name = 'shoal-syncer';
 const daemonOf = ({ run }: VolumePaths): string => join(run, 'syncer');
-/** /run and the peer's directory may both be mounted `noexec`, so the program starts from a tmpfs of its own. */
+/** Where to mount a tmpfs for the syncer executable, because /run and the peer's directory may both be `noexec`. */
 const programFolderOf = ({ run }: VolumePaths): string => join(run, 'programs');
 
 export const isWritingBack = (paths: VolumePaths): boolean => isRunning(daemonOf(paths));
@@ -36,7 +36,10 @@ export async function startWriteBack(paths: VolumePaths, devicePath: string, mou
   }
 }
 
-/** Stops the daemon. It can't exit while blocked on I/O, so kill the front first if the volume may be stalled. */
+/**
+ * Stops the write-back daemon. It can't exit while blocked on I/O, so if the volume may be stalled, first kill the
+ * daemon of its block device (front.ts).
+ */
 export async function stopWriteBack(paths: VolumePaths): Promise<void> {
   await removeDaemon(daemonOf(paths));
   // Unmount the program's tmpfs, in case a peer died in `startWriteBack` and left it behind.

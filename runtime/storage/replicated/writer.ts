@@ -35,7 +35,9 @@ interface Details {
   readonly ticks?: number;
   /** It freezes at a store's error. Those that release 0.4.0 has started pass the error on. */
   readonly hasTrap?: true;
-  /** False if the durable export is just an alias of the plain export, because the front no longer skips flushes. */
+  /**
+   * False if the durable export is just an alias of the plain export, because the block device now forwards flushes.
+   */
   readonly syncsWrites?: boolean;
 }
 
@@ -43,8 +45,8 @@ type Writer = Details & ProcessIdentity;
 
 export const writerSocket = ({ run }: VolumePaths): string => join(run, 'volume.sock');
 /**
- * The name of the writer's export that a front opens. In every release, the writer syncs each write to the durable
- * export before acknowledging it, unless the front has turned write barriers back on.
+ * The name of the NBD export that the block device's daemon (front.ts) connects to. In every release, the writer syncs
+ * each write to the durable export before acknowledging it, unless the mount has turned write barriers back on.
  */
 export const frontExport = (writeThrough: boolean): string => (writeThrough ? durableExport('v') : 'v');
 const daemonOf = ({ run }: VolumePaths, epoch: number): string => join(run, `writer-${epoch}`);
@@ -83,11 +85,11 @@ const errorsOf = (paths: VolumePaths, { epoch, nodes, hasTrap }: Writer): (Store
 
 export interface WriterSurroundings {
   /**
-   * True if a write-through front has stopped skipping flushes. It still opens the durable export, but its writes
-   * needn't be synced.
+   * True if a write-through block device has started forwarding flushes. It still uses the durable export, but its
+   * writes needn't be synced.
    */
   readonly hasBarriersBack: boolean;
-  /** Called before the replaced writers are removed, as the last chance to read their errors. */
+  /** Called before the outdated writer daemons are removed, as the last chance to read their errors. */
   beforeRemoval(): void;
 }
 
@@ -109,7 +111,8 @@ export async function startWriter(
     const tickStores = stores.map((store) => ({ ...store, export: ticksExport(store.export) }));
     const durableStores = stores.map((store) => ({ ...store, export: durableExport(store.export) }));
     const syncsWrites = writeThrough === true || !hasBarriersBack;
-    // If the stores don't sync each write, the writer flushes after each one. That is slow, but works with any store.
+    // If the daemons that serve the copies don't sync each write, send them a flush after each one. That is slow, but
+    // all of them support it.
     const flushesWrites = syncsWrites && writeThrough !== true;
     await startWithTrap(daemon, (trap, descriptor) =>
       startDaemon(

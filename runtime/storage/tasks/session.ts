@@ -199,7 +199,8 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
     const startMs = performance.now();
     await whilePaused(pids.flat(), bounded, () => work(bounded)).catch((error: Error) => {
       if (limit?.aborted !== true) throw error;
-      // Suggest --max-pause only in the main session. Restore points come from deployments, which have no such flag.
+      // Suggest --max-pause only in the main session. The others take restore points for `shoal deploy`, which has no
+      // such flag.
       const advice = id === mainSession ? `; raise --max-pause, or ${unpausedAdvice}` : '';
       throw new Error(`its files were not copied within ${pauseMsMax / 1000}s, so its pods were resumed${advice}`);
     });

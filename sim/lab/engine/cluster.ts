@@ -233,7 +233,7 @@ export class LabCluster {
   }
 
   readonly #countDevices = (trial: NodeView, pod: Pod, sign: 1 | -1): void => {
-    // The new pods in a draft plan have no binding yet.
+    // Count no GPUs for a pod that the planner is only considering, because it has no binding yet.
     const { gpu = 0, devices = [] } = this.#bindings.get(keyOf(resources.pods, pod)) ?? {};
     if (gpu > 0) trial.gpus = adjusted(trial.gpus ?? [], devices, -sign * perDevice(gpu));
   };

@@ -117,8 +117,8 @@ export class Timeline {
   }
 
   /**
-   * Retries pending pods only if the new peak could change the outcome. The search for room is costly, and a trace
-   * changes peaks thousands of times.
+   * Handles a change in a service's estimated peak memory. Pending pods are retried only if they might fit now, because
+   * scheduling is costly and a trace changes the estimates thousands of times.
    */
   #reactToPeak(hasFallen: boolean, exceedsRequest: boolean): void {
     const { filter, evaluate, plan } = this.#cluster.policy;

@@ -102,7 +102,10 @@ const otherSpelling = (target: string): string =>
 export const isRandom = ({ faults, random, traced }: Failures): boolean =>
   random.length + traced.length > 0 || faults.some(({ everyMs }) => everyMs !== undefined);
 
-/** Whether two overlapping random outages can hold back evictions, or are large enough to make the quorum's loss likely. */
+/**
+ * Whether two overlapping random outages can take down enough nodes to slow or stop evictions, or to make a loss of
+ * quorum likely.
+ */
 export function canHalt(
   { random }: Failures,
   nodes: Nodes,

@@ -60,7 +60,7 @@ export interface RunParts {
   readonly workload: Workload;
   readonly failures: Failures;
   readonly settings: PolicySpec;
-  /** Empty if the control plane runs on none of the nodes. */
+  /** The names of the voting nodes. Empty if the control plane runs outside the simulated nodes. */
   readonly voters: readonly string[];
 }
 

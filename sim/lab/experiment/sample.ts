@@ -6,7 +6,10 @@ import { randomFor, resample } from '../model/distribution.ts';
 import { labLimits } from '../model/limits.ts';
 import type { ReplicaGroup } from './deployments.ts';
 
-/** A standalone service counts as one application. For a given seed, a larger sample is a superset of a smaller one. */
+/**
+ * Draws `count` applications at random. A standalone service counts as one application. For a given seed, a larger
+ * sample is a superset of a smaller one.
+ */
 export function sampleGroups(
   groups: readonly ReplicaGroup[],
   count: number | undefined,

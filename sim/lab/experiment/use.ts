@@ -9,7 +9,10 @@ import type { Section } from './section.ts';
 
 export type WithUse = (template: Template, name: string | undefined) => Template;
 
-/** `names` are those of the workload's services and tasks. */
+/**
+ * Reads the usage traces, and returns a function that adds them to a pod template. `names` lists the workload's
+ * services and tasks.
+ */
 export function loadUse(
   { use: sources = [], history = 0 }: WorkloadSpec,
   names: ReadonlySet<string>,

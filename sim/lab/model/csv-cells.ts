@@ -6,7 +6,7 @@ import { parseDate, parseNumber } from '../../scenario/csv/cells.ts';
 import { duration } from '../../scenario/values.ts';
 import type { Amount, Resource } from './use.ts';
 
-/** `500m`, `8Gi`, `1.5 GB` or `40%`. A bare number is cores or bytes. */
+/** Parses an amount such as `500m`, `8Gi`, `1.5 GB` or `40%`. A bare number means cores or bytes. */
 export function parseAmount(cell: string, delimiter: string, resource: Resource): Amount | null {
   const suffix = /(%|m|[kKMGT]i?B?|B)$/.exec(cell)?.[0] ?? '';
   const number = parseNumber(cell.slice(0, cell.length - suffix.length).trim(), delimiter);
@@ -48,7 +48,7 @@ export function parseTimestamp(cell: string): number | null {
   return localMs + Math.round(Number(fraction) * 1000) - offsetMs;
 }
 
-/** Accepts `2.0`, which pandas writes in a column that has missing values. */
+/** Parses an integer. Also accepts `2.0`, which pandas writes in a column that has missing values. */
 export function parseInteger(cell: string, delimiter: string): number | null {
   const digits = cell.replace(/^[-−]/, '');
   const number = parseNumber(digits, delimiter);

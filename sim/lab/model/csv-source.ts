@@ -1,4 +1,4 @@
-// How a study names a plain CSV file: its path, what the file calls each column, and the units of its bare numbers.
+// The schema with which a study refers to a CSV file: its path, its column headings, and the units of its bare numbers.
 
 import { z } from 'zod';
 import { labelKey, positiveDuration } from '../../scenario/values.ts';

@@ -45,7 +45,7 @@ export const uniform = (random: Random): number => (random.u32() + 0.5) / 2 ** 3
 /** Each purpose has its own generator, so that changing one part of an experiment doesn't move the others. */
 export const randomFor = (seed: number, purpose: string): Random => createRandom(hash32(seed, hashText(purpose)));
 
-/** Every item once in random order, and then draws with replacement. */
+/** Yields every item once in random order, and then samples with replacement forever. */
 export function* resample<T>(items: readonly T[], random: Random): Generator<T, never> {
   const left = [...items];
   while (left.length > 0) {

@@ -36,7 +36,7 @@ export interface Replica {
   readonly untilMs: number;
   /** For a task: its name in the results and in usage traces. */
   readonly name?: string;
-  /** A task's work. The task ends before `untilMs` if it completes the work. */
+  /** The running time that a batch task needs, and its checkpoints. The task ends before `untilMs` if it completes. */
   readonly work?: Work;
 }
 

@@ -67,8 +67,8 @@ export function outageOf(snapshot: Snapshot, failed: readonly string[], members:
     platform,
   );
   const delays = zoneDelays(snapshot, failed, paces);
-  // Shoal evicts a pod in a batch if its application needs it in order to serve, or if its node's evictions aren't
-  // slowed or stopped. All other pods follow Kubernetes' rules.
+  // Shoal's own rate limit, which evicts nodes in batches, applies to a pod if its application can't serve without it,
+  // or if its node's evictions aren't slowed or stopped. All other pods follow Kubernetes' per-zone rate limit.
   const last = isShoal && dead.size < nodes.length ? lastReplicas(members, dead) : new Set<string>();
   const isBatched = ({ pod }: Member): boolean =>
     isShoal && (paces.get(pod.spec.nodeName ?? '') === 'normal' || last.has(pod.metadata.uid));
@@ -103,7 +103,7 @@ function lastReplicas(members: readonly Member[], dead: ReadonlySet<string>): Se
   return new Set(last.map(({ pod }) => pod.metadata.uid));
 }
 
-/** How long each failed node waits for its eviction batch. The node with the most urgent pod goes first. */
+/** How long Shoal's eviction rate limit delays each failed node. The node with the most urgent pod goes first. */
 function batchDelays(
   { nodes, timings }: Snapshot,
   failed: readonly string[],

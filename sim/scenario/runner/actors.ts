@@ -15,8 +15,8 @@ export interface InspectionContext {
 }
 
 /**
- * The event holds the actor's live data, Secrets included. Mutating the data, or sending the actor an event, changes
- * the run.
+ * A callback for XState's inspection events. An event holds the actor's live data, Secrets included. Mutating the data,
+ * or sending the actor an event, changes the run.
  */
 export type Inspect = (event: InspectionEvent, context: InspectionContext) => void;
 
@@ -37,7 +37,8 @@ export interface StateChange extends InspectionContext {
 export function onStateChange(listener: (change: StateChange) => void): Inspect {
   const states = new WeakMap<object, string | null>();
   return (inspected, context) => {
-    // Only microsteps show the states that an actor passes through, and only snapshots show its first state.
+    // Use both event types: only microsteps show an actor's intermediate states, and only snapshots show its initial
+    // state.
     if (inspected.type !== '@xstate.microstep' && inspected.type !== '@xstate.snapshot') return;
     const { actorRef, snapshot, event } = inspected;
     if (!isMachineSnapshot(snapshot)) return;

@@ -79,7 +79,7 @@ type ReleaseCause =
   | 'replicas-overrule'
   | 'no-request';
 
-/** The hop at which a request fails. */
+/** Why a request doesn't reach a pod that answers it. */
 type PathCause =
   | 'missing-service'
   | 'missing-port'

@@ -73,9 +73,12 @@ interface ClusterEvents {
   /** `offline` or `degraded` changed, or machines are being added. */
   reachability: [];
   setback: [setback: Setback];
-  /** Emitted before and after writes that belong together, such as those of a release. */
+  /** Emitted before and after writes that belong together, such as those of one install, upgrade or rollback. */
   writing: [isBeginning: boolean];
-  /** Emitted when a release has written and pruned its objects, just before the closing `writing` event. */
+  /**
+   * Emitted when an install, upgrade or rollback has written and pruned its objects, just before the closing `writing`
+   * event.
+   */
   released: [written: readonly ObjectInput[], verb: ReleaseVerb];
 }
 

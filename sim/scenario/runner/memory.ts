@@ -58,8 +58,8 @@ export function enforceMemory(cluster: Cluster): void {
 }
 
 /**
- * The resource that the pod's node is short of. A memory shortage counts for one more interval, to cover the exit of
- * the evicted container.
+ * The resource that the pod's node is short of. A memory shortage is still reported for one polling interval after it
+ * was last seen, so that the evicted container's exit is attributed to it.
  */
 export function shortageAt(cluster: Cluster, { spec }: Pod): Shortage | undefined {
   const pressure = cluster.world.machines.find(({ name }) => name === spec.nodeName)?.pressure;

@@ -29,7 +29,8 @@ export const machinesOf = ({ platform, nodes, laterNodes = [] }: ClusterSpec): S
 export function placingAsGiven(given: SchedulingPolicy, spec: ClusterSpec, played: () => Cluster): SchedulingPolicy {
   const { platform, placements = {} } = spec;
   const ruled: SchedulingPolicy = platform === 'kubernetes' ? { rules: platform, ...given } : given;
-  // Decide `repair` as for a new cluster, and before adding the filter below, which would make the policy look custom.
+  // Decide whether the planner is enabled (`repair`) as a new cluster would. Do so before adding the filter below,
+  // which would make the policy look custom.
   const policy = { ...ruled, repair: repairsByDefault(ruled) };
   if (platform !== 'kubernetes' && Object.keys(placements).length === 0) return policy;
   return {

@@ -78,5 +78,5 @@ export function valuesIn({ source, name, value }: Setting, pattern: RegExp): { k
 
 const keyLengthMax = 80;
 
-/** `postgres` for `docker.io/library/postgres:16`. */
+/** The image's name without its registry, path, tag or digest: `postgres` for `docker.io/library/postgres:16`. */
 export const programOf = ({ image }: Container): string => image.replace(/@.*/, '').replace(/.*\/|:[^/]*$/g, '');

@@ -8,7 +8,10 @@ export const shareDriver = 'file.csi.shoal.dev';
 
 export const builtInClasses = ['local', 'replicated'];
 
-/** On Kubernetes, a class named `replicated` is simulated under this name, so that it doesn't get Shoal's volumes. */
+/**
+ * When simulating Kubernetes, a StorageClass named `replicated` is renamed to this, so that its claims don't get
+ * Shoal's replicated volumes.
+ */
 export const replicatedAlias = 'replicated.played-as-ordinary';
 
 export const withUsersClassName = (text: string): string => text.replaceAll(replicatedAlias, 'replicated');

@@ -1,4 +1,4 @@
-// Bugs by which an operator learns of a lost node too early, or never.
+// Mutants that make a database operator learn of a lost node too early, or never.
 
 import type { Mutant } from './mutant.ts';
 

@@ -18,7 +18,7 @@ export interface OperatorOptions {
 const podsPath = '/api/v1/namespaces/default/pods';
 const owner = { apiVersion: 'example.com/v1', kind: 'Database', name: 'orders', uid: 'orders', controller: true };
 const livenessProbe = { tcpSocket: { port: 5432 }, periodSeconds: 10, failureThreshold: 3 };
-/** A chosen standby waits this long for the old primary's lease. */
+/** How long the operator waits for the old primary's lease to expire before it promotes a standby. */
 const leaseMs = 15_000;
 const pollMs = 1_000;
 

@@ -26,7 +26,7 @@ export const memoryThresholdBytes = 100 * 2 ** 20;
 export const memoryTickMs = 250;
 const killedCode = 137;
 
-/** `roomBytes`: the memory left for pods after the system and the peer. */
+/** Creates a node's simulated memory. `roomBytes` is what the system and the peer leave for pods. */
 export function createSimMemory(host: SimHost, roomBytes: number): SimMemory {
   const totalBytes = roomBytes + ownMemoryBytes;
   let ranks = new Map<string, RunningContainer['rank']>();

@@ -13,7 +13,9 @@ export interface Notes {
   /** Release 0.4.0 created the service, which is restarted whenever it exits. */
   readonly alwaysRestarts?: true | undefined;
   readonly replicasAreFromFile?: true | undefined;
-  /** The process limits from the compose file. Absent if the cluster didn't support them at the time. */
+  /**
+   * The process limits from the compose file. Absent if the cluster didn't support them when the service was deployed.
+   */
   readonly limits?: ProcessLimits | undefined;
   /** Of a Job's spec. */
   readonly hash?: string | undefined;

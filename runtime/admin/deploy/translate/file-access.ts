@@ -1,5 +1,6 @@
-// The mode and the owner of a copied file. Whoever can read the original under Compose can read the copy, and the copy is
-// no more open than the original: programs such as OpenSSH and PostgreSQL refuse a key that others may read.
+// Chooses the mode and owner of a local file that is copied into a container. Whoever can read the original under
+// Compose can read the copy, but the copy's permissions are no wider: programs such as OpenSSH and PostgreSQL refuse a
+// key that others may read.
 
 import { ownerIdMax } from '../../../../cluster/objects/records/file-owners.ts';
 import type { FileOwner } from '../../../../cluster/objects/records/file-owners.ts';
@@ -20,7 +21,8 @@ const root = { uid: 0, gid: 0 };
 
 export function accessOf(context: ServiceContext, file: LocalFile, asked: AskedAccess): Access {
   const mode = askedMode(asked) ?? (file.mode === undefined ? publicMode(file) : file.mode & 0o555);
-  // World-readable files default to root. Keeping their owner would restart the service whenever someone else deploys.
+  // By default, root owns the copy of a world-readable file. Keeping the local owner would restart the service whenever
+  // a different user deploys.
   const isPublic = [0o444, 0o555].includes(mode & 0o555);
   const usual = isPublic ? root : usualOwnerOf(context, file, asked);
   const owner = { uid: Number(asked.uid ?? usual.uid), gid: Number(asked.gid ?? usual.gid) };

@@ -32,7 +32,10 @@ const stickyCookie = {
   [`${stickyAnnotation}.samesite`]: 'lax',
 };
 
-/** `isPublished`: the port behind the domains is also published on the nodes. */
+/**
+ * Builds the hosts, annotations and password Secret for a service's domains. `isPublished` says whether the port behind
+ * the domains is also published on the nodes.
+ */
 export function siteOf(context: ServiceContext, domains: readonly string[], isPublished: boolean): Site {
   if (domains.length === 0) {
     for (const key of siteKeys.filter((each) => valueOf(context, each, false) !== false))

@@ -1,4 +1,4 @@
-// A project as the pages show it: its services, its addresses, and one status for the whole.
+// Builds the dashboard's view of a project: its services, its addresses and its overall status.
 
 import type { DomainStatus } from '../../../../cluster/objects/network/domain.ts';
 import type { ClaimView, ProjectView, ServiceView } from '../../../../cluster/protocol/dashboard.ts';

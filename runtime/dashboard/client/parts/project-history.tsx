@@ -139,7 +139,10 @@ function ProjectBackups({ project: { namespace }, details: { excludedClaims }, v
   );
 }
 
-/** Keeps only this namespace's skipped claims, so that another project's don't make the backup look partial. */
+/**
+ * Filters the backup's list of skipped claims to this namespace, so that another project's skipped claims don't make
+ * this project's backup look partial.
+ */
 function withClaimsOf(namespace: string, backup: BackupStatus): BackupStatus {
   if (backup.last === null) return backup;
   const { skipped = [], ...last } = backup.last;

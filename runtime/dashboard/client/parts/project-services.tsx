@@ -1,4 +1,4 @@
-// A project's services with their memory, and the log of one of them.
+// Shows a project's services with their memory usage, and the log of the selected service.
 
 import type { VNode } from 'preact';
 import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';

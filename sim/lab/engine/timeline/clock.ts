@@ -30,7 +30,7 @@ export class Clock {
     this.at(this.nowMs + ms, run);
   }
 
-  /** `ms` must not be later than the next timer. */
+  /** Advances the clock to `ms`, and runs the timers that are due. `ms` must not be later than the next timer. */
   advanceTo(ms: number): void {
     this.nowMs = ms;
     while (this.nextMs === ms) this.#timers.pop()?.run();

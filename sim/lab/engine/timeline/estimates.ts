@@ -5,7 +5,7 @@ import { estimateLimits } from '../../../../cluster/limits/memory-estimates.ts';
 import { indexAt, valuesBetween } from '../../model/use.ts';
 import type { Series } from '../../model/use.ts';
 
-/** The peak at time 0, and each later change. No value depends on future samples. */
+/** Yields the estimated peak memory at time 0, and each later change to it. No estimate depends on future samples. */
 export function* learnedPeaks(series: Series): Generator<{ atMs: number; bytes: number }> {
   const { peakKeptMs, lowShare } = estimateLimits;
   const peakUntil = (atMs: number): number =>

@@ -30,7 +30,7 @@ interface Failed {
 }
 
 export class Evictions {
-  /** How many times evictions went from running normally to being held back. */
+  /** How many times evictions went from their normal rate to being slowed or stopped. */
   halts = 0;
   isNeedless = needlessTest([], 0);
   readonly #cluster: LabCluster;
@@ -41,7 +41,9 @@ export class Evictions {
   readonly #failed = new Map<Host, Failed>();
   /** When each zone last let a node through its eviction rate limit. */
   readonly #zoneTurnsMs = new Map<string, number>();
-  /** Each failed node's cached eviction pace. Reset to null when any node's readiness changes. */
+  /**
+   * Caches whether each failed node's evictions are normal, slowed or stopped. Reset when any node's readiness changes.
+   */
   #paces: ReadonlyMap<string, EvictionPace> | null = null;
   #isHalted = false;
   #needsReview = false;
@@ -68,7 +70,10 @@ export class Evictions {
     this.#reviewAfter(limits.evictionRetryMs);
   }
 
-  /** Call this after all timers of an instant, so that nodes that fail together are judged together. */
+  /**
+   * Applies the eviction rules to the failed nodes. Call it after all timers of an instant, so that nodes that fail
+   * together are judged together.
+   */
   review(): void {
     if (!this.#needsReview) return;
     this.#needsReview = false;
@@ -106,8 +111,8 @@ export class Evictions {
   }
 
   /**
-   * Like `#reviewAsKubernetes`, with Shoal's rules. Where evictions are held back, services still get the replicas that
-   * they need.
+   * Like `#reviewAsKubernetes`, with Shoal's rules. Even while evictions are slowed or stopped, a replica is replaced
+   * if its service can't serve without it.
    */
   #reviewAsShoal(host: Host, pace: EvictionPace): number {
     if (this.#areAllDown()) return Infinity;

@@ -20,7 +20,7 @@ const suspicionMs = limits.probeIntervalMs + limits.probeTimeoutMs;
 
 export class Nodes {
   readonly quorum: Quorum;
-  /** When each outage began. */
+  /** The start time of each outage, which also serves as the outage's id. */
   readonly causes = new Set<number>();
   quorumLosses = 0;
   readonly #cluster: LabCluster;
@@ -112,7 +112,7 @@ export class Nodes {
     this.#pods.changed.add(host.node.name);
   }
 
-  /** Tells the flap tracker, after the fact, when gossip first missed the node. */
+  /** Records in the flap tracker the earlier time at which gossip would have begun to suspect the unresponsive node. */
   #suspect({ node, silentSinceMs }: Host): void {
     const atMs = silentSinceMs + suspicionMs;
     if (atMs <= this.#clock.nowMs) this.#flaps.liveness(peerId(node.name), 'suspect', atMs);

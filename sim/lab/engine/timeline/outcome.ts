@@ -44,7 +44,10 @@ function serviceMetrics(pods: Pods, lackedMemory: boolean): Metrics {
   };
 }
 
-/** Call `metricsOf` first, which finalizes the downtimes. */
+/**
+ * Computes the number of preemptions, and the mean downtime of the highest-priority services. Call `metricsOf` first,
+ * which finalizes the downtimes.
+ */
 export function priorityMetrics({ groups, availability, totals }: Pods): Metrics {
   const highest = groups.values().reduce((most, group) => Math.max(most, priorityOf(group)), -Infinity);
   const downtimes = [...groups.values()]

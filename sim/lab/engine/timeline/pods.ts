@@ -29,7 +29,7 @@ type PodEvent =
 
 export class Pods {
   readonly hosts: ReadonlyMap<string, Host>;
-  /** By the name of the service. */
+  /** Each service's replicas, by the service's name. */
   readonly groups = new Map<string, Group>();
   readonly slots = new Set<Slot>();
   /** The replicas that wait for a node, in order of arrival. */
@@ -45,7 +45,7 @@ export class Pods {
   readonly totals = { events: 0, moved: 0, planned: 0, unplaced: 0, losses: 0, lostMs: 0, needless: 0, preempted: 0 };
   /** Tracks actual CPU and memory usage. Null unless some pod has usage data besides its requests. */
   usage: Usage | null = null;
-  /** The outage to blame for a preemption. */
+  /** The start time of the latest outage. Preemptions are attributed to that outage. */
   latestCause: number | null = null;
   /** False during the initial placement before time 0, when services start instantly. */
   hasBegun = false;

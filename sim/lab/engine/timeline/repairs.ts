@@ -1,5 +1,6 @@
-// Runs the cluster's planner, or the policy's `plan`, in rounds, and carries out the plans. Both are pure functions, so
-// once they have examined the whole cluster without finding a plan, the rounds pause until something changes.
+// Periodically runs the planner, which moves or stops pods to improve their placement, and applies its plans. A policy
+// may supply its own `plan`. Each call is a round. Planners are pure functions, so once the whole cluster has been
+// examined without finding a plan, the rounds pause until something changes.
 
 import type { Application, Plan } from '../../../../actors/leader/planner/plan.ts';
 import { plannerLimits } from '../../../../cluster/limits/planner.ts';
@@ -20,7 +21,7 @@ export class Repairs {
   readonly #preempts: boolean;
   #state: 'paused' | 'waiting' | 'due' = 'paused';
   #roundsLeft = 0;
-  /** How many of `#roundsLeft` also try to make room for pending pods. */
+  /** How many of the remaining planner runs (`#roundsLeft`) also try to make room for pending pods. */
   #roomRoundsLeft = 0;
   #turn = 0;
   #eventsSeen = 0;
@@ -34,14 +35,17 @@ export class Repairs {
   }
 
   /**
-   * Resumes planner rounds after a delay. Use it for changes that record no pod event, because `review` notices only
-   * pod events.
+   * Resumes the periodic planner runs after a delay. Use it for changes that record no pod event, because `review`
+   * notices only pod events.
    */
   wakeAfter(ms: number): void {
     if (this.#intervalMs > 0) this.#clock.after(ms, () => this.#wake());
   }
 
-  /** Call this when every replica that fits somewhere has been placed. Returns whether a plan has begun. */
+  /**
+   * Runs the planner if it is due, and returns whether a plan was started. Call it after the scheduler has placed every
+   * replica that fits.
+   */
   review(): boolean {
     const { groups, totals } = this.#pods;
     if (this.#intervalMs === 0 || groups.size === 0) return false;
@@ -57,7 +61,10 @@ export class Repairs {
     return hasPlanned;
   }
 
-  /** Requests planner rounds for running pods only. Call it after a change that can't make room for a pending pod. */
+  /**
+   * Requests planner runs that consider only running pods. Call it after a change that can't make room for a pending
+   * pod.
+   */
   wakeForRunningPods(): void {
     const { groups, hosts } = this.#pods;
     const pages = Math.ceil(Math.max(groups.size, hosts.size) / plannerLimits.examinedMax);

@@ -1,5 +1,6 @@
-// A task with work to do. Each attempt restores the last checkpoint, if there is one, and then works and writes
-// checkpoints in turn. When its pod stops, the work since the last complete checkpoint is lost.
+// A batch task that needs a fixed amount of running time. Each attempt restores the last checkpoint, if there is one,
+// and then alternates between working and writing checkpoints. When its pod stops, the work since the last complete
+// checkpoint is lost.
 
 import type { Measurement } from '../../model/metrics.ts';
 import type { Work } from '../../model/types.ts';

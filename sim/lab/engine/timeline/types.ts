@@ -1,4 +1,4 @@
-// The settings of a timeline, and the records that its parts share.
+// The options of the lab's discrete-event simulation (`../timeline.ts`), and the types that its modules share.
 
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import type { Timings } from '../../../../cluster/state/timings.ts';
@@ -43,11 +43,11 @@ export interface Host {
   /** When the node last stopped responding. `wasKilled` says whether it has lost power since. */
   silentSinceMs: number;
   wasKilled: boolean;
-  /** The outage that this node's downtime and evictions are attributed to. */
+  /** The start time of the outage that this node's downtime and evictions are attributed to. */
   cause: number | null;
   /** Incremented whenever the node goes down or comes up, which invalidates its pending timers. */
   epoch: number;
-  /** The value of `epoch` when the node joined an eviction batch. */
+  /** The value of `epoch` when the node last passed the eviction rate limit, so that it waits only once per outage. */
   evictedIn?: number;
 }
 

@@ -27,7 +27,7 @@ export class Usage {
     this.#loads = new Map(nodes.map((node) => [node.name, { node, running: new Map(), sinceMs: 0 }]));
   }
 
-  /** A pod has started (1) or stopped (-1). */
+  /** Updates the node's usage when a pod starts (`sign` is 1) or stops (-1). */
   count(node: string, template: Template, sign: 1 | -1, nowMs: number): void {
     const load = present(this.#loads.get(node), 'the node of a pod');
     this.#advance(load, nowMs);

@@ -1,4 +1,4 @@
-// A plain CSV file with a row for each node.
+// Reads a study's nodes from a CSV file with one row per node.
 
 import { gpuResource } from '../../../../actors/leader/scheduler/policies.ts';
 import { capacityOf, hostnameLabel } from '../../../scenario/nodes.ts';

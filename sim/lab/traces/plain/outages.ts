@@ -1,4 +1,4 @@
-// A plain CSV file with a row for each outage of a node or a zone.
+// Reads a study's outages from a CSV file with one row per outage of a node or a zone.
 
 import { outageActions } from '../../model/types.ts';
 import type { OutageAction } from '../../model/types.ts';

@@ -1,4 +1,5 @@
-// A plain CSV file with a row for each service or task. A row that has work to do is a task.
+// Reads a study's workload from a CSV file with one row per service or batch task. A row that gives an amount of work
+// is a task.
 
 import { labLimits } from '../../model/limits.ts';
 import type { PodSettings } from '../../model/schema.ts';

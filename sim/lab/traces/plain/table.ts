@@ -25,7 +25,7 @@ export interface Table<Column extends string, T> {
   /** Whether `read` also uses the file's columns that this format doesn't list. */
   readonly readsOthers?: boolean;
   readonly mayBeEmpty?: boolean;
-  /** Returns the item, or the reason to leave the row out. */
+  /** Parses one row. Returns a string instead to skip the row, with that string as the reason. */
   read(cells: Cells<Column>): T | string;
 }
 

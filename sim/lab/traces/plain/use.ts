@@ -1,5 +1,5 @@
-// A plain CSV file of resource usage over time: a row for each time and name, or a row for each time and a column for
-// each name.
+// Reads resource usage over time from a CSV file. It has either one row per time and service or task, or one row per
+// time with a column for each service or task.
 
 import { usedResources } from '../../model/use.ts';
 import type { Amount, Resource } from '../../model/use.ts';

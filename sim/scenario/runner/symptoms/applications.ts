@@ -219,7 +219,8 @@ export function watchApplications(cluster: Cluster, causes: Causes, report: Repo
           ...pods.flatMap((pod) => [causes.of(pod)?.last, causes.faultOn(pod.spec.nodeName)]),
           ...objects.map(causes.lastWrite),
         ];
-        // Infer this cause from the history, because a container that its probe keeps killing leaves no error message.
+        // Infer `probe-kills` from the pods' earlier events, because a container that its probe keeps killing leaves no
+        // error message.
         const isKilled = broken.cause?.kind === 'unknown' && ends.some((each) => each?.cause === 'probe-kills');
         const cause = isKilled ? causeAt('probe-kills', tracked.workload) : broken.cause;
         report(

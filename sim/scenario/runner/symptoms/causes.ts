@@ -31,7 +31,7 @@ export interface Causes {
   of(pod: Pod): PodHistory | undefined;
   /** The last write to this object that wasn't one to its status. */
   lastWrite(object: Identity): Happening | undefined;
-  /** The write that deleted each application, by the application's uid. */
+  /** Returns the write that deleted the application with this uid. */
   deletionOf(uid: string | undefined): Happening | undefined;
   /** The fault that is in force on this node. */
   faultOn(node: string | undefined): Happening | undefined;
@@ -74,7 +74,7 @@ export function traceCauses(cluster: Cluster): Causes {
   const vacancies = new Map<string, { pod: Pod; history: PodHistory }[]>();
   /** By application: the last of its pods' troubles. */
   const troubles = new Map<string, Happening>();
-  /** By uid. */
+  /** The write that deleted each workload, by the workload's uid. */
   const deletions = new Map<string | undefined, Happening>();
   const triggers = createTriggers();
   let removing: string | undefined;

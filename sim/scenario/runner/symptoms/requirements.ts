@@ -90,8 +90,8 @@ function strategyOf(workload: Workload): string {
 }
 
 /**
- * The ready replicas that the workload needs. Disruption budgets are checked separately, and a quorum guessed from the
- * image counts only with `standIns`.
+ * How many ready replicas the workload needs, ignoring disruption budgets, which are checked separately. An image that
+ * suggests a quorum-based program raises the number only if the scenario sets `standIns`.
  */
 export function neededReplicas(cluster: Cluster, workload: Workload, desired: number): number {
   const needs = needsOf({ kind: workload.kind, object: workload, pods: [], replicas: desired });

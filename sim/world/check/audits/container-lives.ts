@@ -32,7 +32,7 @@ interface Life {
 /** These make a peer time out on a probe whose result is known here. */
 const stalls = ['pause', 'hung-engine'] as const;
 
-/** For this long after its start, a deployed container that isn't ready is probed every second. */
+/** For this long after it starts, an unready container from `shoal deploy` is probed every second. */
 const deployedStartMs = 300_000;
 
 export function auditContainerLives(context: AuditContext): Audit {
@@ -55,8 +55,8 @@ export function auditContainerLives(context: AuditContext): Audit {
     const ageMs = streak.lastMs - life.startedMs;
     const mayBeYoung = !hasTrueClocks || ageMs < deployedStartMs / (1 - drift) + 1_000;
     const isYoung = hasTrueClocks && ageMs < deployedStartMs / (1 + drift) - 1_000;
-    // Require fast probes only if the container is surely unready. A restarted peer has no verdict, and trusts the
-    // pod's status.
+    // Require a probe every second only if the container is certainly unready. A restarted peer has forgotten the
+    // probe's results, and trusts the pod's status.
     const isSure = streak.verdict === 'failing' || !streak.hasPassed;
     return [
       isEager || (isDeployedAndUnready && mayBeYoung) ? 1 : own,

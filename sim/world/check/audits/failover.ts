@@ -1,4 +1,4 @@
-// What the leader does about failed nodes: taints and eviction times (docs/operating/failures.md).
+// Checks when the leader taints failed nodes and evicts their pods (docs/operating/failures.md).
 
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { ConfigMap, Node, Pod, ReplicaSet } from '../../../../cluster/objects/types.ts';
@@ -134,8 +134,8 @@ function givingUp(view: View, pod: Pod, wallMs: number): string | null {
 }
 
 /**
- * Why the pod's eviction should be suspended, or null. The slow pace is ignored, as no random run has a large enough
- * zone.
+ * Why the pod's eviction should be suspended, or null. The reduced eviction rate of large zones is ignored, because no
+ * random run has a large enough zone.
  */
 function holdOn(view: View, pod: Pod): string | null {
   const nodes = view.list<Node>(resources.nodes);

@@ -1,4 +1,4 @@
-// Which pods the planner may move or stop, and when (docs/reference/placement.md).
+// Checks that the planner moves or stops only the pods that it may, and only when it may (docs/reference/placement.md).
 
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Node, Pod, ReplicaSet } from '../../../../cluster/objects/types.ts';

@@ -57,9 +57,9 @@ function fallsBack(state: State, { namespace = '', labels }: EndpointSlice['meta
 }
 
 /**
- * Names a backend that a peer routes to although its own state shows the backend as neither ready nor draining, or
- * returns null. A Service may opt in to such a fallback. The `counted-as-is` invariant separately checks that an
- * endpoint is ready only if its pod was.
+ * Names a backend that a peer routes to although the peer's state shows it as neither ready nor draining, or returns
+ * null. A Service may opt in to using unready backends as a fallback. The `counted-as-is` invariant separately checks
+ * that an endpoint is ready only if its pod was.
  */
 export function unreadyBackend(state: State, routes: readonly Route[]): string | null {
   const allowed = new Set<string>();

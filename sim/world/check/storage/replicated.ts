@@ -59,7 +59,7 @@ interface Ledger {
   readonly rewritten: Set<number>;
   /** By block: the last value that was flushed, or found by a mount. */
   readonly floor: number[];
-  /** The value of `floor` before a salvage that may still be undone. */
+  /** The blocks' durable values (`floor`) from before a `shoal volume salvage` that may still be undone. */
   floorBeforeSalvage?: readonly number[];
   /** By block: what has been written since the last mount. A crash may leave any of these above the floor. */
   written: Set<number>[];
@@ -257,8 +257,8 @@ export function createReplicationCheck(
   }
 
   /**
-   * Saves `floor` when a salvage begins, and restores it if the salvage is undone. A salvage may lose writes, but an
-   * undone salvage must lose none.
+   * Saves the blocks' durable values (`floor`) when a salvage begins, and restores them if the salvage is undone. A
+   * salvage may lose writes, but an undone salvage must lose none.
    */
   function followUndo(record: VolumeRecord, before: VolumeRecord): void {
     const ledger = ledgerOf(record.metadata.name);

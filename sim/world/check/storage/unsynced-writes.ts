@@ -3,7 +3,7 @@
 // response times, and is independent of how the engine writes back.
 
 export interface UnsyncedWrites {
-  /** A program has written this value, and will never sync it. `isAttached` is false once its device has failed. */
+  /** Records a write that the program will never sync. `isAttached` returns false once the block device has failed. */
   wrote(block: number, value: number, isAttached: () => boolean): void;
   /**
    * Records that the file system has sent a request to its disk. Returns a function to call when the request completes.

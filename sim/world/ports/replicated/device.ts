@@ -146,7 +146,9 @@ export interface Front {
   path: string | null;
   failure: string | null;
   skipsFlushes: boolean;
-  /** The writer that was running when the front's barriers were restored. It still syncs each write. */
+  /**
+   * The writer daemon that was running when this device stopped skipping flushes. That writer still syncs each write.
+   */
   syncingWriter: Writer | null;
   submit(request: DiskRequest, done: (answer: DiskAnswer) => void): void;
   /** Identifies the request that has waited longest. */
@@ -158,8 +160,8 @@ export interface Front {
 }
 
 /**
- * Starts the simulated block device. While the device drops the file system's flushes, a writer without write-through
- * flushes after each write instead.
+ * Starts the simulated block device. While it drops the file system's flushes, every write must be durable, so it
+ * flushes after each write unless the writer daemon writes through.
  */
 export function startFront(attachment: string, writeThrough: boolean, writer: () => Writer | null): Front {
   const held = new Set<{ readonly request: DiskRequest; readonly done: (answer: DiskAnswer) => void }>();

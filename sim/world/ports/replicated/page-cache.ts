@@ -1,5 +1,5 @@
-// The page cache of a simulated file system, and the engine's periodic write-back. What the cache holds is lost with its
-// mount. As in the real engine, the write-back doesn't involve the peer.
+// The page cache of a simulated file system, and its periodic write-back. Cached writes are lost if the mount fails. As
+// on a real node, the write-back doesn't involve the peer.
 
 import { volumeEngineLimits } from '../../../../cluster/limits/volume-engine.ts';
 import type { StorageFabric } from './network.ts';
@@ -8,7 +8,7 @@ export interface PageCache {
   put(block: number, value: number): void;
   /** Writes back what the cache holds now. Calls `done` at once if there is nothing to wait for. */
   writeBack(done: () => void): void;
-  /** Writes back at the engine's interval, for as long as the mount works. */
+  /** Starts the periodic write-back, which runs for as long as the mount works. */
   startTimer(): void;
 }
 
@@ -21,7 +21,9 @@ export interface CachedDevice {
 export function createPageCache(clock: Pick<StorageFabric, 'nowMs' | 'later'>, device: CachedDevice): PageCache {
   let dirty = new Map<number, number>();
   let isWriting = false;
-  /** The callers that wait for the next write-back. Only one runs at a time, so that a block's writes stay in order. */
+  /**
+   * The callers that wait for the next write-back. Write-backs never overlap, so that a block's writes stay in order.
+   */
   const waiting: (() => void)[] = [];
 
   function startRound(): void {

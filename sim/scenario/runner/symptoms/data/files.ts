@@ -31,7 +31,7 @@ export interface Loss {
 }
 
 export interface Stores {
-  /** Whether `store` has the files of `marked`, because it is the same store or a copy. */
+  /** Whether `store` has the files that were written to `marked`, because it is the same storage or a copy of it. */
   holds(store: Store | undefined, marked: Store): boolean;
   /** Whether someone may have populated the store by means that the manifests don't show. */
   mayBeFilled(store: Store | undefined): boolean;

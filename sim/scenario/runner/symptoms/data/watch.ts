@@ -1,5 +1,5 @@
-// Checks that stored data stays readable across a release. Every mount of persistent storage is assumed to hold files,
-// and after the release the workload or its successor must find those files at the same path. A deleted claim is
+// Checks that stored data stays readable across an upgrade or rollback. Every mount of persistent storage is assumed to
+// hold files, and afterwards the workload or its replacement must find those files at the same path. A deleted claim is
 // reported separately, as a `Setback`.
 
 import { at, textAt } from '../../../../../cluster/objects/fields.ts';
@@ -147,7 +147,7 @@ function lossesOf(old: ObjectInput, workload: ObjectInput, change: Change): Data
     return inSettings.map((loss) => told(loss, fieldOf(loss), written));
   });
 
-  // Match the remaining volumes between the two versions by name.
+  // Compare the volumes that the container checks above didn't cover, pairing old and new volumes by name.
   const byName = (owner: ObjectInput, ownSpec: PodSpec): Reader => {
     const volumeMounts = volumeNamesOf(owner).map((name) => ({ name, mountPath: name }));
     return readerOf(owner, { ...ownSpec, volumes: [] }, { name: '', image: '', volumeMounts });

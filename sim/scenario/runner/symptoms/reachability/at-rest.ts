@@ -45,7 +45,10 @@ interface Reply {
   readonly outcome: Answer | Refusal;
 }
 
-/** The replies of the workloads that the Service selects, sorted by how far the request got, furthest first. */
+/**
+ * Tries the request against each workload that the Service selects. Returns the outcomes, sorted by how far the request
+ * got, furthest first.
+ */
 export function repliesTo(network: Network, { templates }: Version, route: Route): Reply[] {
   return templates
     .map((server) => ({ server, outcome: send(network, route, server) }))
@@ -102,7 +105,7 @@ function policyFaultOf(network: Network, version: Version, route: Route, replies
 
 /**
  * Finds mistakes in the Service itself. They affect all clients alike, so they are reported only for the `unknown`
- * client.
+ * client that is assumed for every Service.
  */
 function serviceFaultOf(
   network: Network,

@@ -1,4 +1,4 @@
-// Decides which object is at fault when a request fails at some hop, and words the message.
+// Decides which object is at fault when a request fails on its way to a pod, and builds the message.
 
 import type { NetworkPolicy } from '../../../../../cluster/objects/kinds/network-policy.ts';
 import type { Service, ServicePort } from '../../../../../cluster/objects/types.ts';
@@ -70,7 +70,10 @@ export function deadEndFault(path: Path, end: DeadEnd, wasWithdrawn: boolean): F
   return { kind: 'reference', subject, text, cause: { ...causeAt(end, subject, field), detail } };
 }
 
-/** `pods` describes the pods that the request fails to reach, such as `the ready pods of Deployment web`. */
+/**
+ * Builds the fault for a request that a Service's selector, its target port or a NetworkPolicy keeps from some pods.
+ * `pods` describes them, such as `the ready pods of Deployment web`.
+ */
 export function refusalFault({ path, service }: Route, refusal: Refusal, pods: string): Fault {
   if (refusal.hop === 'selector')
     return serviceFault('selector', service, ['spec', 'selector'], `has no endpoints: its selector misses ${pods}`);

@@ -13,7 +13,7 @@ import type { Client, Path } from './paths.ts';
 import { blockadeOf } from './policies.ts';
 import type { Blockade, Network } from './policies.ts';
 
-/** A path whose Service and port exist. */
+/** A request path (a client and the address that it calls) whose Service and port exist. */
 export interface Route {
   readonly path: Path;
   readonly service: Service;

@@ -27,7 +27,7 @@ export interface Port {
  */
 export type Evidence = 'declared' | 'probed' | 'configured' | 'assumed';
 
-/** Undefined if the pod refuses connections to this port. */
+/** Returns why the pod is believed to listen on this port, or undefined if it is believed not to. */
 export function evidenceOf(server: Server, { number, protocol }: Port): Evidence | undefined {
   const declared = servedPorts(server.pod);
   const sameNumber = declared.filter(({ containerPort }) => containerPort === number);

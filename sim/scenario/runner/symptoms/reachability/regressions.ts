@@ -19,7 +19,7 @@ import { isExposed, serviceKeyOf } from './paths.ts';
 import type { Path } from './paths.ts';
 import type { Network } from './policies.ts';
 
-/** The last time that a path worked. */
+/** A record of the last request that succeeded on a path from a client to a Service. */
 export interface Success {
   readonly route: Route;
   readonly server: Server;
@@ -28,7 +28,7 @@ export interface Success {
   readonly policies: Readonly<Record<PolicyType, readonly NetworkPolicy[]>>;
 }
 
-/** What the release did to the workload that last answered the request. */
+/** What the upgrade or rollback did to the workload that last answered the request. */
 export interface Fate {
   /** The workload's current pod template. Absent if the workload was deleted. */
   readonly template: Server | undefined;
@@ -165,7 +165,7 @@ export function deadEndOf(path: Path, end: DeadEnd, former: Service | undefined,
   return inDoubt(deadEndFault(path, end, false), client.type === 'workload' && !client.isAddress);
 }
 
-/** The paths from clients in the manifests to one Service, before the release and now. */
+/** The request paths from clients in the manifests to one Service, before the upgrade and now. */
 export interface Clients {
   readonly before: readonly Path[];
   readonly now: readonly Path[];

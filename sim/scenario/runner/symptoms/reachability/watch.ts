@@ -1,6 +1,6 @@
-// Checks that requests that used to succeed keep succeeding. Each request path remembers the pod that last answered it,
-// and is rechecked when that pod, its Service or a NetworkPolicy changes. The writes of one release count as a single
-// step.
+// Checks that requests that used to succeed keep succeeding. Each request path (a client and the Service port that it
+// calls) remembers the pod that last answered it, and is rechecked when that pod, its Service or a NetworkPolicy
+// changes. The writes of one install, upgrade or rollback count as a single step.
 
 import { policiesFor } from '../../../../../actors/agents/podnetwork/policy.ts';
 import { objectKey } from '../../../../../cluster/ids.ts';
@@ -53,8 +53,8 @@ export function watchReachability(cluster: Cluster, causes: Causes, report: Repo
   let clients = formerClients;
   let tracked = new Map<string, Tracked>();
   /**
-   * By pod uid, the configuration of the pods that were running when a release began. Newer pods use the current
-   * configuration.
+   * The ConfigMap and Secret data of the pods that were running when an upgrade or rollback began, by pod uid. Newer
+   * pods use the current data.
    */
   let startedWith = new Map<string, Server['dataOf']>();
   let dataIn = currentData();
