@@ -39,6 +39,8 @@ export interface NodeFigures {
 export interface WorkloadEstimate extends KubeObject, WorkloadFigures {
   readonly workload: ControllerName;
   readonly leak?: Leak;
+  /** The revision whose leak has inflated the peak. The peak is forgotten once that revision is replaced. */
+  readonly leakedRevision?: string;
 }
 
 export interface NodeEstimate extends KubeObject, NodeFigures {

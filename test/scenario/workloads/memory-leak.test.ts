@@ -31,11 +31,12 @@ function startLeak(path, leaking) {
       .leader()
       .life.peer.status()
       .problems.map(({ reason, subject }) => `${reason} ${subject}`);
-  return { scene, pods, problems };
+  const peakMib = () => (scene.call(1, 'GET', '/shoal/v1/memory').object.workloads[0]?.peak.bytes ?? 0) / 2 ** 20;
+  return { scene, pods, problems, peakMib };
 }
 
 test('a Deployment that is repeatedly evicted for leaking memory is reported, and backs off on one node until it is updated', () => {
-  const { scene, pods, problems } = startLeak(deploymentsPath, deployment('worker', 1));
+  const { scene, pods, problems, peakMib } = startLeak(deploymentsPath, deployment('worker', 1));
   const createdMs = ({ metadata }) => Date.parse(metadata.creationTimestamp);
   scene.pass(120_000);
   const all = pods().sort((a, b) => createdMs(a) - createdMs(b));
@@ -45,11 +46,14 @@ test('a Deployment that is repeatedly evicted for leaking memory is reported, an
   assert.is.not(second.spec.nodeName, first.spec.nodeName);
   assert.is(third.spec.nodeName, second.spec.nodeName);
   assert.equal(problems(), ['MemoryLeak deployment/default/worker']);
+  assert.ok(peakMib() > 200);
 
   accepted(scene.call(1, 'PATCH', `${deploymentsPath}/worker`, deployment('worker', 1)), 200);
   scene.pass(10_000);
   assert.ok(pods().some(isReady));
   assert.not.match(problems().join(), 'MemoryLeak');
+  scene.pass(20_000);
+  assert.ok(peakMib() > 0 && peakMib() < 100, `the fixed revision is estimated at ${peakMib()} MiB`);
 });
 
 for (const kind of ['StatefulSet', 'DaemonSet']) {
@@ -59,7 +63,7 @@ for (const kind of ['StatefulSet', 'DaemonSet']) {
       const { selector, template } = deployment('worker', 1).spec;
       return { metadata: { name: 'worker' }, spec: { selector, template } };
     }
-    const { scene, pods, problems } = startLeak(path, workload());
+    const { scene, pods, problems, peakMib } = startLeak(path, workload());
     const evictedFrom = () =>
       pods()
         .filter(wasEvictedForGrowth)
@@ -83,10 +87,12 @@ for (const kind of ['StatefulSet', 'DaemonSet']) {
       nodes,
     );
     assert.equal(problems(), [`MemoryLeak ${kind.toLowerCase()}/default/worker`]);
+    assert.ok(peakMib() > 200);
 
     accepted(scene.call(1, 'PATCH', `${path}/worker`, workload()), 200);
     scene.pass(30_000);
     assert.not.match(problems().join(), 'MemoryLeak');
+    assert.ok(peakMib() < 100, `the fixed revision is estimated at ${peakMib()} MiB`);
   });
 }
 

@@ -68,7 +68,7 @@ export function createMemoryController(services: Pick<PeerServices, 'usage' | 'n
   function keysOfPod(state: State, { type, object, previous }: Change): readonly string[] {
     const pod = object as Pod;
     const { spec, status } = pod;
-    if (type === 'DELETED') return [];
+    if (type === 'DELETED') return keysIfLeaking(state, pod);
     if (!spec.nodeName) {
       const waits = conditionOf(status?.conditions, 'PodScheduled')?.reason === 'Unschedulable';
       return waits && hasRecords(state) ? workloadKeysOf(pod) : [];
@@ -76,9 +76,7 @@ export function createMemoryController(services: Pick<PeerServices, 'usage' | 'n
     if (status?.phase === 'Failed' && wasEvictedForGrowth(pod)) return workloadKeysOf(pod);
     if (status?.phase !== 'Running' || (previous as Pod | null)?.status?.phase === 'Running') return [];
     if (nodeIn(state, spec.nodeName) !== null) withNewPods.add(spec.nodeName);
-    // If the workload has a recorded memory leak, reconcile it too: this pod may run a new revision, which clears the
-    // leak.
-    const keys = hasRecords(state) && estimateOf(state, pod)?.leak !== undefined ? workloadKeysOf(pod) : [];
+    const keys = keysIfLeaking(state, pod);
     return round.phase === 'idle' ? [roundKey, ...keys] : keys;
   }
 
@@ -187,6 +185,12 @@ const recordKeys = (state: State): string[] => [
 function keysOfOwner(state: State, { kind, metadata: { namespace = '', name } }: KubeObject): string[] {
   const record = get<WorkloadEstimate>(state, workloadMemoryKey(estimateName({ kind, namespace, name })));
   return record === null ? [] : [workloadKey(record.workload)];
+}
+
+/** A pod that starts or disappears may complete the replacement of a revision that leaked. */
+function keysIfLeaking(state: State, pod: Pod): string[] {
+  const estimate = hasRecords(state) ? estimateOf(state, pod) : null;
+  return estimate?.leak === undefined && estimate?.leakedRevision === undefined ? [] : workloadKeysOf(pod);
 }
 
 function workloadKeysOf(pod: Pod): string[] {

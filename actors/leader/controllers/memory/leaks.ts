@@ -1,6 +1,7 @@
-// Records that a StatefulSet's or DaemonSet's pod was evicted for memory growth. Unlike a ReplicaSet, those controllers
-// delete an evicted pod before replacing it, so the pod itself can't serve as the record.
+// Follows a workload's evictions for memory growth, and notices when the revision that leaked is replaced.
 
+import { estimateLimits } from '../../../../cluster/limits/memory-estimates.ts';
+import { isEnded, isTerminating } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { revisionLabel } from '../../../../cluster/objects/kinds/workloads.ts';
 import {
   evictedAtMs,
@@ -13,7 +14,8 @@ import type { Pod } from '../../../../cluster/objects/types.ts';
 
 /**
  * Updates a workload's leak record from its `pods`. The record is dropped a day after the last eviction, or once all
- * pods run a revision other than the one that leaked.
+ * pods run a revision other than the one that leaked. Only StatefulSets and DaemonSets have one, because they delete
+ * their evicted pods.
  */
 export function followLeak(stored: Leak | undefined, pods: readonly Pod[], nowWallMs: number): Leak | undefined {
   const evicted = pods.filter(wasEvictedForGrowth).sort((a, b) => evictedAtMs(a) - evictedAtMs(b));
@@ -33,5 +35,41 @@ function withEviction(last: Leak | undefined, pod: Pod): Leak | undefined {
   // may all have grown from one burst of load.
   return last.isRepeated || wasCreatedAfter(pod, last.evictedAtMs) ? { ...leak, isRepeated: true } : last;
 }
+
+export interface LeakReview {
+  /** The workload's pods, except those of revisions that leaked and have been replaced. */
+  readonly counted: readonly Pod[];
+  /** Whether the stored peak may come from such a revision. */
+  readonly isPeakObsolete: boolean;
+  /** A revision that has leaked and is still in use. */
+  readonly leakedRevision: string | undefined;
+}
+
+/** A leak's peak shows only how much room its node had, so it says nothing about the next revision. */
+export function reviewLeaks(storedRevision: string | undefined, pods: readonly Pod[], nowWallMs: number): LeakReview {
+  const evicted = pods.filter((pod) => wasEvictedForGrowth(pod) && isRemembered(evictedAtMs(pod), nowWallMs));
+  const leaked = [storedRevision, ...evicted.map(templateHashOf).sort()].filter((each) => each !== undefined);
+  if (leaked.length === 0) return { counted: pods, isPeakObsolete: false, leakedRevision: undefined };
+  const inUse = new Set(currentPods(pods).map(templateHashOf));
+  const replaced = new Set<string | undefined>(leaked.filter((each) => inUse.size > 0 && !inUse.has(each)));
+  const isReplaced = (pod: Pod): boolean => replaced.has(templateHashOf(pod));
+  // A revision that is first evicted during its replacement has never been stored.
+  const justEvicted = evicted.filter((pod) => nowWallMs - evictedAtMs(pod) < estimateLimits.endedKeptMs);
+  return {
+    counted: pods.filter((pod) => !isReplaced(pod)),
+    isPeakObsolete: replaced.has(storedRevision) || justEvicted.some(isReplaced),
+    leakedRevision: leaked.find((each) => !replaced.has(each)),
+  };
+}
+
+/** The pods that have yet to end or to disappear. Without any, as after an eviction, the newest ones. */
+function currentPods(pods: readonly Pod[]): Pod[] {
+  const live = pods.filter((pod) => !isEnded(pod) || isTerminating(pod));
+  if (live.length > 0) return live;
+  const times = pods.map(({ metadata }) => metadata.creationTimestamp).sort();
+  return pods.filter(({ metadata }) => metadata.creationTimestamp === times.at(-1));
+}
+
+const templateHashOf = (pod: Pod): string | undefined => revisionOf(pod) ?? pod.metadata.labels?.['pod-template-hash'];
 
 const revisionOf = ({ metadata }: Pod): string | undefined => metadata.labels?.[revisionLabel];

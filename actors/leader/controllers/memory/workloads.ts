@@ -31,7 +31,7 @@ import { nothing } from '../controller.ts';
 import type { ReconcileContext, Reconciliation } from '../controller.ts';
 import { writeOne } from '../steps.ts';
 import { atMost, followPeak } from './figures.ts';
-import { followLeak } from './leaks.ts';
+import { followLeak, reviewLeaks } from './leaks.ts';
 import { ageMs, readinessAgeMs } from './nodes.ts';
 
 export function reconcileWorkload(
@@ -46,16 +46,13 @@ export function reconcileWorkload(
   if (owner === null || !learnsMemory(state)) return removal;
 
   const pods = podsBelow(state, owner).filter((pod) => estimateNameOf(pod) === name);
-  const { peak, confirmed } = figuresOf(state, pods, stored, nowWallMs);
-  const leak = followLeak(stored?.leak, pods, nowWallMs);
-  if (peak.bytes === 0) return removal;
-  const mustStart = leak !== undefined || hasLeaked(pods, nowWallMs) || hasWaitedEnough(pods, nowWallMs);
-  const figures = { peak, confirmed: mustStart ? { bytes: 0 } : confirmed, ...(leak && { leak }) };
+  const figures = nextEstimate(state, pods, stored, nowWallMs);
+  if (figures.peak.bytes === 0) return removal;
   if (stored === null) {
     const record = { apiVersion: 'shoal.dev/v1', kind: 'WorkloadEstimate', metadata: { name }, workload, ...figures };
     return writeOne(createOp(workloadMemories, newborn(record, { uid: newUid(), nowWallMs })));
   }
-  const { leak: _, ...kept } = stored;
+  const { leak: _leak, leakedRevision: _revision, ...kept } = stored;
   const next = { ...kept, ...figures };
   if (!sameContent(next, stored)) return writeOne(updateOp(workloadMemories, stored, next));
   const reviewMs = pods.some(isWaiting) ? estimateLimits.waitReviewMs : estimateLimits.reviewMs;
@@ -69,6 +66,25 @@ function podsBelow(state: State, owner: KubeObject): Pod[] {
   return below(owner)
     .flatMap((object) => (isPod(object) ? [object] : below(object)))
     .filter(isPod);
+}
+
+function nextEstimate(
+  state: State,
+  pods: readonly Pod[],
+  stored: WorkloadEstimate | null,
+  nowWallMs: number,
+): Pick<WorkloadEstimate, 'peak' | 'confirmed' | 'leak' | 'leakedRevision'> {
+  const { counted, isPeakObsolete, leakedRevision } = reviewLeaks(stored?.leakedRevision, pods, nowWallMs);
+  const { peak, confirmed } = figuresOf(state, counted, isPeakObsolete ? null : stored, nowWallMs);
+  const leak = followLeak(stored?.leak, pods, nowWallMs);
+  const mustStart = leak !== undefined || hasLeaked(counted, nowWallMs) || hasWaitedEnough(pods, nowWallMs);
+  const hasPeakFallen = peak.bytes < (stored?.peak.bytes ?? 0);
+  return {
+    peak,
+    confirmed: mustStart ? { bytes: 0 } : confirmed,
+    ...(leak && { leak }),
+    ...(leakedRevision !== undefined && !hasPeakFallen && { leakedRevision }),
+  };
 }
 
 function figuresOf(
