@@ -13,7 +13,7 @@ export interface Dependency {
   /**
    * - `vote`: the other voters are no quorum.
    * - `local-data`: it has the only copy of a local volume, or of an application's files outside any volume.
-   * - `last-copy`: it has the last good copy of a replicated volume.
+   * - `last-copy`: it has the last good copy of a replicated volume, or an up-to-date one while none is good.
    * - `min-copies`: a replicated volume would have too few copies for writes.
    * - `image`: no other node has an image.
    * - `address`: no other node answers for an address or a domain.

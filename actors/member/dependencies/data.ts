@@ -110,11 +110,12 @@ export function replicaDependencies(state: State): Dependency[] {
 function ofReplicated(volume: VolumeHealth): Dependency[] {
   const { name, claim, copies, wantedCopies, requiredCopies } = volume;
   const isChosen = wantedCopies <= requiredCopies;
+  const hasNoGoodCopy = volume.goodCopies === 0 && copies.filter(({ current }) => current).length > 1;
   return copies.flatMap(({ node, current, state }): Dependency | [] => {
     const copiesElsewhere = volume.goodCopies - Number(state === 'InSync');
     const isLast = copiesElsewhere === 0;
     if (!current || (!isLast && (state !== 'InSync' || copiesElsewhere >= requiredCopies))) return [];
-    return {
+    const dependency: Dependency = {
       node,
       kind: isLast ? 'last-copy' : 'min-copies',
       subject: volumeText(volume).replace(' ', '/'),
@@ -129,6 +130,13 @@ function ofReplicated(volume: VolumeHealth): Dependency[] {
           ? 'Add a node with room for another copy with `shoal add`.'
           : 'Wait until `shoal volume` shows its other copies in sync.',
       isChosen,
+    };
+    if (!hasNoGoodCopy) return dependency;
+    // Any of these copies may be the only one to recover, so each is still guarded like a last copy.
+    return {
+      ...dependency,
+      message: `The ${volumeText(volume)} has no good copy at the moment, and may need the one on ${node} to recover.`,
+      fix: 'See what is wrong with its copies with `shoal volume`.',
     };
   });
 }
