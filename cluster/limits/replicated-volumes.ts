@@ -27,7 +27,9 @@ export const replicatedLimits = {
   laterPassSpeedup: 4,
   /** How long a node may take to fence its store or take a mark for a new epoch, unless it reports progress. */
   stepTimeoutMs: 10_000,
-  /** The same for a checkpoint, which holds nothing up. It covers a restart of the peer. */
+  /** While writes can't go on without the late copies, that time doubles with each of their failures, up to this. */
+  stepTimeoutMsMax: 80_000,
+  /** The time allowed for a checkpoint, which holds nothing up. It covers a restart of the peer. */
   checkpointTimeoutMs: 60_000,
   /** Failed checkpoints in a row after which a new epoch takes their place. */
   checkpointAttemptsMax: 3,

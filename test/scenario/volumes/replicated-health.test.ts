@@ -3,6 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { canMovePodsTo } from '../../../actors/leader/controllers/volume/replicated/observe.ts';
+import { replicaDependencies } from '../../../actors/member/dependencies/data.ts';
 import { volumeProblems } from '../../../actors/member/status/volume-problems.ts';
 import { volumeHealth } from '../../../cluster/state/replicated-volumes.ts';
 import { observer } from '../../../sim/world/check/no-checks.ts';
@@ -167,6 +168,20 @@ test('a recovery that loses synced writes mounts nothing unasked, even if one co
   scene.pass(90_000);
   accepted(post(scene, 3, 'salvage', { node: 'peer-3', id: '' }), 200);
   assert.throws(() => scene.pass(60_000), /synced-writes-survive: .* on peer-3 found write/);
+});
+
+test('a volume recovers even if all of its nodes stay slow, and meanwhile none is said to have the last good copy', () => {
+  const scene = database();
+  for (const { engine } of scene.world.machines) engine.fenceMs = 12_000;
+  for (const { engine } of scene.world.machines) engine.kill('writer');
+  scene.until('all copies to time out', () => volumeHealth(scene.state(), scene.record()).goodCopies === 0, 15_000);
+  const dependencies = replicaDependencies(scene.state());
+  assert.equal(
+    dependencies.map(({ kind }) => kind),
+    ['last-copy', 'last-copy', 'last-copy'],
+  );
+  for (const { message } of dependencies) assert.match(message, 'has no good copy');
+  scene.writes(120_000);
 });
 
 test.run();

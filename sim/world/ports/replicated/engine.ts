@@ -30,6 +30,8 @@ export interface SimEngine extends StorageHost {
   canWriteThrough: boolean;
   /** Why this engine's fronts should not write through, as with the FUSE front of release 0.6.0. */
   frontProblem: string | null;
+  /** How long a store takes to move on to a new epoch. */
+  fenceMs: number;
   /** What its measurements find. By default they vary, so that a run has attachments of both write modes. */
   flushUs: number;
   roundTripUs(): number;
@@ -319,6 +321,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     canWriteThrough: true,
     frontProblem: null,
     flushUs: 1_000,
+    fenceMs: latencyMs,
     roundTripUs: () => fabric.random.between(500, 1_500),
     open(deliver) {
       changed = (volume) => deliver({ type: 'host', port: 'replicatedStorage', event: { changed: volume } });
@@ -327,7 +330,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
           const boot = boots;
           const reply: Reply = (event) =>
             fabric.later(latencyMs, () => deliver({ type: 'host', port: 'replicatedStorage', op, event }));
-          fabric.later(latencyMs, () =>
+          fabric.later(call.call === 'serve' ? engine.fenceMs : latencyMs, () =>
             boot === boots ? perform(call, reply) : reply(failure('the engine was reset')),
           );
         },

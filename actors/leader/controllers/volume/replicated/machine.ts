@@ -9,6 +9,7 @@ import { and, assign, not, setup, transition } from 'xstate';
 import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
 import { copyOn, hasMark, isServing, writeSet } from '../../../../../cluster/objects/records/replicated-volume.ts';
 import type { Copy, EpochPhase, VolumeRecord } from '../../../../../cluster/objects/records/replicated-volume.ts';
+import { backoffMs } from '../../../../core/backoff.ts';
 import { reviewAttachment, withDamage } from './attachment.ts';
 import { finishComparison, releaseWitnesses, requestComparison, startComparison } from './comparison.ts';
 import { reviewReach } from './cut-off.ts';
@@ -24,7 +25,7 @@ import {
   withNextMark,
 } from './epochs.ts';
 import type { EpochPlan } from './epochs.ts';
-import { withCopies } from './facts.ts';
+import { isUsable, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
 import { advanceLearners, startLearners } from './learners.ts';
 import { retire, reviewPlacement } from './placement.ts';
@@ -188,11 +189,22 @@ function withTimeouts(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const isNeeded =
     members.length - late.length < record.requiredCopies || late.some(({ node }) => node === record.attachment?.node);
   if (late.length === 0 || (isCheckpoint && isNeeded)) return record;
-  const timeoutMs = isCheckpoint ? replicatedLimits.checkpointTimeoutMs : replicatedLimits.stepTimeoutMs;
+  const timeoutMs = isCheckpoint ? replicatedLimits.checkpointTimeoutMs : stepTimeoutMs(record, late, facts);
   if (!facts.hasWaited(`${phase} ${epoch} ${mark}`, timeoutMs)) return record;
   return withCopies(record, (copy) =>
     late.includes(copy) ? withFault(copy, `its node did not respond within ${timeoutMs / 1000} s`) : copy,
   );
+}
+
+/**
+ * Each epoch starts its steps afresh, so with a fixed timeout, nodes that are all slow would never open one. The
+ * timeout grows only once every copy that could fill the gap has failed.
+ */
+function stepTimeoutMs(record: VolumeRecord, late: readonly Copy[], facts: VolumeFacts): number {
+  if (writeSet(record).length - late.length >= record.requiredCopies) return replicatedLimits.stepTimeoutMs;
+  const spares = record.copies.filter((copy) => copy.inSync && copy.role !== 'member' && isUsable(copy, facts));
+  const failures = Math.min(...[...late, ...spares].map(({ fault }) => fault?.count ?? 0));
+  return backoffMs(failures + 1, replicatedLimits.stepTimeoutMs, replicatedLimits.stepTimeoutMsMax);
 }
 
 /** A node that has left the cluster keeps the files that it had yet to delete. */
