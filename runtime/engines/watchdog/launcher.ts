@@ -23,7 +23,10 @@ export function createLauncher(dir: string, signal: AbortSignal): (writtenMs: nu
   let hasUpgraded = false;
 
   function launch(): void {
-    const mayBeStarting = supervisors > 0 && bootMs() - launchedMs < fencingLimits.watchdogSilenceMs;
+    // A slow start means that the host is short of CPU or memory, and further watchdogs would take more of both.
+    const hasAnswered = (readHeartbeat(dir)?.roundMs ?? -Infinity) > launchedMs;
+    const patienceMs = hasAnswered ? fencingLimits.watchdogSilenceMs : fencingLimits.watchdogTimeoutMs;
+    const mayBeStarting = supervisors > 0 && bootMs() - launchedMs < patienceMs;
     if (mayBeStarting || supervisors >= supervisorsMax) return;
     const { NODE_OPTIONS: _options, ...env } = process.env;
     const child = spawn('/bin/sh', ['-c', supervisor, 'shoal-watchdog', process.execPath, program, dir], {
