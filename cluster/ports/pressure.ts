@@ -7,6 +7,8 @@ export interface PressurePort {
    * containers, if their memory should be measured. The adapter also applies their OOM ranks.
    */
   measure(op: string, containers: readonly string[], running?: readonly RunningContainer[]): void;
+  /** Kills a container's processes without the engine, if this peer may signal them. There is no reply. */
+  kill?(container: string): void;
 }
 
 export interface RunningContainer {

@@ -1,15 +1,16 @@
 // Reads containers' memory from their cgroups, and keeps their OOM scores current. It asks no engine, because an engine
 // may hang just when the node is short of memory.
 
-import { readFileSync } from 'node:fs';
-import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import type { Dirent } from 'node:fs';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { creditedOomScore } from '../../cluster/objects/values/cgroup-values.ts';
 import type { OomRank, RunningContainer } from '../../cluster/ports/pressure.ts';
 
 export interface ContainerMemory {
   /** Bytes by container ID. A container whose memory cgroup this peer can't see is left out. */
-  read(running: readonly RunningContainer[]): Promise<Record<string, number>>;
+  read(running: readonly RunningContainer[]): Record<string, number>;
   /** Adjusts the OOM scores of the containers that `read` has found. */
   rank(running: readonly RunningContainer[], totalBytes: number): Promise<void>;
 }
@@ -32,9 +33,9 @@ export function createContainerMemory(root: string = '/'): ContainerMemory {
   let groups = new Map<string, Group | null>();
   let isRanking = false;
 
-  async function locate(ids: readonly string[]): Promise<void> {
+  function locate(ids: readonly string[]): void {
     const unknown = ids.filter((id) => !groups.has(id));
-    const found = await findGroups(join(root, 'sys/fs/cgroup'), new Set(unknown));
+    const found = findGroups(join(root, 'sys/fs/cgroup'), new Set(unknown));
     groups = new Map(ids.map((id) => [id, groups.get(id) ?? found.get(id) ?? null]));
   }
 
@@ -55,14 +56,16 @@ export function createContainerMemory(root: string = '/'): ContainerMemory {
   }
 
   return {
-    async read(running) {
-      await locate(running.map(({ id }) => id));
+    read(running) {
+      locate(running.map(({ id }) => id));
       const bytes: Record<string, number> = {};
       for (const [id, group] of groups) {
         if (group === null) continue;
         const held = heldBytesOf(countersIn(textOf(join(group.dir, 'memory.stat'))));
         // Report at least 1 byte. The kernel updates these counters in batches, so a tiny container can show 0.
         if (held !== undefined) bytes[id] = Math.max(1, held);
+        // The container has ended, and the engine has yet to say so.
+        else if (!existsSync(group.dir)) bytes[id] = 1;
       }
       return bytes;
     },
@@ -94,15 +97,15 @@ function countersIn(text: string): Record<string, number> {
 }
 
 /** Searches the cgroup tree for the containers. Every engine names a container's cgroup after its ID. */
-async function findGroups(cgroups: string, ids: ReadonlySet<string>): Promise<Map<string, Group>> {
+function findGroups(cgroups: string, ids: ReadonlySet<string>): Map<string, Group> {
   const found = new Map<string, Group>();
   if (ids.size === 0) return found;
   const isV2 = textOf(join(cgroups, 'cgroup.controllers')) !== '';
   let parents = [isV2 ? cgroups : join(cgroups, 'memory')];
   for (let depth = 0; depth < depthMax && found.size < ids.size; depth++) {
-    const listings = await Promise.all(parents.map((dir) => readdir(dir, { withFileTypes: true }).catch(() => [])));
+    const children = parents.flatMap(directoriesIn);
     parents = [];
-    for (const entry of listings.flat().filter((each) => each.isDirectory())) {
+    for (const entry of children) {
       const dir = join(entry.parentPath, entry.name);
       const id = entry.name.replace(/^(docker|libpod|cri-containerd)-|\.scope$/g, '');
       if (!ids.has(id)) parents.push(dir);
@@ -110,6 +113,14 @@ async function findGroups(cgroups: string, ids: ReadonlySet<string>): Promise<Ma
     }
   }
   return found;
+}
+
+function directoriesIn(dir: string): Dirent[] {
+  try {
+    return readdirSync(dir, { withFileTypes: true }).filter((entry) => entry.isDirectory());
+  } catch {
+    return [];
+  }
 }
 
 /**

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import type { StatsFs } from 'node:fs';
 import { stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '../../cluster/error-message.ts';
 import type { HostEvent } from '../../cluster/ports/host.ts';
 import type {
@@ -18,6 +19,7 @@ import type {
   Thresholds,
 } from '../../cluster/ports/pressure.ts';
 import { createContainerMemory } from './container-memory.ts';
+import { send } from './proc.ts';
 
 /** Where a container runtime keeps its data, and how much of it belongs to each container. */
 export interface RuntimeStorage {
@@ -62,8 +64,13 @@ export interface PressureOptions {
   readonly storage: RuntimeStorage;
   /** Each replaces the default of its signal. */
   readonly thresholds: Thresholds | undefined;
+  /** Finds a container's processes without the engine. */
+  readonly processesOf?: (container: string) => readonly number[];
   readonly deliver: (event: HostEvent<'pressure'>) => void;
 }
+
+/** How long a reading of the node's memory waits for the figures of its disks. */
+const diskWaitMs = 250;
 
 interface Level {
   readonly signal: Signal;
@@ -90,6 +97,8 @@ export function createPressure(options: PressureOptions): PressurePort {
   );
   const spaceOf = singleFlight((path) => statfs(path));
   const containerMemory = createContainerMemory();
+  let isReadingDisks = false;
+  let unreportedDisks: PressureReading | null = null;
 
   // Readings don't wait for this, because the engine may hang just when the node is short of memory.
   function findRoots(): void {
@@ -134,12 +143,8 @@ export function createPressure(options: PressureOptions): PressurePort {
   }
 
   async function readSignals(places: readonly Place[]): Promise<Partial<Record<Signal, Supply>>> {
-    const sources = [
-      memory(),
-      processIds(),
-      ...places.map(async ({ disk, path }) => fileSystem(disk, await spaceOf(path))),
-    ];
-    const levels = await Promise.all(sources.map((source) => source.catch(() => [])));
+    const disks = places.map(async ({ disk, path }) => fileSystem(disk, await spaceOf(path)));
+    const levels = await Promise.all([memory(), processIds(), ...disks].map((source) => source.catch(() => [])));
     const signals: Partial<Record<Signal, Supply>> = {};
     for (const { signal, available, capacity } of levels.flat()) {
       const name = signal.replace('containerfs', 'imagefs') as PressureSignal;
@@ -206,22 +211,51 @@ export function createPressure(options: PressureOptions): PressurePort {
     };
   }
 
-  async function withContainers(
-    reading: PressureReading,
-    running?: readonly RunningContainer[],
+  /**
+   * Reads the memory of the node and its containers without the thread pool, which stalls when the node thrashes. Disk
+   * figures that come late are reported with the next reading.
+   */
+  async function readNode(
+    containers: readonly string[],
+    running: readonly RunningContainer[],
   ): Promise<PressureReading> {
+    if (!isReadingDisks) {
+      const disksRead = readDisks(containers);
+      if (!(await isShortOfMemory())) await Promise.race([disksRead, sleep(diskWaitMs, undefined, { ref: false })]);
+    }
+    const disks = unreportedDisks;
+    unreportedDisks = null;
+    const reading = { diskBytes: {}, ...disks, signals: { ...disks?.signals, ...(await readSignals([])) } };
     const totalBytes = reading.signals['memory.available']?.capacity;
-    if (running === undefined || totalBytes === undefined) return reading;
-    const heldBytes = await containerMemory.read(running);
+    if (totalBytes === undefined) return reading;
+    const heldBytes = containerMemory.read(running);
     void containerMemory.rank(running, totalBytes);
     return { ...reading, heldBytes };
   }
 
+  async function readDisks(containers: readonly string[]): Promise<void> {
+    isReadingDisks = true;
+    unreportedDisks = await read(containers);
+    isReadingDisks = false;
+  }
+
+  async function isShortOfMemory(): Promise<boolean> {
+    const { 'memory.available': supply } = await readSignals([]);
+    return supply !== undefined && supply.available < supply.threshold;
+  }
+
   return {
-    measure: (op, containers, running) =>
-      void read(containers)
-        .then((reading) => withContainers(reading, running))
-        .then((event) => deliver({ type: 'host', port: 'pressure', op, event })),
+    measure(op, containers, running) {
+      const reading = running === undefined ? read(containers) : readNode(containers, running);
+      void reading.then((event) => deliver({ type: 'host', port: 'pressure', op, event }));
+    },
+    kill(container) {
+      try {
+        for (const pid of options.processesOf?.(container) ?? []) send(pid, 'SIGKILL');
+      } catch {
+        // /proc can't be read. The engine has been asked to stop the container too.
+      }
+    },
   };
 }
 

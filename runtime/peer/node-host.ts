@@ -114,6 +114,7 @@ export async function openNodeHost({
     dir,
     storage: containers.storage,
     thresholds: settings.evictionHard,
+    processesOf: containerProcesses(containers.name, join(dir, 'runtime')),
     deliver,
     ...(kubeletRoot.holdsVolumes && { podsDir: kubeletRoot.path }),
   });

@@ -16,7 +16,7 @@ import type { Pressure, Shortage } from './conditions.ts';
 import { removeDeadContainers } from './dead-containers.ts';
 import type { StoppedPod } from './dead-containers.ts';
 import { killedByKernel } from './kernel-kills.ts';
-import { createMemoryTracker } from './memory-tracker.ts';
+import { createMemoryTracker, runningIn } from './memory-tracker.ts';
 import type { MemoryTracker } from './memory-tracker.ts';
 import { evictionMachine } from './machine.ts';
 import { hasStorageLimit, overStorageLimits, victimOf } from './victims.ts';
@@ -137,6 +137,9 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
       const sizes = Object.entries(heldBytes).map(([id, memoryBytes]) => ({ id, memoryBytes }));
       const shares = runtimeShares(shortage, candidates(), sizes, fileBytes, memory);
       if (!shares.isIncomplete) return done(choose(shortage, shares));
+      // A leak would fill the node while it waits for the missing sizes.
+      const isLeak = victimOf(shortage, shares.measured)?.verdict.memoryCause === 'KeepsGrowing';
+      if (isLeak) return done(choose(shortage, { ...shares, isIncomplete: false }));
     }
     services.runtime({ call: 'usage', ...(shortage.resource === 'pids' && { detailed: true }) }, (result) => {
       if (!result.ok || result.usage === undefined) return done([]);
@@ -156,7 +159,7 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
     const victim = victimOf(shortage, isIncomplete ? running : measured);
     if (victim === null && isIncomplete)
       reportNoVictim(shortage, "the container runtime doesn't report what pods use; see `shoal doctor`");
-    return victim === null || isTooEarly(shortage, victim) ? [] : [victim];
+    return victim === null || isTooEarly(shortage, victim) ? [] : [{ ...victim, isUrgent: true }];
   }
 
   /**
@@ -211,11 +214,17 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
     );
   }
 
-  function evict({ pod, verdict }: Victim): void {
+  function evict({ pod, verdict, isUrgent }: Victim): void {
     const actor = parts.pods.get(pod.metadata.uid);
     if (actor?.holdsResources() !== true) return;
     parts.recorder.event(pod, 'Warning', verdict.reason, verdict.message);
     actor.evict(verdict, pressureLimits.evictionGraceMs);
+    if (isUrgent === true && port?.kill !== undefined)
+      services.clock.setTimeout(() => killContainers(actor), pressureLimits.evictionGraceMs);
+  }
+
+  function killContainers(actor: EvictablePod): void {
+    for (const { id } of runningIn(actor.context())) port?.kill?.(id);
   }
 
   function isCleanedUp({ pod }: Victim): boolean {

@@ -170,7 +170,7 @@ export function createMemoryTracker(services: PeerServices, pods: () => readonly
   };
 }
 
-const runningIn = ({ containers }: PodContext): ContainerFact[] =>
+export const runningIn = ({ containers }: PodContext): ContainerFact[] =>
   containers.filter(({ fact, gone }) => !gone && fact.state === 'running').map(({ fact }) => fact);
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);

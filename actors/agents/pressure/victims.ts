@@ -27,6 +27,8 @@ export interface PodUse {
 export interface Victim {
   readonly pod: Pod;
   readonly verdict: Verdict;
+  /** The node is short of memory or process IDs, without which the engine may be unable to stop the pod. */
+  readonly isUrgent?: boolean;
 }
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);

@@ -19,12 +19,13 @@ const ofReplicaSet = [{ kind: 'ReplicaSet', controller: true }];
 function startNode() {
   const clock = new SimulatedClock();
   const pods = new Map();
-  const node = { evicted: [], ranks: {}, outsideMib: 100, skippedMs: 0 };
+  const node = { evicted: [], killed: [], ranks: {}, outsideMib: 100, skippedMs: 0 };
   const nowMs = () => clock.now() + node.skippedMs;
   function measure(reply, _disks, running) {
     const heldBytes = Object.fromEntries(running.map(({ id }) => [id, pods.get(id).bytes()]));
     const available = Object.values(heldBytes).reduce((left, bytes) => left - bytes, (1_000 - node.outsideMib) * mib);
     node.ranks = Object.fromEntries(running.map(({ id, rank }) => [id, rank?.creditBytes / mib]));
+    delete heldBytes.unreadable;
     reply({ signals: { 'memory.available': { available, capacity: 1_000 * mib, threshold: 100 * mib } }, heldBytes });
   }
   const services = {
@@ -34,7 +35,7 @@ function startNode() {
     nowMs,
     wallMs: nowMs,
     runtime() {},
-    host: { expect: (_port, _ms, done) => done, ports: { pressure: { measure } } },
+    host: { expect: (_port, _ms, done) => done, ports: { pressure: { measure, kill: (id) => node.killed.push(id) } } },
   };
   const manager = createEvictionManager(services, {
     pods,
@@ -44,7 +45,7 @@ function startNode() {
   });
   manager.start(null);
 
-  function add(name, mibAtSecond, { priority, request, ownerReferences, ...changes } = {}) {
+  function add(name, mibAtSecond, { priority, request, ownerReferences, isStuck, ...changes } = {}) {
     const fact = { id: name, name: 'main', state: 'running', startedAtMs: nowMs(), ...changes };
     const containers = [{ name: 'main', resources: request && { requests: { memory: request } } }];
     const pod = {
@@ -55,7 +56,12 @@ function startNode() {
     pods.set(name, {
       bytes: () => mibAtSecond((nowMs() - fact.startedAtMs) / 1_000) * mib,
       holdsResources: () => !isEvicted,
-      context: () => ({ pod, containers: [{ fact, gone: isEvicted }], sandboxes: [], volumes: 'unmounted' }),
+      context: () => ({
+        pod,
+        containers: [{ fact, gone: isEvicted && !isStuck }],
+        sandboxes: [],
+        volumes: 'unmounted',
+      }),
       evict({ memoryCause = 'steady' }) {
         isEvicted = true;
         node.evicted.push(`${name} ${memoryCause}`);
@@ -169,6 +175,17 @@ test("a pod's memory history stays small and accurate during a long leak", () =>
     `${history.samples.length} samples, ${share}`,
   );
   assert.equal([keepsGrowing(history, steps * 2_000), keepsGrowing(history, steps * 4_000)], [true, false]);
+});
+
+test('a leak is evicted and killed without the engine, even if the size of another container is unknown', () => {
+  const node = startNode();
+  node.add('db', () => 400, { startedAtMs: -3_600_000 });
+  node.add('unreadable', () => 10);
+  node.add('worker', (seconds) => seconds * 10, { isStuck: true });
+  node.run(40);
+  assert.equal([node.evicted, node.killed], [['worker KeepsGrowing'], []]);
+  node.run(1);
+  assert.equal(node.killed, ['worker']);
 });
 
 test.run();
