@@ -527,7 +527,7 @@ export const problemKinds = {
     headline: '% has too few ready pods',
     rest: more.applications,
     meaning:
-      'A workload has fewer ready pods than its annotation `shoal.dev/needs-replicas` asks for, or none behind a Service that its operator keeps, and a pod has been unready for a minute.',
+      'A workload has fewer ready pods than its annotation `shoal.dev/needs-replicas` asks for, and a pod has been unready for a minute. Or it has none behind the Service for one of its roles, such as the primary of a database.',
     fix: 'Fix the cause that the message gives. `kubectl describe pod POD` says more.',
     page: 'operating/health.md#applications',
   },

@@ -25,6 +25,7 @@ function site() {
     database,
     read,
     podsOf,
+    outages: () => read('/shoal/v1/status').problems.filter(({ reason }) => reason === 'TooFewReadyPods'),
     endpoints: () => read(`${core}/endpoints/orders`).subsets[0].addresses.length,
     cut: (forMs) => scene.strike({ kind: 'partition', a: [3], b: [1, 2], direction: 'both', forMs }),
     /** Creates a workload owned by the operator's custom resource, with one pod on peer 3. */
@@ -84,20 +85,67 @@ test('a primary stays in its Service while its peer restarts, and a standby leav
 });
 
 test('a database with ready standbys is an outage until it has a primary again', () => {
-  const { scene, database, cut, read } = site();
-  const outages = () => read('/shoal/v1/status').problems.filter(({ reason }) => reason === 'TooFewReadyPods');
+  const { scene, database, cut, outages } = site();
   database.addService('orders-rw', { role: 'primary' });
   database.addService('orders-direct', { instance: 'orders-3' });
   database.addService('orders-manual', undefined);
   database.label(3, { role: 'primary', instance: 'orders-3' });
+  scene.pass(60_000);
   cut(100_000);
-  scene.pass(70_000);
-  assert.match(outages()[0].message, /^Database default\/orders has no ready pod behind its Service orders-rw[:.]/);
+  scene.pass(8_000);
+  assert.match(outages()[0].message, /^Database default\/orders has no ready pod behind its Service orders-rw: Node is not ready/);
   database.label(3, { role: 'unhealthy' });
   scene.pass(1_000);
   assert.is(outages().length, 1);
   database.label(1, { role: 'primary' });
   scene.pass(1_000);
+  assert.equal(outages(), []);
+});
+
+test('a Service is no outage while its pod starts, or while only the peer of its pod restarts', () => {
+  const { scene, database, outages } = site();
+  database.addService('orders-rw', { role: 'primary' });
+  database.label(3, { role: 'primary' });
+  scene.pass(60_000);
+  scene.strike({ kind: 'roll', order: [3], everyMs: 24_000, forMs: 24_000 });
+  scene.pass(10_000);
+  assert.equal(outages(), []);
+  scene.pass(15_000);
+  database.remove(2);
+  database.create(2, { isBroken: true });
+  database.addService('orders-ro', { role: 'standby' });
+  scene.pass(5_000);
+  assert.equal(outages(), []);
+});
+
+test('replicas that write their own Endpoints are an outage while those lead to no ready pod', () => {
+  const { scene, cut, podsOf, outages } = site();
+  function addService(name, { labels = { app: 'orders' }, subsets = [], clusterIP } = {}) {
+    const spec = { clusterIP, ports: [{ port: 5432 }] };
+    accepted(scene.call(1, 'POST', `${core}/services`, { metadata: { name }, spec }), 201);
+    accepted(scene.call(1, 'POST', `${core}/endpoints`, { metadata: { name, labels }, subsets }), 201);
+  }
+  const subsetsOf = (address) => [{ addresses: [address], ports: [{ port: 5432 }] }];
+  function elect(name, ip = podsOf(name)[0].status.podIP) {
+    const subsets = subsetsOf({ ip, targetRef: { kind: 'Pod', name } });
+    accepted(scene.call(1, 'PATCH', `${core}/endpoints/leader`, { subsets }), 200);
+  }
+  addService('leader');
+  addService('settings', { clusterIP: 'None' });
+  addService('unlabelled', { labels: {} });
+  addService('unrelated', { labels: { app: 'orders', tier: 'archive' } });
+  addService('outside', { subsets: subsetsOf({ ip: '192.0.2.1' }) });
+  assert.equal(outages(), [], 'the replicas have a minute for their first election');
+  scene.pass(60_000);
+  assert.match(outages()[0].message, /^Database default\/orders has no ready pod behind its Service leader\./);
+  elect('orders-3', '192.0.2.2');
+  assert.is(outages().length, 1, 'the address belongs to an earlier pod of that name');
+  elect('orders-3');
+  assert.equal(outages(), []);
+  cut(20_000);
+  scene.pass(8_000);
+  assert.match(outages()[0].message, 'pod/orders-3');
+  elect('orders-1');
   assert.equal(outages(), []);
 });
 

@@ -8,8 +8,9 @@ import { listAt, numberAt, textAt } from '../../../cluster/objects/fields.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import { fencedReason } from '../../../cluster/objects/records/fencing.ts';
+import { isRestarting } from '../../../cluster/objects/records/outages.ts';
 import { isAhead, parseTime } from '../../../cluster/objects/values/time.ts';
-import type { Condition, ContainerStatus, KubeObject, Pod } from '../../../cluster/objects/types.ts';
+import type { Condition, ContainerStatus, KubeObject, Pod, Service } from '../../../cluster/objects/types.ts';
 import { workloads } from '../../../cluster/objects/kinds/workloads.ts';
 import { dependents, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
@@ -31,6 +32,7 @@ import { groupKindOf, isBuiltIn } from '../../../cluster/objects/kinds/applicati
 import { replicasToServe } from '../../../cluster/objects/kinds/needs.ts';
 import type { WorkloadName } from '../../../cluster/objects/kinds/applications.ts';
 import { emptyServicesOf } from './empty-services.ts';
+import { electionBehind } from './leader-services.ts';
 import { leakProblems } from './leak-problems.ts';
 import { nodeOf } from './member-nodes.ts';
 
@@ -69,7 +71,8 @@ export function applicationProblems(
     ...from(history?.flappingPods(state, nowMs) ?? [], (pod) => flapping(state, pod)),
     ...(history?.evictedAgain(state, nowMs) ?? []).map(({ pod, cause }) => evicted(state, pod, cause)),
     ...builtIn.flatMap((objects) => from(objects, (workload) => outage(state, workload, nowMs))),
-    ...ailingWorkloads(state, nowMs).flatMap((each) => from([each.pods[0]], () => shortage(state, each))),
+    ...ailingWorkloads(state, nowMs).flatMap((each) => from([each.pods[0]], () => shortage(state, each, nowMs) ?? missingRole(state, each))),
+    ...from(list<Service>(state, resources.services), (service) => missingLeader(state, service, nowMs)),
     ...builtIn.flatMap((objects) => from(objects, (workload) => stuckRollout(state, workload, nowMs))),
   ];
   return [...Map.groupBy(all, ({ subject }) => subject).values()].flatMap((same) => same.slice(0, 1));
@@ -168,28 +171,40 @@ function outage(state: State, workload: KubeObject, nowMs: number): Problem | nu
   return problem('NoReadyPod', named(workload), `has no ready pod${explain(workload, pods)}.`);
 }
 
-/** The workloads, of any kind, with a pod that has been unready for at least `startMs`. */
+const isLate = (pod: Pod, nowMs: number): boolean => !isReady(pod) && ageMs(unreadySince(pod), nowMs) >= startMs;
+
+const hadTimeToStart = ({ metadata }: Pod, nowMs: number): boolean => ageMs(metadata.creationTimestamp, nowMs) >= startMs;
+
+/** Whether the pod is unready, and not just starting. While only its peer restarts, it most likely still serves. */
+function isDown(state: State, pod: Pod, nowMs: number): boolean {
+  if (isReady(pod)) return false;
+  if (isLate(pod, nowMs)) return true;
+  const node = nodeOf(state, pod.spec.nodeName ?? '');
+  return hadTimeToStart(pod, nowMs) && (node === null || !isRestarting(node));
+}
+
+/** The workloads, of any kind, with a pod that is down. */
 function ailingWorkloads(state: State, nowMs: number): ServingWorkload[] {
-  const isLate = (pod: Pod): boolean => !isReady(pod) && ageMs(unreadySince(pod), nowMs) >= startMs;
-  const late = list<Pod>(state, resources.pods).filter((pod) => isActive(pod) && isLate(pod));
-  const namespaces = new Set(late.map(({ metadata }) => metadata.namespace));
+  const down = list<Pod>(state, resources.pods).filter((pod) => isActive(pod) && isDown(state, pod, nowMs));
+  const namespaces = new Set(down.map(({ metadata }) => metadata.namespace));
   return [...namespaces]
     .flatMap((namespace) => servingWorkloads(state, list<Pod>(state, resources.pods, namespace)))
-    .filter(({ workload, pods }) => workload.kind !== 'Pod' && pods.some(isLate));
+    .filter(({ workload, pods }) => workload.kind !== 'Pod' && pods.some((pod) => isDown(state, pod, nowMs)));
 }
 
 /**
  * Reports a workload with too few ready pods. It counts the pods, because custom resources have no standard ready
  * count.
  */
-function shortage(state: State, serving: ServingWorkload): Problem | null {
+function shortage(state: State, serving: ServingWorkload, nowMs: number): Problem | null {
   const { workload, pods } = serving;
+  if (!pods.some((pod) => isLate(pod, nowMs))) return null;
   const unready = pods.filter((pod) => !isReady(pod));
   const ready = pods.length - unready.length;
   if (ready === 0 && serviceKinds.has(groupKindOf(workload))) return null;
   if (ready === 0) return problem('NoReadyPod', workload, `has no ready pod${explain(pods[0], unready)}.`);
   const needed = replicasToServe(needsIn(state, serving));
-  if (ready >= needed) return missingRole(state, serving, unready);
+  if (ready >= needed) return null;
   return problem(
     'TooFewReadyPods',
     workload,
@@ -197,11 +212,24 @@ function shortage(state: State, serving: ServingWorkload): Problem | null {
   );
 }
 
-function missingRole(state: State, serving: ServingWorkload, unready: readonly Pod[]): Problem | null {
+/** Unlike a shortage, this is reported at once, because the ready standbys make the workload look healthy. */
+function missingRole(state: State, serving: ServingWorkload): Problem | null {
+  if (!serving.pods.some(isReady)) return null;
   const services = emptyServicesOf(state, serving);
   if (services.length === 0) return null;
+  const unready = serving.pods.filter((pod) => !isReady(pod));
   const text = `has no ready pod behind its Service ${services.join(' or ')}${explain(serving.pods[0], unready)}.`;
   return problem('TooFewReadyPods', serving.workload, text);
+}
+
+function missingLeader(state: State, service: Service, nowMs: number): Problem | null {
+  const election = electionBehind(state, service);
+  if (election === null) return null;
+  const { workload, pods, leaders } = election;
+  if (!pods.some((pod) => isReady(pod) && hadTimeToStart(pod, nowMs))) return null;
+  if (!leaders.every((pod) => isDown(state, pod, nowMs))) return null;
+  const text = `has no ready pod behind its Service ${service.metadata.name}${explain(pods[0], leaders)}.`;
+  return problem('TooFewReadyPods', workload, text);
 }
 
 function stuckRollout(state: State, workload: KubeObject, nowMs: number): Problem | null {

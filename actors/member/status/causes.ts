@@ -1,13 +1,15 @@
 // Why a pod or a workload is not healthy, in one line from its own status.
 
 import { dashboardLimits } from '../../../cluster/limits/dashboard.ts';
-import { conditionOf } from '../../../cluster/objects/conditions.ts';
+import { conditionOf, hidesNodeLoss } from '../../../cluster/objects/conditions.ts';
 import { listAt } from '../../../cluster/objects/fields.ts';
 import { fencedReason } from '../../../cluster/objects/records/fencing.ts';
 import type { Condition, ContainerStatus, KubeObject, Pod } from '../../../cluster/objects/types.ts';
 
 /** Empty if the status gives no cause. */
-export function podCause({ status }: Pod): string {
+export function podCause(pod: Pod): string {
+  if (hidesNodeLoss(pod)) return 'Node is not ready';
+  const { status } = pod;
   const failed = (type: string): string => {
     const condition = conditionOf(status?.conditions, type);
     return condition?.status === 'False' ? condition.message || (condition.reason ?? '') : '';
