@@ -30,12 +30,19 @@ export interface PodNetworkPort {
   readonly connections?: ConnectionsPort;
 }
 
+export interface ApiServerAddress {
+  readonly ip: string;
+  readonly port: number;
+}
+
 export interface ConnectionsPort {
   /**
    * Closes this node's TCP connections with these pod addresses, direct or through a Service. New connections are
    * unaffected.
    */
   end(lost: readonly AddressRange[]): void;
+  /** Closes the connections that this node's pods have to a member's API. New connections are unaffected. */
+  endToApi(server: ApiServerAddress): void;
   /** Answers packets to these pod addresses with a reset. Replaces the previous list. */
   refuse(ips: readonly string[]): void;
 }

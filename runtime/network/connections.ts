@@ -1,20 +1,21 @@
-// Aborts the TCP connections to lost pod addresses. It finds them in the conntrack table, and destroys their sockets on
-// the host and in the host's pods. It spawns no process until an address is reported lost.
+// Aborts the TCP connections to lost pods and API servers. It finds them in the conntrack table, and destroys their
+// sockets on the host and in the host's pods. It spawns no process until an address is reported lost.
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { messageOf } from '../../cluster/error-message.ts';
 import { podNetworkLimits } from '../../cluster/limits/pod-network.ts';
-import { mergeRanges, rangeOfSubnet } from '../../cluster/objects/values/address-ranges.ts';
+import { mergeRanges, rangeOfSubnet, rangesOfAddresses } from '../../cluster/objects/values/address-ranges.ts';
 import type { AddressRange } from '../../cluster/objects/values/address-ranges.ts';
 import { endingsOf, prefixesOf } from './connections/endings.ts';
 import type { Surroundings } from './connections/endings.ts';
 import { listFlows, resetFlowsTo } from './connections/flows.ts';
-import type { Flow, SocketPair } from './connections/flows.ts';
+import type { Address, Flow, SocketPair } from './connections/flows.ts';
 import { endSockets } from './connections/sockets.ts';
 import type { OpenNamespace } from './podnetwork/sandboxes.ts';
 
 export interface ConnectionEnder {
   end(lost: readonly AddressRange[]): void;
+  endToApi(server: Address): void;
   /** Records which sandbox currently has the address `ip`. */
   track(ip: string, open: OpenNamespace): void;
   sandboxAt(ip: string): OpenNamespace | undefined;
@@ -33,6 +34,8 @@ export function createConnectionEnder(
   /** Lost addresses whose conntrack entries still need `resetFlowsTo`. */
   const toReset = new Set<string>();
   let queued: readonly AddressRange[] = [];
+  /** Keyed by address and port, so the number of members bounds it. */
+  const queuedApiServers = new Map<string, Address>();
   let isSweeping = false;
   let isResetting = false;
   let isClosed = false;
@@ -40,28 +43,39 @@ export function createConnectionEnder(
   const complain = (error: unknown): void =>
     warn(`can't end connections to pods that are gone (run \`shoal doctor\`): ${messageOf(error)}`);
 
+  function queueApiServer(server: Address): void {
+    queuedApiServers.set(`${server.ip}:${server.port}`, server);
+  }
+
   async function sweepQueued(): Promise<void> {
     isSweeping = true;
     let failures = 0;
-    while (queued.length > 0) {
+    while (queued.length > 0 || queuedApiServers.size > 0) {
       const lost = mergeRanges(queued);
+      const apiServers = [...queuedApiServers.values()];
       queued = [];
+      queuedApiServers.clear();
       try {
-        await sweep(lost);
+        await sweep(lost, apiServers);
         failures = 0;
       } catch (error) {
         complain(error);
         failures += 1;
-        if (failures < podNetworkLimits.sweepAttemptsMax && !isClosed) queued = [...queued, ...lost];
+        if (failures < podNetworkLimits.sweepAttemptsMax && !isClosed) {
+queued = [...queued, ...lost];
+for (const server of apiServers) queueApiServer(server);
+}
       }
       await pause(podNetworkLimits.sweepPauseMs, undefined, { ref: false });
     }
     isSweeping = false;
   }
 
-  async function sweep(lost: readonly AddressRange[]): Promise<void> {
+  async function sweep(lost: readonly AddressRange[], apiServers: readonly Address[]): Promise<void> {
     const around = surroundings();
-    const endings = endingsOf(await flowsNear(lost, around), lost, around);
+    const apiHosts = rangesOfAddresses(apiServers.map(({ ip }) => ip));
+const flows = await flowsNear([...lost, ...apiHosts], around);
+const endings = endingsOf(flows, lost, around, apiServers);
     await endSockets(null, endings.onHost).catch(complain);
     for (const [ip, sockets] of endings.inPods) await endInPod(ip, sockets).catch(complain);
     // Change the conntrack entries last, because the RSTs from the destroyed sockets are routed by those entries.
@@ -98,6 +112,11 @@ export function createConnectionEnder(
       if (queued.length > podNetworkLimits.flowFiltersMax) queued = mergeRanges(queued);
       if (!isSweeping) void sweepQueued();
     },
+    endToApi(server) {
+if (isClosed) return;
+queueApiServer(server);
+if (!isSweeping) void sweepQueued();
+},
     track(ip, open) {
       sandboxes.set(ip, open);
       const sockets = postponed.get(ip);
@@ -108,6 +127,7 @@ export function createConnectionEnder(
     close() {
       isClosed = true;
       queued = [];
+      queuedApiServers.clear();
       toReset.clear();
     },
   };

@@ -164,7 +164,7 @@ export function createTraffic(options: TrafficOptions): Traffic {
     bridge: () => kernel?.bridge ?? null,
     usesBridge: () => leases !== null,
     podAt: (ip) => podUids.get(ip),
-    ...kernel === null ? {} : { connections: { end: ender.end, refuse } },
+    ...kernel === null ? {} : { connections: { end: ender.end, endToApi: ender.endToApi, refuse } },
     ...listening === null ? {} : {
       listeningPorts: () => reportedPorts(listening.current(), plan.self?.address ?? hostIP, given ?? []),
     },

@@ -122,6 +122,11 @@ needingHosts(test, false)('connections to a lost address end, and those to its n
       await client.sees(...names.map((name) => `${name} echo`));
     }
 
+    await peer.call('endToApi', { ip: far.ip, port: 80 });
+    await pod.sees('node ECONNABORTED');
+    await host.call('send', 'node', 'spared');
+    await host.sees('node spared');
+
     // Test the conntrack reset alone: it is the only mechanism on a kernel that can't destroy sockets.
     await peer.call('resetFlowsTo', kept);
     await host.call('send', 'neighbour', 'lost');

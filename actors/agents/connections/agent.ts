@@ -1,5 +1,6 @@
 // Closes this node's connections to addresses that no longer belong to a pod. The clients would not notice otherwise: a
 // client that is sending waits 15 minutes for the kernel to give up, and one that awaits a response may wait for ever.
+// It also closes pods' connections to the API of an unreachable member.
 
 import { networkConfigKey, parseNetworkConfig, podRanges } from '../../../cluster/objects/network/network-config.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
@@ -16,6 +17,7 @@ import { get, list } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../core/services.ts';
 import type { Agent } from '../agent.ts';
 import { lossOf, unassignedRanges } from './lost-addresses.ts';
+import { lostApiServers } from './lost-api-servers.ts';
 import { createRefusals } from './refusals.ts';
 
 export function createConnectionAgent(services: PeerServices): Agent | null {
@@ -83,6 +85,7 @@ export function createConnectionAgent(services: PeerServices): Agent | null {
       const { before, after } = books;
       const nodes = nodesWithChangedAddresses(changes);
       end(nodes.flatMap((name) => review(name, addressesOf(before, name), addressesOf(after, name))));
+      for (const server of lostApiServers(services.state(), changes, services.self.name)) port.endToApi(server);
     },
     stop: refusals.stop,
   };

@@ -1,4 +1,4 @@
-// Decides which sockets to destroy on this host, given its connections to and from lost pod addresses.
+// Decides which sockets to destroy on this host, given its connections to and from lost pods, and to lost API servers.
 
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
 import { rangesContain } from '../../../cluster/objects/values/address-ranges.ts';
@@ -9,7 +9,7 @@ import { parseIpv6Range } from '../../../cluster/objects/values/ipv6.ts';
 import type { NetworkNode } from '../../../cluster/ports/pod-network.ts';
 import { isForeignRoute } from '../podnetwork/host.ts';
 import type { HostRoute } from '../podnetwork/host.ts';
-import type { Flow, SocketPair } from './flows.ts';
+import type { Address, Flow, SocketPair } from './flows.ts';
 
 export interface Surroundings {
   /** This node's pod subnet, or null if its pods don't use Shoal's bridge. */
@@ -29,8 +29,8 @@ export interface Endings {
   readonly servers: ReadonlySet<string>;
 }
 
-/** `lost` must come from `mergeRanges`. */
-export function endingsOf(flows: readonly Flow[], lost: readonly AddressRange[], around: Surroundings): Endings {
+/** `lost` must come from `mergeRanges`. `apiServers` are those of unreachable members. */
+export function endingsOf(flows: readonly Flow[], lost: readonly AddressRange[], around: Surroundings, apiServers: readonly Address[] = []): Endings {
   const { podSubnet, hostAddresses } = around;
   const isLost = lostTest(lost, around);
   const onHost: SocketPair[] = [];
@@ -56,6 +56,11 @@ export function endingsOf(flows: readonly Flow[], lost: readonly AddressRange[],
     } else if (isLost(client.local.ip)) {
       // Destroy the server's socket, or a database would keep the lost client's transaction and locks.
       endInPod(server);
+    } else if (apiServers.some(({ ip, port }) => ip === server.local.ip && port === server.local.port)) {
+      // A program on the host that dialled this member itself, such as kubectl, may know no other.
+      const isThroughService = client.peer.ip !== server.local.ip;
+      if (isThroughService && hostAddresses.has(client.local.ip)) onHost.push(client);
+      else endInPod(client);
     }
   }
   return { onHost, inPods, servers };

@@ -18,8 +18,8 @@ export interface SimPodNetwork {
    */
   allocate(inUse: ReadonlySet<string>): string | null;
   /**
-   * Opens a connection from this node to a pod's address. Like a real pod's socket, it survives a restart of the Shoal
-   * peer.
+   * Opens a connection from this node to a pod's address or a member's API. Like a real pod's socket, it survives a
+   * restart of the Shoal peer.
    */
   connect(ip: string): SimConnection;
   powerOff(): void;
@@ -64,6 +64,9 @@ export function createSimPodNetwork(hasHost = false): SimPodNetwork {
         end(lost) {
           const merged = open.size === 0 ? [] : mergeRanges(lost);
           end((ip) => rangesContain(merged, ip));
+        },
+        endToApi(server) {
+          end((ip) => ip === server.ip);
         },
         refuse(ips) {
           refused = ips;

@@ -2,6 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { internalAddress } from '../../../cluster/objects/network/node-network.ts';
 import { clusterWithWorkers, core } from '../workers.ts';
 import { accepted, isReady } from '../world.ts';
 
@@ -61,7 +62,19 @@ test("a failover aborts the connections to the fenced pod, and refuses new ones 
   assert.is(states([...connect(podIP), ...toBare]), 'open open open open');
 });
 
-test('a short partition aborts no connection, and a Service that falls back to unready pods skips only a fenced pod', () => {
+test("connections to an unreachable member's API are aborted, except on its own node", () => {
+  const { scene, connect, cut, isSilent } = site();
+  const addressOf = (number) => internalAddress(scene.node(number));
+  const toLost = connect(addressOf(server));
+  const spared = [...connect(addressOf(2)), scene.world.machine(server).podNetwork.connect(addressOf(server))];
+  cut(9_000);
+  scene.until('a silent node', isSilent, 9_000);
+  scene.until('ended connections', () => states(toLost) === 'ended ended', 2_000);
+  scene.until("the node's return", () => !isSilent(), 20_000);
+  assert.is(states(spared), 'open open open');
+});
+
+test('a short partition aborts no connection to a pod, and a Service that falls back to unready pods skips only a fenced pod', () => {
   const { scene, bare, db, connect, cut, isSilent } = site();
   const annotations = { 'shoal.dev/unready-fallback': 'true' };
   const services = { db: { app: 'db' }, bare: { app: 'bare' }, published: { app: 'db' } };
