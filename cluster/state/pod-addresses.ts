@@ -100,7 +100,8 @@ function derive(subnet: Subnet, isSilent: boolean, pods: readonly Pod[]): NodeAd
 const addressOf = (pod: Pod): string => pod.status?.podIP ?? '';
 const holderOf = (pod: Pod): Holder => [addressOf(pod), hashText(pod.metadata.uid)];
 const routedSubnet = (node: Node): Subnet | null => (owningPeer(node) === null ? null : podSubnet(node));
-export const isSilentNode = (node: Node): boolean => conditionOf(node.status?.conditions, 'Ready')?.status === 'Unknown';
+export const isSilentNode = (node: Node): boolean =>
+  conditionOf(node.status?.conditions, 'Ready')?.status === 'Unknown';
 
 /**
  * The addresses of an unreachable node's fenced pods, as `namespace/ip`. Those pods are stopped unless the node

@@ -62,9 +62,9 @@ export function createConnectionEnder(
         complain(error);
         failures += 1;
         if (failures < podNetworkLimits.sweepAttemptsMax && !isClosed) {
-queued = [...queued, ...lost];
-for (const server of apiServers) queueApiServer(server);
-}
+          queued = [...queued, ...lost];
+          for (const server of apiServers) queueApiServer(server);
+        }
       }
       await pause(podNetworkLimits.sweepPauseMs, undefined, { ref: false });
     }
@@ -74,8 +74,8 @@ for (const server of apiServers) queueApiServer(server);
   async function sweep(lost: readonly AddressRange[], apiServers: readonly Address[]): Promise<void> {
     const around = surroundings();
     const apiHosts = rangesOfAddresses(apiServers.map(({ ip }) => ip));
-const flows = await flowsNear([...lost, ...apiHosts], around);
-const endings = endingsOf(flows, lost, around, apiServers);
+    const flows = await flowsNear([...lost, ...apiHosts], around);
+    const endings = endingsOf(flows, lost, around, apiServers);
     await endSockets(null, endings.onHost).catch(complain);
     for (const [ip, sockets] of endings.inPods) await endInPod(ip, sockets).catch(complain);
     // Change the conntrack entries last, because the RSTs from the destroyed sockets are routed by those entries.
@@ -113,10 +113,10 @@ const endings = endingsOf(flows, lost, around, apiServers);
       if (!isSweeping) void sweepQueued();
     },
     endToApi(server) {
-if (isClosed) return;
-queueApiServer(server);
-if (!isSweeping) void sweepQueued();
-},
+      if (isClosed) return;
+      queueApiServer(server);
+      if (!isSweeping) void sweepQueued();
+    },
     track(ip, open) {
       sandboxes.set(ip, open);
       const sockets = postponed.get(ip);

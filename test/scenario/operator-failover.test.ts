@@ -93,7 +93,10 @@ test('a database with ready standbys is an outage until it has a primary again',
   scene.pass(60_000);
   cut(100_000);
   scene.pass(8_000);
-  assert.match(outages()[0].message, /^Database default\/orders has no ready pod behind its Service orders-rw: Node is not ready/);
+  assert.match(
+    outages()[0].message,
+    /^Database default\/orders has no ready pod behind its Service orders-rw: Node is not ready/,
+  );
   database.label(3, { role: 'unhealthy' });
   scene.pass(1_000);
   assert.is(outages().length, 1);

@@ -71,7 +71,9 @@ export function applicationProblems(
     ...from(history?.flappingPods(state, nowMs) ?? [], (pod) => flapping(state, pod)),
     ...(history?.evictedAgain(state, nowMs) ?? []).map(({ pod, cause }) => evicted(state, pod, cause)),
     ...builtIn.flatMap((objects) => from(objects, (workload) => outage(state, workload, nowMs))),
-    ...ailingWorkloads(state, nowMs).flatMap((each) => from([each.pods[0]], () => shortage(state, each, nowMs) ?? missingRole(state, each))),
+    ...ailingWorkloads(state, nowMs).flatMap((each) =>
+      from([each.pods[0]], () => shortage(state, each, nowMs) ?? missingRole(state, each)),
+    ),
     ...from(list<Service>(state, resources.services), (service) => missingLeader(state, service, nowMs)),
     ...builtIn.flatMap((objects) => from(objects, (workload) => stuckRollout(state, workload, nowMs))),
   ];
@@ -173,7 +175,8 @@ function outage(state: State, workload: KubeObject, nowMs: number): Problem | nu
 
 const isLate = (pod: Pod, nowMs: number): boolean => !isReady(pod) && ageMs(unreadySince(pod), nowMs) >= startMs;
 
-const hadTimeToStart = ({ metadata }: Pod, nowMs: number): boolean => ageMs(metadata.creationTimestamp, nowMs) >= startMs;
+const hadTimeToStart = ({ metadata }: Pod, nowMs: number): boolean =>
+  ageMs(metadata.creationTimestamp, nowMs) >= startMs;
 
 /** Whether the pod is unready, and not just starting. While only its peer restarts, it most likely still serves. */
 function isDown(state: State, pod: Pod, nowMs: number): boolean {

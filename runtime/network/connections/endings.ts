@@ -30,7 +30,12 @@ export interface Endings {
 }
 
 /** `lost` must come from `mergeRanges`. `apiServers` are those of unreachable members. */
-export function endingsOf(flows: readonly Flow[], lost: readonly AddressRange[], around: Surroundings, apiServers: readonly Address[] = []): Endings {
+export function endingsOf(
+  flows: readonly Flow[],
+  lost: readonly AddressRange[],
+  around: Surroundings,
+  apiServers: readonly Address[] = [],
+): Endings {
   const { podSubnet, hostAddresses } = around;
   const isLost = lostTest(lost, around);
   const onHost: SocketPair[] = [];

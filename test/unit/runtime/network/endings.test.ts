@@ -22,7 +22,10 @@ const lost = mergeRanges([
   ...rangesOfAddresses(['10.244.1.5', '10.244.0.9']),
   rangeOfSubnet(parseSubnet('10.244.8.0/21')),
 ]);
-const apiServers = [{ ip: '192.0.2.3', port: 80 }, { ip: '192.0.2.4', port: 6443 }];
+const apiServers = [
+  { ip: '192.0.2.3', port: 80 },
+  { ip: '192.0.2.4', port: 6443 },
+];
 
 /** Builds a line of conntrack output, with client port 1000 and server port 80. */
 const entry = (client, dialled, server = dialled, seenAs = client) =>
@@ -59,10 +62,18 @@ const cases = [
     '10.244.0.9 ends 2001:db8::7:1000, reset fd00:1::af4:9',
   ],
   ["an IPv6 address outside the pods' prefix", entry('fd00:1::af4:2', '2001:db8::af4:105'), ''],
-["a pod's connection to a lost API server", entry('10.244.0.2', '10.96.0.1', '192.0.2.3'), '10.244.0.2 ends 10.96.0.1:80'],
-["the host's connection to a lost API server through its Service", entry('192.0.2.1', '10.96.0.1', '192.0.2.3'), 'host ends 10.96.0.1:80'],
-["the host's direct connection to a lost API server", entry('192.0.2.1', '192.0.2.3'), ''],
-["a connection to another port of a lost API server's host", entry('10.244.0.2', '192.0.2.4'), ''],
+  [
+    "a pod's connection to a lost API server",
+    entry('10.244.0.2', '10.96.0.1', '192.0.2.3'),
+    '10.244.0.2 ends 10.96.0.1:80',
+  ],
+  [
+    "the host's connection to a lost API server through its Service",
+    entry('192.0.2.1', '10.96.0.1', '192.0.2.3'),
+    'host ends 10.96.0.1:80',
+  ],
+  ["the host's direct connection to a lost API server", entry('192.0.2.1', '192.0.2.3'), ''],
+  ["a connection to another port of a lost API server's host", entry('10.244.0.2', '192.0.2.4'), ''],
 ];
 
 for (const [title, line, expected] of cases) {
