@@ -53,7 +53,7 @@ test('an operator promotes a standby only after the cut-off primary has stopped 
   for (const seed of [1, 2, 3]) judgePromotion({ plan: { seed }, report: (_, message) => assert.unreachable(message) });
 });
 
-test("an operator's pod turns unready after 50 s, and serves again when its node returns", () => {
+test("an operator's pod turns unready 50 s after its node is lost, and serves again when the node returns", () => {
   const each = site();
   assert.ok(looksReadyAfter(each, 50_000));
   each.database.untilReady(2);
@@ -62,7 +62,7 @@ test("an operator's pod turns unready after 50 s, and serves again when its node
   assert.is(each.endpoints(), 3);
 });
 
-test('the pod turns unready at once if its resource asks for fast failover', () => {
+test("an operator's pod on a lost node turns unready at once if its custom resource opts in to fast failover", () => {
   const each = site();
   const annotations = { 'shoal.dev/fast-failover': 'true' };
   const answer = each.scene.call(1, 'PATCH', each.database.path, { metadata: { annotations } });
@@ -70,7 +70,7 @@ test('the pod turns unready at once if its resource asks for fast failover', () 
   assert.not(looksReadyAfter(each, 8_000));
 });
 
-test('a primary stays in its Service while its peer restarts, and a standby leaves it', () => {
+test('while Shoal restarts on its node, a primary database stays in its Service, but a standby is removed from its own', () => {
   const { scene, database, endpoints } = site();
   database.addService('orders-rw', { role: 'primary' });
   database.label(3, { role: 'primary' });
@@ -84,7 +84,7 @@ test('a primary stays in its Service while its peer restarts, and a standby leav
   assert.equal([3, 2].map(endpointsWithout), [3, 2]);
 });
 
-test('a database with ready standbys is an outage until it has a primary again', () => {
+test('a database without a primary is reported as an outage, even if its standbys are ready', () => {
   const { scene, database, cut, outages } = site();
   database.addService('orders-rw', { role: 'primary' });
   database.addService('orders-direct', { instance: 'orders-3' });
@@ -105,7 +105,7 @@ test('a database with ready standbys is an outage until it has a primary again',
   assert.equal(outages(), []);
 });
 
-test('a Service is no outage while its pod starts, or while only the peer of its pod restarts', () => {
+test("no outage is reported for a Service while its pod starts, or while Shoal restarts on the pod's node", () => {
   const { scene, database, outages } = site();
   database.addService('orders-rw', { role: 'primary' });
   database.label(3, { role: 'primary' });
@@ -121,7 +121,7 @@ test('a Service is no outage while its pod starts, or while only the peer of its
   assert.equal(outages(), []);
 });
 
-test('replicas that write their own Endpoints are an outage while those lead to no ready pod', () => {
+test('an outage is reported if the Endpoints that a database writes itself name no ready pod', () => {
   const { scene, cut, podsOf, outages } = site();
   function addService(name, { labels = { app: 'orders' }, subsets = [], clusterIP } = {}) {
     const spec = { clusterIP, ports: [{ port: 5432 }] };
@@ -168,7 +168,7 @@ test("a lost replica's claim is VolumeDegraded, not VolumeUnavailable, if the ot
   assert.equal(reasons(), ['VolumeDegraded']);
 });
 
-test("clean exits of an operator's instance are no crash loop, unless its runs are short", () => {
+test("an operator's container that exits with code 0 is reported as a crash loop only if its runs are short", () => {
   const scene = cluster();
   const ownerReferences = [{ apiVersion: 'example.com/v1', kind: 'Database', uid: 'any', controller: true }];
   for (const [name, code, afterMs] of [

@@ -270,7 +270,7 @@ export const claimText = ({ namespace, name }: ClaimReference): string => `${nam
 
 export const isFinished = ({ phase }: Pick<VolumeTask, 'phase'>): boolean => phase === 'done' || phase === 'failed';
 
-/** Whether the backup is uploading from a full copy, and so no longer depends on its volume. */
+/** Whether the backup is uploading from a snapshot that was copied whole, and so no longer needs its volume. */
 export const hasFullCopy = ({ phase, isLive }: BackupTask): boolean => phase === 'uploading' && isLive !== true;
 
 export function finished<T extends Task>(task: T, problem: string | null, nowWallMs: number): T {

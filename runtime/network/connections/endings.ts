@@ -54,8 +54,8 @@ export function endingsOf(
     if (isLost(server.local.ip)) {
       if (hostAddresses.has(client.local.ip)) onHost.push(client);
       else endInPod(client);
-      // Destroy the server's socket too: a force-deleted pod may still run here, and its RST reaches idle outside
-      // clients.
+      // A force-deleted pod may still run here. Destroying its socket sends an RST, which is the only way that an idle
+      // client outside the cluster learns that the connection has ended.
       endInPod(server);
       servers.add(server.local.ip);
     } else if (isLost(client.local.ip)) {

@@ -62,7 +62,7 @@ test("a failover aborts the connections to the fenced pod, and refuses new ones 
   assert.is(states([...connect(podIP), ...toBare]), 'open open open open');
 });
 
-test("connections to an unreachable member's API are aborted, except on its own node", () => {
+test("pods' connections to the API server of an unreachable node are aborted, except for pods on that node", () => {
   const { scene, connect, cut, isSilent } = site();
   const addressOf = (number) => internalAddress(scene.node(number));
   const toLost = connect(addressOf(server));
@@ -74,7 +74,7 @@ test("connections to an unreachable member's API are aborted, except on its own 
   assert.is(states(spared), 'open open open');
 });
 
-test('a short partition aborts no connection to a pod, and a Service that falls back to unready pods skips only a fenced pod', () => {
+test('a short partition aborts no connection, and a Service with no ready pod still routes to unreachable pods unless they are fenced', () => {
   const { scene, bare, db, connect, cut, isSilent } = site();
   const annotations = { 'shoal.dev/unready-fallback': 'true' };
   const services = { db: { app: 'db' }, bare: { app: 'bare' }, published: { app: 'db' } };

@@ -170,7 +170,7 @@ test('a recovery that loses synced writes mounts nothing unasked, even if one co
   assert.throws(() => scene.pass(60_000), /synced-writes-survive: .* on peer-3 found write/);
 });
 
-test('a volume recovers even if all of its nodes stay slow, and meanwhile none is said to have the last good copy', () => {
+test('a volume recovers even if all of its nodes stay slow, and meanwhile the status names no node as holding its last good copy', () => {
   const scene = database();
   for (const { engine } of scene.world.machines) engine.fenceMs = 12_000;
   for (const { engine } of scene.world.machines) engine.kill('writer');

@@ -395,7 +395,7 @@ function mutate(frame: Uint8Array, random: ReturnType<typeof createRandom>): Uin
   return Uint8Array.from(out);
 }
 
-test("a log's exact start reaches the other peer", () => {
+test("a request for a container's logs keeps its start time to the millisecond when encoded and decoded", () => {
   const sample = samples.find(({ kind }) => kind === 'logs-open');
   const message = { ...sample, logs: { ...sample.logs, sinceMs: 1_800_000_000_250 } };
   assert.equal(decodeMessage(encodeMessage(message)), message);

@@ -44,7 +44,7 @@ test('a diagram nests states, separates regions, and joins the transitions betwe
   ]);
 });
 
-test("coverage counts each of an event's transitions separately, under a key shared by copies of the machine", () => {
+test("coverage counts each guarded transition of an event separately, and merges the counts of a machine's copies", () => {
   const transitions = transitionsOf(createMachine(config).root);
   assert.equal(transitions.map(describe), [
     '(any state): remove → gone',

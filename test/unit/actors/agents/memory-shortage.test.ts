@@ -112,7 +112,7 @@ test("if no pod's memory is growing, the largest pod is evicted, and MemoryPress
   assert.equal(node.manager.active(), []);
 });
 
-test("a container's OOM score is lowered only for memory above its request that it has used for a while", () => {
+test("the kernel's OOM score discounts a container's long-standing memory use, but not its recent growth", () => {
   const node = startNode();
   node.add('db', () => 300, { request: '100Mi' });
   node.add('spike', (seconds) => (seconds < 58 ? 50 : 200));
@@ -177,7 +177,7 @@ test("a pod's memory history stays small and accurate during a long leak", () =>
   assert.equal([keepsGrowing(history, steps * 2_000), keepsGrowing(history, steps * 4_000)], [true, false]);
 });
 
-test('a leak is evicted and killed without the engine, even if the size of another container is unknown', () => {
+test("a leaking pod is evicted and killed while the container engine hangs, even if another container's memory use is unknown", () => {
   const node = startNode();
   node.add('db', () => 400, { startedAtMs: -3_600_000 });
   node.add('unreadable', () => 10);

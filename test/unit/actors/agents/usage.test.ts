@@ -223,7 +223,7 @@ test('of pods nothing is sent unless they are asked for, and then it is asked ag
   assert.is(sent().length, 4);
 });
 
-test('an answer with only memory is neither kept nor given to a caller who wants rates', () => {
+test('a memory-only usage report is not cached, and is not given to a caller that needs CPU rates', () => {
   for (const isAnswered of [true, false]) {
     const { peers, find, drain } = createPeers();
     let rate;

@@ -9,7 +9,7 @@ function shown(domain) {
   return shownProject(view, { namespace: 'shop', domains: [{ host: 'shop.test', message: '', ...domain }] });
 }
 
-test('a site with an outage is never shown as answering', () => {
+test('the dashboard never shows a site as up while the status reports its outage', () => {
   for (const [outage, expected] of [
     [undefined, ['Running', 'Answers']],
     ['partial', ['Needs attention', 'May be failing']],

@@ -58,7 +58,7 @@ test("`creditBytes` lowers a process's OOM score by at most that process's own m
   assert.equal(await scoresWith(0), [999, 999, 999]);
 });
 
-test('a container whose cgroup has vanished counts as empty, and one without a memory controller as unknown', () => {
+test('a container whose cgroup has vanished counts as using no memory, and the use of one without a memory controller is unknown', () => {
   const root = tree({
     'sys/fs/cgroup/memory/aaa/memory.stat': 'total_rss 100\n',
     'sys/fs/cgroup/memory/bbb/tasks': '',

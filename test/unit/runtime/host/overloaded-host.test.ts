@@ -54,7 +54,7 @@ for (const [state, percent] of [
   });
 }
 
-test("a container's processes are killed without the engine", async () => {
+test("a container's processes can be killed directly, without the container engine", async () => {
   const child = childProcess.spawn('sleep', ['60']);
   openPort({ processesOf: (id) => (id === 'leak' ? [child.pid] : []) }).kill('leak');
   assert.equal(await once(child, 'exit'), [null, 'SIGKILL']);

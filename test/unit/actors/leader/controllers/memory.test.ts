@@ -114,7 +114,7 @@ function clusterOf(nodes) {
   };
 }
 
-test("a node's memory report counts only for its own pods, and an untrusted worker's report raises `peak` but not `confirmed`", () => {
+test("a node's memory report counts only for its own pods, and a worker's report never raises the estimate that can keep pods Pending", () => {
   const cluster = clusterOf(2);
   cluster.put(workerRecords, { metadata: { name: 'n1' } });
   cluster.run('a', 'n0');
@@ -152,7 +152,7 @@ test("a new pod that uses slightly less memory than its workload's peak is still
   assert.equal(cluster.node('n0').pods.b, { bytes: 400 * MiB });
 });
 
-test('a memory estimate that keeps a pod pending for too long is cleared, and is measured again even if the pod is then evicted', () => {
+test('a memory estimate that keeps a pod pending too long is cleared, and the next run sets a new one even if it ends in eviction', () => {
   const cluster = clusterOf(1);
   cluster.run('a', 'n0');
   cluster.reports.n0 = { a: 400 };
@@ -167,7 +167,7 @@ test('a memory estimate that keeps a pod pending for too long is cleared, and is
   assert.equal(cluster.estimate(), { peak: 400, confirmed: 240 });
 });
 
-test("a leaking pod raises its workload's `peak`, but not the `confirmed` estimate that can keep new pods Pending", () => {
+test("a leaking pod raises its workload's recorded peak, but not the estimate that can keep new pods Pending", () => {
   const cluster = clusterOf(1);
   cluster.run('a', 'n0', { phase: 'Failed', conditions: [{ type: memoryShortageCondition, reason: 'KeepsGrowing' }] });
   cluster.reports.n0 = { a: 640 };

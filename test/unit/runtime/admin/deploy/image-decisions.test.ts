@@ -75,7 +75,7 @@ for (const [title, found, facts, severity, text] of findingCases) {
   });
 }
 
-test('an image that is pinned and readable gets no warning or refusal', () => {
+test('an image that is pinned by digest and can be pulled gets no warning or error', () => {
   assert.is(findingOf({ service: 'web', found: { image: 'app:1@new', config: {} }, isNew: true }), null);
 });
 

@@ -11,7 +11,7 @@ function translated(options, service = {}, changes = {}) {
   return { ...plan.units[0], refused: refusals.join() };
 }
 
-test("www, sticky, check and password don't change the workload, and the password is stored only in a Secret", () => {
+test("the x-shoal keys www, sticky, check and password don't change the workload, and the password is stored only in a Secret", () => {
   const { workload, network, secrets, refused } = translated({
     www: true,
     sticky: 'true',
