@@ -161,4 +161,78 @@ test('one tick less is what a power cut leaves, and two are a rollback', () => {
   assert.is(inSync(review(record, { checksCopies: true })), 'bc');
 });
 
+/** An epoch with these members in the given phase. None of them has taken the mark that it was last asked for. */
+const epochIn = (phase, ...copies) => ({
+  ...recordWith(...copies),
+  phase,
+  mark: phase === 'marking' || phase === 'checkpointing' ? 6 : 5,
+  vote: phase === 'comparing' ? { blocks: null, isFinal: false } : null,
+});
+const idle = (node) => ({ ...member(node), role: 'idle', session: null });
+const failing = (node) => member(node, { problem: { missing: false, message: 'input/output error' } });
+const epochOf = ({ phase, epoch, primary, copies }) => ({
+  phase,
+  epoch,
+  primary,
+  members: nodes(copies.filter(({ role }) => role === 'member')),
+});
+
+for (const phase of ['blocked', 'fencing', 'comparing', 'syncing', 'marking', 'open', 'checkpointing']) {
+  // A blocked epoch has only its primary as a member.
+  const other = phase === 'blocked' ? idle : member;
+
+  test(`${phase}: deleting a volume retires its copies and drops its key`, () => {
+    const next = review(epochIn(phase, member('a'), other('b'), other('c')), { isDeleted: true });
+    assert.equal([next.phase, next.copies, nodes(next.retired), next.key], ['deleted', [], 'abc', '']);
+  });
+
+  test(`${phase}: when the primary fails, the other copies start a new epoch`, () => {
+    const next = review(epochIn(phase, failing('a'), other('b'), other('c')));
+    assert.equal(epochOf(next), { phase: 'fencing', epoch: 4, primary: 'b', members: 'bc' });
+    assert.is(next.key, 'next');
+  });
+
+  test(`${phase}: when a failure leaves too few copies, writes wait and no copy leaves the in-sync set`, () => {
+    const next = review(epochIn(phase, failing('a'), other('b'), stale('c')));
+    assert.equal(epochOf(next), { phase: 'blocked', epoch: 4, primary: 'b', members: 'b' });
+    assert.is(inSync(next), 'ab');
+  });
+}
+
+for (const phase of ['open', 'checkpointing']) {
+  test(`${phase}: a member whose node is down leaves the write set`, () => {
+    const next = review(epochIn(phase, member('a'), member('b'), member('c')), { down: ['c'] });
+    assert.equal(epochOf(next), { phase: 'fencing', epoch: 4, primary: 'a', members: 'ab' });
+  });
+
+  test(`${phase}: a primary whose node is down is replaced at the cost of writes only if a copy can learn from its successor`, () => {
+    const record = epochIn(phase, member('a'), member('b'), stale('c'));
+    assert.equal(epochOf(review(record, { down: ['a', 'c'] })), epochOf(record));
+    assert.equal(epochOf(review(record, { down: ['a'] })), { phase: 'blocked', epoch: 4, primary: 'b', members: 'b' });
+  });
+}
+
+test('a blocked volume takes the first in-sync copy that returns as its primary, and starts an epoch with the second', () => {
+  const record = { ...epochIn('blocked', idle('a'), idle('b'), idle('c')), primary: null };
+  const first = review(record, { down: ['a', 'c'] });
+  assert.equal(epochOf(first), { phase: 'blocked', epoch: 4, primary: 'b', members: 'b' });
+  assert.equal(epochOf(review(first, { down: ['a'] })), { phase: 'fencing', epoch: 5, primary: 'b', members: 'bc' });
+});
+
+test('an in-sync copy that returns during a vote gets to take part in it', () => {
+  const record = epochIn('comparing', member('a'), member('b'), idle('c'));
+  assert.equal(epochOf(review(record, { down: ['c'] })), epochOf(record));
+  assert.equal(epochOf(review(record)), { phase: 'fencing', epoch: 4, primary: 'a', members: 'abc' });
+});
+
+test('when a vote finds no majority, it is repeated and the primary wins', () => {
+  const verdict = { outvoted: [], undecidedBytes: 4_096, blocks: [], savedIn: '/saved' };
+  const voted = (id) => member('a', { finding: { id, verdict, failure: null } });
+  const tied = review(epochIn('comparing', voted('e3/first'), member('b'), stale('c')));
+  assert.equal([tied.phase, tied.vote.isFinal], ['comparing', true]);
+  const decided = review({ ...tied, copies: tied.copies.with(0, voted('e3/final')) });
+  assert.equal([decided.phase, decided.vote], ['syncing', null]);
+  assert.match(decided.overruled, 'so that on a won');
+});
+
 test.run();
