@@ -8,7 +8,7 @@ import { dirname } from 'node:path';
 /** `npm ci` deletes this file, so CI always starts afresh. */
 export const recordsFile = 'node_modules/.cache/shoal-tests/records.json';
 
-/** A job's key is its first file and its user, which bounds the records at two per test file. */
+/** A job's key is its first file, plus the user's name if it runs as SHOAL_TEST_USER. So a file has at most two records. */
 export const keyOf = ({ files, user }) => (user ? `${files[0]} as ${user}` : files[0]);
 
 /** `tree` is the checkout's hash, from `treeHash`. If it is null, no earlier pass is reused. */

@@ -75,7 +75,7 @@ for (const kind of ['StatefulSet', 'DaemonSet']) {
     scene.pass(60_000);
     const nodes = evictedFrom();
     assert.not.equal(nodes, []);
-    // Taint the pod's node, so that the scheduler would otherwise prefer any other.
+    // Taint the node to make the scheduler prefer others. The leaking pod must still restart on this one.
     const taints = [{ key: 'busy', effect: 'PreferNoSchedule' }];
     accepted(scene.call(1, 'PATCH', `/api/v1/nodes/${nodes[0]}`, { spec: { taints } }), 200);
     scene.pass(28_000);
