@@ -105,6 +105,23 @@ test('a database without a primary is reported as an outage, even if its standby
   assert.equal(outages(), []);
 });
 
+test("a database's outage is still reported after its pod has been evicted from the lost node", () => {
+  const { scene, database, cut, podsOf, outages } = site();
+  database.addService('orders-rw', { role: 'primary' });
+  database.label(3, { role: 'primary' });
+  cut(400_000);
+  scene.until('an eviction', () => podsOf('orders-3')[0].metadata.deletionTimestamp !== undefined, 380_000);
+  scene.pass(5_000);
+  assert.is(outages().length, 1);
+  assert.match(outages()[0].message, /behind its Service orders-rw: .* pod\/orders-3/);
+  database.label(1, { role: 'primary' });
+  scene.pass(1_000);
+  assert.equal(outages(), []);
+  const annotations = { 'shoal.dev/needs-replicas': '3' };
+  accepted(scene.call(1, 'PATCH', database.path, { metadata: { annotations } }), 200);
+  assert.match(outages()[0].message, 'has 2 of the 3 ready pods that it needs');
+});
+
 test("no outage is reported for a Service while its pod starts, or while Shoal restarts on the pod's node", () => {
   const { scene, database, outages } = site();
   database.addService('orders-rw', { role: 'primary' });

@@ -6,9 +6,9 @@ import { kubeletLimits } from '../../../cluster/limits/kubelet.ts';
 import { nodeLostCondition, conditionOf, isReady, isReadyNode } from '../../../cluster/objects/conditions.ts';
 import { listAt, numberAt, textAt } from '../../../cluster/objects/fields.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
-import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
+import { isActive, isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
 import { fencedReason } from '../../../cluster/objects/records/fencing.ts';
-import { isRestarting } from '../../../cluster/objects/records/outages.ts';
+import { isReplaced, isRestarting } from '../../../cluster/objects/records/outages.ts';
 import { isAhead, parseTime } from '../../../cluster/objects/values/time.ts';
 import type { Condition, ContainerStatus, KubeObject, Pod, Service } from '../../../cluster/objects/types.ts';
 import { workloads } from '../../../cluster/objects/kinds/workloads.ts';
@@ -178,50 +178,61 @@ const isLate = (pod: Pod, nowMs: number): boolean => !isReady(pod) && ageMs(unre
 const hadTimeToStart = ({ metadata }: Pod, nowMs: number): boolean =>
   ageMs(metadata.creationTimestamp, nowMs) >= startMs;
 
-/** Whether the pod is unready, and not just starting. While only its peer restarts, it most likely still serves. */
+/**
+ * Whether the pod is unready, and not just starting or stopping. While only its peer restarts, it most likely still
+ * serves.
+ */
 function isDown(state: State, pod: Pod, nowMs: number): boolean {
   if (isReady(pod)) return false;
   if (isLate(pod, nowMs)) return true;
   const node = nodeOf(state, pod.spec.nodeName ?? '');
-  return hadTimeToStart(pod, nowMs) && (node === null || !isRestarting(node));
+  return isActive(pod) && hadTimeToStart(pod, nowMs) && (node === null || !isRestarting(node));
 }
 
+interface AilingWorkload extends ServingWorkload {
+  /** Includes pods that were evicted from a lost node. They stay terminating, and may never be replaced. */
+  readonly down: readonly Pod[];
+}
+
+const isMeantToServe = (pod: Pod): boolean =>
+  !isEnded(pod) && !isReplaced(pod) && (pod.spec.restartPolicy ?? 'Always') === 'Always';
+
 /** The workloads, of any kind, with a pod that is down. */
-function ailingWorkloads(state: State, nowMs: number): ServingWorkload[] {
-  const down = list<Pod>(state, resources.pods).filter((pod) => isActive(pod) && isDown(state, pod, nowMs));
-  const namespaces = new Set(down.map(({ metadata }) => metadata.namespace));
+function ailingWorkloads(state: State, nowMs: number): AilingWorkload[] {
+  const allDown = list<Pod>(state, resources.pods).filter((pod) => isMeantToServe(pod) && isDown(state, pod, nowMs));
+  const downByWorkload = Map.groupBy(allDown, (pod) => subjectOf(workloadOf(state, pod)));
+  const namespaces = new Set(allDown.map(({ metadata }) => metadata.namespace));
   return [...namespaces]
     .flatMap((namespace) => servingWorkloads(state, list<Pod>(state, resources.pods, namespace)))
-    .filter(({ workload, pods }) => workload.kind !== 'Pod' && pods.some((pod) => isDown(state, pod, nowMs)));
+    .map((serving) => ({ ...serving, down: downByWorkload.get(subjectOf(serving.workload)) ?? [] }))
+    .filter(({ workload, down }) => workload.kind !== 'Pod' && down.length > 0);
 }
 
 /**
  * Reports a workload with too few ready pods. It counts the pods, because custom resources have no standard ready
  * count.
  */
-function shortage(state: State, serving: ServingWorkload, nowMs: number): Problem | null {
-  const { workload, pods } = serving;
-  if (!pods.some((pod) => isLate(pod, nowMs))) return null;
-  const unready = pods.filter((pod) => !isReady(pod));
-  const ready = pods.length - unready.length;
+function shortage(state: State, serving: AilingWorkload, nowMs: number): Problem | null {
+  const { workload, pods, down } = serving;
+  if (!down.some((pod) => isLate(pod, nowMs))) return null;
+  const ready = pods.filter(isReady).length;
   if (ready === 0 && serviceKinds.has(groupKindOf(workload))) return null;
-  if (ready === 0) return problem('NoReadyPod', workload, `has no ready pod${explain(pods[0], unready)}.`);
+  if (ready === 0) return problem('NoReadyPod', workload, `has no ready pod${explain(pods[0], down)}.`);
   const needed = replicasToServe(needsIn(state, serving));
   if (ready >= needed) return null;
   return problem(
     'TooFewReadyPods',
     workload,
-    `has ${ready} of the ${needed} ready pods that it needs${explain(pods[0], unready)}.`,
+    `has ${ready} of the ${needed} ready pods that it needs${explain(pods[0], down)}.`,
   );
 }
 
 /** Unlike a shortage, this is reported at once, because the ready standbys make the workload look healthy. */
-function missingRole(state: State, serving: ServingWorkload): Problem | null {
+function missingRole(state: State, serving: AilingWorkload): Problem | null {
   if (!serving.pods.some(isReady)) return null;
   const services = emptyServicesOf(state, serving);
   if (services.length === 0) return null;
-  const unready = serving.pods.filter((pod) => !isReady(pod));
-  const text = `has no ready pod behind its Service ${services.join(' or ')}${explain(serving.pods[0], unready)}.`;
+  const text = `has no ready pod behind its Service ${services.join(' or ')}${explain(serving.pods[0], serving.down)}.`;
   return problem('TooFewReadyPods', serving.workload, text);
 }
 
