@@ -35,6 +35,7 @@ import type { Progress } from './terminal/progress.ts';
 import { awaitRedundancy } from './redundancy.ts';
 import { runningPeer } from '../host/pid.ts';
 import { releaseTrafficOf, removePods } from '../admin/remove-pods.ts';
+import { requestLeave } from '../client/leave.ts';
 import { makeToken } from './membership/token.ts';
 import { ownKubeletDirs } from '../host/kubelet-dirs.ts';
 import { pausedSetting } from './start/pause-flag.ts';
@@ -185,7 +186,7 @@ async function letIn(session: Session, n: number, runtime: RuntimeChoice, door: 
   const isTaken = ({ members }: PeerStatus): boolean =>
     members.some((member) => member.name === name && member.id !== id);
   if (isTaken(door.status)) {
-    await door.client.json('POST', '/shoal/v1/leave', { name, abandonLocalData: true });
+    await requestLeave(door.client, { name, abandonLocalData: true }, name);
     await until({ pollMs: lookEveryMs }, async () => !isTaken(await door.client.json<PeerStatus>('GET', '/shoal/v1/status')));
   }
   await launch(session, n);

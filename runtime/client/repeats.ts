@@ -1,6 +1,7 @@
 // Decides which failed requests may be sent again, and repeats those while the cluster is unavailable.
 
 import { at, textAt } from '../../cluster/objects/fields.ts';
+import { isImagesRoute } from '../../cluster/protocol/image-store.ts';
 import { ApiError } from '../../sdk/client.ts';
 import type { HttpRequest, HttpResponse } from '../../sdk/environment.ts';
 import { until } from './waiting.ts';
@@ -24,6 +25,8 @@ export function isIdempotent(request: HttpRequest): boolean {
   if (method === 'GET' || isDryRun(request)) return true;
   if (path.startsWith(ownRoutes))
     return isIdempotentRoute(`${method} ${path.slice(ownRoutes.length)}`, JSON.parse(body));
+  // A repeated removal of an image would find nothing, which looks like a mistyped name.
+  if (method === 'DELETE' && isImagesRoute(path)) return false;
   // Of the POSTs, only evictions (which name the pod's UID) and token requests (which store nothing) are safe to
   // repeat. PATCH is safe because the commands' patches only set fields.
   return method !== 'POST' || /\/(eviction|token)$/.test(path);
@@ -41,9 +44,10 @@ function isIdempotentRoute(route: string, body: unknown): boolean {
     // Safe to repeat only if the body names the node. Otherwise each member that receives the request would leave.
     case 'POST leave':
       return textAt(body, 'name') !== '';
-    // Restores are safe to repeat: the cluster starts no second restore of a claim while the first is under way.
+    // A group of restores waits for its client's next request, so a repeat finds it under way. A single restore may
+    // have finished by then.
     case 'POST volumes/tasks':
-      return ['restore', 'restore-group'].includes(textAt(body, 'action'));
+      return textAt(body, 'action') === 'restore-group';
     case 'PATCH backup/schedule':
       return at(body, 'now') !== true;
     default:

@@ -4,14 +4,17 @@ import { claimKey, classNameOf, requestedSize } from '../../../cluster/objects/k
 import type { PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
 import { settingsOf } from '../../../cluster/objects/records/volume-settings.ts';
 import { claimText, isFinished, restoredAnnotation } from '../../../cluster/objects/records/volume-task.ts';
-import type { ReplaceTask } from '../../../cluster/objects/records/volume-task.ts';
+import type { ClaimReference, ReplaceTask } from '../../../cluster/objects/records/volume-task.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
 import type { RestoreRequest, TaskSummary, VolumeList } from '../../../cluster/state/volume-listing.ts';
 import { boundVolumeOf, moveTargetOf } from '../../../cluster/state/volume-tasks.ts';
+import { ApiError, nullIfMissing } from '../../../sdk/client.ts';
 import type { OpenedBackup } from './open.ts';
 import { isForeign, ownAnnotations } from '../../../cluster/backup/restored-claims.ts';
 import { withLayout } from './layout.ts';
+import { createOnce, NoAnswer } from '../../client/repeats.ts';
+import { patient } from '../../client/requests.ts';
 import type { Client } from '../../client/requests.ts';
 import { listVolumes, watchVolumes } from '../../client/volume-tasks.ts';
 
@@ -24,7 +27,38 @@ export const begunRestore = async (client: Client, claim: string): Promise<TaskS
     (task) => ['replace', 'restore'].includes(task.action) && claimText(task.claim) === claim && !isFinished(task),
   );
 
-export async function follow(client: Client, task: TaskSummary, print: Print): Promise<void> {
+/** A restore into a new claim is followed by its claim, because the task is removed as soon as it is done. */
+export type StartedRestore = TaskSummary | { readonly action: 'restore'; readonly claim: ClaimReference };
+
+/** Starts a restore exactly once. If the answer is lost, looks for the restore before asking again. */
+export async function startRestore(client: Client, request: RestoreRequest): Promise<StartedRestore> {
+  const reader = patient(client);
+  const replacement = async (): Promise<TaskSummary | undefined> =>
+    (await listVolumes(reader)).tasks.find(
+      (task) => task.action === 'replace' && claimText(task.claim) === request.claim,
+    );
+  // A finished task stays for a while, so the claim may still have one from an earlier restore.
+  const earlier = request.inPlace ? await replacement() : undefined;
+
+  async function find(): Promise<StartedRestore | null> {
+    // Listing the tasks also waits for a leader, so that the claim isn't read from stale state.
+    const task = await replacement();
+    if (request.inPlace) return task !== undefined && task.metadata.uid !== earlier?.metadata.uid ? task : null;
+    const claim = await reader.json<PersistentVolumeClaim>('GET', claimPath(request.claim)).catch(nullIfMissing);
+    if (claim === null) return null;
+    const { namespace = '', name, uid } = claim.metadata;
+    return { action: 'restore', claim: { namespace, name, uid } };
+  }
+
+  return createOnce(() => client.json<StartedRestore>('POST', tasksPath, request).catch(rethrowUnconfirmed), find);
+}
+
+/** Shoal's own routes also answer 503 for a write that may have committed. */
+function rethrowUnconfirmed(error: unknown): never {
+  throw error instanceof ApiError && error.code === 503 ? new NoAnswer(error.message, true) : error;
+}
+
+export async function follow(client: Client, task: StartedRestore, print: Print): Promise<void> {
   if (task.action !== 'replace') return followNew(client, task, print);
   await followInPlace(client, task, print);
   print(`Restored ${claimText(task.claim)}. Its old volume is kept until you run:\n\n${deletionAdvice([task.source])}`);
@@ -100,7 +134,7 @@ export function downloadWatch(
   };
 }
 
-async function followNew(client: Client, { claim: reference }: TaskSummary, print: Print): Promise<void> {
+async function followNew(client: Client, { claim: reference }: StartedRestore, print: Print): Promise<void> {
   const claim = claimText(reference);
   const download = downloadWatch(claim, 'delete the claim', print);
   await watchVolumes(client, (found) => (download(found) === undefined ? true : undefined));

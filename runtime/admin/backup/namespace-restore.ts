@@ -12,7 +12,7 @@ import { claimText, isFinished } from '../../../cluster/objects/records/volume-t
 import { createIn } from '../../client/requests.ts';
 import { refuseNewerWorkloads, switchClaims } from './namespace-switch.ts';
 import { get, list } from '../../../cluster/state/query.ts';
-import type { GroupRequest, RestoreRequest, TaskSummary } from '../../../cluster/state/volume-listing.ts';
+import type { GroupRequest, RestoreRequest } from '../../../cluster/state/volume-listing.ts';
 import { boundVolumeOf, substituteAmong } from '../../../cluster/state/volume-tasks.ts';
 import {
   namespaceObjects,
@@ -26,8 +26,8 @@ import type { OpenedBackup } from './open.ts';
 import { isForeign, ownAnnotations } from '../../../cluster/backup/restored-claims.ts';
 import type { Client } from '../../client/requests.ts';
 import { listVolumes } from '../../client/volume-tasks.ts';
-import { begunRestore, follow, requestFor, requireAdmission, tasksPath } from './claim-restore.ts';
-import type { Print } from './claim-restore.ts';
+import { begunRestore, follow, requestFor, requireAdmission, startRestore, tasksPath } from './claim-restore.ts';
+import type { Print, StartedRestore } from './claim-restore.ts';
 import { manager } from '../deploy/translate/context.ts';
 import { isNfs } from '../deploy/translate/nfs.ts';
 
@@ -134,7 +134,7 @@ async function putBack(
   }
 
   await putAll(objects.filter((each) => !needsClaims(each)));
-  const tasks = new Map<PersistentVolumeClaim, TaskSummary | null>();
+  const tasks = new Map<PersistentVolumeClaim, StartedRestore | null>();
   const lacking: string[] = [];
   for (const claim of claims) {
     const before = failures.length;
@@ -215,7 +215,7 @@ const isMadeBy = (set: KubeObject, claim: string): boolean =>
   set.kind === 'StatefulSet' && claim.replace(/-\d+$/, '').endsWith(`-${set.metadata.name}`);
 
 /** Returns the task that fills the claim, if there is one. */
-async function createClaim(restore: Restore, old: PersistentVolumeClaim): Promise<TaskSummary | null> {
+async function createClaim(restore: Restore, old: PersistentVolumeClaim): Promise<StartedRestore | null> {
   const { client, target } = restore;
   const { name, labels } = old.metadata;
   const claim = `${target}/${name}`;
@@ -223,7 +223,7 @@ async function createClaim(restore: Restore, old: PersistentVolumeClaim): Promis
   if (begun?.action === 'restore') return begun;
   if ((await find(client, pathOf(claimsIn(target), old))) !== null) return null;
   const { request, isKept } = await planClaim(restore, old);
-  if (request) return client.json<TaskSummary>('POST', tasksPath, request);
+  if (request) return startRestore(client, request);
   const volumeName = isKept ? old.spec.volumeName : undefined;
   if (isKept)
     await client.json('PATCH', `/api/v1/persistentvolumes/${volumeName}`, {

@@ -2,6 +2,7 @@
 
 import { hostsOf } from '../../../cluster/objects/network/ingress.ts';
 import { claimsOf, domainsAnnotation } from '../../../cluster/state/domain-owners.ts';
+import { ApiError } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
 
 /** Resolves to the namespace that owned it. */
@@ -17,6 +18,13 @@ export async function releaseDomain(client: Client, domain: string): Promise<str
   }
   const left = claimsOf(owner).filter((each) => each !== domain);
   const metadata = { ...owner.metadata, annotations: { ...annotations, [domainsAnnotation]: left.join() } };
-  await client.update({ ...owner, metadata });
+  try {
+    await client.update({ ...owner, metadata });
+  } catch (error) {
+    if (!(error instanceof ApiError && error.code === 409)) throw error;
+    // An update whose answer was lost is repeated, and then conflicts with itself.
+    const current = await client.get(owner);
+    if (current !== null && claimsOf(current).includes(domain)) throw error;
+  }
   return namespace;
 }

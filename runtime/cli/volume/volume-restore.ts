@@ -22,8 +22,10 @@ import {
   follow,
   requestFor,
   requireAdmission,
+  startRestore,
   tasksPath,
 } from '../../admin/backup/claim-restore.ts';
+import type { StartedRestore } from '../../admin/backup/claim-restore.ts';
 
 export interface VolumeRestoreFlags extends ClientFlags, Partial<SourceFlags> {
   readonly namespace: string;
@@ -55,7 +57,12 @@ function qualified(claim: string, namespace: string): string {
   return claim.includes('/') ? claim : `${namespace}/${claim}`;
 }
 
-async function begin(client: Client, source: string, claim: string, flags: VolumeRestoreFlags): Promise<TaskSummary> {
+async function begin(
+  client: Client,
+  source: string,
+  claim: string,
+  flags: VolumeRestoreFlags,
+): Promise<StartedRestore> {
   const { keyFile, from } = flags;
   if (keyFile === undefined) throw new WrongCall('pass --key-file with the key of the backup');
   if (from !== undefined && flags.backup !== undefined) throw new WrongCall('pass either --from or --backup');
@@ -76,7 +83,7 @@ async function begin(client: Client, source: string, claim: string, flags: Volum
   console.log(`${title}, written by ${origin}, has ${source}: ${size}, from volume ${volume}.`);
   if (exists && flags.yes !== true)
     await agreed(claim, `The pods that use ${claim} will be restarted on that data. Its present volume is kept. `);
-  return client.json<TaskSummary>('POST', tasksPath, request);
+  return startRestore(client, request);
 }
 
 export async function scheduledRepository(client: Client): Promise<string> {
@@ -90,10 +97,11 @@ export async function scheduledRepository(client: Client): Promise<string> {
 async function cancel(client: Client, claim: string, task: TaskSummary | undefined): Promise<void> {
   if (task === undefined) return console.log(`${claim} is not being restored.`);
   const { phase } = await client.json<TaskSummary>('DELETE', taskPath(task));
-  if (phase === 'done') console.log('Too late: the restore has finished.');
-  else if (phase === 'holding')
+  // Cancelling a restore that has switched ends it, so a repeated request finds it done.
+  if (phase === 'holding' || task.phase === 'holding')
     console.log(
       "Too late: the namespace's claims have switched. Their pods now start, but its objects may not all be set back.",
     );
+  else if (phase === 'done') console.log('Too late: the restore has finished.');
   else console.log(`Cancelled. ${'group' in task ? `Each claim in ${task.claim.namespace}` : claim} keeps its volume.`);
 }

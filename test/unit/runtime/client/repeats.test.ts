@@ -4,6 +4,9 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { domainsAnnotation } from '../../../../cluster/state/domain-owners.ts';
+import { startRestore } from '../../../../runtime/admin/backup/claim-restore.ts';
+import { releaseDomain } from '../../../../runtime/admin/ingress/release.ts';
 import { requestLeave } from '../../../../runtime/client/leave.ts';
 import { createOnce, NoAnswer, sendPatiently } from '../../../../runtime/client/repeats.ts';
 import { createHttpTransport } from '../../../../runtime/client/transport.ts';
@@ -32,6 +35,9 @@ test('a request is repeated during an outage only if it had no effect, or is ide
     ['POST', `${pods}/web/eviction`, {}, lost, true],
     ['POST', '/shoal/v1/volumes/tasks', { action: 'backup' }, 503, false],
     ['POST', '/shoal/v1/volumes/tasks', { action: 'restore-group' }, 503, true],
+    ['POST', '/shoal/v1/volumes/tasks', { action: 'restore' }, lost, false],
+    ['DELETE', '/apis/images.shoal.dev/v1/images/web?tag=1', {}, lost, false],
+    ['DELETE', `${pods}/web`, {}, lost, true],
     ['POST', '/shoal/v1/points/shop/take', { name: 'one' }, lost, true],
     ['POST', '/shoal/v1/leave', {}, lost, false],
     ['POST', '/shoal/v1/leave', { name: 'a' }, lost, true],
@@ -52,6 +58,68 @@ test('`shoal leave` succeeds if a node that the status listed is already gone, b
   const client = { send: async () => ({ status: 404, body: '{"message":"no such member"}' }) };
   assert.is(await requestLeave(client, { name: 'a' }, 'a'), 'a has left the cluster');
   assert.is(await requestLeave(client, { name: 'typo' }).catch(String), 'Error: no such member');
+});
+
+/** A cluster whose answer to the first restore request is `failure`. `effect` is what that request has left behind. */
+function restoreCluster(failure, effect, before = {}) {
+  let held = before;
+  const cluster = { posts: 0 };
+  async function send(method, path) {
+    const answer = (status, body) => ({ status, body: JSON.stringify(body) });
+    if (path === '/shoal/v1/volumes') return answer(200, { tasks: held.tasks ?? [] });
+    if (method === 'GET') return answer(held.claim ? 200 : 404, held.claim ?? {});
+    cluster.posts += 1;
+    if (cluster.posts > 1) return effect ? answer(409, {}) : answer(200, replacement('second'));
+    held = effect ?? before;
+    throw failure;
+  }
+  const client = { send, json: async (...call) => JSON.parse((await send(...call)).body) };
+  return Object.assign(cluster, {
+    restore: (inPlace) => startRestore(client, { action: 'restore', claim: 'shop/data', inPlace }),
+  });
+}
+
+const claim = { namespace: 'shop', name: 'data', uid: 'c' };
+const replacement = (uid, phase = 'preparing') => ({ action: 'replace', metadata: { uid }, claim, phase });
+
+test('a restore whose answer was lost is found and not started again, even if it has finished', async () => {
+  for (const failure of [lost, new ApiError(503, {}), new ApiError(504, {})]) {
+    for (const phase of ['preparing', 'done']) {
+      const inPlace = restoreCluster(failure, { tasks: [replacement('first', phase)] });
+      assert.equal([await inPlace.restore(true), inPlace.posts], [replacement('first', phase), 1]);
+    }
+    const copy = restoreCluster(failure, { claim: { metadata: claim } });
+    assert.equal([await copy.restore(false), copy.posts], [{ action: 'restore', claim }, 1]);
+  }
+});
+
+test("a restore that never arrived is sent again, and an earlier restore's task is not mistaken for it", async () => {
+  for (const inPlace of [true, false]) {
+    const cluster = restoreCluster(lost, null, { tasks: [replacement('earlier', 'done')] });
+    assert.equal([await cluster.restore(inPlace), cluster.posts], [replacement('second'), 2]);
+  }
+});
+
+test('a restore that is refused at once fails, although its claim exists', async () => {
+  const refusal = new ApiError(409, { message: 'claim shop/data already exists' });
+  const cluster = restoreCluster(refusal, null, { claim: { metadata: claim } });
+  assert.is(await cluster.restore(false).catch((error) => error), refusal);
+});
+
+test('`shoal ingress release` succeeds after a conflict only if the domain is free', async () => {
+  const conflict = new ApiError(409, {});
+  const namespace = (domains) => ({ metadata: { name: 'shop', annotations: { [domainsAnnotation]: domains } } });
+  const releasedTo = (domains) =>
+    releaseDomain(
+      {
+        list: async ({ kind }) => ({ items: kind === 'Namespace' ? [namespace('a.test,b.test')] : [] }),
+        update: () => Promise.reject(conflict),
+        get: async () => namespace(domains),
+      },
+      'a.test',
+    ).catch((error) => error);
+  assert.is(await releasedTo('b.test'), 'shop');
+  assert.is(await releasedTo('a.test,b.test'), conflict);
 });
 
 test('createOnce treats a 409 as success only if the response to an earlier attempt was lost', async () => {
