@@ -1,6 +1,7 @@
 // Reads, rehearses and plays one version of the manifests, and collects what that shows.
 
 import { at } from '../../cluster/objects/fields.ts';
+import { needsAnnotation } from '../../cluster/objects/kinds/needs.ts';
 import type { ScenarioResult } from '../scenario/runner/result.ts';
 import { unsettledWarning } from '../scenario/runner/timeline.ts';
 import { expandNodes, nodeGroup } from '../scenario/nodes.ts';
@@ -54,7 +55,17 @@ export async function search(
     // A later plan begins with an install too, of this version or of the released one.
     const isInstall = plan.kind === 'install' || (plan.kind === 'definitions' && plan.changes === undefined);
     const symptoms = result.symptoms.filter(({ isFromSetUp }) => isInstall || !isFromSetUp);
-    observations.push(...observationsOf(plan, { ...result, symptoms }, setting));
+    const { known = [], guessed = [] } = Object.groupBy(symptoms, ({ isGuess }) => (isGuess ? 'guessed' : 'known'));
+    observations.push(...observationsOf(plan, { ...result, symptoms: known }, setting));
+    const doubts = observationsOf(plan, { ...result, symptoms: guessed, applications: [] }, setting);
+    for (const { object, severity, message } of doubts) {
+      if (severity !== 'error' || notChecked.some((each) => each.object === object)) continue;
+      const advice = `State its need with the annotation ${needsAnnotation}.`;
+      notChecked.push({
+        object,
+        message: `In ${plan.title}, ${message} if it keeps a quorum, as its image suggests. ${advice}`,
+      });
+    }
     if (result.warnings.includes(unsettledWarning))
       notChecked.push({ message: `The outcome of ${plan.title}: ${unsettledWarning}.` });
   }

@@ -46,6 +46,43 @@ test('an upgrade that empties a Service is one finding, with its template and a 
   assert.match(checkJunit(report), 'failures="1"');
 });
 
+test('a lost majority is an error if an annotation asks for one, and not checked if only the image suggests it', async () => {
+  const container = { image: 'etcd', readinessProbe: { exec: { command: ['true'] }, initialDelaySeconds: 5 } };
+  const store = workload('store', 3, {}, { kind: 'StatefulSet', container });
+  const checked = (annotations) => {
+    const objects = [{ ...store, metadata: { name: 'store', annotations } }, budget('store', { maxUnavailable: 2 })];
+    return checkManifests({ files: [saved('store.json', objects)], patches: false }, ({ kind }) => kind === 'evict');
+  };
+  const stated = await checked({ 'shoal.dev/needs-replicas': 'majority' });
+  assert.equal([failing(stated).map(nameOf), stated.notChecked], [['outage StatefulSet/store'], []]);
+  const guessed = await checked({});
+  assert.equal([failing(guessed), guessed.result], [[], 'incomplete']);
+  assert.match(guessed.notChecked[0].message, /store has 1 of its 3 replicas ready, and needs 2 .*needs-replicas/);
+});
+
+test("an operator's pods in a dump are listed once as not checked, under their resource", async () => {
+  const dumped = (name) => ({ namespace: 'default', name, uid: name, resourceVersion: '1' });
+  const resource = { apiVersion: 'example.com/v1', kind: 'Database', metadata: dumped('orders') };
+  const ownerReferences = [
+    { apiVersion: 'example.com/v1', kind: 'Database', name: 'orders', uid: 'orders', controller: true },
+  ];
+  const pods = ['orders-1', 'orders-2'].map((name) => ({
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { ...dumped(name), ownerReferences },
+    spec: { containers: [{ name: 'db', image: 'db' }] },
+    status: { phase: 'Running' },
+  }));
+  for (const objects of [pods, [resource, ...pods]]) {
+    const files = [saved('dump.json', [...objects, workload('web', 1)])];
+    const { notChecked } = await check({ files, nodes: '1', patches: false });
+    assert.equal(
+      notChecked.map(({ object }) => object),
+      ['default/Database/orders'],
+    );
+  }
+});
+
 test('a flaw that was already released does not fail', async () => {
   const { flawed, finding } = flaw('webhook-admits-itself');
   const { result, findings } = await check({ files: [flawed], from: [flawed] }, 'a cold start');

@@ -3,16 +3,28 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { eventsOf } from '../../actors/member/serving/dashboard/events.ts';
+import { workloadsOf } from '../../actors/member/serving/dashboard/workloads.ts';
 import { withSurvival } from '../../actors/member/status/survival.ts';
+import { workloadId } from '../../cluster/objects/kinds/applications.ts';
 import { createRandom } from '../../cluster/random.ts';
+import { servingWorkloads } from '../../cluster/state/applications.ts';
 import { place } from '../../cluster/state/indexes.ts';
+import { list } from '../../cluster/state/query.ts';
 import { contentsOf, createState } from '../../cluster/state/state.ts';
 import { rehearse } from '../../sim/index.ts';
+import { applicationId, listApplications, podsOf } from '../../sim/scenario/runner/applications.ts';
 
 const nodes = ['a', 'b', 'c'];
 const createdAt = '2030-01-01T00:00:00Z';
 const ready = [{ type: 'Ready', status: 'True', lastTransitionTime: createdAt }];
-const groups = { Node: 'core', Pod: 'core', PodDisruptionBudget: 'policy', Database: 'example.com' };
+const groups = {
+  Node: 'core',
+  Pod: 'core',
+  PodDisruptionBudget: 'policy',
+  Database: 'example.com',
+  Rollout: 'example.com',
+};
 const groupOf = (kind) => groups[kind] ?? 'apps';
 
 function object(kind, name, { owner, ...metadata }, rest) {
@@ -48,7 +60,11 @@ function application({ name = 'app', kind = 'Deployment', image = 'app', cpu = 3
   const labels = { app: name };
   const selector = { matchLabels: labels };
   const tolerations = [{ key: 'node.kubernetes.io/unreachable', operator: 'Exists', tolerationSeconds: 300 }];
-  const spec = { tolerations, containers: [{ name, image, resources: { requests: { cpu: `${cpu}` } } }] };
+  const spec = {
+    restartPolicy: 'Always',
+    tolerations,
+    containers: [{ name, image, resources: { requests: { cpu: `${cpu}` } } }],
+  };
   const template = { metadata: { labels, annotations: annotationsOn('template') }, spec };
   const replicated = { spec: { replicas: placement.length, selector, template } };
   const workload = object(
@@ -57,7 +73,9 @@ function application({ name = 'app', kind = 'Deployment', image = 'app', cpu = 3
     { annotations: annotationsOn('workload') },
     kind === 'Database' ? {} : replicated,
   );
-  const sets = kind === 'Deployment' ? [object('ReplicaSet', name, { owner: workload }, replicated)] : [];
+  const sets = ['Deployment', 'Rollout'].includes(kind)
+    ? [object('ReplicaSet', name, { owner: workload }, replicated)]
+    : [];
   const metadata = { owner: sets[0] ?? workload, labels, annotations: annotationsOn('template', 'pods') };
   const status = { phase: 'Running', conditions: ready };
   const pods = placement.map((nodeName, n) =>
@@ -67,8 +85,8 @@ function application({ name = 'app', kind = 'Deployment', image = 'app', cpu = 3
   return [workload, ...sets, ...pods, ...(minAvailable ? [object('PodDisruptionBudget', name, {}, budget)] : [])];
 }
 
-async function judge(applications) {
-  const objects = [...nodes.map(nodeNamed), ...applications.flatMap(application)];
+async function judge(applications, others = []) {
+  const objects = [...nodes.map(nodeNamed), ...applications.flatMap(application), ...others];
   const state = { ...contentsOf(createState()) };
   for (const each of objects) {
     const { namespace = '', name } = each.metadata;
@@ -84,11 +102,17 @@ async function judge(applications) {
     metadata: { name: 'databases', uid: 'd' },
     spec,
   });
+  place(state, 'core/namespaces//default', { metadata: { name: 'default', uid: 'n' } });
   const members = nodes.map((name) => ({ name, voter: true, leader: name === 'a', keepsUp: true }));
   const { survival, problems } = withSurvival({ survives: 1, members, problems: [] }, state, 0);
-  const { trials } = await rehearse({ objects, members, timings: {} }, { failures: ['node'], fixes: false });
+  const { trials, applications: rehearsed } = await rehearse(
+    { objects, members, timings: {} },
+    { failures: ['node'], fixes: false },
+  );
   const outcomes = trials.flatMap((trial) => Object.values(trial.outcomes));
   return {
+    state,
+    rehearsed,
     survival,
     alarms: problems.map(({ subject }) => subject),
     staysDown: outcomes.some(({ downSeconds }) => downSeconds === null),
@@ -132,6 +156,56 @@ test("if only a workload's image suggests that it needs a quorum, the status lis
   assert.is((await judge([{ ...etcd, needs: 'majority' }])).survival.verdict, 'no');
 });
 
+/** Three pods under the operator's resource `app`, through one object of each of `kinds` or directly. */
+function operated(...kinds) {
+  const [resource, ...pods] = application({ kind: 'Database', cpu: 1 });
+  const parts = kinds.map((kind, index) => {
+    const replicas = pods.filter((_, n) => n % kinds.length === index).length;
+    const spec = {
+      replicas,
+      selector: { matchLabels: { app: 'app' } },
+      template: { spec: { ...pods[0].spec, nodeName: undefined } },
+    };
+    return object(kind, `part-${index}`, { owner: resource }, { spec });
+  });
+  const owned = pods.map(({ metadata: { name, labels }, spec, status }, n) =>
+    object('Pod', name, { owner: parts[n % parts.length] ?? resource, labels }, { spec, status }),
+  );
+  return [resource, ...parts, ...owned];
+}
+
+test("the status, the dashboard, rehearsals and scenarios group an operator's pods alike", async () => {
+  for (const [kinds, id] of [
+    [[], 'default/Database/app'],
+    [['ReplicaSet', 'ReplicaSet'], 'default/Database/app'],
+    [['StatefulSet'], 'default/StatefulSet/part-0'],
+  ]) {
+    const objects = operated(...kinds);
+    const event = object('Event', 'pulled', {}, { involvedObject: { kind: 'Pod', name: 'app-1', uid: 'Pod-app-1' } });
+    const { state, rehearsed } = await judge([], objects);
+    place(state, 'core/events/default/pulled', event);
+    const shown = workloadsOf(state, 'default', () => true);
+    const views = {
+      status: servingWorkloads(state, list(state, 'core/pods')).map((each) => [
+        workloadId(each.workload),
+        each.pods.length,
+      ]),
+      dashboard: shown.applications.map((each) => [each.id, each.desired ?? shown.pods.length]),
+      rehearsal: rehearsed.map((each) => [each.id, each.replicas]),
+      scenario: listApplications(state).map((each) => [applicationId(each), each.spec.replicas]),
+    };
+    for (const [name, view] of Object.entries(views)) assert.equal(view, [[id, 3]], `${name}, through ${kinds}`);
+    assert.ok(shown.pods.every((pod) => pod.application === id));
+    assert.is(podsOf(state, listApplications(state)[0]).length, 3);
+    assert.is(eventsOf(state, ...id.split('/')).length, 1);
+  }
+});
+
+test("a rehearsal reads needs-replicas on an operator's resource, as the status does", async () => {
+  const { survival, staysDown } = await judge([{ kind: 'Database', cpu: 1, needs: '3', holder: 'workload' }]);
+  assert.equal([survival.verdict, staysDown], ['no', true]);
+});
+
 function drawApplications(random) {
   const pick = (choices) => choices[random.below(choices.length)];
   const free = { a: 4, b: 4, c: 4 };
@@ -145,7 +219,7 @@ function drawApplications(random) {
       placement.push(node);
     }
     const drawn = {
-      kind: pick(['Deployment', 'Deployment', 'StatefulSet', 'Database']),
+      kind: pick(['Deployment', 'Deployment', 'StatefulSet', 'Database', 'Rollout']),
       image: pick(['app', 'app', 'app', 'etcd']),
       needs: pick([undefined, undefined, 'majority', '2', '3']),
       holder: pick(['workload', 'template', 'pods']),

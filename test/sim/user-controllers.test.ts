@@ -47,6 +47,42 @@ const host = (controller, options, faults = {}) =>
     options,
   );
 
+test("an operator's pods are measured as one application, which is down only while none of them is ready", async () => {
+  const kind = { apiVersion: 'example.com/v1', kind: 'Database' };
+  const definition = {
+    apiVersion: 'apiextensions.k8s.io/v1',
+    kind: 'CustomResourceDefinition',
+    metadata: { name: 'databases.example.com' },
+    spec: {
+      group: 'example.com',
+      scope: 'Namespaced',
+      names: { kind: 'Database', plural: 'databases' },
+      versions: [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: { type: 'object' } } }],
+    },
+  };
+  async function reconcile({ metadata: { namespace, name, uid } }, { client }) {
+    for (const node of ['a', 'b']) {
+      const ownerReferences = [{ ...kind, name, uid, controller: true }];
+      const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { namespace, name: `${name}-${node}`, ownerReferences } };
+      const spec = { nodeSelector: { 'kubernetes.io/hostname': node }, containers: [{ name: 'db', image: 'db' }] };
+      if ((await client.get(pod)) === null) await client.create({ ...pod, spec });
+    }
+  }
+  const { applications, symptoms } = await runScenario({
+    duration: '30s',
+    nodes: ['a', 'b', 'c'].map((name) => ({ name })),
+    manifests: [definition, { ...kind, metadata: { name: 'orders' } }],
+    controllers: [{ module: { name: 'test', for: kind, reconcile } }],
+    faults: [{ at: '10s', crash: 'node a', for: '5s' }],
+  });
+  assert.equal(
+    applications.map((each) => [each.kind, each.name, each.replicas, each.downtimeSeconds]),
+    [['Database', 'orders', 2, 0]],
+  );
+  assert.ok(applications[0].timeline.some(({ ready }) => ready === 1));
+  assert.equal(symptoms, []);
+});
+
 test('a failed reconcile backs off, and a requeue waits in simulated time', async () => {
   const times = [];
   await host({

@@ -53,6 +53,13 @@ export function workloadController(pod: Pod, find: FindController): ControllerNa
   return (isIntermediate ? controllerAbove(direct, find) : null) ?? direct;
 }
 
+/** The workload that a controller stands for: itself, unless it is a ReplicaSet, which is one revision of its owner. */
+export function enclosingWorkload(controller: KubeObject): ControllerName {
+  const { apiVersion, kind, metadata } = controller;
+  const owner = kind === 'ReplicaSet' ? controllerOf(controller) : null;
+  return nameIn(metadata.namespace ?? '', owner ?? { apiVersion, kind, name: metadata.name });
+}
+
 export function directController(pod: Pod): ControllerName {
   const { namespace = '', name } = pod.metadata;
   return nameIn(namespace, controllerOf(pod) ?? { apiVersion: 'v1', kind: 'Pod', name });
@@ -90,6 +97,9 @@ export const isBuiltIn = (controller: Pick<ControllerName, 'apiVersion' | 'kind'
 
 /** Whether the pod is active and meant to keep running, unlike a pod that runs to completion. */
 export const isServingPod = (pod: Pod): boolean => isActive(pod) && (pod.spec.restartPolicy ?? 'Always') === 'Always';
+
+/** Identifies a workload in the dashboard and in simulations, such as `shop/Deployment/web`. */
+export const workloadId = ({ namespace, kind, name }: WorkloadName): string => `${namespace}/${kind}/${name}`;
 
 /** Formats a workload as the subject of a status problem, such as `deployment/shop/web`. */
 export const subjectOf = ({ kind, namespace, name }: WorkloadName): string =>

@@ -7,6 +7,7 @@ import type { Needs } from '../../../cluster/objects/kinds/needs.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject, Pod, PodSpec, PodTemplateSpec } from '../../../cluster/objects/types.ts';
 import type { RehearsedApplication, Startup } from '../../../sdk/rehearsal.ts';
+import { applicationId } from '../../scenario/runner/applications.ts';
 import type { Workload } from '../../scenario/runner/applications.ts';
 import { displayName } from '../../scenario/runner/result.ts';
 import { dependencyFinder, dependsOnAnnotation } from '../../scenario/surroundings/dependencies.ts';
@@ -54,6 +55,13 @@ export function describeApplications({ objects, workloads, pods, startupOf }: Su
   const managed = pods.filter((pod) => !isStaticPod(pod));
   const owners = new Map([...workloads, ...managed].map(ownerOf).map((owner) => [owner.id, owner]));
   const podsById = Map.groupBy(managed, (pod) => ownerOf(pod).id);
+  const setsById = Map.groupBy(ofKind<Workload>(workloads, 'ReplicaSet'), (set) => ownerOf(set).id);
+
+  /** An operator's resource wants the replicas of all its ReplicaSets. */
+  function declaredReplicas({ id, workload }: Owner): number | undefined {
+    if (workload?.kind !== 'ReplicaSet') return workload?.spec.replicas;
+    return setsById.get(id)?.reduce((sum, { spec }) => sum + (spec.replicas ?? 1), 0);
+  }
 
   function describe(owner: Owner): Described[] {
     const { id, namespace, controller, workload } = owner,
@@ -67,9 +75,10 @@ export function describeApplications({ objects, workloads, pods, startupOf }: Su
         .map((object) => object?.metadata?.annotations?.[key])
         .find((value) => value !== undefined);
     const autoscaler = autoscalers.get(id);
-    const replicas = Math.max(workload?.spec.replicas ?? own.length, autoscaler?.min ?? 0);
+    const replicas = Math.max(declaredReplicas(owner) ?? own.length, autoscaler?.min ?? 0);
     const { found, missing } = findDependencies(namespace, template, annotated(dependsOnAnnotation));
-    const needs = needsOf({ kind: owner.kind, object: workload, pods: own, replicas });
+    const object = controller === 'operator' ? objects.find((each) => applicationId(each) === id) : workload;
+    const needs = needsOf({ kind: owner.kind, object, pods: own, replicas });
     const keeping = annotated(localDataAnnotation),
       isKeepingValid = [undefined, 'important', 'disposable'].includes(keeping);
     const keepsNothing = controller === 'daemon' || controller === 'job';

@@ -1,9 +1,16 @@
 // Groups pods into applications by their owners. Owners are found by name, because a dump may lack some of them.
 
-import { groupKindOf, presumedWorkload } from '../../../cluster/objects/kinds/applications.ts';
+import {
+  directController,
+  enclosingWorkload,
+  groupKindOf,
+  presumedWorkload,
+  workloadId,
+} from '../../../cluster/objects/kinds/applications.ts';
+import type { ControllerName } from '../../../cluster/objects/kinds/applications.ts';
 import { controllerOf } from '../../../cluster/objects/objects.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
-import { applicationId, enclosingController } from '../../scenario/runner/applications.ts';
+import { applicationId } from '../../scenario/runner/applications.ts';
 import type { Workload } from '../../scenario/runner/applications.ts';
 import type { Controller } from './types.ts';
 
@@ -15,7 +22,10 @@ export interface Owner {
   readonly namespace: string;
   readonly name: string;
   readonly controller: Controller;
-  /** Undefined for Jobs, operators and bare pods, and if the input lacks it. */
+  /**
+   * Undefined for Jobs, bare pods and pods that an operator creates itself, and if the input lacks it. For an operator
+   * that runs its pods through ReplicaSets, this is one of them.
+   */
   readonly workload: Workload | undefined;
 }
 
@@ -36,21 +46,22 @@ export const isStaticPod = (pod: Pod): boolean => controllerOf(pod)?.kind === 'N
 export function ownersAmong(workloads: readonly Workload[]): (object: KubeObject) => Owner {
   const byId = new Map(workloads.map((workload) => [applicationId(workload), workload]));
 
-  function ownerNamed(namespace: string, { apiVersion, kind }: Omit<KubeObject, 'metadata'>, name: string): Owner {
-    const id = `${namespace}/${kind}/${name}`;
-    const controller = controllers.get(groupKindOf({ apiVersion, kind })) ?? (kind === 'Pod' ? 'none' : 'operator');
+  function ownerNamed(named: ControllerName): Owner {
+    const { kind, namespace, name } = named;
+    const id = workloadId(named);
+    const controller = controllers.get(groupKindOf(named)) ?? (kind === 'Pod' ? 'none' : 'operator');
     return { id, kind, namespace, name, controller, workload: controller === 'operator' ? undefined : byId.get(id) };
   }
 
   return function ownerOf(object): Owner {
-    const { namespace = '', name } = object.metadata;
-    const reference = enclosingController(object);
-    if (reference === null) return ownerNamed(namespace, object, name);
-    const owner = ownerNamed(namespace, reference, reference.name);
-    if (reference.kind !== 'ReplicaSet') return owner;
-    if (owner.workload !== undefined) return ownerOf(owner.workload);
-    const presumed = presumedWorkload(object as Pod);
-    return ownerNamed(namespace, presumed, presumed.name);
+    if (object.kind === 'Pod') {
+      const { workload } = ownerNamed(directController(object as Pod));
+      return workload === undefined ? ownerNamed(presumedWorkload(object as Pod)) : ownerOf(workload);
+    }
+    const owner = ownerNamed(enclosingWorkload(object));
+    // A ReplicaSet replaces its lost pods itself, without its operator.
+    const isOperatedSet = owner.controller === 'operator' && object.kind === 'ReplicaSet';
+    return isOperatedSet ? { ...owner, controller: 'replicas', workload: object as Workload } : owner;
   };
 }
 
@@ -59,8 +70,7 @@ export function makersAmong(workloads: readonly Workload[]): (pod: Pod) => Workl
   const byId = new Map(workloads.map((workload) => [applicationId(workload), workload]));
   const ownerOf = ownersAmong(workloads);
   return (pod) => {
-    const reference = controllerOf(pod);
-    const { workload, namespace } = ownerOf(pod);
-    return workload && (byId.get(`${namespace}/${reference?.kind}/${reference?.name}`) ?? workload);
+    const { workload } = ownerOf(pod);
+    return workload && (byId.get(workloadId(directController(pod))) ?? workload);
   };
 }

@@ -1,9 +1,11 @@
-// Finds the applications in a cluster's state. An application is a long-running workload that no other workload
-// controls: a Deployment, StatefulSet, DaemonSet, ReplicaSet, ReplicationController or bare pod.
+// Finds the applications in a cluster's state. An application is a long-running workload, as in `shoal status`: a
+// Deployment, StatefulSet, DaemonSet, ReplicaSet, ReplicationController, bare pod, or operator's resource with pods.
 
 import { objectKey, resourceName } from '../../../cluster/ids.ts';
 import type { ResourceName } from '../../../cluster/ids.ts';
 import { conditionOf, isReady } from '../../../cluster/objects/conditions.ts';
+import { numberAt } from '../../../cluster/objects/fields.ts';
+import { directController, enclosingWorkload, isBuiltIn } from '../../../cluster/objects/kinds/applications.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import { isReplaced } from '../../../cluster/objects/records/outages.ts';
@@ -14,8 +16,8 @@ import type {
   LabelSelector,
   Pod,
   PodTemplateSpec,
-  OwnerReference,
 } from '../../../cluster/objects/types.ts';
+import { findController } from '../../../cluster/state/applications.ts';
 import { dependents, get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Cluster } from './cluster.ts';
@@ -64,37 +66,69 @@ export const isNamed = (
   { namespace, kind, name }: { readonly namespace?: string; readonly kind: string; readonly name: string },
 ): boolean => ['*', name, `${namespace}/${name}`, `${namespace}/${kind}/${name}`].includes(wanted);
 
-export const listApplications = (state: State): Workload[] =>
-  [...workloadResources.values()]
+export function listApplications(state: State): Workload[] {
+  const all = [...workloadResources.values()]
     .flatMap((resource) => list<Workload>(state, resource))
-    .filter((workload) => applicationOf(state, workload) === workload);
+    .flatMap((object) => {
+      const application = applicationOf(state, object);
+      return application !== null && (application === object || !isWorkload(application)) ? application : [];
+    });
+  return [...new Map(all.map((each) => [applicationId(each), each])).values()];
+}
 
 /** The application that the object is, or is part of. */
 export function applicationOf(state: State, object: KubeObject): Workload | null {
   if (!isWorkload(object) || runsToCompletion(object)) return null;
-  const reference = enclosingController(object);
-  const resource = reference === null ? undefined : resourceOf(reference);
-  if (reference === null || resource === undefined || reference.kind === 'Pod') return object as Workload;
-  const owner = get(state, objectKey(resource, object.metadata.namespace ?? '', reference.name));
-  return owner === null ? null : applicationOf(state, owner);
-}
-
-/**
- * The controller of a pod, or the Deployment of a ReplicaSet. Unlike `shoal status`, a simulation doesn't follow owners
- * up to an operator's custom resource, because it needs a workload whose template and replica count it can read.
- */
-export function enclosingController(object: KubeObject): OwnerReference | null {
-  const reference = controllerOf(object);
-  const isPart = object.kind === 'Pod' || (object.kind === 'ReplicaSet' && reference?.kind === 'Deployment');
-  return isPart ? reference : null;
+  const owner = object.kind === 'Pod' ? directController(object as Pod) : enclosingWorkload(object);
+  if (owner.kind === 'Pod' || (isBuiltIn(owner) && owner.kind === object.kind)) return object as Workload;
+  if (isBuiltIn(owner)) {
+    const found = findController(state, owner);
+    return found && applicationOf(state, found);
+  }
+  const { apiVersion, kind, namespace, name } = owner;
+  const metadata = { namespace, name, uid: controllerOf(object)?.uid ?? '' };
+  const known = { apiVersion, kind, metadata, spec: { template: templateIn(object) } } as Workload;
+  return operatedWorkload(state, known) ?? known;
 }
 
 /** The stored version, or null once it is deleted. */
 export function currentVersion(state: State, workload: Workload): Workload | null {
   const resource = resourceOf(workload);
   const { namespace = '', name } = workload.metadata;
-  return resource === undefined ? null : get<Workload>(state, objectKey(resource, namespace, name));
+  if (resource === undefined) return isBuiltIn(workload) ? null : operatedWorkload(state, workload);
+  return get<Workload>(state, objectKey(resource, namespace, name));
 }
+
+const templateIn = (part: KubeObject): PodTemplateSpec =>
+  part.kind === 'Pod' ? (part as Pod) : ((part as Workload).spec.template as PodTemplateSpec);
+
+/**
+ * Describes an operator's resource as a workload. Its own fields could mean anything, so the template and the replica
+ * count come from the pods and ReplicaSets that it controls. Without any, it still wants one pod, unless it is scaled
+ * to 0. Returns null once the resource and its pods are gone.
+ */
+function operatedWorkload(state: State, known: Workload): Workload | null {
+  const { apiVersion, kind } = known;
+  const { namespace = '', name } = known.metadata;
+  const resource = findController(state, { apiVersion, kind, namespace, name });
+  const metadata = { ...(resource ?? known).metadata, namespace };
+  const parts = partsOf(state, { ...known, metadata });
+  if (resource === null && parts.length === 0) return null;
+  const counts = parts.map((part) => (part.kind === 'Pod' ? Number(isReplica(part as Pod)) : replicasIn(part)));
+  const counted = counts.reduce((sum, count) => sum + count, 0);
+  const replicas = counted || (resource === null ? 0 : Math.min(1, replicasIn(resource)));
+  const spec = { ...known.spec, replicas, ...(parts[0] && { template: templateIn(parts[0]) }) };
+  return { apiVersion, kind, metadata, spec };
+}
+
+const replicasIn = (object: KubeObject): number => numberAt(object, 'spec.replicas') ?? 1;
+
+/** The ReplicaSets and long-running pods of an operator's resource. It may own objects that it doesn't control. */
+const partsOf = (state: State, { metadata }: KubeObject): KubeObject[] =>
+  dependents(state, metadata.uid)
+    .map(({ object }) => object)
+    .filter((object) => object.kind === 'ReplicaSet' || (object.kind === 'Pod' && !runsToCompletion(object)))
+    .filter((object) => controllerOf(object)?.uid === metadata.uid && object.metadata.namespace === metadata.namespace);
 
 export function podsOf(state: State, workload: Workload): Pod[] {
   const owned = (owner: KubeObject, kind: string): KubeObject[] =>
@@ -102,6 +136,8 @@ export function podsOf(state: State, workload: Workload): Pod[] {
       .map(({ object }) => object)
       .filter((object) => object.kind === kind);
   if (workload.kind === 'Pod') return [currentVersion(state, workload) ?? []].flat() as Pod[];
+  if (!isBuiltIn(workload))
+    return partsOf(state, workload).flatMap((part) => (part.kind === 'Pod' ? part : owned(part, 'Pod'))) as Pod[];
   return [workload, ...owned(workload, 'ReplicaSet')].flatMap((owner) => owned(owner, 'Pod')) as Pod[];
 }
 

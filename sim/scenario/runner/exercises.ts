@@ -8,7 +8,7 @@ import { list, podsOnNode } from '../../../cluster/state/query.ts';
 import { messageOf } from '../../../sdk/environment.ts';
 import type { Exercise } from '../steps.ts';
 import { rollingKinds } from '../surroundings/objects.ts';
-import { applicationOf, countReplicas, listApplications, missingReason, podsOf } from './applications.ts';
+import { applicationOf, countReplicas, isWorkload, listApplications, missingReason, podsOf } from './applications.ts';
 import type { Workload } from './applications.ts';
 import { causeAt } from './cause.ts';
 import type { Cluster } from './cluster.ts';
@@ -43,7 +43,8 @@ async function restart(cluster: Cluster): Promise<void> {
     const object = withAt({ apiVersion, kind, metadata: { namespace, name } }, 'spec.template.metadata', {
       annotations,
     });
-    if (rollingKinds.includes(kind)) await writeManifest(cluster, { object, locate: () => 'scenario' }, 'patch');
+    if (isWorkload(object) && rollingKinds.includes(kind))
+      await writeManifest(cluster, { object, locate: () => 'scenario' }, 'patch');
   }
 }
 

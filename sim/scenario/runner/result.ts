@@ -97,6 +97,8 @@ export interface Symptom {
   readonly cause?: Cause;
   /** For an outage: how many replicas must be ready. */
   readonly neededReplicas?: number;
+  /** For an outage: some replicas stay ready, and only the workload's image suggests that they are too few. */
+  readonly isGuess?: true;
   readonly message: string;
   readonly at: number;
   readonly story: readonly StoryLine[];

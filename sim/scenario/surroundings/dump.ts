@@ -1,6 +1,7 @@
 // Turns the output of `kubectl get -o yaml` into objects that a new cluster accepts, and keeps where their pods ran.
 
 import { textAt, withoutAt } from '../../../cluster/objects/fields.ts';
+import { isBuiltIn, presumedWorkload } from '../../../cluster/objects/kinds/applications.ts';
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import { controllerOf } from '../../../cluster/objects/objects.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
@@ -32,9 +33,11 @@ export function restorable(manifests: readonly Manifest[], caveats: Caveats): Ma
     if (!isDumped(manifest)) return manifest;
     if (written.has(idOf(object)) || clusterMade.test(idOf(object)) || object.metadata.deletionTimestamp) return [];
     if (object.kind === 'Pod' && !isActive(object as Pod)) return [];
-    const owner = ownerOf(original as KubeObject);
-    if (owner !== undefined && (object.kind === 'Pod' || object.kind === 'ReplicaSet')) {
-      const isKnown = ids.has(idOf(owner)) || ids.has(workloadIdOf(original as KubeObject));
+    const reference = controllerOf(original as KubeObject);
+    if (reference !== null && (object.kind === 'Pod' || object.kind === 'ReplicaSet')) {
+      const owner = identityOf(reference, object);
+      // An operator doesn't run in a simulation, even if the dump has its resource.
+      const isKnown = isBuiltIn(reference) && (ids.has(idOf(owner)) || ids.has(workloadIdOf(original as KubeObject)));
       if (!isKnown && !['Node', 'Job'].includes(owner.kind))
         caveats.skip(owner, 'the dump has its pods, but nothing that would replace them');
       return [];
@@ -45,20 +48,13 @@ export function restorable(manifests: readonly Manifest[], caveats: Caveats): Ma
   });
 }
 
-function ownerOf(object: KubeObject): Identity | undefined {
-  const owner = controllerOf(object);
-  return owner === null
-    ? undefined
-    : { kind: owner.kind, metadata: { namespace: namespaceOf(object), name: owner.name } };
-}
+const identityOf = ({ kind, name }: { kind: string; name: string }, neighbour: KubeObject): Identity => ({
+  kind,
+  metadata: { namespace: namespaceOf(neighbour), name },
+});
 
 /** The same for a dumped pod and for its copy, whose template has another hash. */
-export function workloadIdOf(pod: KubeObject): string {
-  const id = idOf(ownerOf(pod) ?? pod);
-  return textAt(pod, 'metadata.labels.pod-template-hash')
-    ? id.replace(/\/ReplicaSet\/(.*)-\w+$/, '/Deployment/$1')
-    : id;
-}
+export const workloadIdOf = (pod: KubeObject): string => idOf(identityOf(presumedWorkload(pod as Pod), pod));
 
 /** The node of each dumped pod, by the id of its workload. */
 export function placementsOf(manifests: readonly Manifest[]): Record<string, string[]> {

@@ -2,7 +2,7 @@
 
 import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
 import { textAt } from '../../../../cluster/objects/fields.ts';
-import { resources } from '../../../../cluster/objects/objects.ts';
+import { controllerOf, resources } from '../../../../cluster/objects/objects.ts';
 import { parseTime } from '../../../../cluster/objects/values/time.ts';
 import type { KubeEvent } from '../../../../cluster/objects/types.ts';
 import type { EventView } from '../../../../cluster/protocol/dashboard.ts';
@@ -14,7 +14,7 @@ import { findWorkload } from './workloads.ts';
 export function eventsOf(state: State, namespace: string, kind: string, name: string): EventView[] {
   const ownedBy = (uid: string): string[] => dependents(state, uid).map(({ object }) => object.metadata.uid);
   const workload = findWorkload(state, namespace, kind, name);
-  const children = workload === null ? [] : ownedBy(workload.metadata.uid);
+  const children = workload === null ? operatedBy(state, namespace, kind, name) : ownedBy(workload.metadata.uid);
   const owned = new Set([...children, ...children.flatMap(ownedBy)]);
   return list<KubeEvent>(state, resources.events, namespace)
     .filter(({ involvedObject: about }) => (about?.kind === kind && about.name === name) || owned.has(about?.uid ?? ''))
@@ -30,3 +30,10 @@ export function eventsOf(state: State, namespace: string, kind: string, name: st
     .slice(-dashboardLimits.eventsMax)
     .reverse();
 }
+
+/** The uids of the ReplicaSets and pods that an operator's resource controls. */
+const operatedBy = (state: State, namespace: string, kind: string, name: string): string[] =>
+  [resources.replicaSets, resources.pods]
+    .flatMap((resource) => list(state, resource, namespace))
+    .filter((object) => controllerOf(object)?.kind === kind && controllerOf(object)?.name === name)
+    .map(({ metadata }) => metadata.uid);

@@ -6,7 +6,8 @@ import type { ResourceName } from '../../../../cluster/ids.ts';
 import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
 import { isReady } from '../../../../cluster/objects/conditions.ts';
 import { numberAt } from '../../../../cluster/objects/fields.ts';
-import { presumedWorkload } from '../../../../cluster/objects/kinds/applications.ts';
+import { enclosingWorkload, presumedWorkload, workloadId } from '../../../../cluster/objects/kinds/applications.ts';
+import type { WorkloadName } from '../../../../cluster/objects/kinds/applications.ts';
 import { allowsManyNodes, csiVolumeOf } from '../../../../cluster/objects/kinds/csi.ts';
 import { failsOver } from '../../../../cluster/objects/records/fencing.ts';
 import { controllerOf, resources } from '../../../../cluster/objects/objects.ts';
@@ -23,7 +24,7 @@ import { mobilityOf } from '../../../../cluster/state/mobility.ts';
 import { needsIn, servingWorkloads } from '../../../../cluster/state/applications.ts';
 import { replicasToServe } from '../../../../cluster/objects/kinds/needs.ts';
 import { projectRunsOf } from '../../../../cluster/state/project-runs.ts';
-import { get, list } from '../../../../cluster/state/query.ts';
+import { dependents, get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { volumeSummaries } from '../../../../cluster/state/volume-summaries.ts';
 import type { Failures } from '../../../core/failures.ts';
@@ -57,18 +58,20 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList, f
       .flatMap((each) => list<T>(state, resource, each));
 
   const applications = new Map<string, ApplicationView>();
-  function add(within: string, kind: string, name: string, workload: KubeObject | null): string {
-    const id = `${within}/${kind}/${name}`;
+  function add(named: WorkloadName, workload: KubeObject | null): string {
+    const { namespace: within, kind, name } = named;
+    const id = workloadId(named);
     if (applications.has(id)) return id;
     const lastEnd =
       workload && projectRunsOf(state, within)?.ends.find(({ service }) => service === composeServiceOf(workload));
+    const parts = workload === null ? [] : revisionsOf(state, workload);
     const details =
       workload === null
         ? { desired: null }
         : {
-            desired: desiredOf(workload),
+            desired: desiredOf(parts),
             service: composeServiceOf(workload),
-            cause: workloadCause(workload),
+            cause: parts.map(workloadCause).find(Boolean) ?? '',
             outcome: kind === 'Job' ? jobOutcome(workload) : null,
             ...(lastEnd && mayList(resources.pods, within) && { lastEnd }),
           };
@@ -81,10 +84,12 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList, f
   let omitted = 0;
   for (const [kind, resource] of workloadKinds) {
     rowsOf(failures, visible(resource), (object) => {
-      const { namespace: within = '', name, uid } = object.metadata;
-      const owner = inherited(object);
-      if (owner === undefined && applications.size === dashboardLimits.objectsMax) omitted += 1;
-      else applicationByUid.set(uid, owner ?? add(within, kind, name, object));
+      const workload = enclosingWorkload(object);
+      // A Job is shown under its CronJob. An operator's Job has its own row, because its pods are not replicas.
+      const owner = kind === 'Job' ? inherited(object) : undefined;
+      const isNew = owner === undefined && !applications.has(workloadId(workload));
+      if (isNew && applications.size === dashboardLimits.objectsMax) omitted += 1;
+      else applicationByUid.set(object.metadata.uid, owner ?? add(workload, object));
     });
   }
 
@@ -96,8 +101,7 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList, f
   const images = new Map<string, Set<string>>();
   const pods = shown(resources.pods, (pod: Pod) => {
     // Infer the workload from the pod alone, because the user may not be allowed to list the pod's owner.
-    const { kind, name } = presumedWorkload(pod);
-    const id = inherited(pod) ?? add(pod.metadata.namespace ?? '', kind, name, null);
+    const id = inherited(pod) ?? add(presumedWorkload(pod), null);
     for (const { image } of isActive(pod) ? pod.spec.containers : [])
       images.set(id, (images.get(id) ?? new Set()).add(image));
     return podView(state, pod, id);
@@ -132,9 +136,8 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList, f
 function neededById(state: State, pods: readonly Pod[]): Map<string, Pick<ApplicationView, 'needed'>> {
   const found = new Map<string, Pick<ApplicationView, 'needed'>>();
   for (const serving of servingWorkloads(state, pods)) {
-    const { namespace, kind, name } = serving.workload;
     const needed = replicasToServe(needsIn(state, serving));
-    if (needed > 1) found.set(`${namespace}/${kind}/${name}`, { needed });
+    if (needed > 1) found.set(workloadId(serving.workload), { needed });
   }
   return found;
 }
@@ -144,8 +147,21 @@ export function findWorkload(state: State, namespace: string, kind: string, name
   return resource === undefined ? null : get(state, objectKey(resource, namespace, name));
 }
 
-const desiredOf = (workload: KubeObject): number | null =>
-  numberAt(workload, 'spec.replicas') ?? numberAt(workload, 'status.desiredNumberScheduled') ?? null;
+/** Shoal can't read an operator's resource, so all of its ReplicaSets describe it. Any other workload describes itself. */
+function revisionsOf(state: State, workload: KubeObject): KubeObject[] {
+  const owner = workload.kind === 'ReplicaSet' ? controllerOf(workload) : null;
+  if (owner === null) return [workload];
+  return dependents(state, owner.uid)
+    .map(({ object }) => object)
+    .filter(({ kind, metadata }) => kind === 'ReplicaSet' && metadata.namespace === workload.metadata.namespace);
+}
+
+function desiredOf(parts: readonly KubeObject[]): number | null {
+  const counts = parts.flatMap(
+    (each) => numberAt(each, 'spec.replicas') ?? numberAt(each, 'status.desiredNumberScheduled') ?? [],
+  );
+  return counts.length === 0 ? null : counts.reduce((sum, count) => sum + count);
+}
 
 function podView(state: State, pod: Pod, application: string): PodView {
   const { namespace = '', name, creationTimestamp: created = '' } = pod.metadata;

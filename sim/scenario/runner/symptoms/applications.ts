@@ -1,6 +1,7 @@
 // Follows each application, and reports the requirements that stay broken and the losses that no fault accounts for.
 
 import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
+import { needsOf, replicasToServe } from '../../../../cluster/objects/kinds/needs.ts';
 import { matchesSelector } from '../../../../cluster/objects/selector.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
@@ -19,12 +20,12 @@ import type { Symptom, SymptomKind } from '../result.ts';
 import type { Causes, PodHistory } from './causes.ts';
 import { ancestry, lossCauseOf } from './story.ts';
 import type { Happening } from './story.ts';
-import { brokenRequirements, isRecreated, neededReplicas } from './requirements.ts';
+import { brokenRequirements, isRecreated } from './requirements.ts';
 import type { Broken } from './requirements.ts';
 
 /** A later report of the same kind and subject replaces the earlier one only if it is `worse`. */
 export type Report = (
-  found: Pick<Symptom, 'kind' | 'subject' | 'object' | 'field' | 'cause' | 'neededReplicas'> & {
+  found: Pick<Symptom, 'kind' | 'subject' | 'object' | 'field' | 'cause' | 'neededReplicas' | 'isGuess'> & {
     /** Distinguishes this symptom from others with the same kind and subject. */
     variant?: string;
     text: string;
@@ -140,14 +141,18 @@ export function watchApplications(cluster: Cluster, causes: Causes, report: Repo
     const victims = ends.filter(({ kind }) => kind === 'victim').length;
     const faults = story.filter(({ kind }) => kind === 'fault').length;
     // As many faults as replicas, the loss of most nodes, and the strategy Recreate leave no doubt about the result.
-    const needed = neededReplicas(cluster, workload, desired);
+    const { kind, spec } = workload;
+    // Disruption budgets are left out, because they are checked separately below.
+    const needs = needsOf({ kind, object: workload, pods: spec.template ? [spec.template] : [], replicas: desired });
+    const needed = cluster.spec.standIns ? needs.replicas : replicasToServe(needs);
     const isBound =
       (victims === ends.length &&
         (faults > Math.max(1, desired - needed) || cluster.offline.size * 2 > cluster.nodes.size)) ||
       (faults === 0 && isRecreated(workload));
     if (available.size < needed && desired > 1 && !isBound) {
       const text = `has ${available.size || 'none'} of its ${desired} replicas ready${needed > 1 ? `, and needs ${needed}` : ''}`;
-      report({ ...found, kind: 'outage', text, neededReplicas: needed }, ends);
+      const isGuess = available.size >= replicasToServe(needs);
+      report({ ...found, kind: 'outage', text, neededReplicas: needed, ...(isGuess && { isGuess }) }, ends);
     }
     for (const budget of victims === ends.length ? [] : budgetsOf(cluster.state(), workload)) {
       const healthy = list<Pod>(cluster.state(), resources.pods, workload.metadata.namespace).filter(

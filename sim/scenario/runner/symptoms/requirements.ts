@@ -8,7 +8,7 @@ import { matchesSelector } from '../../../../cluster/objects/selector.ts';
 import type { Condition, KubeObject, LabelSelector, Node, Pod } from '../../../../cluster/objects/types.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import { matchesNodeAffinity } from '../../../../cluster/objects/kinds/node-affinity.ts';
-import { countReplicas, currentVersion, isAvailable, isReplica, missingReason } from '../applications.ts';
+import { countReplicas, currentVersion, isAvailable, isReplica, isWorkload, missingReason } from '../applications.ts';
 import type { Workload } from '../applications.ts';
 import { causeAt } from '../cause.ts';
 import type { Cause } from '../cause.ts';
@@ -18,7 +18,6 @@ import { budgetsOf } from '../measure.ts';
 import type { SymptomKind } from '../result.ts';
 import { selectObjects } from '../select.ts';
 import { at, numberAt, textAt } from '../../../../cluster/objects/fields.ts';
-import { needsOf, replicasToServe } from '../../../../cluster/objects/kinds/needs.ts';
 import { rollingKinds } from '../../surroundings/objects.ts';
 import type { Identity } from '../../surroundings/objects.ts';
 
@@ -65,7 +64,7 @@ const progress: Rule = (cluster, workload, pods) => {
   const updated =
     status?.updatedReplicas ??
     status?.updatedNumberScheduled ??
-    (rollingKinds.includes(workload.kind) ? 0 : pods.length);
+    (isWorkload(workload) && rollingKinds.includes(workload.kind) ? 0 : pods.length);
   const isHeld = spec.paused === true || spec.updateStrategy?.type === 'OnDelete';
   const isRolling = !isHeld && updated < pods.length - (spec.updateStrategy?.rollingUpdate?.partition ?? 0);
   if (ready >= desired && !isRolling) return undefined;
@@ -87,15 +86,6 @@ function strategyOf(workload: Workload): string {
   const bounds = at(workload, 'spec.strategy.rollingUpdate') ?? at(workload, 'spec.updateStrategy.rollingUpdate');
   const given = ['maxSurge', 'maxUnavailable'].filter((name) => at(bounds, name) !== undefined);
   return given.length === 0 ? '' : ` (${given.map((name) => `${name} ${String(at(bounds, name))}`).join(', ')})`;
-}
-
-/**
- * How many ready replicas the workload needs, ignoring disruption budgets, which are checked separately. An image that
- * suggests a quorum-based program raises the number only if the scenario sets `standIns`.
- */
-export function neededReplicas(cluster: Cluster, workload: Workload, desired: number): number {
-  const needs = needsOf({ kind: workload.kind, object: workload, pods: [], replicas: desired });
-  return cluster.spec.standIns ? needs.replicas : replicasToServe(needs);
 }
 
 /** Spreading is meant to survive a fault, and the scheduler blames it only on nodes that work and have room. */

@@ -59,6 +59,7 @@ export function watchSymptoms(cluster: Cluster, causes: Causes, durationMs: numb
       field,
       cause,
       neededReplicas,
+      isGuess,
       variant,
       isFromSetUp = atMs < originMs,
     },
@@ -82,6 +83,7 @@ export function watchSymptoms(cluster: Cluster, causes: Causes, durationMs: numb
         ...(field && { field }),
         ...(cause && { cause: { ...cause, object: worded(cause.object) } }),
         ...(neededReplicas && { neededReplicas }),
+        ...(isGuess && { isGuess }),
       },
     });
   };
