@@ -2,6 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { floatingIpLimits } from '../../../cluster/limits/floating-ip.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { accepted, calmPlan, createScene, deployment, deploymentsPath } from '../world.ts';
@@ -204,6 +205,15 @@ test('a cordon and a planned stop leave no gap', () => {
   const second = holder();
   scene.world.retire(second);
   expectMove(second);
+});
+
+test('a peer that holds no address stops without the pause of a handover', () => {
+  const { scene, holder } = cluster({ virtualIP });
+  const first = holder();
+  const other = scene.world.machines.find((machine) => machine.number !== first && machine !== scene.leader());
+  scene.world.retire(other.number);
+  scene.until('the peer to stop', () => other.life === null, floatingIpLimits.handOverMs / 2);
+  assert.is(holder(), first);
 });
 
 test('the address expires on a killed peer, and the last peer holds it without a quorum, also after a restart', () => {

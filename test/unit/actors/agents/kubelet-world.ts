@@ -12,7 +12,7 @@ import { get } from '../../../../cluster/state/query.ts';
 import { createState } from '../../../../cluster/state/state.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change, Op } from '../../../../cluster/state/types.ts';
-import { encodeCommand } from '../../../../cluster/wire.ts';
+import { encodeCommand, encodeMembers } from '../../../../cluster/wire.ts';
 import { createKubelet } from '../../../../actors/agents/kubelet/kubelet.ts';
 import type { Kubelet } from '../../../../actors/agents/kubelet/kubelet.ts';
 import { createRecorder } from '../../../../actors/core/recorder.ts';
@@ -42,6 +42,8 @@ export interface KubeletWorld {
 
 export interface WorldOptions {
   readonly seed?: number;
+  /** The cluster's feature level. */
+  readonly level?: number;
   readonly runtime?: string;
   /** What the pressure port answers. Without it the node has no such port. */
   readonly reading?: object;
@@ -201,6 +203,10 @@ export function createKubeletWorld(options: WorldOptions = {}): KubeletWorld {
     run: (ms) => clock.run(ms),
     pod: (name) => get<Pod>(state, objectKey(resources.pods, 'default', name)),
   };
+  if (options.level !== undefined) {
+    const data = encodeMembers([], options.level);
+    applyEntry(state, { index: index(lastIndex += 1), term: term(1), kind: 'config', data });
+  }
   const namespace = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'default' } };
   apply([createOp(resources.namespaces, newborn(namespace, { uid: 'ns', nowWallMs: startWallMs }))]);
   told.length = 0;

@@ -263,7 +263,7 @@ test('a clean exit does not finish a service if its sandbox dies right after it'
   assert.is(node.status(), 'web Running Ready main=running(1)');
 });
 
-// ── shutdown and eviction ────────────────────────────────────────────────────────────────────────────────
+// ── stopping ─────────────────────────────────────────────────────────────────────────────────────────────
 
 function shutDown(node, ordinaryMs) {
   const services = { self: { name: 'n1' }, state: () => node.state, clock: { setTimeout() {} } };
@@ -279,6 +279,31 @@ test('a shutdown of the node stops sidecars last, in reverse order', () => {
   const stopped = node.calls().map((call) => /stop-container container-web-(\w+)/.exec(call)?.[1]);
   assert.equal(stopped, ['main', 'second', 'first']);
   assert.equal(node.running(), []);
+});
+
+test("the preStop hook of a service's last pod runs only after the pause in which other nodes start to hold connections", () => {
+  const node = createNode({ level: 7 });
+  const labels = { 'app.kubernetes.io/managed-by': 'shoal-deploy', 'app.kubernetes.io/name': 'web' };
+  const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'web', uid: 'set', controller: true }];
+  node.apply({
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: { name: 'web', labels },
+    spec: { template: { spec: { containers: [main] } } },
+  });
+  perform(node, { name: 'node-patch', words: [], input: '{conditions: [{type: Ready, status: "True"}]}' });
+  node.applyPod(
+    { containers: [{ ...main, lifecycle: { preStop: { exec: { command: ['true'] } } } }] },
+    { labels, ownerReferences },
+  );
+  node.calls();
+  node.deletePod();
+  node.run(1_800);
+  assert.equal(node.calls(), []);
+  node.run(200);
+  const [hook, stop] = node.calls();
+  assert.is(hook, 'exec container-web-main-0 true');
+  assert.match(stop, 'call stop-container');
 });
 
 // A shutdown evicts a pod that may not restart, and only stops any other.

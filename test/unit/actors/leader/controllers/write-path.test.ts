@@ -3,7 +3,9 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { asKubelet } from '../../../../../actors/core/writer.ts';
+import { limits } from '../../../../../cluster/limits.ts';
 import { resources, updateOp } from '../../../../../cluster/objects/objects.ts';
+import { create } from '../leader-world.ts';
 import { barePod, claimSpec, createCluster, withImage, workload } from './workload-world.ts';
 
 const core = '/api/v1/namespaces/default',
@@ -420,6 +422,24 @@ test('without rollingUpdate settings, a StatefulSet recreates a pod that its upd
     cluster.all('pods').map(({ spec }) => spec.containers[0].image),
     ['app:1', 'app:1', 'app:2'],
   );
+});
+
+test('a controller with more keys than it may have in flight gets all of them past a webhook', () => {
+  const cluster = createCluster(0);
+  const asked = webhook(cluster, 'Validating', ['CREATE'], ['pods'], () => ({ allowed: true }));
+  const count = limits.controllerCommandsInFlightMax + 1;
+  cluster.create(...Array.from({ length: count }, (_, n) => workload('ReplicaSet', `web-${n}`)));
+  assert.equal([cluster.all('pods').length, asked.length], [count, count]);
+});
+
+test("a webhook's answer counts even if it arrives just before the controller's next turn", () => {
+  const cluster = createCluster(0);
+  const asked = webhook(cluster, 'Validating', ['CREATE'], ['pods'], () => {
+    if (asked.length === 0) create(cluster.world, JSON.stringify(workload('ReplicaSet', 'second')));
+    return { allowed: true };
+  });
+  cluster.create(workload('ReplicaSet', 'first'));
+  assert.equal([cluster.all('pods').length, asked.length], [2, 2]);
 });
 
 test.run();

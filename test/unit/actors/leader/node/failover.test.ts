@@ -190,4 +190,21 @@ test('a Node without a peer stays Ready while its Lease is renewed', () => {
   assert.equal([ready(), cluster.get('nodes', 'virtual').spec.taints], ['True', undefined]);
 });
 
+test('a Node that lived by its Lease no longer needs it once a peer takes it over', () => {
+  const cluster = createCluster(1);
+  const { world } = cluster;
+  const status = { conditions: [{ type: 'Ready', status: 'True' }] };
+  const metadata = { name: 'virtual', namespace: 'kube-node-lease' };
+  cluster.create(
+    { apiVersion: 'v1', kind: 'Node', metadata: { name: 'virtual' }, status },
+    { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata },
+  );
+  const renewTime = new Date(world.services.wallMs()).toISOString();
+  cluster.patch('leases', 'virtual', { spec: { renewTime } }, 'kube-node-lease');
+  world.setLiveness('id-2', 'alive');
+  cluster.patch('nodes', 'virtual', { metadata: { annotations: { 'shoal.dev/peer-id': 'id-2' } } });
+  world.run(120_000);
+  assert.is(cluster.get('nodes', 'virtual').status.conditions[0].status, 'True');
+});
+
 test.run();

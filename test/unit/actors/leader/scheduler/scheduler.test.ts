@@ -279,4 +279,17 @@ test('a thousand pods on a thousand nodes are placed in a few seconds', () => {
   assert.equal(new Set(view.ordered.map(({ used }) => used.pods)), new Set([1]));
 });
 
+test('a scheduler whose binding is fenced by a newer leader binds nothing any more', () => {
+  const world = createWorld();
+  world.lead();
+  addNode(world, 1);
+  world.run(500);
+  world.refusals.push({ ok: false, refusal: { reason: 'Fenced', message: 'test' } });
+  create(world, podNamed('a'));
+  world.run(10);
+  create(world, podNamed('b'));
+  world.run(5_000);
+  assert.equal(podsOf(world).map((pod) => pod.spec.nodeName ?? null), [null, null]);
+});
+
 test.run();

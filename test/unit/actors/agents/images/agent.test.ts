@@ -1,0 +1,86 @@
+// When a node sweeps its image store, with the test answering for the disk.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { createImageAgent } from '../../../../../actors/agents/images/agent.ts';
+import { imageStoreLimits } from '../../../../../cluster/limits/image-store.ts';
+import { createOp, newborn } from '../../../../../cluster/objects/objects.ts';
+import { storedImages } from '../../../../../cluster/objects/records/stored-images.ts';
+import { createWorld } from '../../leader/leader-world.ts';
+
+const { sweepMs } = imageStoreLimits;
+
+/** A node whose first sweep is under way. */
+function createNode() {
+  const world = createWorld();
+  /** The sweeps that wait for an answer. The `op` of a call is its callback. */
+  const sweeps = [];
+  const copies = [];
+  const imageStore = {
+    sweep: (answer, keep) => sweeps.push({ answer, keep }),
+    copy: (_answer, { digest }) => copies.push(digest),
+  };
+  const host = { ports: { imageStore }, expect: (_port, _timeoutMs, done) => done };
+  const agent = createImageAgent({ ...world.services, host });
+  world.listen(agent.changes);
+  agent.start();
+  world.run(100);
+  return {
+    sweeps,
+    copies,
+    run: world.run,
+    /** Records an image that this node is to copy, and returns its digest. */
+    push(letter) {
+      const name = letter.repeat(64);
+      const digest = `sha256:${name}`;
+      const builds = [{ config: { digest, size: 1 }, layers: [] }];
+      const image = { metadata: { name }, digest, builds, assigned: ['peer-1'], copies: [], failures: [] };
+      const birth = { uid: name, nowWallMs: 0 };
+      world.write([createOp(storedImages, newborn({ apiVersion: 'shoal.dev/v1', kind: 'Image', ...image }, birth))]);
+      return digest;
+    },
+    finishSweep() {
+      assert.is(sweeps.length, 1, 'sweeps under way');
+      sweeps.pop().answer({ type: 'swept', present: [] });
+      world.run(100);
+    },
+  };
+}
+
+test('a node without images sweeps once, and then only after a push', () => {
+  const node = createNode();
+  node.finishSweep();
+  node.run(10 * sweepMs);
+  assert.equal(node.sweeps, []);
+  const digests = [node.push('a'), node.push('b')];
+  node.run(100);
+  node.finishSweep();
+  assert.equal([node.copies, node.sweeps], [digests, []], 'two pushes share one sweep');
+});
+
+test('a node with images sweeps every minute, and at once after a change', () => {
+  const node = createNode();
+  node.push('a');
+  node.finishSweep();
+  node.finishSweep();
+  node.run(sweepMs - 1_000);
+  assert.equal(node.sweeps, []);
+  node.run(1_000);
+  node.finishSweep();
+  node.push('b');
+  node.run(100);
+  assert.is(node.sweeps.length, 1);
+});
+
+test('an image that is pushed during a sweep is copied after another sweep, which keeps its blobs', () => {
+  const node = createNode();
+  const first = node.push('a');
+  node.finishSweep();
+  const second = node.push('b');
+  node.finishSweep();
+  assert.equal([node.copies, node.sweeps[0].keep.length], [[first], 2]);
+  node.finishSweep();
+  assert.equal(node.copies, [first, second]);
+});
+
+test.run();
