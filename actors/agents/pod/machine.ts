@@ -240,10 +240,7 @@ export const podMachine = setup({
                 { guard: 'initContainerDone', target: 'initializing', reenter: true, actions: 'nextInitContainer' },
               ],
             },
-            running: {
-              ...repeating(['removeGarbage', 'startAppContainers']),
-              always: { guard: 'mustRestartAll', target: 'restartingAll' },
-            },
+            running: repeating(['removeGarbage', 'startAppContainers']),
             restartingAll: {
               entry: 'killForRestart',
               always: { guard: 'allStopped', target: 'initializing', actions: ['supersedeRuns', 'noteRestartAll', 'resetInit'] },

@@ -204,7 +204,8 @@ const restoring = chart.createStateConfig({
       on: { mounted: { target: 'downloading', actions: 'noteMount' } },
     },
     downloading: { invoke: { src: 'transfer', input }, on: { succeeded: 'completing' } },
-    completing: { ...writing, entry: 'noteRestored', on: { written: '#resting' } },
+    // The write finishes the task, so the agent stops this actor.
+    completing: { ...writing, entry: 'noteRestored' },
   },
 });
 
@@ -215,7 +216,8 @@ const moving = chart.createStateConfig({
     findingMount: { invoke: { src: 'findMount', input }, on: { mounted: { target: 'copying', actions: 'noteMount' } } },
     copying: { invoke: { src: 'transfer', input }, on: { succeeded: 'recheckingUse' } },
     recheckingUse: { invoke: { src: 'requireUnused', input }, on: { succeeded: 'completing' } },
-    completing: { ...writing, entry: 'noteCopied', on: { written: '#resting' } },
+    // The write passes the task to the leader, so the next review ends the attempt.
+    completing: { ...writing, entry: 'noteCopied' },
   },
 });
 
@@ -250,10 +252,8 @@ export const taskMachine = chart.createMachine({
         ],
       },
     },
-    abandoning: {
-      invoke: { src: 'abandon', input },
-      on: { written: 'resting', refused: 'resting', interrupted: 'resting' },
-    },
+    // The write finishes the task, so the agent stops this actor.
+    abandoning: { invoke: { src: 'abandon', input }, on: { refused: 'resting' } },
     attempting: {
       entry: ['begin', 'takeTurn'],
       exit: 'releaseTurn',

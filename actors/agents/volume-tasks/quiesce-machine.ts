@@ -144,7 +144,7 @@ export const quiesceMachine = chart.createMachine({
         post: { invoke: { src: 'post', input }, on: { ran: { target: '#reporting', actions: 'note' } } },
       },
     },
-    reporting: { id: 'reporting', ...writing('report'), on: { written: 'reported' } },
-    reported: {},
+    // The write finishes the task, so the agent stops this actor.
+    reporting: { id: 'reporting', ...writing('report') },
   },
 });
