@@ -23,7 +23,7 @@ const { runPlan } = await import('../../sim/swarm/run.ts');
 
 const command = new Command('sim:coverage')
   .description('Name the transitions of statecharts that no test or seed takes.')
-  .argument('[words...]', 'run the test files whose path contains one of these', ['unit/actors/'])
+  .argument('[words...]', 'run the test files whose path contains one of these', ['unit/actors/', 'test/scenario/'])
   .option('--transitions', 'report on transitions instead of lines')
   .option('--seeds <a..b>', 'also run these seeds', range)
   .option('--peers <n>', 'number of peers', integer(1, peersMax), 3)
@@ -39,14 +39,10 @@ const record = flags.record ?? join(scratch, 'taken');
 writeFileSync(record, '', { flag: 'a' });
 
 const preload = `--import=${import.meta.resolve('./record-transitions.ts')}`;
-const { status } = spawnSync(
-  process.execPath,
-  ['test/run.ts', '--serial', ...words.flatMap((word) => ['--only', word])],
-  {
-    env: { ...process.env, SHOAL_TRANSITIONS: record, NODE_OPTIONS: `${process.env['NODE_OPTIONS'] ?? ''} ${preload}` },
-    stdio: 'inherit',
-  },
-);
+const { status } = spawnSync(process.execPath, ['test/run.ts', ...words.flatMap((word) => ['--only', word])], {
+  env: { ...process.env, SHOAL_TRANSITIONS: record, NODE_OPTIONS: `${process.env['NODE_OPTIONS'] ?? ''} ${preload}` },
+  stdio: 'inherit',
+});
 if (status !== 0) process.exitCode = 1;
 
 const [first, last] = flags.seeds ?? [1, 0];
