@@ -252,9 +252,20 @@ const blocksVolume = ({ staying }: Drain): boolean =>
 async function evict(site: Site, request: Drain, pod: Pod): Promise<void> {
   if (blocksVolume(request)) {
     await insist(site, () => budgetObstacle(site, [pod]));
-    await site.api.delete(pod);
+    await deletePod(site, pod);
   } else await insist(site, () => tryEviction(site, pod));
   site.print(`Evicted pod ${nameOf(pod)} from ${request.node}.`);
+}
+
+/** Names the pod's UID, so that a repeated request can't delete a StatefulSet's replacement, which has the same name. */
+async function deletePod({ api }: Site, pod: Pod): Promise<void> {
+  const { namespace, name, uid } = pod.metadata;
+  try {
+    await api.request('DELETE', `/api/v1/namespaces/${namespace}/pods/${name}`, { preconditions: { uid } });
+  } catch (error) {
+    const isGone = error instanceof ApiError && [404, 409].includes(error.code);
+    if (!isGone) throw error;
+  }
 }
 
 async function tryEviction({ api }: Site, pod: Pod): Promise<string | null> {

@@ -27,6 +27,9 @@ export interface LockOptions {
 /** How long a killed command blocks the next one. */
 const durationMsDefault = 15_000;
 
+/** How often a renewal reads the Lease again after a conflict with its own repeated write. */
+const rereadsMax = 3;
+
 /**
  * Acquires the project's lock, and runs `work`. The client passed to `work` retries through outages, and refuses to
  * write once the lock is lost.
@@ -84,8 +87,11 @@ export async function withProjectLock<T>(
   async function handTo(next: string): Promise<void> {
     if (holderOf(written) === identity && (await claim(written, next).catch(nullIfMissing))) return;
     // Read the Lease again and retry: an earlier renewal may have taken effect although its response was lost.
-    const seen = await client.get(lease);
-    if (holderOf(seen) === identity && (await claim(seen, next))) return;
+    for (let attempt = 1; attempt <= rereadsMax; attempt++) {
+      const seen = await client.get(lease);
+      if (holderOf(seen) !== identity) break;
+      if (await claim(seen, next)) return;
+    }
     renewedMs = -Infinity;
     throw new Error(`another command has taken over the project ${namespace}, so this one has stopped`);
   }

@@ -2,16 +2,19 @@
 
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { json } from 'node:stream/consumers';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { domainsAnnotation } from '../../../../cluster/state/domain-owners.ts';
 import { startRestore } from '../../../../runtime/admin/backup/claim-restore.ts';
+import { drain } from '../../../../runtime/admin/chores/drain.ts';
+import { withProjectLock } from '../../../../runtime/admin/deploy/lock.ts';
 import { releaseDomain } from '../../../../runtime/admin/ingress/release.ts';
 import { requestLeave } from '../../../../runtime/client/leave.ts';
 import { createOnce, NoAnswer, sendPatiently } from '../../../../runtime/client/repeats.ts';
 import { createHttpTransport } from '../../../../runtime/client/transport.ts';
 import { within } from '../../../../runtime/client/waiting.ts';
-import { ApiError } from '../../../../sdk/client.ts';
+import { ApiError, createClient } from '../../../../sdk/client.ts';
 
 const pods = '/api/v1/namespaces/default/pods';
 const lost = new NoAnswer('lost', true);
@@ -120,6 +123,63 @@ test('`shoal ingress release` succeeds after a conflict only if the domain is fr
     ).catch((error) => error);
   assert.is(await releasedTo('b.test'), 'shop');
   assert.is(await releasedTo('a.test,b.test'), conflict);
+});
+
+test("a drain's repeated deletion of a pod spares its replacement of the same name", async () => {
+  const ownerReferences = [{ apiVersion: 'example.com/v1', kind: 'Database', name: 'db', uid: 'db', controller: true }];
+  const podWith = (uid) => ({
+    metadata: { namespace: 'default', name: 'db-0', uid, ownerReferences },
+    spec: { containers: [] },
+  });
+  let pod = podWith('old');
+  const deleted = [];
+  function remove(body = '{}') {
+    const { uid = pod.metadata.uid } = JSON.parse(body).preconditions ?? {};
+    if (uid !== pod.metadata.uid) return { status: 409, body: '{}' };
+    deleted.push(uid);
+    pod = podWith('replacement');
+    return { status: 200, body: '{}' };
+  }
+  async function request({ method, path, body }) {
+    // Every deletion arrives twice, as after a lost answer.
+    if (method === 'DELETE') return [remove(body), remove(body)][1];
+    const items = path.startsWith('/api/v1/pods?') ? [pod] : [];
+    const resources = [
+      { kind: 'PodDisruptionBudget', name: 'poddisruptionbudgets', namespaced: true },
+      { kind: 'Pod', name: 'pods', namespaced: true },
+    ];
+    return { status: 200, body: JSON.stringify({ items, resources, volumes: [] }) };
+  }
+  const site = { api: createClient({ request }, 'test'), clock: fakeClock(), timing: { pollMs: 1 }, print() {} };
+  await drain(site, { node: 'a', staying: [{ kind: 'last-copy', subject: 'claim/default/other' }] });
+  assert.equal(deleted, ['old']);
+});
+
+test("a project's lock is renewed even if the answers to two renewals in a row are lost", async () => {
+  let lease = null;
+  let losses = 0;
+  const server = createServer(async (request, response) => {
+    const answer = (status, body) => response.writeHead(status).end(JSON.stringify(body));
+    if (request.url.startsWith(pods)) return answer(200, {});
+    if (request.method === 'GET') return answer(lease ? 200 : 404, lease ?? {});
+    const sent = await json(request);
+    const version = Number(lease?.metadata.resourceVersion ?? 0);
+    lease = { ...sent, metadata: { ...sent.metadata, resourceVersion: `${version + 1}` } };
+    // After a lost answer, the client repeats its write, which then conflicts with the first one.
+    if (request.method === 'PUT' && losses++ < 2) return answer(409, {});
+    answer(200, lease);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const endpoint = { servers: [`http://127.0.0.1:${server.address().port}`], credentials: () => ({ token: '' }) };
+  try {
+    // With a duration of 0, every write renews the lock first.
+    const options = { holder: 'deploy', waiting() {}, durationMs: 0 };
+    await withProjectLock(endpoint, 'default', options, (client) => client.request('PATCH', `${pods}/web`, {}));
+    assert.ok(losses > 2);
+    assert.is(lease.spec.holderIdentity, '');
+  } finally {
+    server.close().closeAllConnections();
+  }
 });
 
 test('createOnce treats a 409 as success only if the response to an earlier attempt was lost', async () => {
