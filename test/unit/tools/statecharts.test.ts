@@ -44,7 +44,7 @@ test('a diagram nests states, separates regions, and joins the transitions betwe
   ]);
 });
 
-test("coverage counts each guarded transition of an event separately, and counts a machine made with provide() as its original", () => {
+test('coverage counts each guarded transition of an event separately, and counts a machine made with provide() as its original', () => {
   const transitions = transitionsOf(createMachine(config).root);
   assert.equal(transitions.map(describe), [
     '(any state): remove → gone',
