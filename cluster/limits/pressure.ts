@@ -11,6 +11,8 @@ export const pressureLimits = {
   cleanupTimeoutMs: 30_000,
   /** The time from SIGTERM to SIGKILL in an eviction. The node can't afford the pod's own grace period. */
   evictionGraceMs: 1_000,
+  /** A growing pod gets no grace period if, at its latest rate, memory would last for fewer readings than this. */
+  graceReadingsMin: 3,
   /**
    * How long a pressure condition lasts while the resource stays near its threshold. As in Kubernetes, this prevents
    * flapping.

@@ -65,6 +65,9 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
   const clearSinceMs = new Map<Pressure, number>();
   let figuresMissingMs = Infinity;
   let blamelessSinceMs = Infinity;
+  let lastAvailableBytes = 0;
+  /** Whether memory falls so fast that the node would thrash before a grace period ends. */
+  let isMemoryRunningOut = false;
   /** The shortages that have been reported as beyond the help of an eviction. */
   const reported = new Set<Pressure>();
 
@@ -106,6 +109,7 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
 
   function judgeNode(reading: PressureReading, done: Done<Victim[]>): void {
     memory.observe(reading);
+    observeFall(reading);
     const shortages = shortagesIn(reading);
     const killed = reading.heldBytes === undefined ? [] : killedByKernel(candidates(), services.wallMs());
     const seen = shortages.map(({ pressure }) => pressure);
@@ -127,6 +131,13 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
     if (shortage !== undefined && killed.length === 0) return chooseByUsage(shortage, reading, done);
     figuresMissingMs = Infinity;
     done(killed);
+  }
+
+  function observeFall({ signals }: PressureReading): void {
+    const availableBytes = signals['memory.available']?.available ?? 0;
+    const fallBytes = lastAvailableBytes - availableBytes;
+    isMemoryRunningOut = availableBytes < fallBytes * pressureLimits.graceReadingsMin;
+    lastAvailableBytes = availableBytes;
   }
 
   function chooseByUsage(shortage: Shortage, { heldBytes }: PressureReading, done: Done<Victim[]>): void {
@@ -217,6 +228,8 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
   function evict({ pod, verdict, isUrgent }: Victim): void {
     const actor = parts.pods.get(pod.metadata.uid);
     if (actor?.holdsResources() !== true) return;
+    // Kill first. Once the node thrashes, the peer itself stalls, and with it the timer below and the pods' leases.
+    if (isUrgent === true && isMemoryRunningOut && verdict.memoryCause !== undefined) killContainers(actor);
     parts.recorder.event(pod, 'Warning', verdict.reason, verdict.message);
     actor.evict(verdict, pressureLimits.evictionGraceMs);
     if (isUrgent === true && port?.kill !== undefined)

@@ -188,4 +188,23 @@ test("a leaking pod is evicted and killed while the container engine hangs, even
   assert.equal(node.killed, ['worker']);
 });
 
+test('a leak that would exhaust the node within seconds is killed without a grace period', () => {
+  const node = startNode();
+  node.add('db', () => 400, { startedAtMs: -3_600_000 });
+  node.add('worker', (seconds) => seconds * 40, { isStuck: true });
+  node.run(12);
+  assert.equal([node.evicted, node.killed], [['worker KeepsGrowing'], ['worker']]);
+});
+
+test('a steady pod keeps its grace period when something outside pods takes the memory', () => {
+  const node = startNode();
+  node.add('db', () => 400, { startedAtMs: -3_600_000, isStuck: true });
+  node.run(10);
+  node.outsideMib = 510;
+  node.run(2);
+  node.outsideMib = 590;
+  node.run(2);
+  assert.equal([node.evicted, node.killed], [['db steady'], []]);
+});
+
 test.run();
