@@ -48,7 +48,7 @@ export function restorable(manifests: readonly Manifest[], caveats: Caveats): Ma
   });
 }
 
-const identityOf = ({ kind, name }: { kind: string; name: string }, neighbour: KubeObject): Identity => ({
+const identityOf = ({ kind, name }: { kind: string; name: string }, neighbour: Identity): Identity => ({
   kind,
   metadata: { namespace: namespaceOf(neighbour), name },
 });
