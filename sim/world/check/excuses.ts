@@ -40,7 +40,7 @@ export const excuses = {
   'other-scheduling-policy': { page: 'guides/scheduling.md', says: 'the fullest node' },
   'failed-pod-replaced': { page: 'guides/pods.md', says: 'An evicted pod is `Failed` with reason `Evicted`' },
   'no-node-on-lan': { page: 'guides/floating-ips.md', says: 'until a node on the LAN has checked' },
-  'grace-cut-short': { page: 'guides/pods.md', says: 'the node evicts one pod at a time with 1 s of grace' },
+  'grace-cut-short': { page: 'guides/pods.md', says: 'the node evicts one pod at a time with at most 1 s of grace' },
 } as const;
 
 export type ExcuseName = keyof typeof excuses;

@@ -148,7 +148,7 @@ test("a drain's repeated deletion of a pod spares its replacement of the same na
       { kind: 'PodDisruptionBudget', name: 'poddisruptionbudgets', namespaced: true },
       { kind: 'Pod', name: 'pods', namespaced: true },
     ];
-    return { status: 200, body: JSON.stringify({ items, resources, volumes: [] }) };
+    return { status: 200, body: JSON.stringify({ metadata: {}, items, resources, volumes: [] }) };
   }
   const site = { api: createClient({ request }, 'test'), clock: fakeClock(), timing: { pollMs: 1 }, print() {} };
   await drain(site, { node: 'a', staying: [{ kind: 'last-copy', subject: 'claim/default/other' }] });
