@@ -257,11 +257,14 @@ async function evict(site: Site, request: Drain, pod: Pod): Promise<void> {
   site.print(`Evicted pod ${nameOf(pod)} from ${request.node}.`);
 }
 
+const podPath = ({ metadata }: Pod): string => `/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}`;
+
 /** Names the pod's UID, so that a repeated request can't delete a StatefulSet's replacement, which has the same name. */
+const deleteOptionsFor = ({ metadata }: Pod): object => ({ preconditions: { uid: metadata.uid } });
+
 async function deletePod({ api }: Site, pod: Pod): Promise<void> {
-  const { namespace, name, uid } = pod.metadata;
   try {
-    await api.request('DELETE', `/api/v1/namespaces/${namespace}/pods/${name}`, { preconditions: { uid } });
+    await api.request('DELETE', podPath(pod), deleteOptionsFor(pod));
   } catch (error) {
     const isGone = error instanceof ApiError && [404, 409].includes(error.code);
     if (!isGone) throw error;
@@ -271,11 +274,11 @@ async function deletePod({ api }: Site, pod: Pod): Promise<void> {
 async function tryEviction({ api }: Site, pod: Pod): Promise<string | null> {
   const { namespace, name, uid } = pod.metadata;
   try {
-    await api.request('POST', `/api/v1/namespaces/${namespace}/pods/${name}/eviction`, {
+    await api.request('POST', `${podPath(pod)}/eviction`, {
       apiVersion: 'policy/v1',
       kind: 'Eviction',
       metadata: { namespace, name },
-      deleteOptions: { preconditions: { uid } },
+      deleteOptions: deleteOptionsFor(pod),
     });
     return null;
   } catch (error) {
