@@ -1,4 +1,4 @@
-// The library and `shoal rehearse` against a real peer.
+// The library, the examples and `shoal rehearse` against a real peer.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,6 +11,7 @@ import machine from '../../examples/controller/machine.mts';
 import { connect, readInventory, runController } from '../../runtime/index.ts';
 import { readYamlDocuments } from '../../runtime/host/yaml-file.ts';
 import { clusterTests, shoalCommand, until } from './cluster.ts';
+import { fetchPage } from './workloads.ts';
 
 const step = clusterTests(test, { peers: 1, runtime: 'process' });
 
@@ -108,6 +109,13 @@ step('the simulated controllers run unchanged, and outlast a restart of the peer
   } finally {
     for (const controller of running) controller.stop();
   }
+});
+
+step('the example without Docker answers on its node port', async (cluster) => {
+  const { kubeconfig, hostIP } = cluster.peer(1);
+  await apply(connect({ kubeconfig }), 'examples/without-docker.yaml');
+  const page = await until('a page', () => fetchPage(`http://${hostIP}:30090/hello`).catch(() => null), 60_000);
+  assert.match(page, /^HELLO from shout-/);
 });
 
 test.run();
