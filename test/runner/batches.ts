@@ -1,6 +1,5 @@
 // Groups test files that can share a process. Loading and compiling the sources takes longer than most unit tests
-// and scenarios do, and starting peers takes longer than many end-to-end tests. Any other file that is asynchronous or
-// starts processes gets a process of its own.
+// and scenarios do, and starting peers takes longer than many end-to-end tests. Any other file gets a process of its own.
 
 import { readFileSync } from 'node:fs';
 
@@ -22,9 +21,20 @@ const simulationFlags = [
   '--invocation-count-for-turbofan=50000',
 ];
 
-const canShare = (file) =>
-  /^test\/(unit|scenario|sim)\//.test(file) &&
-  !/\b(async|await|child_process|laterTranscripts)\b/.test(readFileSync(file, 'utf8'));
+const runsPrograms = /\b(child_process|laterTranscripts)\b/;
+const dependsOnProcess = /\b(worker_threads|globalThis|mock\.|process\.(chdir|env|kill|once|on)\b)/;
+
+/** While a file waits at its top level, uvu would start the other files' tests, and later run them again. */
+const awaitsAtTopLevel = /^\S.*\bawait\b/m;
+
+function canShare(file) {
+  if (!/^test\/(unit|scenario|sim)\//.test(file)) return false;
+  const source = readFileSync(file, 'utf8');
+  if (runsPrograms.test(source)) return false;
+  if (!/\b(async|await)\b/.test(source)) return true;
+  // The simulator's asynchronous tests run its command, and each takes long enough to be a job of its own.
+  return !file.startsWith('test/sim/') && !dependsOnProcess.test(source) && !awaitsAtTopLevel.test(source);
+}
 
 const sharedClusterOf = (file) => /\bshared: '([\w-]+)'/.exec(readFileSync(file, 'utf8'))?.[1];
 

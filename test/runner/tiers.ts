@@ -1,18 +1,30 @@
 // Divides the test files between `npm test` and `npm run test:hosts`. Each file is in exactly one tier.
 
+import { basename } from 'node:path';
+
 /** Three real peers that lose one. They run pods as processes, which needs neither root nor an engine. */
 const oneCluster = 'test/e2e/process.test.ts';
 
 /** The slowest scenarios, which would add minutes to every run. */
-const slow =
-  /^test\/scenario\/(.*\/)?(certificates|chores|namespace-restore|notifications|replacing-a-voter|volume-tasks)\.test/;
+const slowScenarios = [
+  'certificates',
+  'chores',
+  'leader-dies',
+  'namespace-restore',
+  'notifications',
+  'operator-failover',
+  'replacing-a-voter',
+  'stand-ins',
+  'supervised-agents',
+  'volume-tasks',
+];
+
+const isSlow = (file) => file.startsWith('test/scenario/') && slowScenarios.includes(basename(file, '.test.ts'));
 
 export const tiers = ['basic', 'hosts'];
 
 export const tierOf = (file) =>
-  (/^test\/(tidy\.|types\.|unit\/|scenario\/)/.test(file) && !slow.test(file)) || file === oneCluster
-    ? 'basic'
-    : 'hosts';
+  (/^test\/(tidy\.|types\.|unit\/|scenario\/)/.test(file) && !isSlow(file)) || file === oneCluster ? 'basic' : 'hosts';
 
 export const otherTierHint =
   "`npm run test:hosts` runs the rest: the slowest scenarios, the adapters, the simulator's own tests, and clusters on separate hosts.";
