@@ -4,7 +4,7 @@
 // Needs root, QEMU, PostgreSQL, sqlite3 and wirefilter.
 //
 // `--same-mode` measures the cost of a code change instead: both checkouts run pgbench and a bulk copy, first without
-// write-through and then with it.
+// write-through and then with it. Their links are slowed only if `--round-trip` is given.
 
 import { globSync, mkdirSync, symlinkSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -53,7 +53,8 @@ export async function benchVolumeCommits(args: readonly string[]): Promise<void>
     .option('--loads <names...>', 'what to measure', loads)
     .option('--scale <n>', "of pgbench's tables, 15 MiB each", Number, 1)
     .addOption(
-      new Option('--same-mode', 'compare the checkouts in each write mode, without delay').implies({
+      new Option('--same-mode', 'compare the checkouts in each write mode').implies({
+        roundTrip: 0,
         loads: ['tpc-b', 'tpc-b-8-clients', 'bulk-copy-mib'],
         scale: 8,
         rounds: 5,
@@ -67,7 +68,7 @@ export async function benchVolumeCommits(args: readonly string[]): Promise<void>
 }
 
 async function compare(folder: string | undefined, options: Options, scratch: string): Promise<void> {
-  const { roundTrip, loss, flush } = options;
+  const { flush } = options;
   const opened: { close(): Promise<void> }[] = [];
   let closing: Promise<void> | undefined;
   const close = (): Promise<void> =>
@@ -97,12 +98,7 @@ async function compare(folder: string | undefined, options: Options, scratch: st
     if (folder === undefined) await remount(sides[1], 'never');
     await remount(sides[0], 'always');
     await measure(sides, { ...options, roundTrip: 0, loss: 0 });
-    for (const { cluster, database } of sides) {
-      // Otherwise the first commits on the slow links would wait behind the clean-up of the first part.
-      await database.sql('vacuum analyze');
-      await database.sql('checkpoint');
-      if (roundTrip > 0) await slowLinks(cluster, roundTrip, loss);
-    }
+    await slowDown(sides, options);
     await remount(sides[0], 'auto');
     await measure(sides, options);
   } finally {
@@ -110,10 +106,20 @@ async function compare(folder: string | undefined, options: Options, scratch: st
   }
 }
 
+async function slowDown(sides: readonly Side[], { roundTrip, loss }: Options): Promise<void> {
+  for (const { cluster, database } of sides) {
+    // Otherwise the first commits on the slow links would wait behind the clean-up of earlier writes.
+    await database.sql('vacuum analyze');
+    await database.sql('checkpoint');
+    if (roundTrip > 0) await slowLinks(cluster, roundTrip, loss);
+  }
+}
+
 async function measureEachMode(sides: readonly [Side, Side], options: Options): Promise<void> {
+  await slowDown(sides, options);
   for (const setting of ['never', 'always'] as const) {
     await Promise.all(sides.map((side) => remount(side, setting)));
-    await measure(sides, { ...options, roundTrip: 0, loss: 0 });
+    await measure(sides, options);
   }
 }
 
