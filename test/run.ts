@@ -50,7 +50,9 @@ const files = affected(globSync('test/**/*.test.ts').sort())
 
 const records = openRecords(recordsFile, treeHash());
 const secondsOf = (job) => records.last(job) ? costSeconds(job, records.last(job)) : usualSeconds(job);
-const planned = jobsFor(files, process.env['SHOAL_TEST_USER']);
+// No batch spans two tiers, so a job and its recorded time are the same with and without --tier.
+const planned = tiers.flatMap((each) =>
+  jobsFor(files.filter((file) => tierOf(file) === each), process.env['SHOAL_TEST_USER']));
 if (savesTimes) {
   saveTimes(planned, secondsOf);
   process.exit(0);
