@@ -9,14 +9,24 @@ const oneCluster = 'test/e2e/process.test.ts';
 const slowScenarios = [
   'certificates',
   'chores',
+  'handovers',
   'leader-dies',
+  'lost-connections',
+  'lost-disks',
   'namespace-restore',
   'notifications',
   'operator-failover',
   'replacing-a-voter',
+  'replicated-faults',
+  'replicated-health',
+  'restore-points',
+  'sites',
   'stand-ins',
   'supervised-agents',
+  'volume-fencing',
   'volume-tasks',
+  'workers',
+  'zones',
 ];
 
 const isSlow = (file) => file.startsWith('test/scenario/') && slowScenarios.includes(basename(file, '.test.ts'));
