@@ -17,7 +17,7 @@ import { startPebble } from '../acme/pebble.ts';
 import { makeTraefik } from '../acme/traefik.ts';
 import { startMachines } from '../hosts/machines.ts';
 import type { Engine, Machine } from '../hosts/machines.ts';
-import { startHub } from '../registry/hub.ts';
+import { hubName, startHub } from '../registry/hub.ts';
 import { startWebhook } from '../hosts/webhook.ts';
 import { buildRelease } from '../hosts/release.ts';
 import { expectFiles } from './files.ts';
@@ -58,7 +58,7 @@ export async function typeOn(laptop: Machine, folder: string, command: string): 
  * install them. The checks allow damage to files written less than `unsyncedMs` before a host is cut off.
  */
 export async function startGuestbook(removed: readonly string[], unsyncedMs: number, engine?: Engine) {
-  const machines = await startMachines(['a', 'b', 'c'], removed, engine);
+  const machines = await startMachines(['a', 'b', 'c'], removed, engine, [hubName]);
   const { servers, laptop, router } = machines;
   const pebble = await startPebble(router, { ports: [14000, 15000, 53, 8055] });
   const hub = await startHub(machines);

@@ -33,11 +33,15 @@ export interface Engine {
   readonly imageStore: string;
 }
 
-/** The servers lack the `removed` packages, and find them in a repository of their own. */
+/**
+ * The servers lack the `removed` packages, and find them in a repository of their own. The `routerNames` are in
+ * /etc/hosts from the start, because Docker caches that file for some seconds.
+ */
 export async function startMachines(
   names: readonly string[],
   removed: readonly string[],
   engine?: Engine,
+  routerNames: readonly string[] = [],
 ): Promise<Machines> {
   const hosts = await startHosts({ lans: [...names, 'laptop'].map(() => 0), docker: false }),
     { router } = hosts;
@@ -45,8 +49,9 @@ export async function startMachines(
     named = hosts.all.map((host, index) => ({ ...host, name: names[index] ?? 'laptop' }));
   chmodSync(dirname(router.dir), 0o755);
   execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);
+  const addresses = [...named, ...routerNames.map((name) => ({ ip: router.ip, name }))];
   const files = {
-    'etc/hosts': `127.0.0.1 localhost\n${named.map(({ ip, name }) => `${ip} ${name}\n`).join('')}`,
+    'etc/hosts': `127.0.0.1 localhost\n${addresses.map(({ ip, name }) => `${ip} ${name}\n`).join('')}`,
     'etc/resolv.conf': `nameserver ${router.ip}\n`,
     'etc/ssh/authorized_keys': readFileSync(`${key}.pub`, 'utf8'),
     'etc/ssh/ssh_config': 'StrictHostKeyChecking accept-new\n',

@@ -14,10 +14,10 @@ export interface Hub {
   close(): void;
 }
 
-const host = 'registry-1.docker.io',
-  auth = btoa('you:a throwaway password');
+export const hubName = 'registry-1.docker.io';
+const auth = btoa('you:a throwaway password');
 
-/** Every machine is logged in. The servers share a limit of two pulls each. */
+/** The machines must know the router as `hubName`. Each is logged in. The servers share a limit of two pulls each. */
 export async function startHub({ router, servers, laptop }: Machines): Promise<Hub> {
   function save(name: string, content: string | object): string {
     writeFileSync(join(router.dir, name), typeof content === 'string' ? content : JSON.stringify(content));
@@ -30,10 +30,10 @@ export async function startHub({ router, servers, laptop }: Machines): Promise<H
     version: '0.1',
     log: { level: 'error', accesslog: { disabled: true } },
     storage: { filesystem: { rootdirectory: join(router.dir, 'registry') } },
-    http: { net: 'unix', addr: socketPath, host: `https://${host}` },
+    http: { net: 'unix', addr: socketPath, host: `https://${hubName}` },
   });
   const gate = save('gate.json', {
-    ...(await issueServing(authority, 'hub', [host], [router.ip])),
+    ...(await issueServing(authority, 'hub', [hubName], [router.ip])),
     ip: router.ip,
     auth,
     socketPath,
@@ -47,7 +47,7 @@ export async function startHub({ router, servers, laptop }: Machines): Promise<H
     router.spawn([process.execPath, join(import.meta.dirname, 'gate.ts'), gate], logFile),
   ];
   for (const machine of [...servers, laptop]) {
-    await machine.ok(machine.shell(`echo ${router.ip} ${host} >>/etc/hosts; cp ${ca} /etc/ssl/certs/`));
+    await machine.ok(machine.shell(`cp ${ca} /etc/ssl/certs/`));
     for (const user of ['root', 'you'] as const)
       await machine.ok(machine.shell(`install -D ${login} ~${user}/.docker/config.json`, user));
   }
