@@ -13,12 +13,13 @@ const nowhere = ['127.0.0.1:1'],
   running = [];
 
 async function start() {
-  const peer = { bytes: 0, senders: new Set() };
+  const peer = { bytes: 0, disconnects: 0, senders: new Set() };
   peer.network = await createNetwork({
     privateKey: await generateKeyPair('Ed25519'),
     listen: ['127.0.0.1:0'],
     usesRelays: true,
     deliver({ type, from, frame }) {
+      if (type === 'disconnected') peer.disconnects++;
       if (type !== 'message') return;
       peer.bytes += frame.length;
       peer.senders.add(from);
@@ -64,13 +65,13 @@ test('a third member relays without a limit, keeps none of the bytes, and is lef
   assert.is(relay.bytes, 0);
   for (const { network } of [a, b, relay]) assert.equal(network.relayed()[0].toSorted(), [a.id, b.id].sort());
 
+  // Both kinds of connection may be open for only a few milliseconds, so a gap between them is judged by its event.
+  const disconnectsBefore = a.disconnects + b.disconnects;
   a.network.setMembers([at(relay), at(b)]);
-  const count = ({ network }) => network.stats().connections,
-    between = () => (count(a) + count(b) - count(relay)) / 2;
-  const circuits = between();
-  await until('a direct connection', () => between() > circuits);
-  await until('the circuits to close', () => between() === 1);
-  await until('all three to know that', () => [a, b, relay].every(({ network }) => network.relayed().length === 0));
+  await until('the circuits to close', () => [a, b, relay].every(({ network }) => network.relayed().length === 0));
+  const count = ({ network }) => network.stats().connections;
+  await until('one direct connection', () => count(a) + count(b) - count(relay) === 2);
+  assert.is(a.disconnects + b.disconnects, disconnectsBefore, 'the circuit closed before the direct connection opened');
   await running.splice(running.indexOf(relay), 1)[0].network.close();
   await reaches(a, b);
 });
