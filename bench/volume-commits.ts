@@ -61,9 +61,10 @@ export async function benchVolumeCommits(args: readonly string[]): Promise<void>
         seconds: 3,
       }),
     )
-    .action((folder: string | undefined, options: Options) =>
-      inScratch('commits', (dir) => compare(folder, options, dir)),
-    )
+    .action((folder: string | undefined, options: Options, command: Command) => {
+      if (options.loss > 0 && options.roundTrip === 0) command.error('error: --loss needs a --round-trip above 0');
+      return inScratch('commits', (dir) => compare(folder, options, dir));
+    })
     .parseAsync(args, { from: 'user' });
 }
 
