@@ -31,7 +31,8 @@ interface Home {
   readonly replaced: boolean;
 }
 
-export interface SimReplication extends Pick<ReplicationCheck, 'synced' | 'isDisputed'>, Pick<Disks, 'filesOf'> {
+export interface SimReplication
+  extends Pick<ReplicationCheck, 'synced' | 'isDisputed' | 'hasLostOnlyCopy'>, Pick<Disks, 'filesOf'> {
   /** Until it is set, no node counts as having been within reach. */
   reachableMs: Disks['reachableMs'];
   /** The engine of a new machine, which replaces any of the same name. */
@@ -258,6 +259,7 @@ export function createReplication({
     acknowledged: check.acknowledged,
     givenUp: check.givenUp,
     isDisputed: check.isDisputed,
+    hasLostOnlyCopy: check.hasLostOnlyCopy,
     accepted: (node, volume) => check.accepted(volume, nodes.get(node)?.engine.stores.get(volume)?.file),
     isBehind: (node, volume) => check.isBehind(volume, nodes.get(node)?.engine.stores.get(volume)?.file),
     writeUntil(untilMs) {

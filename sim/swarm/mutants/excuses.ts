@@ -95,6 +95,19 @@ const byExcuse: Partial<Record<ExcuseName, Omit<Mutant, 'area'>>> = {
       { file: 'actors/leader/controllers/volume/replicated/recovery.ts', find: 'lost.length === 0', replace: 'true' },
     ],
   },
+  'salvaged-copy-lost': {
+    name: 'salvaged-volume-never-opens',
+    oracle: 'data-reads-back',
+    draw: { classes: [], users: ['archivist'] },
+    what: 'the copy that a salvage starts from is not in sync, so the volume stays blocked',
+    edits: [
+      {
+        file: 'actors/member/serving/salvage-requests.ts',
+        find: "{ ...newCopy(node, id, true), run: 'salvaged' }",
+        replace: "{ ...newCopy(node, id, false), run: 'salvaged' }",
+      },
+    ],
+  },
   'disk-on-lost-node': {
     name: 'pod-misses-its-disk',
     oracle: 'data-reads-back',

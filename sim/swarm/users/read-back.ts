@@ -72,6 +72,7 @@ export function readBack(
     if (volume === null) return null;
     const local = localVolumeOf(volume);
     if (local !== null) return isGone(local.node) ? 'local-volume-lost' : null;
+    if (replication.hasLostOnlyCopy(volume.metadata.name)) return 'salvaged-copy-lost';
     const files = replication.filesOf(volume.metadata.name);
     const needed = Number(volume.metadata.annotations?.[minCopiesAnnotation]);
     const gone = files.filter((file) => file.isGone).length;

@@ -7,6 +7,7 @@ const volumes = 'guides/replicated-volumes.md';
 export const excuses = {
   'all-copies-rolled-back': { page: volumes, says: 'A rollback of all copies that are present when the volume starts' },
   'salvaged-stale-copy': { page: volumes, says: 'This starts a claim from one copy, also a stale one' },
+  'salvaged-copy-lost': { page: volumes, says: 'the volume takes writes on one copy until more are rebuilt' },
   'forced-prune': { page: volumes, says: "refuses a volume's last good copy without `--force`" },
   'copy-destroyed': { page: volumes, says: 'Its file is gone, its disk or daemon has failed' },
   'too-few-copies-left': { page: volumes, says: 'Writes wait while fewer copies take them' },

@@ -16,10 +16,12 @@ import type { History } from '../facts/history.ts';
 import type { Report } from '../oracle.ts';
 import { currentFiles, filesAtHand, isTie, objectionToOpening } from './rollbacks.ts';
 import type { Circumstances, PlacedFile, Rollback } from './rollbacks.ts';
+import { followSalvages } from './salvages.ts';
+import type { Salvages } from './salvages.ts';
 import { watchUnsyncedWrites } from './unsynced-writes.ts';
 import type { CheckClock, UnsyncedWrites } from './unsynced-writes.ts';
 
-export interface ReplicationCheck {
+export interface ReplicationCheck extends Pick<Salvages, 'hasLostOnlyCopy'> {
   /** For a front that has just started. */
   witness(node: string, volume: string, attachment: string): DiskWitness;
   deletes(history: History, node: string, volume: string, copy: string, file: CopyFile): void;
@@ -80,6 +82,7 @@ export function createReplicationCheck(
   { excuse, fileOf, filesOf, reachableMs, nowMs, later }: Disks,
 ): ReplicationCheck {
   const ledgers = new Map<string, Ledger>();
+  const salvages = followSalvages({ fileOf, filesOf });
   /** The copies whose files have existed. Only a fault can take one away unreported. */
   const created = new Set<string>();
   const disputed = new Set<string>();
@@ -279,6 +282,7 @@ export function createReplicationCheck(
     if (hasOpened) checkOpening(record);
     if (before !== null) followUndo(record, before);
     if (before !== null) beginSalvage(record, before);
+    salvages.committed(record);
     for (const copy of record.copies.filter(({ inSync, node }) => inSync || node === primary)) {
       if (fileOf(name, copy) === undefined && ledgerOf(name).owner !== null) {
         if (created.has(`${name}/${copy.id}`)) excuse('copy-destroyed');
@@ -333,6 +337,7 @@ export function createReplicationCheck(
       if (!hasMajority) disputed.add(volume);
     },
     isDisputed: (volume) => disputed.has(volume),
+    hasLostOnlyCopy: salvages.hasLostOnlyCopy,
     accepted: (volume, file) => giveUpWrites(volume, file, 'salvaged-stale-copy'),
     givenUp: (volume) => void forced.add(volume),
     rollsBack({ metadata: { name: volume }, phase, epoch }, isShort) {
