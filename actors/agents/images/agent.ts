@@ -54,7 +54,7 @@ export function createImageAgent(services: PeerServices): Agent | null {
 function imageAgent(services: PeerServices, host: HostServices, port: ImageStorePort): Agent {
   const node = services.self.name;
   /** By digest: the images that are being copied or reported. */
-  const busy = new Set<string>();
+  const busy = new Map<string, StoredImage>();
   /** By digest: when a failed copy is tried again. A new push, which changes `touchedAt`, doesn't wait. */
   const backoff = new Map<string, { readonly untilMs: number; readonly touchedAt: string }>();
   let seen: readonly StoredImage[] | null = null,
@@ -78,7 +78,7 @@ function imageAgent(services: PeerServices, host: HostServices, port: ImageStore
         if (reply !== null) act(images, new Set(present));
         actor.send({ type: images.length === 0 && present.length === 0 ? 'empty' : 'swept' });
       }),
-      blobsToKeep(images, node),
+      blobsToKeep(images, node, busy.values()),
     );
   }
 
@@ -92,14 +92,14 @@ function imageAgent(services: PeerServices, host: HostServices, port: ImageStore
     );
     const duties = dutiesOf(current, node, present);
     for (const image of duties.withdraw.slice(0, Math.max(0, copiesInFlightMax * 2 - busy.size))) {
-      busy.add(image.digest);
+      busy.set(image.digest, image);
       report(image, (stored) => withoutCopy(stored, node));
     }
     for (const image of duties.copy.slice(0, Math.max(0, copiesInFlightMax - busy.size))) copy(image);
   }
 
   function copy(image: StoredImage): void {
-    busy.add(image.digest);
+    busy.set(image.digest, image);
     port.copy(
       host.expect('imageStore', transferMsMax, (reply) => {
         const failure = failureOf(reply);

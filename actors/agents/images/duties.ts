@@ -11,11 +11,15 @@ export interface Duties {
   readonly copy: readonly StoredImage[];
 }
 
+const isShort = ({ assigned, copies }: StoredImage): boolean =>
+  copies.length < imageStoreLimits.copies || assigned.some((name) => !copies.includes(name));
+
 /** While an image is short of copies, any node keeps what it has of it: that may be all there is. */
-export function blobsToKeep(images: readonly StoredImage[], node: string): string[] {
-  const isShort = ({ assigned, copies }: StoredImage): boolean =>
-    copies.length < imageStoreLimits.copies || assigned.some((name) => !copies.includes(name));
-  const kept = images.filter((image) => image.copies.includes(node) || isShort(image));
+const isKept = (image: StoredImage, node: string): boolean => image.copies.includes(node) || isShort(image);
+
+/** `busy`: the images that this node is copying or reporting. It may be listed with a copy of those at any moment. */
+export function blobsToKeep(images: readonly StoredImage[], node: string, busy: Iterable<StoredImage> = []): string[] {
+  const kept = [...images.filter((image) => isKept(image, node)), ...busy];
   return blobsOf(kept.flatMap(({ builds }) => builds)).map(blobId);
 }
 
@@ -35,6 +39,8 @@ export function dutiesOf(images: readonly StoredImage[], node: string, present: 
 
 /** The record after this node's attempt to copy the image. `failure` is null if that worked. */
 export function withResult(image: StoredImage, node: string, failure: string | null): StoredImage {
+  // Others were faster. A report could be committed after this node has given up on it, and has deleted the blobs.
+  if (!isKept(image, node)) return image;
   const others = image.failures.filter((each) => each.node !== node),
     { copies } = withoutCopy(image, node);
   const { unproven: _, ...proven } = image;

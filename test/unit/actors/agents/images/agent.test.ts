@@ -4,8 +4,9 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createImageAgent } from '../../../../../actors/agents/images/agent.ts';
 import { imageStoreLimits } from '../../../../../cluster/limits/image-store.ts';
-import { createOp, newborn } from '../../../../../cluster/objects/objects.ts';
+import { createOp, newborn, updateOp } from '../../../../../cluster/objects/objects.ts';
 import { storedImages } from '../../../../../cluster/objects/records/stored-images.ts';
+import { imagesIn } from '../../../../../cluster/state/images.ts';
 import { createWorld } from '../../leader/leader-world.ts';
 
 const { sweepMs } = imageStoreLimits;
@@ -16,11 +17,16 @@ function createNode() {
   /** The sweeps that wait for an answer. The `op` of a call is its callback. */
   const sweeps = [];
   const copies = [];
+  const copyAnswers = [];
   const imageStore = {
     sweep: (answer, keep) => sweeps.push({ answer, keep }),
-    copy: (_answer, { digest }) => copies.push(digest),
+    copy(answer, { digest }) {
+      copies.push(digest);
+      copyAnswers.push(answer);
+    },
   };
   const host = { ports: { imageStore }, expect: (_port, _timeoutMs, done) => done };
+  const firstImage = () => imagesIn(world.services.state())[0];
   const agent = createImageAgent({ ...world.services, host });
   world.listen(agent.changes);
   agent.start();
@@ -38,6 +44,17 @@ function createNode() {
       const birth = { uid: name, nowWallMs: 0 };
       world.write([createOp(storedImages, newborn({ apiVersion: 'shoal.dev/v1', kind: 'Image', ...image }, birth))]);
       return digest;
+    },
+    /** The nodes that are listed with a copy of the first image. */
+    holders: () => firstImage().copies,
+    /** Records that these nodes are to keep the first image, and have it. */
+    placeOn(names) {
+      world.write([updateOp(storedImages, firstImage(), { ...firstImage(), assigned: names, copies: names })]);
+      world.run(100);
+    },
+    finishCopy() {
+      copyAnswers.pop()({ type: 'copied' });
+      world.run(100);
     },
     finishSweep() {
       assert.is(sweeps.length, 1, 'sweeps under way');
@@ -81,6 +98,34 @@ test('an image that is pushed during a sweep is copied after another sweep, whic
   assert.equal([node.copies, node.sweeps[0].keep.length], [[first], 2]);
   node.finishSweep();
   assert.equal(node.copies, [first, second]);
+});
+
+const others = ['peer-2', 'peer-3', 'peer-4'];
+
+/** A node that is still copying an image when three others have it. Its next sweep is under way. */
+function createOvertakenNode() {
+  const node = createNode();
+  node.push('a');
+  node.finishSweep();
+  node.finishSweep();
+  node.placeOn(others);
+  return node;
+}
+
+test('a copy that is no longer needed when it finishes is deleted, and never listed', () => {
+  const node = createOvertakenNode();
+  node.finishSweep();
+  node.finishCopy();
+  assert.equal([node.holders(), node.sweeps[0].keep], [others, []]);
+});
+
+test('no sweep deletes the blobs of an unfinished copy, which may be needed again', () => {
+  const node = createOvertakenNode();
+  assert.is(node.sweeps[0].keep.length, 1);
+  node.finishSweep();
+  node.placeOn(others.slice(1));
+  node.finishCopy();
+  assert.equal(node.holders(), ['peer-1', 'peer-3', 'peer-4']);
 });
 
 test.run();
