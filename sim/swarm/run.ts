@@ -13,6 +13,7 @@ import { startRounds } from '../world/rounds.ts';
 import { judgeTwin } from '../world/twin.ts';
 import { scheduleCore } from '../world/injection/core.ts';
 import { injectFaults } from '../world/injection/inject.ts';
+import { scheduleWorkerRescue } from '../world/injection/stranded-workers.ts';
 import type { SimRequest } from '../world/ports/clients.ts';
 import { createWorld } from '../world/world.ts';
 import type { World, WorldOptions } from '../world/world.ts';
@@ -70,6 +71,7 @@ export function runPlan(plan: FaultPlan, options: RunOptions = {}): RunResult {
   world.acme.shortLivedUntilMs = skewMsOf(plan) > renewingSkewMsMax ? 0 : Math.min(plan.healMs, renewingMsMax);
   injectFaults(world);
   scheduleCore(world);
+  scheduleWorkerRescue(world);
   startRounds(world);
   const claims = followPlainClaims(world);
   const audited = startAudits(world, claims), users = startUsers(world, claims.isRead);

@@ -51,6 +51,18 @@ test('some drawn plans have workers, and one of them passes', () => {
   assert.equal(runPlan(drawPlan(6, { peers: 5, minutes: 1, workers: 2 })).violation, null);
 });
 
+test('a worker that was away needs --peer only if every member has moved meanwhile', () => {
+  function afterMoving(members) {
+    const plan = drawPlan(6, { peers: 4, minutes: 1, workers: 1, classes: [], users: [] });
+    const moves = members.map((peer) => ({ kind: 'move', peer, atMs: 10_000 + 4_000 * peer, forMs: 500 }));
+    const faults = [{ kind: 'crash', peers: [4], atMs: 12_000, forMs: 18_000 }, ...moves];
+    const { violation, excuses } = runPlan(checkPlan({ ...plan, faults }));
+    return [violation, excuses['all-members-moved']];
+  }
+  assert.equal(afterMoving([1, 2]), [null, undefined]);
+  assert.equal(afterMoving([1, 2, 3]), [null, 1]);
+});
+
 test("the check notices a signing key and another pod's Secret", () => {
   const found = [],
     oracle = createWorkersOracle((_, message) => found.push(message), false);

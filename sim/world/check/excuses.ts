@@ -27,6 +27,7 @@ export const excuses = {
   'pod-on-lost-node': { page: 'operating/failures.md', says: 'Terminating until the node returns or is given up' },
   'disk-on-lost-node': { page: 'guides/csi.md', says: 'volume stays attached to a lost node' },
   'node-given-up': { page: 'operating/failures.md', says: 'Make sure that the machine is off' },
+  'all-members-moved': { page: 'operating/workers.md', says: 'If all members have new addresses, restart it with' },
   'wrong-clock': { page: 'operating/cluster.md', says: '| Clocks | Synchronized.' },
   'node-stalled': { page: 'operating/failures.md', says: 'stops, evictions and updates of mounted files come late' },
   'no-path-probes-yet': { page: 'reference/feature-levels.md', says: 'Probes of the paths between nodes' },
