@@ -99,12 +99,12 @@ const byExcuse: Partial<Record<ExcuseName, Omit<Mutant, 'area'>>> = {
     name: 'salvaged-volume-never-opens',
     oracle: 'data-reads-back',
     draw: { classes: [], users: ['archivist'] },
-    what: 'the copy that a salvage starts from is not in sync, so the volume stays blocked',
+    what: 'a salvaged volume starts no epoch, although its copy is alive',
     edits: [
       {
-        file: 'actors/member/serving/salvage-requests.ts',
-        find: "{ ...newCopy(node, id, true), run: 'salvaged' }",
-        replace: "{ ...newCopy(node, id, false), run: 'salvaged' }",
+        file: 'actors/leader/controllers/volume/replicated/epochs.ts',
+        find: '  return best ?? {',
+        replace: '  return (record.beforeSalvage ? null : best) ?? {',
       },
     ],
   },
