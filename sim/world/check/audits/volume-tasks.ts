@@ -177,9 +177,17 @@ export function auditVolumeTasks({ report, excuse, nodes, equipment, replication
         if (isHeld) excuse('pod-on-lost-node');
         return isHeld;
       }
+      /** A quiesce stays for as long as its pods do, so that a node that returns runs their post hooks. */
+      function awaitsLostNode(task: Task): boolean {
+        if (task.action !== 'quiesce') return 'claim' in task && isHeldUp(task.claim.namespace);
+        const isLost = nodes().some(({ name, lost }) => lost && name === task.node);
+        const hasPod = task.hooks.some(({ pod }) => pods.some(({ metadata }) => metadata.uid === pod.uid));
+        if (isLost && hasPod) excuse('pod-on-lost-node');
+        return isLost && hasPod;
+      }
       return (
         firstFinding(oracle, view.list<Task>(volumeTasks), (task) =>
-          task.phase === 'done' || task.phase === 'failed' || ('claim' in task && isHeldUp(task.claim.namespace))
+          task.phase === 'done' || task.phase === 'failed' || awaitsLostNode(task)
             ? null
             : `a ${task.action} is still ${task.phase}: ${task.message}`,
         ) ??
