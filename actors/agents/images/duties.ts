@@ -39,7 +39,7 @@ export function dutiesOf(images: readonly StoredImage[], node: string, present: 
 
 /** The record after this node's attempt to copy the image. `failure` is null if that worked. */
 export function withResult(image: StoredImage, node: string, failure: string | null): StoredImage {
-  // Others were faster. A report could be committed after this node has given up on it, and has deleted the blobs.
+  // Enough other nodes have the image by now. Don't report this copy, because the next sweep deletes it.
   if (!isKept(image, node)) return image;
   const others = image.failures.filter((each) => each.node !== node),
     { copies } = withoutCopy(image, node);
