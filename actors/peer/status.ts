@@ -14,6 +14,8 @@ export interface MemberStatus {
   readonly id: PeerId;
   readonly name: string;
   readonly voter: boolean;
+  /** It may vote, and does nothing else. */
+  readonly witness?: true;
   readonly leader: boolean;
   readonly liveness: Liveness;
   /** It is alive and up to date. Only such voters count towards `survives`. */

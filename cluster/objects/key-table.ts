@@ -451,6 +451,10 @@ export const keyTable = {
     is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
     help: 'Its [key and detours](../operating/wireguard.md).',
   },
+  'witness': {
+    is: 'label', on: ['Node'], setBy: 'shoal', restore: 'drop', needs: null,
+    help: 'It is a witness.',
+  },
   'worker': {
     is: 'label', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
     help: 'It is a [worker](../operating/workers.md).',

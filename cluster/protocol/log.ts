@@ -20,6 +20,8 @@ export interface LogMember {
   /** Multiaddrs or host:port hints, newest first; they may be out of date. */
   readonly addresses: readonly string[];
   readonly voter: boolean;
+  /** It may vote, and does nothing else. From feature level 8 on. */
+  readonly witness?: true;
 }
 
 export interface HardState {

@@ -52,7 +52,7 @@ export function readEntries(fields: Fields, first: number, prevTerm: Term, termM
 // ── members ──────────────────────────────────────────────────────────────────────────────────────────────
 
 export function packMember(member: LogMember): Plain {
-  return [member.id, member.name, packAddresses(member.addresses), member.voter];
+  return [member.id, member.name, packAddresses(member.addresses), member.voter, ...member.witness ? [true] : []];
 }
 
 export function packMembers(members: readonly LogMember[]): Plain {
@@ -65,8 +65,9 @@ export function readMember(fields: Fields): LogMember {
   const name = member.text('member.name', limits.nodeNameLengthMax);
   const addresses = readAddresses(member);
   const voter = member.flag('member.voter');
+  const isWitness = member.left > 0 && member.flag('member.witness');
   member.end('member');
-  return { id, name, addresses, voter };
+  return { id, name, addresses, voter, ...isWitness && { witness: true } };
 }
 
 export function readMembers(fields: Fields): LogMember[] {

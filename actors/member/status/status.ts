@@ -33,6 +33,7 @@ export function peerStatus(core: Core, log: LogDescription, phase: string, fresh
     const release = attempt(core, { name: 'status', key: 'upgrade' }, () => releaseOfNode(nodeOf(core.state, member.name)));
     return {
       id: member.id, name: member.name, voter: member.voter, leader: member.id === log.leader,
+      ...member.witness && { witness: true },
       liveness: member.id === core.self ? 'alive' : status,
       keepsUp: status === 'alive' && keepsUp(member.id)
         && !checksIn(beat?.reason ?? '').some((check) => check === 'disk' || check === 'log'),

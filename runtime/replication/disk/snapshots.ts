@@ -214,10 +214,10 @@ function decodeMeta(text: string): SnapshotMeta | null {
   if (!Array.isArray(raw.members)) return null;
   const members: LogMember[] = [];
   for (const item of raw.members as Partial<Record<keyof LogMember, unknown>>[]) {
-    const { id, name, addresses, voter } = item;
+    const { id, name, addresses, voter, witness } = item;
     if (typeof id !== 'string' || typeof name !== 'string' || typeof voter !== 'boolean') return null;
     if (!Array.isArray(addresses) || !addresses.every((address) => typeof address === 'string')) return null;
-    members.push({ id: peerId(id), name, addresses: addresses as string[], voter });
+    members.push({ id: peerId(id), name, addresses: addresses as string[], voter, ...witness === true && { witness } });
   }
   return { index: index(raw.index), term: term(raw.term), members };
 }
