@@ -180,8 +180,17 @@ export type WriterCall =
   | { readonly call: 'stop-writer' };
 
 export type DeviceCall =
-  /** Creates the block device on the running writer. Fails while there is a front of another attachment. */
-  | { readonly call: 'start-front'; readonly attachment: string; readonly writeThrough?: boolean }
+  /**
+   * Creates the block device on the running writer. Fails while there is a front of another attachment. Its reads wait
+   * for no store but a writer's first, if the running writer and the node's QEMU allow that.
+   */
+  | {
+      readonly call: 'start-front';
+      readonly attachment: string;
+      readonly writeThrough?: boolean;
+      /** A later writer may be one of release 0.7.0, so each read also waits for an answer from every other store. */
+      readonly forOlderWriters?: boolean;
+    }
   /** Makes a file system and flushes it. Does nothing if the device has one, and fails if it can't tell. */
   | { readonly call: 'format'; readonly layout?: FilesystemLayout }
   /**
@@ -254,6 +263,8 @@ export interface StoreStatus {
 
 export interface WriterStatus {
   readonly epoch: number;
+  /** The node whose store serves its reads. */
+  readonly reader?: string | undefined;
   /** For how long requests or a tick have been pending without any of them completing. */
   readonly stalledMs: number;
   /** For how long a tick has been pending. Flushes may hang like this while cached writes complete. */
@@ -279,6 +290,8 @@ export interface FrontStatus {
   readonly isDamaged?: boolean;
   /** The file system is mounted without a write-back daemon: the daemon has died, or an older release made the mount. */
   readonly lacksWriteBack?: boolean;
+  /** Reads wait for no store but the writer's first. */
+  readonly readsLocally?: boolean;
   /**
    * The block device doesn't forward flushes: it was started with `writeThrough`, and `restore-barriers` has not run.
    */

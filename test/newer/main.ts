@@ -21,7 +21,7 @@ interface Round {
 
 const inBoth = [
   ...['containers', 'docker', 'large-logs', 'mounts', 'watchdog'].map((name) => `contract/${name}.`),
-  ...['local-flushes', 'power-cuts', 'replicated-storage', 'volume-tasks', 'volumes', 'write-back'].map(
+  ...['local-flushes', 'local-reads', 'power-cuts', 'replicated-storage', 'volume-tasks', 'volumes', 'write-back'].map(
     (name) => `contract/${name}.`,
   ),
   'e2e/three-hosts.',

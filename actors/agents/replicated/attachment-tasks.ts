@@ -6,6 +6,7 @@ import { hasMark, isChecked, isOpen, writeSet } from '../../../cluster/objects/r
 import type { CopyFailure, Attachment, VolumeRecord } from '../../../cluster/objects/records/replicated-volume.ts';
 import { addressText } from '../../../cluster/objects/records/volume-reach.ts';
 import type { DeviceCall, StoreTarget, WriterStatus } from '../../../cluster/ports/replicated-storage.ts';
+import { hasBetterReader, readerOf } from './reader.ts';
 import { attachmentHere, emptyMemory, targetOf } from './view.ts';
 import type { DeviceMemory, Memory, Task, View } from './view.ts';
 
@@ -25,6 +26,8 @@ export function attachmentTasks(view: View): readonly Task[] {
     return [...abort, ...stopWriter, ...(mayRun ? vacate(device, true, 'isCleared') : [])];
   }
   if (writer !== null && writer.epoch !== record.epoch) return stopWriter;
+  // A writer can't change its reader. The front holds I/O until the next epoch, for which this node then asks.
+  if (writer !== null && hasBetterReader(record, view.node, writer)) return stopWriter;
   if (attachment.writeMode === 'undecided') return [...stopWriter, ...roundTripTasks(view, record, attachment)];
   return [
     ...writerTasks(view, record, attachment),
@@ -116,7 +119,7 @@ function writerTasks(
   const { epoch, key, mark } = record,
     members = writeSet(record);
   if (!isOpen(record) || (front === null && attachment.pods.length === 0)) return [];
-  const reader = members.some((copy) => copy.node === node && !copy.suspect) ? node : record.primary;
+  const reader = readerOf(record, node);
   const stores = members
     .flatMap((copy) => targetOf(copy) ?? [])
     .sort((a, b) => Number(b.node === reader) - Number(a.node === reader));
@@ -187,7 +190,7 @@ function tickTasks({ ticks }: Memory, { epoch, writes }: WriterStatus): readonly
 }
 
 function deviceTasks(
-  { memory: { device }, status: { front, writer }, checksWrites }: View,
+  { memory: { device }, status: { front, writer }, checksWrites, readsLocally }: View,
   record: VolumeRecord,
   attachment: Attachment,
 ): readonly Task[] {
@@ -212,8 +215,10 @@ function deviceTasks(
     return device.isVacated ? step({ call: 'detach', force: false }) : vacate(device, false, 'isVacated');
   if (front === null && !device.isCleared) return vacate(device, true, 'isCleared');
   if (writer === null || front?.path) return [];
-  if (front === null)
-    return step({ call: 'start-front', attachment: attachment.id, writeThrough: writesThrough(attachment) });
+  if (front === null) {
+    const writeThrough = writesThrough(attachment);
+    return step({ call: 'start-front', attachment: attachment.id, writeThrough, forOlderWriters: !readsLocally });
+  }
   const check = { isForced: Boolean(record.damage), repair: record.repair ?? null };
   if (record.formattedBytes > 0)
     return step({ call: 'mount', grow: record.formattedBytes < record.sizeBytes, ...(checksWrites && { check }) });

@@ -14,6 +14,7 @@ export interface VolumeEffects {
   record(): VolumeRecord | null;
   nowMs(): number;
   checksWrites(): boolean;
+  readsLocally(): boolean;
   /** Ends with `answered` or `unanswered`. */
   askEngine(): void;
   /** Ends with `ended`. */
@@ -57,6 +58,7 @@ export const nodeVolumeMachine = setup({
         status: event.status,
         nowMs: effects.nowMs(),
         checksWrites: effects.checksWrites(),
+        readsLocally: effects.readsLocally(),
       });
       if (decided === null) return enqueue.raise({ type: 'gone' });
       enqueue.assign({ agenda: decided.agenda, restMs: decided.restMs });

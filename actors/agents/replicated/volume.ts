@@ -52,6 +52,7 @@ function startVolume(
     record: () => recordOf(services.state(), volume),
     nowMs: services.nowMs,
     checksWrites: () => supports(services.state(), 'write-checks'),
+    readsLocally: () => supports(services.state(), 'local-reads'),
     finished: listener.finished,
     askEngine: () =>
       callEngine(services, { call: 'status', volume }, (reply) =>

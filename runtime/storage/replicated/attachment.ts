@@ -3,7 +3,7 @@
 // The mount may hang at any time, so the peer reads only the mount table, and leaves the rest to other processes.
 
 import type { FilesystemLayout } from '../../../cluster/objects/records/replicated-volume.ts';
-import type { FileSystemCheck, FrontStatus } from '../../../cluster/ports/replicated-storage.ts';
+import type { DeviceCall, FileSystemCheck, FrontStatus } from '../../../cluster/ports/replicated-storage.ts';
 import { isAlive } from '../../host/proc.ts';
 import { unescapePath, unmountWithin } from '../volumes/mounts.ts';
 import { killDaemon, readText, removeDaemon, updateRecord, withMonitor } from './daemon.ts';
@@ -19,8 +19,9 @@ import {
   startFront,
   writerConnection,
 } from './front.ts';
-import type { Front } from './front.ts';
+import type { Front, FrontMode } from './front.ts';
 import { forwardFlushes } from './local-flushes.ts';
+import { lacksRefusals } from './local-reads.ts';
 import { attachmentPaths } from './paths.ts';
 import type { AttachmentPaths, VolumePaths } from './paths.ts';
 import { patientTool, tool } from './tools.ts';
@@ -52,6 +53,7 @@ export function frontStatus(paths: VolumePaths): FrontStatus | null {
     isDamaged: failure === stoppedByError,
     path: phase === 'mounted' ? data : null,
     lacksWriteBack: phase === 'mounted' && !isWritingBack(paths),
+    ...(front.readsLocally === true && { readsLocally: true }),
     ...writeThroughStatus(front),
   };
 }
@@ -65,7 +67,10 @@ function writeThroughStatus(front: Front): Pick<FrontStatus, 'skipsFlushes' | 'w
   };
 }
 
-export async function attach(paths: VolumePaths, attachment: string, writeThrough: boolean): Promise<void> {
+export async function attach(
+  paths: VolumePaths,
+  { attachment, writeThrough = false, forOlderWriters = false }: Extract<DeviceCall, { call: 'start-front' }>,
+): Promise<void> {
   const status = frontStatus(paths);
   if (status !== null && status.attachment !== attachment)
     throw new Error(`attachment ${status.attachment} has not been detached`);
@@ -75,8 +80,18 @@ export async function attach(paths: VolumePaths, attachment: string, writeThroug
   const writer = runningWriter(paths);
   if (writer === null) throw new Error('the volume has no writer');
   if (writeThrough && writer.syncsWrites === false) throw new Error("the volume's writer doesn't sync its writes");
+  const readsLocally = !forOlderWriters && writer.exportsReads === true;
   try {
-    await startFront(paths, attachment, writeThrough);
+    await startOrRemoveFront(paths, attachment, { writeThrough, readsLocally });
+  } catch (error) {
+    if (!readsLocally || !lacksRefusals(error as Error)) throw error;
+    await startOrRemoveFront(paths, attachment, { writeThrough, readsLocally: false });
+  }
+}
+
+async function startOrRemoveFront(paths: VolumePaths, attachment: string, mode: FrontMode): Promise<void> {
+  try {
+    await startFront(paths, attachment, mode);
   } catch (error) {
     await removeFront(paths);
     await removeMountPoints(attachmentPaths(paths, attachment));
@@ -118,8 +133,9 @@ export async function restoreBarriers(paths: VolumePaths): Promise<void> {
   const front = requireDevice(paths);
   if (!skipsFlushes(front)) return;
   const { mount: point } = attachmentPaths(paths, front.attachment);
+  const connection = writerConnection(paths, { ...front, writeThrough: false });
   if (front.answersFlushes === true)
-    await withMonitor(frontDaemon(paths), (monitor) => forwardFlushes(monitor, writerConnection(paths, false)));
+    await withMonitor(frontDaemon(paths), (monitor) => forwardFlushes(monitor, connection));
   else if (optionsOf(point) !== null) await turnOnBarriers(point);
   updateRecord<Front>(frontDaemon(paths), { hasBarriers: true });
 }

@@ -1,4 +1,4 @@
-// Lists the block nodes of a QEMU daemon.
+// Lists and describes the block nodes of a QEMU daemon.
 
 import type { Monitor } from './qmp.ts';
 
@@ -18,3 +18,10 @@ export const nodesOf = (monitor: Monitor): Promise<BlockNode[]> =>
 
 export const hasNode = async (monitor: Monitor, name: string): Promise<boolean> =>
   (await nodesOf(monitor)).some((node) => node['node-name'] === name);
+
+/** The options of a block node that fails these kinds of request, and passes the others on to `image`. */
+export const refusing = (requests: readonly string[], image: string | object): object => ({
+  driver: 'blkdebug',
+  'inject-error': requests.map((iotype) => ({ event: 'none', iotype })),
+  image,
+});

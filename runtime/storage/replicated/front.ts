@@ -18,6 +18,7 @@ import {
   withMonitor,
 } from './daemon.ts';
 import { answerFlushes } from './local-flushes.ts';
+import { withLocalReads } from './local-reads.ts';
 import { attachmentPaths, namesIn, runRoot } from './paths.ts';
 import type { VolumePaths } from './paths.ts';
 import { mkdirCommand, patientTool, tool } from './tools.ts';
@@ -27,6 +28,8 @@ export interface Front {
   readonly attachment: string;
   /** Whether this daemon connects to the writer daemon's durable NBD export, which syncs every write. */
   readonly writeThrough?: boolean;
+  /** Whether this daemon reads through an export of one copy alone. See local-reads.ts. */
+  readonly readsLocally?: boolean;
   /**
    * Whether this daemon uses FUSE, and was started to acknowledge flushes without forwarding them. See
    * local-flushes.ts.
@@ -45,6 +48,9 @@ export interface Front {
   readonly damage?: { readonly message: string; readonly repair: string | null };
 }
 
+/** Which of the writer's exports a front uses. */
+export type FrontMode = Pick<Front, 'writeThrough' | 'readsLocally'>;
+
 export const frontDaemon = ({ run }: VolumePaths): string => join(run, 'front');
 
 /** It stays after the daemon has died. */
@@ -61,15 +67,18 @@ export const skipsFlushes = ({ writeThrough, hasBarriers }: Front): boolean =>
   writeThrough === true && hasBarriers !== true;
 
 /** The options of a QEMU block node that connects to the volume's writer daemon over NBD. */
-export const writerConnection = (paths: VolumePaths, writeThrough: boolean): object => ({
-  driver: 'nbd',
-  server: { type: 'unix', path: writerSocket(paths) },
-  export: frontExport(writeThrough),
-  'reconnect-delay': volumeEngineLimits.reconnectSeconds,
-});
+export function writerConnection(paths: VolumePaths, { writeThrough, readsLocally }: FrontMode): object {
+  const connection = {
+    driver: 'nbd',
+    server: { type: 'unix', path: writerSocket(paths) },
+    export: frontExport(writeThrough === true),
+    'reconnect-delay': volumeEngineLimits.reconnectSeconds,
+  };
+  return readsLocally === true ? withLocalReads(connection) : connection;
+}
 
-export async function startFront(paths: VolumePaths, attachment: string, writeThrough: boolean): Promise<void> {
-  const front: Front = { attachment, writeThrough, phase: 'starting', device: null, failure: null };
+export async function startFront(paths: VolumePaths, attachment: string, mode: FrontMode): Promise<void> {
+  const front: Front = { attachment, ...mode, phase: 'starting', device: null, failure: null };
   const { mount } = attachmentPaths(paths, attachment);
   await tool(...mkdirCommand(0o700, mount));
   const device = (await connectNbd(paths, front)) ?? (await connectLoop(paths, front));
@@ -82,7 +91,7 @@ async function connectNbd(paths: VolumePaths, front: Front): Promise<string | nu
     await runTool('modprobe', ['nbd', `nbds_max=${volumeEngineLimits.nbdDevices}`, 'max_part=0']);
   const daemon = frontDaemon(paths),
     socket = `${daemon}.sock`;
-  const image = `json:${JSON.stringify(writerConnection(paths, front.writeThrough === true))}`;
+  const image = `json:${JSON.stringify(writerConnection(paths, front))}`;
   for (const device of namesIn('/sys/block').filter((name) => /^nbd\d+$/.test(name))) {
     const isConnected = (): boolean => readText(`/sys/block/${device}/pid`) !== '';
     // This fails while a file system is left on the device in any mount namespace, which would write into the new volume.
@@ -121,7 +130,7 @@ async function connectLoop(paths: VolumePaths, front: Front): Promise<string> {
     throw new Error('replicated volumes need the kernel module nbd, or else fuse and loop; load one');
   const daemon = frontDaemon(paths),
     { disk } = attachmentPaths(paths, front.attachment);
-  const connection = { ...writerConnection(paths, front.writeThrough === true), 'node-name': 'v' };
+  const connection = { ...writerConnection(paths, front), 'node-name': 'v' };
   await tool('touch', disk);
   startDaemon(daemon, storageDaemon(daemon, ['--blockdev', JSON.stringify(connection)]), front);
   await awaitMonitor(daemon);

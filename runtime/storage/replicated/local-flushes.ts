@@ -11,7 +11,7 @@
 //     export → switch → quorum ─┬─ refuses flushes → the writer
 //                               └─ refuses all but flushes → nothing
 
-import { hasNode, nodesOf } from './block-nodes.ts';
+import { hasNode, nodesOf, refusing } from './block-nodes.ts';
 import type { Monitor } from './qmp.ts';
 
 const switchNode = { driver: 'raw', 'node-name': 'switch' } as const;
@@ -33,12 +33,6 @@ export async function answerFlushes(monitor: Monitor, writerNode: string): Promi
     () => null,
   );
 }
-
-const refusing = (requests: readonly string[], image: string | object): object => ({
-  driver: 'blkdebug',
-  'inject-error': requests.map((iotype) => ({ event: 'none', iotype })),
-  image,
-});
 
 /**
  * Sends all further requests, flushes included, through a new `connection`. The quorum node's connection can't be

@@ -162,7 +162,7 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
           return removeUnneededWriters();
         });
       case 'start-front':
-        return deviceLane(() => attach(paths, command.attachment, command.writeThrough === true));
+        return deviceLane(() => attach(paths, command));
       case 'format':
         return deviceLane(() => format(paths, command.layout));
       case 'mount':
@@ -279,6 +279,7 @@ function createWriterWatch(paths: VolumePaths, tickMs: (epoch: number) => number
     if (meter?.epoch !== epoch) meter = { epoch, stalledMs: createStallMeter(() => flushWriter(paths)) };
     return {
       epoch,
+      reader: writer.nodes[0],
       stalledMs: device === null ? 0 : meter.stalledMs(device, tickMs(epoch) > 0),
       tickMs: Math.round(tickMs(epoch)),
       writes: device === null ? 0 : completedWrites(device),

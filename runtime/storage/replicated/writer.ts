@@ -20,6 +20,7 @@ import {
 } from './daemon.ts';
 import { startWithTrap, storeErrors, trapExtensions } from './error-trap.ts';
 import type { StoreError } from './error-trap.ts';
+import { exportReads } from './local-reads.ts';
 import { nbdOptions, tlsArguments, writeKey } from './nbd.ts';
 import { namesIn } from './paths.ts';
 import type { VolumePaths } from './paths.ts';
@@ -39,6 +40,8 @@ interface Details {
    * False if the durable export is just an alias of the plain export, because the block device now forwards flushes.
    */
   readonly syncsWrites?: boolean;
+  /** It has the export of local-reads.ts. Writers of release 0.7.0 don't. */
+  readonly exportsReads?: true;
 }
 
 type Writer = Details & ProcessIdentity;
@@ -70,18 +73,20 @@ export function fatallyFailedNode(paths: VolumePaths): string | undefined {
     const inUse = writers.flatMap(({ epoch, nodes }) => (epoch > writer.epoch ? nodes : []));
     return errorsOf(paths, writer).filter(
       ({ node, name, request }) =>
-        name.startsWith('store') && (writer.hasTrap !== true || (request !== 'write' && inUse.includes(node))),
+        !name.startsWith('tick') && (writer.hasTrap !== true || (request !== 'write' && inUse.includes(node))),
     );
   })[0]?.node;
 }
 
 /** A tick that failed counts only if it has frozen the writer. */
-const errorsOf = (paths: VolumePaths, { epoch, nodes, hasTrap }: Writer): (StoreError & { node: string })[] =>
-  storeErrors(daemonOf(paths, epoch)).flatMap((error) =>
+function errorsOf(paths: VolumePaths, { epoch, nodes, hasTrap }: Writer): (StoreError & { node: string })[] {
+  const prefixes = hasTrap === true ? ['store', 'read', 'tick'] : ['store'];
+  return storeErrors(daemonOf(paths, epoch)).flatMap((error) =>
     nodes
-      .filter((_, index) => error.name === `store${index}` || (hasTrap === true && error.name === `tick${index}`))
+      .filter((_, index) => prefixes.some((prefix) => error.name === `${prefix}${index}`))
       .map((node) => ({ ...error, node })),
   );
+}
 
 export interface WriterSurroundings {
   /**
@@ -123,6 +128,7 @@ export async function startWriter(
           `addr.type=unix,addr.path=${daemon}.sock`,
           ...exportOf('v', 'store', writeThrough === true ? durableStores : stores),
           ...nbdExport(frontExport(true), 'v', flushesWrites),
+          ...quorumOf('first', 'read', stores.slice(0, 1)),
           ...(ticks === true ? exportOf(tickExport, 'tick', tickStores) : []),
           ...trap,
         ]),
@@ -136,7 +142,8 @@ export async function startWriter(
         descriptor,
       ),
     );
-    updateRecord<Details>(daemon, { phase: 'writing' });
+    await withMonitor(daemon, (monitor) => exportReads(monitor, { firstStore: 'first', allStores: 'v' }));
+    updateRecord<Details>(daemon, { phase: 'writing', exportsReads: true });
   }
   beforeRemoval();
   if (existsSync(`${daemon}.sock`)) renameSync(`${daemon}.sock`, writerSocket(paths));
@@ -147,8 +154,13 @@ export async function startWriter(
   );
 }
 
-/** The arguments for an export whose writes go to all of these stores. Errors name a store by `prefix` and its index. */
+/** The arguments for an export whose writes go to all of these stores. */
 function exportOf(name: string, prefix: string, stores: readonly StoreTarget[]): string[] {
+  return [...quorumOf(name, prefix, stores), ...nbdExport(name, name)];
+}
+
+/** The arguments for a block node whose errors reach the trap. They name a store by `prefix` and its index. */
+function quorumOf(name: string, prefix: string, stores: readonly StoreTarget[]): string[] {
   const children = stores.map((store, index) => ({
     ...nbdOptions(store),
     'node-name': `${prefix}${index}`,
@@ -161,7 +173,7 @@ function exportOf(name: string, prefix: string, stores: readonly StoreTarget[]):
     'read-pattern': 'fifo',
     children,
   };
-  return ['--blockdev', JSON.stringify(quorum), ...nbdExport(name, name)];
+  return ['--blockdev', JSON.stringify(quorum)];
 }
 
 const nbdExport = (name: string, node: string, flushesWrites = false): string[] => [

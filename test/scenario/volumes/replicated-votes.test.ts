@@ -152,6 +152,37 @@ test("a copy that returns from a reboot is not overwritten with the primary's da
   scene.healthy();
 });
 
+test("a pod's own copy is not read while it is suspect, although no vote can repair it", () => {
+  const scene = settled();
+  const running = scene.running();
+  const own = Number(scene.record().attachment.node.at(-1));
+  const reader = () => engineOf(scene, own).statusOf(scene.record().metadata.name).writer?.reader;
+  const suspicion = () => scene.record().copies.find(({ node }) => node === `peer-${own}`).suspect;
+  // A failed disk hands the primary's role to another copy.
+  engineOf(scene, own).faults['bad-disk'] += 1;
+  scene.until('another primary', () => primaryOf(scene) !== own && scene.record().phase === 'open', 30_000);
+  engineOf(scene, own).faults['bad-disk'] -= 1;
+  scene.healthy(120_000);
+  scene.writes();
+  assert.is(reader(), `peer-${own}`);
+
+  // The third copy has its say as it returns from a reboot, and is lost again before a vote can count it.
+  const [third] = othersOf(own).filter((peer) => peer !== primaryOf(scene));
+  damage(scene, own);
+  scene.strike(power([third], 10_000));
+  scene.until('the suspicion', suspicion, 60_000);
+  scene.strike(power([third], 30_000));
+  scene.pass(200);
+  assert.is.not(reader(), `peer-${own}`);
+  scene.writes();
+  assert.equal([suspicion(), reader()], ['damaged', scene.record().primary]);
+
+  scene.healthy(120_000);
+  scene.writes();
+  assert.equal([reader(), coldBlocks(scene)], [`peer-${own}`, [1, 1, 1]]);
+  assert.equal(scene.running(), running);
+});
+
 test('a restart of the pod copies nothing', () => {
   const scene = settled(),
     { epoch } = scene.record();

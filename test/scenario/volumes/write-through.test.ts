@@ -167,4 +167,24 @@ test('even an override waits for the upgrade of the last worker, and then for th
   assert.is(choiceOf(scene).enabled, true);
 });
 
+test('reads become local, and fast disks on a LAN write through, at the first mount after the upgrade', () => {
+  const scene = database({ plan: onLevel(7), prepare: (formed) => setRoundTrip(formed, 600) });
+  const modes = () => [engineStatus(scene).front.readsLocally === true, choiceOf(scene).enabled];
+  assert.equal(modes(), [false, false]);
+  for (const n of [1, 2]) upgrade(scene, n);
+  remount(scene);
+  assert.equal(modes(), [false, false]);
+  const running = scene.running();
+  upgrade(scene, 3);
+  scene.until('the next level', () => supports(scene.state(), 'local-reads'), 60_000);
+  scene.writes();
+  assert.equal([scene.running(), modes()], [running, [false, false]]);
+  remount(scene);
+  assert.equal(modes(), [true, true]);
+  assert.match(choiceOf(scene).reason, 'the daemons add 0.5 ms');
+  setRoundTrip(scene, 400);
+  remount(scene);
+  assert.equal(modes(), [true, false]);
+});
+
 test.run();

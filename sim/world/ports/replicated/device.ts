@@ -118,6 +118,7 @@ export function startWriter(
     },
     status: () => ({
       epoch,
+      reader: stores[0]?.node,
       writes,
       stalledMs: pending.size === 0 ? 0 : Math.floor(fabric.nowMs() - progressMs),
       tickMs: ticking.length === 0 ? 0 : Math.floor(fabric.nowMs() - tickSentMs),

@@ -75,6 +75,7 @@ interface Device {
   readonly fileSystem: FileSystem;
   readonly pods: Set<string>;
   readonly writeThroughProblem: string | null;
+  readonly readsLocally: boolean;
 }
 type Reply = (reply: StorageReply) => void;
 
@@ -173,6 +174,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
               failure: front.failure,
               isDamaged: front.failure === readOnly,
               skipsFlushes: front.skipsFlushes,
+              ...(devices.get(volume)?.readsLocally === true && { readsLocally: true }),
               ...(frontProblem && { writeThroughProblem: frontProblem }),
             },
     };
@@ -259,7 +261,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     if (call.call === 'start-front') {
       if (device !== undefined)
         return reply(device.front.attachment === call.attachment ? ok : failure('another front runs'));
-      if (writer !== undefined) devices.set(volume, newDevice(volume, call.attachment, call.writeThrough === true));
+      if (writer !== undefined) devices.set(volume, newDevice(volume, call));
       return reply(writer === undefined ? failure('there is no writer') : ok);
     }
     if (device === undefined)
@@ -293,7 +295,10 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     }
   }
 
-  function newDevice(volume: string, attachment: string, writeThrough: boolean): Device {
+  function newDevice(
+    volume: string,
+    { attachment, writeThrough = false, forOlderWriters = false }: DeviceCall & { readonly call: 'start-front' },
+  ): Device {
     const front = startFront(attachment, writeThrough, () => writers.get(volume) ?? null),
       pods = new Set<string>();
     const program = {
@@ -304,6 +309,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     return {
       front,
       pods,
+      readsLocally: !forOlderWriters,
       writeThroughProblem: writeThrough ? engine.frontProblem : null,
       fileSystem: createFileSystem(fabric, front, options.witness(volume, attachment), program),
     };
@@ -323,7 +329,11 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     frontProblem: null,
     flushUs: 1_000,
     fenceMs: latencyMs,
-    roundTripUs: () => fabric.random.between(500, 1_500),
+    roundTripUs() {
+      // Half of them are shorter than a flush, also with the time that the leader adds for the daemons.
+      const us = fabric.random.between(500, 1_500);
+      return us < 1_000 ? Math.floor(us / 2) : us;
+    },
     open(deliver) {
       changed = (volume) => deliver({ type: 'host', port: 'replicatedStorage', event: { changed: volume } });
       return {

@@ -20,6 +20,7 @@ function callsFor(writeMode, front) {
     memory: emptyMemory,
     nowMs: 0,
     checksWrites: true,
+    readsLocally: true,
   });
   return tasks.map(({ command }) => command.call);
 }

@@ -189,6 +189,7 @@ function factsOf(
     checksCopies: supports(state, 'checked-copies'),
     ...(supports(state, 'write-through') && { writeThrough: writeThroughOf(claim, volume) }),
     syncsAfterWrite: supports(state, 'sync-after-write'),
+    countsDaemonTime: supports(state, 'lan-write-through'),
     wallMs: nowWallMs,
     redundancy:
       typeof redundancy === 'string' ? { copies: record.wantedCopies, minCopies: record.requiredCopies } : redundancy,

@@ -15,6 +15,8 @@ export interface VolumeFacts {
    * mode.
    */
   readonly syncsAfterWrite?: boolean;
+  /** Whether the cluster's feature level lets the choice of the write mode count the daemons' own time. */
+  readonly countsDaemonTime?: boolean;
   readonly wallMs: number;
   readonly requestedBytes: number;
   /** Its claim is gone, and its reclaim policy is Delete. */

@@ -3,7 +3,8 @@
 // mounted file system.
 //
 // With a round trip R and a disk flush F, write-through shortens a commit from about 3R + 3F to R + F, but adds at
-// least F to each request of a bulk write. It is therefore chosen when R is at least F.
+// least F to each request of a bulk write. It is therefore chosen when R is at least F. R includes the time
+// that a request spends in the daemons, which on a LAN is more than its time on the wire.
 
 import { isServing, writeSet } from '../../../../../cluster/objects/records/replicated-volume.ts';
 import type { Attachment, VolumeRecord } from '../../../../../cluster/objects/records/replicated-volume.ts';
@@ -13,6 +14,9 @@ type Choice = Pick<Attachment, 'writeMode' | 'writeModeReason'>;
 
 /** How often a volume that waits for a higher feature level rechecks it. A level change triggers no reconciliation. */
 const levelCheckMs = 5_000;
+
+/** What the front, the writer and a store add to the round trip of a request. A TCP handshake doesn't show it. */
+const daemonTimeUs = 500;
 
 /** For a new attachment. */
 export function initialWriteMode({ writeThrough }: VolumeFacts): Choice {
@@ -52,19 +56,20 @@ function withChoice(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const roundTripUs = attachment?.report?.roundTripUs;
   if (attachment?.writeMode !== 'undecided' || roundTripUs === undefined) return record;
   const flushTimesUs = copies.flatMap(({ node }) => facts.node(node).flushUs ?? []);
-  return { ...record, attachment: { ...attachment, ...choose(roundTripUs, flushTimesUs) } };
+  const choice = choose(roundTripUs, flushTimesUs, facts.countsDaemonTime === true ? daemonTimeUs : 0);
+  return { ...record, attachment: { ...attachment, ...choice } };
 }
 
-function choose(roundTripUs: number, flushTimesUs: readonly number[]): Choice {
+function choose(roundTripUs: number, flushTimesUs: readonly number[], addedUs: number): Choice {
   if (roundTripUs === 0)
     return { writeMode: 'flush', writeModeReason: 'no other node had a working copy when the volume was mounted' };
   if (flushTimesUs.length === 0)
     return { writeMode: 'flush', writeModeReason: 'the disks had not been measured when the volume was mounted' };
   const flushUs = Math.max(...flushTimesUs);
-  return {
-    writeMode: roundTripUs >= flushUs ? 'through' : 'flush',
-    writeModeReason: `a round trip took ${msText(roundTripUs)}, and a flush of the slowest disk ${msText(flushUs)}`,
-  };
+  const times = `a round trip took ${msText(roundTripUs)}, and a flush of the slowest disk ${msText(flushUs)}`;
+  if (roundTripUs >= flushUs) return { writeMode: 'through', writeModeReason: times };
+  if (roundTripUs + addedUs < flushUs) return { writeMode: 'flush', writeModeReason: times };
+  return { writeMode: 'through', writeModeReason: `${times}; the daemons add ${msText(addedUs)} to each round trip` };
 }
 
 const msText = (us: number): string => `${Number((us / 1_000).toPrecision(2))} ms`;
