@@ -3,9 +3,10 @@
 import { textAt } from '../../../cluster/objects/fields.ts';
 import { repositoryOf } from '../deploy/choices.ts';
 import type { Choices } from '../deploy/choices.ts';
-import { lastDeployed, readHistory } from '../deploy/history.ts';
 import { hasMovingTag } from '../deploy/images.ts';
 import { inspectLocal, isInRegistry, tagLocally } from '../deploy/local-images.ts';
+import { readReleases } from '../deploy/release-store.ts';
+import { deployedUnits } from '../deploy/releases.ts';
 import { objectName } from '../deploy/translate/context.ts';
 import { containerIn, imageIn, notesOf, viewsOf } from '../deploy/translate/deployed.ts';
 import type { DockerContainer } from './local-places.ts';
@@ -46,7 +47,7 @@ export async function imagesInCompose(
 /** The services that are in the cluster, and those of the last deployment, which may be down. */
 export async function deployedViews(project: LiveProject): Promise<[live: object[], recorded: object[]]> {
   const live = (await servicesOf(project)).flatMap(({ workloads }) => workloads),
-    recorded = lastDeployed(await readHistory(project.client, project.namespace));
+    recorded = deployedUnits(await readReleases(project.client, project.namespace));
   return [live.flatMap(viewsOf), recorded.flatMap(({ workload }) => viewsOf(workload))];
 }
 

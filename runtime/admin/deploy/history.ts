@@ -5,7 +5,6 @@ import { textAt } from '../../../cluster/objects/fields.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { ApiError } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
-import { missingFrom } from './releases.ts';
 import { hashOf, managedByLabel, manager, objectName } from './translate/context.ts';
 import type { Manifest } from './translate/context.ts';
 import type { Unit } from './translate/workload.ts';
@@ -62,15 +61,10 @@ export async function namespaceFor(client: Client, project: string): Promise<str
   return other === project || (owner !== '' && owner !== project) ? suffixed : plain;
 }
 
-export const readHistory = async (client: Client, namespace: string): Promise<History> =>
-  (await readRecord(client, namespace)).history;
-
 /** Undefined unless the project is a restored copy. */
-export const readOriginal = async (client: Client, namespace: string): Promise<Original | undefined> =>
-  (await readRecord(client, namespace)).original;
-
-async function readRecord(client: Client, namespace: string): Promise<OwnHistory> {
-  return ownHistory(client, namespace, await client.get(historyRecordIn(namespace)));
+export async function readOriginal(client: Client, namespace: string): Promise<Original | undefined> {
+  const { original } = await ownHistory(client, namespace, await client.get(historyRecordIn(namespace)));
+  return original;
 }
 
 export interface OwnHistory {
@@ -123,9 +117,3 @@ export function unitsOfCopy(units: readonly Unit[], namespace: string, original:
     apartFrom(original, { ...unit, workload: moved(unit.workload), network: unit.network.map(moved) }),
   );
 }
-
-/** Each service as it was last deployed, even if only others have been started since `down -v`. */
-export const lastDeployed = ({ current = [], takenDown }: History): readonly Unit[] => [
-  ...current,
-  ...missingFrom(current, takenDown),
-];

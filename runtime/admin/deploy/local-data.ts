@@ -3,10 +3,11 @@
 import { join } from 'node:path';
 import type { Client } from '../../../sdk/client.ts';
 import { succeed } from './compose.ts';
-import { lastDeployed, readHistory } from './history.ts';
 import { kinds } from './installed.ts';
 import { readLocal } from './local-files.ts';
 import { listIfAllowed } from './preflight.ts';
+import { readReleases } from './release-store.ts';
+import { deployedUnits } from './releases.ts';
 import { claimsIn } from './situation.ts';
 import { sourceAnnotation } from './translate/context.ts';
 import type { Manifest } from './translate/context.ts';
@@ -28,7 +29,7 @@ export async function dataElsewhere(
       () => '',
     );
   const others = (await listIfAllowed(client, kinds.claim)) ?? [];
-  const deployed = lastDeployed(await readHistory(client, newClaims[0]?.metadata.namespace ?? ''));
+  const deployed = deployedUnits(await readReleases(client, newClaims[0]?.metadata.namespace ?? ''));
   const deleted = deployed.flatMap(({ workload }) => claimsIn(workload)).map(({ claim }) => claim);
   for (const { metadata } of newClaims) {
     const source = metadata.annotations?.[sourceAnnotation] ?? '',

@@ -9,7 +9,8 @@ import type { Client } from '../../../sdk/client.ts';
 import { merged, repositoryOf } from './choices.ts';
 import type { Choices } from './choices.ts';
 import { withAllProfiles } from './compose.ts';
-import { lastDeployed, readHistory } from './history.ts';
+import { readReleases } from './release-store.ts';
+import { deployedUnits } from './releases.ts';
 import { createImageReader } from './image-configs.ts';
 import type { ImageReader, ReadImage } from './image-configs.ts';
 import {
@@ -116,21 +117,22 @@ export async function resolveImages(
 async function begin(client: Client, request: Request, facts: ClusterFacts): Promise<Resolution> {
   const { compose, namespace, pull = false, timeoutMs, step } = request;
   const isDryRun = request.push === undefined;
-  const [stored, history, platform] = await Promise.all([
+  const [stored, releases, platform] = await Promise.all([
     storedImagesFor(client, namespace),
-    readHistory(client, namespace),
+    readReleases(client, namespace),
     foreignPlatform(client),
   ]);
   const isStored = (digest: string): boolean => hasCopy(stored, digest);
 
   const live = workloadsIn(facts.installed).flatMap(viewsOf);
-  const earlier = lastDeployed(history).flatMap(({ workload }) => viewsOf(workload));
+  const deployed = deployedUnits(releases);
+  const earlier = deployed.flatMap(({ workload }) => viewsOf(workload));
   // Detects a workload whose pushed image has been deleted from the store, which happens once no workload uses it.
   const isDropped = (workload: Manifest): boolean =>
     notesOf(workload)?.config?.id !== undefined && !isStored(digestOf(imageIn(workload)));
   // A rollback leaves the newer one-off in place. With its image, the next deployment would run that migration again.
   const isRolledBack = (workload: KubeObject): boolean =>
-    workload.kind === 'Job' && history.isUnfinished !== true && !hasOneOff(lastDeployed(history), workload);
+    workload.kind === 'Job' && releases.operation === undefined && !hasOneOff(deployed, workload);
   const valid = workloadsIn(facts.installed).filter((workload) => !isRolledBack(workload));
   const recorded = [...valid.flatMap(viewsOf), ...earlier.filter((workload) => !isDropped(workload))];
 
