@@ -2,6 +2,7 @@
 // route-table.ts, each with a rule for its callers.
 
 import type { PeerId } from '../../../cluster/ids.ts';
+import type { ProjectFence } from '../../../cluster/objects/commands.ts';
 import type { ApiRequest, ApiResponse } from '../../../cluster/protocol/request.ts';
 import type { LogMember } from '../../../cluster/protocol/log.ts';
 import type { Op } from '../../../cluster/state/types.ts';
@@ -30,7 +31,7 @@ export interface AdminHooks {
   obstacle(peer: PeerId): string | null;
   /** The names of the voters that can't be reached. */
   unreachable(): readonly string[];
-  submit(ops: readonly Op[], done: (outcome: SubmitOutcome) => void): void;
+  submit(ops: readonly Op[], done: (outcome: SubmitOutcome) => void, projectFence?: ProjectFence): void;
   /** Calls back once the state is the newest; false where nobody could say. */
   fresh(done: (fresh: boolean) => void): void;
 }
@@ -50,9 +51,15 @@ export function createAdmin(core: Core, hooks: AdminHooks): Admin {
     const refusal = (found?.route.callers ?? administrators).refusalOf({ ...asked, state: core.state });
     if (refusal !== null) respond(refusal);
     else if (found === null) respond(noSuchRoute(request));
-    else found.route.handle({ ...asked, core, hooks, pages, birth, respond });
+    else found.route.handle({ ...asked, core, hooks: hooksFor(request, hooks), pages, birth, respond });
     return true;
   };
+}
+
+/** Whatever route a request with a fence takes, its writes carry that fence. */
+function hooksFor({ projectFence }: ApiRequest, hooks: AdminHooks): AdminHooks {
+  if (projectFence === undefined) return hooks;
+  return { ...hooks, submit: (ops, done) => hooks.submit(ops, done, projectFence) };
 }
 
 /** No body says as much as an empty object. */

@@ -19,9 +19,7 @@ import type { LeaderFigures } from '../../leader/leader.ts';
 import type { Membership } from '../membership/membership.ts';
 import type { Replication } from '../replication/replication.ts';
 import type { PeerStatus } from '../status/status.ts';
-import type { ApiRequest } from '../../../cluster/protocol/request.ts';
 import { createAdmin } from './admin.ts';
-import type { Admin, AdminHooks } from './admin.ts';
 import { createActorQueries } from '../../node-api/actor-queries.ts';
 import type { ActorQueries } from '../../node-api/actor-queries.ts';
 import { dropStaleAnswers } from './cut-short.ts';
@@ -156,7 +154,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     measure: usages.find,
     staleness: () => (reads.alone() || replication.progress.isLost() ? { staleMs: replication.ageMs() } : {}),
   });
-  const adminHooks: AdminHooks = {
+  const admin = createAdmin(core, {
     host: dependencies.host,
     status,
     callouts,
@@ -167,16 +165,8 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     recover: (members) => replication.log.feed({ type: 'recover', members }),
     unreachable: replication.unreachableVoters,
     fresh: (done) => reads.read((result) => done(result === 'fresh')),
-    submit: (ops, done) => commands.submit(ops, null, done),
-  };
-  const admin = createAdmin(core, adminHooks);
-  /** Whatever route a request with a fence takes, its writes carry that fence. */
-  function adminFor({ method, projectFence }: ApiRequest): Admin {
-    // Reads share one instance, which counts the checks of pages that are under way.
-    if (projectFence === undefined || method === 'GET') return admin;
-    const submit: AdminHooks['submit'] = (ops, done) => commands.submit(ops, null, done, undefined, projectFence);
-    return createAdmin(core, { ...adminHooks, submit });
-  }
+    submit: (ops, done, projectFence) => commands.submit(ops, null, done, undefined, projectFence),
+  });
   const serving: Serving = createServing(core, {
     figures,
     callouts,
@@ -189,7 +179,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     usages,
     pages,
     readiness,
-    own: (request, respond) => dashboard(request, respond) || adminFor(request)(request, respond),
+    own: (request, respond) => dashboard(request, respond) || admin(request, respond),
     metrics: () =>
       metricsPage(core, {
         status: fullStatus,
