@@ -3,7 +3,7 @@
 
 import { textAt, withAt } from '../../cluster/objects/fields.ts';
 import type { HttpRequest } from '../../sdk/environment.ts';
-import { isDryRun, NoAnswer } from './repeats.ts';
+import { isDryRun, rethrowAsUnsent } from './repeats.ts';
 import type { Answer, Attempt } from './transport.ts';
 
 /** Controllers change an object's status all the time, and each change fails the precondition. */
@@ -39,8 +39,4 @@ function deleteOptionsIn(query: string): object {
     ...(propagationPolicy !== undefined && { propagationPolicy }),
     ...(gracePeriodSeconds !== undefined && { gracePeriodSeconds: Number(gracePeriodSeconds) }),
   };
-}
-
-function rethrowAsUnsent(error: unknown): never {
-  throw error instanceof NoAnswer ? new NoAnswer(error.message, false) : error;
 }

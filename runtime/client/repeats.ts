@@ -55,6 +55,12 @@ function hadNoEffect({ path }: HttpRequest, failure: NoAnswer | ApiError): boole
   return failure.code < 500 || (failure.code === 503 && !path.startsWith(ownRoutes));
 }
 
+/** For a step that precedes a request. If an outage fails that step, the request was not sent, and can be tried again. */
+export function rethrowAsUnsent(error: unknown): never {
+  const isOutage = error instanceof NoAnswer || (error instanceof ApiError && error.code >= 500);
+  throw isOutage ? new NoAnswer(error.message, false) : error;
+}
+
 export interface Patience extends Pace {
   /** How long to keep retrying a request. */
   readonly outageMs: number;

@@ -3,7 +3,10 @@
 import { Readable } from 'node:stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { withProjectLock } from '../../runtime/admin/deploy/lock.ts';
+import { withClaimPlace } from '../../runtime/admin/compose/claim-place.ts';
+import { patientProjectClient, projectClient } from '../../runtime/admin/deploy/client.ts';
+import { withHoldersFence, withProjectLock } from '../../runtime/admin/deploy/lock.ts';
+import { namespaceOf } from '../../runtime/admin/deploy/translate/translate.ts';
 import { computer, runOn } from '../../runtime/client/computer.ts';
 import { NoAnswer } from '../../runtime/client/repeats.ts';
 import { accepted, calmPlan, createScene } from './world.ts';
@@ -49,12 +52,20 @@ function site({ level } = {}) {
     every: () => () => {},
   };
   const options = { holder: 'test', waiting() {} };
+  const endpoint = { servers: ['http://a'] };
   return {
     scene,
     begin,
     finish,
     held,
-    locked: (work) => runOn(simulated, () => withProjectLock({ servers: ['http://a'] }, 'default', options, work)),
+    locked: (work) => runOn(simulated, () => withProjectLock(endpoint, 'default', options, work)),
+    beside: (work) =>
+      runOn(simulated, () =>
+        withHoldersFence(endpoint, 'default', options, (guard) =>
+          work(patientProjectClient(endpoint, guard, () => {})),
+        ),
+      ),
+    unlocked: (work) => runOn(simulated, () => work(projectClient(endpoint))),
     hold: (method, part) => (isHeld = (request) => request.method === method && request.path.includes(part)),
     deliver: () => finish(begin(held.shift())).status,
     valueOf: (name) => scene.call(1, 'GET', `${maps}/${name}`).object.data?.value,
@@ -137,6 +148,59 @@ test('a write that was refused because of a concurrent one is sent again', async
     await Promise.all(names.map((name) => client.apply(map(name, name))));
   });
   assert.equal(names.map(valueOf), names);
+});
+
+test("a cancellation doesn't wait for the lock, and can't act under a later holder", async () => {
+  const { locked, beside, hold, deliver, valueOf } = site();
+  const cancel = async (value) => {
+    hold('PATCH', maps);
+    await beside((client) => client.apply(map('a', value)));
+    assert.is(valueOf('a'), value);
+  };
+  await cancel('while the lock is free');
+  await locked(() => cancel('beside a holder'));
+  await locked(async (client) => {
+    await client.apply(map('a', 'later'));
+    assert.equal([deliver(), deliver(), valueOf('a')], [412, 412, 'later']);
+  });
+});
+
+test("a late creation of a project's namespace changes nothing in it", async () => {
+  const { scene, unlocked, hold, deliver } = site();
+  const namespace = namespaceOf({ namespace: 'shop' });
+  const read = () => scene.call(1, 'GET', '/api/v1/namespaces/shop').object;
+  await unlocked(async (client) => {
+    hold('PATCH', '/namespaces/shop');
+    await client.apply(namespace).catch(() => client.apply(namespace));
+    await client.patch(namespace, { metadata: { labels: { team: 'a' }, annotations: { note: 'b' } } });
+  });
+  const before = read();
+  assert.equal([deliver(), read()], [200, before]);
+});
+
+test("a late `exec` of one import doesn't reach the pod of the next", async () => {
+  const { scene, begin, finish, locked } = site();
+  const pod = '/api/v1/namespaces/default/pods/shoal-data';
+  const access = { claim: 'data', title: 'data', existing: new Set(), waiting() {} };
+  /** Calls `look` once the import has created its pod, and ends the import. */
+  async function startImport(look) {
+    const signal = {
+      throwIfAborted() {
+        look();
+        throw new Error('interrupted');
+      },
+    };
+    const failure = await locked((client) =>
+      withClaimPlace({ client, namespace: 'default' }, { ...access, signal }),
+    ).catch(String);
+    assert.is(failure, 'Error: interrupted');
+  }
+  let container;
+  await startImport(() => (container = scene.call(1, 'GET', pod).object.spec.containers[0].name));
+  await startImport(() => {
+    const answer = finish(begin({ method: 'GET', path: `${pod}/exec?container=${container}&command=commit` }));
+    assert.match(answer.body, `container ${container} is not valid for pod shoal-data`);
+  });
 });
 
 test('a holder of release 0.7.0, which drops the count, revokes the writes of the one before', async () => {

@@ -4,6 +4,7 @@ import { setInterval } from 'node:timers/promises';
 import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
 import { isMarked } from '../../../cluster/objects/records/compose-annotations.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
+import { computer } from '../../client/computer.ts';
 import { moverImage } from '../../engines/images/archive.ts';
 import { kinds, podKind } from '../deploy/installed.ts';
 import { managedByLabel, manager } from '../deploy/translate/context.ts';
@@ -122,7 +123,9 @@ function specOf({ claim, user, existing }: ClaimAccess): object {
     affinity: { nodeAffinity: at(user, 'affinity.nodeAffinity') },
     containers: [
       {
-        name: 'mover',
+        // Each such pod has the same name. With a container name of its own, it refuses an `exec` that an earlier
+        // command has given up, which could otherwise commit half of this copy.
+        name: `mover-${computer().randomUUID().slice(0, 8)}`,
         image: moverImage.name,
         securityContext: { runAsUser: 0 },
         volumeMounts: [{ name: 'claim-0', mountPath: '/data' }],

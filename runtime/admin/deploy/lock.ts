@@ -18,7 +18,7 @@ import { sendFenced } from '../../client/fence.ts';
 import type { FenceHolder } from '../../client/fence.ts';
 import type { Endpoint } from '../../client/kubeconfig.ts';
 import { sendWithPrecondition } from '../../client/preconditions.ts';
-import { NoAnswer } from '../../client/repeats.ts';
+import { rethrowAsUnsent } from '../../client/repeats.ts';
 import type { WriteGuard } from '../../client/transport.ts';
 import { until } from '../../client/waiting.ts';
 import { patientProjectClient, projectClient } from './client.ts';
@@ -53,11 +53,7 @@ export async function withProjectLock<T>(
   const { durationMs = durationMsDefault } = options;
   const client = projectClient(endpoint);
   const identity = `${options.holder} on ${computer().hostname()} (${computer().randomUUID().slice(0, 8)})`;
-  const lease = {
-    apiVersion: 'coordination.k8s.io/v1',
-    kind: 'Lease',
-    metadata: { name: projectLeaseName, namespace, labels: { [managedByLabel]: manager } },
-  };
+  const lease = leaseIn(namespace);
   let renewedMs = 0,
     renewal: Promise<void> | undefined;
   /** The Lease as this command last wrote it. */
@@ -151,6 +147,41 @@ export async function withProjectLock<T>(
   }
 }
 
+/**
+ * Runs `work`, whose writes end what the lock's holder is doing, and so can't wait for the lock. They carry the present
+ * holder's fence, which the next holder revokes. If the lock is free, it is taken. Without fences there is no guard.
+ */
+export async function withHoldersFence<T>(
+  endpoint: Endpoint,
+  namespace: string,
+  options: LockOptions,
+  work: (guard?: WriteGuard) => Promise<T>,
+): Promise<T> {
+  const client = projectClient(endpoint);
+  const read = (): Promise<KubeObject | null> => client.get<KubeObject>(leaseIn(namespace));
+  const [first, hasFences] = await Promise.all([read(), supportsFences(client, namespace)]);
+  if (!hasFences) return work();
+  const holder = holderOf(first);
+  // The command of 0.7.0 holds the Lease without a count, and so has no fence to lend.
+  if (holder === '' || transitionsOf(first) === 0)
+    return withProjectLock(endpoint, namespace, options, (_locked, guard) => work(guard));
+  const lender: FenceHolder = {
+    async current() {
+      const lease = await read().catch(rethrowAsUnsent);
+      if (holderOf(lease) !== holder) throw new Error(`${holder} has ended meanwhile; run this again`);
+      return { namespace, holder, transitions: transitionsOf(lease) };
+    },
+    revoke: () => undefined,
+  };
+  return work({ prepare: async () => undefined, write: (request, attempt) => sendFenced(lender, request, attempt) });
+}
+
+const leaseIn = (namespace: string) => ({
+  apiVersion: 'coordination.k8s.io/v1',
+  kind: 'Lease',
+  metadata: { name: projectLeaseName, namespace, labels: { [managedByLabel]: manager } },
+});
+
 const holderOf = (lease: KubeObject | null): string => textAt(lease, 'spec.holderIdentity');
 const transitionsOf = (lease: KubeObject | null): number => Number(at(lease, 'spec.leaseTransitions') ?? 0);
 
@@ -161,10 +192,4 @@ async function supportsFences(client: Client, namespace: string): Promise<boolea
     throw error;
   });
   return facts !== null && levelSupports(facts.level, 'project-fences');
-}
-
-/** An outage has failed the renewal, so the request that waited for it was not sent, and can be tried again. */
-function rethrowAsUnsent(error: unknown): never {
-  const isOutage = error instanceof NoAnswer || (error instanceof ApiError && error.code >= 500);
-  throw isOutage ? new NoAnswer(error.message, false) : error;
 }

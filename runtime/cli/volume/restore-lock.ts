@@ -1,14 +1,15 @@
 // Runs a restore under the project's lock, so that no deployment runs beside it and none of its writes acts late.
 
 import type { KubeObject } from '../../../cluster/objects/types.ts';
+import type { TaskSummary } from '../../../cluster/state/volume-listing.ts';
 import { restoringAnnotation } from '../../admin/backup/namespace-objects.ts';
-import { withProjectLock } from '../../admin/deploy/lock.ts';
+import { withHoldersFence, withProjectLock } from '../../admin/deploy/lock.ts';
 import { requireAllowed } from '../../admin/deploy/release-store.ts';
 import { computer } from '../../client/computer.ts';
 import { endpointOf } from '../../client/kubeconfig.ts';
 import { openClient, patient } from '../../client/requests.ts';
 import type { Client, ClientFlags } from '../../client/requests.ts';
-import { listVolumes } from '../../client/volume-tasks.ts';
+import { listVolumes, taskPath } from '../../client/volume-tasks.ts';
 
 export function withRestoreLock<T>(
   flags: ClientFlags,
@@ -21,6 +22,21 @@ export function withRestoreLock<T>(
     if (!(await hasRestoredObjects(patient(locked), namespace)))
       await requireAllowed(project, namespace, 'replaceData');
     return work(locked);
+  });
+}
+
+/**
+ * Cancels a restore or a move, and returns the task as it was just before. Every such task of a claim has the same
+ * name, so without a fence a late request would end a later restore.
+ */
+export function cancelTask(flags: ClientFlags, task: TaskSummary): Promise<TaskSummary> {
+  const options = { holder: 'shoal volume', waiting: computer().console.error };
+  return withHoldersFence(endpointOf(flags), task.claim.namespace, options, async (guard) => {
+    const client = openClient(flags, guard);
+    const { metadata } = await client.json<TaskSummary>('GET', taskPath(task));
+    if (metadata.uid !== task.metadata.uid)
+      throw new Error('nothing was cancelled, because other work on the claim has begun meanwhile; see `shoal volume`');
+    return client.json<TaskSummary>('DELETE', taskPath(task));
   });
 }
 

@@ -14,8 +14,7 @@ import { fetchIdentity } from '../../admin/backup/origin.ts';
 import { computer } from '../../client/computer.ts';
 import { openClient } from '../../client/requests.ts';
 import type { Client, ClientFlags } from '../../client/requests.ts';
-import { taskPath } from '../../client/volume-tasks.ts';
-import { withRestoreLock } from './restore-lock.ts';
+import { cancelTask, withRestoreLock } from './restore-lock.ts';
 import { WrongCall } from '../terminal/arguments.ts';
 import { agreed } from '../terminal/ask.ts';
 import {
@@ -42,7 +41,7 @@ export async function restore(given: string, flags: VolumeRestoreFlags): Promise
   const source = qualified(given, flags.namespace);
   const claim = qualified(flags.as ?? source, source.split('/')[0] ?? '');
   const begun = await begunRestore(client, claim);
-  if (flags.cancel === true) return cancel(client, claim, begun);
+  if (flags.cancel === true) return cancel(flags, claim, begun);
   if (begun !== undefined && 'group' in begun)
     throw new Error(
       `${claim} is being restored with its namespace; run that \`shoal restore\` again to finish, or pass --cancel`,
@@ -97,9 +96,9 @@ export async function scheduledRepository(client: Client): Promise<string> {
   return location;
 }
 
-async function cancel(client: Client, claim: string, task: TaskSummary | undefined): Promise<void> {
+async function cancel(flags: ClientFlags, claim: string, task: TaskSummary | undefined): Promise<void> {
   if (task === undefined) return computer().console.log(`${claim} is not being restored.`);
-  const { phase } = await client.json<TaskSummary>('DELETE', taskPath(task));
+  const { phase } = await cancelTask(flags, task);
   // Cancelling a restore that has switched ends it, so a repeated request finds it done.
   if (phase === 'holding' || task.phase === 'holding')
     computer().console.log(

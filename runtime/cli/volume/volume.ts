@@ -11,9 +11,10 @@ import { volumesPath } from '../../../cluster/state/volume-listing.ts';
 import type { TaskRequest, VolumeList, VolumeSummary } from '../../../cluster/state/volume-listing.ts';
 import { openClient } from '../../client/requests.ts';
 import type { ClientFlags } from '../../client/requests.ts';
-import { followTask, listVolumes, taskPath, watchVolumes } from '../../client/volume-tasks.ts';
+import { followTask, listVolumes, watchVolumes } from '../../client/volume-tasks.ts';
 import { agreed } from '../terminal/ask.ts';
 import { table } from '../status.ts';
+import { cancelTask } from './restore-lock.ts';
 
 interface ClaimFlags extends ClientFlags {
   readonly namespace: string;
@@ -169,7 +170,7 @@ export async function move(given: string, flags: MoveFlags): Promise<void> {
   if (volume.type === 'replicated') return console.log(`${claim} is already on a replicated volume.`);
   if (flags.cancel === true) {
     if (begun === undefined) return console.log(`${claim} is not being moved.`);
-    const task = await client.json<MoveTask>('DELETE', taskPath(begun));
+    const task = await cancelTask(flags, begun);
     return console.log(
       task.phase === 'done' ? 'Too late: the move has finished.' : `Cancelled. ${claim} keeps its local volume.`,
     );

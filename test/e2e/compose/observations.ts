@@ -65,7 +65,7 @@ export async function observe(
         const service = serviceOf(Labels);
         return service === undefined ? [] : { container: docker.getContainer(id), service };
       });
-      return all.some(({ service }) => [...oneOffs, 'mover'].includes(service)) ? undefined : all;
+      return all.some(({ service }) => oneOffs.includes(service) || service.startsWith('mover')) ? undefined : all;
     },
     patienceMs,
   );
