@@ -55,6 +55,9 @@ export function disrupted(pod: Pod, reason: string, message: string, nowWallMs: 
   return conditions === pod.status?.conditions ? pod : { ...pod, status: { ...pod.status, conditions } };
 }
 
+export const isDisrupted = ({ status }: Pod): boolean =>
+  conditionOf(status?.conditions, 'DisruptionTarget')?.status === 'True';
+
 export const isReadyNode = ({ status }: Node): boolean => conditionOf(status?.conditions, 'Ready')?.status === 'True';
 
 /** With this taint an operator confirms that the node is powered off, so its pods have stopped. */

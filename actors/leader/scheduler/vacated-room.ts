@@ -1,9 +1,9 @@
 // Remembers where each workload's pod has last stopped, so that an estimate doesn't keep its successor from that room.
 // Peaks are added up although they seldom coincide, so a node may well carry more than its estimates allow.
 
-import { conditionOf } from '../../../cluster/objects/conditions.ts';
+import { isDisrupted } from '../../../cluster/objects/conditions.ts';
 import { isEnded, isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
-import { estimateNameOf } from '../../../cluster/objects/records/memory-estimates.ts';
+import { carriedBytesOf, estimateNameOf } from '../../../cluster/objects/records/memory-estimates.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { Change } from '../../../cluster/state/types.ts';
 import { memoryOn } from './memory.ts';
@@ -19,9 +19,8 @@ export function noteDeparture(view: ClusterView, { type, key, object }: Pick<Cha
   if (placed === undefined || placed.assumed || isTerminating(placed.pod) || !workloads.has(name)) return;
   const node = view.nodes.get(placed.node);
   // A pod that has failed or was evicted doesn't show that the node had room for it.
-  const isEvicted = conditionOf(pod.status?.conditions, 'DisruptionTarget')?.status === 'True';
-  if (node === undefined || !view.memory.nodes.has(node.name) || isEnded(pod) || isEvicted) {
-    lastNodes.delete(name);
+  if (node === undefined || !view.memory.nodes.has(node.name) || isEnded(pod) || isDisrupted(pod)) {
+    lastNodes.set(name, '');
     return;
   }
   lastNodes.set(name, node.name);
@@ -31,7 +30,20 @@ export function noteDeparture(view: ClusterView, { type, key, object }: Pick<Cha
 /** The node where a pod of this workload has last stopped, unless other pods have taken all of its room since. */
 export function vacatedNodeOf(view: ClusterView, pod: Pod): NodeView | undefined {
   const { lastNodes, carriedBytes } = view.memory;
-  const node = lastNodes.size === 0 ? undefined : view.nodes.get(lastNodes.get(estimateNameOf(pod) ?? '') ?? '');
-  if (node === undefined) return undefined;
-  return memoryOn(view, node).confirmedBytes < (carriedBytes.get(node.name) ?? 0) ? node : undefined;
+  const name = estimateNameOf(pod) ?? '';
+  const seen = lastNodes.get(name);
+  if (seen === undefined) return recordedNodeOf(view, name);
+  const node = view.nodes.get(seen);
+  return node !== undefined && memoryOn(view, node).confirmedBytes < (carriedBytes.get(seen) ?? 0) ? node : undefined;
+}
+
+/** The same for a pod that stopped under an earlier leader. The estimates' records tell it, though seconds late. */
+function recordedNodeOf(view: ClusterView, workload: string): NodeView | undefined {
+  const { lastNode = '' } = view.memory.workloads.get(workload) ?? {};
+  const node = view.nodes.get(lastNode);
+  const figures = view.memory.nodes.get(lastNode);
+  if (node === undefined || figures === undefined) return undefined;
+  if (memoryOn(view, node).confirmedBytes >= carriedBytesOf(figures)) return undefined;
+  const others = [...(view.podsByNode.get(lastNode) ?? [])].flatMap((key) => view.pods.get(key) ?? []);
+  return others.some(({ pod }) => estimateNameOf(pod) === workload) ? undefined : node;
 }

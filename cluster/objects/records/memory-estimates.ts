@@ -26,6 +26,8 @@ export interface WorkloadFigures {
    * pending.
    */
   readonly confirmed: Peak;
+  /** A node on which one of its pods runs, or last ran without being evicted. */
+  readonly lastNode?: string;
 }
 
 export interface NodeFigures {
@@ -34,6 +36,8 @@ export interface NodeFigures {
   readonly isWorker: boolean;
   /** Each pod's peak, by pod uid. For an unlisted pod, its workload's estimate is used. */
   readonly pods: Readonly<Record<string, Peak>>;
+  /** The highest sum of `pods` before one of them left, since the node last evicted a pod. */
+  readonly carriedBytes?: number;
 }
 
 export interface WorkloadEstimate extends KubeObject, WorkloadFigures {
@@ -94,6 +98,12 @@ export function memoryLimitOf(pod: Pod): number {
   const atLimit = (each: Container): Container => ({ ...each, resources: { requests: each.resources?.limits ?? {} } });
   return requestOf({ spec: { containers: containers.map(atLimit), initContainers: initContainers.map(atLimit) } })
     .memoryBytes;
+}
+
+/** The highest sum of peaks that the node is known to have carried. */
+export function carriedBytesOf({ pods, carriedBytes = 0 }: NodeFigures): number {
+  const presentBytes = Object.values(pods).reduce((sum, { bytes }) => sum + bytes, 0);
+  return Math.max(carriedBytes, presentBytes);
 }
 
 export const withMargin = (peakBytes: number): number => Math.ceil(peakBytes * (1 + estimateLimits.marginShare));

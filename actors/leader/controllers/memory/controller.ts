@@ -4,7 +4,7 @@
 import { nodeName, objectKey, splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { estimateLimits } from '../../../../cluster/limits/memory-estimates.ts';
-import { conditionOf, isReadyNode } from '../../../../cluster/objects/conditions.ts';
+import { conditionOf, isDisrupted, isReadyNode } from '../../../../cluster/objects/conditions.ts';
 import type { ControllerName } from '../../../../cluster/objects/kinds/applications.ts';
 import { deleteOp, resources } from '../../../../cluster/objects/objects.ts';
 import {
@@ -74,6 +74,7 @@ export function createMemoryController(services: Pick<PeerServices, 'usage' | 'n
       return waits && hasRecords(state) ? workloadKeysOf(pod) : [];
     }
     if (status?.phase === 'Failed' && wasEvictedForGrowth(pod)) return workloadKeysOf(pod);
+    if (isDisrupted(pod) && estimateOf(state, pod)?.lastNode === spec.nodeName) return workloadKeysOf(pod);
     if (status?.phase !== 'Running' || (previous as Pod | null)?.status?.phase === 'Running') return [];
     if (nodeIn(state, spec.nodeName) !== null) withNewPods.add(spec.nodeName);
     const keys = keysIfLeaking(state, pod);

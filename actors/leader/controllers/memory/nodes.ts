@@ -2,11 +2,16 @@
 
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { estimateLimits } from '../../../../cluster/limits/memory-estimates.ts';
-import { conditionOf, isReady } from '../../../../cluster/objects/conditions.ts';
+import { conditionOf, isDisrupted, isReady } from '../../../../cluster/objects/conditions.ts';
 import { isEnded } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { createOp, newborn, updateOp } from '../../../../cluster/objects/objects.ts';
 import { memoryBytes } from '../../../../cluster/objects/quantity.ts';
-import { memoryLimitOf, nodeMemories, nodeMemoryKey } from '../../../../cluster/objects/records/memory-estimates.ts';
+import {
+  carriedBytesOf,
+  memoryLimitOf,
+  nodeMemories,
+  nodeMemoryKey,
+} from '../../../../cluster/objects/records/memory-estimates.ts';
 import type { NodeFigures, NodeEstimate, Peak } from '../../../../cluster/objects/records/memory-estimates.ts';
 import type { Node, Pod } from '../../../../cluster/objects/types.ts';
 import { ownValue } from '../../../../cluster/objects/values/json.ts';
@@ -51,9 +56,23 @@ export function nodeRecordOp(
     const record = { apiVersion: 'shoal.dev/v1', kind: 'NodeEstimate', metadata: { name }, ...figures };
     return createOp(nodeMemories, newborn(record, { uid: newUid(), nowWallMs }));
   }
-  const { hasGrowingPod: _, ...kept } = stored;
-  const next = { ...kept, ...figures, ...(hasGrowingPod(pods, stored, figures) && { hasGrowingPod: true }) };
+  const { hasGrowingPod: _growing, carriedBytes: _carried, ...kept } = stored;
+  const carriedBytes = nextCarriedBytes(podsOnNode(state, name), stored, figures);
+  const next = {
+    ...kept,
+    ...figures,
+    ...(carriedBytes !== undefined && { carriedBytes }),
+    ...(hasGrowingPod(pods, stored, figures) && { hasGrowingPod: true }),
+  };
   return sameContent(next, stored) ? null : updateOp(nodeMemories, stored, next);
+}
+
+/** It changes when a pod leaves the record, which is written then anyway. An eviction shows that it was too much. */
+function nextCarriedBytes(pods: readonly Pod[], stored: NodeEstimate, next: NodeFigures): number | undefined {
+  const isListed = (uid: string, { pods: peaks }: NodeFigures): boolean => ownValue(peaks, uid) !== undefined;
+  if (pods.some((pod) => isEnded(pod) && isDisrupted(pod) && isListed(pod.metadata.uid, stored))) return undefined;
+  const hasPodLeft = Object.keys(stored.pods).some((uid) => !isListed(uid, next));
+  return hasPodLeft ? carriedBytesOf(stored) : stored.carriedBytes;
 }
 
 /**

@@ -3,7 +3,7 @@
 
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { estimateLimits } from '../../../../cluster/limits/memory-estimates.ts';
-import { isReady } from '../../../../cluster/objects/conditions.ts';
+import { isDisrupted, isReady } from '../../../../cluster/objects/conditions.ts';
 import type { ControllerName } from '../../../../cluster/objects/kinds/applications.ts';
 import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { createOp, deleteOp, newborn, updateOp } from '../../../../cluster/objects/objects.ts';
@@ -52,7 +52,7 @@ export function reconcileWorkload(
     const record = { apiVersion: 'shoal.dev/v1', kind: 'WorkloadEstimate', metadata: { name }, workload, ...figures };
     return writeOne(createOp(workloadMemories, newborn(record, { uid: newUid(), nowWallMs })));
   }
-  const { leak: _leak, leakedRevision: _revision, ...kept } = stored;
+  const { leak: _leak, leakedRevision: _revision, lastNode: _node, ...kept } = stored;
   const next = { ...kept, ...figures };
   if (!sameContent(next, stored)) return writeOne(updateOp(workloadMemories, stored, next));
   const reviewMs = pods.some(isWaiting) ? estimateLimits.waitReviewMs : estimateLimits.reviewMs;
@@ -73,18 +73,32 @@ function nextEstimate(
   pods: readonly Pod[],
   stored: WorkloadEstimate | null,
   nowWallMs: number,
-): Pick<WorkloadEstimate, 'peak' | 'confirmed' | 'leak' | 'leakedRevision'> {
+): Pick<WorkloadEstimate, 'peak' | 'confirmed' | 'leak' | 'leakedRevision' | 'lastNode'> {
   const { counted, isPeakObsolete, leakedRevision } = reviewLeaks(stored?.leakedRevision, pods, nowWallMs);
   const { peak, confirmed } = figuresOf(state, counted, isPeakObsolete ? null : stored, nowWallMs);
   const leak = followLeak(stored?.leak, pods, nowWallMs);
   const mustStart = leak !== undefined || hasLeaked(counted, nowWallMs) || hasWaitedEnough(pods, nowWallMs);
   const hasPeakFallen = peak.bytes < (stored?.peak.bytes ?? 0);
+  const lastNode = lastNodeOf(state, pods, stored?.lastNode);
   return {
     peak,
+    ...(lastNode !== undefined && { lastNode }),
     confirmed: mustStart ? { bytes: 0 } : confirmed,
     ...(leak && { leak }),
     ...(leakedRevision !== undefined && !hasPeakFallen && { leakedRevision }),
   };
+}
+
+/** It is stored while the pod runs, because the leader that sees the pod stop may not live to write anything. */
+function lastNodeOf(state: State, pods: readonly Pod[], stored: string | undefined): string | undefined {
+  const isMeasured = ({ metadata, spec }: Pod): boolean =>
+    ownValue(get<NodeEstimate>(state, nodeMemoryKey(spec.nodeName ?? ''))?.pods, metadata.uid) !== undefined;
+  const nodes = pods
+    .filter((pod) => isActive(pod) && !isDisrupted(pod) && isMeasured(pod))
+    .map(({ spec }) => spec.nodeName);
+  if (nodes.length > 0) return nodes.includes(stored) ? stored : nodes[0];
+  const wasEvicted = pods.some((pod) => pod.spec.nodeName === stored && isDisrupted(pod) && isMeasured(pod));
+  return wasEvicted ? undefined : stored;
 }
 
 function figuresOf(

@@ -7,7 +7,11 @@ import { followPeak, followRoom } from '../../../../../actors/leader/controllers
 import { estimateLimits } from '../../../../../cluster/limits/memory-estimates.ts';
 import { workloads } from '../../../../../cluster/objects/kinds/workloads.ts';
 import { keyOf, resources } from '../../../../../cluster/objects/objects.ts';
-import { nodeMemoryKey, workloadMemoryKey } from '../../../../../cluster/objects/records/memory-estimates.ts';
+import {
+  carriedBytesOf,
+  nodeMemoryKey,
+  workloadMemoryKey,
+} from '../../../../../cluster/objects/records/memory-estimates.ts';
 import { workerRecords } from '../../../../../cluster/objects/records/workers.ts';
 import { createRandom } from '../../../../../cluster/random.ts';
 import { place } from '../../../../../cluster/state/indexes.ts';
@@ -108,6 +112,8 @@ function clusterOf(nodes, outsideMiB = {}) {
       for (let pass = 0; pass < 3; pass++) reconcileAll();
     },
     node: (name) => get(state, nodeMemoryKey(name)),
+    lastNode: () => get(state, workloadMemoryKey('default.StatefulSet.db')).lastNode,
+    remove: (name) => place(state, keyOf(resources.pods, { metadata: { namespace: 'default', name } }), null),
     estimate() {
       const { peak, confirmed } = get(state, workloadMemoryKey('default.StatefulSet.db'));
       return { peak: peak.bytes / MiB, confirmed: confirmed.bytes / MiB };
@@ -124,6 +130,25 @@ test("a node's memory report counts only for its own pods, and a worker's report
   cluster.round();
   assert.equal(cluster.estimate(), { peak: 400, confirmed: 100 });
   assert.equal([cluster.node('n1').roomBytes, cluster.node('n1').pods], [624 * MiB, { b: { bytes: 400 * MiB } }]);
+});
+
+test('the records say where a stopped pod ran and what that node carried, unless the node has evicted a pod', () => {
+  const cluster = clusterOf(2);
+  const known = () => [cluster.lastNode(), carriedBytesOf(cluster.node('n1')) / MiB];
+  for (const name of ['a', 'b']) cluster.run(name, 'n1');
+  cluster.reports.n1 = { a: 400, b: 400, c: 400 };
+  cluster.round();
+  assert.equal(known(), ['n1', 800]);
+  for (const name of ['a', 'b']) {
+    cluster.remove(name);
+    cluster.round();
+    assert.equal(known(), ['n1', 800], `without ${name}`);
+  }
+  cluster.run('c', 'n1');
+  cluster.round();
+  cluster.run('c', 'n1', { phase: 'Failed', conditions: [{ type: 'DisruptionTarget', status: 'True' }] });
+  cluster.round();
+  assert.equal(known(), [undefined, 400]);
 });
 
 test("a killed pod's memory peak is recorded, and is assumed for its replacement until the replacement's use has settled", () => {

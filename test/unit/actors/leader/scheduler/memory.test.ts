@@ -84,6 +84,25 @@ test('a memory estimate never keeps the last replica from the room that it has j
   assert.match(place(served).message, 'too little free memory', 'another replica is ready');
 });
 
+test("a new leader learns from the estimates' records which room the last replica has left", () => {
+  const view = createView();
+  const neighbour = (name, nodeName) => see(view, resources.pods, podOf({ name, nodeName, kind: 'DaemonSet' }));
+  for (const { node } of viewWith(0, 0).ordered) {
+    const { name } = node.metadata;
+    see(view, resources.nodes, node);
+    neighbour(name, name);
+    const pods = { [name]: { bytes: 400 * MiB } };
+    setNodeMemory(view, name, { roomBytes: 600 * MiB, isWorker: false, pods, carriedBytes: 800 * MiB });
+  }
+  learn(view, 400);
+  assert.match(place(view).message, 'too little free memory');
+  const peak = { bytes: 400 * MiB };
+  setWorkloadMemory(view, 'default.StatefulSet.db', { peak, confirmed: peak, lastNode: 'n1' });
+  assert.is(place(view).node, 'n1');
+  neighbour('newcomer', 'n1');
+  assert.match(place(view).message, 'too little free memory', 'another pod has taken the room');
+});
+
 test('a memory estimate never blocks a pod that has a request, is critical, or can run on only one node', () => {
   for (const spec of [small, { priority: 2e9 }, { kind: 'DaemonSet' }, { nodeSelector: { own: 'n1' } }])
     assert.is(place(viewWith(500, 400), spec).node, 'n1', JSON.stringify(spec));
