@@ -202,7 +202,7 @@ step("the front page lists projects first, and each project's page shows the com
   await sees(page, markup);
   assert.is(await page.locator('main img').count(), 0);
   await addReleases(leader);
-  await row(/^3 Failed Site failed: .* site: blog:3 May have migrated data: site/);
+  await row(/^3 Failed site failed: .* site: blog:3 May have migrated data: site/);
   await row(/^2 Current A rollback leads here .* 2 h ago site: blog:2 .* a1b2$/);
   await row(/^1 Replaced .* site: blog:1 c3d4 .gone./);
   await row(/^a1b2 Stored .* Lacks media/);

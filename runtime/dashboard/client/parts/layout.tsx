@@ -48,12 +48,17 @@ export const Status = ({ tone, status }: Marked): VNode => (
   </span>
 );
 
-export const StatusWithCause = ({ cause, ...mark }: Marked & { cause: string }): VNode => (
+/** With `keepsCase`, the cause isn't capitalized, because it begins with a name. */
+export const StatusWithCause = ({
+  cause,
+  keepsCase,
+  ...mark
+}: Marked & { cause: string; keepsCase?: boolean }): VNode => (
   <>
     <Status {...mark} />
     {cause !== '' && (
       <small class="cause">
-        <Prose text={capitalize(cause)} />
+        <Prose text={keepsCase ? cause : capitalize(cause)} />
       </small>
     )}
   </>

@@ -74,6 +74,7 @@ function Releases({ project: { name }, details, view }: Props): VNode {
                 status={capitalize(status)}
                 tone={releaseTones[status]}
                 cause={isRollbackTarget ? 'a rollback leads here' : failure}
+                keepsCase={!isRollbackTarget}
               />
             </td>
             <td>{atMs === null ? '–' : timeAndAge(atMs, view.nowMs)}</td>
