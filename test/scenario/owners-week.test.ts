@@ -7,6 +7,7 @@ import { drawWeek } from '../week/draw.ts';
 import { mutants } from '../week/mutants.ts';
 import { namedWeeks } from '../week/named.ts';
 import { runWeek } from '../week/run.ts';
+import { shrinkWeek } from '../week/shrink.ts';
 
 async function passes(week) {
   const { violation, story, hash } = await runWeek(week);
@@ -22,6 +23,74 @@ for (const [title, week] of Object.entries(namedWeeks))
   });
 
 for (const seed of [1, 2, 3]) test(`the week of seed ${seed} keeps every rule`, () => passes(drawWeek(seed)));
+
+/** What the commands print in a week that begins with a plain release, and that keeps every rule. */
+async function outputOf(...steps) {
+  const { story } = await passes({ seed: 1, peers: 1, first: { version: 1 }, steps });
+  return story.join('\n');
+}
+
+test('a failed migration is not forgotten when another service is changed by itself', async () => {
+  const failing = { version: 2, flaw: 'crashes', migration: { schema: 2, effect: 'adds' } };
+  const output = await outputOf(
+    { line: 'deploy', release: failing },
+    { line: 'deploy db', release: { ...failing, tuning: 'fast' } },
+    { line: 'deploy --rollback-on-failure', release: { ...failing, version: 3, tuning: 'fast' } },
+  );
+  assert.match(output, /db restarts[^]*the deployment of (migrate, web|web, migrate) is still unfinished/);
+  assert.match(output, /Not rolled back, because .*migrate.* may have migrated data in an earlier attempt/);
+});
+
+test('an automatic rollback does not say that a site in maintenance serves again', async () => {
+  const output = await outputOf(
+    { line: 'deploy', release: { version: 2, flaw: 'maintenance' } },
+    { line: 'deploy --rollback-on-failure', release: { version: 3, extra: { name: 'worker', crashes: true } } },
+  );
+  assert.match(output, 'Rolled back: release 2 runs again, but https://shop.example.com/ answers with status 503');
+});
+
+const interruptedRestore = {
+  line: 'restore --namespace shop --before 0s',
+  faults: [{ kind: 'kill', match: 'points/shop/restore', request: 1 }],
+};
+
+test('a data rollback ends a restore that was interrupted before its switch, and succeeds', async () => {
+  const output = await outputOf(
+    { line: 'deploy', release: { version: 2 } },
+    interruptedRestore,
+    { line: 'deploy', release: { version: 3 } },
+    { line: 'deploy --rollback --data' },
+  );
+  assert.match(output, /Ended the unfinished restore[^]*Release 2 runs again/);
+});
+
+test("`volume restore --cancel` ends an interrupted restore without waiting for that command's lock", async () => {
+  const cancel = { line: 'volume restore shop/data --cancel' };
+  const output = await outputOf({ line: 'deploy', release: { version: 2 } }, interruptedRestore, cancel, cancel);
+  assert.match(output, /--cancel\n.*Cancelled\. [^]*is not being restored/);
+});
+
+test('shrinking keeps only the steps, the faults and the flaws that break the same check', async () => {
+  const kill = { kind: 'kill', change: 2 };
+  const release = { version: 9, flaw: 'crashes', extra: { name: 'worker' }, undoes: 'data' };
+  const needed = [
+    { line: 'first', release, heeds: true },
+    { line: 'second', faults: [{ kind: 'late', change: 1 }, kill], waits: true },
+  ];
+  const week = { ...drawWeek(1), peers: 3 };
+  const steps = [...week.steps.toSpliced(1, 0, needed[0]), needed[1], { line: 'last' }];
+  async function run(candidate) {
+    const [first, second] = needed.map(({ line }) => candidate.steps.find((step) => step.line === line));
+    if (!second?.faults?.includes(kill)) return { violation: null };
+    return { violation: { check: first?.release.flaw === 'crashes' ? 'wanted' : 'another' } };
+  }
+  const saved = JSON.parse(JSON.stringify(await shrinkWeek({ ...week, steps }, 'wanted', run)));
+  assert.is(saved.peers, 1);
+  assert.equal(saved.steps, [
+    { line: 'first', release: { version: 9, flaw: 'crashes' } },
+    { line: 'second', faults: [kill] },
+  ]);
+});
 
 test('a week repeats exactly, also if it works with real files', async () => {
   const week = namedWeeks['restart does not run a migration that is newer than the restored backup'];

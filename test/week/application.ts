@@ -57,7 +57,7 @@ export function createApplication(releases) {
 
   function status() {
     const web = containersOf('web').findLast(({ sinceMs }) => cluster.loop.now() - sinceMs >= listenMs);
-    if (web === undefined) return 503;
+    if (web === undefined || releaseOf(web.version).flaw === 'maintenance') return 503;
     return containersOf('db').length > 0 && serves(releaseOf(web.version), database()) ? 200 : 500;
   }
 
@@ -77,6 +77,7 @@ export function createApplication(releases) {
       migrations.push({ schema: version, atMs: cluster.loop.now() });
       later(migrationMs, () => migrate(container));
     }
+    if (program === 'worker' && version === 0) later(crashMs, () => machine.host.exit(id, 1));
     if (program !== 'web') return;
     crashed.delete(pod.uid);
     if (starts(releaseOf(version), database())) return;

@@ -49,7 +49,10 @@ export function createJudge(application) {
     claims.note(turn);
   }
 
-  function judgeAutomaticRollback({ line, release, deployment, before }) {
+  function judgeAutomaticRollback(turn) {
+    const { line, release, deployment, before, after } = turn;
+    const isSaidToServe = says(turn, /serves again/) && !turn.isDisturbed;
+    demand(!isSaidToServe || after.status === 200, 'truth/site', `it serves again, but with status ${after.status}`);
     const isAsked = release.undoes !== undefined || deployment.line.includes('--rollback-on-failure');
     demand(isAsked, 'direction/unasked', 'the deployment was rolled back, although nothing asked for that');
     if (line.includes('--data')) {

@@ -1,30 +1,43 @@
 // The owner's project: the compose file of each of its releases, and what its programs make of the data.
 //
-// A release is `{ version, flaw, migration, extra, undoes }`. `web` serves the site, and keeps its rows in `db`.
-// `migration` adds a one-off that runs before `web`, and `extra` a service that may have a volume of its own.
-// `undoes` asks for an automatic rollback of the `services`, or of the `data` too.
+// A release is `{ version, flaw, migration, extra, undoes, tuning }`. `web` serves the site, and keeps its rows in `db`.
+// `migration` adds a one-off that runs before `web`, and `extra` a service that may have a volume, or that `crashes` before `web` starts.
+// `undoes` asks for an automatic rollback of the `services`, or of the `data` too. `tuning` is a variable of `db`.
 
 export const project = 'shop';
 export const domain = 'shop.example.com';
 
 /** The project as `docker compose config` prints it. */
-export function composeFileOf({ version, migration, extra, undoes }) {
+export function composeFileOf({ version, migration, extra, undoes, tuning }) {
   const after = (condition) => ({ condition, required: true });
   const mount = (source) => [{ type: 'volume', source, target: '/data', volume: {} }];
   const volume = (name) => ({ [name]: { name: `${project}_${name}`, 'x-shoal': { class: 'local' } } });
   const needsDb = { db: after('service_healthy') };
   const services = {
-    db: { image: 'shop/db:1', volumes: mount('data'), healthcheck: { test: ['CMD', 'true'], interval: '60s' } },
+    db: {
+      image: 'shop/db:1',
+      volumes: mount('data'),
+      healthcheck: { test: ['CMD', 'true'], interval: '60s' },
+      ...(tuning && { environment: { TUNING: tuning } }),
+    },
     web: {
       image: `shop/web:${version}`,
       expose: ['80'],
       'x-shoal': { domain },
       ...(undoes === 'services' && { deploy: { update_config: { failure_action: 'rollback' } } }),
-      depends_on: { ...needsDb, ...(migration && { migrate: after('service_completed_successfully') }) },
+      depends_on: {
+        ...needsDb,
+        ...(extra?.crashes && { [extra.name]: after('service_healthy') }),
+        ...(migration && { migrate: after('service_completed_successfully') }),
+      },
     },
     ...(migration && { migrate: { image: `shop/migrate:${migration.schema}`, restart: 'no', depends_on: needsDb } }),
     ...(extra && {
-      [extra.name]: { image: 'shop/worker:1', expose: ['80'], ...(extra.volume && { volumes: mount(extra.volume) }) },
+      [extra.name]: {
+        image: `shop/worker:${extra.crashes ? 0 : 1}`,
+        expose: ['80'],
+        ...(extra.volume && { volumes: mount(extra.volume) }),
+      },
     }),
   };
   const volumes = { ...volume('data'), ...(extra?.volume && volume(extra.volume)) };

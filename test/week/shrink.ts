@@ -3,8 +3,8 @@
 import { ddmin } from '../../sim/world/ddmin.ts';
 import { runWeek } from './run.ts';
 
-export async function shrinkWeek(failing, check) {
-  const fails = async (week) => (await runWeek(week)).violation?.check === check;
+export async function shrinkWeek(failing, check, run = runWeek) {
+  const fails = async (week) => (await run(week)).violation?.check === check;
   let week = failing;
   async function firstFailing(candidates) {
     for (const [index, steps] of candidates.entries()) if (await fails({ ...week, steps })) return index;

@@ -59,7 +59,7 @@ export const releasesIn = ({ said }) =>
 
 /**
  * Splits a deployment that has undone itself into the failed deployment and the rollback, which counts as a command
- * that succeeded if the release is said to serve again.
+ * that succeeded if the release is said to run again.
  */
 export function withoutAutomaticRollback(turn) {
   const { line, said, code } = turn;
@@ -69,7 +69,10 @@ export function withoutAutomaticRollback(turn) {
   const deployment = { ...turn, said: said.slice(0, index), code: 1, after: seen, isUndone: true };
   const data = text.includes('with its data') ? ` --data --point ${pointsTaken(deployment).at(-1)?.name}` : '';
   const rollback = { ...turn, line: `deploy --rollback${data}`, said: said.slice(index), before: seen, deployment };
-  return [deployment, { ...rollback, code: says(rollback, /^Rolled back: release \d+ serves again/) ? 0 : code }];
+  return [
+    deployment,
+    { ...rollback, code: says(rollback, /^Rolled back: release \d+ (serves|runs) again/) ? 0 : code },
+  ];
 }
 
 /** Whether the command gave up for a reason of its own, instead of being killed or losing the cluster. */

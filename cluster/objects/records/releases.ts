@@ -69,6 +69,8 @@ export interface Operation {
   readonly undoPoint?: string | undefined;
   /** The services that may have migrated data since the current release was left. */
   readonly migrated: readonly string[];
+  /** The services of an unfinished deployment that have since been deployed by themselves. */
+  readonly finished?: readonly string[] | undefined;
   /** The Deployments that a data rollback stops, and that must run again even if no release has them. */
   readonly resumes: readonly string[];
   /** The hosts that answered before it or an earlier unfinished attempt. It succeeds only once they answer again. */
@@ -154,6 +156,7 @@ const isReleaseList = having({
       point: optional(text),
       undoPoint: optional(text),
       migrated: listOf(text),
+      finished: optional(listOf(text)),
       resumes: listOf(text),
       workingHosts: optional(listOf(text)),
     }),

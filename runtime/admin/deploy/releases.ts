@@ -85,25 +85,60 @@ export function deploymentBegun(all: Releases, deployment: Deployment): Releases
   return { ...added, operation: { ...next, target: added.lastNumber } };
 }
 
-/**
- * The services that an unfinished deployment changes, and that stay so after a deployment of only `part`. Empty if
- * `units`, the result of that deployment, are a new release, because a rollback from that leads to the same place.
- */
-export function leftUnfinished(all: Releases, part: readonly Unit[], units: readonly Unit[]): string[] {
-  const current = currentUnits(all);
-  if (all.operation?.kind !== 'deploy' || !isSame(current, units)) return [];
-  const attempted = releaseAt(all, all.operation.target)?.units ?? [];
-  const changing = attempted.filter((unit) => !current.some((other) => isSame([other], [unit])));
-  return [...new Set(missingFrom(part, changing).map(({ name }) => name))];
+/** The current release's units, but for the services of an unfinished deployment that have since been deployed alone. */
+export function settledUnits(all: Releases): readonly Unit[] {
+  const { target, finished = [] } = all.operation ?? {};
+  const deployed = releaseAt(all, target)?.units.filter(({ name }) => finished.includes(name)) ?? [];
+  return [...deployed, ...missingFrom(deployed, currentUnits(all))];
 }
 
-/** Records what is deployed beside an unfinished deployment, as by `compose run`. A rollback must still undo that one. */
-export function dependenciesBegun(all: Releases, { point, migrations }: Deployment): Releases {
+/** The services that an unfinished deployment changes or may have migrated, and that one of only `part` leaves so. */
+export function leftUnfinished(all: Releases, part: readonly Unit[]): string[] {
+  const { operation } = all;
+  if (operation?.kind !== 'deploy') return [];
+  const current = currentUnits(all);
+  const attempted = releaseAt(all, operation.target)?.units ?? [];
+  const changing = attempted.filter((unit) => !current.some((other) => isSame([other], [unit])));
+  const names = changing.map(({ name }) => name);
+  return union(names, operation.migrated).filter(
+    (name) => operation.finished?.includes(name) !== true && !part.some((unit) => runsIn(unit, name)),
+  );
+}
+
+/**
+ * Records the services that are deployed beside an unfinished deployment, by name or for `compose run`. They become
+ * part of its release, so that one rollback undoes both.
+ */
+export function partBegun(all: Releases, { units: part, point, migrations }: Deployment): Releases {
   const { operation } = all;
   if (operation === undefined) return all;
-  const left = point === undefined ? all : withPoint(all, point);
-  return { ...left, operation: { ...operation, migrated: union(operation.migrated, migrations) } };
+  const finished = operation.finished?.filter((name) => !part.some((unit) => runsIn(unit, name)));
+  const next = {
+    ...(point === undefined ? all : withPoint(all, point)),
+    operation: { ...operation, migrated: union(operation.migrated, migrations), finished },
+  };
+  const attempt = openAttempt(all);
+  if (attempt === undefined) return next;
+  const units = [...withoutSecrets(part), ...missingFrom(part, attempt.units)];
+  const fields = { units, images: imagesOf(units), migrations: union(attempt.migrations, migrations) };
+  return changed(next, attempt.number, fields);
 }
+
+/** The deployment stays unfinished, but no longer because of these services. */
+export function partSucceeded(all: Releases, part: readonly Unit[]): Releases {
+  const { operation } = all;
+  if (operation === undefined || openAttempt(all) === undefined) return all;
+  const names = part.map(({ name }) => name);
+  return { ...all, operation: { ...operation, finished: union(operation.finished, names) } };
+}
+
+/** The release of an unfinished deployment, unless it has run before, and so must stay as it is, or isn't known. */
+function openAttempt(all: Releases): Release | undefined {
+  const attempt = all.operation?.kind === 'deploy' ? releaseAt(all, all.operation.target) : undefined;
+  return attempt === undefined || hasRun(attempt) || attempt.units.length === 0 ? undefined : attempt;
+}
+
+const hasRun = ({ outcome }: Release): boolean => outcome === 'succeeded' || outcome === 'rolledBack';
 
 /** Remembers the hosts that answer now, so that a repeated command doesn't take a broken site for the normal state. */
 export function withWorkingHosts(all: Releases, hosts: readonly string[]): Releases {
@@ -256,7 +291,6 @@ export const migrationsCrossed = ({ releases }: Releases, target: number): Relea
 /** Drops the oldest releases until the list is within its limits. `bytesOf` measures a list as it would be stored. */
 export function bounded(all: Releases, bytesOf: (all: Releases) => number): Releases {
   const needed = [all.current, all.previous, all.operation?.target, all.operation?.from];
-  const hasRun = ({ outcome }: Release): boolean => outcome === 'succeeded' || outcome === 'rolledBack';
   // Nothing is known of an attempt without units, so it is of no use once its operation has ended.
   const recent = [
     ...all.releases.filter(hasRun).slice(-releaseLimits.succeededMax),
@@ -272,12 +306,16 @@ export function bounded(all: Releases, bytesOf: (all: Releases) => number): Rele
 
 /** Adds an unfinished release, whose number is the result's `lastNumber`. */
 export function withRelease(all: Releases, units: readonly Unit[], fields: Partial<Release> = {}): Releases {
-  const containers = units.flatMap(({ workload }) => listAt(workload, containersPath));
-  const byService = new Map(containers.map((each) => [textAt(each, 'name'), textAt(each, 'image')]));
-  const images = [...byService].map(([service, image]) => ({ service, image }));
+  const images = imagesOf(units);
   const number = all.lastNumber + 1;
   const release: Release = { number, outcome: 'unfinished', images, migrations: [], points: [], units, ...fields };
   return { ...all, lastNumber: number, releases: [...all.releases, release] };
+}
+
+function imagesOf(units: readonly Unit[]): Release['images'] {
+  const containers = units.flatMap(({ workload }) => listAt(workload, containersPath));
+  const byService = new Map(containers.map((each) => [textAt(each, 'name'), textAt(each, 'image')]));
+  return [...byService].map(([service, image]) => ({ service, image }));
 }
 
 export const changed = (all: Releases, number: number | undefined, fields: Partial<Release>): Releases => ({

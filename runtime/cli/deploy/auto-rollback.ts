@@ -22,6 +22,7 @@ import { podKind, serviceOf, workloadsIn } from '../../admin/deploy/installed.ts
 import { listIfAllowed, nodeKind } from '../../admin/deploy/preflight.ts';
 import { releaseAt } from '../../admin/deploy/releases.ts';
 import { visit } from '../../admin/deploy/site-checks.ts';
+import type { SiteVerdict } from '../../admin/deploy/site-checks.ts';
 import { askCluster } from '../../admin/deploy/surroundings.ts';
 import { runsIn } from '../../admin/deploy/translate/workload.ts';
 import { wayBackText } from '../../admin/deploy/way-back.ts';
@@ -169,6 +170,7 @@ async function undo(failed: FailedDeployment, rollback: Rollback, data: DataPlan
   const isLeftAlone = (name: string): boolean =>
     attempt.inFile.includes(name) && !attempt.plan.units.some((unit) => runsIn(unit, name));
   const units = next.plan.units.filter(({ name }) => data !== null || !isLeftAlone(name));
+  const verdicts: SiteVerdict[] = [];
   const second = await release(
     client,
     {
@@ -176,12 +178,22 @@ async function undo(failed: FailedDeployment, rollback: Rollback, data: DataPlan
       plan: { ...next.plan, units },
       isPlanShown: true,
       discarded: attempt.plan.units.map(({ name }) => name).filter((name) => !existed.includes(name)),
+      onSitesChecked: (found) => verdicts.push(...found),
     },
     flags,
   );
   if (second !== null) throw new Error(`${second.text}${asideNote}`);
   const dataNote = data === null ? 'The data was not rolled back' : `Its data is that of ${timeOfPoint(data.point)}`;
-  return `Rolled back: release ${target.number} serves again. ${dataNote}.${asideNote}`;
+  return `Rolled back: release ${target.number} ${stateOfSites(verdicts)}. ${dataNote}.${asideNote}`;
+}
+
+/** A release serves only if its sites were seen to answer. */
+function stateOfSites(verdicts: readonly SiteVerdict[]): string {
+  const doubts = verdicts
+    .filter(({ state }) => state !== 'answers')
+    .map(({ site, state, text }) => (state === 'unserved' ? `https://${site.host} was not checked` : text));
+  if (doubts.length > 0) return `runs again, but ${doubts.join('; ')}`;
+  return verdicts.length > 0 ? 'serves again' : 'runs again';
 }
 
 /** Sets the present data aside, and switches to the point's. Returns the line that says where the present data is. */

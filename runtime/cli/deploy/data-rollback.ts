@@ -137,7 +137,10 @@ export async function rollBackData(
   const before = store.get();
   const wasRestoring = before.operation?.phase === 'restoringData';
   const isResumed = wasRestoring && before.operation.point === point.name;
-  if (!isResumed) await settleDataRollback(rollback, before);
+  if (!isResumed) {
+    await settleDataRollback(rollback, before);
+    await cancelAbandonedRestore(rollback);
+  }
   const workloads = workloadsIn(installed).filter((each) => each.kind !== 'Job' || isActive(each));
   const running = workloads.filter((each) => each.kind === 'Deployment' && isActive(each));
   const names = running.map(({ metadata }) => metadata.name);
@@ -175,6 +178,14 @@ export async function rollBackData(
   const orphans = orphansIn(installed, releaseAt(all, replacedBy(all))?.units ?? [], hadRun);
   const resumes = resumedBy(rollback, plan);
   await store.save(dataSwitched(all, { orphans, resumes, isUndoable: savePresent === undefined, now: timeNow() }));
+}
+
+/** This command holds the lock, so a restore of a point that is still under way belongs to one that was interrupted. */
+async function cancelAbandonedRestore(rollback: Rollback): Promise<void> {
+  const { restore } = await listPoints(rollback);
+  if (restore === null || restore.phase === 'switched') return;
+  await endRestore(rollback, 'cancel');
+  if (restore.phase !== 'failed') computer().console.log(`Ended the unfinished restore of ${restore.point}.`);
 }
 
 /** Leaves the project as it was before a data rollback that has not switched anything. */

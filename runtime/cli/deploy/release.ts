@@ -17,13 +17,15 @@ import { timeNow } from '../../admin/deploy/release-store.ts';
 import type { ReleaseStore } from '../../admin/deploy/release-store.ts';
 import {
   currentUnits,
-  dependenciesBegun,
   deployedUnits,
   deploymentBegun,
   leftUnfinished,
   operationFailed,
   operationSucceeded,
+  partBegun,
+  partSucceeded,
   rollbackBegun,
+  settledUnits,
   withWorkingHosts,
 } from '../../admin/deploy/releases.ts';
 import type { Releases } from '../../admin/deploy/releases.ts';
@@ -48,7 +50,7 @@ import { askConsent, printPlan } from './plan.ts';
 import { failureText, warn } from './report.ts';
 import { judgeSites } from './sites.ts';
 import { isChecked, sitesToCheck, visitBefore } from '../../admin/deploy/site-checks.ts';
-import type { Site } from '../../admin/deploy/site-checks.ts';
+import type { Site, SiteVerdict } from '../../admin/deploy/site-checks.ts';
 import { levelSupports } from '../../../cluster/features.ts';
 import { planPoint, reportUpload, settleDataRollback, takePlannedPoint } from './restore-point.ts';
 
@@ -68,6 +70,8 @@ export interface NextRelease extends Pick<Prepared, 'plan' | 'whole' | 'facts' |
   readonly rollbackTo?: number;
   /** Services to remove although --prune isn't given, because a failed deployment has added them. */
   readonly discarded?: readonly string[] | undefined;
+  /** Learns what the sites answer once the services are ready. */
+  readonly onSitesChecked?: (verdicts: readonly SiteVerdict[]) => void;
 }
 
 export interface ReleaseFailure {
@@ -100,7 +104,7 @@ export async function release(client: Client, next: NextRelease, flags: DeployFl
 
   const units = unitsOf(next);
   // An unfinished deployment stays unfinished, whatever becomes of other services or the dependencies of `compose run`.
-  const unfinished = commandOf(next, flags) === 'deployPart' ? leftUnfinished(before, plan.units, units) : [];
+  const unfinished = commandOf(next, flags) === 'deployPart' ? leftUnfinished(before, plan.units) : [];
   const ownsOperation = isForRun ? before.operation === undefined : unfinished.length === 0;
   const during = begun(next, { units, migrations, pointName: point, ownsOperation });
   const checksSites = !isForRun && levelSupports(facts.level, 'site-options');
@@ -132,11 +136,15 @@ export async function release(client: Client, next: NextRelease, flags: DeployFl
   if (!isForRun) {
     await resumeStopped(client, next, changes, flags);
     await clearUp(client, next, ownsOperation ? succeeded() : store.get(), flags);
-    const broken = await judgeSites(client, sites, flags);
+    const broken = await judgeSites(client, sites, flags, next.onSitesChecked);
     if (broken !== null) return fail(broken, null);
   }
-  if (unfinished.length > 0) warn(`the deployment of ${unfinished.join(', ')} is still unfinished`);
-  if (!ownsOperation) return null;
+  if (unfinished.length > 0)
+    warn(`the deployment of ${unfinished.join(', ')} is still unfinished; deploy the whole project, or roll it back`);
+  if (!ownsOperation) {
+    await store.save(partSucceeded(store.get(), plan.units));
+    return null;
+  }
   // Say so first: once the operation has ended, another `--rollback` undoes this one instead of finishing it.
   if (next.rollbackTo !== undefined) computer().console.log(`Release ${next.rollbackTo} runs again.`);
   await store.save(succeeded());
@@ -195,7 +203,7 @@ async function prepareClaims(
 /** The units of the release: the plan's, and those that it leaves as they were. */
 function unitsOf({ plan, whole, store, inFile, isForRun, rollbackTo }: NextRelease): readonly Unit[] {
   if (rollbackTo !== undefined) return whole.units;
-  const others = currentUnits(store.get()).filter(
+  const others = settledUnits(store.get()).filter(
     ({ name }) => (isForRun === true || inFile.includes(name)) && !plan.units.some((unit) => runsIn(unit, name)),
   );
   return [...plan.units, ...others];
@@ -209,7 +217,7 @@ interface Attempt {
 }
 
 function begun(
-  { store, facts, rollbackTo }: NextRelease,
+  { store, plan, facts, rollbackTo }: NextRelease,
   { units, migrations, pointName, ownsOperation }: Attempt,
 ): Releases {
   const before = store.get();
@@ -217,7 +225,7 @@ function begun(
   const orphans = orphansIn(facts.installed, currentUnits(before));
   const point = pointName === undefined ? undefined : { name: pointName, orphans };
   const deployment = { units, migrations, point, now: timeNow() };
-  return ownsOperation ? deploymentBegun(before, deployment) : dependenciesBegun(before, deployment);
+  return ownsOperation ? deploymentBegun(before, deployment) : partBegun(before, { ...deployment, units: plan.units });
 }
 
 /** A one-off of the release that is being given up may still run, or start later, under the wrong release. */

@@ -5,7 +5,7 @@ import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { podKind, serviceOf } from '../../admin/deploy/installed.ts';
 import { visitAfter } from '../../admin/deploy/site-checks.ts';
-import type { Site } from '../../admin/deploy/site-checks.ts';
+import type { Site, SiteVerdict } from '../../admin/deploy/site-checks.ts';
 import { computer } from '../../client/computer.ts';
 import type { ClientFlags } from '../../client/requests.ts';
 import { lastLinesOf, warn } from './report.ts';
@@ -14,8 +14,14 @@ import { lastLinesOf, warn } from './report.ts';
 const podsShownMax = 3;
 
 /** Says which sites are broken or don't ask for their password. Null if none. */
-export async function judgeSites(client: Client, sites: readonly Site[], flags: ClientFlags): Promise<string | null> {
+export async function judgeSites(
+  client: Client,
+  sites: readonly Site[],
+  flags: ClientFlags,
+  onChecked?: (verdicts: readonly SiteVerdict[]) => void,
+): Promise<string | null> {
   const verdicts = await visitAfter(client, sites, computer(), computer().console.error);
+  onChecked?.(verdicts);
   for (const { state, text } of verdicts) if (['maintenance', 'failing', 'silent'].includes(state)) warn(text);
   const failures = verdicts.filter(({ state }) => state === 'broken' || state === 'open');
   if (failures.length === 0) return null;

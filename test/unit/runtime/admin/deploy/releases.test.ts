@@ -49,16 +49,51 @@ test('a rollback leads to the last release that succeeded and differs', () => {
   assert.not.match(JSON.stringify(second), 'password');
 });
 
-test('a deployment of other, unchanged services leaves a failed one unfinished', () => {
-  const [db, web] = [unit('db', 'db'), unit('web', 'v1')];
+const beginPart = (all, units, migrations = []) => steps.partBegun(all, { units, migrations, now });
+const deployPart = (all, units, migrations) => steps.partSucceeded(beginPart(all, units, migrations), units);
+
+test('a deployment of other services leaves a failed one unfinished, and joins its release', () => {
+  const [db, web, newDb] = [unit('db', 'db'), unit('web', 'v1'), unit('db', 'db2')];
   const good = succeed(first, [db, web]);
   const failed = fail(good, [db, unit('web', 'v2')], 'monday');
-  assert.equal(steps.leftUnfinished(failed, [db], [db, web]), ['web']);
-  assert.equal(steps.leftUnfinished(failed, [web], [db, web]), [], 'the failed service is deployed as it was');
-  assert.equal(steps.leftUnfinished(good, [db], [db, web]), []);
-  const newDb = unit('db', 'db2');
-  assert.equal(steps.leftUnfinished(failed, [newDb], [newDb, web]), []);
-  assert.is(rollbackTargetOf(succeed(failed, [newDb, web])), good.current);
+  assert.equal(steps.leftUnfinished(failed, [db]), ['web']);
+  assert.equal(steps.leftUnfinished(failed, [web]), [], 'the failed service is deployed as it was');
+  assert.equal(steps.leftUnfinished(good, [db]), []);
+  assert.equal(steps.leftUnfinished(failed, [newDb]), ['web']);
+
+  const both = deployPart(failed, [newDb], ['db']);
+  assert.equal(
+    [both.operation.migrated, wayBack(both)],
+    [
+      ['web', 'db'],
+      ['db', 'monday'],
+    ],
+  );
+  assert.equal(
+    both.releases.at(-1).images.map(({ image }) => image),
+    ['db2', 'v2'],
+  );
+  assert.equal(steps.leftUnfinished(beginPart(failed, [newDb]), [web]), ['db'], 'that one has not succeeded either');
+});
+
+test('a failed deployment can be finished one service at a time', () => {
+  const [api, web] = [unit('api', 'v3'), unit('web', 'v3')];
+  const failed = fail(succeed(first, [unit('api', 'v1'), unit('web', 'v1')]), [unit('api', 'v2'), unit('web', 'v2')]);
+  const half = deployPart(failed, [api]);
+  assert.equal(steps.leftUnfinished(half, [web]), []);
+  assert.equal(
+    steps.settledUnits(half).map(({ workload }) => imageIn(workload)),
+    ['v3', 'v1'],
+  );
+  assert.equal(steps.leftUnfinished(beginPart(half, [unit('api', 'v4')]), [web]), ['api']);
+});
+
+test('a migration of an earlier attempt keeps the deployment unfinished, and no release that ran is rewritten', () => {
+  const [db, web] = [unit('db', 'db'), unit('web', 'v1')];
+  const good = succeed(first, [db, web]);
+  const again = fail(fail(good, [db, unit('web', 'v2')], 'monday'), [db, web]);
+  assert.equal(steps.leftUnfinished(again, [db]), ['web']);
+  assert.equal(deployPart(again, [unit('db', 'db2')]).releases, again.releases);
 });
 
 test('a release has only the restore point from when it was last left', () => {
