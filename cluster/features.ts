@@ -101,7 +101,10 @@ export const features = {
   },
   'volume-use': { level: 4, help: "Reports of volumes' used and free space." },
   wireguard: { level: 3, help: 'WireGuard.' },
-  witnesses: { level: 8, help: 'Witnesses.' },
+  witnesses: {
+    level: 8,
+    help: '[Witnesses](../operating/small-clusters.md), and volumes that go on with one of two copies.',
+  },
   'worker-addresses': { level: 7, help: 'On workers: ending connections to pods that are gone.' },
   'worker-patches': { level: 6, help: 'Compressed updates to workers, which carry only what changed.' },
   workers: { level: 3, help: 'Workers.' },

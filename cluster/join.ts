@@ -117,6 +117,8 @@ export interface JoinerConfig {
   readonly self: PeerId;
   readonly name: string;
   readonly addresses: readonly string[];
+  /** It asks to be admitted as a witness. */
+  readonly witness?: true | undefined;
   /** As a person typed it. */
   readonly token: string;
   /** From `createNonce`, fresh for each attempt. */
@@ -198,7 +200,7 @@ function hearDoor(j: Joiner, door: PeerId, message: JoinMessage): JoinerEffect[]
 }
 
 function onChallenge(j: Joiner, door: PeerId, doorNonce: string, proof: string): JoinerEffect[] {
-  const { self, name, addresses, nonce } = j.config;
+  const { self, name, addresses, nonce, witness } = j.config;
   const secret = parseToken(j.config.token)?.secret ?? '';
   const handshake = { door, joiner: self, doorNonce, joinerNonce: nonce };
   if (!nonceShape.test(doorNonce) || !equalProofs(proof, proofOf('door', secret, handshake))) {
@@ -207,6 +209,7 @@ function onChallenge(j: Joiner, door: PeerId, doorNonce: string, proof: string):
   j.stage = 'requested';
   const request = {
     type: 'request', challenge: doorNonce, proof: proofOf('joiner', secret, handshake), name, addresses,
+    ...witness && { witness },
   } as const;
   return [
     { type: 'send', to: door, message: request },
@@ -256,7 +259,7 @@ export type DoorEffect =
   /** The guest knows the token: propose it to the log, then give `admitted` or `refuse`. */
   | {
       readonly type: 'admit'; readonly peer: PeerId; readonly name: string;
-      readonly addresses: readonly string[];
+      readonly addresses: readonly string[]; readonly witness?: true;
     };
 
 /** `findToken` looks into the state; an expired token is refused here. */
@@ -338,12 +341,12 @@ function onRequest(
   if (!equalProofs(request.proof, proofOf('joiner', token.secret, guest.handshake))) {
     return refuse(d, from, 'the token\'s secret is wrong', false);
   }
-  const { name, addresses } = request;
+  const { name, addresses, witness } = request;
   if (name.length > limits.nodeNameLengthMax || !nameShape.test(name)) {
     return refuse(d, from, `the node name ${JSON.stringify(name)} is not a DNS name in lower case`, false);
   }
   d.guests.set(from, { ...guest, proved: true, deadlineMs: nowMs + limits.doorHandshakeMs });
-  return [{ type: 'admit', peer: from, name, addresses }];
+  return [{ type: 'admit', peer: from, name, addresses, ...witness && { witness } }];
 }
 
 /** A DNS subdomain (RFC 1123), as Kubernetes wants node names. */

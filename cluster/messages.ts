@@ -47,6 +47,8 @@ export type PeerMessage =
    * Both are meant for the member as it was at `asOf`, which whoever asks had applied.
    */
   | { readonly kind: 'remove'; readonly peer: PeerId; readonly asOf: Index }
+  /** Asks the leader to make a member a witness, or a server again. From feature level 8 on. */
+  | { readonly kind: 'role'; readonly peer: PeerId; readonly isWitness: boolean; readonly asOf: Index }
   /**
    * A flow into a container of the peer that runs the pod (`cluster/flow.ts`). Either side may send
    * `limits.flowWindowBytes` and what the other grants by `flow-credit`. `port`: of a port-forward.
@@ -81,7 +83,7 @@ export type JoinMessage =
   | { readonly type: 'challenge'; readonly greeting: string; readonly nonce: string; readonly proof: string }
   /** `challenge`: likewise, the nonce of the challenge. */
   | { readonly type: 'request'; readonly challenge: string; readonly proof: string; readonly name: string;
-    readonly addresses: readonly string[] }
+    readonly addresses: readonly string[]; readonly witness?: true }
   /** `index`: up to there at least the log was committed when it had taken the joiner in. */
   | { readonly type: 'admitted'; readonly clusterId: string; readonly term: Term; readonly index: Index;
     readonly members: readonly LogMember[] }

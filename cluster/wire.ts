@@ -118,7 +118,7 @@ const kinds = [
   'log', 'gossip', 'repair', 'forward', 'not-appended', 'read', 'read-reply', 'logs-open', 'logs-chunk',
   'logs-credit', 'logs-end', 'logs-close', 'join', 'admit', 'remove', 'flow-open', 'flow-input',
   'flow-output', 'flow-credit', 'flow-close', 'usage-ask', 'usage-reply', 'actors-ask', 'actors-reply',
-  'level-ask', 'level-reply', 'page-ask', 'page-reply',
+  'level-ask', 'level-reply', 'page-ask', 'page-reply', 'role',
 ] as const satisfies readonly PeerMessage['kind'][];
 const joinTypes = [
   'hello', 'challenge', 'request', 'admitted', 'refused', 'ask', 'stranger', 'recovered',
@@ -143,6 +143,7 @@ function packMessage(m: PeerMessage): Plain {
     case 'join': return [kind, packJoin(m.message)];
     case 'admit': return [kind, packMember(m.member), m.asOf];
     case 'remove': return [kind, m.peer, m.asOf];
+    case 'role': return [kind, m.peer, m.isWitness, m.asOf];
     case 'flow-open': return [kind, m.flow, packStreams(m.streams), m.port];
     case 'flow-input': return [kind, m.flow, m.sequence, packInput(m.input)];
     case 'flow-output': return [kind, m.flow, m.sequence, packOutput(m.output)];
@@ -198,6 +199,7 @@ function readMessage(fields: Fields): PeerMessage {
     case 'join': return { kind, message: whole(fields, readJoin) };
     case 'admit': return { kind, member: readMember(fields), asOf: fields.index('asOf') };
     case 'remove': return { kind, peer: fields.peer('peer'), asOf: fields.index('asOf') };
+    case 'role': return { kind, peer: fields.peer('peer'), isWitness: fields.flag('isWitness'), asOf: fields.index('asOf') };
     case 'flow-open':
       return {
         kind, flow: readFlow(fields), streams: whole(fields, readStreams),
@@ -317,7 +319,7 @@ function packJoin(m: JoinMessage): Plain {
   switch (m.type) {
     case 'hello': return [type, m.tokenId, m.nonce];
     case 'challenge': return [type, m.greeting, m.nonce, m.proof];
-    case 'request': return [type, m.challenge, m.proof, m.name, packAddresses(m.addresses)];
+    case 'request': return [type, m.challenge, m.proof, m.name, packAddresses(m.addresses), ...m.witness ? [true] : []];
     case 'admitted': return [type, m.clusterId, m.term, m.index, packMembers(m.members)];
     case 'refused': return [type, cut(m.reason), m.retry];
     case 'ask': return [type, m.revision];
@@ -349,6 +351,7 @@ function readJoin(fields: Fields): JoinMessage {
       return {
         type, challenge: readHex(fields, 'challenge'), proof: readHex(fields, 'proof'),
         name: fields.text('name', limits.nodeNameLengthMax), addresses: readAddresses(fields),
+        ...fields.left > 0 && fields.flag('witness') && { witness: true },
       };
     case 'admitted':
       return {

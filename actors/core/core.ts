@@ -42,7 +42,11 @@ export interface PeerConfig {
   readonly kubelet?: KubeletSettings;
   readonly nodeInfo: Readonly<Record<string, string>>;
   /** How to get in, for a peer whose disk knows no cluster: through which door, with which token. */
-  readonly join: { readonly address: string; readonly token: string; readonly alternates?: readonly string[] } | null;
+  readonly join: {
+    readonly address: string; readonly token: string; readonly alternates?: readonly string[];
+    /** It asks to be admitted as a witness. */
+    readonly witness?: true;
+  } | null;
   /** On a member: signs a certificate for a worker that it serves. `request` is untrusted. */
   readonly issueWorkerCertificate?: (
     state: State, worker: WorkerRecord, request: string, issuance: { readonly nowWallMs: number; readonly seed: string },

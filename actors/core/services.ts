@@ -106,6 +106,8 @@ export interface PeerServices {
   /** What is known of a member or worker; a `stranger` is neither by the log: it was taken out, or never let in. */
   liveness(peer: PeerId): { readonly status: Liveness; readonly beat: Beat | null;
     readonly stranger?: boolean };
+  /** Only on a member: whether the log lists the peer as a witness. Agents hear of a change as they do of liveness. */
+  isWitness?(peer: PeerId): boolean;
   /** Pings a member out of turn, which gives it this peer's latest heartbeat. */
   ping?(peer: PeerId): void;
   /** Whether the member's latest absence followed closely on a brief one. */

@@ -109,6 +109,7 @@ export function createMemberDispatcher(core: Core, recipients: MemberRecipients)
         return replication.message(from, message);
       case 'admit':
       case 'remove':
+      case 'role':
       case 'level-ask':
       case 'level-reply':
         return membership.message(from, message);

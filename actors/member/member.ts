@@ -84,6 +84,7 @@ export function createPeer(
       catchUp.start();
     },
     gone: liveness,
+    roleChanged: liveness,
     stop,
   });
   const workers: WorkerServer = createWorkerServer(core, {

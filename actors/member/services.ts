@@ -10,7 +10,7 @@ import type { WorkerServer } from './worker-serving/server.ts';
 
 export interface MemberSources {
   readonly replication: Pick<Replication, 'commands' | 'gossip' | 'isFlapping' | 'log'>;
-  readonly membership: Pick<Membership, 'has'>;
+  readonly membership: Pick<Membership, 'has' | 'isWitness'>;
   readonly callouts: Callouts;
   readonly usage: NonNullable<PeerServices['usage']>;
   readonly workers?: Pick<WorkerServer, 'liveness'>;
@@ -25,6 +25,7 @@ export function memberServices({ config }: Core, sources: MemberSources): LinkSe
     submit: replication.commands.submit,
     liveness: (peer) =>
       workers?.liveness(peer) ?? { ...replication.gossip.liveness(peer), stranger: !membership.has(peer) },
+    isWitness: membership.isWitness,
     ping: replication.gossip.ask,
     isFlapping: replication.isFlapping,
     logHealth: () => ({

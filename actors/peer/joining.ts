@@ -94,6 +94,7 @@ export function createJoining(core: Core, hooks: JoiningHooks): Joining {
       core.disarm('join/retry');
       joiner = createJoiner({
         self: core.self, name: core.config.name, addresses: core.ports.network.addresses(), token: join.token,
+        witness: join.witness,
         nonce: nonceWithLevels(createNonce(core.random), releaseOf(core), core.config.heapBytesMax),
       });
       feed({ type: 'connected', door: peer });

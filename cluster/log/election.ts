@@ -15,7 +15,7 @@ import type { Log } from './log.ts';
 import { lastConfig } from './members.ts';
 import { appendEntries } from './record.ts';
 import { createLeading, isLive, startRound } from './replicate.ts';
-import type { Progress } from './replicate.ts';
+import type { Leading, Progress } from './replicate.ts';
 import {
   armTimer, becomeFollower, electionDueMs, hearsLeader, isCaughtUp, isVoter, noteLoss, restartElectionTimer, trustsLeader,
 } from './role.ts';
@@ -175,13 +175,34 @@ export function onTransfer(log: Log): void {
   else leading.transfer = { to: to.id, sinceMs: log.nowMs, asked: false, cause: 'handover' };
 }
 
+/** A witness only if no server is live. */
+const bestSuccessor = (log: Log): Progress | null => bestServer(log) ?? bestAmong(log, log.leading?.peers ?? []);
+
+function bestServer(log: Log): Progress | null {
+  const { witnesses } = lastConfig(log.configs);
+  return bestAmong(log, (log.leading?.peers ?? []).filter(({ id }) => !witnesses.includes(id)));
+}
+
 /** The most caught-up live voter; among equals the first by id. */
-function bestSuccessor(log: Log): Progress | null {
+function bestAmong(log: Log, peers: readonly Progress[]): Progress | null {
   let best: Progress | null = null;
-  for (const peer of log.leading?.peers ?? []) {
+  for (const peer of peers) {
     if (isLive(log, peer) && (best === null || peer.match > best.match)) best = peer;
   }
   return best;
+}
+
+/** Writes wait during a handover, so one that failed is not repeated for this long. */
+const yieldRetryMs = 3_000;
+
+/** A witness may hold the only current log, so it can be elected. It leads until a server has all that is committed. */
+export function yieldToServer(log: Log, leading: Leading): void {
+  if (!lastConfig(log.configs).witnesses.includes(log.self)) return;
+  if (leading.transfer !== null || log.nowMs - leading.yieldedMs < yieldRetryMs) return;
+  const to = bestServer(log);
+  if (to === null || to.match < Math.max(log.entries.commit, leading.noop)) return;
+  leading.yieldedMs = log.nowMs;
+  leading.transfer = { to: to.id, sinceMs: log.nowMs, asked: false, cause: 'handover' };
 }
 
 /**
@@ -192,7 +213,8 @@ export function yieldToFasterDisk(log: Log): void {
   const { leading } = log, oldest = log.durable.writes[0];
   if (leading === null || leading.transfer !== null || oldest === undefined) return;
   if (log.nowMs - oldest.sinceMs <= Math.max(limits.slowDiskMs, log.timing.silenceMsMin)) return;
-  const to = bestSuccessor(log);
+  // A witness would hand the lead straight back.
+  const to = bestServer(log);
   if (to === null || to.match < oldest.index) return;
   leading.transfer = { to: to.id, sinceMs: log.nowMs, asked: false, cause: 'slow-disk' };
 }

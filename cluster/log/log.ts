@@ -18,7 +18,7 @@ import { createDurable, flush, onPersisted, send, sendDurably } from './durable.
 import type { Durable } from './durable.ts';
 import {
   countOwnVote, departIfRemoved, heedsVotes, onElectionTimer, onGone, onPreVote, onPreVoteReply, onTimeoutNow,
-  onTransfer, onVote, onVoteReply, pursueTransfer, yieldToFasterDisk,
+  onTransfer, onVote, onVoteReply, pursueTransfer, yieldToFasterDisk, yieldToServer,
 } from './election.ts';
 import { Entries } from './entries.ts';
 import { onAppend, onLeaderKnown, onLearned } from './follow.ts';
@@ -42,6 +42,7 @@ import type { Timing } from './timing.ts';
 import type {
   Entry, LeaderLoss, LogEffect, LogEvent, LogMember, LogMessage, LogRecovery, LogRole, LogTimer,
 } from '../protocol/log.ts';
+import { hasServerVote } from './voters.ts';
 
 export { metaAt };
 
@@ -331,7 +332,7 @@ function onProposeConfig(log: Log, members: readonly LogMember[], level?: number
   const unique = new Set(members.map((each) => each.id)).size === members.length;
   const voters = members.filter((each) => each.voter).map(({ id }) => id);
   const grows = growsFromOne(current.members, members);
-  if (!unique || voters.length === 0) return refuse('unsafe');
+  if (!unique || !hasServerVote(members)) return refuse('unsafe');
   if (!grows && changesBetween(current.members, members) > 1) return refuse('unsafe');
   if (members.length > limits.membersMax && members.length > current.members.length) return refuse('unsafe');
   if (!couldCommit(log, leading, voters)) return refuse('silent');
@@ -386,6 +387,7 @@ function evaluateLeading(log: Log, leading: Leading): void {
   commitByCount(log);
   serveReads(log, leading);
   for (const peer of leading.peers) pump(log, peer);
+  yieldToServer(log, leading);
   pursueTransfer(log);
   departIfRemoved(log);
 }

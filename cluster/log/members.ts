@@ -14,13 +14,17 @@ export interface Config {
   readonly members: readonly LogMember[];
   /** Sorted. */
   readonly voters: readonly PeerId[];
+  /** Those of the voters that are witnesses. */
+  readonly witnesses: readonly PeerId[];
   /** Its entry moved an existing cluster to a new feature level. */
   readonly raisesLevel?: true;
 }
 
 export function createConfig(index: Index, members: readonly LogMember[]): Config {
   const sorted = sortMembers(members);
-  return { index, members: sorted, voters: sorted.filter((each) => each.voter).map((each) => each.id) };
+  const voters = sorted.filter((each) => each.voter);
+  const witnesses = voters.filter((each) => each.witness).map((each) => each.id);
+  return { index, members: sorted, voters: voters.map((each) => each.id), witnesses };
 }
 
 export function sortMembers(members: readonly LogMember[]): LogMember[] {

@@ -23,6 +23,7 @@ export const epochOf = (term: Term): number => Math.floor(term / limits.recovery
 
 /**
  * `members`: those that are left, this peer among them. The others of them learn, until they are promoted.
+ * A witness can't be the only voter, so the first of the servers votes with it.
  */
 export function onRecover(log: Log, members: readonly LogMember[]): void {
   const refuse = (reason: 'has-leader' | 'unsafe'): void => {
@@ -34,14 +35,16 @@ export function onRecover(log: Log, members: readonly LogMember[]): void {
   const left = new Set(members.map(({ id }) => id));
   const valid = left.size === members.length && left.has(log.self)
     && members.every(({ id }) => known.has(id));
-  if (!valid || !isCaughtUp(log)) return refuse('unsafe');
+  const servers = members.filter(({ witness }) => !witness);
+  const server = servers.find(({ id }) => id === log.self) ?? servers[0];
+  if (!valid || server === undefined || !isCaughtUp(log)) return refuse('unsafe');
   const { recoveryTermStep } = limits;
   const from = (epochOf(log.term) + 1) * recoveryTermStep;
   becomeFollower(log, toTerm(from + log.random.below(recoveryTermStep / 2)), null);
-  const next = sortMembers(members.map((member) => ({ ...member, voter: member.id === log.self })));
+  const next = sortMembers(members.map((member) => ({ ...member, voter: member.id === log.self || member === server })));
   const index = toIndex(log.entries.lastIndex + 1);
   appendEntries(log, [{ index, term: log.term, kind: 'config', data: encodeMembers(next) }]);
-  // It is the only voter now: there is nobody to wait for.
+  // No other peer can lead now: there is nobody to wait for.
   log.heardMs = -Infinity;
   log.electionTimeoutMs = 0;
   armTimer(log, 'election', 0);

@@ -37,6 +37,8 @@ export interface Leading {
   /** No entries are sent until the leader's own disk has this index. See `growsFromOne`. */
   storeBeforeSending: Index;
   transfer: { readonly to: PeerId; readonly sinceMs: number; asked: boolean; readonly cause: 'handover' | 'slow-disk' } | null;
+  /** When this leader, being a witness, last began to hand over. */
+  yieldedMs: number;
   /** A successor was asked for an election that no lease keeps back: no lease for the rest of the term. */
   leaseGiven: boolean;
   /** Some follower is to hear of a commit soon. */
@@ -77,7 +79,7 @@ export interface Progress {
 export function createLeading(log: Log): Leading {
   return {
     noop: toIndex(log.entries.lastIndex + 1), peers: [], voters: [], round: 0, rounds: [], reads: [],
-    uncommittedBytes: 0, storeBeforeSending: toIndex(0), transfer: null, leaseGiven: false, noticeArmed: false,
+    uncommittedBytes: 0, storeBeforeSending: toIndex(0), transfer: null, yieldedMs: -Infinity, leaseGiven: false, noticeArmed: false,
     batch: { entries: [], last: 0 },
   };
 }

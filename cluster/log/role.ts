@@ -101,7 +101,11 @@ export function armTimer(log: Log, timer: 'election' | 'heartbeat', ms: number):
 export function electionDueMs(log: Log): number {
   const { leader, timing } = log;
   if (leader === null) return log.quietSinceMs + log.electionTimeoutMs;
-  const ahead = lastConfig(log.configs).voters.filter((id) => id !== leader && id < log.self).length;
+  const { voters, witnesses } = lastConfig(log.configs);
+  // Servers get the first turns, which usually saves a handover.
+  const isWitness = witnesses.includes(log.self);
+  const goesFirst = (id: PeerId): boolean => (witnesses.includes(id) === isWitness ? id < log.self : isWitness);
+  const ahead = voters.filter((id) => id !== leader && goesFirst(id)).length;
   return giveUpAtMs(timing, leader, log.quietSinceMs, silenceTimeoutMs(timing, log.nowMs))
     + limits.electionSlackMs + ahead * limits.electionStaggerMs;
 }

@@ -18,12 +18,14 @@ export function canWait(log: Log, { to, message }: { readonly to: PeerId; readon
   const peer = peers[at];
   if (peer?.state !== 'replicate' || peer.commit < peer.hurried) return false;
 
-  const { voters } = lastConfig(log.configs);
-  // Among equals, prefer the voter whose own clients waited for a commit last.
-  const followersAhead = peers.filter(
-    (other, place) =>
-      other.state === 'replicate' && (other.match - peer.match || other.hurried - peer.hurried || at - place) > 0,
-  );
+  const { voters, witnesses } = lastConfig(log.configs);
+  const followersAhead = peers.filter((other, place) => {
+    // No commit may wait for a witness, so a server's entries are never held back because a witness is ahead.
+    if (other.state !== 'replicate' || witnesses.includes(other.id)) return false;
+    if (witnesses.includes(to)) return other.match >= peer.match;
+    // Among equals, prefer the voter whose own clients waited for a commit last.
+    return (other.match - peer.match || other.hurried - peer.hurried || at - place) > 0;
+  });
   const isLeaderAhead = voters.includes(log.self) && log.durable.index >= peer.match;
   return followersAhead.length + Number(isLeaderAhead) >= quorum(voters.length);
 }

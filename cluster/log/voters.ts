@@ -7,6 +7,9 @@
 // lies four, for the time of one commit. What always holds: after each step a quorum of the voters is
 // alive (if one was before), as many voters can be lost for good as before while one is replaced, the leader
 // stays a voter, and one member changes at a time, except that a sole voter promotes two (`growsFromOne`).
+//
+// Servers vote before witnesses. One witness counts towards the number of voters, and any others stand by for it. Some
+// server always votes.
 
 import type { Index, PeerId } from '../ids.ts';
 import { limits } from '../limits.ts';
@@ -22,7 +25,7 @@ export type CaughtUp = ReadonlyMap<PeerId, Index>;
 
 /**
  * The membership to propose next, or null if it is right as it is. `leader` is the peer that asks, which is
- * alive whatever `live` says. It prefers the better connected, then the emptier failure domain, then the more caught up,
+ * alive whatever `live` says. It prefers a server, then the better connected, then the emptier failure domain, then the more caught up,
  * then the lower id. Only the well connected count towards the number of voters.
  */
 export function nextChange(
@@ -33,10 +36,12 @@ export function nextChange(
   const alive = (member: LogMember): boolean => member.id === leader || live.has(member.id);
   const voters = sorted.filter((each) => each.voter);
   if (!voters.some((each) => each.id === leader)) return null;
-  const eligible = wellConnected(sorted, sites), wanted = votersFor(eligible.length), rank = connectivityAmong(sorted, sites);
+  const eligible = wellConnected(sorted, sites), wanted = votersAmong(eligible), rank = rankAmong(sorted, sites);
   const byRank = (list: readonly LogMember[]): readonly LogMember[] => list.toSorted((a, b) => rank(a) - rank(b));
   const learners = byFitness(eligible.filter((each) => !each.voter && alive(each)), caughtUp);
-  const fit = byRank(byCrowding(learners.filter(fitness(sorted, caughtUp)), voters.filter(alive), domains));
+  const ranked = byRank(byCrowding(learners.filter(fitness(sorted, caughtUp)), voters.filter(alive), domains));
+  const witness = [...voters.filter(alive), ...ranked].find((each) => each.witness);
+  const fit = ranked.filter((each) => !each.witness || each === witness);
   const candidate = fit[0] ?? null;
   const lost = voters.filter((each) => !alive(each));
   // The voter to do without: a lost one, else the worst connected, most crowded and least caught up; never the leader.
@@ -47,7 +52,8 @@ export function nextChange(
   const demote = (member: LogMember | null): LogMember[] | null => {
     if (member === null || voters.length === 1) return null;
     const left = liveVoters - (lost.includes(member) ? 0 : 1);
-    return quorate(left, voters.length - 1) ? withVoter(sorted, member, false) : null;
+    const next = withVoter(sorted, member, false);
+    return quorate(left, voters.length - 1) && hasServerVote(next) ? next : null;
   };
 
   if (voters.length > wanted) return demote(spare);
@@ -63,7 +69,7 @@ export function nextChange(
   // First the newcomer, then the lost one goes: it may yet come back with all it had, and the vote that would
   // be missed otherwise may be the next one to be lost for good.
   if (candidate !== null && lost.length > 0) return withVoter(sorted, candidate, true);
-  // One voter too many for a moment: the next step demotes the worst connected, or the most crowded.
+  // One voter too many for a moment: the next step demotes a witness, the worst connected, or the most crowded.
   if (candidate !== null && voters.length === wanted && voters.some((each) => rank(each) > rank(candidate))) return withVoter(sorted, candidate, true);
   // A member's domain is unknown until it has registered its Node, and would pass for an unused one.
   if (domains.size > 0 && voters.length === wanted && voters.every(hasNode)) {
@@ -77,10 +83,29 @@ export function nextChange(
 /** Whether the leader is the voter to do without. It can't demote itself, so it hands over before any other step. */
 export function shouldHandOver(members: readonly LogMember[], live: ReadonlySet<PeerId>, leader: PeerId, sites: NatSites): boolean {
   if (!sites.has(leader)) return false;
-  const others = members.filter(({ id, voter }) => voter && id !== leader), rank = connectivityAmong(members, sites);
-  return others.length >= votersFor(wellConnected(members, sites).length)
-    && others.every((each) => live.has(each.id) && rank(each) < rank({ id: leader }));
+  const others = members.filter(({ id, voter }) => voter && id !== leader), rank = rankAmong(members, sites);
+  const self = members.find(({ id }) => id === leader) ?? { id: leader };
+  return others.length >= votersAmong(wellConnected(members, sites))
+    && others.every((each) => live.has(each.id) && rank(each) < rank(self));
 }
+
+/** Lower votes first: servers by their connectivity, then witnesses by theirs, and last the members that need a relay. */
+function rankAmong(members: readonly LogMember[], sites: NatSites): (member: Pick<LogMember, 'id' | 'witness'>) => number {
+  const connectivityOf = connectivityAmong(members, sites);
+  return (member) => {
+    const rank = connectivityOf(member);
+    return member.witness || rank === connectivity.relayed ? rank + connectivity.relayed : rank;
+  };
+}
+
+/** How many of these members should vote. With a second witness, the servers alone might be no quorum. */
+export function votersAmong(members: readonly Pick<LogMember, 'witness'>[]): number {
+  const servers = members.filter(({ witness }) => !witness).length;
+  return votersFor(Math.min(members.length, servers + 1));
+}
+
+/** Witnesses never vote alone: the cluster would then depend on its weakest machine. */
+export const hasServerVote = (members: readonly LogMember[]): boolean => members.some(({ voter, witness }) => voter && !witness);
 
 /** How many of `members` should vote. */
 export function votersFor(members: number): number {
@@ -116,11 +141,11 @@ export function isQuorate(members: readonly LogMember[], live: ReadonlySet<PeerI
   return voters.length > 0 && voters.filter((each) => live.has(each.id)).length >= quorum(voters.length);
 }
 
-/** The live learner that is fittest to vote; null where none is fit. */
+/** The live learner that is fittest to be the only voter; null where none is fit. */
 export function successor(
   members: readonly LogMember[], live: ReadonlySet<PeerId>, caughtUp: CaughtUp,
 ): LogMember | null {
-  const sorted = sortMembers(members), learners = sorted.filter((each) => !each.voter && live.has(each.id));
+  const sorted = sortMembers(members), learners = sorted.filter((each) => !each.voter && !each.witness && live.has(each.id));
   return byFitness(learners.filter(fitness(sorted, caughtUp)), caughtUp)[0] ?? null;
 }
 

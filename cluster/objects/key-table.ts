@@ -221,7 +221,7 @@ export const keyTable = {
   },
   'former-min-copies': {
     is: 'annotation', on: ['PersistentVolume'], setBy: 'shoal', restore: 'keep', needs: null,
-    help: 'The minimum that [shrinking](../operating/chores.md) lowered, and that growing restores.',
+    help: 'The minimum that it gets back once the cluster has [enough servers](../operating/small-clusters.md#copies).',
   },
   'halted-revision': {
     is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
@@ -453,7 +453,7 @@ export const keyTable = {
   },
   'witness': {
     is: 'label', on: ['Node'], setBy: 'shoal', restore: 'drop', needs: null,
-    help: 'It is a witness.',
+    help: 'It is a [witness](../operating/small-clusters.md).',
   },
   'worker': {
     is: 'label', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,

@@ -24,6 +24,9 @@ export type EngineFeature = 'CDI' | 'PodLevelResources' | 'RecursiveReadOnlyMoun
 /** Lists a node's features, separated by commas. */
 export const engineFeaturesAnnotation = 'shoal.dev/runtime-features';
 
+/** The runtime of a witness, which needs none. */
+export const noRuntime = 'none';
+
 const containerEngine: EngineCapabilities = {
   images: true,
   hostPrograms: false,
@@ -47,7 +50,15 @@ const declared = new Map<string | undefined, EngineCapabilities>(
       cgroupsById: false,
     },
     simulated: unrestricted,
-  } satisfies Record<ContainersPort['name'], EngineCapabilities>),
+    [noRuntime]: {
+      images: false,
+      hostPrograms: false,
+      isolation: false,
+      runtimeHandlers: false,
+      pidLimits: false,
+      cgroupsById: false,
+    },
+  } satisfies Record<ContainersPort['name'] | typeof noRuntime, EngineCapabilities>),
 );
 
 /** An unknown engine, such as one of a later release, is offered every pod. Its own node refuses what it can't run. */

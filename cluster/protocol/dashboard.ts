@@ -109,6 +109,7 @@ export interface NodeView {
   readonly name: string;
   /** Null for a Node object that has no peer. */
   readonly role: 'leader' | 'voter' | 'learner' | 'worker' | null;
+  readonly isWitness?: true;
   /** For a worker, the member that serves it. */
   readonly servedBy?: string | null;
   readonly status: 'Ready' | 'NotReady' | 'Cordoned' | 'Suspect' | 'Unreachable';

@@ -61,6 +61,8 @@ export interface Survival {
   readonly omitted: number;
   /** Each completes "Not checked: …". */
   readonly notChecked: readonly string[];
+  /** What the owner has accepted with a witness, in whole sentences. */
+  readonly caveats?: readonly string[];
   /** Whether the cluster survives the loss of any one zone. Set only if it has several zones. */
   readonly zones?: ZoneSurvival;
 }

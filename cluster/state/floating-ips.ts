@@ -18,6 +18,7 @@ import { supports } from './level.ts';
 import { get, list } from './query.ts';
 import type { State } from './state.ts';
 import { isWorkerNode } from '../objects/records/workers.ts';
+import { isWitnessNode } from '../objects/records/witness.ts';
 
 const unset: FloatingIpSettings = { virtualIP: null, ranges: [] };
 const parsed = memoize((stored: ConfigMap): FloatingIpSettings =>
@@ -52,6 +53,7 @@ export function isUnreported(node: Node): boolean {
 
 /** Why the node can't hold the address, whatever its health. Null if it can. */
 export function holdingObstacle(node: Node, ip: string, use: AddressUse): string | null {
+  if (isWitnessNode(node)) return 'it is a witness';
   if (use === 'api' && isWorkerNode(node)) return 'it is a worker';
   if (isUnreported(node)) return 'it has not reported its networks yet';
   const { support, lans } = factsOf(node),

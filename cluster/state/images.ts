@@ -27,6 +27,7 @@ import { hash32, hashText } from '../random.ts';
 import { get, list, podsOnNode } from './query.ts';
 import type { State } from './state.ts';
 import { isWorkerNode } from '../objects/records/workers.ts';
+import { serversIn } from './servers.ts';
 
 export const imagesIn = (state: State): readonly StoredImage[] => list<StoredImage>(state, storedImages);
 export const tagsIn = (state: State): readonly ImageTag[] => list<ImageTag>(state, imageTags);
@@ -66,7 +67,7 @@ function withoutAlias(state: State, name: ImageName): ImageName {
 
 /** The nodes that can hold copies. */
 export const storeNodes = (state: State): readonly Node[] =>
-  list<Node>(state, resources.nodes).filter((node) => owningPeer(node) !== null && !isWorkerNode(node));
+  serversIn(state).filter((node) => owningPeer(node) !== null && !isWorkerNode(node));
 
 /** A node that isn't Ready for another reason, such as a stopped engine, still serves its copies. */
 export const isReachable = (node: Node): boolean => conditionOf(node.status?.conditions, 'Ready')?.status !== 'Unknown';

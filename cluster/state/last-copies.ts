@@ -13,6 +13,7 @@ import { allVolumeHealth, volumesRelyingOn } from './replicated-volumes.ts';
 import type { VolumeHealth } from './replicated-volumes.ts';
 import type { State } from './state.ts';
 import { dnsObstacle } from './zone.ts';
+import { serversIn } from './servers.ts';
 
 export const volumeText = ({ claim, name }: VolumeHealth): string =>
   claim === null ? `volume ${name}` : `claim ${claim}`;
@@ -143,7 +144,7 @@ export function cordonBeforeLeaving(state: State, name: string): Op | null {
 }
 
 function canTakeCopy(state: State, volume: VolumeHealth, leaving: string): boolean {
-  return list<Node>(state, resources.nodes).some((node) => {
+  return serversIn(state).some((node) => {
     const { name } = node.metadata,
       copy = volume.copies.find((each) => each.node === name);
     if (name === leaving || !isReadyNode(node) || isHandingOver(node)) return false;

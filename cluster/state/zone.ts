@@ -11,13 +11,14 @@ import { isIpv4, isPrivate } from '../objects/values/ipv4.ts';
 import { internalAddress } from '../objects/network/node-network.ts';
 import { resources } from '../objects/objects.ts';
 import { excludeFromBalancersLabel } from '../objects/network/service-claims.ts';
-import type { ConfigMap, Node } from '../objects/types.ts';
+import type { ConfigMap } from '../objects/types.ts';
 import { dnsEndpoints, publicAddressAnnotation, zoneNames, zoneRecords } from '../objects/network/zone.ts';
 import type { Verdict, ZoneRecord, ZoneSettings } from '../objects/network/zone.ts';
 import { readyProxies } from './ingress.ts';
 import { ipv6PrefixOf } from './network-settings.ts';
-import { get, list } from './query.ts';
+import { get } from './query.ts';
 import type { State } from './state.ts';
+import { serversIn } from './servers.ts';
 
 const { namespace } = ingressNames;
 
@@ -52,7 +53,7 @@ export interface Entrance {
 /** The ready nodes with a ready proxy. Their own private addresses count only if no node has a public one. */
 export function entrancesIn(state: State): readonly Entrance[] {
   const proxies = new Set(readyProxies(state, 'web').map(({ node }) => node));
-  const all = list<Node>(state, resources.nodes).flatMap((node) => {
+  const all = serversIn(state).flatMap((node) => {
     const { annotations, labels } = node.metadata;
     const given = annotations?.[publicAddressAnnotation];
     const address = given ?? internalAddress(node) ?? '';
@@ -73,7 +74,7 @@ export interface Ipv6Entrance extends Entrance {
 /** The ready nodes that lead IPv6 visitors to their proxy. */
 export function ipv6EntrancesIn(state: State): readonly Ipv6Entrance[] {
   if (ipv6PrefixOf(state) === null) return [];
-  const nodes = list<Node>(state, resources.nodes);
+  const nodes = serversIn(state);
   return nodes.flatMap((node) => {
     const address = visitedAddress(node);
     if (address === null) return [];
@@ -85,7 +86,7 @@ export function ipv6EntrancesIn(state: State): readonly Ipv6Entrance[] {
 /** How many domains the provider's rate limit lets external-dns change at once when a node fails. */
 export function domainsMaxIn(state: State, { provider }: ZoneSettings): number {
   const { addressesMax, domainsMax, ipv6AddressesMax } = zoneLimits;
-  const nodes = list(state, resources.nodes).length;
+  const nodes = serversIn(state).length;
   // Each family has its ownership record too.
   const records =
     1 + Math.min(nodes, addressesMax) + (ipv6PrefixOf(state) === null ? 0 : 1 + Math.min(nodes, ipv6AddressesMax));

@@ -9,12 +9,13 @@ import { refuseForeignFiles } from '../host/ownership.ts';
 import { relayNotice } from '../network/traffic.ts';
 
 export interface DevRuntime {
-  readonly runtime: Exclude<RuntimeChoice, 'auto'>;
+  readonly runtime: Exclude<RuntimeChoice, 'auto' | 'none'>;
   /** Why pods run as processes, if nobody asked for that. */
   readonly notice?: string;
 }
 
 export async function resolveRuntime(choice: RuntimeChoice): Promise<DevRuntime> {
+  if (choice === 'none') throw new Error('a development cluster needs a container runtime');
   if (choice !== 'auto') return { runtime: choice };
   const found = await findEngine([undefined]);
   if ('version' in found) return { runtime: 'docker' };

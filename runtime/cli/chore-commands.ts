@@ -1,6 +1,6 @@
-// The flags and help of the chores: `shoal add`, `reboot` and `leave`.
+// The flags and help of the chores: `shoal add`, `reboot`, `leave` and `role`.
 
-import { Command, Option } from 'commander';
+import { Argument, Command, Option } from 'commander';
 import { recordArguments } from './host-commands.ts';
 import { duration, WrongCall } from './terminal/arguments.ts';
 import { examplesText } from './help.ts';
@@ -13,6 +13,13 @@ const yesHelp = 'do not ask; a step that has its own flag still needs that flag'
 const releaseHelp = "a release's file or folder (default: the newest in ./release, in . or of this command)";
 const collect = (value: string, others: readonly string[] = []): string[] => [...others, value];
 
+const lowerHelp = 'with two servers and a witness, let existing volumes take writes with one copy';
+
+function one(machine: string, earlier: string | undefined): string {
+  if (earlier !== undefined) throw new WrongCall('Give it once.');
+  return machine;
+}
+
 function single(command: string, earlier: string | undefined): string {
   if (earlier !== undefined) throw new WrongCall('Give it once, and join the commands with &&.');
   return command;
@@ -22,13 +29,17 @@ export function addChoreCommands(program: Command, clientFlags: AddFlags, peerFl
   defineAdd(program.command('add'), peerFlags);
   defineReboot(program.command('reboot'));
   defineLeave(program.command('leave').alias('remove'), clientFlags);
+  defineRole(program.command('role'), clientFlags);
 }
 
 function defineAdd(add: Command, peerFlags: AddFlags): void {
   for (const option of peerFlags(add).options) option.hideHelp(option.long !== '--virtual-ip');
   add
     .description('set up machines over ssh: create, grow, upgrade, repair or restore a cluster')
-    .argument('<machine...>', machineHelp)
+    .argument('[machine...]', machineHelp)
+    .option('--witness <machine>', 'add this machine as a witness, which only votes, or make it one', one)
+    .option('--server <machine>', 'make this witness a server, and install what it lacks', one)
+    .option('--lower-min-copies', lowerHelp)
     .option('--move-claims', 'replicate the claims that are local only because the cluster was small')
     .option('--replace <node>', 'remove this dead node first; repeatable', collect)
     .option('--worker', 'join new machines as workers, which only run pods')
@@ -54,6 +65,7 @@ function defineAdd(add: Command, peerFlags: AddFlags): void {
         examplesText([
           'add you@a you@b you@c --virtual-ip 192.168.1.100   # create or upgrade',
           'add you@b you@c --move-claims                      # grow from one machine',
+          'add --witness you@pi                               # let two servers survive a failure',
           'add you@c --replace c                              # replace a dead one',
         ]),
     );
@@ -117,6 +129,19 @@ function defineLeave(leave: Command, clientFlags: AddFlags): void {
     );
   sshFlags(clientFlags(leave.optionsGroup('Connecting:'))).action(async (names: string[]) =>
     (await import('./membership/retire.ts')).retire(names, leave.opts()),
+  );
+}
+
+function defineRole(role: Command, clientFlags: AddFlags): void {
+  role
+    .description('make a member a witness, moving its pods and data first, or make it a server again')
+    .argument('<name>', 'the member')
+    .addArgument(new Argument('<role>', 'its new role').choices(['witness', 'server']))
+    .option('--move-claims', 'replicate its local claims, so that the data stays in the cluster')
+    .option('--lower-min-copies', lowerHelp)
+    .option('-y, --yes', yesHelp);
+  clientFlags(role.optionsGroup('Connecting:')).action(async (name: string, wanted: 'witness' | 'server') =>
+    (await import('./membership/role.ts')).role(name, wanted, role.opts()),
   );
 }
 

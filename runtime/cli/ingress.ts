@@ -31,6 +31,7 @@ import { releaseDomain } from '../admin/ingress/release.ts';
 import { createProgress } from './terminal/progress.ts';
 import { outputOption } from '../../sdk/output-option.ts';
 import type { OutputFlag } from '../../sdk/output-option.ts';
+import { isWitnessNode } from '../../cluster/objects/records/witness.ts';
 
 interface WaitFlags extends ClientFlags {
   readonly wait: boolean;
@@ -143,7 +144,10 @@ async function enable(extraArgs: readonly string[], flags: EnableFlags): Promise
   const { items: nodes } = await client.list<Node>({ apiVersion: 'v1', kind: 'Node' });
   if (
     nodes.some(
-      (node) => !node.metadata.annotations?.[publicAddressAnnotation] && isPrivate(internalAddress(node) ?? ''),
+      (node) =>
+        !isWitnessNode(node) &&
+        !node.metadata.annotations?.[publicAddressAnnotation] &&
+        isPrivate(internalAddress(node) ?? ''),
     )
   ) {
     console.log(

@@ -90,7 +90,7 @@ function peerFlags(command: Command): Command {
     .option('--encryption-key-file <file>',
       'the keys that encrypt the peer\'s data (default: disk.key in --dir)')
     .addOption(new Option('--runtime <name>', 'the container runtime (default: auto)')
-      .choices(['auto', 'docker', 'containerd', 'process']))
+      .choices(['auto', 'docker', 'containerd', 'process', 'none']))
     .addOption(endpointOption())
     .option('--scheduler-policy <name|file>',
       'how pods are placed while this peer leads: default, best-fit, packing, dot-product, random, or a file')
@@ -140,6 +140,7 @@ addHostCommands(program, peerFlags);
 const token = program.command('token').description('manage join tokens');
 clientFlags(token.command('create').description('create a join token and print it')
   .option('--worker', 'admit workers, which run pods but never vote and hold no key of the cluster')
+  .addOption(new Option('--witness', 'admit a witness, which votes and runs nothing').conflicts('worker'))
   .addOption(new Option('--ttl <duration>', 'token lifetime, such as 30m or 7d').argParser(duration)
     .default(duration('24h'), '24h')))
   .action(lazy(async () => (await import('./membership/token.ts')).createToken));

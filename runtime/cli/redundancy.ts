@@ -2,7 +2,7 @@
 // votes, so Ready nodes alone don't answer that.
 
 import type { PeerStatus } from '../../actors/member/status/status.ts';
-import { quorum, votersFor } from '../../cluster/log/voters.ts';
+import { quorum, votersAmong } from '../../cluster/log/voters.ts';
 import type { Client } from '../client/requests.ts';
 import { until } from '../client/waiting.ts';
 import { exceptionLines, reservationOf } from './status/survival.ts';
@@ -23,7 +23,7 @@ export async function awaitRedundancy(client: Pick<Client, 'json'>, timeoutMs = 
 }
 
 function possibleWith({ members, problems }: PeerStatus): number {
-  const voters = problems?.some(({ reason }) => reason === 'TooFewVoters') ? 1 : votersFor(members.length);
+  const voters = problems?.some(({ reason }) => reason === 'TooFewVoters') ? 1 : votersAmong(members);
   return voters - quorum(voters);
 }
 
@@ -37,6 +37,8 @@ export function describeRedundancy({
     const verdict = reservationOf(survival) ?? `The cluster survives the failure of any one node${more}.`;
     return [verdict, ...exceptionLines(survival)].join('\n');
   }
+  const servers = members.filter(({ witness }) => !witness).length;
+  if (servers === 1 && members.length > 1) return 'The cluster does not survive a failure yet: add a second server.';
   const missing = 3 - members.length;
   return `The cluster does not survive a failure yet${missing > 0 ? `: that takes three nodes, so add ${missing} more` : ''}.`;
 }

@@ -124,6 +124,7 @@ export async function merged(flags: StartFlags, through: Settings['join']): Prom
   const address = await chooseAddress(detectsAgain ? null : stored, {
     given: flags.nodeIp, listen: flags.listen ?? known.listen, member: through?.address ?? flags.peer?.[0],
   });
+  const admission = admissionOf(known, through);
   const settings: Settings = {
     name: flags.name ?? known.name,
     ...address,
@@ -144,12 +145,12 @@ export async function merged(flags: StartFlags, through: Settings['join']): Prom
     electionTimeoutMs: flags.electionTimeout ?? known.electionTimeoutMs,
     logLevel: flags.logLevel ?? known.logLevel,
     logFormat: flags.logFormat ?? known.logFormat,
-    runtime: flags.runtime ?? known.runtime,
+    runtime: flags.runtime ?? runtimeOf(known, admission.join),
     runtimeEndpoint: flags.containerRuntimeEndpoint ?? known.runtimeEndpoint,
     engine: known.engine,
     network: networkSettings(flags, known, through !== null),
     encryptionKeyFile: keyFileOf(flags) ?? known.encryptionKeyFile,
-    ...admissionOf(known, through),
+    ...admission,
     membership: known.membership,
     isRestoring: known.isRestoring,
     restoredFrom: known.restoredFrom,
@@ -169,15 +170,27 @@ export async function merged(flags: StartFlags, through: Settings['join']): Prom
     throw new WrongCall(`"${settings.name}" can't be a node's name: it must be a lower-case DNS name of at most `
       + '63 characters; choose one with --name');
   }
+  if (settings.runtime === 'none' && known.membership !== 'member' && settings.join?.witness !== true
+    && (through !== null || flags.peer === undefined)) {
+    throw new WrongCall('--runtime none is for a witness; join with a token from `shoal token create --witness`');
+  }
   if (settings.role === 'worker' && flags.nodeLabels !== undefined) await refuseReservedLabels(flags.nodeLabels);
   return settings;
+}
+
+/** A new witness uses no engine. */
+function runtimeOf({ runtime, membership }: Settings, join: Settings['join']): RuntimeChoice {
+  if (join === null || membership === 'member') return runtime;
+  if (join.witness) return 'none';
+  return runtime === 'none' ? 'auto' : runtime;
 }
 
 /** The token decides the role of a newcomer. */
 function admissionOf(known: Settings, through: Settings['join']): Pick<Settings, 'join' | 'role' | 'promotion'> {
   const token = through && readJoinToken(through.token), { role, promotion } = known;
   if (through === null || token === null || known.membership === 'member') return { join: through ?? known.join, role, promotion };
-  return { join: { address: through.address, token: `${token.id}.${token.secret}` }, role: token.isWorker ? 'worker' : undefined };
+  return { join: { address: through.address, token: `${token.id}.${token.secret}`, ...token.isWitness && { witness: true } },
+    role: token.isWorker ? 'worker' : undefined };
 }
 
 async function refuseReservedLabels(labels: Readonly<Record<string, string>>): Promise<void> {

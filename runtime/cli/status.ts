@@ -31,7 +31,7 @@ export async function status(flags: ClientFlags & { readonly output: 'text' | 'j
 function page(found: PeerStatus): string {
   const members = [...found.members].sort((a, b) => a.name < b.name ? -1 : a.name > b.name ? 1 : 0);
   const rows = members.map((member) => [
-    member.name, member.leader ? 'leader' : member.voter ? 'voter' : 'learner', member.liveness,
+    member.name, `${member.leader ? 'leader' : member.voter ? 'voter' : 'learner'}${member.witness ? ', witness' : ''}`, member.liveness,
     member.applied === null ? '-' : String(member.applied), member.addresses.join(' '),
   ]);
   const leader = found.members.find((member) => member.leader)?.name ?? 'none';

@@ -1,6 +1,7 @@
 // Which container runtime a peer was told to use, and which one it used last.
 
-export type RuntimeChoice = 'auto' | 'docker' | 'containerd' | 'process';
+/** `none` is for a witness. */
+export type RuntimeChoice = 'auto' | 'docker' | 'containerd' | 'process' | 'none';
 
 export interface EngineSettings {
   readonly runtime: RuntimeChoice;

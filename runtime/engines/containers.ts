@@ -23,6 +23,7 @@ import type { PodLogs } from './shared/pod-logs.ts';
 import type { EngineFeature } from '../../cluster/ports/engine-capabilities.ts';
 import { dockerFeatures } from './docker/features.ts';
 import { removeWithCgroups } from './docker/sandbox.ts';
+import { noRuntime } from '../../cluster/ports/engine-capabilities.ts';
 
 export interface ContainersOptions {
   readonly choice: RuntimeChoice;
@@ -62,6 +63,7 @@ export type Containers = ContainersPort & {
  */
 export async function openContainers(options: ContainersOptions): Promise<Containers> {
   const { choice, engine } = options;
+  if (choice === noRuntime) return openNoEngine(options);
   const wantsContainerd = usesContainerd({ runtime: choice, engine });
   const switches = engine !== null && wantsContainerd !== engine.startsWith(containerdPrefix);
   const open = wantsContainerd ? openContainerd : openDockerOrProcesses;
@@ -72,7 +74,13 @@ export async function openContainers(options: ContainersOptions): Promise<Contai
 
 /** Whether the peer shares a network with the chosen engine. Null if the question doesn't arise, or nothing answers. */
 export async function probeEngineReach(settings: EngineSettings): Promise<EngineReach | null> {
-  return settings.runtime === 'process' || usesContainerd(settings) ? null : probeReach();
+  return settings.runtime === 'process' || settings.runtime === noRuntime || usesContainerd(settings) ? null : probeReach();
+}
+
+/** The kubelet admits no pod to such a node. It still asks what runs and what the machine uses, which needs no engine. */
+function openNoEngine({ dir, hostIP, deliver, log }: ContainersOptions): Containers {
+  const runtime = createProcessRuntime({ dir, deliver, builtins: {}, hostIP, log });
+  return Object.assign(runtime, { version: `${noRuntime}://`, storage: processStorage(dir), engine: null, features: [] });
 }
 
 async function openContainerd(options: ContainersOptions): Promise<Containers> {

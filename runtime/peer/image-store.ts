@@ -15,6 +15,8 @@ import { messageOf } from '../engines/shared/errors.ts';
 import { hostArchitecture } from '../host/architecture.ts';
 import { thresholdOf } from '../host/pressure.ts';
 import type { Settings } from './settings.ts';
+import { isWitness } from '../../cluster/state/servers.ts';
+import { failure } from '../../cluster/protocol/status.ts';
 
 export interface ImageStoreOptions {
   readonly dir: string;
@@ -86,7 +88,12 @@ export function createImageStore(options: ImageStoreOptions): PeerImageStore {
           .then((open) => open.copy(image, closing.signal))
           .then(() => ({ type: 'copied' })),
       ),
-    serve: async (transfer, client) => (await store()).serve(transfer, client),
+    async serve(transfer, client) {
+      // A push that gets this answer goes on through the next member.
+      if (isWitness(state(), node) && (transfer.type === 'missing' || transfer.type === 'upload'))
+        return client.answer(failure(507, 'InsufficientStorage', `${node} is a witness, and stores no images`));
+      return (await store()).serve(transfer, client);
+    },
     close: () => closing.abort(),
   };
 }

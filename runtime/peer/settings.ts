@@ -63,7 +63,7 @@ export interface Settings extends LogSettings {
   readonly shutdownCriticalGraceMs?: number | undefined;
   readonly electionTimeoutMs?: number | undefined;
   /** Set until the peer's own disk knows that it is a member. */
-  readonly join: { readonly address: string; readonly token: string } | null;
+  readonly join: { readonly address: string; readonly token: string; readonly witness?: true } | null;
   readonly membership: Membership;
   /** `shoal restore` has not finished. No peer starts here, so another restore may erase what it has written. */
   readonly isRestoring?: true | undefined;

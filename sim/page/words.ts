@@ -59,7 +59,7 @@ export function wordsOfFrame(
   switch (message.kind) {
     case 'log': case 'gossip': case 'repair': case 'join':
       return { group: message.kind, kind: message.message.type };
-    case 'admit': case 'remove': return { group: 'join', kind: message.kind };
+    case 'admit': case 'remove': case 'role': return { group: 'join', kind: message.kind };
     default: return { group: 'call', kind: message.kind };
   }
 }

@@ -405,7 +405,7 @@ function foundingRecovery(
   return { ...recovery, log: bootstrapRecovery(founder, plan.formed === true ? others : [], foundingLevel(plan)) };
 }
 
-function configOf(machine: Machine, { logBounds, formed, setup }: FaultPlan, door: () => string): PeerConfig {
+function configOf(machine: Machine, { logBounds, formed, setup, witnessPeer }: FaultPlan, door: () => string): PeerConfig {
   const { number, name, rejoins, hostIP } = machine;
   const founds = !rejoins && (number === 1 || formed === true);
   return {
@@ -413,7 +413,7 @@ function configOf(machine: Machine, { logBounds, formed, setup }: FaultPlan, doo
     capacity: machineCapacity,
     labels: { 'kubernetes.io/hostname': name }, nodeInfo: {}, logBounds, ...releaseConfig(machine.release),
     peers: machine.peers?.() ?? [],
-    join: founds ? null : { address: door(), token: `${token.id}.${token.secret}` },
+    join: founds ? null : { address: door(), token: `${token.id}.${token.secret}`, ...number === witnessPeer && { witness: true } },
     founding: !founds ? [] : [{
       resource: resourceName('core/secrets'), object: secretFromToken(token, tokenExpiryMs),
     }, simNetworkConfigFor(setup?.backend)],

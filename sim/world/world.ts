@@ -186,7 +186,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
     plan, scheduler: heap, network, trace, canary: options.canary ?? null, checker: () => checker,
     deliver, witness, doorOf: (guest) => doorOf(world, guest),
     members: () => founders ??= machines.slice(0, plan.peers - (plan.workers ?? 0)).filter(({ rejoins }) => !rejoins).map(founderOf)
-      .map((member, i) => ({ ...member, voter: options.nodes?.[i]?.voter ?? member.voter })),
+      .map((member, i) => ({ ...member, voter: options.nodes?.[i]?.voter ?? member.voter, ...i + 1 === plan.witnessPeer && { witness: true } })),
     once, nodes: options.nodes,
   };
   const machines: Machine[] = Array.from({ length: plan.peers }, (_, i) => createMachine(inner, i + 1, 0, options.nodes?.[i]?.name));

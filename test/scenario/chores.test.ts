@@ -16,6 +16,7 @@ import { operatorDatabase } from './operator-database.ts';
 import { internalAddress } from '../../cluster/objects/network/node-network.ts';
 import { grantAddressesAnnotation, grantsNamespace, personLabel } from '../../cluster/objects/records/grants.ts';
 import { markNode } from '../../runtime/admin/chores/maintenance.ts';
+import { planRole } from '../../runtime/admin/chores/roles.ts';
 
 async function fails(promise, pattern) {
   const message = await promise.then(
@@ -26,8 +27,8 @@ async function fails(promise, pattern) {
 }
 
 /** The database starts on peer 2. */
-function stage(peers, className) {
-  const scene = cluster({ peers });
+function stage(peers, className, plan) {
+  const scene = cluster({ peers, plan });
   const db = workload(2, [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }]);
   accepted(scene.call(1, 'POST', claims, { metadata: { name: 'data' }, spec: claimSpec(className) }), 201);
   scene.pass(1_000);
@@ -340,6 +341,56 @@ test('an upgrade updates the ingress once every member is to run this release', 
   assert.equal(await plan(thisRelease.version), [
     "update the ingress to this release's settings, with the image shoal/app:1",
   ]);
+});
+
+const minimumOf = (scene) =>
+  scene.call(1, 'GET', '/api/v1/persistentvolumes').object.items[0].metadata.annotations['shoal.dev/min-copies'];
+
+test('a server becomes a witness once its pods and its copy have moved, and can become a server again', async () => {
+  const { scene, site, seen, dialogue, podsOf, marks } = stage(3);
+  const give = async (role, options = {}) => runSteps(await planRole(site, 'peer-2', role, options), dialogue);
+  const asked = scene.call(1, 'POST', '/shoal/v1/role', { name: 'peer-2', role: 'witness' });
+  assert.match(asked.object.message, /^peer-2 is cordoned, and waits for /);
+  await give('witness');
+  scene.writes();
+  assert.equal([scene.inSync(), scene.health(), scene.files()[1]], [['peer-1', 'peer-3'], 'Healthy', 0]);
+  assert.equal([podsOf('db').length, seen.webGaps, await marks()], [1, 0, []]);
+  assert.match(seen.printed.join('\n'), /whoever controls it[^]*one disk only[^]*Pass --lower-min-copies/);
+
+  assert.is(minimumOf(scene), '2');
+  const { problems } = await statusOf(site);
+  assert.match(problems.map(({ message }) => message).join(), '`shoal role peer-2 witness --lower-min-copies`');
+  await give('witness', { lowerMinCopies: true });
+  assert.equal([minimumOf(scene), (await statusOf(site)).survival.verdict], ['1', 'yes']);
+  await fails(planRole(site, 'peer-3', 'witness', {}), 'add a second server first');
+
+  await give('server');
+  scene.until('three copies', () => scene.inSync().length === 3 && scene.record().requiredCopies === 2, 30_000);
+  assert.is(minimumOf(scene), '2');
+});
+
+test('--lower-min-copies leaves a minimum alone that the owner chose', async () => {
+  const { scene, site, seen, dialogue } = stage(3, undefined, { witnessPeer: 3 });
+  const volume = `/api/v1/persistentvolumes/${scene.record().metadata.name}`;
+  accepted(scene.call(1, 'PATCH', volume, { metadata: { annotations: { 'shoal.dev/min-copies': '2' } } }), 200);
+  await runSteps(await planRole(site, 'peer-3', 'witness', { lowerMinCopies: true }), dialogue);
+  assert.equal([minimumOf(scene), seen.printed[0].includes('keeps the minCopies that you chose')], ['2', true]);
+});
+
+test('two servers and a witness reboot without an outage, and the last server cannot leave', async () => {
+  const { scene, seen, reboot, retire } = stage(3, undefined, { witnessPeer: 3 });
+  await reboot();
+  assert.equal([seen.rebooted.toSorted(), seen.webGaps, scene.health()], [[1, 2, 3], 0, 'Healthy']);
+  await fails(retire(['peer-1', 'peer-2']), 'the last server cannot leave');
+});
+
+test("a server is not rebooted while the other's copy is out of sync, even with --allow-outage", async () => {
+  const { scene, seen, reboot } = stage(3, undefined, { witnessPeer: 3 });
+  scene.world.replication.writeUntil(Infinity);
+  scene.strike({ kind: 'storage', peer: 1, harm: 'bad-disk', forMs: 60_000 });
+  scene.until('one copy', () => scene.inSync().length === 1, 30_000);
+  await fails(reboot({ only: 2, allowOutage: true }), 'only peer-2 has its latest writes');
+  assert.equal(seen.rebooted, []);
 });
 
 test.run();

@@ -11,6 +11,7 @@ import { list } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../core/services.ts';
 import { memoize } from '../../../cluster/memoize.ts';
 import { isWorkerNode } from '../../../cluster/objects/records/workers.ts';
+import { isWitnessNode } from '../../../cluster/objects/records/witness.ts';
 
 /** Null if the peer has no DNS port. */
 export function nodeDns(services: Pick<PeerServices, 'host' | 'self' | 'state'>): NodeDns | null {
@@ -58,5 +59,5 @@ const positionsOfMembers = memoize((nodes: readonly Node[]) =>
 export function serverOf(node: Node): string | null {
   const subnet = podSubnet(node);
   const runsProcesses = node.status?.nodeInfo?.['containerRuntimeVersion']?.startsWith('process:') === true;
-  return subnet === null || runsProcesses ? null : firstAddress(subnet);
+  return subnet === null || runsProcesses || isWitnessNode(node) ? null : firstAddress(subnet);
 }

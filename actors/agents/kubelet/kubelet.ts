@@ -223,7 +223,8 @@ export function createKubelet(
   }
 
   function judge(pod: Pod, others: readonly Pod[]): Verdict | null {
-    const { capacity, nodeInfo } = services.self;
+    const { capacity, nodeInfo, id } = services.self;
+    if (services.isWitness?.(id) === true) return { reason: 'NodeIsWitness', message: 'This node is a witness, and runs no pods.' };
     const namespace = get(services.state(), objectKey(resources.namespaces, '', pod.metadata.namespace ?? ''));
     // A pod that the scheduler has placed waits for a plugin that is restarting, and isn't failed.
     const pluggedIn = Object.entries(devices.inventory()).filter(([, { total }]) => total > 0).map(([name, { total }]) => [name, String(total)]);

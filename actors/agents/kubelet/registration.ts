@@ -26,6 +26,7 @@ import { engineFeaturesAnnotation } from '../../../cluster/ports/engine-capabili
 import { providedAddressAnnotation, withOwnAddress } from '../../../cluster/objects/network/cloud-provider.ts';
 import type { Addresses } from '../../../cluster/objects/network/cloud-provider.ts';
 import { membersAreControlPlane } from './control-plane.ts';
+import { witnessLabel } from '../../../cluster/objects/records/witness.ts';
 
 export interface Registration {
   start(): void;
@@ -103,7 +104,9 @@ function registrationOp(services: PeerServices, stored: Node | null, own: readon
   const status = { ...ownStatus(services, stored, devices), ...conditions === undefined ? {} : { conditions } };
   if (stored === null) {
     const { name } = services.self;
-    const metadata = { name, labels, annotations };
+    // From here on the leader keeps this label in line with the log.
+    const role = services.isWitness?.(services.self.id) === true && { [witnessLabel]: 'true' };
+    const metadata = { name, labels: { ...labels, ...role }, annotations };
     const taints = services.self.kubelet?.taints;
     const node = { apiVersion: 'v1', kind: 'Node', metadata, spec: { ...taints && { taints } }, status };
     const birth = { uid: services.newUid(), nowWallMs: services.wallMs() };
@@ -130,7 +133,7 @@ const notLabels = [apiPortKey];
 function ownLabels({ self }: PeerServices): Readonly<Record<string, string>> {
   // An empty hostname leaves the label out, which keeps the node out of spread constraints.
   const { 'kubernetes.io/hostname': hostname = self.name, ...others } = self.labels;
-  const given = Object.entries(others).filter(([name]) => !notLabels.includes(name));
+  const given = Object.entries(others).filter(([name]) => !notLabels.includes(name) && name !== witnessLabel);
   const runtime = runtimeOf(self.nodeInfo);
   const os = self.nodeInfo['operatingSystem'] ?? 'linux', arch = self.nodeInfo['architecture'] ?? 'amd64';
   return {

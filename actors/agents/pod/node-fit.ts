@@ -7,6 +7,7 @@ import { tolerates } from '../../../cluster/objects/kinds/taints.ts';
 import { cpuMilli, memoryBytes } from '../../../cluster/objects/quantity.ts';
 import type { Node, Pod, Taint } from '../../../cluster/objects/types.ts';
 import { featureMismatch, featuresOfNode, runtimeMismatch, runtimeOf } from './runtime-fit.ts';
+import { isWitnessNode } from '../../../cluster/objects/records/witness.ts';
 
 /** A pod or a template. Its `nodeName` is ignored, so a running pod stands for its replacement. */
 type PodLike = Pick<Pod, 'spec'>;
@@ -59,6 +60,10 @@ const isPassing = ({ key }: Taint): boolean => key.startsWith('node.kubernetes.i
  * because it looks at other pods, volumes or the node's health. A test fails on a filter that is missing here.
  */
 export const rulesByFilter: Readonly<Record<string, Rule | null>> = {
+  NodeUnschedulable: {
+    reads: isWitnessNode,
+    misfits: (_, node) => (isWitnessNode(node) ? [{ why: 'is a witness', evicts: true }] : []),
+  },
   NodeAffinity: {
     reads: ({ metadata }) => metadata.labels ?? {},
     misfits: ({ spec }, node) =>
@@ -83,7 +88,6 @@ export const rulesByFilter: Readonly<Record<string, Rule | null>> = {
       return mismatch === null ? [] : [{ why: `uses the ${runtime} runtime, which ${mismatch}` }];
     },
   },
-  NodeUnschedulable: null,
   NodeName: null,
   NodeReady: null,
   NodePorts: null,

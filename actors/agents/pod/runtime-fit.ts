@@ -5,7 +5,7 @@ import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import type { Verdict } from './context.ts';
 import { securityOf } from './security.ts';
 import { needsProfile } from './profiles.ts';
-import { capabilitiesOf, engineFeaturesAnnotation } from '../../../cluster/ports/engine-capabilities.ts';
+import { capabilitiesOf, engineFeaturesAnnotation, noRuntime } from '../../../cluster/ports/engine-capabilities.ts';
 import type { EngineFeature } from '../../../cluster/ports/engine-capabilities.ts';
 
 type Labels = Readonly<Record<string, string>> | undefined;
@@ -35,6 +35,7 @@ export function runtimeMismatch(
 ): string | null {
   const containers = [...(pod.spec.initContainers ?? []), ...pod.spec.containers];
   const capabilities = capabilitiesOf(runtime);
+  if (runtime === noRuntime) return 'runs no pods';
   if (runtime === hollow.runtime && containers.some(({ image }) => image !== hollow.image))
     return "runs only a benchmark's pods";
   if (!capabilities.hostPrograms && containers.some(({ image }) => hostImage.test(image))) {
@@ -55,6 +56,7 @@ export function runtimeMismatch(
 
 /** The kubelet's check, which also covers pods that name their node. Other mismatches show as waiting reasons. */
 export function runtimeRejection(runtime: string | undefined, pod: Pod, namespaceLabels: Labels): Verdict | null {
+  if (runtime === noRuntime) return { reason: 'NoRuntime', message: 'This node has no container runtime.' };
   const { isolation } = capabilitiesOf(runtime);
   if (!isolation && !allowsHostAccess(namespaceLabels)) {
     return {

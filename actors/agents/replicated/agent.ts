@@ -32,6 +32,8 @@ export function createReplicatedVolumeAgent(services: PeerServices): Agent {
   const volumes = new Map<string, NodeVolume>();
   let capacity: CapacityReporter | null = null;
   let started = false;
+  const isWitness = (): boolean => services.isWitness?.(services.self.id) === true;
+  let wasWitness = isWitness();
 
   /** A stale state may name an epoch that is over, so until it has caught up, whatever runs is left alone. */
   function start(): void {
@@ -92,6 +94,11 @@ export function createReplicatedVolumeAgent(services: PeerServices): Agent {
           if (volumes.has(name) || involves(recordOf(services.state(), name), node)) wake(name);
         }
       }
+    },
+    liveness(peer) {
+      if (peer !== services.self.id || isWitness() === wasWitness) return;
+      wasWitness = isWitness();
+      capacity?.measure();
     },
     on: {
       replicatedStorage(event) {

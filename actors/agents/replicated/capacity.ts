@@ -26,8 +26,12 @@ export interface CapacityReporter {
 
 export function createCapacityReporter(services: PeerServices): CapacityReporter {
   const { name } = services.self;
+  function measure(done: (reply: StorageReply) => void): void {
+    if (services.isWitness?.(services.self.id) === true) done({ ok: false, message: 'it is a witness' });
+    else callEngine(services, { call: 'capacity' }, done);
+  }
   const sync = (): void =>
-    callEngine(services, { call: 'capacity' }, (reply) =>
+    measure((reply) =>
       findLeftovers(services, (leftovers) =>
         report(reply, leftovers, (ok) => actor.send({ type: ok ? 'synced' : 'failed' })),
       ),

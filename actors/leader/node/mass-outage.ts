@@ -12,11 +12,12 @@ import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import { findController } from '../../../cluster/state/applications.ts';
 import { supports } from '../../../cluster/state/level.ts';
 import { learnedPeakOf } from '../../../cluster/state/memory-estimates.ts';
-import { dependents, get, list } from '../../../cluster/state/query.ts';
+import { dependents, get } from '../../../cluster/state/query.ts';
 import { isReplica, neededReplicas, podsControlledBy } from '../../../cluster/state/replicas.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { urgencyOf } from './eviction-rules.ts';
 import { readyStatus } from './lifecycle.ts';
+import { serversIn } from '../../../cluster/state/servers.ts';
 
 /**
  * Whether this pod of a failed node gets a replacement even while evictions are suspended because too many nodes are
@@ -24,7 +25,7 @@ import { readyStatus } from './lifecycle.ts';
  */
 export function isReplacedAnyway(state: State, pod: Pod): boolean {
   if (!supports(state, 'replace-first') || get(state, fenceLeaseKey(pod.metadata.uid)) !== null) return false;
-  return isLastReplica(state, pod) && list<Node>(state, resources.nodes).some(isReadyNode);
+  return isLastReplica(state, pod) && serversIn(state).some(isReadyNode);
 }
 
 export const urgencyIn = (state: State, pod: Pod): number =>

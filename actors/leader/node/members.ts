@@ -6,7 +6,7 @@ import type { Beat, Liveness } from '../../../cluster/protocol/gossip.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { failoverLimits } from '../../../cluster/limits/failover.ts';
 import { checksIn, failedChecksOf } from '../../../cluster/objects/records/node-checks.ts';
-import { deleteOp, keyOf, resources } from '../../../cluster/objects/objects.ts';
+import { deleteOp, keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import { objectKey, peerId, splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey, PeerId, Term } from '../../../cluster/ids.ts';
@@ -30,6 +30,8 @@ import { nodeMachine } from './machine.ts';
 import type { NodePhase } from './machine.ts';
 import { revealDueLosses, withoutReadiness } from './operator-delays.ts';
 import { isRenewal } from './renewals.ts';
+import { withWitnessLabel } from '../../../cluster/objects/records/witness.ts';
+import { isWitness } from '../../../cluster/state/servers.ts';
 
 export interface NodeActors {
   changes(changes: readonly Change[]): void;
@@ -156,7 +158,8 @@ export function createNodeActors(services: PeerServices, term: Term): NodeActors
         if (one !== undefined) see(one);
       }
       // Whoever is no member any more has no Node.
-      if (services.liveness(peer).stranger !== true) return;
+      const hasNewRole = names.some((name) => isWitness(services.state(), name) !== (services.isWitness?.(peer) === true));
+      if (services.liveness(peer).stranger !== true && !hasNewRole) return;
       lifecycle.wake(names.map((name) => objectKey(resources.nodes, '', name)));
     },
     stop() {
@@ -214,6 +217,8 @@ function lifecycleController(
       if (node === null || phase === null) return nothing;
       const peer = peerOf(node), known = peer === null ? null : services.liveness(peer);
       if (known?.stranger === true) return { steps: [{ ops: [deleteOp(resources.nodes, node)] }] };
+      const labelled = peer === null ? node : withWitnessLabel(node, services.isWitness?.(peer) === true);
+      if (labelled !== node) return { steps: [{ ops: [updateOp(resources.nodes, node, labelled)] }] };
       const revealed = revealDueLosses(state, node, nowWallMs, services.nowMs() - electedMs);
       if (revealed.steps.length > 0) return revealed;
       const { pods, beat, validForMs } = assess(state, node, phase, known?.beat ?? null, nowWallMs);

@@ -19,6 +19,7 @@ import { volumeBindingFilter, volumeRestrictionsFilter } from './volume-binding.
 import { standaloneFilter } from './standalone.ts';
 import type { StandaloneFilter } from './standalone.ts';
 import { isReadyNode } from '../../../cluster/objects/conditions.ts';
+import { isWitnessNode } from '../../../cluster/objects/records/witness.ts';
 
 export type { Filter };
 
@@ -35,8 +36,10 @@ const unschedulableTaint = { key: 'node.kubernetes.io/unschedulable', effect: 'N
 const nodeUnschedulable: Filter = {
   name: 'NodeUnschedulable',
   cacheKey: ({ tolerations }) => tolerations.some((toleration) => tolerates(toleration, unschedulableTaint)),
-  helpedBy: onNodeUpdate((node, before) => before.spec?.unschedulable === true && node.spec?.unschedulable !== true),
+  helpedBy: onNodeUpdate((node, before) => (before.spec?.unschedulable === true && node.spec?.unschedulable !== true)
+    || (isWitnessNode(before) && !isWitnessNode(node))),
   prepare: ({ tolerations }) => ({ node }) => {
+    if (isWitnessNode(node)) return ['node(s) were witnesses'];
     if (node.spec?.unschedulable !== true) return content;
     const allowed = tolerations.some((toleration) => tolerates(toleration, unschedulableTaint));
     return allowed ? content : ['node(s) were unschedulable'];

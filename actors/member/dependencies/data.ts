@@ -9,8 +9,10 @@ import {
   isReservedFor,
   localVolumeOf,
   storage,
+  classKey,
+  volumeKey,
 } from '../../../cluster/objects/kinds/storage.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/kinds/storage.ts';
 import { workloads } from '../../../cluster/objects/kinds/workloads.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
 import { volumeRecords } from '../../../cluster/objects/records/replicated-volume.ts';
@@ -26,6 +28,8 @@ import type { State } from '../../../cluster/state/state.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { needsAnnotation } from '../../../cluster/objects/kinds/needs.ts';
 import { replicationFinder } from './own-claims.ts';
+import { isWitnessedPair, witnessesIn } from '../../../cluster/state/servers.ts';
+import { hasExplicitMinimum } from '../../../cluster/state/min-copies.ts';
 
 const replicasAdvice = `If its pod's replicas hold the same data, say how many must be ready, with a disruption budget or \`${needsAnnotation}\`.`;
 
@@ -104,12 +108,24 @@ export function replicaDependencies(state: State): Dependency[] {
     const [only, ...others] = record.retained?.filter(({ inSync }) => inSync) ?? [];
     return only === undefined || others.length > 0 ? [] : retained(only.node, 'last-copy', record.metadata.name);
   });
-  return [...allVolumeHealth(state).flatMap(ofReplicated), ...ofRetained];
+  return [
+    ...allVolumeHealth(state).flatMap((volume) => ofReplicated(volume, loweringFix(state, volume))),
+    ...ofRetained,
+  ];
 }
 
-function ofReplicated(volume: VolumeHealth): Dependency[] {
+/** How to let the volume go on with one copy, if it has two servers and a witness and only its default is in the way. */
+function loweringFix(state: State, { name, requiredCopies }: VolumeHealth): string | null {
+  const volume = get<PersistentVolume>(state, volumeKey(name));
+  if (volume === null || requiredCopies < 2 || !isWitnessedPair(state)) return null;
+  if (hasExplicitMinimum(volume, get<StorageClass>(state, classKey(volume.spec.storageClassName ?? '')))) return null;
+  const witness = witnessesIn(state)[0]?.metadata.name;
+  return `Let it go on with one copy with \`shoal role ${witness} witness --lower-min-copies\`.`;
+}
+
+function ofReplicated(volume: VolumeHealth, lowering: string | null): Dependency[] {
   const { name, claim, copies, wantedCopies, requiredCopies } = volume;
-  const isChosen = wantedCopies <= requiredCopies;
+  const isChosen = lowering === null && wantedCopies <= requiredCopies;
   const hasNoGoodCopy = volume.goodCopies === 0 && copies.filter(({ current }) => current).length > 1;
   return copies.flatMap(({ node, current, state }): Dependency | [] => {
     const copiesElsewhere = volume.goodCopies - Number(state === 'InSync');
@@ -131,6 +147,7 @@ function ofReplicated(volume: VolumeHealth): Dependency[] {
           : 'Wait until `shoal volume` shows its other copies in sync.',
       isChosen,
     };
+    if (!isLast && lowering !== null) return { ...dependency, fix: lowering };
     if (!hasNoGoodCopy) return dependency;
     // Any of these copies may be the only one to recover, so each is still guarded like a last copy.
     return {

@@ -9,7 +9,7 @@ import { fenceAnnotation } from '../../../cluster/objects/records/fencing.ts';
 import { nodeMemories } from '../../../cluster/objects/records/memory-estimates.ts';
 import { isReplaced } from '../../../cluster/objects/records/outages.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/records/scheduling-policy.ts';
-import type { KubeObject, Node, Pod } from '../../../cluster/objects/types.ts';
+import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import type { Dependency, RoomLeft } from '../../../cluster/protocol/dependencies.ts';
 import {
   describingObject,
@@ -39,6 +39,7 @@ import { workloads as workloadResources } from '../../../cluster/objects/kinds/w
 import { directController, isBuiltIn } from '../../../cluster/objects/kinds/applications.ts';
 import { isStated, replicasToServe } from '../../../cluster/objects/kinds/needs.ts';
 import type { Needs } from '../../../cluster/objects/kinds/needs.ts';
+import { serversIn } from '../../../cluster/state/servers.ts';
 
 export interface Cause extends Pick<Dependency, 'fix' | 'isChosen' | 'missingBytes'> {
   readonly why: string;
@@ -193,7 +194,7 @@ function findDependencies(
   policy: SchedulingPolicy | undefined,
   relationOf: (subject: string) => string,
 ): Dependency[] {
-  const nodes = list<Node>(state, resources.nodes);
+  const nodes = serversIn(state);
   const reschedule = canReschedule(state) ? createRescheduler(state, policy) : null;
   let checks = 0;
   const isTied = ({ spec }: Pod): boolean =>

@@ -8,15 +8,16 @@ import type { SpareImages } from '../../../cluster/objects/records/spare-images.
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import type { Dependency } from '../../../cluster/protocol/dependencies.ts';
 import { subjectOf, workloadOf } from '../../../cluster/state/applications.ts';
-import { get, list } from '../../../cluster/state/query.ts';
+import { get } from '../../../cluster/state/query.ts';
 import { missingImageOn, pullsImages } from '../../../cluster/state/spare-images.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { canTake } from '../../leader/controllers/images/spare-holders.ts';
 import { soleReplicas } from './pods.ts';
 import { neighboursAllow } from '../../leader/controllers/images/neighbours.ts';
+import { serversIn } from '../../../cluster/state/servers.ts';
 
 export function spareImageDependencies(state: State, node?: string): Dependency[] {
-  const nodes = list<Node>(state, resources.nodes).filter(({ status }) => pullsImages(status?.nodeInfo));
+  const nodes = serversIn(state).filter(({ status }) => pullsImages(status?.nodeInfo));
   return nodes.length < 2 ? [] : soleReplicas(state, node).flatMap((pod) => dependencyOf(state, pod, nodes) ?? []);
 }
 

@@ -6,6 +6,7 @@ import type { LogMember } from '../../../cluster/protocol/log.ts';
 export interface Directory {
   list(): readonly LogMember[];
   has(peer: PeerId): boolean;
+  isWitness(peer: PeerId): boolean;
   /** Replaces the members and returns those that are gone. */
   replace(members: readonly LogMember[]): readonly PeerId[];
   /** Records where a member says it is. Returns whether that is news. */
@@ -24,6 +25,7 @@ export function createDirectory(initial: readonly LogMember[]): Directory {
   return {
     list: () => members,
     has: (peer) => byId.has(peer),
+    isWitness: (peer) => byId.get(peer)?.witness === true,
     replace(next) {
       byId = indexById(next);
       const gone = members.filter(({ id }) => !byId.has(id)).map(({ id }) => id);

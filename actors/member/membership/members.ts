@@ -10,7 +10,7 @@ import type { Index, PeerId } from '../../../cluster/ids.ts';
 import { createDoor, stepDoor, tokenFromSecret } from '../../../cluster/join.ts';
 import type { DoorEffect, DoorEvent, JoinToken } from '../../../cluster/join.ts';
 import { objectKey } from '../../../cluster/ids.ts';
-import { isQuorate, nextChange, shouldHandOver, votersFor, withVoter } from '../../../cluster/log/voters.ts';
+import { hasServerVote, isQuorate, nextChange, shouldHandOver, votersAmong, withVoter } from '../../../cluster/log/voters.ts';
 import type { CaughtUp } from '../../../cluster/log/voters.ts';
 import { limits } from '../../../cluster/limits.ts';
 import type { LogMember } from '../../../cluster/protocol/log.ts';
@@ -29,11 +29,12 @@ import { granted, isGranted, wishOf } from './wishes.ts';
 import type { Wish } from './wishes.ts';
 import { tooSmallToJoin } from '../../../cluster/state/capacity.ts';
 import { budgetInNonce, levelMismatch, levelsInNonce } from '../../../cluster/release.ts';
-import { levelOf } from '../../../cluster/state/level.ts';
+import { levelOf, supports } from '../../../cluster/state/level.ts';
 import { workerNamed } from '../../../cluster/state/workers.ts';
 import { createActivation } from './activation.ts';
 import type { LevelMessage } from './activation.ts';
 import { promotionToken, workerObstacle, workerTokenRefusal } from './worker-joins.ts';
+import { neededLevel } from '../../../cluster/features.ts';
 
 export interface Members {
   /** The membership in force changed. */
@@ -50,9 +51,11 @@ export interface Members {
   beat(first: boolean): void;
   joinMessage(from: PeerId, message: JoinMessage): void;
   /** From other members. */
-  message(from: PeerId, message: Extract<PeerMessage, { kind: 'admit' | 'remove' }> | LevelMessage): void;
+  message(from: PeerId, message: Extract<PeerMessage, { kind: 'admit' | 'remove' | 'role' }> | LevelMessage): void;
   /** Takes a member (perhaps this peer) out; tried until the log says it is gone. */
   remove(peer: PeerId): void;
+  /** Makes a member a witness or a server; tried until the log says so. */
+  setRole(peer: PeerId, isWitness: boolean): void;
   /** Members by the log, the newest known. */
   list(): readonly LogMember[];
 }
@@ -131,7 +134,7 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
     const voter = members.find(({ id }) => id === peer);
     if (voter === undefined) return null;
     const next = withVoter(members, voter, false);
-    if (!isQuorate(next, live)) return null;
+    if (!isQuorate(next, live) || !hasServerVote(next)) return null;
     restedMs.set(voter.id, core.now());
     return next;
   }
@@ -183,7 +186,7 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
 
   function tellLeader(wish: Wish): void {
     if (view === null || view.leader === null || view.leader === core.self) return;
-    hooks.send(view.leader, wish.kind === 'remove' ? wish
+    hooks.send(view.leader, wish.kind !== 'admit' ? wish
       : { kind: 'admit', member: wish.member, asOf: wish.asOf });
   }
 
@@ -254,12 +257,15 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
     });
   }
 
-  function admit({ peer, name, addresses }: Extract<DoorEffect, { type: 'admit' }>): void {
+  function admit({ peer, name, addresses, witness }: Extract<DoorEffect, { type: 'admit' }>): void {
     const nonce = door.guests.get(peer)?.handshake.joinerNonce;
     if (nonce === undefined) return;
     const mismatch = levelMismatch(levelsInNonce(nonce), levelOf(core.state))
       ?? workerObstacle(core.state, peer, name, door.guests.get(peer)?.tokenId ?? '');
     if (mismatch !== null) return openDoor({ type: 'refuse', peer, retry: false, reason: mismatch });
+    if (witness && !supports(core.state, 'witnesses')) {
+      return openDoor({ type: 'refuse', peer, retry: false, reason: `a witness needs ${neededLevel('witnesses')}` });
+    }
     if (members.some((member) => member.name === name && member.id !== peer)) {
       return openDoor({
         type: 'refuse', peer, retry: false,
@@ -275,10 +281,11 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
     const isNew = !members.some(({ id }) => id === peer) && workerNamed(core.state, name) === null;
     const tooSmall = isNew ? tooSmallToJoin(core.state, budgetInNonce(nonce)) : null;
     if (tooSmall !== null) {
-      const reason = `${tooSmall}; join as a worker, with a token from \`shoal token create --worker\``;
+      const reason = witness ? `${tooSmall}; a witness holds the whole state too`
+        : `${tooSmall}; join as a worker, with a token from \`shoal token create --worker\``;
       return openDoor({ type: 'refuse', peer, retry: false, reason });
     }
-    const member = { id: peer, name, addresses, voter: false };
+    const member = { id: peer, name, addresses, voter: false, ...witness && { witness } };
     wishFor({ kind: 'admit', member, renews: false, asOf: now() });
   }
 
@@ -299,7 +306,7 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
     beat(first) {
       // While there are too few voters each beat may tell of one that is fit by now. Else there is no hurry.
       if (!leads()) return;
-      if (first || members.filter(({ voter }) => voter).length < votersFor(members.length)) review();
+      if (first || members.filter(({ voter }) => voter).length < votersAmong(members)) review();
     },
     heard(peer) {
       const question = asked.get(peer);
@@ -319,11 +326,12 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
       }
       // Whoever asked asks again, and then whoever leads by then: it is not passed on.
       if (view?.leader !== core.self) return;
-      if (message.kind === 'remove') return wishFor(message);
+      if (message.kind !== 'admit') return wishFor(message);
       const { member, asOf } = message;
       wishFor({ kind: 'admit', member: { ...member, voter: false }, renews: member.id === from, asOf });
     },
     remove: (peer) => wishFor({ kind: 'remove', peer, asOf: now() }),
+    setRole: (peer, isWitness) => wishFor({ kind: 'role', peer, isWitness, asOf: now() }),
     committed: wishes.committed, replaced: wishes.replaced,
     list: () => members,
   };

@@ -2,7 +2,7 @@
 
 import type { Index, PeerId } from '../../../cluster/ids.ts';
 import { epochOf } from '../../../cluster/log/recover.ts';
-import { votersFor } from '../../../cluster/log/voters.ts';
+import { votersAmong } from '../../../cluster/log/voters.ts';
 import type { JoinMessage } from '../../../cluster/messages.ts';
 import type { LogMember } from '../../../cluster/protocol/log.ts';
 import type { Core } from '../../core/core.ts';
@@ -21,7 +21,9 @@ import { createSearch } from './search.ts';
 import { obstacle } from './wishes.ts';
 
 export interface Membership
-  extends Pick<Directory, 'list' | 'has' | 'heartbeatAtMs'>, Pick<Members, 'message' | 'remove'> {
+  extends
+    Pick<Directory, 'list' | 'has' | 'isWitness' | 'heartbeatAtMs'>,
+    Pick<Members, 'message' | 'remove' | 'setRole'> {
   readonly listener: MembershipListener;
   readonly joining: Pick<Joining, 'start' | 'stop'>;
   /** The members with all their known addresses. The same array until one of them changes. */
@@ -47,6 +49,8 @@ export interface MembershipHooks {
   admitted(): void;
   /** A member was removed. */
   gone(peer: PeerId): void;
+  /** A member became a witness, or a server again. */
+  roleChanged(peer: PeerId): void;
   stop(reason: string): void;
 }
 
@@ -128,7 +132,7 @@ export function createMembership(
   function configurationCommitted(next: readonly LogMember[], at: Index): void {
     members.committed(next, at);
     const voters = next.filter(({ voter }) => voter);
-    const isAwaited = voters.length < votersFor(next.length) && !voters.some(({ id }) => id === core.self);
+    const isAwaited = voters.length < votersAmong(next) && !voters.some(({ id }) => id === core.self);
     reportAtIndex = isAwaited ? at : null;
     if (isAwaited) core.defer(reportIfStored);
   }
@@ -145,11 +149,13 @@ export function createMembership(
     const epoch = epochOf(log.describe().term);
     departures.changed(epoch > membersEpoch ? [] : directory.list(), next);
     membersEpoch = epoch;
+    const recast = next.filter(({ id, witness }) => directory.isWitness(id) !== (witness === true));
     const gone = directory.replace(next);
     for (const peer of gone) core.trace('gossip', 'forgotten', { peer });
     updateNetwork();
     replication.setMembers(next);
     for (const peer of gone) hooks.gone(peer);
+    for (const { id } of recast) hooks.roleChanged(id);
   }
 
   function updateNetwork(): void {
@@ -189,9 +195,11 @@ export function createMembership(
     reachable: () =>
       (reachable ??= directory.list().map((member) => ({ ...member, addresses: directory.addressesOf(member) }))),
     has: directory.has,
+    isWitness: directory.isWitness,
     heartbeatAtMs: (peer) => (peer === core.self ? core.now() : directory.heartbeatAtMs(peer)),
     message: members.message,
     remove: members.remove,
+    setRole: members.setRole,
     isOnRecord: () => directory.has(core.self) || log.describe().members.some(({ id }) => id === core.self),
     isDeparting: departures.has,
     obstacle: (peer) => obstacle(directory.list(), peer, new Set(gossip.live())),

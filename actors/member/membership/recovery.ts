@@ -32,6 +32,9 @@ export function recoveryOf(
   const unknown = left.filter((each) => !members.some(({ name }) => name === each));
   if (unknown.length > 0) return { obstacle: `no member is named ${unknown.join(', ')}` };
   if (!left.includes(self)) return { obstacle: `${self} itself must be one of the survivors` };
+  if (members.every(({ name, witness }) => witness || !left.includes(name))) {
+    return { obstacle: 'a witness cannot go on without a server; bring one back, or restore a backup with `shoal add --restore`' };
+  }
   const ahead = live.find(({ applied }) => (applied ?? 0) > lastIndex);
   if (ahead !== undefined) {
     return {

@@ -32,9 +32,10 @@ const wishMs = limits.doorHandshakeMs;
 
 export function createWishlist(core: Core, before: readonly LogMember[]): Wishlist {
   const wishes = new Map<PeerId, { readonly wish: Wish; readonly untilMs: number }>();
-  /** When a peer was last let in or taken out, as far as it is remembered. */
+  /** When a peer was last let in, taken out or given another role, as far as it is remembered. */
   const movedAt = new Map<PeerId, Index>();
   let present = new Set(before.map(({ id }) => id)), letInAt = index(core.state.revision);
+  let witnesses = witnessesAmong(before);
 
   function note(peer: PeerId, at: Index): void {
     movedAt.delete(peer);
@@ -48,7 +49,7 @@ export function createWishlist(core: Core, before: readonly LogMember[]): Wishli
     // The joiner was checked against an earlier feature level. It asks again, and is checked again.
     if (wish.kind === 'admit' && !present.has(peer) && wish.asOf < levelIndexOf(core.state)) return false;
     // What moved as was wished is granted, not out of date.
-    const against = (wish.kind === 'remove') === present.has(peer);
+    const against = wish.kind === 'role' || (wish.kind === 'remove') === present.has(peer);
     return untilMs > core.now() && !(moved && against);
   }
 
@@ -71,14 +72,21 @@ export function createWishlist(core: Core, before: readonly LogMember[]): Wishli
         letInAt = at;
       }
       for (const id of present) if (!next.has(id)) note(id, at);
+      const former = witnesses;
+      witnesses = witnessesAmong(members);
+      for (const id of next) if (witnesses.has(id) !== former.has(id)) note(id, at);
       present = next;
     },
     replaced(members, at) {
       const next = new Set(members.map(({ id }) => id));
       for (const id of new Set([...present, ...next])) note(id, at);
       present = next;
+      witnesses = witnessesAmong(members);
       letInAt = at;
     },
     knownAt: () => letInAt,
   };
 }
+
+const witnessesAmong = (members: readonly LogMember[]): Set<PeerId> =>
+  new Set(members.filter(({ witness }) => witness).map(({ id }) => id));

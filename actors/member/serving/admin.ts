@@ -25,6 +25,7 @@ export interface AdminHooks {
   readonly measure?: Usages['find'];
   members(): readonly LogMember[];
   remove(peer: PeerId): void;
+  setRole(peer: PeerId, isWitness: boolean): void;
   /** The log goes on with these members, this peer their only voter. */
   recover(left: readonly LogMember[]): void;
   /** Why this member can't be taken out just now; null if it can. */

@@ -71,7 +71,7 @@ export interface ApiServer {
 
 export interface ApiServerDependencies {
   readonly replication: Replication;
-  readonly membership: Pick<Membership, 'list' | 'has' | 'heartbeatAtMs' | 'remove' | 'obstacle'>;
+  readonly membership: Pick<Membership, 'list' | 'has' | 'heartbeatAtMs' | 'remove' | 'setRole' | 'obstacle'>;
   readonly kubelet: Pick<Kubelet, 'container' | 'target' | 'usage' | 'figures' | 'page'>;
   readonly callouts: Callouts;
   readonly worker?: WorkerLookup;
@@ -161,6 +161,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     measure: usages.find,
     members: membership.list,
     remove: membership.remove,
+    setRole: membership.setRole,
     obstacle: membership.obstacle,
     recover: (members) => replication.log.feed({ type: 'recover', members }),
     unreachable: replication.unreachableVoters,

@@ -10,7 +10,7 @@ import { isReadyNode } from '../../../cluster/objects/conditions.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
 import { fullName, shortName } from '../../../cluster/objects/records/image-name.ts';
 import { owningPeer } from '../../../cluster/objects/network/node-network.ts';
-import { createOp, deleteOp, resources, updateOp } from '../../../cluster/objects/objects.ts';
+import { createOp, deleteOp, updateOp } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
 import {
   count,
@@ -24,7 +24,6 @@ import {
   text,
 } from '../../../cluster/objects/values/shape.ts';
 import { blobId, blobsOf } from '../../../cluster/objects/records/stored-images.ts';
-import type { Node } from '../../../cluster/objects/types.ts';
 import { backupPath } from '../../../cluster/protocol/backups.ts';
 import type { BackupPlan, PlannedImage, ResultReport, ScheduleChange } from '../../../cluster/protocol/backups.ts';
 import { failure, problemResponse } from '../../../cluster/protocol/status.ts';
@@ -46,6 +45,7 @@ import { neededLevel } from '../../../cluster/features.ts';
 import { scheduleDefaults } from '../../../cluster/backup/saved-schedule.ts';
 import { resumeAdvice } from '../status/backup-status.ts';
 import { periodsOf } from '../../../cluster/backup/retention.ts';
+import { serversIn } from '../../../cluster/state/servers.ts';
 
 export const backupRoutes: readonly Route[] = [
   {
@@ -122,7 +122,7 @@ function onSchedule(
 }
 
 function planOf(state: State): BackupPlan {
-  const nodes = list<Node>(state, resources.nodes)
+  const nodes = serversIn(state)
     .filter((node) => owningPeer(node) !== null)
     .map((node) => ({ name: node.metadata.name, isReady: isReadyNode(node) }));
   const ready = new Set(nodes.filter(({ isReady }) => isReady).map(({ name }) => name));

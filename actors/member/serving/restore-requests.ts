@@ -4,7 +4,7 @@ import { persistentVolumeClaim as claimResource } from '../../../cluster/api/res
 import { validateMetadata } from '../../../cluster/api/write/metadata.ts';
 import { at, textAt } from '../../../cluster/objects/fields.ts';
 import { isDeleting } from '../../../cluster/objects/finalizers.ts';
-import { controllerOf, createOp, newborn, resources } from '../../../cluster/objects/objects.ts';
+import { controllerOf, createOp, newborn } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
 import { compareQuantities } from '../../../cluster/objects/quantity.ts';
 import { isReplicatedVolume, replicatedProvisioner } from '../../../cluster/objects/kinds/replicated-class.ts';
@@ -19,7 +19,6 @@ import {
   storage,
 } from '../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/kinds/storage.ts';
-import type { Node } from '../../../cluster/objects/types.ts';
 import { settingsOf } from '../../../cluster/objects/records/volume-settings.ts';
 import {
   emptySnapshotId,
@@ -33,7 +32,7 @@ import type { ReplaceTask, RestoreGroup, RestoreSource } from '../../../cluster/
 import { badRequest, invalid, isProblem, problem } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
 import { supports } from '../../../cluster/state/level.ts';
-import { get, list } from '../../../cluster/state/query.ts';
+import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { RestoreRequest } from '../../../cluster/state/volume-listing.ts';
 import {
@@ -46,6 +45,7 @@ import {
 import { isRestoreRequest, levelProblem, parseRepository, unreadyNode } from './task-requests.ts';
 import type { TaskPlan } from './task-requests.ts';
 import { withConfinedMark } from '../../../cluster/api/admission/confinement.ts';
+import { serversIn } from '../../../cluster/state/servers.ts';
 
 const conflict = (message: string): Problem => problem(409, 'Conflict', message);
 
@@ -118,7 +118,7 @@ function planReplace(
   };
   // The pods are known to fit on the node of their local volume.
   const home = volume === null ? annotations?.[selectedNodeAnnotation] : localVolumeOf(volume)?.node;
-  const node = home && unreadyNode(state, home) ? substituteAmong(list<Node>(state, resources.nodes)) : home;
+  const node = home && unreadyNode(state, home) ? substituteAmong(serversIn(state)) : home;
   const target = newClaim(
     state,
     {

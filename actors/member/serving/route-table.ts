@@ -10,11 +10,12 @@ import { pointRoutes } from './points.ts';
 import type { Route } from './route.ts';
 import { siteRoutes } from './site-routes.ts';
 import { volumeRoutes } from './volumes.ts';
+import { roleRoutes } from './role-routes.ts';
 
 /** The keys are the headings of the reference page. */
 export const routesByFeature: Readonly<Record<string, readonly Route[]>> = {
   Cluster: clusterRoutes,
-  Membership: membershipRoutes,
+  Membership: [...membershipRoutes, ...roleRoutes],
   Credentials: credentialRoutes,
   'Deployments and sites': siteRoutes,
   Memory: memoryRoutes,

@@ -15,6 +15,7 @@ import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import type { Service } from '../../../cluster/objects/types.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { beyondRuleBudget, ruleBytesOf } from '../../../cluster/state/service-rules.ts';
+import { serversIn, isWitness } from '../../../cluster/state/servers.ts';
 
 interface Member {
   readonly name: string;
@@ -33,9 +34,7 @@ function nameOfKey(key: string): string {
 function policyProblems(state: State): Problem[] {
   const leftOutOn = createPolicyBudget(state);
   const nodeByPolicy = new Map(
-    list(state, resources.nodes).flatMap(({ metadata: { name } }) =>
-      leftOutOn(name).map((key) => [key, name] as const),
-    ),
+    serversIn(state).flatMap(({ metadata: { name } }) => leftOutOn(name).map((key) => [key, name] as const)),
   );
   return [...nodeByPolicy].map(([key, node]) => ({
     reason: 'PolicyTooLarge',
@@ -47,7 +46,7 @@ function policyProblems(state: State): Problem[] {
 }
 
 function serviceProblems(state: State): Problem[] {
-  const smallest = list(state, resources.nodes)
+  const smallest = serversIn(state)
     .map(({ metadata: { name } }) => ({ name, budget: budgetOfNode(state, name) ?? Infinity }))
     .reduce((a, b) => (b.budget < a.budget ? b : a), { name: '', budget: Infinity });
   if (smallest.budget === Infinity) return [];
@@ -79,9 +78,10 @@ function stateProblems(state: State, members: readonly Member[]): Problem[] {
   const tooSmall = sized
     .filter(({ capacity }) => capacity < Math.min(limit, bytes * budgetLimits.headroom))
     .map(({ name, capacity }): Problem => {
+      const other = isWitness(state, name) ? 'replace the witness' : 'have it leave and join as a worker';
       const message =
         `${name} has memory for a state of ${mebibytes(capacity)}, too little for this one of ${mebibytes(bytes)} ` +
-        'and its growth. Restart it with more memory, delete objects, or have it leave and join as a worker.';
+        `and its growth. Restart it with more memory, delete objects, or ${other}.`;
       return { reason: 'MemberTooSmall', subject: `node/${name}`, message };
     });
   if (bytes < limit * budgetLimits.warningShare) return tooSmall;

@@ -47,8 +47,13 @@ export function problemsOf(
     ...pauseProblems(state, sorted),
     ...from('addresses', () => addressProblems(state, sorted)),
     ...duplicates.map((duplicate) => ofDuplicate(duplicate, members)),
-    ...from('voters', () =>
-      members.length < safeSize ? tooFew(state, members.length) : (ofVoters(state, sorted) ?? ofDomains(state, sorted)),
+    ...from(
+      'voters',
+      () =>
+        ofLoneServer(members) ??
+        (members.length < safeSize
+          ? tooFew(state, members.length)
+          : (ofVoters(state, sorted) ?? ofDomains(state, sorted))),
     ),
     ...from('memory', () => memoryProblems(state, sorted)),
     ...from('network', () => networkProblems(state)),
@@ -123,6 +128,13 @@ function tooFew(state: State, count: number): Problem[] {
   return [{ reason: 'TooFewMembers', subject: 'cluster', message }];
 }
 
+function ofLoneServer(members: readonly MemberStatus[]): Problem[] | null {
+  if (members.length < 2 || members.filter(({ witness }) => !witness).length > 1) return null;
+  const message =
+    'A witness breaks the tie between two servers, and the cluster has one. Add another with `shoal add`.';
+  return [{ reason: 'TooFewMembers', subject: 'cluster', message }];
+}
+
 function ofVoters(state: State, members: readonly MemberStatus[]): Problem[] | null {
   if (wellConnected(members, natSitesOf(state, members)).length >= 3) return null;
   const message =
@@ -151,6 +163,7 @@ function ofDomains(state: State, members: readonly MemberStatus[]): Problem[] {
 
 function ofRuntimes(state: State, members: readonly MemberStatus[]): Problem[] {
   const names = members
+    .filter(({ witness }) => !witness)
     .map(({ name }) => name)
     .filter((name) => nodeOf(state, name)?.status?.nodeInfo?.['containerRuntimeVersion']?.startsWith('process:'));
   if (names.length === 0) return [];

@@ -21,6 +21,9 @@ import { heldAfter } from './maintenance.ts';
 import { possibleRepairs } from './repairs.ts';
 import type { ShortageHold } from './shortage-hold.ts';
 import { zoneSurvival } from './zone-survival.ts';
+import { isWitnessedPair, witnessesIn } from '../../../cluster/state/servers.ts';
+import { twoCopiesText, witnessTrustText } from '../../../cluster/objects/records/witness.ts';
+import { allVolumeHealth } from '../../../cluster/state/replicated-volumes.ts';
 
 const exceptionsMax = 20;
 
@@ -43,10 +46,12 @@ export function withSurvival(
   const doubts = doubtsOf(state);
   const hasOwnDns = servedIngresses(state).length > 0 && !usesFloatingIps(state) && activeZone(state) === null;
   const room = roomLeft(state);
+  const caveats = caveatsOf(state);
   const survival: Survival = {
     verdict: status.survives === 0 || exceptions.length > 0 ? 'no' : doubts.length === 0 ? 'yes' : 'unknown',
     exceptions: exceptions.slice(0, exceptionsMax),
     ...(room !== null && { room }),
+    ...(caveats.length > 0 && { caveats }),
     omitted: Math.max(0, exceptions.length - exceptionsMax),
     notChecked: [...doubts, ...(hasOwnDns ? [dnsNotChecked] : [])],
   };
@@ -66,6 +71,14 @@ export function withSurvival(
     ...(repairs.length > 0 && { repairs }),
     problems: [...status.problems, ...new Map(alarms.map((each) => [each.subject, each])).values()],
   };
+}
+
+/** The price of a witness. */
+function caveatsOf(state: State): string[] {
+  const caveats = witnessesIn(state).map(({ metadata }) => witnessTrustText(metadata.name));
+  if (isWitnessedPair(state) && allVolumeHealth(state).some(({ requiredCopies }) => requiredCopies === 1))
+    caveats.unshift(twoCopiesText);
+  return caveats;
 }
 
 /** Everything that wouldn't survive one node's failure. Risks that the owner accepted on purpose come last. */
@@ -105,6 +118,8 @@ function raisesAlarm(
   state: State,
 ): boolean {
   if (isChosen || subject.startsWith('zone/') || members.length < 3 || nodeOf(state, node) === null) return false;
+  // With two copies out of two it is healthy, so nothing else says that it stops with either server.
+  if (kind === 'min-copies') return isWitnessedPair(state);
   return kind === 'local-data' || (survives > 0 && (kind === 'pod' || kind === 'address'));
 }
 

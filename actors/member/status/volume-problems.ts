@@ -22,6 +22,7 @@ import type { VolumeSummary } from '../../../cluster/state/volume-listing.ts';
 import { replicationFinder } from '../dependencies/own-claims.ts';
 import type { ReplicationFinder } from '../dependencies/own-claims.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
+import { isWitness } from '../../../cluster/state/servers.ts';
 
 /** The worst come first. */
 const severities = ['Unavailable', 'Damaged', 'Blocked', 'Degraded'] as const;
@@ -149,6 +150,7 @@ function describe(state: State, volume: VolumeHealth): string {
     `${subject} has ${goodCopies} of ${wantedCopies} good copies${effect}.`,
     ...(cause === '' ? [] : [sentence(cause.charAt(0).toUpperCase() + cause.slice(1))]),
     ...causes,
+    ...exposure(volume),
     ...(copies.some(({ isUnreachable }) => isUnreachable) ? [portAdvice] : []),
     ...(hasNoGoodCopy ? salvageAdvice(state, volume) : []),
     // Don't advise freeing space if there is no good copy: it wouldn't help, and a prune would delete what a salvage
@@ -156,6 +158,16 @@ function describe(state: State, volume: VolumeHealth): string {
     ...(copies.length < wantedCopies && !hasNoGoodCopy ? [missingNodeAdvice(state)] : []),
     ...(health === 'Blocked' && goodCopies > 0 && goodCopies < requiredCopies ? [fewerCopiesAdvice(volume)] : []),
   ].join(' ');
+}
+
+/** Says where the latest writes are, if only one node has them. */
+function exposure({ health, copies, goodCopies, wantedCopies }: VolumeHealth): readonly string[] {
+  const [only, other] = copies.filter(({ current }) => current);
+  if (only === undefined || other !== undefined || wantedCopies === 1) return [];
+  if (health === 'Degraded') return [`New writes are only on ${only.node}, and would be lost with its disk.`];
+  return goodCopies === 0 && only.state === 'Offline'
+    ? [`It waits for ${only.node}, which alone has its latest writes.`]
+    : [];
 }
 
 /** Suggests a salvage command. It lists all leftover files, because the newest may not have the latest writes. */
@@ -178,7 +190,9 @@ const fewerCopiesAdvice = ({ name, goodCopies }: VolumeHealth): string =>
   `To take writes with fewer copies, run \`kubectl annotate --overwrite pv ${name} ${minCopiesAnnotation}=${goodCopies}\`.`;
 
 function missingNodeAdvice(state: State): string {
-  const unfit = list<StorageNode>(state, storageNodes).find(({ problem }) => problem !== null);
+  const unfit = list<StorageNode>(state, storageNodes).find(
+    ({ metadata, problem }) => problem !== null && !isWitness(state, metadata.name),
+  );
   const prune = allLeftovers(state).length > 0 ? ', or make room with `shoal volume prune`' : '';
   return unfit === undefined
     ? `Add a node that has room for another${prune}.`

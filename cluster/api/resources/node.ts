@@ -15,6 +15,8 @@ import {
   duplicate, forbidden, invalid, invalidEach, nonNegativeMessage, oneOf, required, sameJson, sortedEntries,
 } from './shared/validate.ts';
 import type { Errors, Loose } from './shared/validate.ts';
+import { isWitnessNode, witnessLabel } from '../../objects/records/witness.ts';
+import { owningPeer } from '../../objects/network/node-network.ts';
 
 const loose = (object: KubeObject): Loose<Node> => object as Loose<Node>;
 const info = (object: KubeObject, field: string): string =>
@@ -82,6 +84,7 @@ function roles(object: KubeObject): readonly string[] {
     else if (key === 'kubernetes.io/role' && value !== '') found.add(value);
   }
   if (isWorkerNode(object)) found.add('worker');
+  if (isWitnessNode(object)) found.add('witness');
   return [...found].sort();
 }
 
@@ -98,6 +101,9 @@ function validate(object: KubeObject, old: KubeObject | null): readonly StatusCa
   }
   validatePodCidrs(errors, object, old);
   if (old !== null) validateFixed(errors, object, old);
+  if (old !== null && owningPeer(old as Node) !== null && isWitnessNode(object) !== isWitnessNode(old)) {
+    forbidden(errors, `metadata.labels[${witnessLabel}]`, "it shows the member's role; change that with `shoal role`");
+  }
   return errors;
 }
 

@@ -6,6 +6,7 @@ import { awaitsDataDeletion } from './storage.ts';
 import type { PersistentVolume } from './storage.ts';
 import type { KubeObject, Node } from '../types.ts';
 import { shoalKey } from '../keys.ts';
+import { isWitnessNode } from '../records/witness.ts';
 
 export const replicatedProvisioner = 'replicated.shoal.dev';
 export const replicatedClassName = 'replicated';
@@ -20,7 +21,7 @@ export const writeThroughAnnotation = 'shoal.dev/write-through';
 const writeThroughSettings = ['auto', 'always', 'never'] as const;
 export type WriteThroughSetting = (typeof writeThroughSettings)[number];
 
-/** The minimum before `shoal leave` lowered it, which `shoal add` restores. */
+/** The minimum that the volume gets back once the cluster has enough servers. */
 export const formerMinCopiesAnnotation = shoalKey('former-min-copies');
 
 export interface Redundancy {
@@ -64,8 +65,8 @@ export const writeThroughOf = (claim: KubeObject | null, volume: KubeObject | nu
 export const isReplicatedVolume = ({ metadata, spec: { csi } }: PersistentVolume): boolean =>
   csi?.driver === replicatedProvisioner && csi.volumeHandle === metadata.name;
 
-/** A cordoned node gets no new copies, and hands over those for which another node has room. */
-export const isHandingOver = (node: Node): boolean => node.spec?.unschedulable === true;
+/** A cordoned node or a witness gets no new copies, and hands over those for which another node has room. */
+export const isHandingOver = (node: Node): boolean => node.spec?.unschedulable === true || isWitnessNode(node);
 
 /** The only state in which its copies may be deleted. */
 export const awaitsCopyDeletion = (volume: PersistentVolume): boolean =>

@@ -83,6 +83,8 @@ export interface VolumeRecord extends KubeObject {
    * 0.6.0 can't use it.
    */
   readonly syncsAfterWrite?: boolean;
+  /** Its minimum of copies is lowered, and the cluster has had too few servers since. From feature level 8 on. */
+  readonly awaitsServers?: boolean;
   /** How often the cluster had been recovered when the leader last reviewed this record. */
   readonly recoveries?: number;
   /** Set by `shoal recover`, until a salvage. The nodes `lost` may have had later writes than the ones `kept`. */

@@ -1,6 +1,6 @@
 // How the state shows a witness: a member that votes, and holds no pod, volume copy, image or address.
 
-import type { KubeObject } from '../types.ts';
+import type { KubeObject, Node } from '../types.ts';
 
 /**
  * On a witness's Node, with the value `true`. It mirrors the member's role in the log, so that whatever reads Nodes
@@ -10,3 +10,19 @@ export const witnessLabel = 'shoal.dev/witness';
 
 export const isWitnessNode = ({ metadata }: Pick<KubeObject, 'metadata'>): boolean =>
   metadata.labels?.[witnessLabel] === 'true';
+
+/** The same object if its label is right already. */
+export function withWitnessLabel(node: Node, isWitness: boolean): Node {
+  if (isWitnessNode(node) === isWitness) return node;
+  const { [witnessLabel]: _, ...others } = node.metadata.labels ?? {};
+  const labels = isWitness ? { ...others, [witnessLabel]: 'true' } : others;
+  return { ...node, metadata: { ...node.metadata, labels } };
+}
+
+/** For plans and the status. */
+export const witnessTrustText = (name: string): string =>
+  `The witness ${name} holds the cluster's keys and every Secret, so whoever controls it controls the cluster and its backups.`;
+
+export const twoCopiesText =
+  'While one server is away, new writes to replicated volumes are on one disk only. ' +
+  'If two copies ever differ, no majority can say which is right.';

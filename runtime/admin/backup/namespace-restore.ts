@@ -30,6 +30,7 @@ import { begunRestore, follow, requestFor, requireAdmission, startRestore, tasks
 import type { Print, StartedRestore } from './claim-restore.ts';
 import { manager } from '../deploy/translate/context.ts';
 import { isNfs } from '../deploy/translate/nfs.ts';
+import { isWitnessNode } from '../../../cluster/objects/records/witness.ts';
 
 export interface Restore {
   readonly client: Client;
@@ -283,6 +284,6 @@ async function homeFor(client: Client, volume: PersistentVolume | null): Promise
   const old = volume === null ? undefined : localVolumeOf(volume)?.node;
   if (old === undefined) return undefined;
   const { items } = await client.json<{ items: Node[] }>('GET', '/api/v1/nodes');
-  const usable = items.filter((node) => isReadyNode(node) && node.spec?.unschedulable !== true);
+  const usable = items.filter((node) => isReadyNode(node) && node.spec?.unschedulable !== true && !isWitnessNode(node));
   return usable.some(({ metadata }) => metadata.name === old) ? old : substituteAmong(items);
 }

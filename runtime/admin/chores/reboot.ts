@@ -19,10 +19,10 @@ import { budgetObstacle, watchBudgets } from './budgets.ts';
 import { budgetWarnings, drain, podsOn, sharedNodeWarnings, unfinishedWork } from './drain.ts';
 import { markNode, progressOf } from './maintenance.ts';
 import { dependenciesOn, insist, nodeNamed, nodesOf, statusOf, takesPods, waitFor } from './site.ts';
-import type { Obstacle, Site } from './site.ts';
+import type { Obstacle, Site, Progress } from './site.ts';
 import { on, runSteps } from './steps.ts';
 import type { Dialogue, Step } from './steps.ts';
-import { missingCopy, replicatedVolumesOf } from './volumes.ts';
+import { missingCopy, replicatedVolumesOf, unsyncedCopies } from './volumes.ts';
 import { obstacleTo, problemOf } from './health.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { maintenanceAnnotation } from '../../../cluster/objects/records/outages.ts';
@@ -165,10 +165,15 @@ async function stayingOn(site: Site, node: string): Promise<Dependency[]> {
 
 /**
  * Lists what goes down while the node reboots. A replica that can't leave the node because of its claim isn't listed if
- * enough other replicas are ready.
+ * enough other replicas are ready, nor is a volume for whose other copy the reboot waits.
  */
 async function outagesOf(site: Site, node: string): Promise<Dependency[]> {
-  return (await stayingOn(site, node)).filter(({ hasReplicas }) => hasReplicas !== true);
+  const awaited = new Set((await unsyncedCopies(site, node)).map(({ subject }) => subject));
+  // Without a voter to spare, the volume stops whatever its copies do.
+  const { members } = await statusOf(site);
+  const waits = ({ kind, subject }: Dependency): boolean =>
+    kind === 'last-copy' && members.length > 2 && awaited.has(subject);
+  return (await stayingOn(site, node)).filter((each) => each.hasReplicas !== true && !waits(each));
 }
 
 function stepOf(round: Round, turn: Turn): Step {
@@ -257,12 +262,14 @@ async function runningBackup(site: Site): Promise<string | null> {
 }
 
 /** Why taking the node down now would stop more than the plan said. */
-async function newRisk(site: Site, { host: { node }, outages }: Turn): Promise<string | null> {
+async function newRisk(site: Site, { host: { node }, outages }: Turn): Promise<string | Progress | null> {
   const added = (await outagesOf(site, node)).find(
     ({ subject }) => !outages.some((known) => known.subject === subject),
   );
   return (
-    obstacleTo(await statusOf(site), node) ?? (added ? `more depends on ${node} than planned: ${added.message}` : null)
+    obstacleTo(await statusOf(site), node) ??
+    (await unsyncedCopies(site, node))[0]?.why ??
+    (added ? `more depends on ${node} than planned: ${added.message}` : null)
   );
 }
 

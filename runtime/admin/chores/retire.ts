@@ -21,8 +21,9 @@ import {
 } from './site.ts';
 import type { Site } from './site.ts';
 import type { Step } from './steps.ts';
-import { lowerMinimums, moveClaims } from './volumes.ts';
+import { lowerMinimums, moveClaims, lowerForTwoServers } from './volumes.ts';
 import { markNode } from './maintenance.ts';
+import { isWitnessNode } from '../../../cluster/objects/records/witness.ts';
 
 export interface RetireOptions extends RetirementFlags {
   readonly lowerMinCopies?: boolean | undefined;
@@ -46,11 +47,12 @@ export async function planRetirement(
   names: readonly string[],
   options: RetireOptions,
 ): Promise<Retirement> {
-  const decision = decideRetirement(await factsOf(site, names), options);
+  const facts = await factsOf(site, names);
+  const decision = decideRetirement(facts, options);
   const { refusal, claimsToMove, lost, drained, stopsPods, shrinking } = decision;
   if (refusal !== null) throw new Error(refusal);
   // Copy the list, because each drain appends the pods that the user agrees to stop.
-  const warnings = [...decision.warnings];
+  const warnings = decision.warnings.filter(({ kind }) => kind !== 'grant' || options.becomesWitness !== true);
   const mayStop = (subject: string): boolean => stopsPods || warnings.some((warning) => warnsOf(warning, subject));
   const before = await applicationsOf(site);
   const expected: Expectation = (subject, needed) => (mayStop(subject) ? 0 : asBefore(before)(subject, needed));
@@ -64,7 +66,7 @@ export async function planRetirement(
     if (shortfall !== null) {
       site.print(`An application that served before no longer does: ${shortfall}`);
       if ((await options.mayLeaveDown?.(node)) !== true)
-        throw new Error(`${node} was not removed, because ${clause(shortfall)}. See \`shoal status\`.`);
+        throw new Error(`${unchanged(node, options)}, because ${clause(shortfall)}. See \`shoal status\`.`);
     }
     await options.remove(node);
   }
@@ -72,9 +74,14 @@ export async function planRetirement(
   async function removalOf(name: string): Promise<Step> {
     const isDrained = drained.includes(name);
     const isHere = ({ node }: Dependency): boolean => node === name;
+    const end = options.becomesWitness === true ? `make ${name} a witness` : `remove ${name} permanently`;
     const actions = isDrained
-      ? [`move the pods and the volumes' copies of ${name} to other nodes`, `remove ${name} permanently`]
-      : [`remove ${name} permanently, along with its pods`];
+      ? [`move the pods and the volumes' copies of ${name} to other nodes`, end]
+      : [`${end}, along with its pods`];
+    if (!isDrained && options.becomesWitness === true)
+      throw new Error(
+        `nothing was changed: ${name} and another server must be ready, so that its pods and data can move`,
+      );
     const lines = [
       ...actions,
       ...lost.filter(isHere).map(({ message }) => `give up data: ${message}`),
@@ -95,9 +102,18 @@ export async function planRetirement(
       ...moveClaims(claimsToMove, options.move, options.moveClaims, need),
       ...shrinkVolumes(site, shrinking, options.lowerMinCopies),
       ...(await Promise.all(names.map(removalOf))),
+      ...(leavesWitnessedPair(facts) ? await lowerForTwoServers(site, options.lowerMinCopies) : []),
     ],
     mayStop,
   };
+}
+
+const unchanged = (node: string, { becomesWitness }: RetirementFlags): string =>
+  becomesWitness === true ? `${node} is still a server` : `${node} was not removed`;
+
+function leavesWitnessedPair({ nodes, leaving }: RetirementFacts): boolean {
+  const staying = nodes.filter(({ metadata }) => !leaving.includes(metadata.name));
+  return staying.some(isWitnessNode) && staying.filter((node) => !isWitnessNode(node)).length === 2;
 }
 
 /**
@@ -177,7 +193,7 @@ async function drainAndRemove(
   }
   async function askToStop(why: string): Promise<void> {
     site.print(why);
-    if (!(await options.mayStopPods(node))) throw new Error(`${node} was not removed`);
+    if (!(await options.mayStopPods(node))) throw new Error(unchanged(node, options));
   }
   await cordon(true);
   try {

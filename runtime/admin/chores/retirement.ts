@@ -10,6 +10,7 @@ import { volumeText } from '../../../cluster/state/last-copies.ts';
 import type { VolumeList, VolumeSummary } from '../../../cluster/state/volume-listing.ts';
 import { predatesDrain } from './drain.ts';
 import { claimsAmong, isOnlyCopy, takesPods } from './site.ts';
+import { isWitnessNode } from '../../../cluster/objects/records/witness.ts';
 
 export interface RetirementFacts {
   readonly leaving: readonly string[];
@@ -23,6 +24,8 @@ export interface RetirementFacts {
 export interface RetirementFlags {
   readonly force?: boolean | undefined;
   readonly moveClaims?: boolean | undefined;
+  /** The nodes are emptied in the same way, but stay in the cluster. */
+  readonly becomesWitness?: boolean | undefined;
 }
 
 export interface RetirementDecision {
@@ -57,7 +60,9 @@ const warningKinds: readonly Dependency['kind'][] = ['pod', 'address', 'image', 
 export function decideRetirement(facts: RetirementFacts, flags: RetirementFlags): RetirementDecision {
   const { leaving, nodes, status, storage, dependencies } = facts;
   const isForced = flags.force === true;
-  const remaining = nodes.filter((node) => isReadyNode(node) && !leaving.includes(node.metadata.name));
+  const remaining = nodes.filter(
+    (node) => isReadyNode(node) && !isWitnessNode(node) && !leaving.includes(node.metadata.name),
+  );
   const up = leaving.filter((node) => isUp(facts, node));
 
   const onlyCopies = dependencies.filter(isOnlyCopy);
@@ -69,7 +74,7 @@ export function decideRetirement(facts: RetirementFacts, flags: RetirementFlags)
 
   const canDrain = !isForced && !status.members.some(predatesDrain) && remaining.some(takesPods);
   return {
-    refusal: refusalOf(facts, isForced ? [] : lost) ?? shortageAmong(dependencies, canDrain ? up : []),
+    refusal: refusalOf(facts, isForced ? [] : lost, flags) ?? shortageAmong(dependencies, canDrain ? up : []),
     claimsToMove,
     lost,
     warnings: dependencies.filter(({ kind }) => warningKinds.includes(kind)),
@@ -94,15 +99,22 @@ function fateOf(data: Dependency, facts: RetirementFacts, { force, moveClaims }:
   return force === true && moveClaims !== true ? 'lost' : 'moved';
 }
 
-function refusalOf(facts: RetirementFacts, lostUnasked: readonly Dependency[]): string | null {
+function refusalOf(
+  facts: RetirementFacts,
+  lostUnasked: readonly Dependency[],
+  { becomesWitness }: RetirementFlags,
+): string | null {
   if (facts.status.members.every(({ name }) => facts.leaving.includes(name)))
     return 'nothing was changed: the last member cannot leave; to end the cluster, run `shoal uninstall` there';
+  if (facts.status.members.every(({ name, witness }) => witness || facts.leaving.includes(name)))
+    return 'nothing was changed: the last server cannot leave, because a witness runs nothing; add another server first';
   if (lostUnasked.length === 0) return null;
   // Suggest a fix only if the node is up, because every fix needs the node.
   const sentences = lostUnasked.map(({ node, message, fix }) =>
     isUp(facts, node) ? `${message} ${fix}`.trim() : message,
   );
-  return `nothing was changed. ${sentences.join(' ')} To give that data up, pass --force.`;
+  const remedy = becomesWitness === true ? 'A witness keeps no data.' : 'To give that data up, pass --force.';
+  return `nothing was changed. ${sentences.join(' ')} ${remedy}`;
 }
 
 /**

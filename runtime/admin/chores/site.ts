@@ -11,6 +11,7 @@ import { nullIfMissing } from '../../../sdk/client.ts';
 import type { Client, ObjectInput } from '../../../sdk/client.ts';
 import { until } from '../../client/waiting.ts';
 import type { Clock } from '../../client/waiting.ts';
+import { isWitnessNode } from '../../../cluster/objects/records/witness.ts';
 
 export type Timing = Readonly<Record<'healthyTimeoutMs' | 'settleMs' | 'pollMs', number>>;
 
@@ -76,7 +77,8 @@ export const nodeNamed = (name: string): ObjectInput => ({ ...nodeKind, metadata
 
 export const nodesOf = async ({ api }: Site): Promise<Node[]> => (await api.list<Node>(nodeKind)).items;
 
-export const takesPods = (node: Node): boolean => isReadyNode(node) && node.spec?.unschedulable !== true;
+export const takesPods = (node: Node): boolean =>
+  isReadyNode(node) && node.spec?.unschedulable !== true && !isWitnessNode(node);
 
 export async function volumesOf({ api }: Site): Promise<VolumeList> {
   return (await api.request<VolumeList>('GET', volumesPath).catch(nullIfMissing)) ?? { volumes: [], tasks: [] };

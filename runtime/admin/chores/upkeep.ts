@@ -7,7 +7,7 @@ import { applicationsOf, everything, shortfallOf } from './applications.ts';
 import { claimsAmong, dependenciesOn, insist, statusOf, volumesOf, waitFor } from './site.ts';
 import type { Progress, Site } from './site.ts';
 import type { Step } from './steps.ts';
-import { missingCopy, moveClaims, restoreMinimums } from './volumes.ts';
+import { missingCopy, moveClaims, restoreMinimums, lowerForTwoServers } from './volumes.ts';
 import { installedDns } from '../ingress/dns-installation.ts';
 import { installedIngress, takeOverDns, updateIngress } from '../ingress/update.ts';
 import { createWait } from '../ingress/wait.ts';
@@ -16,9 +16,11 @@ import { thisRelease } from '../../../cluster/release.ts';
 import type { DaemonSet } from '../../../cluster/objects/kinds/workloads.ts';
 import { obstacleOf } from '../ingress/installation.ts';
 import { ingressDaemonSet } from '../ingress/manifest.ts';
+import { levelSupports } from '../../../cluster/features.ts';
 
 export interface UpkeepOptions {
   readonly moveClaims?: boolean | undefined;
+  readonly lowerMinCopies?: boolean | undefined;
   readonly resumeBackups?: boolean | undefined;
   readonly takeOverDns?: boolean | undefined;
 }
@@ -29,26 +31,37 @@ export interface Outlook {
   readonly versions: ReadonlyMap<string, string | undefined>;
   readonly removed: readonly string[];
   readonly isRestore: boolean;
+  /** The nodes that will be witnesses. Without it, those that are now. */
+  readonly witnesses?: readonly string[] | undefined;
 }
 
 export async function planUpkeep(
   site: Site,
-  { versions, removed, isRestore }: Outlook,
+  { versions, removed, isRestore, witnesses: planned }: Outlook,
   options: UpkeepOptions,
   move: (claim: string) => Promise<void>,
 ): Promise<Step[]> {
-  const { members, workers = [], backups = [] } = await statusOf(site);
+  const { members, workers = [], backups = [], upgrade } = await statusOf(site);
+  const witnesses = planned ?? members.filter(({ witness }) => witness).map(({ name }) => name);
   const staying = [...members, ...workers].filter(({ name }) => !removed.includes(name));
   const releases = new Map([...staying.map((peer) => [peer.name, peer.version] as const), ...versions]);
-  const nodes = releases.size;
+  const servers = [...releases.keys()].filter((name) => !witnesses.includes(name)).length;
+  const keepsPairs = levelSupports(upgrade?.level ?? 0, 'witnesses');
+  const isWitnessedPair = servers === 2 && releases.size > servers;
+  // Two servers alone stop with their voter whatever the volumes' class, so their claims move only when asked.
+  const mayReplicate =
+    servers >= replicatedLimits.copiesDefault ||
+    isWitnessedPair ||
+    (servers === 2 && keepsPairs && options.moveClaims === true);
   // The manifests are this command's, so they fit only members of the same release.
   const isCurrent = members.every(({ name }) => !releases.has(name) || releases.get(name) === thisRelease.version);
   const isPaused = backups.some((schedule) => schedule.isPaused === true);
   if (options.resumeBackups === true && backups.length === 0)
     site.print('There is no backup schedule to resume; set one with `shoal backup schedule`.');
   return [
-    ...(await restoreMinimums(site, nodes)),
-    ...(await replicateClaims(site, nodes, options, move)),
+    ...(await restoreMinimums(site, servers, keepsPairs)),
+    ...(isWitnessedPair ? await lowerForTwoServers(site, options.lowerMinCopies) : []),
+    ...(await replicateClaims(site, mayReplicate, options, move)),
     ...(isCurrent ? await ingressUpdate(site) : []),
     ...(isRestore || options.takeOverDns === true ? await dnsTakeover(site, options) : []),
     ...(isPaused && (isRestore || options.resumeBackups === true) ? [resumeBackups(site, options)] : []),
@@ -57,13 +70,12 @@ export async function planUpkeep(
 
 async function replicateClaims(
   site: Site,
-  nodes: number,
+  mayReplicate: boolean,
   { moveClaims: isGiven }: UpkeepOptions,
   move: (claim: string) => Promise<void>,
 ): Promise<Step[]> {
-  const { copiesDefault } = replicatedLimits;
-  if (nodes < copiesDefault) {
-    if (isGiven === true) site.print(`No claim is moved, because that takes ${copiesDefault} nodes.`);
+  if (!mayReplicate) {
+    if (isGiven === true) site.print('No claim is moved, because the cluster has too few servers.');
     return [];
   }
   const claims = await unchosenClaims(site);

@@ -1,12 +1,19 @@
 // What growing and shrinking do to volumes: local claims become replicated, and the minimum of copies follows the nodes.
 
-import { formerMinCopiesAnnotation, minCopiesAnnotation } from '../../../cluster/objects/kinds/replicated-class.ts';
-import type { PersistentVolume } from '../../../cluster/objects/kinds/storage.ts';
+import {
+  formerMinCopiesAnnotation,
+  minCopiesAnnotation,
+  isReplicatedVolume,
+} from '../../../cluster/objects/kinds/replicated-class.ts';
+import type { PersistentVolume, StorageClass } from '../../../cluster/objects/kinds/storage.ts';
 import { volumeText } from '../../../cluster/state/last-copies.ts';
 import type { VolumeSummary } from '../../../cluster/state/volume-listing.ts';
 import { insist, nodesOf, takesPods, volumesOf } from './site.ts';
 import type { Progress, Site } from './site.ts';
 import type { Step } from './steps.ts';
+import { formerMinCopiesOf, hasExplicitMinimum, serversToRaise } from '../../../cluster/state/min-copies.ts';
+import { isWitnessNode } from '../../../cluster/objects/records/witness.ts';
+import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts';
 
 const volumeKind = { apiVersion: 'v1', kind: 'PersistentVolume' };
 
@@ -32,15 +39,18 @@ export function moveClaims(
   ];
 }
 
-/** Lets every volume take writes with this many copies, and notes its former minimum. */
-export async function lowerMinimums(site: Site, copies: number): Promise<void> {
+/** Lets the volumes take writes with this many copies, and notes their former minimum. `names` default to all that need more. */
+export async function lowerMinimums(site: Site, copies: number, names?: readonly string[]): Promise<void> {
   const above = async (): Promise<VolumeSummary[]> =>
-    (await replicatedVolumesOf(site)).filter(({ requiredCopies }) => requiredCopies > copies);
-  for (const { name, requiredCopies } of await above()) {
+    (await replicatedVolumesOf(site)).filter(
+      ({ name, requiredCopies }) => requiredCopies > copies && (names?.includes(name) ?? true),
+    );
+  for (const name of names ?? (await above()).map((volume) => volume.name)) {
     const volume = await site.api.get({ ...volumeKind, metadata: { name } });
     if (volume === null) continue;
     const known = volume.metadata.annotations ?? {};
-    const former = known[formerMinCopiesAnnotation] ?? known[minCopiesAnnotation] ?? `${requiredCopies}`;
+    const former =
+      known[formerMinCopiesAnnotation] ?? known[minCopiesAnnotation] ?? `${replicatedLimits.minCopiesDefault}`;
     const annotations = { [minCopiesAnnotation]: `${copies}`, [formerMinCopiesAnnotation]: former };
     await site.api.patch(volume, { metadata: { annotations } });
   }
@@ -50,20 +60,86 @@ export async function lowerMinimums(site: Site, copies: number): Promise<void> {
   });
 }
 
-/** This never blocks writes: a higher minimum takes effect only once that many copies are in sync. */
-export async function restoreMinimums({ api }: Site, nodes: number): Promise<Step[]> {
-  return (await api.list<PersistentVolume>(volumeKind)).items.flatMap((volume): Step[] => {
-    const former = volume.metadata.annotations?.[formerMinCopiesAnnotation];
-    if (!(Number(former) <= nodes)) return [];
-    const { claimRef } = volume.spec;
-    const name = claimRef ? `${claimRef.namespace}/${claimRef.name}` : volume.metadata.name;
-    const annotations = { [minCopiesAnnotation]: former, [formerMinCopiesAnnotation]: null };
+interface Minimum {
+  readonly volume: PersistentVolume;
+  /** Its claim, or else its own name. */
+  readonly title: string;
+  readonly isExplicit: boolean;
+}
+
+async function minimumsOf({ api }: Site): Promise<Minimum[]> {
+  const classes = (await api.list<StorageClass>({ apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass' })).items;
+  return (await api.list<PersistentVolume>(volumeKind)).items.filter(isReplicatedVolume).map((volume) => {
+    const { claimRef, storageClassName } = volume.spec;
+    return {
+      volume,
+      title: claimRef ? `${claimRef.namespace}/${claimRef.name}` : volume.metadata.name,
+      isExplicit: hasExplicitMinimum(
+        volume,
+        classes.find(({ metadata }) => metadata.name === storageClassName),
+      ),
+    };
+  });
+}
+
+/** For two servers and a witness: offers to let the existing volumes go on with one copy, as new ones do. */
+export async function lowerForTwoServers(site: Site, isGiven: boolean | undefined): Promise<Step[]> {
+  const above = (await minimumsOf(site)).filter(
+    ({ volume }) => volume.metadata.annotations?.[minCopiesAnnotation] !== '1',
+  );
+  for (const { title } of above.filter(({ isExplicit }) => isExplicit))
+    site.print(`${title} keeps the minCopies that you chose, so its writes wait while either server is away.`);
+  const lowered = above.filter(({ isExplicit }) => !isExplicit);
+  if (lowered.length === 0) return [];
+  const action = `let ${lowered.map(({ title }) => title).join(', ')} take writes with one copy while a server is away`;
+  return [
+    {
+      lines: [action, 'warning: such writes are lost if that one disk fails before the other server has caught up'],
+      consent: { flag: '--lower-min-copies', isGiven, action },
+      run: () =>
+        lowerMinimums(
+          site,
+          1,
+          lowered.map(({ volume }) => volume.metadata.name),
+        ),
+    },
+  ];
+}
+
+/**
+ * This never blocks writes: a higher minimum takes effect only once that many copies are in sync. With `keepsPairs`, a
+ * default minimum stays low on two servers.
+ */
+export async function restoreMinimums(site: Site, servers: number, keepsPairs: boolean = false): Promise<Step[]> {
+  return (await minimumsOf(site)).flatMap(({ volume, title, isExplicit }): Step[] => {
+    const former = formerMinCopiesOf(volume);
+    if (former === null || servers < (keepsPairs && !isExplicit ? serversToRaise(former) : former)) return [];
+    if (Number(volume.metadata.annotations?.[minCopiesAnnotation]) > former) return [];
+    const annotations = { [minCopiesAnnotation]: `${former}`, [formerMinCopiesAnnotation]: null };
     return [
       {
-        lines: [`raise the minimum of copies of ${name} back to ${former}`],
-        run: async () => void (await api.patch(volume, { metadata: { annotations } })),
+        lines: [`raise the minimum of copies of ${title} back to ${former}`],
+        run: async () => void (await site.api.patch(volume, { metadata: { annotations } })),
       },
     ];
+  });
+}
+
+/**
+ * With two servers, lists the volumes whose other copy has yet to catch up with the one on `node`. Until it has, that
+ * node alone has the latest writes, and nothing could take over from it.
+ */
+export async function unsyncedCopies(site: Site, node: string): Promise<{ subject: string; why: string | Progress }[]> {
+  if ((await nodesOf(site)).filter((each) => !isWitnessNode(each)).length !== 2) return [];
+  return (await replicatedVolumesOf(site)).flatMap((volume) => {
+    const own = volume.copies.find((copy) => copy.node === node);
+    const other = volume.copies.find((copy) => copy !== own);
+    if (volume.claim === null || own?.state !== 'InSync' || other === undefined || volume.goodCopies > 1) return [];
+    const text = `the copy of ${volumeText(volume)} on ${other.node} is ${other.state}, so only ${node} has its latest writes`;
+    return {
+      subject: `claim/${volume.claim}`,
+      why: other.progress === undefined ? text : { text, percent: other.progress.percent },
+    };
   });
 }
 

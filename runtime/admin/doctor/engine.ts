@@ -13,6 +13,7 @@ const { ok, warn, fail } = findingsOf('engine');
 
 export async function checkEngine(dir: string, settings: Settings): Promise<Finding | Finding[]> {
   const { runtime, engine } = settings;
+  if (runtime === 'none') return ok('none needed: a witness runs no pods');
   if (runtime === 'process') return ok('none needed: pods run as processes');
   if (usesContainerd(settings)) return checkCri(settings.runtimeEndpoint);
   const found = await findEngine(dockerSockets(dir, engine !== null));

@@ -35,7 +35,7 @@ export async function examine(dir: string, settings: Settings, member: string | 
         checkModules(localHost),
         checkSockets(),
         checkWireguard(localHost, await backendFor(dir, settings)),
-        checkReplicatedVolumes(dir, localHost),
+        settings.runtime === 'none' ? [] : checkReplicatedVolumes(dir, localHost),
         checkFirewall(localHost, { tcpPorts: [...ports('tcp'), ...storePorts(dir)], udpPorts: ports('udp'), podRange }),
         checkRouteManager(localHost),
         member === undefined || runningPeer(dir) !== null
@@ -45,7 +45,7 @@ export async function examine(dir: string, settings: Settings, member: string | 
     : [findingsOf('root').warn('the pod network needs root on Linux, so it was not checked', 'run shoal with sudo')];
   const findings = await Promise.all([
     checkEngine(dir, settings),
-    checkCgroups(localHost),
+    settings.runtime === 'none' ? [] : checkCgroups(localHost),
     ...network,
     checkPorts(dir, settings),
     reached,

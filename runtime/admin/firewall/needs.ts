@@ -35,8 +35,10 @@ export function neededPorts(
       : [port('tcp', 'peers', Number(listen.split(':').at(-1))), port('tcp', 'Kubernetes API', apiPort)]),
     port('udp', 'VXLAN', vxlanPort),
     port('udp', 'WireGuard', wireguardPort),
-    ...(runtime === 'process' ? [port('tcp', 'probes', pathProbePort), port('udp', 'probes', pathProbePort)] : []),
-    ...(storesCopies
+    ...(runtime === 'process' || runtime === 'none'
+      ? [port('tcp', 'probes', pathProbePort), port('udp', 'probes', pathProbePort)]
+      : []),
+    ...(storesCopies && runtime !== 'none'
       ? [port('tcp', 'replicated volumes', volumeEngineLimits.portFirst, volumeEngineLimits.portLast)]
       : []),
   ];

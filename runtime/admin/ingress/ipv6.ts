@@ -11,6 +11,7 @@ import type { ConfigMap, Node, Service } from '../../../cluster/objects/types.ts
 import { isIpv6 } from '../../../cluster/objects/values/ipv6.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { ingressDaemonSet, ingressService } from './manifest.ts';
+import { isWitnessNode } from '../../../cluster/objects/records/witness.ts';
 
 const settingsOf = (client: Client): Promise<ConfigMap> => client.request('GET', networkConfigPath);
 
@@ -67,7 +68,9 @@ export interface Ipv6Standing {
 }
 
 export async function ipv6Standing(client: Client): Promise<Ipv6Standing> {
-  const nodes = (await client.list<Node>({ apiVersion: 'v1', kind: 'Node' })).items.filter(isReadyNode);
+  const nodes = (await client.list<Node>({ apiVersion: 'v1', kind: 'Node' })).items.filter(
+    (node) => isReadyNode(node) && !isWitnessNode(node),
+  );
   const served = nodes.flatMap((node) => (ipv6Fault(node, nodes) === null ? (ipv6Of(node).address ?? []) : []));
   return {
     served,

@@ -5,7 +5,7 @@
 import { systemClock } from '../../client/waiting.ts';
 import { applicationsOf, asBefore, checkApplications, everything, nothing } from '../chores/applications.ts';
 import { changeNetwork, networkSettingsIn } from '../chores/network.ts';
-import { nodeNamed, nodesOf, waitFor } from '../chores/site.ts';
+import { nodeNamed, nodesOf, waitFor, insist, statusOf } from '../chores/site.ts';
 import type { Site } from '../chores/site.ts';
 import { on, runSteps } from '../chores/steps.ts';
 import type { Step } from '../chores/steps.ts';
@@ -30,8 +30,19 @@ import {
   surveyAgain,
 } from './session.ts';
 import type { Machine, SavedAccess, Session, SessionOptions } from './session.ts';
+import { planRoles, wantedOf } from './roles.ts';
+import type { Candidate, RoleFlags, Roles } from './roles.ts';
+import {
+  checkWitness,
+  finishWitness,
+  planWitness,
+  priceOfWitness,
+  refuseOldLevel,
+  serverStep,
+} from '../chores/roles.ts';
+import { unsyncedCopies } from '../chores/volumes.ts';
 
-export interface AddOptions extends SessionOptions, Wanted, UpkeepOptions {
+export interface AddOptions extends SessionOptions, Wanted, UpkeepOptions, RoleFlags {
   /** Dead nodes to remove first. */
   readonly replace?: readonly string[] | undefined;
   /** Refuse a machine that doesn't belong to a cluster yet. */
@@ -46,6 +57,7 @@ export interface Added extends SavedAccess {
 
 interface Planned {
   readonly machine: Machine;
+  readonly wanted: Wanted;
   readonly plan: Plan;
 }
 
@@ -63,7 +75,12 @@ export async function addMachines(destinations: readonly string[], options: AddO
   const status = isNew ? null : await cluster.status();
   if (status?.quorum === true)
     for (const machine of machines) await on(machine.connection.destination, () => awaitExit(session, machine, status));
-  const planned = await planAll(session, isNew, status);
+  const roles = planRoles(
+    machines.map((machine) => candidateOf(session, machine)),
+    status,
+    options,
+  );
+  const planned = await planAll(session, isNew, status, roles);
   refuseForeignAddress(session, status);
 
   // What can't be planned yet, because the cluster is new, down or being restored, gets a plan of its own afterwards.
@@ -71,8 +88,8 @@ export async function addMachines(destinations: readonly string[], options: AddO
   const working = status?.quorum === true && backup === undefined ? early : null;
   const before = working && (await applicationsOf(working));
   const newcomers = planned.filter(({ plan }) => plan.peer === 'join').map(({ machine }) => machine);
-  const addresses = await recordPublicAddresses(session, early, isNew || backup !== undefined);
-  const steps = planned.map((each) => stepOf(session, each));
+  const addresses = await recordPublicAddresses(session, early, isNew || backup !== undefined, roles);
+  const steps = planned.map((each) => stepOf(session, each, roles, working));
   // After a move, visitors are waiting for the new virtual IP, and the first restart brings the quorum back.
   const isSplit = status?.quorum === false;
   if (early !== null) steps.splice(isSplit ? 1 : steps.length, 0, ...(await networkSteps(session, early)));
@@ -85,7 +102,7 @@ export async function addMachines(destinations: readonly string[], options: AddO
       ...steps,
       { lines: [], run: () => checkPorts(session, newcomers.length > 0) },
       ...addresses,
-      ...(working === null ? [] : await upkeepSteps(session, working, planned)),
+      ...(working === null ? [] : await upkeepSteps(session, working, planned, roles)),
     ],
     dialogue,
   );
@@ -96,7 +113,8 @@ export async function addMachines(destinations: readonly string[], options: AddO
   await saveVirtualIp(session);
   if (site === null) return { ...access, status: await cluster.status() };
   if (backup !== undefined) await awaitRestored(site);
-  if (working === null) await runSteps(await upkeepSteps(session, site, []), dialogue);
+  if (working === null) await runSteps(await upkeepSteps(session, site, [], roles), dialogue);
+  if (roles.witness !== null) await checkWitness(site, roles.witness.node);
   if (confirmation !== undefined) await settle(site, options);
   const wasDown = backup !== undefined || planned.some(({ plan }) => (plan.reunion ?? []).length > 0);
   await checkApplications(site, before !== null ? asBefore(before) : wasDown ? everything : nothing, before);
@@ -124,10 +142,12 @@ async function awaitExit(session: AddSession, machine: Machine, { members }: Clu
 }
 
 async function planAll(
-  { machines, cluster, options }: AddSession,
+  session: AddSession,
   isNew: boolean,
   status: ClusterStatus | null,
+  roles: Roles,
 ): Promise<Planned[]> {
+  const { machines, cluster, options } = session;
   if (status === null && !isNew && machines.every((machine) => memberOf(machine) === null)) {
     throw new Error(
       `the cluster "${options.cluster}" in ${options.kubeconfig} does not answer: ${cluster.lastFailure()}\n` +
@@ -142,6 +162,7 @@ async function planAll(
   for (const machine of machines) {
     const { survey } = machine,
       node = survey.settings?.name ?? '';
+    const wanted = wantedOf(options, candidateOf(session, machine), roles);
     const plan = await on(machine.connection.destination, () => {
       if (
         hasJoined(survey) &&
@@ -152,24 +173,38 @@ async function planAll(
       }
       return planMachine(
         survey,
-        options,
+        wanted,
         isNew && machine === founder,
         status,
         reunionArguments(survey, joined, status),
       );
     });
-    steps.push({ machine, plan, rank: rankOf(survey, plan, status) });
+    steps.push({ machine, wanted, plan, rank: rankOf(survey, plan, status) });
   }
   return steps.toSorted((a, b) => a.rank - b.rank);
 }
 
-function stepOf(session: AddSession, { machine, plan }: Planned): Step {
-  const { cluster, worker, print } = session.options;
+/** `site` is the cluster, if it has a quorum. */
+function stepOf(session: AddSession, { machine, wanted, plan }: Planned, roles: Roles, site: Site | null): Step {
+  const { cluster, print } = session.options;
   const { connection, survey } = machine;
-  const lines = describePlan(survey, plan, cluster, worker);
+  const node = nameOf(session, machine);
+  const lines = describePlan(survey, plan, cluster, wanted.worker, wanted.isWitness);
   if (lines.length === 0) print(`${connection.destination} is up to date, with Shoal ${survey.shoal?.version}.`);
-  return { machine: connection.destination, lines, run: () => carryOut(session, machine, plan) };
+  if (wanted.isWitness === true && plan.peer === 'join') lines.push(...priceOfWitness(node, roles.servers.length));
+  async function run(): Promise<void> {
+    if (site !== null && plan.peer === 'restart' && survey.isServing)
+      await insist(site, async () => (await unsyncedCopies(site, node))[0]?.why ?? null);
+    await carryOut(session, machine, plan, wanted);
+  }
+  return { machine: connection.destination, lines, run };
 }
+
+const candidateOf = (session: AddSession, machine: Machine): Candidate => ({
+  destination: machine.connection.destination,
+  node: nameOf(session, machine),
+  survey: machine.survey,
+});
 
 /** The name that its node has or will get. */
 const nameOf = ({ options }: AddSession, machine: Machine): string =>
@@ -199,7 +234,12 @@ async function networkSteps(session: AddSession, site: Site): Promise<Step[]> {
   return changeNetwork(site, networkSettingsIn(peerArguments), changeAddress);
 }
 
-function upkeepSteps(session: AddSession, site: Site, planned: readonly Planned[]): Promise<Step[]> {
+async function upkeepSteps(
+  session: AddSession,
+  site: Site,
+  planned: readonly Planned[],
+  roles: Roles,
+): Promise<Step[]> {
   const { options, cluster } = session;
   const versions = planned.map(
     ({ machine, plan }) => [nameOf(session, machine), plan.release?.version ?? machine.survey.shoal?.version] as const,
@@ -213,18 +253,32 @@ function upkeepSteps(session: AddSession, site: Site, planned: readonly Planned[
     versions: new Map(versions),
     removed: options.replace ?? [],
     isRestore: options.backup !== undefined,
+    witnesses: roles.witnesses,
   };
-  return planUpkeep(site, outlook, options, move);
+  const { witness, newServer, servers } = roles;
+  const steps = newServer === null ? [] : [serverStep(site, newServer)];
+  if (witness !== null) refuseOldLevel((await statusOf(site)).upgrade?.level);
+  if (witness?.is === 'server')
+    steps.push(...(await planWitness(site, witness.node, servers.length, { ...options, move })));
+  if (witness?.is === 'witness') steps.push({ lines: [], run: () => finishWitness(site, witness.node) });
+  return [...steps, ...(await planUpkeep(site, outlook, options, move))];
 }
 
 /** A new cluster gets them unasked. In one that exists, they could change what its DNS records say. */
-async function recordPublicAddresses(session: AddSession, site: Site | null, isNew: boolean): Promise<Step[]> {
+async function recordPublicAddresses(
+  session: AddSession,
+  site: Site | null,
+  isNew: boolean,
+  { witnesses }: Roles,
+): Promise<Step[]> {
   if (site === null && !isNew) return [];
-  const reached = session.machines.map((machine) => ({
-    node: nameOf(session, machine),
-    hostname: machine.connection.hostname,
-    survey: machine.survey,
-  }));
+  const reached = session.machines
+    .filter((machine) => !witnesses.includes(nameOf(session, machine)))
+    .map((machine) => ({
+      node: nameOf(session, machine),
+      hostname: machine.connection.hostname,
+      survey: machine.survey,
+    }));
   if ((await publicAddresses(reached, [])).size === 0) return [];
   // The Node of a dead namesake is about to go.
   const stays = (name: string): boolean =>

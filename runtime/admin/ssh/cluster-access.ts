@@ -14,7 +14,7 @@ export interface ClusterAccess {
   /** Runs `shoal` against the member that `status` would ask. */
   readonly run: Route;
   /** The token is revoked afterwards. */
-  withToken(isWorker: boolean, use: (token: string) => Promise<void>): Promise<void>;
+  withToken(isWorker: boolean, use: (token: string) => Promise<void>, isWitness?: boolean): Promise<void>;
   /** Resolves with null once `problem` has found none for `stableMs`, or with the last one after `timeoutMs`. */
   awaitHealthy(
     problem: (status: ClusterStatus) => string | null,
@@ -52,11 +52,18 @@ export function accessCluster(
       if (route === undefined) throw new Error(failure);
       return route(args);
     },
-    async withToken(isWorker, use) {
+    async withToken(isWorker, use, isWitness) {
       const { route } = (await ask()) ?? {};
       if (route === undefined) throw new Error(`cannot create a join token: ${failure}`);
       const token = (
-        await route(['token', 'create', '--ttl', `${addLimits.tokenTtlMinutes}m`, ...(isWorker ? ['--worker'] : [])])
+        await route([
+          'token',
+          'create',
+          '--ttl',
+          `${addLimits.tokenTtlMinutes}m`,
+          ...(isWorker ? ['--worker'] : []),
+          ...(isWitness === true ? ['--witness'] : []),
+        ])
       ).trim();
       try {
         await use(token);

@@ -10,9 +10,14 @@ import { memberOf, nodeOf, saveKubeconfig, surveyAgain } from './session.ts';
 import type { Machine, Session, SessionOptions } from './session.ts';
 import { withoutAddressFlags } from '../chores/network.ts';
 
-export async function carryOut(session: Session<SessionOptions & Wanted>, machine: Machine, plan: Plan): Promise<void> {
-  const { options, cluster, timing } = session,
-    { connection, report, survey } = machine;
+export async function carryOut(
+  session: Session<SessionOptions & Wanted>,
+  machine: Machine,
+  plan: Plan,
+  options: Wanted = session.options,
+): Promise<void> {
+  const { cluster, timing } = session;
+  const { connection, report, survey } = machine;
   await installPackages(connection, plan, report);
   if (plan.peer === 'reunite' ? await isApart(session, nodeOf(machine)) : plan.peer !== 'keep') {
     // Upgrading the Debian package restarts the peer too, so this comes first.
@@ -47,14 +52,16 @@ export async function carryOut(session: Session<SessionOptions & Wanted>, machin
     );
     if (address === null) await installService(connection, command, null, relay);
     else
-      await cluster.withToken(options.worker, (token) =>
-        installService(connection, command, { address, token }, relay),
+      await cluster.withToken(
+        options.worker,
+        (token) => installService(connection, command, { address, token }, relay),
+        options.isWitness,
       );
     await surveyAgain(session, machine);
     // A later failure must not leave a new cluster without a kubeconfig.
     if (plan.peer === 'create') await saveKubeconfig(session);
   } else if (plan.packages !== null) await surveyAgain(session, machine);
-  for (const line of missingFeatures(machine.survey.has)) report(`warning: ${line}`);
+  if (options.isWitness !== true) for (const line of missingFeatures(machine.survey.has)) report(`warning: ${line}`);
   const node = machine.survey.settings?.name ?? '',
     version = machine.survey.shoal?.version;
   const problem = await cluster.awaitHealthy(

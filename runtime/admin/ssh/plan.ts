@@ -13,6 +13,8 @@ import type { Survey } from './survey.ts';
 
 export interface Wanted {
   readonly worker: boolean;
+  /** The machine is a witness, or is to become one. */
+  readonly isWitness?: boolean | undefined;
   readonly openFirewall: boolean;
   /** The peer flags that were given, and the value of `--runtime` among them. */
   readonly peerArguments: readonly string[];
@@ -58,7 +60,7 @@ export function planMachine(
     release = chooseRelease(survey, wanted.releases);
   // A peer keeps the Docker that it runs on, wherever that came from.
   const has = hasJoined(survey) && runtimeOf(survey) === 'docker' ? new Set([...survey.has, 'dockerd']) : survey.has;
-  const packages = missingPackages(has, wanted.runtime ?? runtimeOf(survey));
+  const packages = missingPackages(has, wanted.isWitness === true ? 'none' : (wanted.runtime ?? runtimeOf(survey)));
   const firewall = wanted.openFirewall ? survey.firewall : null;
   if (isFirst && wanted.worker)
     throw new Error('a worker needs a cluster to join; add a member first, or name one too');
@@ -103,6 +105,7 @@ function changesPeer({ settings }: Survey, peerArguments: readonly string[]): bo
 
 function runtimeOf(survey: Survey): string {
   const { runtime = 'auto', engine = null } = survey.settings ?? {};
+  if (runtime === 'none' && !hasJoined(survey)) return 'auto';
   if (runtime !== 'auto' || !hasJoined(survey)) return runtime;
   return engine === null ? 'process' : engine.startsWith('containerd') ? 'containerd' : 'docker';
 }
@@ -153,13 +156,15 @@ export function describePlan(
   { packages, release, firewall, peer, reunion = [], backup }: Plan,
   cluster: string,
   isWorker: boolean,
+  isWitness: boolean = false,
 ): string[] {
+  const role = isWorker ? 'worker' : 'member';
   const last = {
     create: [
       `create the cluster "${cluster}"${backup ? ` from a backup in ${withoutCredentials(backup.repository.location)}` : ''}`,
     ],
     reunite: ['restart its peer, unless it has found the others by then; its pods keep running'],
-    join: [`join "${cluster}" as a ${isWorker ? 'worker' : 'member'}`],
+    join: [`join "${cluster}" as a ${isWitness ? 'witness, which votes and runs nothing' : role}`],
     restart: ['restart its peer; its pods keep running'],
     keep: [],
   }[peer];

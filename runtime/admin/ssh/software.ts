@@ -69,7 +69,8 @@ export function missingPackages(has: ReadonlySet<string>, runtime: string): Pack
     if (required.length === 0) return null;
     throw new Error(`it has neither apt-get nor dnf; install ${required.join(', ')} there first`);
   }
-  const optional = Object.values(features)
+  // A witness serves none of these.
+  const optional = Object.values(runtime === 'none' ? {} : features)
     .map((needs) => packagesFor(needs, has))
     .filter((names) => names.length > 0);
   if (required.length + optional.length === 0) return null;
@@ -93,7 +94,7 @@ export function missingPackages(has: ReadonlySet<string>, runtime: string): Pack
 
 /** Throws if installing the engine would fail, or do harm. */
 function engineFor(has: ReadonlySet<string>, runtime: string): Need[] {
-  if (runtime === 'process') return [];
+  if (runtime === 'process' || runtime === 'none') return [];
   if (runtime !== 'containerd' && has.has('docker-snap') && !has.has('dockerd')) {
     throw new Error(
       "its Docker is a snap, which can't mount pods' files or share the machine with another Docker; " +

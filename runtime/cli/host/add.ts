@@ -19,7 +19,16 @@ export interface AddFlags
     ChoreFlags,
     Pick<
       AddOptions,
-      'moveClaims' | 'replace' | 'changeAddress' | 'publicAddresses' | 'resumeBackups' | 'takeOverDns' | 'onlyUpgrades'
+      | 'moveClaims'
+      | 'replace'
+      | 'changeAddress'
+      | 'publicAddresses'
+      | 'resumeBackups'
+      | 'takeOverDns'
+      | 'onlyUpgrades'
+      | 'witness'
+      | 'server'
+      | 'lowerMinCopies'
     > {
   readonly worker?: boolean;
   readonly release?: string;
@@ -34,10 +43,15 @@ export interface AddFlags
 
 /** `given` holds the peer flags, which go to `shoal install` on each machine. */
 export async function add(
-  destinations: readonly string[],
+  machines: readonly string[],
   flags: AddFlags,
   given: ReadonlyMap<Option, readonly string[]>,
 ): Promise<void> {
+  const { witness, server } = flags;
+  const withRoles = [server, witness].filter((machine) => machine !== undefined);
+  const destinations = [...machines.filter((machine) => !withRoles.includes(machine)), ...withRoles];
+  if (destinations.length === 0) throw new WrongCall('name a machine, as user@host');
+  if (witness !== undefined && witness === server) throw new WrongCall('a machine is either a --witness or a --server');
   const typed = new Map([...given].map(([option, args]) => [option.name(), args]));
   const peerArguments = [...given].flatMap(([{ long, required, optional }, args]) =>
     args.map((arg) => (required || optional ? `${long}=${arg}` : `${long}`)),

@@ -123,7 +123,7 @@ export function describeOutcome(status: ClusterStatus): string {
   ].join('\n');
 }
 
-async function confirm(): Promise<void> {
+export async function confirm(): Promise<void> {
   if (!process.stdin.isTTY) throw new WrongCall('nothing was changed: pass --yes to continue without confirmation');
   if (!(await confirmed('Continue?'))) throw new Error('nothing was changed');
 }

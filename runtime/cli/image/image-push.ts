@@ -21,6 +21,7 @@ import type { ScopeFlags } from './image-scope.ts';
 import { imageName, megabytes } from './image-words.ts';
 import { createProgress } from '../terminal/progress.ts';
 import type { Progress } from '../terminal/progress.ts';
+import { isWitnessNode } from '../../../cluster/objects/records/witness.ts';
 
 export interface PushFlags extends ScopeFlags {
   readonly as?: string;
@@ -171,7 +172,7 @@ const nodesOf = (flags: ClientFlags): Promise<readonly Node[]> =>
   openClient(flags)
     .json<{ items: Node[] }>('GET', '/api/v1/nodes')
     .then(
-      ({ items }) => items,
+      ({ items }) => items.filter((node) => !isWitnessNode(node)),
       () => [],
     );
 

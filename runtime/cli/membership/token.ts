@@ -21,27 +21,30 @@ import type { OutputFlag } from '../../../sdk/output-option.ts';
 const home = '/api/v1/namespaces/kube-system', path = `${home}/secrets`, newClusterMs = 10_000;
 const alphabet = 'abcdefghijklmnopqrstuvwxyz0123456789';
 
-export async function createToken(flags: ClientFlags & { readonly ttl: number; readonly worker?: boolean }): Promise<void> {
+export async function createToken(flags: ClientFlags & { readonly ttl: number; readonly worker?: boolean; readonly witness?: boolean }): Promise<void> {
   // Only administrators may read the status.
   const client = openClient(flags), status = await client.json<PeerStatus>('GET', '/shoal/v1/status').catch(() => null);
   if (flags.worker === true && status !== null && !levelSupports(status.upgrade?.level ?? 0, 'workers')) {
     throw new Error(`workers need ${neededLevel('workers')}`);
   }
-  const token = await makeToken(client, flags.ttl, flags.worker), address = status && virtualJoinAddress(status);
+  if (flags.witness === true && status !== null && !levelSupports(status.upgrade?.level ?? 0, 'witnesses')) {
+    throw new Error(`a witness needs ${neededLevel('witnesses')}`);
+  }
+  const token = await makeToken(client, flags.ttl, flags.worker, flags.witness), address = status && virtualJoinAddress(status);
   // Scripts take the token from the standard output.
   computer().console.log(token);
   if (address !== null) computer().console.error(`On the new machine, run: shoal join ${address} --token ${process.stdout.isTTY ? token : 'TOKEN'}`);
 }
 
 /** Makes a token, good for `ttlMs`, and returns its text. */
-export async function makeToken(client: Client, ttlMs: number, isWorker = false): Promise<string> {
+export async function makeToken(client: Client, ttlMs: number, isWorker = false, isWitness = false): Promise<string> {
   const draw = (length: number): string => Array.from({ length },
     () => alphabet[randomInt(alphabet.length)]).join('');
   const token = { id: draw(6), secret: draw(16) }, secret = (isWorker ? workerTokenSecret : secretFromToken)(token, Date.now() + ttlMs);
   // A cluster that has just begun makes its namespaces a moment after it serves.
   await within({ pollMs: 50, timeoutMs: newClusterMs }, async () => (await client.send('GET', home)).status !== 404);
   await createIn(client, path, secret);
-  return joinTokenText({ ...token, isWorker });
+  return joinTokenText({ ...token, isWorker, isWitness });
 }
 
 export async function listTokens(flags: ClientFlags & OutputFlag): Promise<void> {

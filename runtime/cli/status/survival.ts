@@ -24,12 +24,13 @@ export function roomLines(survival: Survival | undefined): string[] {
 
 /** Leaves out the exceptions that are among `shown`. */
 export function exceptionLines(survival: Survival | undefined, shown: readonly Problem[] = []): string[] {
-  const { exceptions = [], omitted = 0, notChecked = [] } = survival ?? {};
+  const { exceptions = [], omitted = 0, notChecked = [], caveats = [] } = survival ?? {};
   return [
     ...exceptions
       .filter(({ message }) => !shown.some((problem) => problem.message.startsWith(message)))
       .map(({ message, fix, isChosen }) => `- ${isChosen ? 'By choice: ' : ''}${message} ${fix}`),
     ...(omitted > 0 ? [`- ${omitted} more ${omitted === 1 ? 'depends' : 'depend'} on a single node.`] : []),
     ...notChecked.map((what) => `Not checked: ${what}`),
+    ...caveats.map((caveat) => `Note: ${caveat}`),
   ];
 }

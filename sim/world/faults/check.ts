@@ -47,7 +47,7 @@ const duration = number(0, minutesMax * 60_000);
 
 // ── the plan ─────────────────────────────────────────────────────────────────────────────────────────────
 
-const optionalInPlan: readonly (keyof FaultPlan)[] = ['users', 'core', 'formed', 'setup', 'workers', 'memberCosts'];
+const optionalInPlan: readonly (keyof FaultPlan)[] = ['users', 'core', 'formed', 'setup', 'workers', 'witnessPeer', 'memberCosts'];
 
 function planShape(peers: number): Shape<FaultPlan> {
   const peer = integer(1, peers);
@@ -57,6 +57,7 @@ function planShape(peers: number): Shape<FaultPlan> {
     classes: listOf(oneOf(faultClasses)), links: conditions, disks: diskConditions,
     clocks: listOf(clock), logBounds: shaped(boundsShape, 'all'), core: listOf(peer),
     users: listOf(oneOf(userNames)), formed: oneOf([true, false]), workers: integer(0, peers - 1),
+    witnessPeer: integer(2, peers),
     memberCosts: shaped<NonNullable<FaultPlan['memberCosts']>>({ handshakeMs: duration, messageMs: duration, kilobyteMs: duration }),
     setup: shaped<ClusterSetup>({
       authority: oneOf(['fresh', 'expiring']), etcFiles: oneOf([true]), scheduler: oneOf(schedulerPolicies),

@@ -203,6 +203,8 @@ export interface FaultPlan {
   readonly formed?: boolean;
   /** So many of the peers, the last ones, join as workers. They do so in a formed cluster too. */
   readonly workers?: number;
+  /** The member that joins as a witness, as does any machine that takes its place. Never the first. */
+  readonly witnessPeer?: number;
   /** Absent: the network costs members no time. */
   readonly memberCosts?: NetworkCosts;
   readonly setup?: ClusterSetup;

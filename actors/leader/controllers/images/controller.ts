@@ -31,6 +31,7 @@ import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
 import { place } from './placement.ts';
 import type { Candidate } from './placement.ts';
+import { isWitnessNode } from '../../../../cluster/objects/records/witness.ts';
 
 const { absenceMsMax, untaggedKeptMs } = imageStoreLimits;
 /** One key for all images, because finding the unused ones reads every pod and workload. */
@@ -61,7 +62,9 @@ const isTouched = ({ object, previous }: Change): boolean =>
   (object as StoredImage).touchedAt !== (previous as StoredImage | null)?.touchedAt;
 
 const affectsPlacement = ({ type, object, previous }: Change): boolean =>
-  type !== 'MODIFIED' || isReachable(object as Node) !== isReachable(previous as Node);
+  type !== 'MODIFIED' ||
+  isReachable(object as Node) !== isReachable(previous as Node) ||
+  isWitnessNode(object) !== isWitnessNode(previous as Node);
 
 function assign(state: State, key: ObjectKey, { nowWallMs }: ReconcileContext): Reconciliation {
   const image = get<StoredImage>(state, key);

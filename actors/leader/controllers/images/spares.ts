@@ -36,6 +36,7 @@ import { writeOne } from '../steps.ts';
 import { chooseHolders } from './spare-holders.ts';
 import { writesDns } from '../../../../cluster/objects/network/zone.ts';
 import { zoneSettingsOf } from '../../../../cluster/state/zone.ts';
+import { serversIn } from '../../../../cluster/state/servers.ts';
 
 export const spareImageController: ControllerDefinition = {
   name: 'spare-images',
@@ -64,7 +65,7 @@ const recordKeys = (state: State, prefix: string = ''): ObjectKey[] =>
   begunWith(state, spareImages, '', prefix).map((record) => keyOf(spareImages, record));
 
 const withEngines = memoize((nodes: readonly Node[]) => nodes.filter(({ status }) => pullsImages(status?.nodeInfo)));
-const engineNodes = (state: State): readonly Node[] => withEngines(list<Node>(state, resources.nodes));
+const engineNodes = (state: State): readonly Node[] => withEngines(serversIn(state));
 
 const alters = <T>({ type, object, previous }: Change, traits: (object: T) => unknown): boolean =>
   type !== 'MODIFIED' || !sameContent(traits(object as T), traits(previous as T));

@@ -35,6 +35,7 @@ import { keysOfAll, separateSteps, writeOne } from '../steps.ts';
 import type { RoomHistory } from './figures.ts';
 import { nodeRecordOp } from './nodes.ts';
 import { reconcileWorkload } from './workloads.ts';
+import { serversIn } from '../../../../cluster/state/servers.ts';
 
 const roundKey = 'memory/round';
 const workloadPrefix = 'workload/';
@@ -106,7 +107,7 @@ export function createMemoryController(services: Pick<PeerServices, 'usage' | 'n
   /** Picks the nodes to measure, round-robin. Up to half of each round goes to nodes on which a pod has just started. */
   function nextNodes(state: State): string[] {
     const { nodesPerRoundMax } = estimateLimits;
-    const nodes = list<Node>(state, resources.nodes);
+    const nodes = serversIn(state);
     const chosen = new Set([...withNewPods].slice(0, nodesPerRoundMax / 2));
     for (let seen = 0; seen < nodes.length && chosen.size < nodesPerRoundMax; seen++) {
       cursor = (cursor + 1) % nodes.length;

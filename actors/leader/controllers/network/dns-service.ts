@@ -11,13 +11,14 @@ import { createOp, newborn, resources, updateOp } from '../../../../cluster/obje
 import { reportOf } from '../../../../cluster/objects/network/path-report.ts';
 import type { Endpoints, KubeObject, Node, Service } from '../../../../cluster/objects/types.ts';
 import { isWorkerNode } from '../../../../cluster/objects/records/workers.ts';
-import { get, list } from '../../../../cluster/state/query.ts';
+import { get } from '../../../../cluster/state/query.ts';
 import { contentsOf } from '../../../../cluster/state/state.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change, Op } from '../../../../cluster/state/types.ts';
 import { serverOf } from '../../../agents/dns/node-dns.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
+import { serversIn } from '../../../../cluster/state/servers.ts';
 
 const namespace = 'kube-system',
   name = 'kube-dns';
@@ -93,7 +94,7 @@ function chooseServers(state: State, stored: Endpoints | null): { readonly ip: s
   const others =
     kept.length >= dnsLimits.serviceEndpointsMax
       ? []
-      : serversOn(list<Node>(state, resources.nodes).filter((node) => !listed.includes(node)));
+      : serversOn(serversIn(state).filter((node) => !listed.includes(node)));
   return [...kept, ...others].slice(0, dnsLimits.serviceEndpointsMax);
 }
 

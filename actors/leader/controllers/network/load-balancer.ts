@@ -51,6 +51,7 @@ import type { PortHolders } from './port-holders.ts';
 import { localFallbackAnnotation } from '../../../../cluster/objects/network/service-annotations.ts';
 import { unguarded } from '../culprits.ts';
 import type { PerObject } from '../culprits.ts';
+import { isWitnessNode } from '../../../../cluster/objects/records/witness.ts';
 
 const theKey = 'load-balancer/cluster';
 
@@ -248,7 +249,10 @@ function reservedPort({ spec }: Service, nodes: readonly Node[], access: Network
 function eligibleNodes(nodes: readonly Node[]): readonly Node[] {
   return nodes.filter(
     (node) =>
-      owningPeer(node) !== null && node.metadata.labels?.[excludeFromBalancersLabel] === undefined && isReadyNode(node),
+      owningPeer(node) !== null &&
+      !isWitnessNode(node) &&
+      node.metadata.labels?.[excludeFromBalancersLabel] === undefined &&
+      isReadyNode(node),
   );
 }
 

@@ -4,16 +4,17 @@ import { pod as podResource } from '../../../../cluster/api/resources/pod/pod.ts
 import { deletion } from '../../../../cluster/api/verbs/deletion.ts';
 import { objectKey } from '../../../../cluster/ids.ts';
 import { createOp, newborn, resources } from '../../../../cluster/objects/objects.ts';
-import type { Node, Pod, Taint, Toleration } from '../../../../cluster/objects/types.ts';
+import type { Pod, Taint, Toleration } from '../../../../cluster/objects/types.ts';
 import { taskLabel } from '../../../../cluster/objects/records/volume-task.ts';
 import type { VolumeTask } from '../../../../cluster/objects/records/volume-task.ts';
-import { get, list } from '../../../../cluster/state/query.ts';
+import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { allTasks, moveTargetOf, podsUsing } from '../../../../cluster/state/volume-tasks.ts';
 import type { ReconcileContext, Reconciliation } from '../controller.ts';
 import { writeOne } from '../steps.ts';
 import { tolerates } from '../../../../cluster/objects/kinds/taints.ts';
 import { isReadyNode } from '../../../../cluster/objects/conditions.ts';
+import { serversIn } from '../../../../cluster/state/servers.ts';
 
 /** Built into every runtime, so it needs no registry. */
 const image = 'shoal.dev/sandbox:1';
@@ -64,7 +65,7 @@ function tolerationsFor(state: State, task: VolumeTask): readonly Toleration[] {
     (each) => each.action === 'replace' && moveTargetOf(each).name === task.claim.name,
   );
   const pods = podsUsing(state, (replace ?? task).claim);
-  const byNode = list<Node>(state, resources.nodes)
+  const byNode = serversIn(state)
     .filter(isReadyNode)
     .map(({ spec }) => (spec?.taints ?? []).filter(({ key }) => !/^(node\.kubernetes\.io|shoal\.dev)\//.test(key)));
   const isTolerated = (taint: Taint): boolean =>

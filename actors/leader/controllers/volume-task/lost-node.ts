@@ -14,11 +14,12 @@ import type { Node, Pod } from '../../../../cluster/objects/types.ts';
 import { settingsOf } from '../../../../cluster/objects/records/volume-settings.ts';
 import { taskLabel, volumeTasks } from '../../../../cluster/objects/records/volume-task.ts';
 import type { RestoreTask } from '../../../../cluster/objects/records/volume-task.ts';
-import { get, list } from '../../../../cluster/state/query.ts';
+import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { boundVolumeOf, claimOfTask, podsUsing, substituteAmong } from '../../../../cluster/state/volume-tasks.ts';
 import type { ReconcileContext, Reconciliation } from '../controller.ts';
 import { warningOf } from '../steps.ts';
+import { serversIn } from '../../../../cluster/state/servers.ts';
 
 /** Null while the node is ready. Once it has been away for long enough, the result of `then`; until then, a wait. */
 export function ifLost(
@@ -55,7 +56,7 @@ export function leaveLostVolume(state: State, task: RestoreTask, context: Reconc
     const annotations = Object.entries(claim.metadata.annotations ?? {}).filter(
       ([key]) => key !== selectedNodeAnnotation && !key.startsWith('pv.kubernetes.io/'),
     );
-    const substitute = substituteAmong(list<Node>(state, resources.nodes));
+    const substitute = substituteAmong(serversIn(state));
     if (substitute !== undefined && podsUsing(state, task.claim).every(isHelper))
       annotations.push([selectedNodeAnnotation, substitute]);
     const metadata = { ...claim.metadata, annotations: Object.fromEntries(annotations) };

@@ -14,6 +14,7 @@ import type { Failures } from '../../../core/failures.ts';
 import { attempt } from '../../../core/supervisor.ts';
 import { nodeOf } from '../../status/member-nodes.ts';
 import type { MemberStatus, WorkerStatus } from '../../status/status.ts';
+import { isWitnessNode } from '../../../../cluster/objects/records/witness.ts';
 
 export function nodesOf(
   state: State,
@@ -30,6 +31,7 @@ export function nodesOf(
       name,
       role: member === undefined ? null : roleOf(member),
       ...(member !== undefined && 'servedBy' in member && { servedBy: member.servedBy }),
+      ...witnessField(node),
       status: statusOf(node, member),
       zone: node?.metadata.labels?.['topology.kubernetes.io/zone'] ?? '',
       address: addressOf(node),
@@ -47,14 +49,18 @@ export function nodesOf(
   });
 }
 
+const witnessField = (node: Node | null): Pick<NodeView, 'isWitness'> =>
+  node !== null && isWitnessNode(node) ? { isWitness: true } : {};
+
 function brokenPathsOf(node: Node | null): string[] {
   const condition = conditionOf(node?.status?.conditions, pathCondition);
   return condition?.status === 'False' ? (condition.message?.split('; ') ?? []) : [];
 }
 
-/** The API servers of some members: live ones first, and among those the voters. */
+/** The API servers of some members: live ones first, and among those the servers that vote. */
 export function serversOf(state: State, members: readonly MemberStatus[]): string[] {
-  const rank = ({ liveness, voter }: MemberStatus): number => (liveness === 'alive' ? 0 : 2) + (voter ? 0 : 1);
+  const rank = ({ liveness, voter, witness }: MemberStatus): number =>
+    (liveness === 'alive' ? 0 : 2) + (voter && !witness ? 0 : 1);
   return members
     .toSorted((a, b) => rank(a) - rank(b))
     .slice(0, dashboardLimits.serversMax)

@@ -23,7 +23,7 @@ export function NodePage({ view, route }: PageProps): VNode {
     return <Empty title="No such node">{name} is not in this cluster.</Empty>;
   const facts = node && {
     Status: <Status {...node} />,
-    Role: capitalize(node.role ?? 'no peer'),
+    Role: capitalize(node.role ?? 'no peer') + (node.isWitness ? ', witness' : ''),
     ...(node.role === 'worker' && { 'Served by': node.servedBy ?? 'No member' }),
     Address: node.address,
     Allocatable: `${node.cpuMilli / 1000} CPU, ${(node.memoryBytes / 2 ** 30).toFixed(1)}\u00a0GiB`,

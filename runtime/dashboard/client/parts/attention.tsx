@@ -56,7 +56,7 @@ const itemsOf = (kind: string, page: string, objects: readonly Listed[]): VNode[
     ));
 
 export function SinglePoints({ survival }: { survival: Survival }): VNode {
-  const { exceptions, omitted, notChecked } = survival;
+  const { exceptions, omitted, notChecked, caveats = [] } = survival;
   const items = [
     ...exceptions.map(({ message, fix, isChosen }) => (
       <li key={message}>
@@ -73,6 +73,7 @@ export function SinglePoints({ survival }: { survival: Survival }): VNode {
         <Prose text={`Not checked: ${what}`} />
       </li>
     )),
+    ...caveats.map((caveat) => <li key={caveat}>{caveat}</li>),
   ];
   return <Notes title="Single points of failure" items={items} />;
 }

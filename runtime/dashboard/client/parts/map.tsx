@@ -8,7 +8,10 @@ import type { ShownNode, ShownPod, Tone } from '../data/view.ts';
 import { Status } from './layout.tsx';
 import { PodChips, PodMarks } from './pods.tsx';
 
-export type MapNode = Pick<ShownNode, 'name' | 'role' | 'zone' | 'status' | 'tone' | 'capacity' | 'brokenPaths'>;
+export type MapNode = Pick<
+  ShownNode,
+  'name' | 'role' | 'zone' | 'status' | 'tone' | 'capacity' | 'brokenPaths' | 'isWitness'
+>;
 type Meanings = Partial<Record<Tone, string>>;
 
 /** Up to these sizes there is room for the pods' names. */
@@ -100,7 +103,8 @@ function Tile({
   const { name, role, zone, status, brokenPaths = [] } = node;
   const tone = node.tone === 'good' && brokenPaths.length > 0 ? 'warn' : node.tone;
   const votes = role === 'leader' || role === 'voter';
-  const details = [status, votes && zone && `zone ${zone}`, isRoomy && plural(pods.length, 'pod')];
+  const load = node.isWitness ? 'witness, runs no pods' : isRoomy && plural(pods.length, 'pod');
+  const details = [status, votes && zone && `zone ${zone}`, load];
   return (
     <li class={`node ${tone} ${role ?? ''}`} aria-label={[name, role, status].filter(Boolean).join(', ')}>
       <div class="name">

@@ -17,7 +17,6 @@ import {
   awaitsCopyDeletion,
   copySize,
   isReplicatedVolume,
-  redundancyOf,
   replicatedDataFinalizer,
   writeThroughOf,
 } from '../../../../../cluster/objects/kinds/replicated-class.ts';
@@ -64,6 +63,9 @@ import {
 } from './observe.ts';
 import { reviewRetention } from './retention.ts';
 import { reviewSalvage } from './salvage.ts';
+import { serversIn } from '../../../../../cluster/state/servers.ts';
+import { currentRedundancy } from '../../../../../cluster/state/min-copies.ts';
+import { reviewMinimum } from './min-copies.ts';
 
 export function createReplicatedVolumeController(
   services: Pick<PeerServices, 'nowMs' | 'liveness'>,
@@ -112,17 +114,17 @@ export function createReplicatedVolumeController(
       return { steps: [{ ops: [updateOp(volumeRecords, record, next), ...guard, ...evictions], notes }] };
     }
     if (record.phase === 'deleted') return finishDeletion(record, volume, facts);
-    const notes = subject === null || volume === null ? [] : standingNotes(subject, volume, record, facts);
+    const later = requeueAfterMs < Infinity && { requeueAfterMs };
+    if (subject === null || volume === null) return { steps: [], ...later };
+    const minimum = reviewMinimum(state, record, volume);
+    if (minimum !== null) return { steps: [{ ops: [minimum] }], ...later };
+    const notes = standingNotes(subject, volume, record, facts);
     const known = warned.get(name) ?? [];
     warned.set(
       name,
       notes.map(({ message }) => message),
     );
-    return {
-      steps: [],
-      notes: notes.filter(({ message }) => !known.includes(message)),
-      ...(requeueAfterMs < Infinity && { requeueAfterMs }),
-    };
+    return { steps: [], notes: notes.filter(({ message }) => !known.includes(message)), ...later };
   }
 
   return {
@@ -180,7 +182,7 @@ function factsOf(
   const { name } = record.metadata,
     volume = volumeOf(state, name),
     claim = claimOf(state, volume);
-  const redundancy = volume === null ? '' : redundancyOf(volume);
+  const redundancy = volume === null ? '' : currentRedundancy(state, volume);
   return {
     ...fromLeader,
     recoveries: epochOf(state.term),
@@ -199,7 +201,7 @@ function factsOf(
     selectedNode: claim?.metadata.annotations?.[selectedNodeAnnotation] ?? null,
     node: (node) => nodeFacts(state, node, nowWallMs),
     candidates: () => candidatesFor(state, volume?.spec.nodeAffinity?.required),
-    domains: () => domainsAmong(list(state, resources.nodes)),
+    domains: () => domainsAmong(serversIn(state)),
     isLeased: (node) => isLeased(state, name, node),
     rebuildsOn: (node) => rebuildsOn(state, node, name),
     isScrubbing: (node) => isScrubbing(state, node),

@@ -31,6 +31,7 @@ import { rankedBy } from './facts.ts';
 import type { NodeFacts, VolumeFacts } from './facts.ts';
 import { memoize } from '../../../../../cluster/memoize.ts';
 import { domainsOf, isVouchedFor } from '../../../../../cluster/objects/kinds/failure-domains.ts';
+import { serversIn } from '../../../../../cluster/state/servers.ts';
 
 /** Given the time, a node that is cordoned only for maintenance keeps its copies. */
 export function nodeFacts(state: State, name: string, nowWallMs: number = Infinity): NodeFacts {
@@ -65,7 +66,7 @@ function presenceOf(node: Node | null): NodeFacts['presence'] {
 }
 
 export const candidatesFor = (state: State, topology: NodeSelector | undefined): readonly NodeFacts[] =>
-  list<Node>(state, resources.nodes)
+  serversIn(state)
     .filter((node) => owningPeer(node) !== null && matchesNodeSelector(topology, node))
     .map(({ metadata }) => nodeFacts(state, metadata.name));
 

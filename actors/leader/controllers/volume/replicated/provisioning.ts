@@ -9,12 +9,11 @@ import {
   copiesAnnotation,
   copySize,
   minCopiesAnnotation,
-  parseRedundancy,
+  formerMinCopiesAnnotation,
   replicatedDataFinalizer,
   replicatedProvisioner,
   writeThroughAnnotation,
 } from '../../../../../cluster/objects/kinds/replicated-class.ts';
-import type { Redundancy } from '../../../../../cluster/objects/kinds/replicated-class.ts';
 import { newRecord, storageNodes, volumeRecords } from '../../../../../cluster/objects/records/replicated-volume.ts';
 import type { StorageNode } from '../../../../../cluster/objects/records/replicated-volume.ts';
 import { requestedSize, storage, topologyOf, volumeProtection } from '../../../../../cluster/objects/kinds/storage.ts';
@@ -38,6 +37,9 @@ import { boundVolume } from '../binding.ts';
 import { candidatesFor } from './observe.ts';
 import { hasRoom, initialRequirement } from './placement.ts';
 import { neededLevel } from '../../../../../cluster/features.ts';
+import { newRedundancy } from '../../../../../cluster/state/min-copies.ts';
+import type { NewRedundancy } from '../../../../../cluster/state/min-copies.ts';
+import { isWitness } from '../../../../../cluster/state/servers.ts';
 
 /** Why the claim can't get a replicated volume, or null. It is also null while nodes have yet to report. */
 export function provisioningProblem(
@@ -49,14 +51,16 @@ export function provisioningProblem(
   const shared = claim.spec.accessModes?.find((mode) => mode.endsWith('Many'));
   if (shared !== undefined)
     return `a replicated volume is mounted on one node at a time; use ReadWriteOnce instead of ${shared}`;
-  const redundancy = parseRedundancy(storageClass.parameters);
+  const redundancy = newRedundancy(state, storageClass);
   if (typeof redundancy === 'string') return `StorageClass "${storageClass.metadata.name}": ${redundancy}`;
   const candidates = candidatesFor(state, topologyOf(storageClass));
   if (candidates.some(({ engine, presence }) => engine === 'unknown' && presence === 'up')) return null;
   const needed = initialRequirement(redundancy.minCopies, candidates);
   const found = candidates.filter((node) => hasRoom(node, copySize(requestedSize(claim)))).length;
   if (found >= needed) return null;
-  const lacking = list<StorageNode>(state, storageNodes).find(({ problem }) => problem !== null);
+  const lacking = list<StorageNode>(state, storageNodes).find(
+    ({ metadata, problem }) => problem !== null && !isWitness(state, metadata.name),
+  );
   const hint = lacking === undefined ? '' : `node ${lacking.metadata.name}: ${lacking.problem}`;
   if (hint !== '' && candidates.every(({ engine }) => engine !== 'present'))
     return `no node can hold replicated volumes; ${hint}`;
@@ -68,7 +72,7 @@ export function provisioningProblem(
 
 /** Why the claim can't get a replicated volume, if only the nodes' free space is in the way. */
 export function roomProblem(state: State, claim: PersistentVolumeClaim, storageClass: StorageClass): string | null {
-  const redundancy = parseRedundancy(storageClass.parameters);
+  const redundancy = newRedundancy(state, storageClass);
   if (typeof redundancy === 'string') return null;
   const candidates = candidatesFor(state, topologyOf(storageClass));
   const usable = candidates.filter((node) => hasRoom(node, -Infinity)).length;
@@ -84,7 +88,7 @@ export function newReplicatedVolume(
   storageClass: StorageClass,
   { newUid, nowWallMs }: ReconcileContext,
 ): { readonly volume: PersistentVolume; readonly ops: readonly Op[] } | null {
-  const { copies, minCopies } = parseRedundancy(storageClass.parameters) as Redundancy;
+  const { copies, minCopies, formerMinCopies } = newRedundancy(state, storageClass) as NewRedundancy;
   const name = `pvc-${claim.metadata.uid}`,
     sizeBytes = copySize(requestedSize(claim));
   const topology = topologyOf(storageClass),
@@ -96,6 +100,7 @@ export function newReplicatedVolume(
     [provisionedByAnnotation]: replicatedProvisioner,
     [copiesAnnotation]: String(copies),
     [minCopiesAnnotation]: String(minCopies),
+    ...(formerMinCopies !== undefined && { [formerMinCopiesAnnotation]: String(formerMinCopies) }),
     ...(writeThrough && { [writeThroughAnnotation]: writeThrough }),
   };
   const spec: PersistentVolume['spec'] = {

@@ -1,0 +1,149 @@
+// Gives a member the role of a witness or takes it away, and checks that a witness does its job.
+
+import { levelSupports, neededLevel } from '../../../cluster/features.ts';
+import { votersFor } from '../../../cluster/log/voters.ts';
+import { twoCopiesText, witnessTrustText } from '../../../cluster/objects/records/witness.ts';
+import type { Node } from '../../../cluster/objects/types.ts';
+import { ApiError } from '../../../sdk/client.ts';
+import type { ClusterStatus } from './health.ts';
+import { planRetirement } from './retire.ts';
+import type { RetireOptions } from './retire.ts';
+import { clause, insist, nodeNamed, statusOf, waitFor } from './site.ts';
+import type { Site } from './site.ts';
+import type { Step } from './steps.ts';
+import { replicatedVolumesOf, lowerForTwoServers } from './volumes.ts';
+
+export type Role = 'witness' | 'server';
+export type RoleOptions = Pick<RetireOptions, 'move' | 'moveClaims' | 'lowerMinCopies'>;
+
+/** The whole of `shoal role`. It also finishes a change that was interrupted. */
+export async function planRole(site: Site, node: string, role: Role, options: RoleOptions): Promise<readonly Step[]> {
+  const { members, workers = [], upgrade } = await statusOf(site);
+  const member = members.find(({ name }) => name === node);
+  if (member === undefined)
+    throw new Error(`no member is named "${node}"; the members are ${members.map(({ name }) => name).join(', ')}`);
+  if (role === 'server') return member.witness ? [serverStep(site, node)] : [];
+  const others = members.filter((each) => each !== member);
+  const servers = others.filter(({ witness }) => !witness).map(({ name }) => name);
+  const steps: Step[] = [];
+  if (member.witness) steps.push({ lines: [], run: () => finishWitness(site, node) });
+  else {
+    refuseOldLevel(upgrade?.level);
+    refuseIdleWitness(
+      servers,
+      others.filter(({ witness }) => witness).map(({ name }) => name),
+    );
+    steps.push(...(await planWitness(site, node, servers.length + workers.length, options)));
+  }
+  if (servers.length + workers.length === 2) steps.push(...(await lowerForTwoServers(site, options.lowerMinCopies)));
+  return [...steps, { lines: [], run: () => checkWitness(site, node) }];
+}
+
+/** Moves the server's pods and data away, and then makes it a witness. */
+export async function planWitness(
+  site: Site,
+  node: string,
+  servers: number,
+  options: RoleOptions,
+): Promise<readonly Step[]> {
+  const { steps } = await planRetirement(site, [node], {
+    ...options,
+    becomesWitness: true,
+    mayStopPods: async () => false,
+    remove: () => setRole(site, node, 'witness'),
+  });
+  return [...steps, { lines: priceOfWitness(node, servers), run: () => finishWitness(site, node) }];
+}
+
+export const serverStep = (site: Site, node: string): Step => ({
+  lines: [`make ${node} a server, which takes pods and copies of volumes`],
+  run: () => setRole(site, node, 'server'),
+});
+
+function setRole(site: Site, name: string, role: Role): Promise<void> {
+  return insist(site, async () => {
+    try {
+      const answer = await site.api.request<{ message: string; isDone: boolean }>('POST', '/shoal/v1/role', {
+        name,
+        role,
+      });
+      return answer.isDone ? null : answer.message;
+    } catch (error) {
+      if (error instanceof ApiError && error.code === 429) return error.message;
+      throw error;
+    }
+  });
+}
+
+/** Ends the drain's cordon, which would keep pods away if the node became a server again, and waits for its last copies to go. */
+export async function finishWitness(site: Site, name: string): Promise<void> {
+  const node = await site.api.get<Node>(nodeNamed(name));
+  if (node?.spec?.unschedulable === true) await site.api.patch(node, { spec: { unschedulable: null } });
+  await insist(site, async () => {
+    const volume = (await replicatedVolumesOf(site)).find(
+      ({ claim, copies }) => claim !== null && copies.some((copy) => copy.node === name),
+    );
+    return volume === undefined ? null : `${name} keeps its copy of ${volume.claim} until the servers have theirs`;
+  });
+}
+
+/**
+ * Throws unless a witness would vote. `servers` and `others` are the members that the cluster will have besides it:
+ * servers and witnesses.
+ */
+export function refuseIdleWitness(servers: readonly string[], others: readonly string[]): void {
+  if (servers.length < 2)
+    throw new Error(
+      'nothing was changed: a witness breaks the tie between two servers, so add a second server first, or name it too',
+    );
+  if (votersFor(servers.length + 1) <= servers.length)
+    throw new Error(
+      `nothing was changed: a witness would not vote, because ${servers.length} servers have no tie to break`,
+    );
+  if (others.length > 0) {
+    throw new Error(
+      `nothing was changed: only one witness votes, and the cluster has ${others.join(', ')}; ` +
+        `first run \`shoal leave ${others[0]}\`, or pass --replace if it is dead`,
+    );
+  }
+}
+
+export function refuseOldLevel(level: number | undefined): void {
+  if (!levelSupports(level ?? 0, 'witnesses'))
+    throw new Error(`nothing was changed: a witness needs ${neededLevel('witnesses')}`);
+}
+
+/** For the plan in which the owner decides. */
+export const priceOfWitness = (name: string, servers: number): string[] => [
+  `warning: ${witnessTrustText(name)}`,
+  ...(servers === 2 ? [`warning: ${twoCopiesText}`] : []),
+  `the cluster's objects must fit into the memory of ${name} too`,
+];
+
+/** Rejects unless the witness votes, and has a connection of its own to every server that votes. */
+export async function checkWitness(site: Site, name: string): Promise<void> {
+  // A connection through a relay takes a moment to show.
+  let soundSinceMs = Infinity;
+  async function look(): Promise<string | null> {
+    const found = witnessProblem(await statusOf(site), name);
+    const nowMs = site.clock.nowMs();
+    soundSinceMs = found === null ? Math.min(soundSinceMs, nowMs) : Infinity;
+    return found ?? (nowMs - soundSinceMs < site.timing.settleMs ? `${name} has only just begun to vote` : null);
+  }
+  const problem = await waitFor(site, look, site.timing.settleMs * 6);
+  if (problem === null) return site.print(`${name} is a witness, and votes.`);
+  throw new Error(
+    `${name} has joined, but does not protect the cluster yet: ${clause(problem)}. ` +
+      `Fix that and run this command again, or remove it with \`shoal leave ${name}\`.`,
+  );
+}
+
+function witnessProblem({ members, problems = [] }: ClusterStatus, name: string): string | null {
+  const member = members.find((each) => each.name === name);
+  if (member?.witness !== true) return `${name} is not a witness`;
+  const apart = problems.find(({ reason }) => reason === 'VotersRelayed' || reason === 'TooFewVoters');
+  if (apart !== undefined) return apart.message;
+  const absent = members.find(({ voter, keepsUp }) => voter && !keepsUp);
+  if (absent !== undefined) return `${absent.name} is not up to date`;
+  return member.voter ? null : `${name} does not vote; it must connect directly to both servers`;
+}

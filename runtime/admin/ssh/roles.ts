@@ -1,0 +1,85 @@
+// What `shoal add --witness` and `--server` mean for each machine, and for the cluster.
+
+import type { ClusterStatus } from '../chores/health.ts';
+import { refuseIdleWitness } from '../chores/roles.ts';
+import { hasJoined } from './plan.ts';
+import type { Wanted } from './plan.ts';
+import type { Survey } from './survey.ts';
+
+export interface RoleFlags {
+  /** The machine that is to be a witness, as the user typed it. */
+  readonly witness?: string | undefined;
+  /** Likewise a witness that is to be a server. */
+  readonly server?: string | undefined;
+}
+
+export interface Candidate {
+  readonly destination: string;
+  /** The name that its node has or will get. */
+  readonly node: string;
+  readonly survey: Survey;
+}
+
+export interface Roles {
+  /** The nodes that will be witnesses. */
+  readonly witnesses: readonly string[];
+  /** The members that will be servers. */
+  readonly servers: readonly string[];
+  /** The node of `--witness`, and what it is now. */
+  readonly witness: { readonly node: string; readonly is: 'new' | 'server' | 'witness' } | null;
+  /** The node of `--server`, if it is a witness now. */
+  readonly newServer: string | null;
+}
+
+/** `status` is null while the cluster is new or down. Throws if the witness would be of no use. */
+export function planRoles(
+  machines: readonly Candidate[],
+  status: ClusterStatus | null,
+  options: RoleFlags & Pick<Wanted, 'worker'> & { readonly replace?: readonly string[] | undefined },
+): Roles {
+  const isReplaced = (name: string): boolean =>
+    machines.some(({ node, survey }) => node === name && !hasJoined(survey)) ||
+    (options.replace?.includes(name) === true && !machines.some(({ node }) => node === name));
+  const staying = (status?.members ?? []).filter(({ name }) => !isReplaced(name));
+  const isWitness = new Map(staying.map(({ name, witness }) => [name, witness === true]));
+  for (const { node, survey } of machines) {
+    const isWorker = hasJoined(survey) ? survey.isWorker : options.worker;
+    if (!isWorker && !isWitness.has(node))
+      isWitness.set(node, hasJoined(survey) && survey.settings?.runtime === 'none');
+  }
+  const server = machines.find(({ destination }) => destination === options.server);
+  const newServer = server !== undefined && isWitness.get(server.node) === true ? server.node : null;
+  if (newServer !== null) isWitness.set(newServer, false);
+  const named = machines.find(({ destination }) => destination === options.witness);
+  const witness = named === undefined ? null : { node: named.node, is: currentRole(named, isWitness) };
+  if (witness !== null) isWitness.set(witness.node, true);
+  const names = [...isWitness.keys()];
+  const witnesses = names.filter((name) => isWitness.get(name));
+  const servers = names.filter((name) => !isWitness.get(name));
+  if (witness !== null && witness.is !== 'witness')
+    refuseIdleWitness(
+      servers,
+      witnesses.filter((name) => name !== witness.node),
+    );
+  return { witnesses, servers, witness, newServer };
+}
+
+function currentRole(
+  { node, survey }: Candidate,
+  isWitness: ReadonlyMap<string, boolean>,
+): 'new' | 'server' | 'witness' {
+  if (!hasJoined(survey)) return 'new';
+  if (survey.isWorker) throw new Error(`nothing was changed: ${node} is a worker; first run \`shoal promote ${node}\``);
+  return isWitness.get(node) === true ? 'witness' : 'server';
+}
+
+/** A witness takes no `--runtime`, and one that becomes a server needs one. */
+export function wantedOf(wanted: Wanted, { node, survey }: Candidate, { witnesses, newServer }: Roles): Wanted {
+  if (witnesses.includes(node)) {
+    const peerArguments = wanted.peerArguments.filter((argument) => !argument.startsWith('--runtime='));
+    return { ...wanted, isWitness: true, worker: false, runtime: undefined, peerArguments };
+  }
+  if (node !== newServer || survey.settings?.runtime !== 'none' || wanted.runtime !== undefined) return wanted;
+  const runtime = !survey.has.has('dockerd') && survey.has.has('containerd') ? 'containerd' : 'docker';
+  return { ...wanted, runtime, peerArguments: [...wanted.peerArguments, `--runtime=${runtime}`] };
+}
