@@ -526,9 +526,9 @@ export const problemKinds = {
     severity: 'advice',
     headline: 'The cluster has too few members',
     rest: null,
-    meaning: 'The cluster has fewer than three members, so one failure can stop writes.',
+    meaning: 'The cluster has fewer than three members or two servers, so one failure can stop writes.',
     fix: 'Add machines with `shoal add` or `shoal join`, or accept the risk with `shoal accept-size`.',
-    page: 'operating/adding-machines.md',
+    page: 'operating/small-clusters.md',
   },
   TooFewReadyPods: {
     severity: 'outage',

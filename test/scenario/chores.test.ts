@@ -348,6 +348,7 @@ const minimumOf = (scene) =>
 
 test('a server becomes a witness once its pods and its copy have moved, and can become a server again', async () => {
   const { scene, site, seen, dialogue, podsOf, marks } = stage(3);
+  scene.world.replication.writeUntil(Infinity);
   const give = async (role, options = {}) => runSteps(await planRole(site, 'peer-2', role, options), dialogue);
   const asked = scene.call(1, 'POST', '/shoal/v1/role', { name: 'peer-2', role: 'witness' });
   assert.match(asked.object.message, /^peer-2 is cordoned, and waits for /);

@@ -123,7 +123,10 @@ function ofDuplicate({ id, kept, refused }: DuplicateMember, members: readonly M
 
 function tooFew(state: State, count: number): Problem[] {
   if (count >= acceptedSize(get(state, objectKey(resources.namespaces, '', 'kube-system')))) return [];
-  const risk = count === 2 ? ' With two, only the voter is sure to hold every write.' : '';
+  const risk =
+    count === 2
+      ? ' With two, only the voter is sure to hold every write. The third can be a small one, with `shoal add --witness`.'
+      : '';
   const message = `Surviving a failure takes three machines.${risk} Add ${count === 2 ? 'one' : 'two'} with \`shoal add\` or \`shoal join\`, or run \`shoal accept-size\`.`;
   return [{ reason: 'TooFewMembers', subject: 'cluster', message }];
 }

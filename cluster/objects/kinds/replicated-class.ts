@@ -6,7 +6,6 @@ import { awaitsDataDeletion } from './storage.ts';
 import type { PersistentVolume } from './storage.ts';
 import type { KubeObject, Node } from '../types.ts';
 import { shoalKey } from '../keys.ts';
-import { isWitnessNode } from '../records/witness.ts';
 
 export const replicatedProvisioner = 'replicated.shoal.dev';
 export const replicatedClassName = 'replicated';
@@ -65,8 +64,8 @@ export const writeThroughOf = (claim: KubeObject | null, volume: KubeObject | nu
 export const isReplicatedVolume = ({ metadata, spec: { csi } }: PersistentVolume): boolean =>
   csi?.driver === replicatedProvisioner && csi.volumeHandle === metadata.name;
 
-/** A cordoned node or a witness gets no new copies, and hands over those for which another node has room. */
-export const isHandingOver = (node: Node): boolean => node.spec?.unschedulable === true || isWitnessNode(node);
+/** A cordoned node gets no new copies, and hands over those for which another node has room. */
+export const isHandingOver = (node: Node): boolean => node.spec?.unschedulable === true;
 
 /** The only state in which its copies may be deleted. */
 export const awaitsCopyDeletion = (volume: PersistentVolume): boolean =>

@@ -32,6 +32,7 @@ import type { NodeFacts, VolumeFacts } from './facts.ts';
 import { memoize } from '../../../../../cluster/memoize.ts';
 import { domainsOf, isVouchedFor } from '../../../../../cluster/objects/kinds/failure-domains.ts';
 import { serversIn } from '../../../../../cluster/state/servers.ts';
+import { isWitnessNode } from '../../../../../cluster/objects/records/witness.ts';
 
 /** Given the time, a node that is cordoned only for maintenance keeps its copies. */
 export function nodeFacts(state: State, name: string, nowWallMs: number = Infinity): NodeFacts {
@@ -45,7 +46,7 @@ export function nodeFacts(state: State, name: string, nowWallMs: number = Infini
   return {
     name,
     presence: presenceOf(node),
-    isHandingOver: node !== null && isHandingOver(node) && !isInMaintenance(node, nowWallMs),
+    isHandingOver: node !== null && (isWitnessNode(node) || (isHandingOver(node) && !isInMaintenance(node, nowWallMs))),
     zone: node?.metadata.labels?.[zoneLabel] ?? '',
     ...(node && { domains: domainsOf(node), isVouchedFor: isVouchedFor(node) }),
     engine: report === null ? 'unknown' : report.problem === null ? 'present' : 'absent',
