@@ -1,7 +1,7 @@
 // The features of a volume's file system, with this machine's e2fsprogs on plain files.
 
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
@@ -11,7 +11,7 @@ import { makeFilesystem } from '../../runtime/storage/replicated/filesystem.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-features-'));
 const image = join(dir, 'image');
-const sizeBytes = 16 * 2 ** 20;
+const sizeBytes = 8 * 2 ** 20;
 const env = { ...process.env, PATH: `${process.env.PATH}:/usr/sbin:/sbin` };
 const run = (program, ...args) => execFileSync(program, [...args, image], { env, encoding: 'utf8', stdio: 'pipe' });
 const features = () => /^Filesystem features: +(.*)/m.exec(run('dumpe2fs', '-h'))[1].split(' ');
@@ -54,12 +54,74 @@ it('an existing file system loses orphan_file before a mount, but never in a bac
   assert.match(run('debugfs', '-R', 'ls'), 'kept');
 });
 
-it('an interrupted conversion is finished, and leaves no damage', async () => {
-  // tune2fs clears the orphan file's inode before it writes the superblock.
-  formatAsEarlierReleases('clri <12>');
-  assert.is(await check(), null);
-  assert.not.ok(features().includes('orphan_file'));
-  assert.is(await damageOf(image), null);
+/** Runs a check under strace. Returns the writes to the image, in batches that each end with a flush. */
+async function recordCheck() {
+  const { PATH } = process.env;
+  const wrappers = mkdtempSync(join(dir, 'traced-'));
+  const log = join(wrappers, 'log');
+  const strace = `strace -A -o ${log} -P ${image} -xx -s 1000000 -e trace=lseek,write,pwrite64,fsync`;
+  for (const program of ['e2fsck', 'debugfs'])
+    writeFileSync(join(wrappers, program), `#!/bin/sh\nPATH='${env.PATH}' exec ${strace} ${program} "$@"`, {
+      mode: 0o755,
+    });
+  process.env.PATH = `${wrappers}:${PATH}`;
+  assert.is(await check().finally(() => (process.env.PATH = PATH)), null);
+  const batches = [[]];
+  let position = 0;
+  for (const line of readFileSync(log, 'utf8').split('\n')) {
+    const [, hex, offset = position] = /^p?write(?:64)?\(\d+, "(.*)", \d+(?:, (\d+))?\)/.exec(line) ?? [];
+    if (line.startsWith('lseek')) position = Number(line.split('= ')[1]);
+    if (line.startsWith('fsync') && batches.at(-1).length > 0) batches.push([]);
+    if (hex !== undefined)
+      batches.at(-1).push({ offset: Number(offset), data: Buffer.from(hex.replaceAll('\\x', ''), 'hex') });
+  }
+  return batches;
+}
+
+function withWrites(contents, writes) {
+  const changed = Buffer.from(contents);
+  for (const { offset, data } of writes) data.copy(changed, offset);
+  return changed;
+}
+
+/** A kill leaves the first writes of a batch. A power cut may also lose one of them, or keep only one. */
+function partsOf(batch) {
+  const parts = batch.flatMap((write, index) => [batch.slice(0, index + 1), batch.toSpliced(index, 1), [write]]);
+  return new Map(parts.map((part) => [part.map((write) => batch.indexOf(write)).join(), part]));
+}
+
+async function interruptAtEachWrite() {
+  let flushed = readFileSync(image);
+  const batches = await recordCheck();
+  assert.ok(withWrites(flushed, batches.flat()).equals(readFileSync(image)), 'every write was recorded');
+  for (const [index, batch] of batches.entries()) {
+    for (const [name, writes] of partsOf(batch)) {
+      const when = `after the writes [${name}] of batch ${index}`;
+      writeFileSync(image, withWrites(flushed, writes));
+      const superblock = run('dumpe2fs', '-h');
+      // A node with older tools mounts it as it is, unless it is marked.
+      if (!superblock.includes('with errors')) assert.is(await damageOf(image), null, `it is sound ${when}`);
+      if (superblock.includes('orphan_file'))
+        assert.match(run('debugfs', '-c', '-R', 'stat <12>'), 'Links: 1', `the orphan file exists ${when}`);
+      assert.is(await check(), null, `it may be mounted ${when}`);
+      assert.not.ok(features().includes('orphan_file'), `it is converted ${when}`);
+      assert.is(await damageOf(image), null, `nothing is left to repair ${when}`);
+      assert.is(run('debugfs', '-R', 'cat kept/file'), readFileSync(import.meta.filename, 'utf8'));
+    }
+    flushed = withWrites(flushed, batch);
+  }
+}
+
+const traced = spawnSync('strace', ['true']).status === 0 ? it : test.skip;
+
+traced('a conversion may be interrupted at any write', async () => {
+  formatAsEarlierReleases(`write ${import.meta.filename} kept/file`);
+  await interruptAtEachWrite();
+});
+
+traced('a conversion that follows an interrupted one may be interrupted at any write too', async () => {
+  formatAsEarlierReleases(`write ${import.meta.filename} kept/file`, 'ssv state 3', 'sif <12> size 0');
+  await interruptAtEachWrite();
 });
 
 it("a failover doesn't wait for the conversion", async () => {

@@ -12,6 +12,15 @@ import { patientTool, timerMsMax } from './tools.ts';
 /** Bits of e2fsck's exit code. */
 const exit = { uncorrected: 4, couldNotRun: 8 };
 
+/** The superblock's `s_state` that demands a check. */
+const cleanWithErrors = 3;
+
+/**
+ * By default e2fsprogs updates the superblock in pieces, so a program that is killed among them leaves a wrong
+ * checksum, which `e2fsck -p` refuses. With this variable, it updates the superblock in one write.
+ */
+export const wholeSuperblock = 'UNIX_IO_FORCE_BOUNCE=1';
+
 /** Resolves to what is still wrong with the file system, or null if it may be mounted. */
 export async function checkFilesystem(
   paths: VolumePaths,
@@ -24,13 +33,12 @@ export async function checkFilesystem(
       ({ message }: Error) => `the repair ${repair} failed: ${message}`,
     );
   const { code, stdout } = await launchNow(['dumpe2fs', '-h', device], [], timerMsMax);
-  const hasRecordedError = /^(Filesystem state:.*error|FS Error count:|Journal errno:)/m.test(stdout);
   const features = /^Filesystem features:(.*)/m.exec(stdout)?.[1]?.split(' ') ?? [];
   // Tools that can't remove the feature don't know its name either.
   const hasOrphanFile = features.includes('orphan_file');
   // A failover must not wait for a check that only serves to remove it.
   const isConversionDue = hasOrphanFile && !features.includes('needs_recovery');
-  if (code === 0 && !hasRecordedError && !isForced && !isConversionDue) return null;
+  if (code === 0 && !recordsError(stdout) && !isForced && !isConversionDue) return null;
   let found = await e2fsck(device, '-p');
   if (found === null && hasOrphanFile) found = await removeOrphanFile(device);
   if (found === null) return null;
@@ -41,13 +49,31 @@ export async function checkFilesystem(
 
 /**
  * Earlier releases formatted with the host's defaults, which on Debian 13 include a feature that e2fsprogs 1.46 refuses.
- * The device must be unmounted, and have just passed a check. If tune2fs fails, it keeps the feature.
+ * The device must be unmounted, and have just passed a check. If a step fails, the file system keeps the feature.
+ *
+ * An interruption at any write leaves a state that `e2fsck -p` mends. `tune2fs -O ^orphan_file` would free the file's
+ * inode while the superblock still names it, and e2fsck doesn't notice that.
  */
 async function removeOrphanFile(device: string): Promise<string | null> {
-  await patientTool('tune2fs', '-O', '^orphan_file', device).catch(() => undefined);
-  // Check it even after a success: if an earlier attempt was interrupted, tune2fs frees the file's inode twice.
+  /** The changes are on the disk when it resolves. debugfs exits with 0 even if a request fails. */
+  const debugfs = (...requests: string[]): Promise<string> =>
+    patientTool('sh', '-c', `printf '%s\\n' "$@" | ${wholeSuperblock} debugfs -w -f - "$0"`, device, ...requests);
+  async function detachFile(): Promise<void> {
+    // Until the last check has passed, no node may mount the file system without one.
+    const superblock = await debugfs(`set_super_value state ${cleanWithErrors}`, 'show_super_stats -h');
+    const inode = /^Orphan file inode: +(\d+)$/m.exec(superblock)?.[1];
+    if (inode === undefined || !recordsError(superblock)) return;
+    const emptied = await debugfs(`set_inode_field <${inode}> size 0`, `punch <${inode}> 0`, `stat <${inode}>`);
+    if (!/ Blockcount: 0$/m.test(emptied)) return;
+    await debugfs('feature -orphan_file', 'set_super_value orphan_file_inum 0');
+  }
+  await detachFile().catch(() => undefined);
+  // This frees the inode, which is now an empty file without a name.
   return e2fsck(device, '-p');
 }
+
+const recordsError = (superblock: string): boolean =>
+  /^(Filesystem state:.*error|FS Error count:|Journal errno:)/m.test(superblock);
 
 /** The file system has a feature that this node's e2fsprogs doesn't know. That says nothing about damage. */
 export class OldToolsError extends Error {
@@ -89,7 +115,7 @@ export const damageOf = (image: string): Promise<string | null> => e2fsck(image,
 
 /** Resolves to e2fsck's complaint, or null if it has left the file system sound. Its output can be of any length. */
 async function e2fsck(device: string, mode: '-n' | '-p' | '-y'): Promise<string | null> {
-  const script = '{ e2fsck -f "$0" "$1" 2>&1; echo "exit $?"; } | tail -n 20';
+  const script = `{ ${wholeSuperblock} e2fsck -f "$0" "$1" 2>&1; echo "exit $?"; } | tail -n 20`;
   const lines = (await patientTool('sh', '-c', script, mode, device)).split('\n');
   const code = Number(lines.pop()?.replace('exit ', ''));
   if (code < exit.uncorrected) return null;

@@ -4,7 +4,7 @@ import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import type { FilesystemLayout } from '../../../cluster/objects/records/replicated-volume.ts';
 import { launchNow } from '../../host/launcher.ts';
 import { poll } from './daemon.ts';
-import { OldToolsError } from './filesystem-check.ts';
+import { OldToolsError, wholeSuperblock } from './filesystem-check.ts';
 import type { AttachmentPaths } from './paths.ts';
 import { flushPaths, mkdirCommand, patientTool, timerMsMax } from './tools.ts';
 
@@ -83,7 +83,7 @@ async function growOffline(device: string): Promise<void> {
   let failure: unknown = null;
   const hasGrown = async (): Promise<boolean> => {
     // e2fsck also fails when it has corrected something. resize2fs refuses a file system that still has errors.
-    await patientTool('e2fsck', '-f', '-p', device).catch(() => undefined);
+    await patientTool('env', wholeSuperblock, 'e2fsck', '-f', '-p', device).catch(() => undefined);
     failure = await patientTool('resize2fs', device).then(
       () => null,
       (error: unknown) => error,
