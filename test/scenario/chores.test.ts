@@ -2,6 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { composeServiceOf } from '../../cluster/objects/records/project-runs.ts';
+import { takesConnections } from '../../cluster/state/handovers.ts';
+import { drainNotes } from '../../runtime/admin/chores/drain.ts';
 import { rebootHosts } from '../../runtime/admin/chores/reboot.ts';
 import { awaitRemoval, planRetirement } from '../../runtime/admin/chores/retire.ts';
 import { insist, nodesOf, statusOf } from '../../runtime/admin/chores/site.ts';
@@ -17,6 +20,8 @@ import { internalAddress } from '../../cluster/objects/network/node-network.ts';
 import { grantAddressesAnnotation, grantsNamespace, personLabel } from '../../cluster/objects/records/grants.ts';
 import { markNode } from '../../runtime/admin/chores/maintenance.ts';
 import { planRole } from '../../runtime/admin/chores/roles.ts';
+import { historyRecordIn } from '../../runtime/admin/deploy/history.ts';
+import { translate } from '../../runtime/admin/deploy/translate/translate.ts';
 
 async function fails(promise, pattern) {
   const message = await promise.then(
@@ -221,6 +226,57 @@ test('a reboot waits for a pod that runs to completion, and leaves the database 
   accepted(scene.call(1, 'POST', '/api/v1/namespaces/default/pods', { metadata: { name: 'migration' }, spec }), 201);
   await fails(reboot(), 'you@2: pod default/migration has not finished its work');
   assert.equal([seen.rebooted, seen.databases.size], [[3, 1], 1]);
+});
+
+/** A project whose worker takes its whole grace period to stop, and shares a volume with the site. */
+async function stageAlbum(web) {
+  const staged = stage(3);
+  const common = { restart: 'always', volumes: [{ type: 'volume', source: 'media', target: '/media' }] };
+  const depends_on = { queue: { condition: 'service_started' } };
+  const services = {
+    site: { ...common, 'x-shoal': { domain: 'album.example.com', port: 80 }, depends_on, ...web },
+    worker: { ...common, stop_grace_period: '40s', environment: { SIM_IGNORE_TERM: '1' }, depends_on },
+    queue: { ...common, stop_grace_period: '20s' },
+  };
+  const surroundings = { imageOf: () => 'shoal/app:1', claims: new Map(), headless: new Map(), level: 7 };
+  const project = { name: 'default', services, volumes: { media: { 'x-shoal': { size: '64Mi' } } } };
+  const { plan } = translate(project, { ...surroundings, className: 'replicated' });
+  const history = { ...historyRecordIn('default'), data: { history: JSON.stringify({ current: plan.units }) } };
+  for (const object of [
+    ...plan.claims,
+    ...plan.units.flatMap(({ secrets, workload }) => [...secrets, workload]),
+    history,
+  ])
+    await staged.site.api.create(object);
+  const podsOf = (name) => staged.scene.pods().filter((pod) => composeServiceOf(pod) === name);
+  staged.scene.until('the album', () => Object.keys(services).every((name) => podsOf(name).some(isReady)), 60_000);
+  return { ...staged, podsOf, node: podsOf('site')[0].spec.nodeName };
+}
+
+test('a site and its queue keep running until their worker has finished a long job', async () => {
+  const { site, seen, reboot, podsOf, node } = await stageAlbum();
+  const [worker] = podsOf('worker');
+  const { sleep } = site.clock;
+  let jobMs = 0;
+  site.clock.sleep = async (ms) => {
+    await sleep(ms);
+    const old = podsOf('worker').find(({ metadata }) => metadata.uid === worker.metadata.uid);
+    if (old?.metadata.deletionTimestamp === undefined) return;
+    jobMs += ms;
+    for (const name of ['site', 'queue']) assert.ok(podsOf(name).some(takesConnections), `${name} serves`);
+  };
+  await reboot({ only: Number(node.at(-1)) });
+  const printed = seen.printed.join('\n');
+  assert.ok(jobMs >= 38_000);
+  assert.match(printed, 'stop default/worker first, and wait up to 40 s for it to finish its work');
+  assert.match(printed, /Evicted pod default\/worker[^]*Evicted pod default\/site[^]*Evicted pod default\/queue/);
+});
+
+test("a drain's plan names the outage if the site depends on a service that is slow to stop", async () => {
+  const { site, node } = await stageAlbum({ depends_on: { worker: { condition: 'service_started' } } });
+  const notes = (await drainNotes(site, { node, staying: [] })).join('\n');
+  assert.match(notes, /outage of default\/queue, default\/site lasts until default\/worker has stopped.* up to 40 s/);
+  assert.not.match(notes, 'stop default/worker first');
 });
 
 test('a reboot stops if another command has just told a machine to reboot', async () => {

@@ -15,6 +15,7 @@ import type { Dependency } from '../../../cluster/protocol/dependencies.ts';
 import { ApiError, nullIfMissing } from '../../../sdk/client.ts';
 import { isHopelessEviction } from '../../../cluster/protocol/old-peers.ts';
 import { budgetObstacle, closedBudgetWarnings, nameOf } from './budgets.ts';
+import { graceSecondsOf, jobRunnersAmong, slowStopNotes } from './slow-stops.ts';
 import { insist } from './site.ts';
 import type { Site } from './site.ts';
 import type { MemberStatus } from '../../../actors/peer/status.ts';
@@ -46,6 +47,45 @@ const claimsOf = (pod: Pod): string[] => claimNamesOf(pod).map((name) => `${pod.
 
 export async function drain(site: Site, request: Drain): Promise<void> {
   const groups = await groupsOn(site, request);
+  // A long job ends while the rest of its project still runs: it needs its queue, and may keep the site's volume here.
+  const jobRunners = await jobRunnersAmong(site, podsIn(groups));
+  const { first = [], rest = [] } = Object.groupBy(groups, ({ pods }) =>
+    pods.some((pod) => jobRunners.includes(pod)) ? 'first' : 'rest',
+  );
+  await move(site, request, first);
+  if (first.length > 0)
+    await insist(site, async () => stillThere(await podsOn(site, request.node), first), stopTimeoutMs(site, first));
+  await move(site, request, rest);
+
+  const claims = podsIn(groups).flatMap(claimsOf);
+  async function remaining(): Promise<string | null> {
+    const pods = await podsOn(site, request.node);
+    const stopping = stillThere(pods, groups);
+    if (stopping !== null) return stopping;
+    const mounted = (await replicatedVolumesOf(site)).find(
+      ({ claim, attachedTo }) =>
+        attachedTo === request.node && claims.includes(claim ?? '') && !pods.flatMap(claimsOf).includes(claim ?? ''),
+    );
+    if (mounted !== undefined) return `claim ${mounted.claim} is still mounted on ${request.node}`;
+    const guard = pods.find(({ metadata }) => metadata.labels?.[drainGuardLabel] !== undefined);
+    return guard === undefined || blocksVolume(request) ? null : tryEviction(site, guard);
+  }
+  await insist(site, remaining, stopTimeoutMs(site, groups));
+}
+
+const podsIn = (groups: readonly Group[]): Pod[] => groups.flatMap(({ pods }) => pods);
+
+const stopTimeoutMs = ({ timing }: Site, groups: readonly Group[]): number =>
+  timing.healthyTimeoutMs + Math.max(0, ...podsIn(groups).map(graceSecondsOf)) * 1000;
+
+function stillThere(present: readonly Pod[], evicted: readonly Group[]): string | null {
+  const uids = new Set(podsIn(evicted).map(({ metadata }) => metadata.uid));
+  const pod = present.find(({ metadata }) => uids.has(metadata.uid));
+  return pod === undefined ? null : `pod ${nameOf(pod)} has not stopped`;
+}
+
+/** Resolves once every pod is evicted. They may still be stopping. */
+async function move(site: Site, request: Drain, groups: readonly Group[]): Promise<void> {
   const {
     surging = [],
     sharing = [],
@@ -61,27 +101,7 @@ export async function drain(site: Site, request: Drain): Promise<void> {
     );
   }
   // All pods of a claim run on one node, so none of them can start elsewhere until the last has stopped.
-  await evictTogether(
-    site,
-    request,
-    sharing.flatMap(({ pods }) => pods),
-  );
-  const moved = new Set(groups.flatMap(({ pods }) => pods.map(({ metadata }) => metadata.uid)));
-  const graceMs = Math.max(0, ...groups.map(({ pods }) => (pods[0]?.spec.terminationGracePeriodSeconds ?? 0) * 1000));
-  const claims = groups.flatMap(({ pods }) => pods.flatMap(claimsOf));
-  async function remaining(): Promise<string | null> {
-    const pods = await podsOn(site, request.node);
-    const stopping = pods.find(({ metadata }) => moved.has(metadata.uid));
-    if (stopping !== undefined) return `pod ${nameOf(stopping)} has not stopped`;
-    const mounted = (await replicatedVolumesOf(site)).find(
-      ({ claim, attachedTo }) =>
-        attachedTo === request.node && claims.includes(claim ?? '') && !pods.flatMap(claimsOf).includes(claim ?? ''),
-    );
-    if (mounted !== undefined) return `claim ${mounted.claim} is still mounted on ${request.node}`;
-    const guard = pods.find(({ metadata }) => metadata.labels?.[drainGuardLabel] !== undefined);
-    return guard === undefined || blocksVolume(request) ? null : tryEviction(site, guard);
-  }
-  await insist(site, remaining, site.timing.healthyTimeoutMs + graceMs);
+  await evictTogether(site, request, podsIn(sharing));
 }
 
 /**
@@ -97,12 +117,22 @@ async function evictTogether(site: Site, request: Drain, pods: readonly Pod[]): 
 const servesDomain = (pod: Pod): boolean =>
   composeServiceOf(pod) !== undefined && namedPort(pod, webPortName, 'TCP') !== null;
 
+/** For a plan: what the drain waits for, and what doesn't serve meanwhile. */
+export async function drainNotes(site: Site, request: Drain): Promise<string[]> {
+  const groups = await groupsOn(site, request);
+  return [
+    ...(await budgetWarnings(site, request, groups)),
+    ...sharedNodeWarnings(groups),
+    ...(await slowStopNotes(site, podsIn(groups))),
+  ];
+}
+
 /**
  * Returns a warning for each workload whose replicas all run on the node being drained, and must stop together because
  * they share a volume.
  */
-export async function sharedNodeWarnings(site: Site, request: Drain): Promise<string[]> {
-  const together = (await groupsOn(site, request)).filter((group) => !group.surges && mayShareClaim(group));
+function sharedNodeWarnings(groups: readonly Group[]): string[] {
+  const together = groups.filter((group) => !group.surges && mayShareClaim(group));
   return together.flatMap(({ pods, set }) => {
     if (set === null || pods.length < Math.max(2, set.spec.replicas ?? 1)) return [];
     const workload = `${set.metadata.namespace}/${controllerOf(set)?.name ?? set.metadata.name}`;
@@ -130,9 +160,9 @@ export async function unfinishedWork(site: Site, node: string): Promise<string |
   return pod === undefined ? null : `pod ${nameOf(pod)} has not finished its work`;
 }
 
-/** For a plan: a budget that would hold up the drain. A pod whose replacement starts first needs no allowance. */
-export async function budgetWarnings(site: Site, request: Drain): Promise<string[]> {
-  const surging = (await groupsOn(site, request)).flatMap(({ pods, surges }) => (surges ? pods.map(nameOf) : []));
+/** Names each budget that would hold up the drain. A pod whose replacement starts first needs no allowance. */
+async function budgetWarnings(site: Site, request: Drain, groups: readonly Group[]): Promise<string[]> {
+  const surging = groups.flatMap(({ pods, surges }) => (surges ? pods.map(nameOf) : []));
   const stopping = (await podsOn(site, request.node)).filter((pod) => !surging.includes(nameOf(pod)));
   return closedBudgetWarnings(site, stopping);
 }

@@ -16,7 +16,7 @@ import {
 } from './applications.ts';
 import type { Applications } from './applications.ts';
 import { budgetObstacle, watchBudgets } from './budgets.ts';
-import { budgetWarnings, drain, podsOn, sharedNodeWarnings, unfinishedWork } from './drain.ts';
+import { drain, drainNotes, podsOn, unfinishedWork } from './drain.ts';
 import { markNode, progressOf } from './maintenance.ts';
 import { dependenciesOn, insist, nodeNamed, nodesOf, statusOf, takesPods, waitFor } from './site.ts';
 import type { Obstacle, Site, Progress } from './site.ts';
@@ -150,8 +150,7 @@ async function planTurn(site: Site, host: Host): Promise<Turn> {
   const hasBegun = progressOf((await site.api.get<Node>(nodeNamed(node))) ?? undefined).hasCordoned === true;
   const rank = problemOf(status, node) === null && !hasBegun ? withClaims.length * 2 + Number(leads) : -1;
   const outages = await outagesOf(site, node);
-  const request = { node, staying: await stayingOn(site, node) };
-  const warnings = [...(await budgetWarnings(site, request)), ...(await sharedNodeWarnings(site, request))];
+  const warnings = await drainNotes(site, { node, staying: await stayingOn(site, node) });
   return { host, rank, outages, warnings };
 }
 

@@ -4,7 +4,7 @@ import type { Dependency } from '../../../cluster/protocol/dependencies.ts';
 import { nullIfMissing } from '../../../sdk/client.ts';
 import { applicationsOf, asBefore, shortfallOf } from './applications.ts';
 import type { Expectation } from './applications.ts';
-import { budgetWarnings, drain } from './drain.ts';
+import { drain, drainNotes } from './drain.ts';
 import { decideRetirement } from './retirement.ts';
 import type { RetirementFacts, RetirementFlags, Shrinking } from './retirement.ts';
 import {
@@ -85,7 +85,7 @@ export async function planRetirement(
     const lines = [
       ...actions,
       ...lost.filter(isHere).map(({ message }) => `give up data: ${message}`),
-      ...(isDrained ? await budgetWarnings(site, { node: name, staying: [] }) : []),
+      ...(isDrained ? await drainNotes(site, { node: name, staying: [] }) : []),
       ...warnings.filter(isHere).map(({ message, fix }) => `warning: ${message} ${fix}`),
     ];
     async function run(): Promise<void> {

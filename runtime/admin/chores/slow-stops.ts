@@ -1,0 +1,59 @@
+// Finds the deployed services that may take long to stop. All pods of a volume run on one node, so such a service keeps
+// the others from starting elsewhere until it has stopped.
+
+import { handoverLimits } from '../../../cluster/limits/handover.ts';
+import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
+import { composeServiceOf } from '../../../cluster/objects/records/project-runs.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import { readReleases } from '../deploy/release-store.ts';
+import { deployedUnits } from '../deploy/releases.ts';
+import type { Site } from './site.ts';
+
+/** A move needs the other half of the time for which connections wait. Compose's default grace period is shorter. */
+const quickStopSecondsMax = handoverLimits.holdMs / 2 / 1000;
+
+/**
+ * The pods that can finish a long job while the rest of their project serves, such as those that work off a queue.
+ * They have no ports, and no service depends on them.
+ */
+export async function jobRunnersAmong({ api }: Site, pods: readonly Pod[]): Promise<Pod[]> {
+  const candidates = pods.filter((pod) => mayStopSlowly(pod) && !hasPorts(pod));
+  const runners: Pod[] = [];
+  for (const [namespace, ofProject] of Map.groupBy(candidates, ({ metadata }) => metadata.namespace ?? '')) {
+    const units = deployedUnits(await readReleases(api, namespace));
+    const needed = units.flatMap(({ after }) => after.map(({ name }) => name));
+    runners.push(...ofProject.filter((pod) => !needed.includes(composeServiceOf(pod) ?? '')));
+  }
+  return runners;
+}
+
+/** For a plan: which of the moving pods stop first, and which may cause an outage because they can't. */
+export async function slowStopNotes(site: Site, pods: readonly Pod[]): Promise<string[]> {
+  const runners = await jobRunnersAmong(site, pods);
+  const notes = pods.filter(mayStopSlowly).flatMap((slow) => {
+    const time = `up to ${graceSecondsOf(slow)} s`;
+    if (runners.includes(slow)) return `stop ${serviceOf(slow)} first, and wait ${time} for it to finish its work`;
+    const held = pods.filter((pod) => !runners.includes(pod) && sharesClaim(pod, slow)).map(serviceOf);
+    const others = [...new Set(held)].filter((name) => name !== serviceOf(slow));
+    if (others.length === 0) return [];
+    return (
+      `warning: an outage of ${others.join(', ')} lasts until ${serviceOf(slow)} has stopped, which may take ${time}, ` +
+      'because they share a volume. Only a service without ports, on which no other depends, is stopped first.'
+    );
+  });
+  return [...new Set(notes)];
+}
+
+export const graceSecondsOf = ({ spec }: Pod): number => spec.terminationGracePeriodSeconds ?? 0;
+
+const mayStopSlowly = (pod: Pod): boolean =>
+  composeServiceOf(pod) !== undefined && graceSecondsOf(pod) > quickStopSecondsMax;
+
+/** A port that the compose file only exposes shows as a readiness probe. */
+const hasPorts = ({ spec }: Pod): boolean =>
+  spec.containers.some(({ ports = [], readinessProbe }) => ports.length > 0 || readinessProbe?.tcpSocket !== undefined);
+
+const sharesClaim = (a: Pod, b: Pod): boolean =>
+  a.metadata.namespace === b.metadata.namespace && claimNamesOf(a).some((name) => claimNamesOf(b).includes(name));
+
+const serviceOf = (pod: Pod): string => `${pod.metadata.namespace}/${composeServiceOf(pod) ?? pod.metadata.name}`;
