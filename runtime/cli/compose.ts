@@ -147,7 +147,7 @@ export function addCompose(program: Command, clientFlags: (command: Command) => 
 
   const ofCompose = (name: string, description: string): Command =>
     command(name, description).argument('[arguments...]', `as for \`docker compose ${name}\``).allowUnknownOption();
-  ofCompose('build', "build images on this computer, for the nodes' platform").action(
+  ofCompose('build', 'build images on this computer, for the nodes that can run them').action(
     async (args: string[], flags: PullFlags) => (await import('./compose/images.ts')).build(args, flags),
   );
   ofCompose('config', 'print the file as Shoal reads it').action(async (args: string[], flags: PullFlags) => {

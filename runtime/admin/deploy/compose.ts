@@ -1,7 +1,7 @@
 // Runs Docker Compose on the user's computer. Only Compose reads the files, so they mean what they mean there.
 
 import { spawn } from 'node:child_process';
-import type { StdioOptions } from 'node:child_process';
+import type { SpawnOptions } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
@@ -28,13 +28,16 @@ export interface Compose {
   allServices(): Promise<string[]>;
   /** The variables of the environment and of `.env`. */
   variable(name: string): Promise<string | undefined>;
-  /** Runs a command of Compose on this terminal, and resolves with its exit code. `platform` applies to services that name none. */
-  pass(args: readonly string[], platform?: string): Promise<number>;
-  /** Shows Compose's output on the standard error. */
+  /** Runs a command of Compose on this terminal, and resolves with its exit code. */
+  pass(args: readonly string[]): Promise<number>;
+  /**
+   * Resolves with whether it succeeded, and shows Compose's output on the standard error. Without `platforms`, the file
+   * and Docker choose. `options` are Compose's.
+   */
   build(
     services: readonly string[],
-    options: { readonly platform: string | undefined; readonly pull: boolean },
-  ): Promise<void>;
+    how: { readonly platforms: readonly string[]; readonly options: readonly string[] },
+  ): Promise<boolean>;
   /** Asks the image's registry, with the user's credentials. */
   digestOf(image: string): Promise<string>;
 }
@@ -95,17 +98,30 @@ export async function openCompose(flags: ComposeFlags): Promise<Compose> {
       .split(/\n(?=[A-Za-z_][\w.-]*=(?![=\n]*$))/);
     return entries.find((entry) => entry.startsWith(`${name}=`))?.slice(name.length + 1);
   }
-  async function pass(words: readonly string[], platform?: string, stdio: StdioOptions = 'inherit'): Promise<number> {
-    const [command = '', ...args] = [...program, ...options, ...words];
-    const [code] = await once(
-      spawn(command, args, { env: { DOCKER_DEFAULT_PLATFORM: platform, ...env }, stdio }),
-      'close',
-    );
+  async function exitCodeOf(words: readonly string[], settings: SpawnOptions, input?: string): Promise<number> {
+    const [command = '', ...args] = [...program, ...words];
+    const child = spawn(command, args, { env, ...settings });
+    // If Compose exits before it has read its input, its exit code says so.
+    child.stdin?.on('error', () => undefined).end(input);
+    const [code] = await once(child, 'close');
     return (code as number | null) ?? 1;
   }
+  /** Only a file can name several platforms, so this is the project as Compose has read it, with those added. */
+  async function withPlatforms(services: readonly string[], platforms: readonly string[]): Promise<string> {
+    const active = await parsed('config');
+    const profiles = services.every((name) => Object.hasOwn(active.services, name)) ? [] : ['--profile=*'];
+    const project = JSON.parse((await run(...profiles, 'config', '--format=json')).output) as Project;
+    const entries = Object.entries(project.services).map(([name, service]) => {
+      // A service that the others use as a build context is built too.
+      const isFree = service.build !== undefined && service.platform === undefined;
+      return [name, isFree ? { ...service, build: { platforms, ...service.build } } : service];
+    });
+    return JSON.stringify({ ...project, services: Object.fromEntries(entries) });
+  }
+  const directory = await directoryOf(flags, variable);
   return {
-    pass,
-    directory: await directoryOf(flags, variable),
+    pass: (words) => exitCodeOf([...options, ...words], { stdio: 'inherit' }),
+    directory,
     async read(profiles) {
       const [project, all] = await Promise.all([
         profiles === 'all' ? parsed('--profile=*', 'config') : readActive(),
@@ -125,9 +141,15 @@ export async function openCompose(flags: ComposeFlags): Promise<Compose> {
     },
     allServices: async () => (await run('--profile=*', 'config', '--services')).output.split(/\s+/).filter(Boolean),
     variable,
-    async build(services, { platform, pull }) {
-      const code = await pass(['build', ...(pull ? ['--pull'] : []), '--', ...services], platform, ['ignore', 2, 2]);
-      if (code !== 0) throw new Error('the build failed, and nothing was changed');
+    async build(services, { platforms, options: buildOptions }) {
+      const words = ['build', ...buildOptions, '--', ...services];
+      if (platforms.length <= 1) {
+        const withPlatform = { DOCKER_DEFAULT_PLATFORM: platforms[0], ...env };
+        return (await exitCodeOf([...options, ...words], { env: withPlatform, stdio: ['ignore', 2, 2] })) === 0;
+      }
+      const others = options.filter((option) => !/^--(file|project-directory)=/.test(option));
+      const fromInput = [...others, '--file=-', `--project-directory=${directory}`, ...words];
+      return (await exitCodeOf(fromInput, { stdio: ['pipe', 2, 2] }, await withPlatforms(services, platforms))) === 0;
     },
     async digestOf(image) {
       const command = [...program, '--file=-', '--project-name=shoal', 'config', '--resolve-image-digests'];

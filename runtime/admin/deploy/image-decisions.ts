@@ -1,6 +1,8 @@
 // The pure decisions behind `resolve-images.ts`: which images to build, which digests to record for later deployments,
 // and which images to refuse. `images.ts` decides which digest a tag resolves to.
 
+import type { Node } from '../../../cluster/objects/types.ts';
+import { architectureOf } from './build-platforms.ts';
 import { afterPull } from './choices.ts';
 import type { Choices } from './choices.ts';
 import type { ReadImage } from './image-configs.ts';
@@ -103,6 +105,43 @@ export function findingOf({ service, found, isNew, skipsBuild }: FindingFacts): 
   if (found.config !== undefined && digestOf(found.image) === '')
     return warning(`${key}: it has no digest, so a rollback may not bring it back`);
   return null;
+}
+
+/** Why a built image may lack an architecture of its nodes. */
+export type Shortfall = 'unchanged' | 'failed' | 'one-per-image';
+
+export const multiPlatformGuide = 'https://docs.docker.com/build/building/multi-platform/';
+
+const shortfallTexts: Readonly<Record<Shortfall, string>> = {
+  unchanged: 'It has not changed, so it is kept; `--force-recreate` builds it for the nodes of today',
+  failed: `The build for more architectures failed. It needs base images for them, and an emulator: see ${multiPlatformGuide}`,
+  'one-per-image': `To build for several architectures, turn on Docker's containerd image store: see ${multiPlatformGuide}`,
+};
+
+const namedNodesMax = 5;
+
+export interface ArchitectureFacts {
+  readonly service: string;
+  /** The only one that the image has. */
+  readonly architecture: string;
+  /** Those that could run the service otherwise. */
+  readonly nodes: readonly Node[];
+  readonly shortfall: Shortfall | undefined;
+  /** The image is about to run for the first time. */
+  readonly isNew: boolean;
+}
+
+/** Warns if the image keeps the service off some of its nodes, and refuses a new one that keeps it off all. */
+export function architectureFindingOf(facts: ArchitectureFacts): Finding | null {
+  const { service, architecture, nodes, shortfall, isNew } = facts;
+  const unfit = nodes.filter((node) => architectureOf(node) !== architecture);
+  if (unfit.length === 0) return null;
+  const names = unfit.slice(0, namedNodesMax).map((node) => `${node.metadata.name} (${architectureOf(node)})`);
+  const more = unfit.length > namedNodesMax ? ` or ${unfit.length - namedNodesMax} more` : '';
+  const advice = shortfall === undefined ? '' : `. ${shortfallTexts[shortfall]}`;
+  const text = `services.${service}: its image is only for ${architecture}, so it can't run on ${names.join(', ')}${more}`;
+  if (unfit.length < nodes.length || !isNew) return warning(text + advice);
+  return { severity: 'refusal', text: `${text}, and no other node suits it${advice}` };
 }
 
 export const warning = (text: string): Finding => ({ severity: 'warning', text });

@@ -7,11 +7,9 @@ import { textAt } from '../../../cluster/objects/fields.ts';
 import { fullName, parseImageName } from '../../../cluster/objects/records/image-name.ts';
 import { imagesPath } from '../../../cluster/protocol/image-store.ts';
 import type { ImageList } from '../../../cluster/protocol/image-store.ts';
-import type { Node } from '../../../cluster/objects/types.ts';
 import type { Client } from '../../../sdk/client.ts';
 import type { Choices } from './choices.ts';
 import type { LocalImage } from './local-images.ts';
-import { listIfAllowed, nodeKind } from './preflight.ts';
 import { containerIn, imageIn } from './translate/deployed.ts';
 import type { ComposeService, Project } from './translate/project.ts';
 import { messageOf } from '../../../cluster/error-message.ts';
@@ -112,13 +110,4 @@ export async function pin(
 export function hasMovingTag(image: string): boolean {
   const name = parseImageName(image);
   return name !== null && name.digest === null && !name.repository.startsWith('shoal.dev/');
-}
-
-/** The platform of all nodes, if it isn't this computer's. */
-export async function foreignPlatform(client: Client): Promise<string | undefined> {
-  const nodes = (await listIfAllowed<Node>(client, nodeKind)) ?? [];
-  const [only, other] = new Set(nodes.map(({ status }) => status?.nodeInfo?.['architecture']).filter(Boolean));
-  return only !== undefined && other === undefined && only !== process.arch.replace('x64', 'amd64')
-    ? `linux/${only}`
-    : undefined;
 }

@@ -41,7 +41,7 @@ interface Draft extends Translation {
   readonly surroundings: Surroundings;
 }
 
-async function draftOf(
+export async function draftOf(
   client: Client,
   { compose, project, namespace, asVolume = () => false, recreate }: Request,
 ): Promise<Draft> {

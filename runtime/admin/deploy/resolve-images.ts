@@ -6,6 +6,9 @@ import { levelSupports } from '../../../cluster/features.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { Client } from '../../../sdk/client.ts';
+import { buildImages } from './build-images.ts';
+import { nodesFor } from './build-platforms.ts';
+import type { PlacementFacts } from './build-platforms.ts';
 import { merged, repositoryOf } from './choices.ts';
 import type { Choices } from './choices.ts';
 import { withAllProfiles } from './compose.ts';
@@ -14,6 +17,7 @@ import { deployedUnits } from './releases.ts';
 import { createImageReader } from './image-configs.ts';
 import type { ImageReader, ReadImage } from './image-configs.ts';
 import {
+  architectureFindingOf,
   buildActionOf,
   buildsEverything,
   choicesForTag,
@@ -22,10 +26,10 @@ import {
   hasTag,
   warning,
 } from './image-decisions.ts';
-import type { Finding } from './image-decisions.ts';
+import type { Finding, Shortfall } from './image-decisions.ts';
 import { createImagePusher, hasCopy, unknownDigest } from './image-pusher.ts';
 import type { ImagePusher } from './image-pusher.ts';
-import { foreignPlatform, hasMovingTag, imageNameOf, knownImagesOf, pin, storedImagesFor } from './images.ts';
+import { hasMovingTag, imageNameOf, knownImagesOf, pin, storedImagesFor } from './images.ts';
 import type { ImageSources } from './images.ts';
 import { workloadsIn } from './installed.ts';
 import { inspectLocal, isInRegistry } from './local-images.ts';
@@ -50,12 +54,11 @@ export interface ResolvedImages {
   readonly warnings: readonly string[];
 }
 
-/** The state shared by the steps that resolve a project's images. Steps append to `choices` and `findings`. */
+/** The state shared by the steps that resolve a project's images. Steps add to its last three fields. */
 interface Resolution {
-  /** The platform to build for, or undefined for this computer's own. */
-  readonly platform: string | undefined;
   readonly request: Request;
   readonly facts: ClusterFacts;
+  readonly placement: PlacementFacts;
   readonly isDryRun: boolean;
   /** A workload for each service that is in the cluster. */
   readonly live: readonly KubeObject[];
@@ -68,6 +71,8 @@ interface Resolution {
   isStored(digest: string): boolean;
   readonly choices: Choices[];
   readonly findings: Finding[];
+  /** By tag. */
+  readonly shortfalls: Map<string, Shortfall>;
 }
 
 /** A service whose image is about to be read. */
@@ -86,9 +91,9 @@ export async function resolveImages(
   facts: ClusterFacts,
   draft: Plan,
 ): Promise<ResolvedImages> {
-  const resolution = await begin(client, request, facts);
+  const resolution = await begin(client, request, facts, draft);
   const buildable = await buildableServices(resolution);
-  const builtTags = await buildImages(resolution, buildable);
+  const builtTags = await buildWhatIsDue(resolution, buildable);
   await resolution.pusher.pushTogether([...builtTags].filter(hasMovingTag));
 
   const services: PinnedService[] = [];
@@ -114,14 +119,20 @@ export async function resolveImages(
   };
 }
 
-async function begin(client: Client, request: Request, facts: ClusterFacts): Promise<Resolution> {
+/** Builds the images of the request's services as a deployment would, with further options for Compose. */
+export async function buildOnly(
+  client: Client,
+  request: Request,
+  { facts, plan }: { readonly facts: ClusterFacts; readonly plan: Plan },
+  options: readonly string[],
+): Promise<void> {
+  await runBuilds(await begin(client, request, facts, plan), request.services, options);
+}
+
+async function begin(client: Client, request: Request, facts: ClusterFacts, draft: Plan): Promise<Resolution> {
   const { compose, namespace, pull = false, timeoutMs, step } = request;
   const isDryRun = request.push === undefined;
-  const [stored, releases, platform] = await Promise.all([
-    storedImagesFor(client, namespace),
-    readReleases(client, namespace),
-    foreignPlatform(client),
-  ]);
+  const [stored, releases] = await Promise.all([storedImagesFor(client, namespace), readReleases(client, namespace)]);
   const isStored = (digest: string): boolean => hasCopy(stored, digest);
 
   const live = workloadsIn(facts.installed).flatMap(viewsOf);
@@ -152,9 +163,9 @@ async function begin(client: Client, request: Request, facts: ClusterFacts): Pro
     warn: (text: string) => void findings.push(warning(text)),
   };
   return {
-    platform,
     request,
     facts,
+    placement: { ...facts, units: draft.units },
     isDryRun,
     live,
     recorded,
@@ -165,6 +176,7 @@ async function begin(client: Client, request: Request, facts: ClusterFacts): Pro
     isStored,
     choices: [],
     findings,
+    shortfalls: new Map(),
   };
 }
 
@@ -208,8 +220,8 @@ async function usesPublishedImage(resolution: Resolution, service: string): Prom
  * Builds the images that need it, and returns the tags to push from this computer. A service without a `build` key may
  * use such a tag too.
  */
-async function buildImages(resolution: Resolution, services: readonly string[]): Promise<Set<string>> {
-  const { compose, project, build = true, pull = false } = resolution.request;
+async function buildWhatIsDue(resolution: Resolution, services: readonly string[]): Promise<Set<string>> {
+  const { project, build = true } = resolution.request;
   const tags = new Set<string>();
   const due: string[] = [];
   for (const name of services) {
@@ -220,9 +232,20 @@ async function buildImages(resolution: Resolution, services: readonly string[]):
     if (action !== 'keep') tags.add(tag);
     if (action === 'build') due.push(name);
   }
-  if (due.length > 0 && !resolution.isDryRun) await compose.build(due, { platform: resolution.platform, pull });
+  if (due.length > 0 && !resolution.isDryRun)
+    await runBuilds(resolution, due, resolution.sources.pull ? ['--pull'] : []);
   for (const tag of tags) resolution.choices.push({ published: { [repositoryOf(tag)]: undefined } });
   return tags;
+}
+
+async function runBuilds(
+  resolution: Resolution,
+  services: readonly string[],
+  options: readonly string[],
+): Promise<void> {
+  const { request, placement, recorded, sources } = resolution;
+  const job = { request, options, placement, deployed: recorded, stored: sources.stored };
+  for (const [tag, shortfall] of await buildImages(job, services)) resolution.shortfalls.set(tag, shortfall);
 }
 
 function pinImage(resolution: Resolution, name: string, builtTags: ReadonlySet<string>): Promise<string> {
@@ -249,8 +272,21 @@ async function read(resolution: Resolution, service: PinnedService): Promise<Rea
 
   const finding = findingOf({ service: name, found, isNew, skipsBuild: isDryRun && service.isBuildable });
   if (finding !== null) resolution.findings.push(finding);
+  checkArchitecture(resolution, name, found, isNew);
   const isUnpushed = image.endsWith(unknownDigest);
   return isUnpushed ? found : withAccounts(resolution, service, found);
+}
+
+function checkArchitecture(resolution: Resolution, service: string, { config }: ReadImage, isNew: boolean): void {
+  if (config?.architecture === undefined) return;
+  const finding = architectureFindingOf({
+    service,
+    architecture: config.architecture,
+    nodes: nodesFor(service, resolution.placement),
+    shortfall: resolution.shortfalls.get(imageNameOf(resolution.request.project, service)),
+    isNew,
+  });
+  if (finding !== null) resolution.findings.push(finding);
 }
 
 async function rememberTag(resolution: Resolution, service: string, pinned: string, isNew: boolean): Promise<void> {

@@ -38,6 +38,8 @@ export interface ClusterFacts extends DeployFacts {
   readonly ingressHasPort80: boolean;
   readonly choices: Choices;
   readonly original?: Original | undefined;
+  /** Empty for a user who may not list them. */
+  readonly nodes: readonly Node[];
   readonly hasOneNode: boolean;
   readonly isRelayed?: boolean;
   /** The project's namespace, or one that stands in for it until it exists. */
@@ -64,6 +66,7 @@ export async function askCluster(client: Client, namespace: string): Promise<Clu
     ...told,
     choices,
     original,
+    nodes: nodes ?? [],
     hasOneNode: nodes?.length === 1,
     // Only a node with a pod network reports its LANs.
     isRelayed: nodes?.some((node) => lansOf(node) === null) === true,

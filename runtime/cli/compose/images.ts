@@ -7,9 +7,11 @@ import type { ProjectFlags } from '../../admin/compose/project.ts';
 import { afterPull, remember, repositoryOf } from '../../admin/deploy/choices.ts';
 import { openCompose, withAllProfiles } from '../../admin/deploy/compose.ts';
 import { claimNamespace } from '../../admin/deploy/release-store.ts';
-import { foreignPlatform, hasMovingTag, storedImagesFor } from '../../admin/deploy/images.ts';
+import { hasMovingTag, storedImagesFor } from '../../admin/deploy/images.ts';
 import { inspectOnNode } from '../../admin/deploy/inspect-image.ts';
 import { inspectLocal } from '../../admin/deploy/local-images.ts';
+import { draftOf } from '../../admin/deploy/prepare.ts';
+import { buildOnly } from '../../admin/deploy/resolve-images.ts';
 import { selectServices } from '../../admin/deploy/selection.ts';
 import { askCluster } from '../../admin/deploy/surroundings.ts';
 import { namespaceOf } from '../../admin/deploy/translate/translate.ts';
@@ -77,8 +79,26 @@ export async function pull(names: readonly string[], flags: PullFlags): Promise<
   });
 }
 
-/** Compose's own command, for the platform of the nodes. */
+/** The options of `docker compose build` whose value may be the next argument. */
+const takesValue = /^(--(build-arg|builder|memory|progress|provenance|sbom|ssh)|-m)$/;
+
+/** Takes the arguments of Compose's own command, and builds for the nodes that can run each service. */
 export async function build(args: readonly string[], flags: ProjectFlags): Promise<void> {
-  const { client, compose } = await openProject(flags, true);
-  computer().process.exitCode = await compose?.pass(['build', ...args], await foreignPlatform(client));
+  const { client, namespace, compose: opened } = await openProject(flags, true);
+  const compose = opened ?? (await openCompose(flags));
+  const words = args.filter((word) => word !== '--');
+  const { options = [], names = [] } = Object.groupBy(words, (word, index) =>
+    word.startsWith('-') || takesValue.test(words[index - 1] ?? '') ? 'options' : 'names',
+  );
+  const deps = options.includes('--with-dependencies');
+  const { project, services: selected } = await selectServices(compose, { services: names, deps });
+  const services = selected.filter((name) => project.services[name]?.build !== undefined);
+  // These build nothing, and write to the standard output.
+  if (services.length === 0 || options.includes('--print') || options.includes('--check')) {
+    computer().process.exitCode = await compose.pass(['build', ...args]);
+    return;
+  }
+  const request = { compose, project, namespace, services, timeoutMs: pullMsMax, step: computer().console.error };
+  const others = options.filter((option) => option !== '--with-dependencies');
+  await buildOnly(client, request, await draftOf(client, request), others);
 }

@@ -267,6 +267,7 @@ async function print(compose: Compose, flags: DeployFlags): Promise<void> {
     level: 0,
     takenPorts: {},
     choices: {},
+    nodes: [],
     hasOneNode: false,
     trialNamespace: namespace,
   }));

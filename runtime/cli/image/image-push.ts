@@ -8,6 +8,7 @@ import { buildFor } from '../../../cluster/objects/records/stored-images.ts';
 import type { Build } from '../../../cluster/objects/records/stored-images.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { capabilitiesOf } from '../../../cluster/ports/engine-capabilities.ts';
+import { architectureOf } from '../../admin/deploy/build-platforms.ts';
 import { pushImage } from '../../admin/images/push.ts';
 import type { Push, PushEvent } from '../../admin/images/push.ts';
 import { isArchive, openArchive, openFromDocker } from '../../admin/images/source.ts';
@@ -47,7 +48,9 @@ export async function push(sources: readonly string[], flags: PushFlags): Promis
           builds = all.filter(({ platform }) => platform.startsWith('linux/'));
         if (builds.length === 0)
           throw new Error(`${shown} is for ${platformsOf(all)}, but Shoal runs only Linux images`);
-        checkNodes(shown, builds, nodes, warn);
+        const lacking = checkNodes(shown, builds, nodes, warn);
+        if (lacking !== '')
+          warn(`${shown} has no build for ${lacking}; keep its pods off those nodes with the label kubernetes.io/arch`);
         return { names, shown, builds };
       });
       for (const { names, shown, builds } of pushes) {
@@ -178,14 +181,16 @@ const nodesOf = (flags: ClientFlags): Promise<readonly Node[]> =>
 
 const platformsOf = (builds: readonly Build[]): string => builds.map(({ platform }) => platform).join(', ');
 
-/** A wrong architecture is refused, because moving the tag would break the pods that run it now. */
+/**
+ * Returns the nodes' platforms that the image lacks. It is refused if it lacks all, because moving the tag would break
+ * the pods that run it now.
+ */
 function checkNodes(
   shown: string,
   builds: readonly Build[],
   nodes: readonly Node[],
   warn: (text: string) => void,
-): void {
-  const architectureOf = ({ status }: Node): string => status?.nodeInfo?.['architecture'] ?? '';
+): string {
   const known = nodes.filter((node) => architectureOf(node) !== '');
   const unfit = known.filter((node) => buildFor(builds, architectureOf(node)) === null);
   const lacking = [...new Set(unfit.map((node) => `linux/${architectureOf(node)}`))].join(',');
@@ -194,13 +199,12 @@ function checkNodes(
       `${shown} is for ${platformsOf(builds)}, which no node can run; build it with \`docker build --platform ${lacking}\``,
     );
   }
-  if (unfit.length > 0)
-    warn(`${shown} has no build for ${lacking}; keep its pods off those nodes with the label kubernetes.io/arch`);
   if (known.length > 0 && !known.some(({ status }) => capabilitiesOf(runtimeOf(status?.nodeInfo)).images)) {
     warn(
       `every node uses the process runtime, which can't run images; pods of ${shown} stay Pending until a node has Docker or containerd`,
     );
   }
+  return lacking;
 }
 
 function show(shown: string, event: PushEvent, progress: Progress, tick: (text: string) => void): void {

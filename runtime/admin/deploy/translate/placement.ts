@@ -43,7 +43,7 @@ export function placementOf(context: ServiceContext): object {
     (text) => requirementOf(text) ?? [],
   );
   return {
-    nodeSelector: architecture && { [archLabel]: architectures.get(architecture) ?? architecture },
+    nodeSelector: architecture && { [archLabel]: kubernetesArchitecture(architecture) },
     affinity: unlessEmpty({
       nodeAffinity: unlessEmpty(matchExpressions) && {
         requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [{ matchExpressions }] },
@@ -90,6 +90,9 @@ const architectures = new Map([
   ['x86_64', 'amd64'],
   ['aarch64', 'arm64'],
 ]);
+/** Docker also uses the kernel's names. */
+export const kubernetesArchitecture = (name: string): string => architectures.get(name) ?? name;
+
 const labelsOfAttributes = new Map([
   ['node.hostname', hostnameLabel],
   ['node.platform.arch', archLabel],
@@ -105,7 +108,7 @@ function requirementOf(text: string): { key: string; operator: string; values: s
   const key = labelsOfAttributes.get(attribute.toLowerCase()) ?? /^node\.labels\.(.+)/i.exec(attribute)?.[1];
   if (key === undefined) return null;
   const values = [
-    key === archLabel ? (architectures.get(value) ?? value) : key === hostnameLabel ? value.toLowerCase() : value,
+    key === archLabel ? kubernetesArchitecture(value) : key === hostnameLabel ? value.toLowerCase() : value,
   ];
   return [{ key, operator: sign === '==' ? 'In' : 'NotIn', values }];
 }

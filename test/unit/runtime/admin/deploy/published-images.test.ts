@@ -12,7 +12,7 @@ const pulled = { images: { app: `${service('1').image}@${published}` }, publishe
 
 async function digestFor(app, choices, build = true) {
   const compose = {
-    build: async () => undefined,
+    build: async () => true,
     digestOf: async (image) => (image.endsWith(':2') ? published : Promise.reject(new Error('not found'))),
   };
   const client = { get: async () => null, list: async () => ({ items: [] }), request: async () => ({ items: [] }) };
@@ -21,7 +21,7 @@ async function digestFor(app, choices, build = true) {
   const { images } = await resolveImages(
     client,
     request,
-    { installed: [], pods: [], choices, level: 6 },
+    { installed: [], pods: [], nodes: [], choices, level: 6 },
     { units: [] },
   );
   return images.get('app').image.split('@')[1];
@@ -70,7 +70,7 @@ test('a service of an inactive profile later gets the digest that was pinned for
     const project = { name: 'chat', services: { [name]: services[name] } };
     const request = { compose, project, namespace: 'chat', services: [name], push: async () => [built], step() {} };
     const draft = { units: [{ name, workload: { metadata: { name } } }] };
-    const facts = { installed: [], pods: [], choices, level: 6 };
+    const facts = { installed: [], pods: [], nodes: [], choices, level: 6 };
     return resolveImages(client, request, facts, draft);
   }
   const { choices } = await resolve('app', published, {});
