@@ -99,6 +99,10 @@ export const features = {
     level: 7,
     help: 'Write-through that is safe on QEMU 10, also for mounted volumes, and that ends where a node lacks what it needs.',
   },
+  'two-machines': {
+    level: 8,
+    help: "Replicated volumes for a new project on two servers, and salvaging a leftover into a claim beside its volume's.",
+  },
   'volume-use': { level: 4, help: "Reports of volumes' used and free space." },
   wireguard: { level: 3, help: 'WireGuard.' },
   witnesses: {

@@ -26,7 +26,7 @@ export interface Agents {
   /** The rest of the peer queries it for readiness, logs, exec and usage. */
   readonly kubelet: KubeletFront;
   readonly paths: Pick<PathAgent, 'report' | 'families'>;
-  readonly floatingIps: Pick<FloatingIpAgent, 'heartbeat' | 'isStopping' | 'handOver'> & {
+  readonly floatingIps: Pick<FloatingIpAgent, 'heartbeat' | 'isStopping' | 'handOver' | 'announceAgain'> & {
     /** The agent keeps failing, so other nodes should take its addresses. */
     isFailing(): boolean;
   };
@@ -150,6 +150,7 @@ export function createAgents(services: PeerServices, readinessChanged: () => voi
     },
     floatingIps: {
       heartbeat: (peer) => named('floating-ip').call((agent) => agent.heartbeat(peer)),
+      announceAgain: () => named('floating-ip').call((agent) => agent.announceAgain()),
       isStopping: () =>
         (isHandingOver ||= isLeaving && named('floating-ip').call((agent) => agent.isStopping()) === true),
       isFailing: () => services.nowMs() < floatingIpsFailUntilMs,

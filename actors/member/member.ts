@@ -85,6 +85,8 @@ export function createPeer(
     },
     gone: liveness,
     roleChanged: liveness,
+    // It may have drawn clients to itself, and is about to stop.
+    outsiderAsked: () => agents.floatingIps.announceAgain(),
     stop,
   });
   const workers: WorkerServer = createWorkerServer(core, {
@@ -141,6 +143,7 @@ export function createPeer(
     caughtUp() {
       advance('caught-up');
       replication.timeline.caughtUp();
+      membership.caughtUp();
       membership.joining.stop();
       if (!core.config.isApiOnly) agents.caughtUp();
     },

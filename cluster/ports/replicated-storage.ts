@@ -57,8 +57,16 @@ export type StoreCall =
    * Starts a store for this copy, unless it runs on the node's address. A new store has a new `run`, no export and no marks. A copy that is
    * absent, or shorter than when it was last served, fails as `missing`. Only `create` makes one: zeroed, with all of
    * its space reserved, and durable before the reply. It never touches a copy that exists.
+   *
+   * With `takenFrom`, an absent copy is first taken over from that volume, which has a file with the same id.
    */
-  | { readonly call: 'open-store'; readonly copy: string; readonly sizeBytes: number; readonly create: boolean }
+  | {
+      readonly call: 'open-store';
+      readonly copy: string;
+      readonly sizeBytes: number;
+      readonly create: boolean;
+      readonly takenFrom?: string;
+    }
   /**
    * Fences off earlier writers: closes the store's previous export, its connections and anything offered by `publish`,
    * so that no earlier write can land after the reply. Then grows the copy to `sizeBytes`, and serves it under the new

@@ -333,6 +333,15 @@ export const problemKinds = {
     fix: 'Fix the cause that the message gives.',
     page: 'guides/ipv6.md',
   },
+  LeftoverCopy: {
+    severity: 'warning',
+    headline: 'An unused copy may hold lost writes',
+    rest: 'files have this problem. See `shoal volume`.',
+    meaning:
+      'The cluster has been recovered, and a node has a copy that no volume uses. It may hold writes that were lost.',
+    fix: 'Read it with `shoal volume salvage`, or delete it with `shoal volume prune`.',
+    page: 'operating/small-clusters.md',
+  },
   MemberTooSmall: {
     severity: 'fault',
     headline: '% has too little memory',

@@ -18,9 +18,15 @@ export interface Leftover extends CopyFile {
 export const leftoverName = ({ node, volume, id }: Pick<Leftover, 'node' | 'volume' | 'id'>): string =>
   `${node}:${volume}.${id}`;
 
-export function isInUse(state: State, node: string, { volume, id }: CopyFile): boolean {
-  const record = recordOf(state, volume);
-  return record !== null && copyOn(record, node)?.id === id;
+/** The name of the volume that a leftover becomes if it is salvaged while its own volume goes on. */
+export const splitVolumeName = ({ volume, id }: Pick<CopyFile, 'volume' | 'id'>): string => `${volume}-${id}`;
+
+/** A file that a new volume is about to take over counts as in use. */
+export function isInUse(state: State, node: string, file: CopyFile): boolean {
+  return [file.volume, splitVolumeName(file)].some((volume) => {
+    const record = recordOf(state, volume);
+    return record !== null && copyOn(record, node)?.id === file.id;
+  });
 }
 
 /** A node's report may be older than a record, so the record has the last word. */

@@ -22,6 +22,15 @@ export interface VolumeList {
   readonly leftovers?: readonly Leftover[];
   /** Whether each node can hold copies. Absent in older releases. */
   readonly nodes?: readonly { readonly name: string; readonly problem: string | null }[];
+  /** Set from feature level 8 on, if the cluster has exactly two servers. */
+  readonly pair?: Pair;
+  /** Set if a salvage may ask for `split`. */
+  readonly canSplit?: true;
+}
+
+export interface Pair {
+  /** Null if a witness votes too. */
+  readonly soleVoter: string | null;
 }
 
 /** `id` may be empty if the node has the volume's copy, or just one leftover of it. */
@@ -29,6 +38,8 @@ export interface SalvageRequest {
   readonly volume: string;
   readonly node: string;
   readonly id: string;
+  /** Turns the leftover `id` into a volume of its own, named by `splitVolumeName`, and leaves `volume` as it is. */
+  readonly split?: boolean;
   readonly dryRun?: boolean;
 }
 

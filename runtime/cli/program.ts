@@ -25,6 +25,7 @@ import { addImageCommands } from './image.ts';
 import { addIngress } from './ingress.ts';
 import { addNotify } from './notify.ts';
 import { addCheck } from './check.ts';
+import { addRecover } from './recover-flags.ts';
 import { addRehearse } from './rehearse.ts';
 import { addNetworkFlags } from './start/network-flags.ts';
 import type { ResetFlags } from './host/reset.ts';
@@ -186,11 +187,7 @@ clientFlags(program.command('promote').description('make a worker a member; its 
   .option('-y, --yes', 'do not ask for confirmation'))
   .action(lazy(async () => (await import('./membership/promote.ts')).promote));
 
-clientFlags(program.command('recover').description(
-  'rebuild the cluster from the surviving peers after a permanent loss of quorum')
-  .option('--through <name>', 'the peer whose log to continue from (default: the one with the longest log)')
-  .option('-y, --yes', 'do not ask for confirmation'))
-  .action(lazy(async () => (await import('./membership/recover.ts')).recover));
+clientFlags(addRecover(program));
 
 program.command('reset').description('remove a stopped peer, its pods and its network rules from this machine')
   .option('--dir <dir>', 'the peer\'s data directory', defaultDir())

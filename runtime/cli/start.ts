@@ -230,6 +230,7 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
   const log = createLog(settings.name, settings);
   // Its last process may have ended before it had cleaned up.
   if (settings.membership === 'left') await cleanUpAfterLeaving(flags.dir, log);
+  if (settings.membership === 'given-up') await removePods(flags.dir, log);
   // Before anybody lets it in: a member that can't serve would stay behind.
   const isWorker = settings.role === 'worker';
   if (!isWorker) await mustBeFree(settings.listen, 'other peers', '--listen');
@@ -283,7 +284,7 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
   // A peer that has left, or that nobody looks after any more, leaves nothing behind.
   if (why === leftReason) await cleanUpAfterLeaving(flags.dir, log);
   if (why === orphan || why === givenUpReason) await removePods(flags.dir, log);
-  if (why === givenUpReason) log('its log is kept until you run `shoal join` with a new token, or `shoal reset`');
+  if (why === givenUpReason) log('its volumes stay; its log is kept until you run `shoal add`, `shoal join` with a new token, or `shoal reset`');
   if (why === movedReason || why === promotedReason) restart(flags.dir);
   log(why === null && !stopsPods ? 'stopped; its pods keep running, and `shoal start` picks them up again' : 'stopped');
   process.exitCode = why === null || why === leftReason || why === givenUpReason ? 0 : 1;

@@ -23,6 +23,7 @@ import { judgeRenewal } from './renewal.ts';
 import { judgeGrowth, judgeRoom } from './shortage.ts';
 import { judgePromotion } from './promotion.ts';
 import { judgeSurvival } from './survival.ts';
+import { judgeTwoMachines } from './two-machines.ts';
 import { followPlainClaims } from './users/plain-claims.ts';
 import { startUsers } from './users/workload.ts';
 import { toleratingPods } from '../world/check/controllers/tolerating.ts';
@@ -83,6 +84,7 @@ export function runPlan(plan: FaultPlan, options: RunOptions = {}): RunResult {
   if (twin && isWell) judgeTwin(world, awaitDesired);
   if (settledMs !== null && world.violation() === null) judgeClusterRestore(world);
   if (settledMs !== null && world.violation() === null && plan.users?.includes('keeper')) judgeRecovery(world);
+  if (settledMs !== null && world.violation() === null && plan.peers === 2) judgeTwoMachines(world);
   if (settledMs !== null && world.violation() === null && plan.users?.includes('placer')) judgeSurvival(world);
   if (settledMs !== null && world.violation() === null && plan.users?.includes('resizer')) judgeGrowth(world);
   if (settledMs !== null && world.violation() === null && plan.users?.includes('planner')) judgeRoom(world);

@@ -32,7 +32,7 @@ interface Home {
 }
 
 export interface SimReplication
-  extends Pick<ReplicationCheck, 'synced' | 'isDisputed' | 'hasLostOnlyCopy'>, Pick<Disks, 'filesOf'> {
+  extends Pick<ReplicationCheck, 'synced' | 'isDisputed' | 'hasLostOnlyCopy' | 'fork'>, Pick<Disks, 'filesOf'> {
   /** Until it is set, no node counts as having been within reach. */
   reachableMs: Disks['reachableMs'];
   /** The engine of a new machine, which replaces any of the same name. */
@@ -256,6 +256,7 @@ export function createReplication({
     filesOf,
     reachableMs: () => 0,
     synced: check.synced,
+    fork: check.fork,
     acknowledged: check.acknowledged,
     givenUp: check.givenUp,
     isDisputed: check.isDisputed,

@@ -10,6 +10,7 @@ import { createRandom, hexOf } from '../../cluster/random.ts';
 import { addBackupCommands } from '../../runtime/cli/backup-flags.ts';
 import { addCompose } from '../../runtime/cli/compose.ts';
 import { addDeploy } from '../../runtime/cli/deploy.ts';
+import { addRecover } from '../../runtime/cli/recover-flags.ts';
 import { addVolumeCommands } from '../../runtime/cli/volume-flags.ts';
 import { runOn } from '../../runtime/client/computer.ts';
 import { createExchange } from './network.ts';
@@ -173,6 +174,7 @@ function programFor(kubeconfig, print) {
   addCompose(program, same);
   addBackupCommands(program, same, same);
   addVolumeCommands(program, same);
+  addRecover(program);
   return program.hook(
     'preAction',
     (_program, command) => void Object.assign(command.opts(), { kubeconfig, anyCluster: true }),

@@ -15,6 +15,7 @@ const preferences: Readonly<Record<string, string>> = {
   ReplicaLocality: "an in-sync copy of the pod's replicated volumes",
   ProjectVolumes:
     "for a compose project's new local volume, the node of its others. With three nodes or more, not for volumes that ask to be `local`.",
+  SoleVoter: 'on two machines, the voter, for a pod with a replicated volume and no preferences of its own',
   SpareImage: "[spares](images.md#spare-images) of the pod's images",
   LeastUsed: 'more free CPU and memory, by measured use; it replaces `LeastAllocated` once there are estimates',
   MemoryFit: "nodes with room for the pod's [measured peak](../reference/memory-estimates.md#placement)",

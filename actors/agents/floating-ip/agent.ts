@@ -27,12 +27,15 @@ export interface FloatingIpAgent extends Agent {
   isStopping(): boolean;
   /** Lets other nodes take over, then calls `done`. If this node holds nothing, that is at once. */
   handOver(done: () => void): void;
+  /** Another host may have announced the addresses that this node holds. */
+  announceAgain(): void;
 }
 
 const withoutPort: FloatingIpAgent = {
   heartbeat: () => undefined,
   isStopping: () => false,
   handOver: (done) => done(),
+  announceAgain: () => undefined,
 };
 const addressOf = ({ metadata }: FloatingIp): string => metadata.name;
 
@@ -178,6 +181,7 @@ export function createFloatingIpAgent(
   return {
     handOver,
     isStopping,
+    announceAgain: () => addresses?.announceAgain(),
     heartbeat: observe,
     liveness: observe,
     start() {

@@ -44,6 +44,7 @@ export function storeTasks(view: View): readonly Task[] {
         copy: copy.id,
         sizeBytes: record.sizeBytes,
         create: copy.run === null,
+        ...(copy.takenFrom !== undefined && { takenFrom: copy.takenFrom }),
       }),
     ];
   }

@@ -68,7 +68,8 @@ export function createPlanner(services: PeerServices, scheduling: SchedulerActor
     // share of pods at once.
     const isRestored = isSpreadingAfterRestore(state, nowWallMs);
     const restedWallMs = nowWallMs - (isRestored ? 0 : plannerLimits.restMs);
-    const stableMs = isRestored ? 0 : plannerLimits.stableMs;
+    // Two machines don't wait either: if the voter fails while it runs every replica, nothing can replace them.
+    const stableMs = isRestored || current.view.nodes.size === 2 ? 0 : plannerLimits.stableMs;
     return planRepair({
       view: current.view,
       profile: current.profile,

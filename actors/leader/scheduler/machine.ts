@@ -82,6 +82,7 @@ interface SchedulerContext {
 export function createScheduler(services: PeerServices, term: Term, isRestart = false): SchedulerActor {
   const recorder = createRecorder(services, schedulerName);
   const view = createView(), profile = profileOf(services.schedulingPolicy);
+  view.leader = services.self.name;
   const send = (event: SchedulerEvent): void => actor.send(event);
   const writer = createWriter(services, term, schedulerName, { manager: 'kube-scheduler', user: 'system:kube-scheduler' });
   const screen: Screen = isRestart

@@ -14,6 +14,8 @@ import type { PersistentVolumeClaim } from '../../../cluster/objects/kinds/stora
 import { isOfProject } from '../../../cluster/objects/records/project-runs.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { Score } from './plugin.ts';
+import { isReplicatedIn } from './replicated-volumes.ts';
+import { soleVoterIn } from './sole-voter.ts';
 import { claimKeysOf } from './storage-view.ts';
 import type { ClusterView } from './view.ts';
 
@@ -24,14 +26,19 @@ export const projectVolumesScore: Score = {
   isUniform: ({ pod }, view) => !needsNewVolume(pod, view),
   rate({ pod }, nodes, view) {
     if (!needsNewVolume(pod, view)) return [];
-    const homes = new Set<string | undefined>();
-    for (const claim of view.storage.claims.values()) {
-      if (claim.metadata.namespace === pod.metadata.namespace && staysWithProject(claim, view))
-        homes.add(homeOf(claim, view));
-    }
-    return nodes.map(({ name }) => (homes.has(name) ? 100 : 0));
+    const homes = homesOf(pod.metadata.namespace, view);
+    return nodes.map(({ name }) => (homes.includes(name) ? 100 : 0));
   },
 };
+
+/** The nodes that the project already depends on. On two machines, a replicated volume makes it depend on the voter. */
+function homesOf(namespace: string | undefined, view: ClusterView): readonly string[] {
+  const claims = [...view.storage.claims.values()].filter(({ metadata }) => metadata.namespace === namespace);
+  const homes = claims.filter((claim) => staysWithProject(claim, view)).flatMap((claim) => homeOf(claim, view) ?? []);
+  const voter = soleVoterIn(view);
+  if (homes.length > 0 || voter === undefined) return homes;
+  return claims.some((claim) => isReplicatedIn(view.storage, claim)) ? [voter] : [];
+}
 
 const needsNewVolume = (pod: Pod, view: ClusterView): boolean =>
   isOfProject(pod) &&

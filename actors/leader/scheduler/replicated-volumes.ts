@@ -6,6 +6,7 @@ import { inSyncSet, recordKey, storageNodeKey } from '../../../cluster/objects/r
 import type { VolumeRecord } from '../../../cluster/objects/records/replicated-volume.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { classKey, classNameOf, volumeKey } from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { content } from './plugin.ts';
 import type { Filter, Score } from './plugin.ts';
@@ -42,15 +43,18 @@ export const replicaLocalityScore: Score = {
   },
 };
 
-function replicatedClaimKeys(pod: Pod, view: StorageView): readonly ObjectKey[] {
+export function replicatedClaimKeys(pod: Pod, view: StorageView): readonly ObjectKey[] {
   return claimKeysOf(pod).filter((key) => {
     const claim = view.claims.get(key);
-    if (claim === undefined) return false;
-    const volume = view.volumes.get(volumeKey(claim.spec.volumeName ?? ''));
-    return volume === undefined
-      ? view.classes.get(classKey(classNameOf(claim)))?.provisioner === replicatedProvisioner
-      : isReplicatedVolume(volume);
+    return claim !== undefined && isReplicatedIn(view, claim);
   });
+}
+
+export function isReplicatedIn(view: StorageView, claim: PersistentVolumeClaim): boolean {
+  const volume = view.volumes.get(volumeKey(claim.spec.volumeName ?? ''));
+  return volume === undefined
+    ? view.classes.get(classKey(classNameOf(claim)))?.provisioner === replicatedProvisioner
+    : isReplicatedVolume(volume);
 }
 
 /** For each of the pod's replicated volumes, the nodes of its in-sync copies. */

@@ -10,6 +10,7 @@ import type { Score } from './plugin.ts';
 import { podAffinityScore } from './pod-affinity.ts';
 import { projectVolumesScore } from './project-volumes.ts';
 import { replicaLocalityScore } from './replicated-volumes.ts';
+import { soleVoterScore } from './sole-voter.ts';
 import { spareImageScore } from './spare-images.ts';
 import { topologySpreadScore } from './topology-spread.ts';
 import { standaloneScore } from './standalone.ts';
@@ -86,4 +87,5 @@ export const scores: readonly StandaloneScore[] = [
   spareImageScore,
   domainSpreadScore,
   projectVolumesScore,
+  soleVoterScore,
 ].map(standaloneScore);

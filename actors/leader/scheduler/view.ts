@@ -103,6 +103,8 @@ export interface ClusterView {
   readonly storage: StorageView;
   readonly memory: MemoryView;
   readonly topologies: TopologyIndex;
+  /** The node that the scheduler runs on. Unset in a view that no leader owns. */
+  leader?: string;
 }
 
 export const createView = (): ClusterView => ({

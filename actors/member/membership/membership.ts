@@ -8,6 +8,7 @@ import type { LogMember } from '../../../cluster/protocol/log.ts';
 import type { Core } from '../../core/core.ts';
 import { joinSenderOf, senderOf } from '../../core/send.ts';
 import type { MembershipListener, Replication } from '../replication/replication.ts';
+import { nodeOf } from '../status/member-nodes.ts';
 import { createAsking } from './asking.ts';
 import { createDepartures, givenUpReason, leftReason, refusedPrefix } from '../../peer/departures.ts';
 import { createDirectory } from './directory.ts';
@@ -39,6 +40,8 @@ export interface Membership
   disconnected(peer: PeerId): void;
   /** The disk finished a write. */
   persisted(): void;
+  /** This peer has caught up for the first time since it started. */
+  caughtUp(): void;
 }
 
 export interface MembershipHooks {
@@ -51,6 +54,8 @@ export interface MembershipHooks {
   gone(peer: PeerId): void;
   /** A member became a witness, or a server again. */
   roleChanged(peer: PeerId): void;
+  /** A peer that a recovery may have left out has made contact. */
+  outsiderAsked(): void;
   stop(reason: string): void;
 }
 
@@ -113,6 +118,17 @@ export function createMembership(
       .list()
       .filter(({ id }) => id !== core.self)
       .map((member) => ({ ...member, addresses: directory.addressesOf(member) }));
+  }
+
+  /**
+   * A sole voter has a quorum by itself, also after the cluster was recovered without it. So it asks at once, rather
+   * than serve old data until gossip finds the other member silent.
+   */
+  function askIfSoleVoter(): void {
+    const [other] = others();
+    const address = other?.addresses[0];
+    if (other === undefined || address === undefined || others().some(({ voter }) => voter)) return;
+    if (nodeOf(core.state, other.name) !== null) asking.ask(other.id, address);
   }
 
   function removed(): void {
@@ -191,6 +207,7 @@ export function createMembership(
     },
     joining,
     persisted: reportIfStored,
+    caughtUp: askIfSoleVoter,
     list: directory.list,
     reachable: () =>
       (reachable ??= directory.list().map((member) => ({ ...member, addresses: directory.addressesOf(member) }))),
@@ -204,6 +221,7 @@ export function createMembership(
     isDeparting: departures.has,
     obstacle: (peer) => obstacle(directory.list(), peer, new Set(gossip.live())),
     joinMessage(from, message) {
+      if (message.type === 'ask' && !directory.has(from) && membersEpoch > 0) hooks.outsiderAsked();
       asking.message(from, message);
       if (!joining.message(from, message)) members.joinMessage(from, message);
     },

@@ -8,7 +8,7 @@ import { dependenciesPath } from '../../../cluster/protocol/dependencies.ts';
 import type { ApiResponse } from '../../../cluster/protocol/request.ts';
 import { failure } from '../../../cluster/protocol/status.ts';
 import { cordonBeforeLeaving, leaveObstacle } from '../../../cluster/state/last-copies.ts';
-import { allVolumeHealth } from '../../../cluster/state/replicated-volumes.ts';
+import { recoveryFacts } from '../../../cluster/state/recovery.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Op } from '../../../cluster/state/types.ts';
 import { workerNamed, workersIn } from '../../../cluster/state/workers.ts';
@@ -50,8 +50,8 @@ export const membershipRoutes: readonly Route[] = [
     method: 'GET',
     path: '/shoal/v1/recover',
     callers: administrators,
-    summary: 'Lists the replicated volumes as this member last knew them. It needs no quorum.',
-    handle: ({ core, respond }) => respond(json({ volumes: allVolumeHealth(core.state) })),
+    summary: 'Lists the volumes as this member last knew them. It needs no quorum.',
+    handle: ({ core, respond }) => respond(json(recoveryFacts(core.state))),
   },
   {
     method: 'POST',

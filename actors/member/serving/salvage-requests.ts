@@ -1,6 +1,7 @@
 // Decides requests to start a volume from a copy that an administrator picks, and to delete leftover files.
 
 import { objectKey } from '../../../cluster/ids.ts';
+import { epochOf } from '../../../cluster/log/recover.ts';
 import type { Op } from '../../../cluster/objects/commands.ts';
 import { isReadyNode } from '../../../cluster/objects/conditions.ts';
 import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
@@ -13,10 +14,11 @@ import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { badRequest, isProblem, problem } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
-import { allLeftovers, leftoverName, leftoversOf } from '../../../cluster/state/leftovers.ts';
+import { allLeftovers, leftoverName, leftoversOf, splitVolumeName } from '../../../cluster/state/leftovers.ts';
 import type { Leftover } from '../../../cluster/state/leftovers.ts';
 import { supports } from '../../../cluster/state/level.ts';
 import { get } from '../../../cluster/state/query.ts';
+import { acceptableNodes } from '../../../cluster/state/recovery.ts';
 import { recordOf, unconfirmedText, volumeHealth } from '../../../cluster/state/replicated-volumes.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { SalvageAnswer } from '../../../cluster/state/volume-listing.ts';
@@ -49,6 +51,7 @@ export function planSalvage(state: State, request: unknown, birth: () => Birth):
   const source = findSource(state, volume, textAt(request, 'node'), textAt(request, 'id'));
   if (isProblem(source)) return source;
   if (!isNodeReady(state, source.node)) return conflict(`node ${source.node} is not ready`);
+  if (at(request, 'split') === true) return planSplit(state, volume, source, birth);
   if (record?.attachment && ['Healthy', 'Degraded'].includes(volumeHealth(state, record).health))
     return conflict('the volume works and is mounted; stop its pods before you salvage it');
   if (record?.attachment && !isNodeReady(state, record.attachment.node)) {
@@ -58,14 +61,65 @@ export function planSalvage(state: State, request: unknown, birth: () => Birth):
         `the volume has enough good copies, and works again once its pods leave ${record.attachment.node}`,
       );
   }
-  const { node, id, sizeBytes, loss } = source;
+  const { id, sizeBytes, loss } = source;
   const answer: SalvageAnswer = { id, sizeBytes, loss, rebuilds: source.isRetained !== true };
   if (source.isRetained === true) return { ops: [], answer };
+  const salvaged: VolumeRecord = {
+    ...recordFrom(volume, source, record, birth()),
+    // Save `beforeSalvage` only once all members support it. A leader of an older release wouldn't clear the field when
+    // the salvaged copy starts taking writes, and a later leader could then undo the salvage and lose those writes.
+    ...(record !== null && supports(state, 'salvage-undo') && { beforeSalvage: setAside(record) }),
+  };
+  return { ops: [writeRecord(record, salvaged)], answer };
+}
+
+/** Makes a new volume of a leftover, so that its owner can read it while the volume that it came from goes on. */
+function planSplit(state: State, volume: string, source: Source, birth: () => Birth): Plan | Problem {
+  if (!supports(state, 'two-machines'))
+    return conflict(`a new claim from the leftover of a volume that still exists needs ${neededLevel('two-machines')}`);
+  const { node, id, sizeBytes, loss } = source;
+  const record = recordOf(state, volume);
+  if (!leftoversOf(state, volume).some((file) => file.node === node && file.id === id) || source.isRetained === true)
+    return conflict(`volume ${volume} still uses that copy; only a leftover can become a new claim`);
+  if (record?.beforeSalvage)
+    return conflict(`the salvaged copy of volume ${volume} has not opened yet, so its other files may still be needed`);
+  const name = splitVolumeName({ volume, id });
+  const earlier = recordOf(state, name);
+  if (earlier !== null) return conflict(`the volume ${name} exists; see \`shoal volume\``);
+  const created = recordFrom(name, source, null, birth());
+  const split = { ...created, copies: created.copies.map((copy) => ({ ...copy, takenFrom: volume })) };
+  // The old volume must not take the file into use meanwhile.
+  const guard = record === null ? [] : [updateOp(volumeRecords, record, record)];
+  const answer: SalvageAnswer = { id, sizeBytes, loss, rebuilds: true };
+  return { ops: [createOp(volumeRecords, split), ...guard], answer };
+}
+
+/** `request` should be an `AcceptRequest`. Unlike a salvage, it is safe to repeat, because it changes no working volume. */
+export function planAcceptance(state: State, request: unknown, birth: () => Birth): Plan | Problem {
+  if (!supports(state, 'checked-copies')) return conflict(`a salvage needs ${neededLevel('checked-copies')}`);
+  const volume = textAt(request, 'volume');
+  const node = textAt(request, 'node');
+  const record = recordOf(state, volume);
+  if (record === null || record.phase === 'deleted')
+    return problem(404, 'NotFound', `there is no replicated volume "${volume}"`);
+  const epoch = epochOf(state.term);
+  if (at(request, 'epoch') !== epoch) return conflict(`"epoch" must be ${epoch}, the number of the last recovery`);
+  if (record.recoveries !== epoch) return problem(429, 'TooManyRequests', 'the leader has yet to review the volume');
+  if (!record.unconfirmed) return { ops: [], answer: {} };
+  if (!acceptableNodes(state, record).includes(node))
+    return conflict(`the copy on ${node} is not known to be the best one; pick one with \`shoal volume salvage\``);
+  if (!isNodeReady(state, node)) return problem(429, 'TooManyRequests', `node ${node} is not ready`);
+  return planSalvage(state, { volume, node, id: copyOn(record, node)?.id }, birth);
+}
+
+/** The record of a volume whose only copy is `source`. */
+function recordFrom(volume: string, source: Source, record: VolumeRecord | null, birth: Birth): VolumeRecord {
+  const { node, id, sizeBytes } = source;
   // With a run, the file is never created. Counters go on, so that no name or mark is used twice.
   const copy: Copy = { ...newCopy(node, id, true), run: 'salvaged' };
   const mark = Math.max(1, record?.mark ?? 0);
-  const salvaged: VolumeRecord = {
-    ...newRecord(volume, { sizeBytes, wantedCopies: record?.wantedCopies ?? 1, requiredCopies: 1 }, birth()),
+  return {
+    ...newRecord(volume, { sizeBytes, wantedCopies: record?.wantedCopies ?? 1, requiredCopies: 1 }, birth),
     ...(record !== null && {
       metadata: record.metadata,
       epoch: record.epoch,
@@ -77,11 +131,7 @@ export function planSalvage(state: State, request: unknown, birth: () => Birth):
     mark,
     checkpoint: mark,
     copies: [copy],
-    // Save `beforeSalvage` only once all members support it. A leader of an older release wouldn't clear the field when
-    // the salvaged copy starts taking writes, and a later leader could then undo the salvage and lose those writes.
-    ...(record !== null && supports(state, 'salvage-undo') && { beforeSalvage: setAside(record) }),
   };
-  return { ops: [writeRecord(record, salvaged)], answer };
 }
 
 /** Without an id, the node's copy that is in use comes before its leftovers. */

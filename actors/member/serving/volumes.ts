@@ -15,6 +15,9 @@ import type { StorageNode } from '../../../cluster/objects/records/replicated-vo
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
 import type { TaskSummary, VolumeList } from '../../../cluster/state/volume-listing.ts';
 import { allLeftovers } from '../../../cluster/state/leftovers.ts';
+import { supports } from '../../../cluster/state/level.ts';
+import { serversIn } from '../../../cluster/state/servers.ts';
+import type { LogMember } from '../../../cluster/protocol/log.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import { recordOf } from '../../../cluster/state/replicated-volumes.ts';
 import type { State } from '../../../cluster/state/state.ts';
@@ -32,7 +35,7 @@ import { deciding, noSuchRoute } from './route.ts';
 import type { Route } from './route.ts';
 import { newRepositoryTask } from './task-requests.ts';
 import type { TaskPlan } from './task-requests.ts';
-import { planPrune, planSalvage } from './salvage-requests.ts';
+import { planAcceptance, planPrune, planSalvage } from './salvage-requests.ts';
 import { newTask } from './volume-requests.ts';
 
 export const volumeRoutes: readonly Route[] = [
@@ -41,7 +44,7 @@ export const volumeRoutes: readonly Route[] = [
     path: volumesPath,
     callers: whoMayList('persistentvolumes', 'persistentvolumeclaims'),
     summary: 'Lists the volumes, their tasks and their leftover files.',
-    handle: deciding((state) => ({ response: json(listVolumes(state)) })),
+    handle: deciding((state, { hooks }) => ({ response: json(listVolumes(state, hooks.members())) })),
   },
   {
     method: 'POST',
@@ -90,6 +93,14 @@ export const volumeRoutes: readonly Route[] = [
   },
   {
     method: 'POST',
+    path: `${volumesPath}/accept`,
+    callers: administrators,
+    summary:
+      'After the recovery `epoch`, continues `volume` from its copy on `node`, if that was last known to be in sync.',
+    handle: deciding((_, { core, body }) => carryOut(core, planAcceptance, body)),
+  },
+  {
+    method: 'POST',
     path: `${volumesPath}/prune`,
     callers: administrators,
     summary: 'Deletes the leftover files in `names`.',
@@ -111,12 +122,17 @@ export const volumeRoutes: readonly Route[] = [
   },
 ];
 
-function listVolumes(state: State): VolumeList {
+function listVolumes(state: State, members: readonly LogMember[]): VolumeList {
+  const isPair = supports(state, 'two-machines') && serversIn(state).length === 2;
+  const [voter, otherVoter] = members.filter((member) => member.voter);
+  const soleVoter = voter !== undefined && otherVoter === undefined ? voter.name : null;
   return {
     volumes: volumeSummaries(state),
     tasks: allTasks(state).map((task) => summaryOf(task)),
     leftovers: allLeftovers(state),
     nodes: list<StorageNode>(state, storageNodes).map(({ metadata: { name }, problem }) => ({ name, problem })),
+    ...(isPair && { pair: { soleVoter } }),
+    ...(supports(state, 'two-machines') && { canSplit: true }),
   };
 }
 

@@ -22,6 +22,7 @@ import { memoryProblems } from './memory-problems.ts';
 import { networkProblems } from './network-problems.ts';
 import { notificationProblems } from './notification-problems.ts';
 import type { LivenessOf, MemberStatus } from './status.ts';
+import { leftoverProblems } from './leftover-problems.ts';
 import { settingProblems } from './setting-problems.ts';
 import { subnetProblems } from './subnet-problems.ts';
 import { volumeProblems } from './volume-problems.ts';
@@ -60,6 +61,7 @@ export function problemsOf(
     ...from('settings', () => settingProblems(state)),
     ...from('subnets', () => subnetProblems(state)),
     ...from('volumes', () => volumeProblems(state)),
+    ...from('leftovers', () => leftoverProblems(state)),
     ...from('claims', () => claimProblems(state)),
     ...from('images', () => imageProblems(state)),
     ...from('grants', () => grantProblems(state)),

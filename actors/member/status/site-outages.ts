@@ -57,9 +57,22 @@ export function withSiteOutages(status: PeerStatus, state: State): PeerStatus {
   const hasProxy = readyProxies(state, 'web').some(({ node }) => !known.lostNodes.has(node));
   const domains = status.domains.map((domain) => {
     const outage = outageOf(known, domain, hasProxy);
-    return outage === null ? domain : { ...domain, outage };
+    const current = status.quorum ? domain : withoutStaleVisits(known, domain, outage === 'down');
+    return outage === null ? current : { ...current, outage };
   });
   return { ...status, domains };
+}
+
+/** The leader's last visits say nothing about nodes and pods that have been lost since. */
+function withoutStaleVisits({ lostNodes }: Knowledge, domain: DomainStatus, isDown: boolean): DomainStatus {
+  if (!isDown || domain.state !== 'Serving')
+    return { ...domain, nodes: domain.nodes.filter((node) => !lostNodes.has(node)) };
+  return {
+    ...domain,
+    state: 'Failing',
+    nodes: [],
+    message: "Its pods are lost, and can't be replaced without a quorum.",
+  };
 }
 
 function outageOf(known: Knowledge, domain: DomainStatus, hasProxy: boolean): 'down' | 'partial' | null {

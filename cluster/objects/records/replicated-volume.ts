@@ -140,6 +140,8 @@ export interface Copy {
    */
   readonly suspect?: 'damaged' | 'disputed' | 'copied' | null;
   readonly report: CopyReport | null;
+  /** Its file was a leftover of this other volume, and is renamed when it is first opened. Needs feature level 8. */
+  readonly takenFrom?: string;
 }
 
 /** One use of a store. A name is used once, so whatever an earlier user still has in flight is refused. */

@@ -2,10 +2,14 @@
 
 import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts';
 import { isReadyNode } from '../../../cluster/objects/conditions.ts';
+import { textAt } from '../../../cluster/objects/fields.ts';
+import { singleCopyAnnotation } from '../../../cluster/objects/kinds/local-data.ts';
 import { replicatedClassName } from '../../../cluster/objects/kinds/replicated-class.ts';
-import type { Node } from '../../../cluster/objects/types.ts';
+import { isMarked } from '../../../cluster/objects/records/compose-annotations.ts';
+import { isWitnessNode } from '../../../cluster/objects/records/witness.ts';
+import type { KubeObject, Node } from '../../../cluster/objects/types.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
-import type { VolumeList } from '../../../cluster/state/volume-listing.ts';
+import type { Pair, VolumeList } from '../../../cluster/state/volume-listing.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { within } from '../../client/waiting.ts';
 import { kinds } from './installed.ts';
@@ -20,33 +24,47 @@ export interface ClassChoice {
   readonly isTentative?: boolean;
   /** The peer predates `shoal deploy`, and so do its Services. */
   readonly isOldRelease?: boolean;
+  /** Set if the class is for two servers. */
+  readonly pair?: Pair | undefined;
 }
 
 const reportWaitMs = 60_000;
 
-/** With fewer nodes than copies, a replicated volume would always be degraded, and stop with either of two nodes. */
+/** Two servers get a copy each. Any other cluster needs a node for every copy, or its volumes would always be degraded. */
 export async function chooseClass(client: Client): Promise<ClassChoice> {
-  const [reports, nodes] = await Promise.all([
-    client.request<VolumeList>('GET', volumesPath).then(
-      (list) => list.nodes,
-      (error: Error) => error.message,
-    ),
+  const [listing, nodes] = await Promise.all([
+    client.request<VolumeList>('GET', volumesPath).catch((error: Error) => error.message),
     listIfAllowed<Node>(client, nodeKind),
   ]);
-  if (reports === undefined)
+  if (typeof listing === 'string') return { whyNot: listing };
+  if (listing.nodes === undefined)
     return { whyNot: 'the peer is too old to say which nodes can hold copies', isOldRelease: true };
-  if (typeof reports === 'string') return { whyNot: reports };
-  const { copiesDefault } = replicatedLimits,
-    able = reports.filter(({ problem }) => problem === null).length;
+  const witnesses = new Set(nodes?.filter(isWitnessNode).map(({ metadata }) => metadata.name));
+  const reports = listing.nodes.filter(({ name }) => !witnesses.has(name));
+  const able = reports.filter(({ problem }) => problem === null).length;
   const silent = (nodes ?? []).filter(
-    (node) => isReadyNode(node) && !reports.some(({ name }) => name === node.metadata.name),
+    (node) => isReadyNode(node) && !isWitnessNode(node) && !reports.some(({ name }) => name === node.metadata.name),
   ).length;
-  if (able + silent >= copiesDefault) return { className: replicatedClassName, isTentative: able < copiesDefault };
+  const { pair } = listing;
+  const needed = pair === undefined ? replicatedLimits.copiesDefault : 2;
+  if (able + silent >= needed) return { className: replicatedClassName, isTentative: able < needed, pair };
+  if (nodes?.length === witnesses.size + 1) return { whyNot: 'the cluster has only one server' };
   const unable = reports.find(({ problem }) => problem !== null);
   const example = unable === undefined ? '' : ` (${unable.name}: ${unable.problem})`;
-  return {
-    whyNot: `that takes ${copiesDefault} nodes that can hold copies, and the cluster has ${able + silent}${example}`,
-  };
+  return { whyNot: `that takes ${needed} nodes that can hold copies, and the cluster has ${able + silent}${example}` };
+}
+
+/**
+ * On two machines alone, a project whose data is local gets local volumes. A replicated one would make it depend on the
+ * voter too.
+ */
+export function choiceForProject(choice: ClassChoice, installed: readonly KubeObject[]): ClassChoice {
+  if (!choice.pair?.soleVoter) return choice;
+  const claims = installed.filter(({ kind }) => kind === kinds.claim.kind);
+  const classOf = (claim: KubeObject): string => textAt(claim, 'spec.storageClassName');
+  const hasLocal = claims.some((claim) => classOf(claim) === 'local' && !isMarked(claim, singleCopyAnnotation));
+  const hasReplicated = claims.some((claim) => classOf(claim) === replicatedClassName);
+  return hasLocal && !hasReplicated ? { whyNot: "it stays with the project's other volumes, which are local" } : choice;
 }
 
 /** Nodes report once the cluster has a replicated claim. This one has no pod, so it never gets a volume. */

@@ -21,7 +21,7 @@ import { imageNameOf } from './images.ts';
 import { kinds, listInstalled, podKind, workloadsIn } from './installed.ts';
 import { readLocal } from './local-files.ts';
 import { addressesInUse, listIfAllowed, nodeKind } from './preflight.ts';
-import { chooseClass } from './storage-class.ts';
+import { choiceForProject, chooseClass } from './storage-class.ts';
 import type { ClassChoice } from './storage-class.ts';
 import { innerAnnotation, pathAnnotation, sourceAnnotation } from './translate/context.ts';
 import type { Surroundings } from './translate/context.ts';
@@ -61,7 +61,7 @@ export async function askCluster(client: Client, namespace: string): Promise<Clu
   return {
     installed,
     pods: pods.items,
-    choice,
+    choice: choiceForProject(choice, installed),
     ingressHasPort80: taken.get('port 80/TCP')?.metadata.namespace === ingressNames.namespace,
     ...told,
     choices,

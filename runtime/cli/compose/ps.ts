@@ -11,6 +11,7 @@ import { historyOf } from '../../admin/compose/runs.ts';
 import { kinds, serviceOf } from '../../admin/deploy/installed.ts';
 import { computer } from '../../client/computer.ts';
 import { table } from '../status.ts';
+import { ageText } from '../terminal/age.ts';
 import { compileTemplate } from './template.ts';
 
 export interface PsFlags extends ProjectFlags {
@@ -163,11 +164,4 @@ export function conditionOf(pod: Pod, nowMs = computer().wallMs()): Condition {
   }
   if (end !== undefined) return { State: 'restarting', Status: `Restarting (${how})`, ExitCode };
   return { State: 'created', Status: state?.waiting?.reason ?? 'Waiting for a node' };
-}
-
-function ageText(ms: number): string {
-  const units = { day: 86_400_000, hour: 3_600_000, minute: 60_000 };
-  const [name, size] = Object.entries(units).find(([, each]) => ms >= 2 * each) ?? ['second', 1000];
-  const count = Math.max(0, Math.floor(ms / size));
-  return `${count} ${name}${count === 1 ? '' : 's'}`;
 }

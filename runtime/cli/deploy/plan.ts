@@ -2,6 +2,8 @@
 
 import pc from 'picocolors';
 import { textAt } from '../../../cluster/objects/fields.ts';
+import { twoCopiesText } from '../../../cluster/objects/records/witness.ts';
+import type { Pair } from '../../../cluster/state/volume-listing.ts';
 import type { Request } from '../../admin/deploy/request.ts';
 import type { Step } from '../../admin/deploy/steps.ts';
 import type { ClassChoice } from '../../admin/deploy/storage-class.ts';
@@ -24,10 +26,21 @@ export function announceVolumes(newClaims: readonly Manifest[], choice: ClassCho
     if (className === '') unreplicated.push(key);
     else computer().console.error(`${key}: new, ${className}${condition}, ${size} (x-shoal.size${where} sets that)`);
   }
+  const isAnyReplicated = newClaims.some((claim) => textAt(claim, 'spec.storageClassName') === choice.className);
+  if (choice.pair !== undefined && isAnyReplicated) computer().console.error(priceOf(choice.pair));
   if (unreplicated.length > 0)
     warn(
       `${unreplicated.join(', ')}: not replicated, so the data depends on one node: ${choice.whyNot}. \`shoal volume move\` can replicate it later`,
     );
+}
+
+function priceOf({ soleVoter }: Pair): string {
+  const copies = `Each of the two servers gets a copy. ${twoCopiesText}`;
+  if (soleVoter === null) return copies;
+  return (
+    `${copies}\nServices with a replicated volume prefer ${soleVoter}, the only voter, and stop whenever it is away. ` +
+    'If it is lost, `shoal recover` brings them back.'
+  );
 }
 
 export function printPlan(

@@ -1,106 +1,141 @@
-// `shoal recover`: after the loss of a quorum for good. It asks every peer that is left how far its log goes,
-// says what may be lost, and has the one with the longest log go on with the others, once a person agrees.
-// What always holds: nothing is changed before the person agreed; of peers that answer, only the one with the
-// longest log (by last term, then last index) is recovered through, unless another is named.
+// `shoal recover`: goes on without a quorum that is lost for good, from the longest log that is left. It changes nothing
+// before the owner has confirmed that the lost machines are off. It keeps no record of its own: a run that finds the
+// cluster recovered goes on with the volumes that still wait.
 
 import pc from 'picocolors';
-import type { PeerStatus } from '../../../actors/member/status/status.ts';
-import type { Node } from '../../../cluster/objects/types.ts';
+import { recoverPath } from '../../../cluster/state/recovery.ts';
+import type { RecoveryFacts } from '../../../cluster/state/recovery.ts';
+import { nullIfMissing } from '../../../sdk/client.ts';
+import { openApi } from '../../admin/chores/transport.ts';
+import {
+  awaitLoss,
+  findSurvivors,
+  leads,
+  longestLog,
+  lostMembers,
+  obstacleTo,
+  statusFrom,
+} from '../../admin/recover/survivors.ts';
+import type { Survivor } from '../../admin/recover/survivors.ts';
+import { acceptCopies, awaitSites, outlookOf } from '../../admin/recover/volumes.ts';
+import type { VolumeOutlook } from '../../admin/recover/volumes.ts';
+import { computer } from '../../client/computer.ts';
+import { NoAnswer } from '../../client/no-answer.ts';
+import type { ClientFlags } from '../../client/requests.ts';
 import { within } from '../../client/waiting.ts';
-import { agreed } from '../terminal/ask.ts';
-import { openClient } from '../../client/requests.ts';
-import type { Client, ClientFlags } from '../../client/requests.ts';
-import { volumeWarnings } from './recover-volumes.ts';
-import { table } from '../status.ts';
+import { agreed, confirmed } from '../terminal/ask.ts';
+import { backupLine, logLines, volumeLines } from './recover-plan.ts';
 
-export interface RecoverFlags extends ClientFlags { readonly through?: string; readonly yes?: boolean }
+export interface RecoverFlags extends ClientFlags {
+  readonly through?: string;
+  readonly yes?: boolean;
+  readonly acceptCopies?: boolean;
+}
 
-interface Survivor { readonly client: Client; readonly status: PeerStatus }
+const leadsWithinMs = 30_000;
+/** The sites get as long as a database may take to replay its log and pass its health check. */
+const timing = { healthyTimeoutMs: 180_000, settleMs: 30_000, pollMs: 500 };
 
-const leadsWithinMs = 30_000, lookEveryMs = 250;
+const print = (line: string): void => computer().console.log(line);
+const namesOf = (survivors: readonly Survivor[]): string[] => survivors.map(({ status }) => status.name);
 
 export async function recover(flags: RecoverFlags): Promise<void> {
-  const survivors = await ask(flags);
-  const [first] = survivors;
-  if (first === undefined) throw new Error('no peer answers; start the surviving peers with `shoal start` first');
-  const led = survivors.find(({ status }) => status.leader !== null);
-  if (led !== undefined) {
-    const { leader, members } = led.status, name = members.find(({ id }) => id === leader)?.name ?? leader;
-    throw new Error(`${name} is the leader: there is nothing to recover`);
-  }
-  const best = survivors.reduce((a, b) => (isLonger(b.status, a.status) ? b : a));
-  const chosen = flags.through === undefined ? best
-    : survivors.find(({ status }) => status.name === flags.through);
-  if (chosen === undefined) throw new Error(`no peer named ${flags.through} answers`);
-  console.log(page(survivors, chosen, best));
-  const members = survivors.map(({ status }) => status.name);
-  for (const line of await volumeWarnings(chosen.client, members)) console.log(line);
-  if (flags.yes !== true) await agreed(chosen.status.name);
-  const { message } = await chosen.client.json<{ message: string }>('POST', '/shoal/v1/recover', { members });
-  console.log(message);
-  await untilItLeads(chosen);
+  const survivors = await awaitLoss(await findSurvivors(flags));
+  if (survivors.some(leads)) return resume(survivors, flags);
+  const chosen = choose(survivors, flags.through);
+  const lost = lostMembers(chosen, survivors);
+  const facts = await factsFrom(chosen);
+  const outlook = outlookOf(facts ?? { volumes: [] }, chosen.status, namesOf(survivors));
+  for (const line of [...logLines(survivors, chosen, facts), ...volumeLines(outlook), '']) print(line);
+  if (facts === null) print('This peer does not list its replicated volumes. Any of them may lack its latest writes.');
+  if (flags.yes !== true) await confirmLoss(chosen, lost);
+  const accepts = await acceptsCopies(outlook, flags);
+  // A machine may have come back while the owner read the plan.
+  if (flags.yes !== true) await refuseChange(survivors, flags);
+  const epoch = await takeOver(chosen, survivors);
+  if (lost.length > 0) print(`To bring ${lost.join(', ')} back, use \`shoal add\`. Old copies of volumes are kept as leftovers.`);
+  await startVolumes(chosen, outlook, epoch, accepts);
 }
 
-/** Every peer that answers: those of the kubeconfig, and those that the cluster's state names. */
-async function ask(flags: RecoverFlags): Promise<Survivor[]> {
-  const { contexts } = openClient(flags), found = new Map<string, Survivor>();
-  const clients = contexts.map((context) => openClient({ ...flags, context }));
-  await Promise.all(clients.map((client) => look(client, found)));
-  const [first] = found.values();
-  const { items } = first === undefined ? { items: [] }
-    : await first.client.json<{ items: Node[] }>('GET', '/api/v1/nodes?resourceVersion=0');
-  for (const { metadata, status } of items) {
-    const host = status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
-    const port = metadata.annotations?.['shoal.dev/api-port'];
-    if (found.has(metadata.name) || host === undefined || port === undefined) continue;
-    const server = `https://${host}:${port}`;
-    if (!clients.some((client) => client.server === server)) await look(openClient({ ...flags, server }), found);
-  }
-  return [...found.values()].sort((a, b) => (a.status.name < b.status.name ? -1 : 1));
+function choose(survivors: readonly Survivor[], through: string | undefined): Survivor {
+  const chosen = through === undefined ? longestLog(survivors) : survivors.find(({ status }) => status.name === through);
+  if (chosen === undefined) throw new Error(`no peer named ${through} answers`);
+  const obstacle = obstacleTo(chosen, survivors);
+  if (obstacle !== null) throw new Error(obstacle);
+  return chosen;
 }
 
-/** One that does not answer is one of those that are gone. */
-async function look(client: Client, found: Map<string, Survivor>): Promise<void> {
+const factsFrom = ({ api }: Survivor): Promise<RecoveryFacts | null> =>
+  api.request<RecoveryFacts>('GET', recoverPath).catch(nullIfMissing);
+
+function confirmLoss({ status }: Survivor, lost: readonly string[]): Promise<void> {
+  const [only] = lost;
+  if (only === undefined) return agreed(status.name);
+  if (lost.length === 1) return agreed(only, `Confirm that ${only} is switched off. `);
+  return agreed(status.name, `Confirm that ${lost.join(', ')} are switched off. `);
+}
+
+async function acceptsCopies({ acceptable }: VolumeOutlook, flags: RecoverFlags): Promise<boolean> {
+  if (acceptable.length === 0) return false;
+  if (flags.acceptCopies === true) return true;
+  return flags.yes !== true && confirmed('Accept the copies that were in sync, without any later writes?');
+}
+
+async function refuseChange(planned: readonly Survivor[], flags: RecoverFlags): Promise<void> {
+  const answering = namesOf(await findSurvivors(flags)).join(', ');
+  if (answering !== namesOf(planned).join(', '))
+    throw new Error(`nothing was changed, because the peers that answer are now ${answering}; see \`shoal status\``);
+}
+
+/** Resolves with the number of this recovery, once the cluster has a leader. A witness hands over to a server at once. */
+async function takeOver({ api, status: before }: Survivor, survivors: readonly Survivor[]): Promise<number> {
   try {
-    const status = await client.json<PeerStatus>('GET', '/shoal/v1/status');
-    found.set(status.name, { client, status });
-  } catch {
-    return;
+    print((await api.request<{ message: string }>('POST', recoverPath, { members: namesOf(survivors) })).message);
+  } catch (error) {
+    // The request may have taken effect, which the wait below shows.
+    if (!(error instanceof NoAnswer && error.wasSent)) throw error;
   }
-}
-
-function isLonger(a: PeerStatus, b: PeerStatus): boolean {
-  return a.lastTerm > b.lastTerm || (a.lastTerm === b.lastTerm && a.lastIndex > b.lastIndex);
-}
-
-function page(survivors: readonly Survivor[], chosen: Survivor, best: Survivor): string {
-  const rows = survivors.map(({ status }) => [
-    status.name, String(status.term), `${status.lastTerm}/${status.lastIndex}`, String(status.applied),
-    status.leaderlessMs === null ? 'not since it started'
-      : `${Math.round(status.leaderlessMs / 1_000)} s ago`,
-  ]);
-  const names = new Set(survivors.map(({ status }) => status.name));
-  const gone = chosen.status.members.map(({ name }) => name).filter((name) => !names.has(name)).sort();
-  const lines = [
-    table(['NAME', 'TERM', 'LAST ENTRY', 'APPLIED', 'HEARD A LEADER'], rows), '',
-    `The cluster will continue from the log of ${chosen.status.name}, with ${[...names].join(', ')}.`,
-    ...gone.length === 0 ? [] : [
-      `Writes that only ${gone.join(', ')} held will be lost: those after entry ${chosen.status.lastIndex}.`,
-      `Make sure that these are stopped: ${gone.join(', ')}. Otherwise they may run as a second cluster until they `
-        + 'reach this one. To bring one back, use `shoal add`, or run `shoal join` on it with a new token.',
-    ],
-  ];
-  if (chosen === best) return lines.join('\n');
-  const warning =
-    `The log of ${best.status.name} is longer. Recovering through ${chosen.status.name} loses the extra entries.`;
-  return [...lines, pc.red(warning)].join('\n');
-}
-
-async function untilItLeads({ client, status: { id, name } }: Survivor): Promise<void> {
-  const leading = await within({ pollMs: lookEveryMs, timeoutMs: leadsWithinMs }, async () => {
-    const status = await client.json<PeerStatus>('GET', '/shoal/v1/status');
-    return status.leader === id && status;
+  const leading = await within({ pollMs: timing.pollMs, timeoutMs: leadsWithinMs }, async () => {
+    const status = await statusFrom(api).catch(() => null);
+    return status?.quorum === true && status.phase === 'running' && status.epoch > before.epoch && status;
   });
-  if (leading !== null) return console.log(pc.green(`${name} leads in term ${leading.term}; the others follow.`));
-  throw new Error(`${name} did not become the leader within ${leadsWithinMs / 1_000} s; see its log`);
+  if (leading === null)
+    throw new Error(`no leader was elected within ${leadsWithinMs / 1_000} s; see the log of ${before.name}, and run this command again`);
+  const { name } = leading.members.find(({ leader }) => leader) ?? before;
+  print(pc.green(`${name} leads in term ${leading.term}; the others follow.`));
+  return leading.epoch;
+}
+
+/** A peer leads. If an earlier run has recovered the cluster, its volumes may still wait. */
+async function resume(survivors: readonly Survivor[], flags: RecoverFlags): Promise<void> {
+  const leader = longestLog(survivors.filter(leads));
+  const { name, epoch, members, workers = [] } = leader.status;
+  const outsider = survivors.find((each) => leads(each) && each.status.epoch < epoch)?.status.name;
+  if (outsider !== undefined)
+    throw new Error(`${outsider} still runs as a second cluster, although ${name} was recovered without it; switch it off, or let it reach ${name}`);
+  const facts = epoch === 0 ? null : await factsFrom(leader);
+  const nodes = [...members, ...workers].map((node) => node.name);
+  const outlook = outlookOf(facts ?? { volumes: [] }, leader.status, nodes);
+  if (outlook.acceptable.length + outlook.doubtful.length === 0) throw new Error(nothingToRecover(name, survivors));
+  print(`The cluster has been recovered, and ${name} leads. Volumes may lack writes that only the lost machines had.`);
+  for (const line of [backupLine(leader.status), ...volumeLines(outlook), '']) print(line);
+  await startVolumes(leader, outlook, epoch, await acceptsCopies(outlook, flags));
+}
+
+function nothingToRecover(leader: string, survivors: readonly Survivor[]): string {
+  const refusal = `${leader} is the leader: there is nothing to recover`;
+  const cutOff = namesOf(survivors.filter(({ status }) => status.leader === null));
+  if (cutOff.length === 0) return refusal;
+  return `${refusal}. It answers here, but ${cutOff.join(', ')} can't reach it. Mend the network between them, or switch ${leader} off`;
+}
+
+async function startVolumes(leader: Survivor, outlook: VolumeOutlook, epoch: number, accepts: boolean): Promise<void> {
+  if (outlook.acceptable.length === 0) return;
+  if (!accepts) return print('No copy was accepted. To start those volumes, run `shoal recover --accept-copies`.');
+  const api = await openApi(() => [leader.endpoint]);
+  if (api === null) throw new Error(`${leader.status.name} no longer answers; run this command again once it does`);
+  const site = { api, timing, clock: computer(), print };
+  await acceptCopies(site, outlook.acceptable, epoch);
+  print('The accepted volumes have started. Each has one copy until more are rebuilt.');
+  await awaitSites(site, outlook);
 }

@@ -1,11 +1,22 @@
 // `shoal volume salvage` starts a claim from a chosen copy, and `shoal volume prune` deletes leftover files.
 
-import { replicatedClassName, replicatedProvisioner } from '../../../cluster/objects/kinds/replicated-class.ts';
+import {
+  copiesAnnotation,
+  replicatedClassName,
+  replicatedProvisioner,
+} from '../../../cluster/objects/kinds/replicated-class.ts';
 import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
-import { leftoverName } from '../../../cluster/state/leftovers.ts';
+import { leftoverName, splitVolumeName } from '../../../cluster/state/leftovers.ts';
 import type { Leftover } from '../../../cluster/state/leftovers.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
-import type { PruneRequest, SalvageAnswer, SalvageRequest, VolumeList } from '../../../cluster/state/volume-listing.ts';
+import type {
+  PruneRequest,
+  SalvageAnswer,
+  SalvageRequest,
+  VolumeList,
+  VolumeSummary,
+} from '../../../cluster/state/volume-listing.ts';
+import { computer } from '../../client/computer.ts';
 import { openClient } from '../../client/requests.ts';
 import type { Client, ClientFlags } from '../../client/requests.ts';
 import { listVolumes, watchVolumes } from '../../client/volume-tasks.ts';
@@ -33,26 +44,32 @@ const pruneWaitMs = 60_000;
 const salvageWaitMs = 60_000;
 
 export async function salvage(given: string, flags: SalvageFlags): Promise<void> {
+  const { console } = computer();
   const client = openClient(flags);
   const all = await listVolumes(client);
   const claim = given.includes('/') ? given : `${flags.namespace}/${given}`;
   const request = requestFor(all, claim, given, flags.from);
-  const isNew = !all.volumes.some(({ name }) => name === request.volume);
+  const isSplit = request.split === true;
+  const volume = isSplit ? splitVolumeName(request) : request.volume;
+  const isNew = !all.volumes.some(({ name }) => name === volume);
   const post = (dryRun: boolean, id = request.id): Promise<SalvageAnswer> =>
     client.json('POST', `${volumesPath}/salvage`, { ...request, id, dryRun });
   const { id, sizeBytes, loss, rebuilds } = await post(true);
-  const objects = isNew ? await missingObjects(client, claim, request.volume, sizeBytes) : [];
+  const objects = isNew ? await missingObjects(client, claim, volume, sizeBytes, isSplit) : [];
   for (const { path, body } of objects) await client.json('POST', `${path}?dryRun=All`, body);
   console.log(`${isNew ? 'The new claim ' : ''}${given} will start from ${leftoverName({ ...request, id })}.\n${loss}`);
-  if (rebuilds)
+  if (isSplit) console.log(`That file becomes its only copy. The volume ${request.volume} goes on unchanged.`);
+  else if (rebuilds)
     console.log(
       'The files of the other copies are kept as leftovers. New copies are made from this one where there is room, ' +
         'and until then it takes writes alone.',
     );
   if (flags.yes !== true) await agreed(given);
-  await post(false, id);
+  // A file that is split off is no longer listed, so that comes last: an interrupted command can then be repeated.
+  if (!isSplit) await post(false, id);
   for (const { path, body } of objects) await client.json('POST', path, body);
-  if (rebuilds) await awaitOpening(client, request, given);
+  if (isSplit) await post(false, id);
+  if (rebuilds) await awaitOpening(client, { volume, node: request.node }, given);
   console.log(`Salvaged ${given}. Check its data before you delete anything with \`shoal volume prune\`.`);
 }
 
@@ -60,8 +77,12 @@ export async function salvage(given: string, flags: SalvageFlags): Promise<void>
  * Waits until the node has opened the salvaged copy. An accepted request doesn't prove that the copy still exists,
  * because the cluster checks it only against the node's last report.
  */
-async function awaitOpening(client: Client, { volume, node }: SalvageRequest, given: string): Promise<void> {
-  const untilMs = performance.now() + salvageWaitMs;
+async function awaitOpening(
+  client: Client,
+  { volume, node }: Pick<SalvageRequest, 'volume' | 'node'>,
+  given: string,
+): Promise<void> {
+  const untilMs = computer().nowMs() + salvageWaitMs;
   const advice = `\`shoal volume salvage ${given}\` lists the other copies`;
   await watchVolumes(client, ({ volumes }) => {
     const { copies = [], isSalvaging = false, salvageFailure } = volumes.find(({ name }) => name === volume) ?? {};
@@ -70,33 +91,46 @@ async function awaitOpening(client: Client, { volume, node }: SalvageRequest, gi
     const source = copies.find((copy) => copy.node === node);
     if (!isSalvaging && source?.state === 'InSync') return true;
     if (!isSalvaging && source?.state === 'Missing') throw new Error(`the copy on node ${node} is missing; ${advice}`);
-    if (performance.now() <= untilMs) return undefined;
+    if (computer().nowMs() <= untilMs) return undefined;
     const cause = source?.message ? ` (${source.message})` : '';
     throw new Error(`node ${node} has yet to open the copy${cause}, and keeps trying; ${advice}`);
   });
 }
 
 /** A volume that has no claim goes by its own name. */
-function requestFor({ volumes, leftovers = [] }: VolumeList, claim: string, given: string, from = ''): SalvageRequest {
+function requestFor(
+  { volumes, leftovers = [], canSplit }: VolumeList,
+  claim: string,
+  given: string,
+  from = '',
+): SalvageRequest {
   const own = volumes.find((each) => each.claim === claim || each.name === given);
   const [, node, volume = own?.name, id = ''] = /^([^:]+)(?::([\w-]+)\.([\w-]+)(?:\.img)?)?$/.exec(from) ?? [];
   if (own?.type === 'local') throw new Error(`${claim} is a local claim, which has only one copy`);
-  if (node === undefined || volume === undefined) {
-    const choices = [
-      ...(own?.copies ?? []).map(
-        (copy) => `${copy.node} (${copy.state}${copy.current && copy.state !== 'InSync' ? ', was in sync' : ''})`,
-      ),
-      ...leftovers.filter((file) => own === undefined || file.volume === own.name).map(leftoverName),
-    ];
-    if (choices.length === 0) throw new Error(`no node reports a copy for ${claim}; see \`shoal volume\``);
-    throw new WrongCall(`pick a copy with --from:\n  ${choices.join('\n  ')}`);
+  if (node === undefined || volume === undefined) throw missingChoice(claim, own, leftovers);
+  if (own?.name === splitVolumeName({ volume, id })) {
+    if (own.copies.length > 0) throw new Error(`${claim} has already been salvaged from ${from}`);
+    return { volume, node, id, split: true };
   }
   if (own !== undefined && volume !== own.name)
     throw new Error(`${from} is not a copy of ${claim}, which has the volume ${own.name}; name a new claim for it`);
   const other = own === undefined ? volumes.find(({ name }) => name === volume) : undefined;
-  if (other !== undefined)
+  if (other === undefined) return { volume, node, id };
+  // A peer that doesn't know `split` would start the existing volume from that file.
+  if (canSplit !== true)
     throw new Error(`that volume still exists; run \`shoal volume salvage ${other.claim ?? volume}\``);
-  return { volume, node, id };
+  return { volume, node, id, split: true };
+}
+
+function missingChoice(claim: string, own: VolumeSummary | undefined, leftovers: readonly Leftover[]): Error {
+  const choices = [
+    ...(own?.copies ?? []).map(
+      (copy) => `${copy.node} (${copy.state}${copy.current && copy.state !== 'InSync' ? ', was in sync' : ''})`,
+    ),
+    ...leftovers.filter((file) => own === undefined || file.volume === own.name).map(leftoverName),
+  ];
+  if (choices.length === 0) return new Error(`no node reports a copy for ${claim}; see \`shoal volume\``);
+  return new WrongCall(`pick a copy with --from:\n  ${choices.join('\n  ')}`);
 }
 
 /** The claim comes first, so that no other volume is provisioned for it and an interrupted command can be repeated. */
@@ -105,6 +139,7 @@ async function missingObjects(
   claim: string,
   volume: string,
   sizeBytes: number,
+  hasOneCopy: boolean,
 ): Promise<{ path: string; body: object }[]> {
   const [namespace = '', name = ''] = claim.split('/');
   const claimsPath = `/api/v1/namespaces/${encodeURIComponent(namespace)}/persistentvolumeclaims`;
@@ -117,7 +152,8 @@ async function missingObjects(
     csi: { driver: replicatedProvisioner, volumeHandle: volume },
     persistentVolumeReclaimPolicy: 'Retain',
   };
-  const newVolume = { path: '/api/v1/persistentvolumes', body: { metadata: { name: volume }, spec: volumeSpec } };
+  const metadata = { name: volume, ...(hasOneCopy && { annotations: { [copiesAnnotation]: '1' } }) };
+  const newVolume = { path: '/api/v1/persistentvolumes', body: { metadata, spec: volumeSpec } };
   const found = await client.send('GET', `${claimsPath}/${encodeURIComponent(name)}`);
   if (found.status === 404) {
     const spec = { ...shared, resources: { requests: size }, volumeName: volume };
@@ -134,18 +170,18 @@ export async function prune(names: readonly string[], flags: PruneFlags): Promis
   const post = (request: PruneRequest): Promise<{ files: readonly Leftover[] }> =>
     client.json('POST', `${volumesPath}/prune`, { ...request, force: flags.force === true });
   const { files } = await post({ names, dryRun: true });
-  console.log(leftoverTable(files, (await listVolumes(client)).volumes));
+  computer().console.log(leftoverTable(files, (await listVolumes(client)).volumes));
   if (flags.yes !== true) await agreed('prune', 'These files will be deleted for good. ');
   // Only what was shown, whatever else has become a leftover since.
   const shown = files.map(leftoverName);
   await post({ names: shown });
-  const untilMs = performance.now() + pruneWaitMs;
+  const untilMs = computer().nowMs() + pruneWaitMs;
   await watchVolumes(client, ({ leftovers = [] }) => {
     const left = leftovers.find((file) => shown.includes(leftoverName(file)));
     if (left === undefined) return true;
-    if (performance.now() > untilMs)
+    if (computer().nowMs() > untilMs)
       throw new Error(`node ${left.node} has yet to delete ${leftoverName(left)}; it keeps trying`);
     return undefined;
   });
-  console.log(`Deleted ${files.length} ${files.length === 1 ? 'file' : 'files'}.`);
+  computer().console.log(`Deleted ${files.length} ${files.length === 1 ? 'file' : 'files'}.`);
 }

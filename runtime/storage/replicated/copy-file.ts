@@ -104,6 +104,17 @@ export async function createCopy(
   await flushPaths([dirname(file), dirname(dirname(file))]);
 }
 
+/** Does nothing if `to` exists or `from` doesn't. After a crash, the copy is complete under one of the names. */
+export async function renameCopy(from: string, to: string): Promise<void> {
+  if ((await sizeOf(to)) !== null || (await sizeOf(from)) === null) return;
+  await tool('cp', stateFile(from), stateFile(to));
+  await flushPaths([stateFile(to), dirname(to)]);
+  if ((await sizeOf(savedDirectory(from))) !== null) await tool('mv', savedDirectory(from), savedDirectory(to));
+  await tool('mv', '-n', from, to);
+  await flushPaths([dirname(to)]);
+  await tool('rm', '-f', stateFile(from));
+}
+
 /** Leaves the file's length alone, which a failure halfway would otherwise change. */
 export async function reserve(file: string, sizeBytes: number): Promise<void> {
   await tool('fallocate', '--keep-size', '--length', String(sizeBytes), file);

@@ -11,7 +11,7 @@ import type { StoreCall, StoreStatus } from '../../../cluster/ports/replicated-s
 import { isAlive } from '../../host/proc.ts';
 import { hasNode, nodesOf } from './block-nodes.ts';
 import type { Bitmap } from './block-nodes.ts';
-import { addTickLine, openCopy, readTick, reserve, tickImage, writeState } from './copy-file.ts';
+import { addTickLine, openCopy, renameCopy, readTick, reserve, tickImage, writeState } from './copy-file.ts';
 import type { CopyState } from './copy-file.ts';
 import {
   awaitMonitor,
@@ -26,7 +26,7 @@ import {
 import { withListener } from './listener.ts';
 import { tlsArguments, writeDhParameters, writeKey } from './nbd.ts';
 import type { Remote } from './nbd.ts';
-import { copyFile, safeName } from './paths.ts';
+import { copyFile, safeName, volumePaths } from './paths.ts';
 import type { VolumePaths } from './paths.ts';
 import type { Monitor } from './qmp.ts';
 import { flushPaths } from './tools.ts';
@@ -78,13 +78,14 @@ export function servedExport(paths: VolumePaths): Remote {
 export async function openStore(
   paths: VolumePaths,
   host: string,
-  { copy, sizeBytes, create }: Call<'open-store'>,
+  { copy, sizeBytes, create, takenFrom }: Call<'open-store'>,
 ): Promise<void> {
   const daemon = daemonOf(paths),
     running = runningStore(paths),
     file = copyFile(paths, copy);
   if (running?.copy === copy && running.address.host === host) return;
   await closeStore(paths);
+  if (takenFrom !== undefined) await renameCopy(copyFile(volumePaths(paths.home, takenFrom), copy), file);
   const state = await openCopy(paths.home, file, create ? sizeBytes : null);
   const tick = await readTick(file);
   writeKey(keysOf(paths), randomBytes(32).toString('hex'));

@@ -18,6 +18,7 @@ import { workloadMutants } from './workloads.ts';
 import { upgradeMutants } from './upgrade.ts';
 import { promotionMutants } from './promotion.ts';
 import { shortageMutants } from './shortage.ts';
+import { twoMachineMutants } from './two-machines.ts';
 import { survivalMutants } from './survival.ts';
 
 export const mutants: readonly Mutant[] = [
@@ -25,6 +26,7 @@ export const mutants: readonly Mutant[] = [
   ...workloadMutants, ...retryMutants, ...upgradeMutants, ...guaranteeMutants, ...volumeMutants,
   ...equipmentMutants, ...outcomeMutants, ...reserveMutants, ...survivalMutants, ...shortageMutants, ...excuseMutants,
   ...promotionMutants,
+  ...twoMachineMutants,
 ];
 
 /** The environment variable that tells `hook.ts` which mutant this process is to have. */

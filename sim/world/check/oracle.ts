@@ -124,6 +124,7 @@ export const oracles = {
   'formatted-once': 'a replicated volume that has been mounted is never formatted',
   'healthy-takes-writes': 'a replicated volume on which a request keeps waiting is neither Healthy nor Degraded',
   'volumes-heal': 'after the faults, a replicated volume has all its copies in sync, and a deleted one has none',
+  'two-machines': 'two machines outlast the loss of the learner, and after a recovery keep what either side has synced',
   'volumes-recover': 'after `shoal recover`, a volume loses only the writes that its owner gives up, and works again',
   'spares-the-steady': 'a steady workload is never evicted or killed because another one grows',
   'survives-without-eviction': 'after the status has said "survives", the loss of a node makes no other node run short of memory',

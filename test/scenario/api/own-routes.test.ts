@@ -86,7 +86,7 @@ const requests = [
   'POST volumes/tasks {}',
   'GET volumes/tasks/missing',
   'DELETE volumes/tasks/missing',
-  ...['switch', 'open', 'salvage', 'prune', 'compare', 'repair'].map((step) => `POST volumes/${step} {}`),
+  ...['switch', 'open', 'salvage', 'accept', 'prune', 'compare', 'repair'].map((step) => `POST volumes/${step} {}`),
   'GET missing',
   'POST status',
   'GET leave',

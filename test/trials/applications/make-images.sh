@@ -1,6 +1,6 @@
 #!/bin/bash
 # make-images.sh FOLDER: writes wordpress.tar, mariadb.tar and gitea.tar for `docker import`. They hold BusyBox, programs
-# from Debian's packages, and the gitea on the PATH. It installs nothing on this computer, and needs root.
+# from Debian's packages, and the gitea on the PATH, if any. It installs nothing on this computer, and needs root.
 set -euo pipefail
 out=$(realpath -m "$1") work=$(mktemp -d)
 all=$work/all
@@ -17,7 +17,8 @@ for deb in "$work"/debs/*.deb; do
   case ${deb##*/} in perl* | libperl* | mariadb-client_*) continue ;; esac
   dpkg-deb --fsys-tarfile "$deb" | tar -x -C "$all" --keep-directory-symlink --exclude=./usr/share/{doc,man,locale}
 done
-cp /bin/busybox "$(command -v gitea)" "$all/usr/bin/"
+gitea=$(command -v gitea || true)
+cp /bin/busybox ${gitea:+"$gitea"} "$all/usr/bin/"
 mkdir "$all/applets"
 chroot "$all" /usr/bin/busybox --install -s /applets
 inside() { chroot "$all" /applets/env PATH=/applets sh -ec "$1"; }
@@ -44,4 +45,4 @@ image wordpress "/usr/sbin/apache2 $(echo $apache/{mod_mpm_prefork,mod_authz_cor
   $(echo '/usr/lib/php/*/'{opcache,mysqlnd,mysqli,ctype,fileinfo,xml}.so)" '/usr/share/wordpress /usr/share/zoneinfo'
 image mariadb '/usr/sbin/mariadbd /usr/bin/mariadb /usr/bin/my_print_defaults' \
   "/usr/bin/mariadb-install-db $(cd "$all"; find usr/share -maxdepth 1 -name mysql -o -name mariadb | xargs)"
-image gitea '/usr/bin/gitea /usr/bin/git' /usr/share/git-core/templates
+[ -z "$gitea" ] || image gitea '/usr/bin/gitea /usr/bin/git' /usr/share/git-core/templates

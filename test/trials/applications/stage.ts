@@ -1,4 +1,4 @@
-// Sets up three machines that serve WordPress and Gitea over HTTPS. Each keeps Shoal's data on a disk that can simulate
+// Sets up machines that serve WordPress and Gitea over HTTPS. Each keeps Shoal's data on a disk that can simulate
 // a power cut.
 
 import { execFile } from 'node:child_process';
@@ -28,18 +28,21 @@ export interface Prebuilt {
 }
 
 export const services = ['wordpress', 'mariadb', 'gitea'];
-const virtualIP = '10.88.0.100';
+export const virtualIP = '10.88.0.100';
 const patienceMs = 300_000;
 const run = promisify(execFile);
 
-export async function openStage() {
-  const machines = await startMachines(['a', 'b', 'c'], []);
+/** Only the `deployed` services run. */
+export async function openStage({ names = ['a', 'b', 'c'], deployed = services } = {}) {
+  const machines = await startMachines(names, []);
   const { laptop, router } = machines;
   const servers = machines.servers.map(withPower);
   const pebble = await startPebble(router, { ports: [14000, 15000, 53, 8055] });
   const disks: ReturnType<typeof mountDisk>[] = [];
   const ask = (script: string): Promise<string> => laptop.ok(laptop.shell(script, 'you'));
   const type = (command: string): Promise<void> => typeOn(laptop, 'project', command);
+  let addFlags = '';
+  const add = (words: string): Promise<void> => type(`shoal add ${words} ${addFlags}`);
   const curlCommand = ['curl', '-sS', '-m', '10', '--cacert', pebble.rootFile, '--resolve', `*:443:${virtualIP}`];
   const curl: Curl = (args, input) => router.ok([...curlCommand, '--fail-with-body', ...args], input);
 
@@ -51,8 +54,9 @@ export async function openStage() {
   }
 
   async function prepareImages(folder = join(router.dir, 'images')): Promise<void> {
-    if (!existsSync(join(folder, 'gitea.tar'))) await run(join(import.meta.dirname, 'make-images.sh'), [folder]);
-    for (const name of services) await ask(`docker import ${folder}/${name}.tar ${name}`);
+    if (!deployed.every((name) => existsSync(join(folder, `${name}.tar`))))
+      await run(join(import.meta.dirname, 'make-images.sh'), [folder]);
+    for (const name of deployed) await ask(`docker import ${folder}/${name}.tar ${name}`);
     await ask(`cp -R ${import.meta.dirname}/project .`);
   }
 
@@ -65,9 +69,10 @@ export async function openStage() {
       ...domains.map((domain) => pebble.point(domain, virtualIP)),
     ]);
     await laptop.ok(laptop.shell(`dpkg -i ${release}/shoal_*_${hostArchitecture()}.deb`));
-    await type(`shoal add you@a you@b you@c --virtual-ip ${virtualIP} --release ${release} --yes`);
+    addFlags = `--release ${release} --yes`;
+    await add(`${names.map((name) => `you@${name}`).join(' ')} --virtual-ip ${virtualIP}`);
     await type(`shoal ingress enable --acme you@example.com ${pebble.flags.join(' ')}`);
-    await type('shoal deploy');
+    await type(deployed === services ? 'shoal deploy' : `shoal deploy ${deployed.join(' ')}`);
   }
 
   /** Waits until the status says that the applications survive a failure, and returns each service's machine. */
@@ -100,14 +105,15 @@ export async function openStage() {
   }
 
   /**
-   * Cuts the power of all machines, and boots them again. An unsynced marker file on each disk must lose its contents,
-   * which proves that the cut discarded the page cache.
+   * Cuts the power of these machines at once. An unsynced marker file on each disk must lose its contents, which proves
+   * that the cut discarded the page cache.
    */
-  async function blackOut(): Promise<void> {
-    for (const { dir } of disks) writeFileSync(join(dir, 'unsynced'), 'in the page cache');
-    cutPowerOf(disks.map(({ dir }) => dir));
-    await Promise.all(servers.map((server) => server.powerOff()));
-    for (const disk of disks) {
+  async function cutPower(victims: typeof servers): Promise<void> {
+    const theirDisks = victims.map((server) => disks[servers.indexOf(server)]);
+    for (const { dir } of theirDisks) writeFileSync(join(dir, 'unsynced'), 'in the page cache');
+    cutPowerOf(theirDisks.map(({ dir }) => dir));
+    await Promise.all(victims.map((server) => server.powerOff()));
+    for (const disk of theirDisks) {
       disk.powerOn();
       const file = join(disk.dir, 'unsynced');
       assert.is.not(
@@ -117,13 +123,17 @@ export async function openStage() {
       );
       rmSync(file);
     }
+  }
+
+  async function blackOut(): Promise<void> {
+    await cutPower(servers);
     await Promise.all(servers.map((server) => server.powerOn()));
   }
 
   async function printLogs(): Promise<void> {
     for (const { name, log } of servers) console.log(`\n── ${name} ──\n${log().slice(-4_000)}`);
     const kubectl = 'kubectl --request-timeout=10s -n applications';
-    const logs = services.map((service) => `${kubectl} logs --tail=30 deployment/${service}`);
+    const logs = deployed.map((service) => `${kubectl} logs --tail=30 deployment/${service}`);
     for (const command of ['shoal status', 'shoal volume', `${kubectl} get pods,events -o wide`, ...logs])
       console.log(await ask(command).catch(String));
   }
@@ -134,5 +144,5 @@ export async function openStage() {
     await machines.close();
   }
 
-  return { servers, curl, download, deploy, settledHosts, blackOut, printLogs, close };
+  return { servers, ask, type, add, curl, download, deploy, settledHosts, cutPower, blackOut, printLogs, close };
 }

@@ -42,6 +42,15 @@ export interface ReplicationCheck extends Pick<Salvages, 'hasLostOnlyCopy'> {
   /** How many writes to the volume have been acknowledged. */
   acknowledged(volume: string): number;
   isBehind(volume: string, file: CopyFile | undefined): boolean;
+  /** The cluster goes on without this node, which may go on too. From now on, its mounts have a history of their own. */
+  fork(node: string, volume: string): Fork;
+}
+
+export interface Fork {
+  /** The node has stopped. If it joins again, it shares the cluster's history. */
+  end(): void;
+  /** This volume starts from the node's copy, so it must have every write that the node has synced. */
+  continueAs(volume: string): void;
 }
 
 export interface Disks extends Pick<Circumstances, 'reachableMs'>, CheckClock {
@@ -82,6 +91,8 @@ export function createReplicationCheck(
   { excuse, fileOf, filesOf, reachableMs, nowMs, later }: Disks,
 ): ReplicationCheck {
   const ledgers = new Map<string, Ledger>();
+  /** By `NODE/VOLUME`. */
+  const forks = new Map<string, Ledger>();
   const salvages = followSalvages({ fileOf, filesOf });
   /** The copies whose files have existed. Only a fault can take one away unreported. */
   const created = new Set<string>();
@@ -108,7 +119,7 @@ export function createReplicationCheck(
   }
 
   function witness(node: string, volume: string, attachment: string): DiskWitness {
-    const ledger = ledgerOf(volume),
+    const ledger = forks.get(`${node}/${volume}`) ?? ledgerOf(volume),
       where = `${attachment} on ${node}`;
     const order = (fronts += 1);
     /** By block: the last value that this attachment found or had acknowledged. */
@@ -327,8 +338,18 @@ export function createReplicationCheck(
     }
   }
 
+  /** The node keeps the ledger that its present mount writes to, and the cluster gets a copy. */
+  function fork(node: string, volume: string): Fork {
+    const ledger = ledgerOf(volume);
+    const { floor, written, rewritten } = ledger;
+    ledgers.set(volume, { ...ledger, ...structuredClone({ floor, written, rewritten }) });
+    forks.set(`${node}/${volume}`, ledger);
+    return { end: () => void forks.delete(`${node}/${volume}`), continueAs: (name) => void ledgers.set(name, ledger) };
+  }
+
   return {
     witness,
+    fork,
     acknowledged: (volume) => ledgerOf(volume).acknowledged,
     isBehind: (volume, file) => file !== undefined && !file.isRolledBack && !isWhole(volume, file),
     synced: (volume) => [...ledgerOf(volume).floor],

@@ -219,9 +219,14 @@ export function createSimEngine(options: EngineOptions): SimEngine {
 
   function openStore(
     volume: string,
-    { copy, sizeBytes, create }: StoreCall & { readonly call: 'open-store' },
+    { copy, sizeBytes, create, takenFrom }: StoreCall & { readonly call: 'open-store' },
   ): StorageReply {
     const path = `${volume}/${copy}`;
+    const taken = takenFrom === undefined || files.has(path) ? undefined : files.get(`${takenFrom}/${copy}`);
+    if (taken !== undefined) {
+      files.delete(`${takenFrom}/${copy}`);
+      files.set(path, taken);
+    }
     if (!files.has(path) && !create)
       return { ok: false, reason: 'missing', message: `the file of copy ${copy} is missing` };
     if (!files.has(path) && sizeBytes > freeBytes()) return failure('no space left on device');

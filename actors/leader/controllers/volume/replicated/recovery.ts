@@ -15,8 +15,10 @@ export function withRecoveries(record: VolumeRecord, facts: VolumeFacts): Volume
   const lost = record.copies.map(({ node }) => node).filter(mayBeLost);
   if ((record.recoveries ?? 0) >= recoveries || lost.length === 0) return { ...record, recoveries };
   const kept = record.unconfirmed?.kept ?? inSyncSet(record).map(({ node }) => node);
+  // A lost member's copy may have the latest writes. It is not retired, so it is a leftover if its node joins again.
+  const copies = record.copies.filter(({ node }) => facts.membership(node) !== 'none');
   return {
-    ...withCopies(record, (copy) => ({ ...copy, inSync: false, session: null })),
+    ...withCopies({ ...record, copies }, (copy) => ({ ...copy, inSync: false, session: null })),
     recoveries,
     unconfirmed: { lost, kept: kept.filter((node) => facts.membership(node) !== 'none') },
     primary: null,

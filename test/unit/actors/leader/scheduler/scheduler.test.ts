@@ -200,6 +200,7 @@ test('scores are integers from 0 to 100', () => {
     ['SpareImage', 0, 0],
     ['DomainSpread'],
     ['ProjectVolumes'],
+    ['SoleVoter'],
   ]);
 });
 

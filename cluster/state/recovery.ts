@@ -1,0 +1,71 @@
+// What `shoal recover` needs to know of the state: which data the lost nodes had, and which copies may take its place.
+
+import { listAt, textAt } from '../objects/fields.ts';
+import { resources } from '../objects/objects.ts';
+import type { VolumeRecord } from '../objects/records/replicated-volume.ts';
+import { parseTime } from '../objects/values/time.ts';
+import { leftoversOf } from './leftovers.ts';
+import { list } from './query.ts';
+import { allVolumeHealth, recordOf } from './replicated-volumes.ts';
+import type { VolumeHealth } from './replicated-volumes.ts';
+import type { State } from './state.ts';
+import { volumeSummaries } from './volume-summaries.ts';
+
+export const recoverPath = '/shoal/v1/recover';
+
+/** Before release 0.8.0, it has only the fields of `VolumeHealth` in `volumes`. */
+export interface RecoveryFacts {
+  readonly volumes: readonly RecoveryVolume[];
+  readonly localVolumes?: readonly VolumeHealth[];
+  /** The latest time that the state records. The lost nodes were last heard then, or later. */
+  readonly newestRecordAtMs?: number | null;
+}
+
+export interface RecoveryVolume extends VolumeHealth {
+  /** A recovery has stopped it, and it waits for its owner to accept a copy. */
+  readonly isUnconfirmed?: boolean;
+  readonly acceptableNodes?: readonly string[];
+}
+
+/** `epoch` names the recovery, so that a request that arrives late accepts nothing after the next one. */
+export interface AcceptRequest {
+  readonly volume: string;
+  readonly node: string;
+  readonly epoch: number;
+}
+
+export function recoveryFacts(state: State): RecoveryFacts {
+  const volumes = allVolumeHealth(state).map((volume): RecoveryVolume => {
+    const record = recordOf(state, volume.name);
+    if (record === null) return volume;
+    return { ...volume, isUnconfirmed: Boolean(record.unconfirmed), acceptableNodes: acceptableNodes(state, record) };
+  });
+  const localVolumes = volumeSummaries(state).filter(({ type, temporary }) => type === 'local' && !temporary);
+  return { volumes, localVolumes, newestRecordAtMs: newestRecordAtMs(state) };
+}
+
+/**
+ * The nodes whose copies were last known to be in sync and sound, so that they lack only what the lost nodes wrote
+ * afterwards. Any other copy may be far older, or half resynced.
+ */
+export function acceptableNodes(state: State, record: VolumeRecord): readonly string[] {
+  const { unconfirmed, metadata } = record;
+  if (record.formattedBytes === 0) return [];
+  // A lost node has returned with its copy, so the owner has a choice to make.
+  if (leftoversOf(state, metadata.name).some(({ node }) => unconfirmed?.lost.includes(node))) return [];
+  return record.copies
+    .filter(({ node, inSync }) => (unconfirmed ? unconfirmed.kept.includes(node) : inSync))
+    .filter(({ suspect, report }) => !suspect && report?.problem?.missing !== true)
+    .map(({ node }) => node);
+}
+
+/** Entries carry no time, but a pod with a replicated volume renews its Lease every few seconds. */
+function newestRecordAtMs(state: State): number | null {
+  const conditions = list(state, resources.nodes).flatMap((node) => listAt(node, 'status.conditions'));
+  const times = [
+    ...list(state, resources.leases).map((lease) => textAt(lease, 'spec.renewTime')),
+    ...list(state, resources.events).map((event) => textAt(event, 'lastTimestamp')),
+    ...conditions.map((condition) => textAt(condition, 'lastHeartbeatTime')),
+  ].flatMap((text) => parseTime(text) ?? []);
+  return times.length === 0 ? null : times.reduce((a, b) => Math.max(a, b));
+}
