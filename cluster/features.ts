@@ -14,6 +14,10 @@ interface Gate {
 /** In alphabetical order. */
 export const features = {
   'accepted-size': { level: 8, help: 'Accepting a cluster of one or two machines.' },
+  'address-losses': {
+    level: 8,
+    help: "Workers aren't told of other nodes' new pods, only of the addresses that pods give up.",
+  },
   'backup-hooks': { level: 5, help: 'Backup hooks, and the sync before a snapshot.' },
   'ca-rotation': { level: 3, help: 'Replacing the certificate authority.' },
   'checked-copies': { level: 4, help: 'Votes and scrubs among the copies of a volume, salvage and prune.' },

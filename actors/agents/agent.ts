@@ -5,6 +5,7 @@ import type { Finding } from '../../cluster/objects/records/node-checks.ts';
 import type { Pod } from '../../cluster/objects/types.ts';
 import type { VolumeUse } from '../../cluster/objects/records/volume-use.ts';
 import type { HostEventOf, HostPortName } from '../../cluster/ports/host.ts';
+import type { AddressLoss } from '../../cluster/protocol/workers.ts';
 import type { Concerns } from '../../cluster/state/concerns.ts';
 import type { Change } from '../../cluster/state/types.ts';
 import type { PeerServices, RuntimeResult } from '../core/services.ts';
@@ -24,6 +25,8 @@ export interface Agent {
   reset?(): void;
   /** A member became alive, suspect or dead, was removed, or its self-checks began or ceased to fail. */
   liveness?(peer: PeerId): void;
+  /** On a worker: pods have given up these addresses. `unknown` if its member can't say which. */
+  addressesLost?(losses: readonly AddressLoss[] | 'unknown'): void;
   /** The result of `Reachability.unreachable` changed. */
   reachability?(): void;
   /** Handlers for the events of host ports, other than replies to calls. */

@@ -5,6 +5,7 @@ import type { PeerId } from '../../cluster/ids.ts';
 import { supervisionLimits } from '../../cluster/limits/supervision.ts';
 import type { Finding } from '../../cluster/objects/records/node-checks.ts';
 import type { HostEvent } from '../../cluster/ports/host.ts';
+import type { AddressLoss } from '../../cluster/protocol/workers.ts';
 import { concernsOf, nobody } from '../../cluster/state/concerns.ts';
 import type { Applied, Change } from '../../cluster/state/types.ts';
 import type { PeerServices } from '../core/services.ts';
@@ -38,6 +39,7 @@ export interface Agents {
   /** A snapshot replaced the state; `changes` lead from the old state to the new one. */
   replaced(changes: readonly Change[]): void;
   liveness(peer: PeerId): void;
+  addressesLost(losses: readonly AddressLoss[] | 'unknown'): void;
   event(event: HostEvent): void;
   /** Call after anything that may have changed whether this node can run pods. */
   reviewReadiness(): void;
@@ -184,6 +186,7 @@ export function createAgents(services: PeerServices, readinessChanged: () => voi
       const concerns = concernsOf(changes);
       tell((agent) => (agent.reset === undefined ? agent.changes?.(concerns, changes) : agent.reset()));
     },
+    addressesLost: (losses) => tell((agent) => agent.addressesLost?.(losses)),
     liveness: (peer) => tell((agent) => agent.liveness?.(peer)),
     event(event) {
       if (event.port === 'devices') deviceInventory = event;

@@ -71,7 +71,7 @@ export function createScope(parent: PeerServices, enter: (work: () => void) => v
     owned,
   };
 
-  const { host, usage, callouts } = parent;
+  const { host, usage, callouts, auditAddresses } = parent;
   const services: PeerServices = {
     ...parent,
     clock,
@@ -99,6 +99,7 @@ export function createScope(parent: PeerServices, enter: (work: () => void) => v
     traffic(routes) {
       if (!closed) parent.traffic(routes);
     },
+    ...(auditAddresses && { auditAddresses: (nodes, done) => auditAddresses(nodes, guarded(done)) }),
     ...(host && {
       host: {
         ports: host.ports,

@@ -8,6 +8,7 @@ import type { NodeName, PeerId, Term } from '../../cluster/ids.ts';
 import type { HostEventOf, HostPortName, HostPorts } from '../../cluster/ports/host.ts';
 import type { Random } from '../../cluster/random.ts';
 import type { Op, Outcome, Refusal } from '../../cluster/state/types.ts';
+import type { AddressAudit } from '../../cluster/protocol/workers.ts';
 import type { State } from '../../cluster/state/state.ts';
 import type { Beat, Liveness } from '../../cluster/protocol/gossip.ts';
 import type { RuntimeUsage, UsageFound, UsageWanted } from '../../cluster/usage.ts';
@@ -96,6 +97,8 @@ export interface PeerServices {
   cancelRuntime?(call: RuntimeCall): void;
   /** Only on a worker. */
   readonly signedTokens?: SignedTokens;
+  /** Only on a worker: asks its member about these nodes, or all if there are none. Null if no member has answered. */
+  auditAddresses?(nodes: readonly string[], done: (audit: AddressAudit | null) => void): void;
   traffic(routes: readonly Route[]): void;
   /** The optional ports to this node's operating system. */
   readonly host?: HostServices;

@@ -30,7 +30,16 @@ export interface ClusterLink {
 
 export interface LinkServices extends Pick<
   PeerServices,
-  'submit' | 'liveness' | 'isWitness' | 'ping' | 'isFlapping' | 'usage' | 'callouts' | 'signedTokens' | 'logHealth'
+  | 'submit'
+  | 'liveness'
+  | 'isWitness'
+  | 'ping'
+  | 'isFlapping'
+  | 'usage'
+  | 'callouts'
+  | 'signedTokens'
+  | 'auditAddresses'
+  | 'logHealth'
 > {
   /** What the role adds to the peer's description of its node. */
   readonly self: Partial<Pick<PeerServices['self'], 'isWorker' | 'labels' | 'nodeInfo'>>;

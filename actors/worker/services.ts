@@ -5,6 +5,7 @@ import { workerLimits } from '../../cluster/limits/workers.ts';
 import type { Op } from '../../cluster/objects/commands.ts';
 import { isFenceLeaseKey } from '../../cluster/objects/records/fencing.ts';
 import { workerLabel } from '../../cluster/objects/records/workers.ts';
+import type { AddressAudit } from '../../cluster/protocol/workers.ts';
 import { encodeCommand } from '../../cluster/wire.ts';
 import type { Core } from '../core/core.ts';
 import type { SignedTokens, SubmitOutcome } from '../core/services.ts';
@@ -40,6 +41,11 @@ export function workerServices(core: Core, sources: WorkerSources): LinkServices
     liveness,
     submit,
     signedTokens: createSignedTokens(sources),
+    auditAddresses(nodes, done) {
+      link.ask({ what: 'addresses', nodes }, false, (answer) =>
+        done(typeof answer !== 'string' && 'text' in answer ? (JSON.parse(answer.text) as AddressAudit) : null),
+      );
+    },
   };
 }
 

@@ -64,7 +64,7 @@ export function createStore(core: Core, recovery: DiskRecovery): Store {
   function completeUpdate(): Iterable<UpdateFrame> {
     if (latest === null) return [];
     const complete = { own: true, shared: true, health: true };
-    const head = { ...latest, complete, members, tokens: [...tokens.values()], health: [], replies: [] };
+    const head = { ...latest, complete, members, tokens: [...tokens.values()], health: [], replies: [], losses: [] };
     return framesOf('', 0, { head, own: chunksOf(linesOf(held.own)), shared: chunksOf(linesOf(held.shared)) });
   }
 
@@ -86,8 +86,10 @@ export function createStore(core: Core, recovery: DiskRecovery): Store {
     apply(frames) {
       const before = members,
         result = take(frames, cursor);
-      if (result !== null && (result.changed.length > 0 || result.head.tokens.length > 0 || members !== before))
-        journal.append(frames);
+      if (result === null) return null;
+      // An update with losses is stored for its cursor, or a restart would bring them again.
+      const { tokens: issued, losses } = result.head;
+      if (result.changed.length + issued.length + losses.length > 0 || members !== before) journal.append(frames);
       return result;
     },
   };

@@ -81,6 +81,8 @@ export const workerLimits = {
   certificateRequestLengthMax: 8_192,
   /** Time between certificates for one worker. Each costs the member a signature. */
   certificateIntervalMs: 200,
+  /** Time between audits of pod addresses for one worker. Each may cost the member a look at every node. */
+  auditIntervalMs: 1_000,
 
   /** Members collect changes in the workers that they serve for this long before they tell each other. */
   reportDelayMs: 50,

@@ -5,6 +5,8 @@
 
 import type { ObjectKey, PeerId, Revision } from '../ids.ts';
 import type { Outcome } from '../objects/commands.ts';
+import type { AddressRange } from '../objects/values/address-ranges.ts';
+import type { Subnet } from '../objects/values/ipv4.ts';
 import type { LevelRange } from '../release.ts';
 import type { Liveness } from './gossip.ts';
 import type { LogMember } from './log.ts';
@@ -52,7 +54,9 @@ export type WorkerRequest =
   /** An encoded command, of which only the operations count. */
   | { readonly what: 'write'; readonly command: Uint8Array }
   | ({ readonly what: 'token' } & TokenRequest)
-  | { readonly what: 'certificate'; readonly text: string };
+  | { readonly what: 'certificate'; readonly text: string }
+  /** Asks for an `AddressAudit` of these nodes, or of all if there are none. */
+  | { readonly what: 'addresses'; readonly nodes: readonly string[] };
 
 /** A frame of the members' own protocol for logs, exec and metrics, to or from `peer`. */
 interface Relayed {
@@ -135,6 +139,22 @@ export interface UpdateHead extends Cursor {
   readonly members: readonly LogMember[] | null;
   readonly tokens: readonly IssuedToken[];
   readonly replies: readonly Reply[];
+  /** Those since the worker's last update. If `complete.shared` is set, they are not known. */
+  readonly losses: readonly AddressLoss[];
+}
+
+/** Addresses that pods have given up. A worker acts on them once, and doesn't keep them. */
+export interface AddressLoss {
+  readonly subnet: Subnet;
+  readonly ips: readonly string[];
+}
+
+/** The answer to the request `addresses`, as JSON in the reply's text. */
+export interface AddressAudit {
+  /** No pod has these addresses. */
+  readonly free: readonly AddressRange[];
+  /** The nodes to ask about again, because some of their pods haven't reported an address yet. */
+  readonly unfinished: readonly string[];
 }
 
 /** `lost`: its connection broke or fell silent. `released`: the member let it go for reasons of its own. */

@@ -32,6 +32,8 @@ export interface NodeAddresses {
    * False while some pod on the node hasn't reported its address, and so could be using any address that looks free.
    */
   readonly isComplete: boolean;
+  /** Only in a worker's record of a live node: `holders` is left empty, and the member reports each loss instead. */
+  readonly isUnlisted?: true;
 }
 
 /** A pod's address and a hash of its uid. The hash distinguishes two pods with one address, and reveals nothing else. */
@@ -84,7 +86,7 @@ const noPods: readonly Pod[] = [];
 const derived = memoize((_: Node) => new WeakMap<readonly Pod[], NodeAddresses>());
 
 function derive(subnet: Subnet, isSilent: boolean, pods: readonly Pod[]): NodeAddresses {
-  const live = pods.filter((pod) => pod.spec.hostNetwork !== true && !isEnded(pod));
+  const live = pods.filter(isOnPodNetwork);
   // Ignore pod addresses outside the node's subnet. They are the host's own, or were written into the status by a user.
   const addressed = live.filter((pod) => contains(subnet, addressOf(pod)));
   const isAbandoned = (pod: Pod): boolean => isSilent && isTerminating(pod);
@@ -98,8 +100,11 @@ function derive(subnet: Subnet, isSilent: boolean, pods: readonly Pod[]): NodeAd
 }
 
 const addressOf = (pod: Pod): string => pod.status?.podIP ?? '';
+/** Empty unless the pod uses an address of the pod network. */
+export const heldAddressOf = (pod: Pod): string => (isOnPodNetwork(pod) ? addressOf(pod) : '');
+const isOnPodNetwork = (pod: Pod): boolean => pod.spec.hostNetwork !== true && !isEnded(pod);
 const holderOf = (pod: Pod): Holder => [addressOf(pod), hashText(pod.metadata.uid)];
-const routedSubnet = (node: Node): Subnet | null => (owningPeer(node) === null ? null : podSubnet(node));
+export const routedSubnet = (node: Node): Subnet | null => (owningPeer(node) === null ? null : podSubnet(node));
 export const isSilentNode = (node: Node): boolean =>
   conditionOf(node.status?.conditions, 'Ready')?.status === 'Unknown';
 

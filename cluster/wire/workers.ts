@@ -33,7 +33,7 @@ const types = [
   'to-worker',
   'from-worker',
 ] as const satisfies readonly WorkerMessage['type'][];
-const requests = ['write', 'token', 'certificate'] as const satisfies readonly WorkerRequest['what'][];
+const requests = ['write', 'token', 'certificate', 'addresses'] as const satisfies readonly WorkerRequest['what'][];
 const sections = ['head', 'own', 'shared', 'health'] as const satisfies readonly Piece['section'][];
 const claimStates = ['attached', 'lost', 'released'] as const satisfies readonly Claim['state'][];
 
@@ -113,6 +113,8 @@ function requestFields(request: WorkerRequest): readonly Plain[] {
       return [request.pod, request.podUid, request.audience, request.expirationSeconds, request.askedWallMs];
     case 'certificate':
       return [request.text];
+    case 'addresses':
+      return [request.nodes];
     default:
       return unreachable(request);
   }
@@ -211,6 +213,11 @@ function readRequest(f: Fields): WorkerRequest {
       };
     case 'certificate':
       return { what, text: f.text('text', workerLimits.certificateRequestLengthMax) };
+    case 'addresses':
+      return {
+        what,
+        nodes: f.list('nodes', 2 * workerLimits.workersMax, (items) => items.text('node', limits.nodeNameLengthMax)),
+      };
     default:
       return unreachable(what);
   }

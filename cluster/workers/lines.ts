@@ -60,6 +60,7 @@ const usualHead: Readonly<Record<string, unknown>> = {
   members: null,
   tokens: [],
   replies: [],
+  losses: [],
 } satisfies Partial<UpdateHead>;
 
 export function headIn(pieces: readonly Piece[]): UpdateHead {

@@ -9,12 +9,15 @@ import type { Change } from '../objects/commands.ts';
 import { networkPolicies } from '../objects/kinds/network-policy.ts';
 import { keyOf, resources } from '../objects/objects.ts';
 import type { KubeObject } from '../objects/types.ts';
+import type { AddressLoss } from '../protocol/workers.ts';
 import { lowerBound } from '../state/order.ts';
 import { addressRecords } from '../state/pod-addresses.ts';
 import { get, list } from '../state/query.ts';
 import { contentsOf } from '../state/state.ts';
 import type { State } from '../state/state.ts';
-import { addressRecordOf, changedAddressRecords, hasAddressRecords } from './address-records.ts';
+import { lossesBetween, mergeLosses } from './address-losses.ts';
+import type { DatedLoss } from './address-losses.ts';
+import { addressRecordOf, changedAddressRecords, changesAllRecords } from './address-records.ts';
 import { deflated } from './deflate.ts';
 import { rethrow } from './failed.ts';
 import type { Failed } from './failed.ts';
@@ -46,11 +49,14 @@ export interface SharedVersion {
   reachesBackTo(revision: Revision): boolean;
   /** What has changed after that revision. */
   since(revision: Revision, encoding: Encoding): Iterable<Uint8Array>;
+  lossesSince(revision: Revision): readonly AddressLoss[];
 }
 
+/** Either a changed object or a loss. Its revision is the last of its batch of changes. */
 interface Entry {
   readonly revision: Revision;
-  readonly key: ObjectKey;
+  readonly key?: ObjectKey;
+  readonly loss?: DatedLoss;
 }
 
 export function createSharedFeed(initial: State, failed: Failed = rethrow): SharedFeed {
@@ -94,11 +100,13 @@ export function createSharedFeed(initial: State, failed: Failed = rethrow): Shar
       }
     }
     for (const key of changedAddressRecords(former, contents, changes, failed)) keys.add(key);
-    // When address records get enabled, don't let workers resume the feed from an earlier revision. A member notices a
+    // When a feature level changes the address records, don't let workers resume the feed from an earlier revision. A member notices a
     // new feature level only with its next batch of changes, so a worker's previous member may not have sent it the
-    // initial address records.
-    if (hasAddressRecords(contents) !== hasAddressRecords(former)) resumableFrom = contents.revision;
-    if (keys.size > 0) append(keys, (key) => sharedObject(former, before, key));
+    // new address records.
+    if (changesAllRecords(former, contents)) resumableFrom = contents.revision;
+    const losses = lossesBetween(former, contents, changes, failed);
+    for (const loss of losses) log.push({ revision: contents.revision, loss });
+    if (keys.size + losses.length > 0) append(keys, (key) => sharedObject(former, before, key));
   }
 
   function sharedObject(state: State, slim: typeof view, key: ObjectKey): KubeObject | null {
@@ -134,8 +142,11 @@ export function createSharedFeed(initial: State, failed: Failed = rethrow): Shar
   function current(): SharedVersion {
     const [state, slim, entries, end, oldest, encoded] = [contents, view, log, log.length, knownAfter, stretches];
 
+    const firstAfter = (from: Revision): number => lowerBound(entries, (entry) => (entry.revision <= from ? -1 : 1));
+
     function* linesFrom(first: number, mayPatch: boolean): Generator<Line, void, void> {
       for (const [key, [earliest]] of Map.groupBy(entries.slice(first, end), (entry) => entry.key)) {
+        if (key === undefined) continue;
         const object = sharedObject(state, slim, key),
           base = mayPatch && earliest && bases.get(earliest);
         yield base && object !== null ? [key, 'patched', patchBetween(base.object, object)] : [key, object];
@@ -145,8 +156,12 @@ export function createSharedFeed(initial: State, failed: Failed = rethrow): Shar
     return {
       revision: revision(),
       reachesBackTo: (from) => from >= oldest,
+      lossesSince(from) {
+        const losses = entries.slice(firstAfter(from), end).flatMap(({ loss }) => loss ?? []);
+        return mergeLosses(losses.filter((loss) => loss.revision > from));
+      },
       since(from, encoding) {
-        const first = lowerBound(entries, (entry) => (entry.revision <= from ? -1 : 1)),
+        const first = firstAfter(from),
           name = `${encoding} ${first}`;
         if (first >= end) return [];
         const stretch = encoded.get(name) ?? encode(linesFrom(first, encoding === 'patched'), encoding);

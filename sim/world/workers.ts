@@ -158,6 +158,9 @@ function differingAnswer(node: string, held: State, full: State): string | undef
 function hasRightAddresses(held: State, full: State): boolean {
   return list(full, resources.nodes).every(({ metadata: { name } }) => {
     const known = addressesOf(addressBookOf(held, true), name);
-    return known === 'unknown' || isDeepStrictEqual(known, addressesOf(addressBookOf(full), name));
+    const wanted = addressesOf(addressBookOf(full), name);
+    if (known === 'unknown' || wanted === 'unknown') return true;
+    if (known?.isUnlisted === true) return wanted?.isSilent === false && isDeepStrictEqual(known.subnet, wanted.subnet);
+    return isDeepStrictEqual(known, wanted);
   });
 }

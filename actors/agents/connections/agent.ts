@@ -5,19 +5,23 @@
 import { networkConfigKey, parseNetworkConfig, podRanges } from '../../../cluster/objects/network/network-config.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { ConfigMap, Node } from '../../../cluster/objects/types.ts';
+import { rangesContain, rangesOfAddresses } from '../../../cluster/objects/values/address-ranges.ts';
 import type { AddressRange } from '../../../cluster/objects/values/address-ranges.ts';
+import type { AddressLoss } from '../../../cluster/protocol/workers.ts';
+import { nodeOfPodAddress } from '../../../cluster/state/node-index.ts';
 import {
   addressBookOf,
   addressesOf,
   isSameBook,
   nodesWithChangedAddresses,
 } from '../../../cluster/state/pod-addresses.ts';
-import type { AddressBook, KnownAddresses } from '../../../cluster/state/pod-addresses.ts';
+import type { AddressBook, KnownAddresses, NodeAddresses } from '../../../cluster/state/pod-addresses.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../core/services.ts';
 import type { Agent } from '../agent.ts';
-import { lossOf, unassignedRanges } from './lost-addresses.ts';
+import { lossOf, podRangeOf, unassignedRanges } from './lost-addresses.ts';
 import { lostApiServers } from './lost-api-servers.ts';
+import { createMemberAudit } from './member-audit.ts';
 import { createRefusals } from './refusals.ts';
 
 export function createConnectionAgent(services: PeerServices): Agent | null {
@@ -25,6 +29,9 @@ export function createConnectionAgent(services: PeerServices): Agent | null {
   if (port === undefined) return null;
   const refusals = createRefusals(services, (ips) => port.refuse(ips));
   const awaitingAudit = new Set<string>();
+  const askMember = createMemberAudit(services, end);
+  /** A node must be audited whose record lists no pods. */
+  let mustAskMember = false;
   const readBook = (): AddressBook => addressBookOf(services.state(), services.self.isWorker);
   /**
    * The addresses before and after the latest batch of log entries. The agent is notified of each entry only after the
@@ -36,11 +43,17 @@ export function createConnectionAgent(services: PeerServices): Agent | null {
 
   function review(
     name: string,
-    before: KnownAddresses,
+    recorded: KnownAddresses,
     after: KnownAddresses,
     isUnwatched = false,
   ): readonly AddressRange[] {
     const isOwn = name === services.self.name;
+    if (isUnlisted(after)) {
+      if (awaitingAudit.delete(name) || isUnwatched) mustAskMember = true;
+      refusals.review(after, isOwn);
+      return [];
+    }
+    const before = isUnlisted(recorded) ? beforeSilence(after) : recorded;
     const loss = lossOf({ before, after, isOwn, awaitsAudit: isUnwatched || awaitingAudit.has(name) });
     if (loss.awaitsAudit) awaitingAudit.add(name);
     else awaitingAudit.delete(name);
@@ -54,6 +67,22 @@ export function createConnectionAgent(services: PeerServices): Agent | null {
   function end(lost: readonly AddressRange[]): void {
     refusals.publish();
     if (lost.length > 0) port?.end(lost);
+    if (mustAskMember) askMember();
+    mustAskMember = false;
+  }
+
+  /** Takes a loss that a worker's member has reported. */
+  function take({ subnet, ips }: AddressLoss): readonly AddressRange[] {
+    const released = ips.filter((ip) => rangesContain([podRangeOf(subnet)], ip));
+    const name = nodeOfPodAddress(services.state(), released[0] ?? '')?.metadata.name;
+    const now = name === undefined ? null : addressesOf(readBook(), name);
+    const isOwn = name === services.self.name;
+    if (now === null) refusals.add(subnet, released);
+    else if (now !== 'unknown' && now.isSilent && !isOwn) {
+      refusals.add(subnet, released);
+      refusals.review(now, isOwn);
+    }
+    return rangesOfAddresses(released);
   }
 
   /** Checks all nodes for lost addresses. Pods may have been deleted while the peer was down, or just before it stopped. */
@@ -87,6 +116,20 @@ export function createConnectionAgent(services: PeerServices): Agent | null {
       end(nodes.flatMap((name) => review(name, addressesOf(before, name), addressesOf(after, name))));
       for (const server of lostApiServers(services.state(), changes, services.self.name)) port.endToApi(server);
     },
+    addressesLost(losses) {
+      if (losses === 'unknown') audit();
+      else end(losses.flatMap(take));
+    },
     stop: refusals.stop,
   };
 }
+
+const isUnlisted = (addresses: KnownAddresses): addresses is NodeAddresses & { readonly isUnlisted: true } =>
+  addresses !== null && addresses !== 'unknown' && addresses.isUnlisted === true;
+
+/**
+ * What a node had just before its record began to list pods, or was deleted. The member reports the pods that are gone,
+ * but those that are being deleted are lost only through the silence.
+ */
+const beforeSilence = (addresses: KnownAddresses): KnownAddresses =>
+  addresses === null || addresses === 'unknown' ? 'unknown' : { ...addresses, abandoned: [] };

@@ -6,6 +6,7 @@
 import { sameContent } from '../../../cluster/canonical.ts';
 import { memoize } from '../../../cluster/memoize.ts';
 import { probeAddress } from '../../../cluster/objects/network/node-network.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import {
   mergeRanges,
@@ -17,7 +18,11 @@ import {
 import type { AddressRange } from '../../../cluster/objects/values/address-ranges.ts';
 import { parseSubnet } from '../../../cluster/objects/values/ipv4.ts';
 import type { Subnet } from '../../../cluster/objects/values/ipv4.ts';
+import type { AddressAudit } from '../../../cluster/protocol/workers.ts';
+import { addressBookOf, addressesOf } from '../../../cluster/state/pod-addresses.ts';
 import type { Holder, KnownAddresses, NodeAddresses } from '../../../cluster/state/pod-addresses.ts';
+import { list } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
 
 export interface NodeChange {
   /**
@@ -66,6 +71,20 @@ function releasedAddresses(before: NodeAddresses, after: NodeAddresses | null, i
     .map(([ip]) => ip);
 }
 
+/** On a member: audits these nodes for a worker, or all if there are none. */
+export function auditAddresses(state: State, worker: string, nodes: readonly string[]): AddressAudit {
+  const book = addressBookOf(state);
+  const names = nodes.length > 0 ? new Set(nodes) : list(state, resources.nodes).map(({ metadata }) => metadata.name);
+  const losses = [...names].map((name) => ({
+    name,
+    ...lossOf({ before: 'unknown', after: addressesOf(book, name), isOwn: name === worker, awaitsAudit: true }),
+  }));
+  return {
+    free: losses.flatMap(({ ranges }) => ranges),
+    unfinished: losses.filter(({ awaitsAudit }) => awaitsAudit).map(({ name }) => name),
+  };
+}
+
 /** The lost addresses of a node whose earlier changes this peer has missed. */
 function auditedRanges(addresses: NodeAddresses, isOwn: boolean): readonly AddressRange[] {
   if (!addresses.isSilent) return addresses.isComplete ? freeRanges(addresses) : [];
@@ -95,7 +114,7 @@ export function presentHolders({ holders, abandoned }: NodeAddresses, isOwn: boo
  * The part of a node's subnet that pods can use. It excludes the first two addresses and the path probes' address,
  * which the node reserves, and the broadcast address.
  */
-function podRangeOf(subnet: Subnet): AddressRange {
+export function podRangeOf(subnet: Subnet): AddressRange {
   const { first, last } = rangeOfSubnet(subnet);
   return { first: first + 2, last: probeAddress(subnet) === null ? last - 1 : last - 2 };
 }

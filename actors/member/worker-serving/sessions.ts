@@ -8,7 +8,14 @@ import { workerLimits } from '../../../cluster/limits/workers.ts';
 import { epochOf } from '../../../cluster/log/recover.ts';
 import type { Change } from '../../../cluster/objects/commands.ts';
 import { fenceLeaseKey } from '../../../cluster/objects/records/fencing.ts';
-import type { Claim, FromWorker, Readiness, Reply, ToWorker } from '../../../cluster/protocol/workers.ts';
+import type {
+  Claim,
+  FromWorker,
+  Readiness,
+  Reply,
+  ToWorker,
+  WorkerRequest,
+} from '../../../cluster/protocol/workers.ts';
 import { featureLevels } from '../../../cluster/release.ts';
 import { get, podsOnNode } from '../../../cluster/state/query.ts';
 import { workerNamed } from '../../../cluster/state/workers.ts';
@@ -18,6 +25,7 @@ import { createInterests } from '../../../cluster/workers/interests.ts';
 import { framesOf } from '../../../cluster/workers/lines.ts';
 import { everyNode } from '../../../cluster/workers/own-set.ts';
 import { createSharedFeed } from '../../../cluster/workers/shared-feed.ts';
+import { auditAddresses } from '../../agents/connections/lost-addresses.ts';
 import type { Core } from '../../core/core.ts';
 import { attempt, contain } from '../../core/supervisor.ts';
 import { knownMembers } from './cluster.ts';
@@ -72,6 +80,7 @@ interface Session extends Outbox {
   readonly taken: Set<number>;
   oldest: number;
   certifiedMs: number;
+  auditedMs: number;
   writes: number;
   /** The members that have asked it something, and that it may therefore answer. */
   readonly callers: Set<PeerId>;
@@ -209,6 +218,11 @@ export function createSessions(
     else if (lagsBehind(session, core, sources)) updates.requestRound();
   }
 
+  function isTooSoon({ certifiedMs, auditedMs }: Session, { what }: WorkerRequest): boolean {
+    if (what === 'certificate') return core.now() - certifiedMs < workerLimits.certificateIntervalMs;
+    return what === 'addresses' && core.now() - auditedMs < workerLimits.auditIntervalMs;
+  }
+
   /** A request that is not taken now is repeated by its worker. */
   function request(session: Session, { id, oldest, request: asked }: Extract<FromWorker, { type: 'request' }>): void {
     const record = workerNamed(core.state, session.name),
@@ -220,7 +234,7 @@ export function createSessions(
       id >= session.oldest + workerLimits.requestsPerWorkerMax ||
       session.replies.length + session.writes >= workerLimits.requestsPerWorkerMax ||
       !writes.hasRoom(session.hasLease) ||
-      (asked.what === 'certificate' && core.now() - session.certifiedMs < workerLimits.certificateIntervalMs);
+      isTooSoon(session, asked);
     if (record?.peer !== session.worker || id < session.oldest || taken.has(id) || isBusy) return;
     taken.add(id);
     const reply = (result: Reply['result']): void => {
@@ -243,6 +257,10 @@ export function createSessions(
       const issued = attempt(core, requestsOf(record), () => issueToken(core, record, asked)) ?? internalError;
       if (typeof issued !== 'string') session.tokens.push(issued);
       reply(typeof issued === 'string' ? { ok: false, message: issued } : { ok: true, text: '' });
+    } else if (asked.what === 'addresses') {
+      session.auditedMs = core.now();
+      const audit = attempt(core, requestsOf(record), () => auditAddresses(core.state, session.name, asked.nodes));
+      reply(audit ? { ok: true, text: JSON.stringify(audit) } : { ok: false, message: internalError });
     } else {
       session.certifiedMs = core.now();
       const issued = attempt(core, requestsOf(record), () => issueCertificate(core, record, asked.text));
@@ -280,6 +298,7 @@ export function createSessions(
         taken: new Set(),
         oldest: 0,
         certifiedMs: -Infinity,
+        auditedMs: -Infinity,
         writes: 0,
         callers: new Set(),
         sent: null,

@@ -104,6 +104,7 @@ export function nextUpdate(
       members: members === sent?.members ? null : members,
       tokens: outbox.tokens.splice(0),
       replies: outbox.replies.splice(0),
+      losses: from === null || changes === null ? [] : shared.lossesSince(from),
     },
     own: chunksOf(lines),
     shared: changes ?? sources.shared.complete(core.now(), isCompact ? 'deflated' : 'plain'),

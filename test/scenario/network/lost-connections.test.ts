@@ -2,6 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { networkPolicies } from '../../../cluster/objects/kinds/network-policy.ts';
 import { internalAddress } from '../../../cluster/objects/network/node-network.ts';
 import { clusterWithWorkers, core } from '../workers.ts';
 import { accepted, isReady } from '../world.ts';
@@ -133,5 +134,69 @@ for (const [how, fault] of [
     assert.is(states(toDatabase), 'open open');
   });
 }
+
+test('deleting a node before it is found silent aborts the connections to its pods, and refuses new ones', () => {
+  const { scene, bare, connect, cut } = site();
+  const connections = connect(bare);
+  cut(60_000);
+  accepted(scene.call(2, 'DELETE', `/api/v1/nodes/peer-${server}`), 200);
+  scene.until('ended connections', () => states(connections) === 'ended ended', 2_000);
+  assert.is(states(connect(bare)), 'refused refused');
+});
+
+const isGone = (scene, name) => !scene.pods().some(({ metadata }) => metadata.name === name);
+
+test("the end of a pod aborts its connections once, so a change of member spares those to the address's next user", () => {
+  const { scene, bare, connect } = site();
+  const connections = connect(bare);
+  remove(scene, 'bare');
+  scene.until('the end of the pod', () => isGone(scene, 'bare'), 10_000);
+  scene.until('ended connections', () => states(connections) === 'ended ended', 2_000);
+  // This pod may be using any free address.
+  createWaitingPod(scene);
+  const [, later] = connect(bare);
+  const serving = scene.memberOf(worker);
+  scene.strike({ kind: 'partition', a: [serving], b: [worker], direction: 'both', forMs: 20_000 });
+  scene.until('another member', () => ![0, serving].includes(scene.memberOf(worker)), 20_000);
+  scene.pass(3_000);
+  assert.is(later.state, 'open');
+});
+
+/** It waits for a volume, and so reports no address. */
+function createWaitingPod(scene) {
+  const containers = [{ name: 'app', image: 'shoal/app:1', volumeMounts: [{ name: 'key', mountPath: '/key' }] }];
+  const volumes = [{ name: 'key', secret: { secretName: 'key' } }];
+  const spec = { nodeName: `peer-${server}`, containers, volumes };
+  scene.create(`${core}/pods`, { metadata: { name: 'waiting' }, spec });
+}
+
+test("a worker that can't resume learns a node's free addresses once every pod there has reported its own", () => {
+  const { scene, bare, db, connect } = site();
+  const [, toBare] = connect(bare);
+  const [, toDatabase] = connect(db().status.podIP);
+  scene.strike({ kind: 'partition', a: [worker], b: [1, 2, 3], direction: 'both', forMs: 12_000 });
+  scene.pass(6_000);
+  createWaitingPod(scene);
+  remove(scene, 'bare');
+  scene.until('the end of the pod', () => isGone(scene, 'bare'), 5_000);
+  // A worker can't resume from before a change of the policies.
+  const policy = { metadata: { name: 'none' }, spec: { podSelector: { matchLabels: { app: 'none' } } } };
+  scene.create('/apis/networking.k8s.io/v1/namespaces/default/networkpolicies', policy);
+  scene.until('the policy', () => scene.held(worker, networkPolicies).length > 0, 30_000);
+  scene.pass(3_000);
+  assert.is(toBare.state, 'open');
+  scene.secret('key');
+  scene.until('an ended connection', () => toBare.state === 'ended', 40_000);
+  assert.is(toDatabase.state, 'open');
+});
+
+test('a worker that starts aborts the connections to free addresses, in case it crashed before it acted on a loss', () => {
+  const { scene, bare, connect } = site();
+  const [, toFree] = connect(bare.replace(/\d+$/, '99'));
+  const [, toBare] = connect(bare);
+  scene.strike({ kind: 'crash', peers: [worker], forMs: 1_000 });
+  scene.until('an ended connection', () => toFree.state === 'ended', 10_000);
+  assert.is(toBare.state, 'open');
+});
 
 test.run();

@@ -22,13 +22,17 @@ function follow(level) {
   let state = { ...emptyContents('10.96.0.0/16'), level };
   let held = nothingHeld;
   const feed = createSharedFeed(state);
+  const steps = [];
   function write(key, object, newLevel = state.level) {
     const previous = state.objects.get(key) ?? null;
     const from = state.revision;
     state = { ...state, revision: from + 1, level: newLevel };
     place(state, key, object);
     const type = previous === null ? 'ADDED' : 'MODIFIED';
-    feed.advance(state, [{ type: object === null ? 'DELETED' : type, key, object: object ?? previous, previous }]);
+    const { revision } = state;
+    const change = { type: object === null ? 'DELETED' : type, key, revision, object: object ?? previous, previous };
+    steps.push({ state, change });
+    feed.advance(state, [change]);
     const pieces = [...feed.current().since(from, 'patched')].map((data) => ({ section: 'shared', data }));
     held = applyUpdate(held, { complete: {} }, pieces, alone).held;
     return pieces.length;
@@ -40,7 +44,7 @@ function follow(level) {
   const metadata = { name: 'n', uid: 'n', annotations: { 'shoal.dev/peer-id': 'peer' } };
   write('core/nodes//n', { kind: 'Node', metadata, spec: { podCIDR: '10.244.1.0/24' } });
   write(podKey, pod());
-  return { feed, write, addresses, text: () => JSON.stringify([...linesOf(held.shared)]) };
+  return { feed, steps, write, addresses, text: () => JSON.stringify([...linesOf(held.shared)]) };
 }
 
 test("a worker learns when a remote pod's address is assigned and released, but not the pod's name or other changes", () => {
@@ -58,6 +62,64 @@ test('a worker knows no remote pod addresses below feature level 7, and receives
   write('core/configmaps/default/other', { kind: 'ConfigMap', metadata: { name: 'other', uid: 'c' } }, 7);
   assert.is(addresses(), '10.244.1.5');
   assert.not.ok(feed.canResume(2));
+});
+
+const lostSince = (feed, revision) =>
+  feed
+    .current()
+    .lossesSince(revision)
+    .flatMap(({ ips }) => ips);
+
+test("from level 8, a pod's start tells a worker nothing, and its end only the address", () => {
+  const { feed, write, addresses } = follow(8);
+  assert.equal([feed.revision(), addresses()], [1, '']);
+  assert.is(write(podKey, pod({ phase: 'Succeeded' })), 0);
+  assert.equal([feed.revision(), lostSince(feed, 2), lostSince(feed, 3)], [3, ['10.244.1.5'], []]);
+  write(podKey, null);
+  assert.is(feed.revision(), 3);
+});
+
+test('no losses are sent below level 8, and the records are emptied when it turns on', () => {
+  const { feed, write, addresses } = follow(7);
+  write(podKey, pod({ podIP: '10.244.1.6' }));
+  assert.equal([lostSince(feed, 0), addresses()], [[], '10.244.1.6']);
+  write('core/configmaps/default/other', { kind: 'ConfigMap', metadata: { name: 'other', uid: 'c' } }, 8);
+  assert.equal([lostSince(feed, 0), addresses(), feed.canResume(3)], [[], '', false]);
+});
+
+test('a worker gets each loss once, in whatever batches its next member has applied the log', () => {
+  const { feed, steps, write } = follow(8);
+  write(podKey, null);
+  write(podKey, pod({ podIP: '10.244.1.6' }));
+  write(podKey, null);
+  const other = createSharedFeed(steps[1].state);
+  other.advance(
+    steps.at(-1).state,
+    steps.slice(2).map(({ change }) => change),
+  );
+  for (const each of [feed, other]) {
+    assert.equal(
+      [2, 3, 4, 5].map((revision) => lostSince(each, revision).join()),
+      ['10.244.1.5,10.244.1.6', '10.244.1.6', '10.244.1.6', ''],
+    );
+  }
+});
+
+test("a deleted node loses its pods' addresses once, and an address outside its subnet is never lost", () => {
+  const { feed, write } = follow(8);
+  const stray = { ...pod({ podIP: '10.0.0.1' }), metadata: { name: 'stray', namespace: 'default', uid: 'stray' } };
+  write('core/pods/default/stray', stray);
+  write('core/pods/default/stray', null);
+  write('core/nodes//n', null);
+  write(podKey, null);
+  assert.equal(lostSince(feed, 0), ['10.244.1.5']);
+});
+
+test('an address that another pod has had all along is not lost', () => {
+  const { feed, write } = follow(8);
+  write('core/pods/default/heir', { ...pod(), metadata: { name: 'heir', namespace: 'default', uid: 'heir' } });
+  write(podKey, null);
+  assert.equal(lostSince(feed, 0), []);
 });
 
 test.run();
