@@ -59,7 +59,10 @@ export interface VolumeUser {
 
 export interface NodeFacts {
   readonly name: string;
-  /** `restarting`: its peer has stopped in good order, and its stores still run. `gone`: it has left the cluster. */
+  /**
+   * `restarting`: its stores still run, but its peer has stopped in good order or can't follow the log. `gone`: it has
+   * left the cluster.
+   */
   readonly presence: 'up' | 'restarting' | 'down' | 'gone';
   readonly isHandingOver: boolean;
   readonly zone: string;

@@ -32,6 +32,7 @@ import type { NodeFacts, VolumeFacts } from './facts.ts';
 import { memoize } from '../../../../../cluster/memoize.ts';
 import { domainsOf, isVouchedFor } from '../../../../../cluster/objects/kinds/failure-domains.ts';
 import { serversIn } from '../../../../../cluster/state/servers.ts';
+import { failedChecksOf } from '../../../../../cluster/objects/records/node-checks.ts';
 import { isWitnessNode } from '../../../../../cluster/objects/records/witness.ts';
 
 /** Given the time, a node that is cordoned only for maintenance keeps its copies. */
@@ -56,13 +57,16 @@ export function nodeFacts(state: State, name: string, nowWallMs: number = Infini
   };
 }
 
-/** A peer whose node fails a check, such as that of its container runtime, still looks after its stores. */
+/**
+ * A peer whose node fails a check, such as that of its container runtime, still looks after its stores. The exception is
+ * one that can't follow the log: it hears of no new epoch, and can't report that it has released a volume.
+ */
 function presenceOf(node: Node | null): NodeFacts['presence'] {
   if (node === null) return 'gone';
   const ready = conditionOf(node.status?.conditions, 'Ready');
   if (ready?.status === 'False' && ready.message?.includes(shuttingDownMessage)) return 'down';
   const notice = node.metadata.annotations?.[restartAnnotation];
-  if (notice === 'stopped') return 'restarting';
+  if (notice === 'stopped' || failedChecksOf(node).includes('log')) return 'restarting';
   return ready === null || ready.status === 'Unknown' ? 'down' : 'up';
 }
 
