@@ -10,6 +10,7 @@ import { floatingIpSettingsOf } from './floating-ips.ts';
 import { levelOf } from './level.ts';
 import { networkAccessOf } from './network-settings.ts';
 import { get, list } from './query.ts';
+import { serversIn } from './servers.ts';
 import type { State } from './state.ts';
 
 /** Followed by a namespace. */
@@ -31,8 +32,8 @@ export function deployFactsOf(state: State, namespace: string): DeployFacts {
   const nodes = list<Node>(state, resources.nodes),
     access = networkAccessOf(state),
     addresses = new Set(['', ...nodes.map(internalAddress)]);
-  // A port that only some nodes use is served on the others.
-  const [first = [], ...others] = nodes.map((node) => portsOfNode(node, access));
+  // A port that only some servers use is served on the others.
+  const [first = [], ...others] = serversIn(state).map((node) => portsOfNode(node, access));
   const ofServices = list<Service>(state, resources.services)
     .flatMap((service) => [
       ...nodePortClaims(service),

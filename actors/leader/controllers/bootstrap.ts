@@ -22,6 +22,7 @@ import { sameContent } from '../../../cluster/canonical.ts';
 import { nothing } from './controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from './controller.ts';
 import { apiPortOf } from '../../../cluster/objects/network/node-ports.ts';
+import { isWitnessNode } from '../../../cluster/objects/records/witness.ts';
 import { unguarded } from './culprits.ts';
 import type { PerObject } from './culprits.ts';
 
@@ -120,7 +121,8 @@ function serverOf(node: Node): Server | null {
   const ready = conditionOf(node.status?.conditions, 'Ready')?.status === 'True';
   const address = node.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
   const port = apiPortOf(node);
-  return ready && address !== undefined && port !== null ? { address, port } : null;
+  // A witness may be far away and slow, and no pod should notice its loss.
+  return ready && !isWitnessNode(node) && address !== undefined && port !== null ? { address, port } : null;
 }
 
 const isOurs = ({ metadata }: KubeObject): boolean => metadata.labels?.[serviceNameLabel] === serviceName

@@ -73,10 +73,10 @@ function currentRole(
   return isWitness.get(node) === true ? 'witness' : 'server';
 }
 
-/** A witness takes no `--runtime`, and one that becomes a server needs one. */
+/** A witness takes no `--runtime` and no flags for backups. One that becomes a server needs a runtime. */
 export function wantedOf(wanted: Wanted, { node, survey }: Candidate, { witnesses, newServer }: Roles): Wanted {
   if (witnesses.includes(node)) {
-    const peerArguments = wanted.peerArguments.filter((argument) => !argument.startsWith('--runtime='));
+    const peerArguments = wanted.peerArguments.filter((argument) => !/^--(runtime=|backup-)/.test(argument));
     return { ...wanted, isWitness: true, worker: false, runtime: undefined, peerArguments };
   }
   if (node !== newServer || survey.settings?.runtime !== 'none' || wanted.runtime !== undefined) return wanted;
