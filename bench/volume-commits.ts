@@ -5,12 +5,17 @@
 //
 // `--same-mode` measures the cost of a code change instead: both checkouts run pgbench and a bulk copy, first without
 // write-through and then with it. Their links are slowed only if `--round-trip` is given.
+//
+// `--syncer` measures the cost of writing out unsynced data: on slow links and in each write mode, one volume runs with
+// its syncer and, as the other side, with the syncer paused.
 
 import { globSync, mkdirSync, symlinkSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { writeThroughAnnotation } from '../cluster/objects/kinds/replicated-class.ts';
 import type { WriteThroughSetting } from '../cluster/objects/kinds/replicated-class.ts';
+import { readRecord } from '../runtime/storage/replicated/daemon.ts';
+import { volumePaths } from '../runtime/storage/replicated/paths.ts';
 import { mountVolatileDisk } from '../test/contract/volatile-disk.ts';
 import { until } from '../test/e2e/cluster.ts';
 import type { HostPeer } from '../test/e2e/host-cluster.ts';
@@ -31,11 +36,14 @@ interface Options {
   readonly loads: readonly string[];
   readonly scale: number;
   readonly sameMode?: boolean;
+  readonly syncer?: boolean;
 }
 
 interface Side {
   readonly cluster: DatabaseCluster;
   readonly database: Database;
+  /** Set if the sides share a volume, and differ only in this. */
+  readonly syncer?: 'running' | 'paused';
 }
 
 const loads = ['insert', 'tpc-b', 'append', 'sqlite', 'sequential-mib', 'scattered-page'];
@@ -61,8 +69,14 @@ export async function benchVolumeCommits(args: readonly string[]): Promise<void>
         seconds: 3,
       }),
     )
+    .addOption(
+      new Option('--syncer', 'compare a volume with and without its syncer')
+        .implies({ loads: ['insert', 'tpc-b'], seconds: 4 })
+        .conflicts('sameMode'),
+    )
     .action((folder: string | undefined, options: Options, command: Command) => {
       if (options.loss > 0 && options.roundTrip === 0) command.error('error: --loss needs a --round-trip above 0');
+      if (options.syncer === true && folder !== undefined) command.error('error: --syncer takes no other checkout');
       return inScratch('commits', (dir) => compare(folder, options, dir));
     })
     .parseAsync(args, { from: 'user' });
@@ -94,6 +108,7 @@ async function compare(folder: string | undefined, options: Options, scratch: st
   }
   try {
     const own = join(import.meta.dirname, '..');
+    if (options.syncer === true) return await measureSyncer(await start(own, 'ours'), options);
     const sides = [await start(own, 'ours'), await start(folder ?? own, 'theirs')] as const;
     if (options.sameMode === true) return await measureEachMode(sides, options);
     if (folder === undefined) await remount(sides[1], 'never');
@@ -121,6 +136,20 @@ async function measureEachMode(sides: readonly [Side, Side], options: Options): 
   for (const setting of ['never', 'always'] as const) {
     await Promise.all(sides.map((side) => remount(side, setting)));
     await measure(sides, options);
+  }
+}
+
+async function measureSyncer(side: Side, options: Options): Promise<void> {
+  await slowDown([side], options);
+  for (const setting of ['always', 'never'] as const) {
+    await remount(side, setting);
+    await measure(
+      [
+        { ...side, syncer: 'running' },
+        { ...side, syncer: 'paused' },
+      ],
+      options,
+    );
   }
 }
 
@@ -159,13 +188,30 @@ async function measure(sides: readonly [Side, Side], options: Options): Promise<
 }
 
 /** The load runs on the pod's host, so that only the volume crosses the network. */
-async function rateOf({ cluster, database }: Side, load: string, seconds: number): Promise<number> {
-  const { attachedTo } = await until(
+async function rateOf({ cluster, database, syncer }: Side, load: string, seconds: number): Promise<number> {
+  const { attachedTo, name: volume } = await until(
     'three good copies',
     () => database.volume().then((volume) => volume?.health === 'Healthy' && volume),
     patienceMs,
   );
   const host = cluster.peers.find(({ name }) => name === attachedTo) as HostPeer;
+  if (syncer === undefined) return rateOn(host, load, seconds);
+  const daemon = readRecord(join(volumePaths(dirname(host.kubeconfig), volume).run, 'syncer'));
+  if (daemon === null) throw new Error('the volume has no syncer');
+  if (syncer === 'paused') process.kill(daemon.pid, 'SIGSTOP');
+  try {
+    // A turn doesn't pay for what the database's start or an earlier turn has left unwritten.
+    await host.ok(['sync', '-f', dataOn(host)]);
+    return await rateOn(host, load, seconds);
+  } finally {
+    process.kill(daemon.pid, 'SIGCONT');
+  }
+}
+
+const dataOn = ({ kubeconfig }: HostPeer): string =>
+  globSync(join(dirname(kubeconfig), 'attachments/*/mount/data'))[0] ?? '';
+
+async function rateOn(host: HostPeer, load: string, seconds: number): Promise<number> {
   if (load === 'insert' || load.startsWith('tpc-b')) {
     const clients = `--client=${load === 'tpc-b-8-clients' ? 8 : 1}`;
     const pgbench = ['pgbench', '--no-vacuum', clients, `--time=${seconds}`, 'postgres://postgres@127.0.0.1/postgres'];
@@ -174,8 +220,7 @@ async function rateOf({ cluster, database }: Side, load: string, seconds: number
       : host.ok(pgbench));
     return Number(/tps = ([\d.]+)/.exec(report)?.[1]);
   }
-  const [data = ''] = globSync(join(dirname(host.kubeconfig), 'attachments/*/mount/data'));
   return Number(
-    await host.ok([process.execPath, join(import.meta.dirname, 'file-loads.ts'), load, data, String(seconds)]),
+    await host.ok([process.execPath, join(import.meta.dirname, 'file-loads.ts'), load, dataOn(host), String(seconds)]),
   );
 }

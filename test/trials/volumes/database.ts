@@ -24,6 +24,8 @@ export interface DatabaseCluster extends HostCluster {
 }
 
 export interface Database {
+  readonly name: string;
+  readonly port: number;
   /** Runs one of PostgreSQL's client programs. */
   client(program: string, ...args: string[]): Promise<string>;
   sql(text: string): Promise<string>;
@@ -47,8 +49,10 @@ interface Options {
   readonly kind: 'StatefulSet' | 'Deployment';
 }
 
-const postgresBin = globSync('/usr/lib/postgresql/*/bin').sort().at(-1) ?? '',
-  patienceMs = 300_000;
+export const postgresBin = globSync('/usr/lib/postgresql/*/bin').sort().at(-1) ?? '';
+/** PostgreSQL refuses to run as root. */
+export const asNobody = ['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups'];
+const patienceMs = 300_000;
 
 /** `prepare` gets each peer before its first start. `founding` is the command of the first. */
 export async function startDatabaseCluster(
@@ -119,6 +123,8 @@ async function addDatabase(
   await cluster.peer(1).apply(...workload(options));
   await until(`database ${name}`, () => sql('select 1'), patienceMs);
   return {
+    name,
+    port,
     client,
     sql,
     volume: async () => (await cluster.volumes()).find(({ claim }) => claim === `default/data-${name}-0`),
@@ -182,15 +188,18 @@ function workload({ name, storageClassName, storage, port, kind }: Options): obj
   const script = `cd /data; [ -d main ] || { rm -rf new; initdb --no-sync -k -U postgres --no-locale new
       echo host all all all trust >>new/pg_hba.conf; sync -f new; mv new main; }
     rm -f main/postmaster.pid
-    exec postgres -D main -p ${port} -k '' -h '*' -c max_wal_size=128MB -c recovery_init_sync_method=syncfs \\
-      -c shared_memory_type=mmap -c dynamic_shared_memory_type=mmap`;
-  const asNobody = ['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups'];
+    exec postgres -D main -p ${port} -k '' -h '*' -c max_wal_size=128MB -c recovery_init_sync_method=syncfs`;
+  // PostgreSQL keeps its statistics there. The host's /dev/shm would keep those of every server that a trial kills.
+  const sharedMemory = { name: 'shm', emptyDir: { medium: 'Memory' } };
   const container = {
     name: 'postgres',
     image: 'shoal.dev/host',
     command: [...asNobody, 'sh', '-ec', script],
     env: [{ name: 'PATH', value: `${postgresBin}:/usr/bin:/bin` }],
-    volumeMounts: [{ name: 'data', mountPath: '/data' }],
+    volumeMounts: [
+      { name: 'data', mountPath: '/data' },
+      { name: sharedMemory.name, mountPath: '/dev/shm' },
+    ],
   };
   const claim = { storageClassName, accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } };
   const owner = (volumes: object[], more: object = {}): object => ({
@@ -199,7 +208,7 @@ function workload({ name, storageClassName, storage, port, kind }: Options): obj
     metadata: { name },
     spec: {
       selector: { matchLabels: labels },
-      template: { metadata: { labels }, spec: { containers: [container], volumes } },
+      template: { metadata: { labels }, spec: { containers: [container], volumes: [sharedMemory, ...volumes] } },
       ...more,
     },
   });
