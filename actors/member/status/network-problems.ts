@@ -12,6 +12,7 @@ import type { PathEnd, PodPaths } from '../../../cluster/state/pod-paths.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Problem } from '../../peer/status.ts';
+import { isWitnessNode } from '../../../cluster/objects/records/witness.ts';
 
 export function networkProblems(state: State): Problem[] {
   const paths = podPathsIn(state);
@@ -73,7 +74,9 @@ function withWireguard(paths: PodPaths, ends: readonly PathEnd[]): Problem[] {
   const [first] = keyed,
     apart = first === undefined ? [] : partners(first, (way) => way === 'none', keyed);
   const onHosts =
-    paths.backend === 'wireguard' ? ends.filter(({ node }) => runsProcesses(node)).map(({ name }) => name) : [];
+    paths.backend === 'wireguard'
+      ? ends.filter(({ node }) => runsProcesses(node) && !isWitnessNode(node)).map(({ name }) => name)
+      : [];
   return [
     ...ofHosts,
     ...(apart.length === 0

@@ -44,9 +44,9 @@ export function trialAddress(subnet: Subnet | null): string | null {
   return subnet && formatAddress(subnet.base);
 }
 
-/** Its pods are processes on the host's network. */
+/** It has no engine, and so no bridge: its pods, if it runs any, are processes on the host's network. */
 export function runsProcesses(node: Node): boolean {
-  return node.status?.nodeInfo?.['containerRuntimeVersion']?.startsWith('process:') === true;
+  return /^(process|none):/.test(node.status?.nodeInfo?.['containerRuntimeVersion'] ?? '');
 }
 
 const natAnnotation = 'shoal.dev/behind-nat';

@@ -46,10 +46,9 @@ test('copies are spread over zones and placed by free space, and a cordoned node
 
 test('a volume starts on one node, and needs two copies once it has had them', () => {
   const scene = database({
-    peers: 2,
     node: 1,
     prepare({ world }) {
-      world.machine(2).engine.isInstalled = false;
+      for (const peer of [2, 3]) world.machine(peer).engine.isInstalled = false;
     },
   });
   assert.equal([scene.health(), scene.record().requiredCopies], ['Degraded', 1]);
