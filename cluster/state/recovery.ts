@@ -17,6 +17,8 @@ export const recoverPath = '/shoal/v1/recover';
 export interface RecoveryFacts {
   readonly volumes: readonly RecoveryVolume[];
   readonly localVolumes?: readonly VolumeHealth[];
+  /** How long ago this member was last up to date with a leader. Null if it hasn't been since it started. */
+  readonly ageMs?: number | null;
   /** The latest time that the state records. The lost nodes were last heard then, or later. */
   readonly newestRecordAtMs?: number | null;
 }

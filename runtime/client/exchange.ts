@@ -61,7 +61,9 @@ export function exchange(
       else connected();
     });
     if (silenceMs > 0) outgoing.on('timeout', giveUp);
-    outgoing.on('error', (error) => reject(new NoAnswer(messageOf(error), isConnected)));
+    outgoing.on('error', (error: NodeJS.ErrnoException) =>
+      reject(new NoAnswer(messageOf(error), isConnected, error.code === 'ECONNREFUSED')),
+    );
     outgoing.on('response', resolve).end(body);
   });
 }

@@ -101,6 +101,7 @@ async function tryServers<T>(
   const mayRepeat = options.repeatsWrites === true ? isIdempotent(request) : isRead;
   const failures: string[] = [];
   let wasSent = false;
+  let isRefused = false;
   for (const server of Array.from(order)) {
     await options.guard?.prepare(request);
     try {
@@ -115,9 +116,10 @@ async function tryServers<T>(
       options.signal?.throwIfAborted();
       const failure = `${new URL(server).host}: ${error.message}`;
       wasSent ||= error.wasSent;
+      isRefused ||= error.isRefused;
       if (wasSent && !mayRepeat) throw new NoAnswer(`${failure}; the request may have taken effect`, true);
       failures.push(failure);
     }
   }
-  throw new NoAnswer(`no peer answers: ${failures.join('; ')}`, wasSent);
+  throw new NoAnswer(`no peer answers: ${failures.join('; ')}`, wasSent, isRefused);
 }

@@ -39,6 +39,7 @@ on('the last of three shows what is left, asks, and goes on', async (cluster) =>
   assert.match(unsure.stderr, /nothing was changed: pass --yes/);
   const lost = cluster.peers.filter((peer) => peer !== last).map(({ name }) => name).sort().join(', ');
   assert.ok(unsure.stdout.includes(`Writes that only ${lost} held will be lost`), unsure.stdout);
+  assert.match(unsure.stdout, 'refuses connections, so that machine seems to be on');
   const started = performance.now();
   // Gossip takes a few seconds to find the dead dead: until then the peer itself refuses.
   const done = await until('recovered', async () => {

@@ -15,7 +15,7 @@ import { observer } from '../../sim/world/check/no-checks.ts';
 import { seeItIn } from '../../sim/world/losing.ts';
 import { notTaken } from '../../sim/world/ports/clients.ts';
 import { createTerminal } from '../week/terminal.ts';
-import { claims, claimSpec, database, workload } from './volumes/replicated.ts';
+import { claims, claimSpec, cluster, database, workload } from './volumes/replicated.ts';
 import { accepted, deploymentsPath } from './world.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-recover-'));
@@ -245,6 +245,11 @@ test('on two machines new volumes are replicated, unless the project keeps its d
     [classWith(), classWith('local'), classWith('local', 'replicated')],
     ['replicated', undefined, 'replicated'],
   );
+});
+
+test('a member and a worker are no pair, because the worker could not recover the cluster', () => {
+  const { call } = cluster({ peers: 2, workers: 1 });
+  assert.is(call(1, 'GET', '/shoal/v1/volumes').object.pair, undefined);
 });
 
 test.run();

@@ -24,6 +24,8 @@ export interface AdminHooks {
   readonly host?: HostServices | undefined;
   readonly measure?: Usages['find'];
   members(): readonly LogMember[];
+  /** The most that the state may be out of date; null if it hasn't been current since this peer started. */
+  ageMs?(): number | null;
   remove(peer: PeerId): void;
   setRole(peer: PeerId, isWitness: boolean): void;
   /** The log goes on with these members, this peer their only voter. */

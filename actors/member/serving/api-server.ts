@@ -163,6 +163,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     remove: membership.remove,
     setRole: membership.setRole,
     obstacle: membership.obstacle,
+    ageMs: replication.ageMs,
     recover: (members) => replication.log.feed({ type: 'recover', members }),
     unreachable: replication.unreachableVoters,
     fresh: (done) => reads.read((result) => done(result === 'fresh')),

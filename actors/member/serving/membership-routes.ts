@@ -51,7 +51,7 @@ export const membershipRoutes: readonly Route[] = [
     path: '/shoal/v1/recover',
     callers: administrators,
     summary: 'Lists the volumes as this member last knew them. It needs no quorum.',
-    handle: ({ core, respond }) => respond(json(recoveryFacts(core.state))),
+    handle: ({ core, hooks, respond }) => respond(json({ ...recoveryFacts(core.state), ageMs: hooks.ageMs?.() })),
   },
   {
     method: 'POST',

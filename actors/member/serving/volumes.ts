@@ -23,6 +23,7 @@ import { recordOf } from '../../../cluster/state/replicated-volumes.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { volumeSummaries } from '../../../cluster/state/volume-summaries.ts';
 import { allTasks, moveTargetClaim } from '../../../cluster/state/volume-tasks.ts';
+import { workersIn } from '../../../cluster/state/workers.ts';
 import { uuid } from '../../core/core.ts';
 import type { Core } from '../../core/core.ts';
 import { administrators, whoMayList } from './callers.ts';
@@ -123,9 +124,11 @@ export const volumeRoutes: readonly Route[] = [
 ];
 
 function listVolumes(state: State, members: readonly LogMember[]): VolumeList {
-  const isPair = supports(state, 'two-machines') && serversIn(state).length === 2;
   const [voter, otherVoter] = members.filter((member) => member.voter);
   const soleVoter = voter !== undefined && otherVoter === undefined ? voter.name : null;
+  // A worker can't recover the cluster, so its copy would not outlast a sole voter.
+  const isRecoverable = soleVoter === null || workersIn(state).length === 0;
+  const isPair = supports(state, 'two-machines') && serversIn(state).length === 2 && isRecoverable;
   return {
     volumes: volumeSummaries(state),
     tasks: allTasks(state).map((task) => summaryOf(task)),

@@ -20,8 +20,15 @@ export interface Survivor {
   readonly status: PeerStatus;
 }
 
+export interface Survey {
+  /** By name. */
+  readonly survivors: readonly Survivor[];
+  /** The nodes whose address refuses connections, as that of a running machine does when its peer is stopped. */
+  readonly refusing: readonly string[];
+}
+
 /** What a server has answered: its status, an error, or nothing. */
-type Probe = Survivor | Error | null;
+type Probe = Survivor | Error | 'refused' | 'silent';
 
 /** A server that accepts no connection in this time counts as gone. The sites are down meanwhile. */
 const connectMs = 4_000;
@@ -30,35 +37,36 @@ const attemptMs = 20_000;
 const noticeMsMax = 30_000;
 const pollMs = 500;
 
-/** Every peer that answers, by name: those of the kubeconfig, and those that the cluster's state names. */
-export async function findSurvivors(flags: ClientFlags): Promise<Survivor[]> {
+/** Asks every peer: those of the kubeconfig, and those that the cluster's state names. */
+export async function surveyPeers(flags: ClientFlags): Promise<Survey> {
   const saved = endpointOf(flags).contexts.map((context) => endpointOf({ ...flags, context }));
   const answers = await Promise.all(saved.map(probe));
-  const silentServers = saved.filter((_, index) => answers[index] === null).flatMap(({ servers }) => servers);
+  const silentServers = saved.filter((_, index) => answers[index] === 'silent').flatMap(({ servers }) => servers);
   const first = answers.find(isSurvivor);
   if (first === undefined) {
     const failure = answers.find((answer) => answer instanceof Error);
     throw failure ?? new Error('no peer answers; start the surviving peers with `shoal start` first');
   }
   const found = new Map(answers.filter(isSurvivor).map((survivor) => [survivor.status.name, survivor]));
+  const refusing: string[] = [];
+
+  async function probeNode(node: Node): Promise<void> {
+    const { name } = node.metadata;
+    const server = serverOf(node);
+    if (found.has(name) || server === null || silentServers.includes(server)) return;
+    const answer = await probe(endpointOf({ ...flags, server }));
+    if (answer instanceof Error)
+      throw new Error(`${name} is still running, but gives no status (${answer.message}); repair it, or switch it off`);
+    if (answer === 'refused') refusing.push(name);
+    if (isSurvivor(answer) && !found.has(answer.status.name)) found.set(answer.status.name, answer);
+  }
   const { items } = await first.api.request<{ items: Node[] }>('GET', '/api/v1/nodes?resourceVersion=0');
-  const others = items.filter(({ metadata }) => !found.has(metadata.name));
-  await Promise.all(
-    others.map(async (node) => {
-      const server = serverOf(node);
-      if (server === null || silentServers.includes(server)) return;
-      const answer = await probe(endpointOf({ ...flags, server }));
-      if (answer instanceof Error)
-        throw new Error(
-          `${node.metadata.name} is still running, but gives no status (${answer.message}); repair it, or switch it off`,
-        );
-      if (answer !== null && !found.has(answer.status.name)) found.set(answer.status.name, answer);
-    }),
-  );
-  return [...found.values()].toSorted((a, b) => (a.status.name < b.status.name ? -1 : 1));
+  await Promise.all(items.map(probeNode));
+  const survivors = [...found.values()].toSorted((a, b) => (a.status.name < b.status.name ? -1 : 1));
+  return { survivors, refusing: refusing.sort() };
 }
 
-const isSurvivor = (answer: Probe): answer is Survivor => answer !== null && !(answer instanceof Error);
+const isSurvivor = (answer: Probe): answer is Survivor => typeof answer !== 'string' && !(answer instanceof Error);
 
 function serverOf(node: Node): string | null {
   const host = internalAddress(node);
@@ -71,8 +79,8 @@ async function probe(endpoint: Endpoint): Promise<Probe> {
   try {
     return { endpoint, api, status: await statusFrom(api) };
   } catch (error) {
-    const hasConnected = error instanceof ApiError || (error instanceof NoAnswer && error.wasSent);
-    return hasConnected ? error : null;
+    if (error instanceof ApiError || (error instanceof NoAnswer && error.wasSent)) return error;
+    return error instanceof NoAnswer && error.isRefused ? 'refused' : 'silent';
   }
 }
 

@@ -42,13 +42,22 @@ export function logLines(survivors: readonly Survivor[], chosen: Survivor, facts
   return lines;
 }
 
+/** Hearing a leader while far behind it doesn't count, because the copies are only as new as the state. */
 function lastContact({ name, leaderlessMs }: PeerStatus, lost: string, facts: RecoveryFacts | null): string {
-  if (leaderlessMs !== null)
-    return `${name} last heard from ${lost} at ${momentText(computer().wallMs() - leaderlessMs)}.`;
-  const atMs = facts?.newestRecordAtMs ?? null;
-  const restarted = `${name} has not heard from ${lost} since its own restart`;
-  return atMs === null ? `${restarted}.` : `${restarted}. Its newest record is from ${momentText(atMs)}.`;
+  const { ageMs = leaderlessMs, newestRecordAtMs = null } = facts ?? {};
+  if (ageMs !== null) return `${name} last heard from ${lost} at ${momentText(computer().wallMs() - ageMs)}.`;
+  const restarted = `${name} has not caught up with ${lost} since its own restart`;
+  return newestRecordAtMs === null
+    ? `${restarted}.`
+    : `${restarted}. Its newest record is from ${momentText(newestRecordAtMs)}.`;
 }
+
+export const refusalLines = (refusing: readonly string[]): string[] =>
+  refusing.map((name) =>
+    pc.red(
+      `The address of ${name} refuses connections, so that machine seems to be on, and its pods may still run. Start its peer, or switch it off.`,
+    ),
+  );
 
 export function backupLine({ backups = [] }: PeerStatus): string {
   const times = backups.flatMap(({ completeAtMs }) => completeAtMs ?? []);

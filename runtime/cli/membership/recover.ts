@@ -9,12 +9,12 @@ import { nullIfMissing } from '../../../sdk/client.ts';
 import { openApi } from '../../admin/chores/transport.ts';
 import {
   awaitLoss,
-  findSurvivors,
   leads,
   longestLog,
   lostMembers,
   obstacleTo,
   statusFrom,
+  surveyPeers,
 } from '../../admin/recover/survivors.ts';
 import type { Survivor } from '../../admin/recover/survivors.ts';
 import { acceptCopies, awaitSites, outlookOf } from '../../admin/recover/volumes.ts';
@@ -24,7 +24,7 @@ import { NoAnswer } from '../../client/no-answer.ts';
 import type { ClientFlags } from '../../client/requests.ts';
 import { within } from '../../client/waiting.ts';
 import { agreed, confirmed } from '../terminal/ask.ts';
-import { backupLine, logLines, volumeLines } from './recover-plan.ts';
+import { backupLine, logLines, refusalLines, volumeLines } from './recover-plan.ts';
 
 export interface RecoverFlags extends ClientFlags {
   readonly through?: string;
@@ -40,13 +40,15 @@ const print = (line: string): void => computer().console.log(line);
 const namesOf = (survivors: readonly Survivor[]): string[] => survivors.map(({ status }) => status.name);
 
 export async function recover(flags: RecoverFlags): Promise<void> {
-  const survivors = await awaitLoss(await findSurvivors(flags));
+  const survey = await surveyPeers(flags);
+  const survivors = await awaitLoss(survey.survivors);
   if (survivors.some(leads)) return resume(survivors, flags);
   const chosen = choose(survivors, flags.through);
   const lost = lostMembers(chosen, survivors);
   const facts = await factsFrom(chosen);
   const outlook = outlookOf(facts ?? { volumes: [] }, chosen.status, namesOf(survivors));
   for (const line of [...logLines(survivors, chosen, facts), ...volumeLines(outlook), '']) print(line);
+  for (const line of refusalLines(survey.refusing)) print(line);
   if (facts === null) print('This peer does not list its replicated volumes. Any of them may lack its latest writes.');
   if (flags.yes !== true) await confirmLoss(chosen, lost);
   const accepts = await acceptsCopies(outlook, flags);
@@ -82,7 +84,7 @@ async function acceptsCopies({ acceptable }: VolumeOutlook, flags: RecoverFlags)
 }
 
 async function refuseChange(planned: readonly Survivor[], flags: RecoverFlags): Promise<void> {
-  const answering = namesOf(await findSurvivors(flags)).join(', ');
+  const answering = namesOf((await surveyPeers(flags)).survivors).join(', ');
   if (answering !== namesOf(planned).join(', '))
     throw new Error(`nothing was changed, because the peers that answer are now ${answering}; see \`shoal status\``);
 }
