@@ -165,13 +165,13 @@ export function createMembership(
     const epoch = epochOf(log.describe().term);
     departures.changed(epoch > membersEpoch ? [] : directory.list(), next);
     membersEpoch = epoch;
-    const recast = next.filter(({ id, witness }) => directory.isWitness(id) !== (witness === true));
+    const withNewRole = next.filter(({ id, witness }) => directory.isWitness(id) !== (witness === true));
     const gone = directory.replace(next);
     for (const peer of gone) core.trace('gossip', 'forgotten', { peer });
     updateNetwork();
     replication.setMembers(next);
     for (const peer of gone) hooks.gone(peer);
-    for (const { id } of recast) hooks.roleChanged(id);
+    for (const { id } of withNewRole) hooks.roleChanged(id);
   }
 
   function updateNetwork(): void {

@@ -9,7 +9,10 @@ import { readReleases } from '../deploy/release-store.ts';
 import { deployedUnits } from '../deploy/releases.ts';
 import type { Site } from './site.ts';
 
-/** A move needs the other half of the time for which connections wait. Compose's default grace period is shorter. */
+/**
+ * New connections wait for `holdMs` while a service moves. Stopping may take half of that, and starting elsewhere needs
+ * the rest. Compose's default grace period of 10 s counts as quick.
+ */
 const quickStopSecondsMax = handoverLimits.holdMs / 2 / 1000;
 
 /**
@@ -49,7 +52,7 @@ export const graceSecondsOf = ({ spec }: Pod): number => spec.terminationGracePe
 const mayStopSlowly = (pod: Pod): boolean =>
   composeServiceOf(pod) !== undefined && graceSecondsOf(pod) > quickStopSecondsMax;
 
-/** A port that the compose file only exposes shows as a readiness probe. */
+/** A port in the file's `expose` shows only as a readiness probe, which a health check replaces. */
 const hasPorts = ({ spec }: Pod): boolean =>
   spec.containers.some(({ ports = [], readinessProbe }) => ports.length > 0 || readinessProbe?.tcpSocket !== undefined);
 

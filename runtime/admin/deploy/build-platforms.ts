@@ -32,9 +32,12 @@ export interface Builder {
 
 /** Each list of architectures is sorted. */
 export interface BuildPlan {
-  /** Build for these first, and stop if that gives the image that runs. Null if an attempt would show the same. */
+  /**
+   * The architectures of the deployed image. Building for them first shows whether the service has changed. Null if
+   * the first attempt has the same ones, or the deployed image can't be kept.
+   */
   readonly current: readonly string[] | null;
-  /** The first that succeeds counts. An empty one leaves the choice to Compose. */
+  /** The builds to try in turn, until one succeeds. An empty list leaves the architecture to Compose. */
   readonly attempts: readonly (readonly string[])[];
 }
 
@@ -54,7 +57,8 @@ export function planBuild(
     services.every((service) => nodesFor(service, facts).some((node) => architectures.includes(architectureOf(node))));
 
   const attempts = builder.keepsSeveral && ranked.length > 1 ? [ranked.toSorted(), [best]] : [[best]];
-  // Docker may lack an emulator. But a failure may also be passing, so it never moves a service to other nodes.
+  // Docker may lack an emulator, so its own architecture is the last resort. A running service never falls back from
+  // another one, because a transient failure would then move it to other nodes.
   const own = builder.architecture;
   if (own !== best && suitsAll([own]) && (running.length === 0 || running.join() === own)) attempts.push([own]);
 

@@ -9,7 +9,7 @@ import type { Survey } from './survey.ts';
 export interface RoleFlags {
   /** The machine that is to be a witness, as the user typed it. */
   readonly witness?: string | undefined;
-  /** Likewise a witness that is to be a server. */
+  /** The witness that is to become a server, as the user typed it. */
   readonly server?: string | undefined;
 }
 

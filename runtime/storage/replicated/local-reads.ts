@@ -8,9 +8,11 @@
 //                      └─ the writer's usual export → all stores
 //
 // One success is enough for this quorum, and it waits for both children. The first refuses every change, so a change
-// succeeds only once all stores have it. QEMU doesn't ask a node to flush if it is read-only or has seen no write, and
-// reports a success. So that child must stay writable, and it refuses flushes only from the first write on, even a
-// refused one. An earlier flush has no write to cover, and still waits for the writer, which never answers with an error.
+// succeeds only once all stores have it.
+//
+// Flushes need care. QEMU skips the flush of a node that is read-only or has never been sent a write, and reports
+// success. So the first child stays writable: once it has been sent a write, even one that it refused, it refuses
+// flushes too. A flush before the first write may succeed there, which is harmless because it has nothing to make durable.
 
 import { refusing } from './block-nodes.ts';
 import type { Monitor } from './qmp.ts';
