@@ -16,7 +16,7 @@ export async function benchPrograms(): Promise<void> {
     { name: 'with programs', scenario: withPrograms, cpuMs: 0 },
     { name: 'without', scenario: { ...withPrograms, runsPrograms: false }, cpuMs: 0 },
   ];
-  optimizeLater();
+  optimizeLater(true);
   for (const { scenario } of cases) await cpuMsOf(scenario, 0);
   for (let seed = 1; seed <= seeds; seed += 1) {
     for (const each of cases) each.cpuMs += (await cpuMsOf(each.scenario, seed)) / seeds;

@@ -74,7 +74,8 @@ async function search(file: string | undefined, flags: ExploreFlags): Promise<vo
   if (!budget.success) throw new BadInput(`--budget needs a duration such as 90s or 5m, not ${flags.budget}`);
   const { explore } = await import('../scenario/explore/search.ts');
   const { source, assumptions } = file === undefined ? await fromManifests(flags) : { source: file, assumptions: [] };
-  optimizeLater();
+  const { loadScenario } = await import('../scenario/load.ts');
+  optimizeLater(file !== undefined && (await loadScenario(file)).runsPrograms);
   const progress = createProgressLine(process.stderr);
   const onRun = (runs: number, findings: number): void => {
     const text = `${plural(runs, 'run')}, ${plural(findings, 'finding')}`;

@@ -49,7 +49,7 @@ export async function runScenarioFile(file: string, flags: ScenarioFlags): Promi
   }
   const { save, jobs = 1 } = flags;
   if (save !== undefined) checkTarget(file, save);
-  optimizeLater();
+  optimizeLater(scenario.runsPrograms);
   const { shown, failed, runs } = await playSeeds(file, scenario, flags);
   if (shown === undefined) return;
   if (flags.output === 'table') console.log(scenarioText(shown));
@@ -133,6 +133,15 @@ async function playSeeds(file: string, scenario: Scenario, flags: ScenarioFlags)
  * A run spreads its time over thousands of functions, and by default V8 spends a sixth of an hour's run on optimizing
  * those that never repay it. This comes after the imports, because cached code is valid only under the same flags.
  */
-export function optimizeLater(): void {
+export function optimizeLater(runsPrograms = false): void {
   if (process.versions.v8.startsWith('13.')) setFlagsFromString('--invocation-count-for-turbofan=50000');
+  if (runsPrograms) for (const flag of flagsForPrograms) setFlagsFromString(flag);
 }
+
+/** Programs' threads are short-lived, so they start with room in their heaps, and optimize only what is really hot. */
+const flagsForPrograms = [
+  '--min-semi-space-size=8',
+  '--initial-old-space-size=192',
+  '--no-parallel-scavenge',
+  '--invocation-count-for-maglev=4000',
+];

@@ -12,6 +12,8 @@ export const programLimits = {
   /** The simulated time that Node.js takes to start. */
   startMsMin: 50,
   startMsMax: 250,
+  /** How long a paused program may go on in silence, to be frozen in the middle of its next action. */
+  freezeLagMs: 1_000,
   /** Each running program is a thread with its own heap. */
   runningMax: 200,
   /** Volumes are kept in memory. */
@@ -39,6 +41,10 @@ export const programLimits = {
   /** What the imports of one program resolve to, and the number of programs for which that is kept. */
   resolutionBytes: 4 * mebibyte,
   rememberedProgramsMax: 32,
+  /** The compiled code of Node's modules and of installed packages. Only the part in use takes memory. */
+  codeCacheBytes: 256 * mebibyte,
+  /** The compiled WebAssembly modules that are kept for later threads. */
+  keptWasmModulesMax: 8,
   /** Holds the calls of a turn, which are flushed when half of it is used, or one answer. */
   mailboxBytes: 4 * mebibyte,
 } as const;

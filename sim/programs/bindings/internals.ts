@@ -2,6 +2,7 @@
 // bindings. This file takes over the loading of those modules, so that each binding is restricted before its first use.
 
 import { allowedBindings, featureOf } from './allowed.ts';
+import { compileBuiltin } from './compiled.ts';
 import { report } from './kernel.ts';
 
 /** Node's internals have no types. Each user declares the part that it relies on. */
@@ -100,7 +101,7 @@ interface BuiltinModules {
 export function restrictBindings(builtIns: Members): void {
   const helpers = builtin<{ loadBuiltinModule(id: string): object }>('internal/modules/helpers');
   const modules = helpers.loadBuiltinModule('path').constructor as unknown as BuiltinModules;
-  const { compileFunction } = binding<{ compileFunction(id: string): (...args: unknown[]) => void }>('builtins');
+  const { natives } = binding<{ natives: Record<string, string> }>('builtins');
   const globals = Object.create(primordials) as Members;
   override(globals, builtIns);
 
@@ -118,7 +119,8 @@ export function restrictBindings(builtIns: Members): void {
     if (this.loaded || this.loading) return this.exports;
     this.loading = true;
     try {
-      compileFunction(this.id)(this.exports, requireBuiltin, this, process, restrictedBinding, globals);
+      const run = compileBuiltin(this.id, natives[this.id] ?? '');
+      run(this.exports, requireBuiltin, this, process, restrictedBinding, globals);
       this.loaded = true;
     } finally {
       this.loading = false;

@@ -1,6 +1,6 @@
 // The thread's way to the simulated kernel. The thread runs only while the kernel waits for it.
 
-import { AsyncLocalStorage } from 'node:async_hooks';
+import { AsyncResource } from 'node:async_hooks';
 import { workerData } from 'node:worker_threads';
 import { programLimits } from '../limits.ts';
 import { Mailbox, sides } from '../protocol/mailbox.ts';
@@ -61,9 +61,9 @@ let lastRequest = 0;
 
 /** Returns the number of a new request. `done` runs in the caller's asynchronous context. */
 export function request<Value>(done: (value: Value) => void): number {
-  const inContext = AsyncLocalStorage.snapshot();
+  const caller = new AsyncResource('SimulatedRequest');
   lastRequest += 1;
-  requests.set(lastRequest, (value) => inContext(done, value as Value));
+  requests.set(lastRequest, (value) => caller.runInAsyncScope(done, undefined, value as Value));
   return lastRequest;
 }
 

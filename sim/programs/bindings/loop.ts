@@ -2,6 +2,7 @@
 // left to do, one of its immediates blocks until the kernel has the next event.
 
 import type { ProcessEvent } from '../protocol/messages.ts';
+import { saveCompiledCode } from './compiled.ts';
 import { binding } from './internals.ts';
 import { call, clocks, requests, setup } from './kernel.ts';
 import { deliverToSocket, hasSocketsThatKeepAlive } from './tcp.ts';
@@ -59,6 +60,7 @@ function step(): void {
   if (!isBusy && requests.size === 0 && !hasTimersThatKeepAlive() && !hasSocketsThatKeepAlive()) return finish();
   hasAnnouncedExit = false;
   steps += 1;
+  saveCompiledCode(steps);
   if (steps % stepsPerMemoryCheck === 0 && memoryUsage().external > setup.bufferBytesMax) call('outOfMemory');
   dispatch(call('wait', isBusy ? Math.min(clocks.nowMs + busyMs, timers.dueMs ?? Infinity) : timers.dueMs));
 }

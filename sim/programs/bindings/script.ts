@@ -8,7 +8,7 @@ import { extname } from 'node:path';
 const importPattern = /^import\s*\{([^}]*)\}\s*from\s*['"]([^'"]+)['"];/gm;
 const exportPattern = /^export (?=(?:async function|function|const|class) (\w+))/gm;
 
-/** An expression for a function, which takes `require`. */
+/** An expression for a function, which takes `require` and its own `vm.Script`. */
 export function threadScript(): string {
   const indexes = new Map<string, number>();
   const parts: string[] = [];
@@ -34,7 +34,7 @@ export function threadScript(): string {
   }
 
   add(new URL(`./main${extname(import.meta.url)}`, import.meta.url));
-  return `(function (require) {\n'use strict';\n${parts.join('\n')}\n})`;
+  return `(function (require, ownScript) {\n'use strict';\n${parts.join('\n')}\n})`;
 }
 
 function javaScriptOf(file: URL): string {

@@ -1,7 +1,9 @@
 // The work that Node does on other threads: cryptography, compression and compiling WebAssembly. The results are real,
 // but the simulator decides when they arrive.
 
+import { parentPort } from 'node:worker_threads';
 import { fillRandomly } from './chance.ts';
+import { codeCache } from './compiled.ts';
 import { override, replaceBinding } from './internals.ts';
 import type { Members } from './internals.ts';
 import { after, report } from './kernel.ts';
@@ -14,6 +16,7 @@ export function simulateThreadPool(): void {
   replaceBinding('crypto', replaceCrypto);
   replaceBinding('zlib', replaceZlib);
   override(WebAssembly, {
+    Module: new Proxy(WebAssembly.Module, { construct: compileAndShare }),
     compile: async (bytes: unknown) => new WebAssembly.Module(bytes),
     instantiate,
     compileStreaming: async (response: Promise<Response>) => new WebAssembly.Module(await (await response).bytes()),
@@ -26,6 +29,18 @@ declare const WebAssembly: {
   Module: new (bytes: unknown) => object;
   Instance: new (module: unknown, imports: unknown) => object;
 };
+
+const sendToKernel = parentPort?.postMessage.bind(parentPort);
+
+/** The kernel's side keeps the module, so that later threads needn't compile it. */
+function compileAndShare(Module: typeof WebAssembly.Module, args: [ArrayBuffer], target: Function): object {
+  const module = Reflect.construct(Module, args, target) as object;
+  const key = `wasm ${args[0].byteLength}`;
+  if (codeCache.get(key) !== undefined) return module;
+  codeCache.set(key, new Uint8Array());
+  sendToKernel?.([args[0].byteLength, module]);
+  return module;
+}
 
 async function instantiate(source: unknown, imports: unknown): Promise<object> {
   if (source instanceof WebAssembly.Module) return new WebAssembly.Instance(source, imports);

@@ -1,8 +1,8 @@
 // Starts a program's thread. Unlike the other files of this folder, this one and script.ts run on the kernel's side.
 
-import { Script } from 'node:vm';
 import { Worker } from 'node:worker_threads';
 import { programLimits } from '../limits.ts';
+import { CodeCache } from '../protocol/code-cache.ts';
 import type { ProcessSetup } from '../protocol/messages.ts';
 import { threadScript } from './script.ts';
 
@@ -19,11 +19,17 @@ const filename = 'shoal:bindings';
 const starter = `
   const load = require;
   for (const name of ['require', 'module', 'exports', '__filename', '__dirname']) delete globalThis[name];
-  const { script: { source, cachedData }, hasStarted } = load('node:worker_threads').workerData;
+  const { source, cachedData, hasStarted } = load('node:worker_threads').workerData;
   Atomics.store(hasStarted, 0, 1);
-  new (load('node:vm').Script)(source, { filename: '${filename}', cachedData }).runInThisContext()(load);`;
+  const script = new (load('node:vm').Script)(source, { filename: '${filename}', cachedData });
+  script.runInThisContext()(load, script);`;
 
-let script: { readonly source: string; readonly cachedData: Buffer } | undefined;
+let source: string | undefined;
+
+const codeMemory = new SharedArrayBuffer(programLimits.codeCacheBytes);
+const codeCache = new CodeCache(codeMemory);
+/** By their size. While one of them lives, V8 reuses its machine code in every thread that compiles the same bytes. */
+const wasmModules = new Map<number, unknown>();
 
 const resolutions = new Map<string, SharedArrayBuffer>();
 
@@ -35,16 +41,13 @@ function resolutionsOf({ file, mountTargets }: Pick<ProcessSetup, 'file' | 'moun
   return log;
 }
 
-export function startThread(setup: Omit<ProcessSetup, 'resolutions'>, heapBytesMax: number): Thread {
-  if (script === undefined) {
-    const source = threadScript();
-    script = { source, cachedData: new Script(source, { filename }).createCachedData() };
-  }
+export function startThread(setup: Omit<ProcessSetup, 'resolutions' | 'codeCache'>, heapBytesMax: number): Thread {
+  source ??= threadScript();
   const hasStarted = new Int32Array(new SharedArrayBuffer(4));
   // The thread sets its variables itself. Node would act on some of them, such as NODE_OPTIONS.
   const worker = new Worker(`{${starter}}`, {
     eval: true,
-    workerData: { ...setup, script, hasStarted, resolutions: resolutionsOf(setup) },
+    workerData: { ...setup, source, cachedData: codeCache.get(filename), hasStarted, resolutions: resolutionsOf(setup), codeCache: codeMemory },
     env: {},
     // Unless these are piped, nothing is sent to the thread in real time.
     stdout: true,
@@ -55,6 +58,9 @@ export function startThread(setup: Omit<ProcessSetup, 'resolutions'>, heapBytesM
   let error: Error | undefined;
   worker.on('error', (thrown) => {
     error = thrown;
+  });
+  worker.on('message', ([bytes, module]: [number, unknown]) => {
+    if (wasmModules.size < programLimits.keptWasmModulesMax) wasmModules.set(bytes, module);
   });
   worker.unref();
   const exited = new Promise((resolve) => worker.once('exit', resolve));

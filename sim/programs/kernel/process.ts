@@ -27,7 +27,7 @@ type MayBlock<Functions> = {
 export type System = MayBlock<Omit<Calls, keyof ProcessCalls> & Omit<Notices, 'after'>>;
 
 export interface ProcessOptions {
-  readonly setup: Omit<ProcessSetup, 'mailbox' | 'resolutions' | 'wallMs'>;
+  readonly setup: Omit<ProcessSetup, 'mailbox' | 'resolutions' | 'codeCache' | 'wallMs'>;
   readonly heapBytesMax: number;
   readonly random: Random;
   wallMs(): number;

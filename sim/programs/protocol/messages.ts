@@ -6,6 +6,8 @@ export interface ProcessSetup {
   readonly mailbox: SharedArrayBuffer;
   /** Shared by all starts of the same program. */
   readonly resolutions: SharedArrayBuffer;
+  /** Shared by all threads. */
+  readonly codeCache: SharedArrayBuffer;
   readonly seed: number;
   readonly wallMs: number;
   readonly file: string;
