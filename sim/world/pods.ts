@@ -31,6 +31,8 @@ interface PodEvents {
   line: [line: PrintedLine];
   /** Emitted by whoever runs a program, so that two runs of a seed can be compared. */
   call: [call: ProgramCall];
+  /** The first pause of the pod with this uid has begun. */
+  paused: [uid: string];
   /** The last pause of the pod with this uid has ended. */
   resumed: [uid: string];
 }
@@ -85,7 +87,7 @@ export interface DiskRule extends DiskState {
   matches(uid: string): boolean;
 }
 
-const clearPath: PathState = { isCut: false, delayMs: 0, loss: 0 };
+export const clearPath: PathState = { isCut: false, delayMs: 0, loss: 0 };
 const cutPath: PathState = { ...clearPath, isCut: true };
 
 /** `reaches` tells whether the nodes' network carries pods' packets in that direction. */
@@ -97,6 +99,7 @@ export function createSimPods(nowMs: () => number, reaches: (from: string, to: s
 
   function pause(uid: string): () => void {
     pauses.set(uid, (pauses.get(uid) ?? 0) + 1);
+    if (pauses.get(uid) === 1) events.emit('paused', uid);
     return () => {
       const left = (pauses.get(uid) ?? 0) - 1;
       if (left > 0) return void pauses.set(uid, left);

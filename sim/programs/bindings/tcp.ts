@@ -1,5 +1,6 @@
 // The handle under `net.Socket` and `net.Server`, and so under HTTP and `fetch`.
 
+import { AsyncResource } from 'node:async_hooks';
 import { programLimits } from '../limits.ts';
 import { CallFailure } from '../protocol/messages.ts';
 import type { ProcessEvent } from '../protocol/messages.ts';
@@ -21,10 +22,10 @@ export function hasSocketsThatKeepAlive(): boolean {
 
 export function deliverToSocket(event: Extract<ProcessEvent, ['accepted' | 'data' | 'ended', ...unknown[]]>): void {
   const handle = handles.get(event[1]);
-  if (event[0] !== 'accepted') return handle?.receive(event[2]);
+  if (event[0] !== 'accepted') return handle?.context.runInAsyncScope(handle.receive, handle, event[2]);
   const [, , id, ip, port] = event;
   if (handle === undefined) tell('closeSocket', id, true);
-  else handle.accept(id, ip, port);
+  else handle.context.runInAsyncScope(handle.accept, handle, id, ip, port);
 }
 
 interface Address {
@@ -63,6 +64,8 @@ class TCP {
   onread!: (buffer?: ArrayBufferLike) => Uint8Array | undefined;
   onconnection!: (status: number, client: TCP) => void;
 
+  /** Its callbacks run in the asynchronous context in which it was made. */
+  readonly context = new AsyncResource('TCPWRAP');
   readonly fd = -1;
   bytesRead = 0;
   bytesWritten = 0;
@@ -183,7 +186,7 @@ class TCP {
   }
 
   readStart(): number {
-    if (this.#inbox.length > 0) schedule(() => this.#drain());
+    if (this.#inbox.length > 0) schedule(() => this.context.runInAsyncScope(this.#drain, this));
     return 0;
   }
 

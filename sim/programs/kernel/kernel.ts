@@ -66,6 +66,9 @@ export function createKernel({ world, epochMs, state, programOf, notes }: Kernel
   const knownPods = new WeakMap<ContainerSpec, Pod>();
   let death: Promise<never> | undefined;
 
+  pods.events.on('paused', (uid) => {
+    for (const [{ process }, spec] of running) if (spec.pod.uid === uid) process.freeze();
+  });
   pods.events.on('resumed', (uid) => {
     for (const [{ process }, spec] of running) if (spec.pod.uid === uid) process.thaw();
   });

@@ -57,6 +57,9 @@ export class Process {
   #wakeUp: SimTask | undefined;
   /** The turn that fell due while it was paused. */
   #heldTurn: (() => void) | undefined;
+  /** Until then it runs although it is paused, as long as it does nothing that others could see. */
+  #freezesAtMs = 0;
+  #wasFrozenAsleep = false;
 
   constructor(kernel: KernelWorld, options: ProcessOptions) {
     this.#kernel = kernel;
@@ -93,10 +96,21 @@ export class Process {
     this.#kernel.after(0, () => this.#takeTurn(error, null));
   }
 
+  /**
+   * Its pause begins. A real process is frozen either asleep or at work, such as between checking a lease and writing.
+   * Computing takes no time here, so the second case is drawn: the process runs on until its next call, which is held.
+   * Nobody can tell that from a pause that began a little later.
+   */
+  freeze(): void {
+    const isAtWork = this.#isWaiting && this.#options.random.chance(1, 2);
+    this.#freezesAtMs = this.#kernel.nowMs() + (isAtWork ? programLimits.freezeLagMs : 0);
+  }
+
   /** Its pause has ended. */
   thaw(): void {
     const turn = this.#heldTurn;
     this.#heldTurn = undefined;
+    this.#wasFrozenAsleep = this.#isWaiting;
     if (turn !== undefined) this.#kernel.after(0, turn);
     else if (this.#isWaiting) this.#scheduleWakeUp();
   }
@@ -127,39 +141,55 @@ export class Process {
     this.#wakeUp = atMs === Infinity ? undefined : heap.at(atMs, () => this.#wake());
   }
 
+  #isFrozen(): boolean {
+    return this.#options.isPaused() && this.#kernel.nowMs() >= this.#freezesAtMs;
+  }
+
   #wake(): void {
-    if (this.isOver || this.#options.isPaused()) return;
-    // When both are due, as after a pause, the order depends on where in its loop the process was.
+    if (this.isOver || this.#isFrozen()) return;
+    // A pause interrupts epoll_wait, after which Node runs its timers before it looks at any socket. If the process was
+    // at work, the order depends on the phase of its loop.
     const isTimerDue = this.#timerMs <= this.#kernel.nowMs();
-    const isTimerFirst = isTimerDue && (this.#events.length === 0 || this.#options.random.chance(1, 2));
+    const isTimerFirst =
+      isTimerDue && (this.#events.length === 0 || this.#wasFrozenAsleep || this.#options.random.chance(1, 2));
     this.#isWaiting = false;
+    this.#wasFrozenAsleep = false;
     this.#takeTurn(null, isTimerFirst ? ['timer'] : this.#events.shift());
   }
 
-  /** Answers the thread's call, and serves its further ones until one blocks. */
-  #takeTurn(firstError: string | null, firstValue: unknown): void {
+  /** Answers the thread's call, and serves its further ones. */
+  #takeTurn(error: string | null, value: unknown): void {
     if (this.isOver) return;
-    if (this.#options.isPaused()) {
-      this.#heldTurn = () => this.#takeTurn(firstError, firstValue);
+    if (this.#isFrozen()) this.#heldTurn = () => this.#takeTurn(error, value);
+    else this.#serveUntilBlocked(this.#runThread(error, value));
+  }
+
+  #serveUntilBlocked(mailbox: Mailbox): void {
+    if (this.isOver) return;
+    if (this.#options.isPaused() && !onlyWaits(mailbox)) {
+      this.#freezesAtMs = 0;
+      this.#heldTurn = () => this.#serveUntilBlocked(mailbox);
       return;
     }
-    let error = firstError;
-    let value = firstValue;
-    for (let calls = 0; calls < callsPerMs; calls += 1) {
-      const mailbox = this.#runThread(error, value);
-      try {
-        error = null;
-        value = this.#serve(mailbox);
-      } catch (failure) {
-        if (!(failure instanceof CallFailure)) throw failure;
-        error = failure.code;
-        value = null;
-      }
+    for (let calls = 1; ; calls += 1) {
+      const [error, value] = this.#outcomeOf(mailbox);
       if (value === blocked) return;
+      if (calls === callsPerMs) {
+        // What was read from a file is valid only until its next change.
+        const kept = value instanceof Uint8Array ? new Uint8Array(value) : value;
+        return void this.#kernel.after(1, () => this.#takeTurn(error, kept));
+      }
+      this.#runThread(error, value);
     }
-    // What was read from a file is valid only until its next change.
-    const kept = value instanceof Uint8Array ? new Uint8Array(value) : value;
-    this.#kernel.after(1, () => this.#takeTurn(error, kept));
+  }
+
+  #outcomeOf(mailbox: Mailbox): [error: string | null, value: unknown] {
+    try {
+      return [null, this.#serve(mailbox)];
+    } catch (failure) {
+      if (failure instanceof CallFailure) return [failure.code, null];
+      throw failure;
+    }
   }
 
   #runThread(error: string | null, value: unknown): Mailbox {
@@ -197,4 +227,10 @@ export class Process {
     }
     return result;
   }
+}
+
+function onlyWaits(mailbox: Mailbox): boolean {
+  const [name] = mailbox.read() as [string];
+  mailbox.offset = 0;
+  return name === 'wait';
 }

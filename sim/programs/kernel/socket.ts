@@ -3,6 +3,7 @@
 
 import type { Random } from '../../../cluster/random.ts';
 import type { Machine } from '../../world/machine.ts';
+import { clearPath } from '../../world/pods.ts';
 import type { PathEnd, PathState } from '../../world/pods.ts';
 import type { SimTask } from '../../world/ports/heap.ts';
 import { programLimits } from '../limits.ts';
@@ -40,7 +41,6 @@ const keepAliveProbes = 10;
 const keepAlivePauseMs = 1_000;
 /** Node reads at most this much at once. */
 const segmentBytesMax = 65_536;
-const clearPath: PathState = { isCut: false, delayMs: 0, loss: 0 };
 
 const pathBetween = ({ world }: KernelWorld, from: Endpoint, to: PathEnd & Partial<Endpoint>): PathState =>
   from.isKubelet === true || to.isKubelet === true ? clearPath : world.pods.path(from, to);
