@@ -165,6 +165,7 @@ async function textOf(
   const { outputSection } = await import('../scenario/output/pod-output.ts');
   const hasPrograms = coverage.some(({ plans }) => plans.includes('bad network'));
   const left = coverage.reduce((sum, { tried, known }) => sum + known - tried, 0);
+  const missed = coverage.reduce((sum, each) => sum + (each.missed ?? 0), 0);
   return [
     ...findings.flatMap(({ failures, result }, i) => [
       `Finding ${i + 1}. Repeat it with \`shoal sim run ${files[i]} --strict\`.`,
@@ -186,6 +187,7 @@ async function textOf(
     '',
     `${plural(findings.length, 'finding')} in ${plural(runs, 'run')}; --seed ${used} --runs ${runs} repeats this search.`,
     left === 0 ? 'Every plan was tried.' : `Not tried: ${plural(left, 'plan')}, and those that would follow from them.`,
+    ...(missed === 0 ? [] : [`Of those, ${missed} ran, but found no pod or line to hit.`]),
     `It never tries faults that last for good${hasPrograms ? '' : ', slow pods or lossy links'}.`,
   ]
     .map(printable)

@@ -16,6 +16,8 @@ import { shrinkDefaults } from './options.ts';
 import { writePage } from './outputs.ts';
 import type { OutputFlags } from './outputs.ts';
 import { bar, createProgressLine } from './progress.ts';
+import { countRemarks } from './remarks.ts';
+import type { Remarks } from './remarks.ts';
 import { checkTarget, shrinkAndSave } from './shrink-scenario.ts';
 import { testDefaults } from './serve.ts';
 
@@ -50,12 +52,14 @@ export async function runScenarioFile(file: string, flags: ScenarioFlags): Promi
   const { save, jobs = 1 } = flags;
   if (save !== undefined) checkTarget(file, save);
   optimizeLater(scenario.runsPrograms);
-  const { shown, failed, runs } = await playSeeds(file, scenario, flags);
+  const { shown, failed, runs, remarks } = await playSeeds(file, scenario, flags);
   if (shown === undefined) return;
   if (flags.output === 'table') console.log(scenarioText(shown));
   if (flags.output === 'csv') for (const warning of shown.warnings) console.error(`Warning: ${warning}`);
   if (flags.seeds !== undefined) {
     const verdict = failed.length === 0 ? 'all passed' : `failed: ${failed.join(' ')}. Repeat with --seed ${failed[0]}`;
+    if (scenario.runsPrograms && remarks.lines().length > 0)
+      console.error(`\nOver all seeds:\n${remarks.lines().map(printable).join('\n')}`);
     console.error(`\n${plural(runs, 'seed')} run; ${verdict}`);
   }
   if (flags.page !== undefined) writePage(flags.page, scenarioPage(shown));
@@ -76,6 +80,7 @@ interface Played {
   /** The lowest seed that failed, or else the last. */
   shown: ScenarioResult | undefined;
   readonly failed: number[];
+  readonly remarks: Remarks;
   runs: number;
 }
 
@@ -84,7 +89,7 @@ async function playSeeds(file: string, scenario: Scenario, flags: ScenarioFlags)
   const { seed: only = scenario.seed, seeds = [only, only], strict: isStrict = false, jobs = 1 } = flags;
   const count = seeds[1] - seeds[0] + 1;
   const progress = createProgressLine(process.stderr);
-  const played: Played = { shown: undefined, failed: [], runs: 0 };
+  const played: Played = { shown: undefined, failed: [], remarks: countRemarks(), runs: 0 };
   const tally = (): string => `${played.runs} of ${count} seeds, ${played.failed.length} failed`;
   const printTrace = flags.output === 'table' ? console.log : console.error;
   let ticks = 0;
@@ -116,6 +121,7 @@ async function playSeeds(file: string, scenario: Scenario, flags: ScenarioFlags)
       if (flags.output === 'csv') process.stdout.write(scenarioCsv([result], { header: played.runs === 0 }));
       if (played.failed.length === 0) played.shown = result;
       if (hasFailed(result, isStrict)) played.failed.push(result.seed);
+      played.remarks.add(result);
       played.runs += 1;
       if (played.failed.length > 0 && !flags.keepGoing) break;
       progress.show(`${bar(played.runs, count)} ${tally()}`, played.runs % plainProgressSeeds === 0 ? tally() : null);

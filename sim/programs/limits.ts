@@ -7,6 +7,8 @@ export const programLimits = {
   computeSeconds: 20,
   /** The heap of a container without a memory limit, and the buffers of any container with a lower one. */
   memoryBytes: 1024 * mebibyte,
+  /** The share of the computer's memory that the simulator and all its programs may take. */
+  memoryShare: 0.75,
   /** Node.js can't load a program in less. */
   heapBytesMin: 64 * mebibyte,
   /** The simulated time that Node.js takes to start. */

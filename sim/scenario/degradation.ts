@@ -8,7 +8,9 @@ const ofPods = {
   errors: share.describe('The share of requests that are answered with an error.'),
   latency: positiveDuration.describe("The delay of a pod's packets, or of the messages of a node's peer, each way."),
   loss: share.describe('The share of those that are lost.'),
-  diskLatency: positiveDuration.describe("The time of each sync of a pod's program, or of the log of a node's peer."),
+  diskLatency: positiveDuration.describe(
+    "The time of each sync of the programs, and on a node also of its peer's log.",
+  ),
   disk: z.literal('full').describe("Programs' writes fail for lack of space."),
 };
 

@@ -79,7 +79,10 @@ export function podMatcher(wanted: string | undefined): (printer: Printer) => bo
 
 export function lineMatcher(pattern: LinePattern, pod: string | undefined): (line: LabelledLine) => boolean {
   const isFromPod = podMatcher(pod);
-  if (typeof pattern === 'string') return (line) => line.text.includes(pattern) && isFromPod(line);
+  if (typeof pattern === 'string') {
+    const wanted = pattern.normalize();
+    return (line) => line.text.normalize().includes(wanted) && isFromPod(line);
+  }
   const regex = RE2JS.compile(pattern.regex);
   return (line) => isFromPod(line) && regex.matcher(line.text).find();
 }

@@ -148,7 +148,7 @@ async function build(file: ScenarioFile, baseDir: string, locate: Locate): Promi
   return {
     name,
     seed,
-    images: images.map((rule, i) => withProgramFound(rule, baseDir, () => locate(['images', i, 'program']))),
+    images: images.map((rule, i) => withProgramFound(rule, baseDir, (path) => locate(['images', i, ...path]))),
     runsPrograms: images.some((rule) => rule.program !== undefined),
     timings,
     scheduler,
@@ -185,21 +185,30 @@ async function build(file: ScenarioFile, baseDir: string, locate: Locate): Promi
   };
 }
 
-function withProgramFound(rule: ImageRule, baseDir: string, place: () => string): ImageRule {
-  if (rule.program === undefined) return rule;
-  const file = resolve(baseDir, rule.program);
-  if (!existsSync(file) || !statSync(file).isFile()) throw new BadInput(`${place()}: there is no file ${file}`);
-  if (!/^(\.[cm]?[jt]s)?$/.test(extname(file)))
-    throw new BadInput(`${place()}: only JavaScript and TypeScript run in the simulator, not ${basename(file)}`);
-  return { ...rule, program: realpathSync(file) };
+function withProgramFound(rule: ImageRule, baseDir: string, place: (path: string[]) => string): ImageRule {
+  function find(given: string, ...path: string[]): string {
+    const file = resolve(baseDir, given);
+    if (!existsSync(file) || !statSync(file).isFile()) throw new BadInput(`${place(path)}: there is no file ${file}`);
+    if (!/^(\.[cm]?[jt]s)?$/.test(extname(file)))
+      throw new BadInput(`${place(path)}: only JavaScript and TypeScript run in the simulator, not ${basename(file)}`);
+    return realpathSync(file);
+  }
+  const { program, commands } = rule;
+  if (program === undefined) {
+    if (commands !== undefined) throw new BadInput(`${place(['commands'])}: also name the image's usual "program"`);
+    return rule;
+  }
+  const others = Object.entries(commands ?? {}).map(([words, file]) => [words, find(file, 'commands', words)]);
+  return { ...rule, program: find(program, 'program'), ...(commands && { commands: Object.fromEntries(others) }) };
 }
 
 function adapted(
-  { platform, controllers }: ScenarioFile,
+  { platform, controllers, images }: ScenarioFile,
   given: readonly Manifest[],
   steps: readonly Step[],
 ): Pick<Scenario, 'manifests' | 'written' | 'changes' | 'caveats' | 'placements'> {
-  const setting = { platform, hasControllers: controllers.length > 0, caveats: new Caveats() };
+  const runsPrograms = images.some((rule) => rule.program !== undefined);
+  const setting = { platform, hasControllers: controllers.length > 0, runsPrograms, caveats: new Caveats() };
   const { manifests, written } = adapt(given, [], setting);
   let earlier = manifests;
   const changes = steps.map((step) => {

@@ -3,11 +3,11 @@
 import type { FaultResult } from './faults.ts';
 import type { LabelledLine } from './lines.ts';
 
-/** Gets every line, oldest first. Fails by throwing, or by returning false or a message. */
+/** Gets every line, oldest first. Fails by throwing, or by returning false or a message. With `at`, the report shows the output at that time. */
 export type OutputCheck = (
   lines: readonly LabelledLine[],
   run: { readonly faults: readonly FaultResult[]; readonly durationSeconds: number },
-) => boolean | string | void;
+) => boolean | string | { readonly at: number; readonly message: string } | void;
 
 export interface NamedOutputCheck {
   readonly name: string;

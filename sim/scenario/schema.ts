@@ -18,6 +18,10 @@ const bytes = quantity.transform((text) => quantityValue(text) ?? 0).prefault(0)
 const imageRule = z.strictObject({
   match: z.string().default('*').describe('An image name; * matches anything. The first rule that sets a field wins.'),
   program: z.string().min(1).optional().describe('A JavaScript or TypeScript file that these containers really run.'),
+  commands: z
+    .record(z.string().min(1), z.string().min(1))
+    .optional()
+    .describe('Other programs of the image, each by a word or phrase of the commands that start it.'),
   pull: duration.optional().describe('Time to pull the image, once on each node.'),
   startup: duration.optional().describe('Time from the start of a container until it serves and passes probes.'),
   run: duration.optional().describe('Time until an init container or a container of a Job exits.'),
@@ -198,3 +202,5 @@ export const scenarioJsonSchema = (): object =>
       if (Object.is(zodSchema, outputCheck)) jsonSchema.not = {};
     },
   });
+
+export type WrittenFault = NonNullable<ScenarioInput['faults']>[number];

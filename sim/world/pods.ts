@@ -31,6 +31,8 @@ interface PodEvents {
   line: [line: PrintedLine];
   /** Emitted by whoever runs a program, so that two runs of a seed can be compared. */
   call: [call: ProgramCall];
+  /** A program is about to die of an exception, of which this is the first line. */
+  uncaught: [pod: PodIdentity, error: string];
   /** The first pause of the pod with this uid has begun. */
   paused: [uid: string];
   /** The last pause of the pod with this uid has ended. */

@@ -1,13 +1,13 @@
 // Users' programs in the simulator: Node's bindings, and what the kernel makes of manifests and faults.
 
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { BadInput, runScenario } from '../../sim/index.ts';
+import { BadInput, explore, runScenario } from '../../sim/index.ts';
 import { startThread } from '../../sim/programs/bindings/thread.ts';
 import { loadScenario } from '../../sim/scenario/load.ts';
 import { applyManifests } from '../../sim/scenario/runner/apply.ts';
@@ -224,6 +224,140 @@ test('a volume above the program hides nothing of it, and its last words and its
   );
 });
 
+const textsOf = ({ output }, name) => output.lines.filter((line) => line.pod === name).map(({ text }) => text);
+
+test('a pause freezes a program either asleep or in the middle of an action', async () => {
+  const names = ['a', 'b', 'c', 'd', 'e', 'f'];
+  const { output } = await runScenario({
+    ...base,
+    duration: '7s',
+    manifests: names.map((name) => pod(name, ['ticks'])),
+    faults: [{ at: '1s', pause: names.map((name) => `pod ${name}`), for: '5s' }],
+  });
+  assert.equal(
+    output.lines.filter(({ at }) => at > 1 && at < 6),
+    [],
+  );
+  const gaps = names.map((name) => {
+    const own = output.lines.filter((line) => line.pod === name);
+    const [before, after] = [own.findLast(({ at }) => at <= 1), own.find(({ at }) => at >= 6)];
+    return after.text.split(' ')[1] - before.text.split(' ')[1];
+  });
+  assert.equal([...new Set(gaps.map((ms) => (ms < 1_000 ? 'stale' : 'fresh')))].sort(), ['fresh', 'stale']);
+});
+
+test("Node's flags, an image's other commands and installed packages work at every start", async () => {
+  const root = join(dir, 'package');
+  const files = {
+    'package.json': '{}',
+    '.env': 'FROM_FILE=file',
+    'first.cjs': 'console.log("required", process.env.FROM_FILE)',
+    'second.mjs': 'await new Promise((done) => setTimeout(done, 10)); console.log("imported")',
+    'server.mjs': 'import { words } from "lib"; console.log("server", words)',
+    'worker.mjs': 'console.log("worker")',
+    'node_modules/lib/package.json': '{"type": "module", "main": "index.js"}',
+    'node_modules/lib/index.js': 'export { words } from "./plain.js"',
+    'node_modules/lib/plain.js':
+      'import { own } from "./meta.js"; import a from "./a.cjs"; export const words = `é ${own} ${a}`',
+    'node_modules/lib/meta.js': 'export const own = import.meta.url.slice(-7)',
+    'node_modules/lib/a.cjs': 'module.exports = require("./b.cjs")',
+    'node_modules/lib/b.cjs': 'module.exports = "b"',
+  };
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(root, name)), { recursive: true });
+    writeFileSync(join(root, name), text);
+  }
+  const running = (name, line) => pod(name, [], { command: line.split(' '), workingDir: '/srv' });
+  const run = () =>
+    runScenario({
+      ...base,
+      duration: '1s',
+      images: [{ program: join(root, 'server.mjs'), commands: { 'worker.js': join(root, 'worker.mjs') } }],
+      manifests: [
+        running('server', 'node --import /srv/second.mjs -r ./first.cjs --env-file .env --expose-gc server.js'),
+        running('worker', 'node dist/worker.js'),
+        running('migrate', 'npm run migrate'),
+      ],
+    });
+  const result = await run();
+  assert.equal(textsOf(result, 'server'), ['required file', 'imported', 'server é meta.js b']);
+  assert.equal(textsOf(result, 'worker'), ['worker']);
+  assert.match(result.warnings.join(), "server.mjs ran without Node's flag --expose-gc");
+  assert.match(result.warnings.join(), /server.mjs ran in place of both .*"npm run migrate"/);
+  assert.equal(await run(), result);
+});
+
+test('every kind of volume keeps synced files in a power cut, and all files in a clean shutdown', async () => {
+  const claim = {
+    accessModes: ['ReadWriteOnce'],
+    storageClassName: 'disks',
+    resources: { requests: { storage: '1Gi' } },
+  };
+  const volumes = [
+    { name: 'host', hostPath: { path: '/srv/data', type: 'DirectoryOrCreate' } },
+    { name: 'nfs', nfs: { server: '10.9.9.9', path: '/export' } },
+    { name: 'csi', persistentVolumeClaim: { claimName: 'csi' } },
+  ];
+  const volumeMounts = volumes.map(({ name }) => ({ name, mountPath: `/app/${name}` }));
+  const result = await runScenario({
+    ...base,
+    duration: '75s',
+    standIns: true,
+    manifests: [
+      object('storage.k8s.io/v1', 'StorageClass', 'disks', { provisioner: 'disks.example.com' }),
+      object('v1', 'PersistentVolumeClaim', 'csi', { spec: claim }),
+      pod('p', ['keeper', '/app/host', 'nfs', './csi'], { volumeMounts }, { volumes, restartPolicy: 'Always' }),
+    ],
+    faults: [
+      { at: '1s', kill: 'all', for: '1s' },
+      { at: '30s', degrade: 'all', by: { diskLatency: '100ms' }, for: '5s' },
+      { at: '30s', shutdown: 'all', for: '8s' },
+    ],
+  });
+  assert.equal(textsOf(result, 'p'), [
+    'found ENOENT ENOENT ENOENT',
+    'unsynced ENOENT ENOENT ENOENT',
+    'found synced synced synced',
+    'unsynced ENOENT ENOENT ENOENT',
+    'slow true',
+    'found synced synced synced',
+    'unsynced unsynced unsynced unsynced',
+  ]);
+});
+
+test('colours, an uncaught exception and a fault that cuts nothing do not pass unnoticed', async () => {
+  const pointAtError = join(dir, 'check.mjs');
+  writeFileSync(pointAtError, 'export default (lines) => ({ at: lines[0].at, message: "here" })');
+  const { expectations, symptoms, warnings } = await runScenario({
+    ...base,
+    duration: '9s',
+    manifests: [pod('p', ['late'])],
+    faults: [{ at: '1s', isolate: 'pod p', from: 'pod app=typo', for: '1s' }],
+    expect: [{ neverPrints: 'ERROR: Größe'.normalize('NFD') }, { neverPrints: '/ERROR/' }, { module: pointAtError }],
+  });
+  assert.equal(
+    expectations.map(({ passed }) => passed),
+    [false, true, false],
+  );
+  assert.equal([expectations[2].actual, expectations[2].at], ['here', expectations[0].at]);
+  assert.is(symptoms.find(({ kind }) => kind === 'exception').message, 'p dies of an uncaught exception: Error: late');
+  assert.match(warnings.join(), 'there was no running pod app=typo to isolate from at 1 s');
+  assert.match(warnings.join(), 'neverPrints looks for the text "/ERROR/" with its slashes');
+});
+
+test('a search does not count a plan whose pod was gone as tried', async () => {
+  const { metadata, spec } = pod('p', ['server']);
+  const template = { metadata: { labels: metadata.labels }, spec: { containers: spec.containers } };
+  const manifests = [
+    object('apps/v1', 'Deployment', 'p', { spec: { selector: { matchLabels: metadata.labels }, template } }),
+  ];
+  // The search aims at the pod that is there at the end, which doesn't exist yet at the time of its fault.
+  const faults = [{ at: '12s', kill: 'pod app=p' }];
+  const { coverage } = await explore({ ...base, duration: '16s', manifests, faults }, { runs: 2 });
+  const { tried, missed } = coverage.find(({ plans }) => plans === 'pause a pod');
+  assert.equal([tried, missed], [0, 1]);
+});
+
 test('a thread that dies before anyone has looked at it is known to be dead', async () => {
   const thread = startThread({ file: 'none', mountTargets: [] }, 2 ** 26);
   // Its set-up is incomplete, so the bindings throw. Only the event loop would tell of that.
@@ -237,6 +371,10 @@ test('a program that spins or outgrows its memory ends the run', async () => {
   const limited = { resources: { limits: { memory: '64Mi' } } };
   const leaked = await rejection(runScenario({ ...base, manifests: [pod('p', ['leaks'], limited)] }));
   assert.match(leaked, 'seed 1: roles.mjs in pod p has outgrown its 64 MiB of memory');
+  process.env.SHOAL_SIM_MEMORY_MIB = '50';
+  const crowded = await rejection(runScenario({ ...base, manifests: [pod('p', ['server'])] }));
+  delete process.env.SHOAL_SIM_MEMORY_MIB;
+  assert.match(crowded, 'seed 1: the simulator and its programs have outgrown 50 MiB of memory');
   process.env.SHOAL_SIM_COMPUTE_SECONDS = '0.5';
   const spun = await rejection(runScenario({ ...base, manifests: [pod('p', ['spins'])] }));
   delete process.env.SHOAL_SIM_COMPUTE_SECONDS;

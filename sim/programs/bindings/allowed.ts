@@ -58,7 +58,6 @@ const features: Readonly<Record<string, string>> = {
   fs_event_wrap: 'fs.watch',
   'fs.StatWatcher': 'fs.watchFile',
   'fs.cpSyncCheckPaths': 'fs.cpSync',
-  'fs.CpDirJob': 'fs.cp',
   'cares_wrap.getnameinfo': 'dns.lookupService',
 };
 

@@ -7,9 +7,11 @@ import { setup } from './kernel.ts';
 
 export const random = createRandom(setup.seed);
 
+export const simulatedRandom = (): number => (random.u32() * 2 ** 21 + (random.u32() >>> 11)) / 2 ** 53;
+
 /** Returns the replacements for Node's own copies of the globals. */
 export function simulateChance(): Members {
-  Math.random = () => (random.u32() * 2 ** 21 + (random.u32() >>> 11)) / 2 ** 53;
+  Math.random = simulatedRandom;
   override(globalThis, { WeakRef: StrongRef, FinalizationRegistry: IdleRegistry });
   return { MathRandom: Math.random, SafeWeakRef: StrongRef, SafeFinalizationRegistry: IdleRegistry };
 }

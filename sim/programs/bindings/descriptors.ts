@@ -1,15 +1,17 @@
-// The program's open files. Most belong to the kernel; its output, /dev/null and the image's files are served here.
+// The program's open files. Most belong to the kernel; its output, devices and the image's files are served here.
 
 import { constants } from 'node:fs';
 import { programLimits } from '../limits.ts';
 import { failCall } from '../protocol/messages.ts';
 import type { FileStatus } from '../protocol/messages.ts';
+import { fillRandomly } from './chance.ts';
 import { copyUp, imageStatus, kindInImage, readImageFile } from './image.ts';
 import { call, chunksOf, tell } from './kernel.ts';
 
 type Descriptor =
   | { readonly type: 'kernel'; readonly syncsWrites: boolean }
   | { readonly type: 'image'; readonly path: string; readonly data: Buffer; position: number }
+  | { readonly type: 'random' }
   /** Reading gives nothing. Stream 0 discards what is written. */
   | { readonly type: 'device'; readonly stream: number };
 
@@ -38,6 +40,8 @@ export function openFile(path: string, flags: number, mode: number): number {
   const kind = kindInImage(path);
   if (stream !== undefined) {
     descriptors.set(fd, { type: 'device', stream });
+  } else if (path === '/dev/urandom' || path === '/dev/random') {
+    descriptors.set(fd, { type: 'random' });
   } else if (kind === 'file' && !changes) {
     descriptors.set(fd, { type: 'image', path, data: readImageFile(path), position: 0 });
   } else {
@@ -56,6 +60,10 @@ export function closeFile(fd: number): void {
 export function readInto(fd: number, target: ArrayBufferView, position: number): number {
   const descriptor = descriptorOf(fd);
   if (descriptor.type === 'device') return 0;
+  if (descriptor.type === 'random') {
+    fillRandomly(target, 0, target.byteLength);
+    return target.byteLength;
+  }
   if (descriptor.type === 'image') {
     const start = Math.min(position < 0 ? descriptor.position : position, descriptor.data.length);
     const count = descriptor.data.copy(new Uint8Array(target.buffer, target.byteOffset, target.byteLength), 0, start);
@@ -78,7 +86,7 @@ export function writeFrom(fd: number, data: ArrayBufferView, position: number): 
   let count = 0;
   for (const chunk of chunksOf(data)) {
     if (descriptor.type === 'kernel') call('write', fd, chunk, position < 0 ? -1 : position + count);
-    else if (descriptor.stream > 0) tell('print', descriptor.stream, chunk);
+    else if (descriptor.type === 'device' && descriptor.stream > 0) tell('print', descriptor.stream, chunk);
     count += chunk.length;
   }
   return count;

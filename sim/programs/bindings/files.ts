@@ -7,7 +7,7 @@ import { random } from './chance.ts';
 import { isKernelFile, syncFile, syncsWrites } from './descriptors.ts';
 import { systemError } from './errors.ts';
 import { absolute, entriesOf, fileOperations, readWhole, statusOf, writeWhole } from './file-operations.ts';
-import { binding, builtin, override, refusal, replaceBinding } from './internals.ts';
+import { binding, builtin, override, patchBuiltin, refusal, replaceBinding } from './internals.ts';
 import type { Members } from './internals.ts';
 import { after, request, tell } from './kernel.ts';
 import { moduleStat } from './modules.ts';
@@ -53,6 +53,11 @@ export function simulateFiles(): void {
   }));
   override(builtin('fs'), { openAsBlob: refusal('fs.openAsBlob') });
   override(builtin('internal/blob'), { createBlobFromFilePath: refusal('fs.openAsBlob') });
+  // Without a filter, Node 26 copies a folder in native code.
+  patchBuiltin<{ cpFn(from: string, to: string, options: Members): unknown }>('internal/fs/cp/cp', (exports) => {
+    const { cpFn } = exports;
+    exports.cpFn = (from, to, options) => cpFn(from, to, { ...options, filter: options['filter'] ?? (() => true) });
+  });
   if ('ReadFileJob' in binding('fs')) {
     openFirst('readFile', 0, 'r');
     openFirst('writeFile', 1, 'w');

@@ -8,6 +8,9 @@ const memory = { rss: 64 * mebibyte, heapTotal: 32 * mebibyte, heapUsed: 16 * me
 const totalBytes = 4096 * mebibyte;
 const noUsage = (): object => ({ user: 0, system: 0 });
 
+type HeapField = 'TotalHeapSize' | 'UsedHeapSize' | 'HeapSizeLimit' | 'TotalAvailableSize';
+type HeapBinding = Record<`k${HeapField}Index`, number> & { heapStatisticsBuffer: Float64Array };
+
 export function simulateHost(): void {
   replaceBinding('os', () => ({
     getHostname: () => setup.hostname,
@@ -29,9 +32,14 @@ export function simulateHost(): void {
   const user = { uid: setup.uid, gid: setup.uid, username: setup.uid === 0 ? 'root' : 'node', shell: '/bin/sh' };
   patchBuiltin('os', (os) => override(os, { userInfo: () => ({ ...user, homedir: process.env['HOME'] }) }));
   replaceBinding('tty_wrap', () => ({ isTTY: () => false }));
-  // The arrays that these would fill keep their zeros.
-  replaceBinding('v8', () => ({
-    updateHeapStatisticsBuffer() {},
+  replaceBinding<HeapBinding>('v8', (v8) => ({
+    updateHeapStatisticsBuffer() {
+      v8.heapStatisticsBuffer[v8.kTotalHeapSizeIndex] = memory.heapTotal;
+      v8.heapStatisticsBuffer[v8.kUsedHeapSizeIndex] = memory.heapUsed;
+      v8.heapStatisticsBuffer[v8.kHeapSizeLimitIndex] = totalBytes / 2;
+      v8.heapStatisticsBuffer[v8.kTotalAvailableSizeIndex] = totalBytes / 2 - memory.heapUsed;
+    },
+    // The arrays that these would fill keep their zeros.
     updateHeapCodeStatisticsBuffer() {},
     updateHeapSpaceStatisticsBuffer() {},
   }));

@@ -7,7 +7,7 @@ import { hashText } from '../../../cluster/random.ts';
 import { failCall } from '../protocol/messages.ts';
 import type { FileStatus } from '../protocol/messages.ts';
 import { binding } from './internals.ts';
-import { call, chunksOf, setup } from './kernel.ts';
+import { call, chunksOf, report, setup } from './kernel.ts';
 
 interface RealFiles {
   /** 0 for a file, 1 for a folder, and less for an error. */
@@ -91,5 +91,8 @@ export function copyUp(path: string): string {
 }
 
 /** Like `copyUp`, for a path that is to be removed or renamed. */
-export const copyUpToRemove = (path: string): string =>
-  kindInImage(path) === 'folder' ? failCall('EROFS') : copyUp(path);
+export function copyUpToRemove(path: string): string {
+  if (kindInImage(path) !== 'folder') return copyUp(path);
+  report('warning', 'tried to remove or rename a folder of its package, which the simulator refuses with EROFS');
+  return failCall('EROFS');
+}

@@ -3,13 +3,16 @@
 
 import { override } from './internals.ts';
 import type { Members } from './internals.ts';
+import { replaceDate } from './time.ts';
+import type { Realm } from './time.ts';
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
 
 const locale = 'en-US';
 const dateFormats = ['toLocaleString', 'toLocaleDateString', 'toLocaleTimeString'];
 
-export function hideLocale(): void {
+export function hideLocale(realm: Realm): void {
+  const { BigInt, Date, Intl, Number, String } = realm;
   const methods = Date.prototype as unknown as Record<string, Method>;
   for (const name of dateFormats) setDefaults(methods, name, 0, 'UTC');
   setDefaults(Number.prototype, 'toLocaleString', 0);
@@ -19,7 +22,7 @@ export function hideLocale(): void {
   for (const name of ['Collator', 'ListFormat', 'NumberFormat', 'PluralRules', 'RelativeTimeFormat']) {
     setDefaults(Intl, name, 0);
   }
-  if ([0, 6].some((month) => new Date(2025, month).getTimezoneOffset() !== 0)) useUtc(methods);
+  if ([0, 6].some((month) => new Date(2025, month).getTimezoneOffset() !== 0)) useUtc(realm, methods);
 }
 
 /** Fills in the arguments for the locale, which is at this index, and for the time zone. */
@@ -38,7 +41,8 @@ function setDefaults(owner: object, name: string, index: number, timeZone?: stri
   override(owner, { [name]: replacement });
 }
 
-function useUtc(methods: Record<string, Method>): void {
+function useUtc(realm: Realm, methods: Record<string, Method>): void {
+  const { Date } = realm;
   const { getTimezoneOffset } = Date.prototype;
   const { parse } = Date;
   for (const name of Object.getOwnPropertyNames(methods).filter((each) => /^[gs]etUTC/.test(each))) {
@@ -61,12 +65,12 @@ function useUtc(methods: Record<string, Method>): void {
     const hasZone = /^[-+\d]+$|\dZ$|GMT|UTC|\b[ECMP][SD]T\b|:[\d.]+ ?[-+]\d\d/i.test(text);
     return hasZone ? ms : ms - getTimezoneOffset.call(new Date(ms)) * 60_000;
   };
-  globalThis.Date = new Proxy(Date, {
+  const UtcDate = new Proxy(Date, {
     construct(Inner, args: [number, number], target) {
       if (args.length > 1) return Reflect.construct(Inner, [Date.UTC(...args)], target);
       const [first] = args as unknown[];
       return Reflect.construct(Inner, typeof first === 'string' ? [Date.parse(first)] : args, target);
     },
   });
-  Date.prototype.constructor = Date;
+  replaceDate(realm, UtcDate);
 }

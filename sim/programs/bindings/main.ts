@@ -2,6 +2,7 @@
 // unchanged. script.ts joins this file and its imports into one script.
 
 import { simulateChance } from './chance.ts';
+import { simulateContexts } from './contexts.ts';
 import { simulateDns } from './dns.ts';
 import { simulateFiles } from './files.ts';
 import { simulateHost } from './host.ts';
@@ -17,7 +18,8 @@ import { simulateTime } from './time.ts';
 import { simulateTls } from './tls.ts';
 
 const builtIns = { ...simulateTime(), ...simulateChance() };
-hideLocale();
+hideLocale(globalThis);
+simulateContexts();
 simulateThreadPool();
 simulateTcp();
 simulateDns();

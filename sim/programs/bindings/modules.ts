@@ -1,16 +1,18 @@
 // Lets Node's module loader find the program's real files, wherever they are, and modules in its volumes.
 
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { CallFailure } from '../protocol/messages.ts';
 import { errnoOf } from './errors.ts';
 import { absolute, isFolder, statusOf } from './file-operations.ts';
 import { isMounted, kindInImage, moduleFiles, readImageFile, realFiles } from './image.ts';
 import { builtin, override, refusal } from './internals.ts';
 import { setup } from './kernel.ts';
+import { esmLoader } from './packages.ts';
 
 interface Loader {
   enableCompileCache(folder: string): void;
   runMain(file: string): void;
+  _preloadModules(requests: string[]): void;
 }
 
 export function simulateModules(): void {
@@ -47,8 +49,25 @@ function shortenReads(): void {
   };
 }
 
+const valuesOf = (flag: string): string[] => setup.flags.flatMap(([name, value]) => (name === flag ? value : []));
+
+/** Carries out the flags in Node's own order. */
 export function runProgram(): void {
-  builtin<Loader>('module').runMain(setup.file);
+  const { existsSync } = builtin<{ existsSync(path: string): boolean }>('fs');
+  const envFiles = setup.flags.filter(
+    ([name, path]) => name === '--env-file' || (name === '--env-file-if-exists' && existsSync(path)),
+  );
+  // A later file wins, and loading never overwrites a variable.
+  for (const [, path] of envFiles.toReversed()) process.loadEnvFile(path);
+  const loader = builtin<Loader>('module');
+  if (valuesOf('--require').length > 0) loader._preloadModules(valuesOf('--require'));
+  if (valuesOf('--import').length === 0) return loader.runMain(setup.file);
+  void importInTurn(valuesOf('--import')).then(() => loader.runMain(setup.file));
+}
+
+async function importInTurn(specifiers: readonly string[]): Promise<void> {
+  const parentUrl = pathToFileURL(`${setup.cwd}/`).href;
+  for (const specifier of specifiers) await esmLoader.import(specifier, parentUrl, {});
 }
 
 /** 0 for a file, 1 for a folder, and less if there is neither. */

@@ -21,6 +21,7 @@ interface Request {
 }
 
 interface EsmLoader {
+  import(specifier: string, parentUrl: string, attributes: object): Promise<unknown>;
   resolveSync(parentUrl: string | undefined, request: Request | undefined, ...rest: unknown[]): Resolution;
   loadAndTranslate(resolution: Resolution, context: { importAttributes?: object }, ...rest: unknown[]): unknown;
 }
@@ -29,11 +30,12 @@ interface CjsLoader {
   _resolveFilename(request: string, parent: { path?: string } | null, isMain: boolean, options?: object): string;
 }
 
-const { ModuleWrap } = binding<{
-  ModuleWrap: new (...args: unknown[]) => { createCachedData(): Buffer };
-}>('module_wrap');
-const { resolveHooks, loadHooks } =
-  builtin<Record<'resolveHooks' | 'loadHooks', unknown[]>>('internal/modules/customization_hooks');
+const { ModuleWrap } = binding<{ ModuleWrap: new (...args: unknown[]) => { createCachedData(): Buffer } }>(
+  'module_wrap',
+);
+const { resolveHooks, loadHooks } = builtin<Record<'resolveHooks' | 'loadHooks', unknown[]>>(
+  'internal/modules/customization_hooks',
+);
 
 /** The threads of one program share this log, to which only the one whose turn it is appends. */
 const logBytes = new Int32Array(setup.resolutions, 0, 1);
@@ -44,13 +46,14 @@ const paths = new Map<string, string>();
 
 const isInstalled = (place: string | undefined): place is string => place?.includes('/node_modules/') === true;
 
+export const esmLoader = builtin<{ getOrInitializeCascadedLoader(): EsmLoader }>(
+  'internal/modules/esm/loader',
+).getOrInitializeCascadedLoader();
+
 export function rememberPackages(): void {
-  const esm = builtin<{ getOrInitializeCascadedLoader(): EsmLoader }>(
-    'internal/modules/esm/loader',
-  ).getOrInitializeCascadedLoader();
-  const { resolveSync, loadAndTranslate } = esm;
-  esm.resolveSync = (parentUrl, request, ...rest) => {
-    const resolve = (): Resolution => resolveSync.call(esm, parentUrl, request, ...rest);
+  const { resolveSync, loadAndTranslate } = esmLoader;
+  esmLoader.resolveSync = (parentUrl, request, ...rest) => {
+    const resolve = (): Resolution => resolveSync.call(esmLoader, parentUrl, request, ...rest);
     const specifier = request?.specifier;
     if (specifier === undefined || !isInstalled(parentUrl) || resolveHooks.length > 0) return resolve();
     const { url, format, path } = remembered(`${specifier} ${parentUrl.slice(0, parentUrl.lastIndexOf('/'))}`, () => {
@@ -60,10 +63,10 @@ export function rememberPackages(): void {
     paths.set(url, path);
     return { url, format };
   };
-  esm.loadAndTranslate = (resolution, context, ...rest) => {
+  esmLoader.loadAndTranslate = (resolution, context, ...rest) => {
     const isPlain = resolution.format === 'module' && Object.keys(context.importAttributes ?? {}).length === 0;
     const compiled = isPlain && loadHooks.length === 0 ? compileModule(resolution.url) : undefined;
-    return compiled ?? loadAndTranslate.call(esm, resolution, context, ...rest);
+    return compiled ?? loadAndTranslate.call(esmLoader, resolution, context, ...rest);
   };
 
   const cjs = builtin<CjsLoader>('module');

@@ -7,9 +7,10 @@ import { writeFrom } from './descriptors.ts';
 import { errnoOf, systemError } from './errors.ts';
 import { absolute, isFolder, statusOf } from './file-operations.ts';
 import { builtin, override, patchBuiltin, refusal } from './internals.ts';
-import { call, setup } from './kernel.ts';
+import { call, setup, tell } from './kernel.ts';
 
 const abortCode = 134;
+const summaryCharactersMax = 200;
 const { O_RDONLY } = constants;
 
 export function simulateProcess(): void {
@@ -99,6 +100,7 @@ function crash(error: unknown, code: number): void {
     .replaceAll(`file://${setup.imageRoot}/`, '')
     .replaceAll(`${setup.imageRoot}/`, '');
   writeFrom(2, Buffer.from(`Uncaught ${text}\n`), -1);
+  tell('uncaught', text.split('\n', 1).join().slice(0, summaryCharactersMax));
   call('exit', code);
 }
 

@@ -18,6 +18,7 @@ import { buffer, text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import v8 from 'node:v8';
+import vm from 'node:vm';
 import threads from 'node:worker_threads';
 import zlib from 'node:zlib';
 
@@ -67,7 +68,21 @@ const checks: Record<string, () => unknown> = {
       crypto.getRandomValues(new Uint32Array(1)),
     ];
     console.log(`drew ${values.join(' ')} ${(await promisify(crypto.randomBytes)(4)).toString('hex')}`);
+    const device = Buffer.alloc(4);
+    assert.equal(fs.readSync(fs.openSync('/dev/urandom', 'r'), device), 4);
+    console.log(`drew ${device.toString('hex')}`);
     assert.notEqual(crypto.randomBytes(8).toString('hex'), crypto.randomBytes(8).toString('hex'));
+  },
+  contexts() {
+    const code = '[Date.now(), new Date().getTime(), new Date(2020, 5).toISOString(), Math.random()]';
+    const context = vm.createContext({});
+    const compiled = vm.compileFunction(`return ${code}`, [], { parsingContext: vm.createContext({}) });
+    for (const [now, time, june, drawn] of [vm.runInNewContext(code), vm.runInContext(code, context), compiled()]) {
+      assert.deepEqual([now, time, june], [Date.now(), Date.now(), '2020-06-01T00:00:00.000Z']);
+      console.log(`drew ${drawn}`);
+    }
+    assert.deepEqual(Object.keys(context), []);
+    assert.equal(vm.runInNewContext('Date.now()', { Date: { now: () => 7 } }), 7);
   },
   async 'the thread pool'() {
     const digest = await crypto.subtle.digest('SHA-256', Buffer.from('a'));
@@ -89,6 +104,9 @@ const checks: Record<string, () => unknown> = {
     const data = Buffer.alloc(1_500_000, 'abcdefg');
     const socket = net.connect(port, '127.0.0.1');
     assert.ok((await buffer(socket.end(data))).equals(data));
+    const context = new AsyncLocalStorage();
+    const traced = context.run(7, () => net.connect(port, '127.0.0.1').end('a'));
+    assert.equal(await new Promise((done) => traced.on('data', () => done(context.getStore()))), 7);
     await assert.rejects(once(net.connect(1, '127.0.0.1'), 'connect'), { code: 'ECONNREFUSED' });
     await assert.rejects(once(net.createServer().listen(port), 'listening'), { code: 'EADDRINUSE' });
   },
@@ -148,6 +166,10 @@ const checks: Record<string, () => unknown> = {
     const names: string[] = [];
     for await (const { name } of await files.opendir('/tmp')) names.push(name);
     assert.ok(names.includes('small'));
+    await files.mkdir('/tmp/from/inner', { recursive: true });
+    await files.cp('/tmp/small', '/tmp/from/inner/small');
+    await files.cp('/tmp/from', '/tmp/to', { recursive: true });
+    assert.equal(await files.readFile('/tmp/to/inner/small', 'utf8'), 'aXcd');
     await assert.rejects(files.stat('/tmp/none'), { code: 'ENOENT' });
     const context = new AsyncLocalStorage();
     assert.equal(await new Promise((done) => context.run(7, () => fs.stat('/tmp', () => done(context.getStore())))), 7);
@@ -161,7 +183,8 @@ const checks: Record<string, () => unknown> = {
     assert.equal(os.networkInterfaces()['eth0']?.[0]?.internal, false);
     assert.equal(os.cpus().length, 1);
     assert.deepEqual(process.memoryUsage(), process.memoryUsage());
-    assert.equal(v8.getHeapStatistics().used_heap_size, 0);
+    assert.equal(v8.getHeapStatistics().used_heap_size, process.memoryUsage().heapUsed);
+    assert.ok(v8.getHeapStatistics().heap_size_limit > process.memoryUsage().heapTotal);
     assert.deepEqual(v8.deserialize(v8.serialize([1n])), [1n]);
     process.kill(1, 'SIGUSR2');
     await once(process, 'SIGUSR2');

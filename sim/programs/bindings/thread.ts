@@ -47,7 +47,14 @@ export function startThread(setup: Omit<ProcessSetup, 'resolutions' | 'codeCache
   // The thread sets its variables itself. Node would act on some of them, such as NODE_OPTIONS.
   const worker = new Worker(`{${starter}}`, {
     eval: true,
-    workerData: { ...setup, source, cachedData: codeCache.get(filename), hasStarted, resolutions: resolutionsOf(setup), codeCache: codeMemory },
+    workerData: {
+      ...setup,
+      source,
+      cachedData: codeCache.get(filename),
+      hasStarted,
+      resolutions: resolutionsOf(setup),
+      codeCache: codeMemory,
+    },
     env: {},
     // Unless these are piped, nothing is sent to the thread in real time.
     stdout: true,

@@ -34,7 +34,7 @@ export function simulateTime(): Members {
     },
     toggleTimerRef() {},
   }));
-  simulateDate();
+  simulateDate(globalThis);
   simulateHighResolutionTime();
   simulatePerformance();
   // Node's own timer is cancelled when the garbage collector finds the signal unused.
@@ -75,16 +75,19 @@ export const hasTimersThatKeepAlive = (): boolean => timeoutInfo[0] !== 0;
 /** The second count includes the immediates of native code, such as HTTP/2's writes. */
 export const hasImmediates = (): boolean => immediateInfo[0] !== 0 || immediateInfo[1] !== 0;
 
-function simulateDate(): void {
-  const RealDate = Date;
-  globalThis.Date = new Proxy(RealDate, {
+/** The global object of the program, or of one of its `node:vm` contexts. */
+export type Realm = typeof globalThis;
+
+export function simulateDate(realm: Realm): void {
+  const RealDate = realm.Date;
+  const SimulatedDate = new Proxy(RealDate, {
     construct: (_, args, target) => Reflect.construct(RealDate, args.length === 0 ? [wallMs()] : args, target),
     apply: () => new Date().toString(),
   });
   RealDate.now = wallMs;
-  RealDate.prototype.constructor = Date;
+  replaceDate(realm, SimulatedDate);
 
-  const { prototype } = Intl.DateTimeFormat;
+  const { prototype } = realm.Intl.DateTimeFormat;
   const { formatToParts } = prototype;
   const boundFormat = Object.getOwnPropertyDescriptor(prototype, 'format')?.get;
   Object.defineProperty(prototype, 'format', {
@@ -96,7 +99,12 @@ function simulateDate(): void {
   prototype.formatToParts = function (date = wallMs()) {
     return formatToParts.call(this, date);
   };
-  simulateTemporal();
+  simulateTemporal(realm);
+}
+
+export function replaceDate(realm: Realm, value: DateConstructor): void {
+  Reflect.defineProperty(realm, 'Date', { value, writable: true, configurable: true, enumerable: false });
+  value.prototype.constructor = value;
 }
 
 interface Temporal {
@@ -105,8 +113,8 @@ interface Temporal {
 }
 type ZonedDateTime = Record<'toPlainDateTime' | 'toPlainDate' | 'toPlainTime', () => unknown>;
 
-function simulateTemporal(): void {
-  const { Temporal } = globalThis as { Temporal?: Temporal };
+function simulateTemporal(realm: Realm): void {
+  const { Temporal } = realm as { Temporal?: Temporal };
   if (Temporal === undefined) return;
   const instant = () => Temporal.Instant.fromEpochMilliseconds(wallMs());
   const zoned = (zone = 'UTC'): ZonedDateTime => instant().toZonedDateTimeISO(zone);

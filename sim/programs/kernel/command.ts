@@ -1,40 +1,86 @@
-// Finds a program's arguments in its container's `command` and `args`. The rule's file takes the place of whatever script
-// or executable they name.
+// Finds a program's arguments and Node's flags in its container's `command` and `args`. The rule's file takes the place of
+// whatever script or executable they name.
 
 import { basename } from 'node:path';
 import type { ContainerSpec } from '../../../cluster/ports.ts';
+import type { NodeFlag } from '../protocol/messages.ts';
+
+export interface Command {
+  /** What the program stands in for, such as `server.js` or `npm run migrate`. Empty for the image's own command. */
+  readonly entry: string;
+  readonly args: readonly string[];
+  readonly flags: readonly NodeFlag[];
+}
 
 const interpreters = ['node', 'nodejs', 'tsx', 'ts-node'];
 const packageManagers = ['npm', 'yarn', 'pnpm'];
 const shells = ['sh', 'bash', 'ash', 'dash'];
-const launchers = ['exec', 'tini', 'dumb-init', 'npx', '--'];
+const launchers = ['exec', 'tini', 'dumb-init', 'npx', 'docker-entrypoint.sh'];
+const longNames: Readonly<Record<string, string>> = { '-r': '--require', '-C': '--conditions' };
+const simulatedFlags = ['--require', '--import', '--env-file', '--env-file-if-exists'];
 /** Node's flags whose value may be the next word. */
-const flagsWithValue = ['-r', '--require', '--import', '--loader', '--env-file', '-C', '--conditions'];
+const flagsWithValue = [...simulatedFlags, '--loader', '--experimental-loader', '--conditions', '--disable-warning'];
 const inlineFlags = ['-e', '--eval', '-p', '--print'];
+/** These concern only memory, diagnostics or the stripping of types, which is always on. */
+const idleFlags =
+  /^--(max[-_]\w+[-_]space[-_]size|enable-source-maps|no-warnings|disable-warning|trace-|.*strip-types)/;
+const typeScriptLoaders = /^(tsx|ts-node)(\/|$)/;
 
 /** Null if the command is a script of its own, for a shell or for `node -e`. */
-export function argumentsOf({ command, args }: Pick<ContainerSpec, 'command' | 'args'>): readonly string[] | null {
-  const [first = ''] = args;
-  // Node's official image runs arguments that name a command.
-  const isCommand = command.length > 0 || [...interpreters, ...packageManagers, ...shells].includes(basename(first));
-  return isCommand ? afterCommand([...command, ...args]) : args;
+export function commandOf({ command, args, env }: Pick<ContainerSpec, 'command' | 'args' | 'env'>): Command | null {
+  const found = command.length > 0 ? parseCommand([...command, ...args]) : parseArguments(args);
+  const options = env.findLast(({ name }) => name === 'NODE_OPTIONS')?.value.match(/\S+/g) ?? [];
+  const flags = [...(parseNodeArguments(options)?.flags ?? []), ...(found?.flags ?? [])];
+  const matters = ([name, value]: NodeFlag): boolean => !idleFlags.test(name) && !typeScriptLoaders.test(value);
+  return found && { ...found, flags: flags.filter(matters) };
 }
 
-function afterCommand([first = '', ...rest]: readonly string[]): readonly string[] | null {
+export const isSimulated = ([name]: NodeFlag): boolean => simulatedFlags.includes(name);
+
+/** Node's official image runs arguments that name a command or a script. */
+function parseArguments(args: readonly string[]): Command | null {
+  const [first = ''] = args;
+  if ([...interpreters, ...packageManagers, ...shells].includes(basename(first))) return parseCommand(args);
+  return /^[^-].*\.[cm]?[jt]s$/.test(first) ? parseNodeArguments(args) : { entry: '', args, flags: [] };
+}
+
+function parseCommand(words: readonly string[]): Command | null {
+  const [first = '', ...rest] = withoutLaunchers(words);
   const name = basename(first);
-  if (launchers.includes(name)) return afterCommand(rest);
-  if (interpreters.includes(name)) return afterScript(rest);
-  if (packageManagers.includes(name)) return rest.includes('--') ? rest.slice(rest.indexOf('--') + 1) : [];
-  if (!shells.includes(name)) return rest;
+  if (interpreters.includes(name)) return parseNodeArguments(rest);
+  if (packageManagers.includes(name)) return parsePackageScript(name, rest);
+  if (!shells.includes(name)) return { entry: first, args: rest, flags: [] };
   const [flag = '', script = ''] = rest;
   if (!/^-\w*c$/.test(flag) || /[^\w \t./:=,@+-]/.test(script.trim())) return null;
-  const words = script.trim().split(/\s+/);
-  const [program = ''] = words.filter((word) => !launchers.includes(word));
-  return [...interpreters, ...packageManagers].includes(basename(program)) ? afterCommand(words) : null;
+  const inner = withoutLaunchers(script.trim().split(/\s+/));
+  return [...interpreters, ...packageManagers].includes(basename(inner[0] ?? '')) ? parseCommand(inner) : null;
 }
 
-function afterScript([first = '', ...rest]: readonly string[]): readonly string[] | null {
-  if (inlineFlags.includes(first)) return null;
-  if (!first.startsWith('-')) return rest;
-  return afterScript(flagsWithValue.includes(first) ? rest.slice(1) : rest);
+function withoutLaunchers(words: readonly string[]): readonly string[] {
+  if (!launchers.includes(basename(words[0] ?? ''))) return words;
+  const next = words.findIndex((word, index) => index > 0 && !word.startsWith('-'));
+  return next < 0 ? [] : withoutLaunchers(words.slice(next));
+}
+
+/** npm keeps the flags that come before `--`, whereas the others pass all on. */
+function parsePackageScript(manager: string, words: readonly string[]): Command {
+  const [script = '', ...rest] = words[0] === 'run' ? words.slice(1) : words;
+  const entry = `${manager} run ${script}`;
+  if (rest.includes('--')) return { entry, args: rest.slice(rest.indexOf('--') + 1), flags: [] };
+  return { entry, args: manager === 'npm' ? rest.filter((word) => !word.startsWith('-')) : rest, flags: [] };
+}
+
+function parseNodeArguments(words: readonly string[]): Command | null {
+  const rest = [...words];
+  const flags: NodeFlag[] = [];
+  while (rest[0]?.startsWith('-')) {
+    const [given = '', attached] = (rest.shift() ?? '').split(/=(.*)/);
+    const name = longNames[given] ?? given;
+    if (name === '--') break;
+    if (inlineFlags.includes(name)) return null;
+    const takesNext = attached === undefined && (flagsWithValue.includes(name) || /^\d+$/.test(rest[0] ?? ''));
+    flags.push([name, (takesNext ? rest.shift() : attached) ?? '']);
+  }
+  const [entry = '', ...args] = rest;
+  return { entry, args, flags };
 }

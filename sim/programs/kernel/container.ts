@@ -1,15 +1,18 @@
 // Puts one container together: its process, files, sockets, resolver and output.
 
-import { existsSync } from 'node:fs';
 import { env } from 'node:process';
-import { dirname, join, resolve } from 'node:path';
+import { resolve } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { podHostname } from '../../../actors/agents/dns/pod-files.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { Machine } from '../../world/machine.ts';
 import type { ProgramContainer, RunningProgram } from '../../world/ports/containers/program.ts';
 import { programLimits } from '../limits.ts';
+import { isSimulated } from './command.ts';
+import type { Command } from './command.ts';
 import type { Disks, Mount } from './disks.ts';
 import { createFiles } from './files.ts';
+import { layoutOf, usualFolders } from './layout.ts';
 import type { Network } from './network.ts';
 import { createOutput } from './output.ts';
 import { probe } from './probes.ts';
@@ -26,7 +29,7 @@ export interface ContainerPlan extends Pick<ProcessOptions, 'onCall' | 'onFailur
   readonly machine: Machine;
   readonly pod: Pod;
   readonly file: string;
-  readonly args: readonly string[];
+  readonly command: Command;
   /** The time until the program begins. */
   readonly startMs: number | undefined;
   readonly epochMs: number;
@@ -40,7 +43,6 @@ export interface Container extends RunningProgram {
 }
 
 const usualVariables = { PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', HOME: '/root' };
-const usualFolders = ['/tmp', '/root', '/var/tmp', '/dev/shm'];
 const syncTimesMs = [1, 9] as const;
 
 export function startContainer(kernel: KernelWorld, network: Network, disks: Disks, plan: ContainerPlan): Container {
@@ -50,16 +52,17 @@ export function startContainer(kernel: KernelWorld, network: Network, disks: Dis
   const random = kernel.randomFor(container.id);
   const ip = pod.spec.hostNetwork === true ? machine.hostIP : container.ip;
   const hostname = pod.spec.hostNetwork === true ? machine.name : podHostname(pod);
-  const imageRoot = packageFolderOf(file);
-  const cwd = resolve('/', spec.workingDir || imageRoot);
-  const mountTargets = (spec.mounts ?? []).map(({ target }) => resolve('/', target));
+  const givenTargets = (spec.mounts ?? []).map(({ target }) => resolve('/', target));
+  const { imageRoot, cwd, inPackage } = layoutOf(file, spec.workingDir ?? '', givenTargets);
+  const mountTargets = givenTargets.flatMap((target) => [target, inPackage(target) ?? []].flat());
   const wallMs = (): number => plan.epochMs + kernel.nowMs() + machine.wallJumpMs;
 
   const process = new Process(kernel, {
     setup: {
       seed: random.u32(),
       file,
-      args: plan.args,
+      args: plan.command.args,
+      flags: plan.command.flags.filter(isSimulated).map(([name, value]) => [name, inPackage(value) ?? value]),
       env: {
         ...usualVariables,
         HOSTNAME: hostname,
@@ -89,10 +92,14 @@ export function startContainer(kernel: KernelWorld, network: Network, disks: Dis
   const sockets = createSockets(kernel, network, process, end);
   const output = createOutput((line) => {
     container.print(line, programLimits.logLinesMax);
-    pods.print({ pod: spec.pod, container: spec.name, node: machine.name }, line);
+    pods.print({ pod: spec.pod, container: spec.name, node: machine.name }, stripVTControlCharacters(line));
   });
 
-  const mounts = (spec.mounts ?? []).map((mount) => disks.mount(machine, pod, spec.name, mount));
+  const mounts = (spec.mounts ?? []).flatMap((given) => {
+    const mount = disks.mount(machine, pod, spec.name, given);
+    const alias = inPackage(resolve('/', given.target));
+    return alias === undefined ? [mount] : [mount, { ...mount, target: namesIn(alias) }];
+  });
   const layer: Mount = {
     disk: disks.newLayer(),
     target: [],
@@ -125,6 +132,7 @@ export function startContainer(kernel: KernelWorld, network: Network, disks: Dis
     ...sockets.calls,
     print: output.write,
     report: plan.report,
+    uncaught: (error) => void pods.events.emit('uncaught', spec.pod, error),
     lookUp: (name, type, request) => resolver.lookUp(name, type, (found) => process.post(['done', request, found])),
     startSync: (fd, request) => files.sync(fd, (error) => process.post(['done', request, error])),
     sync(fd) {
@@ -154,11 +162,3 @@ export const heapBytesOf = (memoryLimitBytes: number): number =>
 /** Buffers count until they are collected, so a small limit would stop healthy programs. */
 export const bufferBytesOf = (memoryLimitBytes: number): number =>
   Math.max(memoryLimitBytes, programLimits.memoryBytes);
-
-/** The nearest folder with a package.json, or else the file's own. */
-function packageFolderOf(file: string): string {
-  for (let folder = dirname(file); folder !== dirname(folder); folder = dirname(folder)) {
-    if (existsSync(join(folder, 'package.json'))) return folder;
-  }
-  return dirname(file);
-}

@@ -36,6 +36,8 @@ export interface Disks {
   mount(machine: Machine, pod: Pod, container: string, mount: ContainerMount): Mount;
   /** A container's own writable layer. */
   newLayer(): Disk;
+  /** Writes out all that the machine's page cache holds. */
+  sync(machine: Machine): void;
   cutPower(machine: Machine): void;
 }
 
@@ -164,6 +166,10 @@ export function createDisks(kernel: KernelWorld): Disks {
       return { disk, target: namesIn(target), inner, isReadOnly: readOnly };
     },
     newLayer: () => plainDisk(false),
+    sync(machine) {
+      const mounted = [...remote.values()].flatMap(({ disk, users }) => (users.has(machine) ? disk : []));
+      for (const { volume } of [...(onNodes.get(machine)?.values() ?? []), ...mounted]) volume.store(volume.serial);
+    },
     cutPower(machine) {
       const disks = onNodes.get(machine) ?? new Map<string, Disk>();
       for (const [root, { volume }] of disks) {

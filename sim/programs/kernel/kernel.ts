@@ -13,19 +13,25 @@ import type { Machine } from '../../world/machine.ts';
 import type { ProgramContainer, RunningProgram } from '../../world/ports/containers/program.ts';
 import type { World } from '../../world/world.ts';
 import { programLimits } from '../limits.ts';
-import { argumentsOf } from './command.ts';
+import { commandOf, isSimulated } from './command.ts';
+import type { Command } from './command.ts';
 import { bufferBytesOf, heapBytesOf, startContainer } from './container.ts';
 import type { Container } from './container.ts';
 import { createDisks } from './disks.ts';
 import { createNetwork } from './network.ts';
 import type { KernelWorld } from './surroundings.ts';
-import { computeSecondsMax, computeVariable } from './turns.ts';
+import { computeSecondsMax, computeVariable, memoryVariable, totalBytesMax } from './turns.ts';
 import type { TurnOutcome } from './turns.ts';
 
 export interface Kernel {
   /** Whether a container with this spec gets a program. */
   runs(spec: ContainerSpec): boolean;
   start(machine: Machine, container: ProgramContainer): RunningProgram | undefined;
+  /**
+   * Sends the stop signal to the machine's programs, as a clean shutdown does. `finish` kills those that are left, and
+   * syncs the disks.
+   */
+  shutDown(machine: Machine): { hasPrograms(): boolean; finish(): void };
   /** Called after the machine's programs have been killed. */
   cutPower(machine: Machine): void;
   /** Prints the lines that still lack their line break, so that they are judged too. */
@@ -41,11 +47,13 @@ export interface KernelOptions {
   /** The wall time at which the simulation began. */
   readonly epochMs: number;
   state(): State;
-  /** The absolute path of an image's program, and the time until it begins if the scenario sets one. */
-  programOf(image: string): { readonly file: string; readonly startMs: number | undefined } | undefined;
+  /** The absolute path of a container's program, and the time until it begins if the scenario sets one. */
+  programOf(spec: ContainerSpec): { readonly file: string; readonly startMs: number | undefined } | undefined;
   /** Gets the sentences for the report that warn of nothing. */
   readonly notes: Set<string>;
 }
+
+const killedCode = 137;
 
 export function createKernel({ world, epochMs, state, programOf, notes }: KernelOptions): Kernel {
   const { heap, pods, plan } = world;
@@ -57,20 +65,22 @@ export function createKernel({ world, epochMs, state, programOf, notes }: Kernel
     randomFor: (subject) => createRandom(hash32(plan.seed, hashText(subject), Math.round(heap.nowMs()))),
   };
   const warnings = new Set<string>();
-  const running = new Map<Container, ContainerSpec>();
+  const running = new Map<Container, { readonly machine: Machine; readonly container: ProgramContainer }>();
   const disks = createDisks(kernel);
   const network = createNetwork(kernel, (image) =>
     report('warning', `a program connected to a pod of the image ${image}, which has no "program", and was refused`),
   );
   /** The pods as they were when their containers were created, since a container may outlive its pod's object. */
   const knownPods = new WeakMap<ContainerSpec, Pod>();
+  /** By program: what it first stood in for. */
+  const firstEntries = new Map<string, string>();
   let death: Promise<never> | undefined;
 
   pods.events.on('paused', (uid) => {
-    for (const [{ process }, spec] of running) if (spec.pod.uid === uid) process.freeze();
+    for (const [{ process }, { container }] of running) if (container.spec.pod.uid === uid) process.freeze();
   });
   pods.events.on('resumed', (uid) => {
-    for (const [{ process }, spec] of running) if (spec.pod.uid === uid) process.thaw();
+    for (const [{ process }, { container }] of running) if (container.spec.pod.uid === uid) process.thaw();
   });
 
   function report(kind: 'note' | 'warning', text: string): void {
@@ -79,16 +89,33 @@ export function createKernel({ world, epochMs, state, programOf, notes }: Kernel
   }
 
   function runs(spec: ContainerSpec): boolean {
-    const program = programOf(spec.image);
+    const program = programOf(spec);
     const pod = program && get<Pod>(state(), keyOf(resources.pods, { metadata: spec.pod }));
     if (!pod) return false;
-    if (argumentsOf(spec) !== null) {
+    const command = commandOf(spec);
+    if (command !== null) {
       knownPods.set(spec, pod);
+      checkCommand(program.file, command);
       return true;
     }
     const why = `its command is a script of its own; write it as "node FILE ARGUMENTS"`;
-    report('warning', `the container ${spec.name} did not run ${basename(program.file)}, because ${why}`);
+    report(
+      'warning',
+      `the container ${spec.name} of pod ${spec.pod.name} did not run ${basename(program.file)}, because ${why}`,
+    );
     return false;
+  }
+
+  function checkCommand(file: string, { entry, flags }: Command): void {
+    const name = basename(file);
+    for (const [flag] of flags.filter((each) => !isSimulated(each))) {
+      report('warning', `${name} ran without Node's flag ${flag}, which the simulator doesn't support`);
+    }
+    const own = entry === '' ? "the image's own command" : `"${basename(entry)}"`;
+    const first = firstEntries.get(file) ?? own;
+    firstEntries.set(file, first);
+    if (own === first) return;
+    report('warning', `${name} ran in place of both ${first} and ${own}; give each its own program in "commands"`);
   }
 
   function fail(started: Container, spec: ContainerSpec, name: string, outcome: Exclude<TurnOutcome, 'ended'>): never {
@@ -101,6 +128,12 @@ export function createKernel({ world, epochMs, state, programOf, notes }: Kernel
       throw new BadInput(
         `${subject} has computed for ${computeSecondsMax()} s within one simulated second. ` +
           `Look for an endless loop, or allow more with ${computeVariable}`,
+      );
+    }
+    if (outcome === 'too-much-in-all') {
+      throw new BadInput(
+        `seed ${plan.seed}: the simulator and its programs have outgrown ${Math.round(totalBytesMax() / 2 ** 20)} MiB of memory. ` +
+          `Use fewer replicas or --jobs, or allow more with ${memoryVariable}`,
       );
     }
     // Why a thread has died is told only through the event loop.
@@ -117,9 +150,10 @@ export function createKernel({ world, epochMs, state, programOf, notes }: Kernel
 
   function start(machine: Machine, container: ProgramContainer): RunningProgram | undefined {
     const { spec } = container;
-    const program = programOf(spec.image);
+    const program = programOf(spec);
     const pod = knownPods.get(spec);
-    if (program === undefined || pod === undefined) return undefined;
+    const command = commandOf(spec);
+    if (program === undefined || pod === undefined || command === null) return undefined;
     if (running.size === programLimits.runningMax) {
       const error = new BadInput(`at most ${programLimits.runningMax} programs can run at once; use fewer replicas`);
       kernel.after(0, () => {
@@ -135,7 +169,7 @@ export function createKernel({ world, epochMs, state, programOf, notes }: Kernel
       machine,
       pod,
       epochMs,
-      args: argumentsOf(spec) ?? [],
+      command,
       report: (kind, text) => report(kind, `${name} ${text}`),
       onCall(call, hash) {
         world.addToHash(hash);
@@ -143,7 +177,7 @@ export function createKernel({ world, epochMs, state, programOf, notes }: Kernel
       },
       onFailure: (outcome) => fail(started, spec, name, outcome),
     });
-    running.set(started, spec);
+    running.set(started, { machine, container });
     return {
       ...started,
       kill(hasPower) {
@@ -153,8 +187,21 @@ export function createKernel({ world, epochMs, state, programOf, notes }: Kernel
     };
   }
 
+  function shutDown(machine: Machine): ReturnType<Kernel['shutDown']> {
+    const left = () => [...running].filter(([, place]) => place.machine === machine);
+    for (const [program] of left()) program.signal();
+    return {
+      hasPrograms: () => left().length > 0,
+      finish() {
+        for (const [, { container }] of left()) container.exit(killedCode);
+        disks.sync(machine);
+      },
+    };
+  }
+
   return {
     runs,
+    shutDown,
     start,
     warnings,
     cutPower: disks.cutPower,

@@ -1,12 +1,13 @@
 // Waits for a program's thread to end its turn. The whole simulation stands still meanwhile, so this is where a program
 // that spins or outgrows its memory is noticed.
 
+import { totalmem } from 'node:os';
 import type { Thread } from '../bindings/thread.ts';
 import { programLimits } from '../limits.ts';
 import { sides } from '../protocol/mailbox.ts';
 import type { Mailbox } from '../protocol/mailbox.ts';
 
-export type TurnOutcome = 'ended' | 'spins' | 'died' | 'out-of-memory';
+export type TurnOutcome = 'ended' | 'spins' | 'died' | 'out-of-memory' | 'too-much-in-all';
 
 const checkMs = 100;
 /** A thread that uses no CPU is given this many times as long, since it may only be waiting for a busy machine. */
@@ -19,6 +20,15 @@ export function computeSecondsMax(): number {
   return given > 0 ? given : programLimits.computeSeconds;
 }
 
+export const memoryVariable = 'SHOAL_SIM_MEMORY_MIB';
+
+/** For the whole process, with all its seeds. */
+export function totalBytesMax(): number {
+  const given = Number(process.env[memoryVariable]);
+  if (given > 0) return given * 2 ** 20;
+  return programLimits.memoryShare * Math.min(totalmem(), process.constrainedMemory() || Infinity);
+}
+
 function cpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;
@@ -27,6 +37,7 @@ function cpuMs(): number {
 /** Returns a function that waits for one turn, at this simulated time. */
 export function watchTurns(mailbox: Mailbox, thread: Thread, bytesMax: number): (nowMs: number) => TurnOutcome {
   const limitMs = computeSecondsMax() * 1000;
+  const rssMax = totalBytesMax();
   let second = -1;
   /** The real time of its turns within this simulated second. */
   let usedMs = 0;
@@ -44,6 +55,7 @@ export function watchTurns(mailbox: Mailbox, thread: Thread, bytesMax: number): 
       second = Math.floor(nowMs / 1000);
       usedMs = 0;
       cpuBeforeMs = undefined;
+      if (process.memoryUsage.rss() > rssMax) return 'too-much-in-all';
     }
     let rssBefore: number | undefined;
     for (;;) {
@@ -55,8 +67,10 @@ export function watchTurns(mailbox: Mailbox, thread: Thread, bytesMax: number): 
       if (hasEnded) return 'ended';
       if (thread.hasDied()) return 'died';
       // Buffers lie outside the heap, whose limit ends the thread. Other threads may grow meanwhile, hence the factor.
-      rssBefore ??= process.memoryUsage.rss();
-      if (process.memoryUsage.rss() - rssBefore > 2 * bytesMax) return 'out-of-memory';
+      const rss = process.memoryUsage.rss();
+      rssBefore ??= rss;
+      if (rss - rssBefore > 2 * bytesMax) return 'out-of-memory';
+      if (rss > rssMax) return 'too-much-in-all';
     }
   };
 }

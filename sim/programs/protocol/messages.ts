@@ -12,6 +12,8 @@ export interface ProcessSetup {
   readonly wallMs: number;
   readonly file: string;
   readonly args: readonly string[];
+  /** Those that the thread carries out. */
+  readonly flags: readonly NodeFlag[];
   readonly env: Readonly<Record<string, string>>;
   readonly cwd: string;
   /** The real folder that plays the container's image. */
@@ -26,11 +28,16 @@ export interface ProcessSetup {
   readonly compileCache: string | undefined;
 }
 
+/** Such as `['--require', 'dotenv/config']`. The value may be empty. */
+export type NodeFlag = readonly [name: string, value: string];
+
 /** These need no answer, so they travel with the next call. Those with a `request` end with the event `done`. */
 export interface Notices {
   print(stream: number, data: Uint8Array): void;
   /** For the report. A warning is about something that may spoil the run. */
   report(kind: 'note' | 'warning', text: string): void;
+  /** The program is about to die of this exception. */
+  uncaught(firstLine: string): void;
   after(ms: number, request: number): void;
   /** Ends with an error code or null, like `connect` and `awaitRoom`. */
   startSync(fd: number, request: number): void;

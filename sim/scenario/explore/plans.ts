@@ -6,9 +6,9 @@ import { targetNodes } from '../faults.ts';
 import type { Scenario } from '../load.ts';
 import { hostnameLabel, zoneOf } from '../nodes.ts';
 import type { ScenarioNode } from '../nodes.ts';
-import type { ScenarioInput } from '../schema.ts';
+import type { ScenarioInput, WrittenFault } from '../schema.ts';
 
-type Item<Key extends 'faults' | 'changes'> = NonNullable<ScenarioInput[Key]>[number];
+type WrittenStep = NonNullable<ScenarioInput['changes']>[number];
 
 /** One thing that is added to the scenario. */
 export interface Move {
@@ -58,7 +58,7 @@ export function faultsAt(atSeconds: number, scenario: Scenario, calm: ScenarioRe
   const spared = sparedNodes(scenario, calm);
   const longSeconds = Math.ceil(calm.repairSeconds) + blipSeconds;
   const fault = (kind: Move['kind'], what: object, forSeconds: number): Move => {
-    const item = { at: `${atSeconds}s`, ...what, ...(forSeconds > 0 && { for: `${forSeconds}s` }) } as Item<'faults'>;
+    const item = { at: `${atSeconds}s`, ...what, ...(forSeconds > 0 && { for: `${forSeconds}s` }) } as WrittenFault;
     return { kind, atSeconds, forSeconds, addTo: (given) => ({ ...given, faults: [...(given.faults ?? []), item] }) };
   };
   const podsOf = (app: ApplicationResult): Placement[] =>
@@ -106,7 +106,7 @@ export function unlikeNodes(nodes: readonly ScenarioNode[], calm: ScenarioResult
 }
 
 /** Adds an empty node of each sort to each zone, as the upgrade of a managed cluster does. */
-export function spareNodeSteps(nodes: readonly ScenarioNode[]): Item<'changes'>[] {
+export function spareNodeSteps(nodes: readonly ScenarioNode[]): WrittenStep[] {
   const groups = nodes.map(({ labels: { [hostnameLabel]: _, ...labels }, taints, capacity }) => ({
     labels,
     taints: [...taints],
@@ -132,7 +132,7 @@ export function changesFor(
     forSeconds: 0,
     addTo: (given) => ({
       ...given,
-      changes: [...(given.changes ?? []), { at: `${atSeconds}s`, ...step(given) } as Item<'changes'>],
+      changes: [...(given.changes ?? []), { at: `${atSeconds}s`, ...step(given) } as WrittenStep],
     }),
   });
   const rollouts = calm.applications
@@ -154,7 +154,7 @@ export function changesFor(
   // By then an autoscaler has changed what the manifests say.
   const again = change('reapply', (given) => ({ apply: given.manifests }), Math.ceil(calm.durationSeconds / 2));
   const spike: Move = { kind: 'load', atSeconds: firstSecond, forSeconds: spikeSeconds, addTo: withSpike };
-  const inOrder = (kind: Move['kind'], steps: Item<'changes'>[]): Move => ({
+  const inOrder = (kind: Move['kind'], steps: WrittenStep[]): Move => ({
     kind,
     atSeconds: firstSecond,
     forSeconds: nodes.length * spikeSeconds,

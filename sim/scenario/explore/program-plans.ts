@@ -4,11 +4,9 @@
 import type { Random } from '../../../cluster/random.ts';
 import type { Scenario } from '../load.ts';
 import type { OutputLine, ScenarioResult } from '../runner/result.ts';
-import type { ScenarioInput } from '../schema.ts';
+import type { WrittenFault } from '../schema.ts';
 import { firstSecond, placementsOf, sparedNodes } from './plans.ts';
 import type { Move } from './plans.ts';
-
-type WrittenFault = NonNullable<ScenarioInput['faults']>[number];
 
 interface Timing {
   readonly atSeconds: number;
@@ -113,26 +111,26 @@ function targetsOf(calm: ScenarioResult): string[][] {
 }
 
 function lineCounter({ output }: ScenarioResult): (pod: string) => number {
-  const printed = Map.groupBy(output?.lines ?? [], podOf);
+  const printed = Map.groupBy(output?.lines ?? [], printerOf);
   return (pod) => printed.get(pod)?.length ?? 0;
 }
 
 const isStateful = (calm: ScenarioResult, pod: string | undefined): boolean =>
   calm.applications.some((app) => app.kind === 'StatefulSet' && placementsOf(app, calm).some(([own]) => own === pod));
 
-const podOf = ({ namespace, pod }: OutputLine): string => `${namespace}/${pod}`;
+const printerOf = ({ namespace, pod }: OutputLine): string => `${namespace}/${pod}`;
 
 /** A line often marks a step that is half done. The rarest kinds of line are tried, each at one of its occurrences. */
 function faultsAtLines(scenario: Scenario, calm: ScenarioResult, forSeconds: number, random: Random): Move[] {
   const { output, spared = [] } = calm;
-  const lines = (output?.lines ?? []).filter((line) => line.at >= 1 && !spared.includes(podOf(line)));
+  const lines = (output?.lines ?? []).filter((line) => line.at >= 1 && !spared.includes(printerOf(line)));
   return [...Map.groupBy(lines, ({ text }) => phraseOf(text))]
     .filter(([phrase]) => phrase.length >= phraseCharactersMin)
     .sort(([, a], [, b]) => a.length - b.length)
     .slice(0, phrasesMax)
     .flatMap(([prints, all]) => {
       const line = all[random.below(all.length)] as OutputLine;
-      const when = { prints, pod: podOf(line) };
+      const when = { prints, pod: printerOf(line) };
       const lasting = (seconds: number): Timing => ({
         atSeconds: Math.floor(line.at * 1000 - 1) / 1000,
         forSeconds: seconds,

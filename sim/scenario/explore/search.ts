@@ -63,8 +63,16 @@ export interface Exploration {
   readonly warnings: readonly string[];
   /** Likewise its notes, such as the containers that ran no program. */
   readonly runNotes?: readonly string[];
-  /** By the kinds of a plan's moves, such as `rollout, then kill`. */
-  readonly coverage: readonly { readonly plans: string; readonly tried: number; readonly known: number }[];
+  readonly coverage: readonly Coverage[];
+}
+
+interface Coverage {
+  /** The kinds of a plan's moves, such as `rollout, then kill`. */
+  readonly plans: string;
+  readonly tried: number;
+  readonly known: number;
+  /** Plans that ran, but whose fault found no pod or line to hit. They don't count as tried. */
+  readonly missed?: number;
 }
 
 export async function explore(source: string | ScenarioInput, options: ExploreOptions = {}): Promise<Exploration> {
@@ -103,6 +111,7 @@ export async function explore(source: string | ScenarioInput, options: ExploreOp
     seen = new Set<string>(),
     planned: Plan[] = [[]];
   const notes = new Map<string, string>();
+  const missed: Plan[] = [];
   let runs = 1;
   let calm: ScenarioResult;
 
@@ -135,6 +144,11 @@ export async function explore(source: string | ScenarioInput, options: ExploreOp
     for (const { key } of fresh) seen.add(key);
     if (fresh.length > 0) findings.push(await shrink(played, result, fresh));
     return fresh.length === 0;
+  }
+
+  function hasMissed({ faults = [] }: ScenarioInput, result: ScenarioResult): boolean {
+    const added = faults.length - (base.faults?.length ?? 0);
+    return added > 0 && result.faults.length < calm.faults.length + added;
   }
 
   /** Only the first is a finding, since one spinning program would otherwise make dozens. */
@@ -173,6 +187,7 @@ export async function explore(source: string | ScenarioInput, options: ExploreOp
         if (result instanceof BadInput) noteEarlyEnd(played, result);
         else if ((await judge(played, result, round[done])) && next.length < scenarioLimits.plansMax)
           next = next.concat(followUps(round[done] ?? [], result));
+        if (!(result instanceof BadInput) && hasMissed(played, result)) missed.push(round[done] ?? []);
         runs += 1;
         onRun?.(runs, findings.length);
         done += 1;
@@ -183,12 +198,7 @@ export async function explore(source: string | ScenarioInput, options: ExploreOp
   } finally {
     await threads.close();
   }
-  const tried = Map.groupBy(planned.slice(0, runs), titleOf);
-  const coverage = [...Map.groupBy(planned, titleOf)].map(([plans, { length }]) => ({
-    plans,
-    tried: tried.get(plans)?.length ?? 0,
-    known: length,
-  }));
+  const coverage = coverageOf(planned, runs, missed);
   const { assumptions = [], notChecked = [] } = calm;
   const warnings = calm.warnings.filter((text) => !neverStarted(calm).some((name) => text.startsWith(`${name} had `)));
   return {
@@ -203,6 +213,20 @@ export async function explore(source: string | ScenarioInput, options: ExploreOp
     warnings,
     coverage,
   };
+}
+
+function coverageOf(planned: readonly Plan[], runs: number, missed: readonly Plan[]): Coverage[] {
+  const ran = Map.groupBy(planned.slice(0, runs), titleOf);
+  const idle = Map.groupBy(missed, titleOf);
+  return [...Map.groupBy(planned, titleOf)].map(([plans, { length }]) => {
+    const misses = idle.get(plans)?.length ?? 0;
+    return {
+      plans,
+      tried: (ran.get(plans)?.length ?? 0) - misses,
+      known: length,
+      ...(misses > 0 && { missed: misses }),
+    };
+  });
 }
 
 export const exploreThreads = (

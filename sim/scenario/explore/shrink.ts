@@ -7,10 +7,8 @@ import { expandEach } from '../faults.ts';
 import type { FaultRule, TimedFault } from '../faults.ts';
 import { loadScenario } from '../load.ts';
 import type { ScenarioResult } from '../runner/result.ts';
-import type { ScenarioInput } from '../schema.ts';
+import type { ScenarioInput, WrittenFault } from '../schema.ts';
 import { failuresOf } from './failures.ts';
-
-type WrittenFault = NonNullable<ScenarioInput['faults']>[number];
 
 export interface FailingRun {
   /** It names its seed. */

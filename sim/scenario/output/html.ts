@@ -41,7 +41,7 @@ export function htmlPage(title: string, body: Markup): string {
   body { font: 15px/1.5 system-ui, sans-serif; max-width: 1000px; margin: 1.5rem auto; padding: 0 1rem; }
   h1 { font-size: 1.5rem; margin: 0; overflow-wrap: anywhere; }
   h2 { font-size: 1.15rem; margin: 1.6rem 0 .4rem; }
-  p, figure { margin: .5rem 0; }
+  p, figure { margin: .5rem 0; } p, li { overflow-wrap: anywhere; }
   pre { white-space: pre-wrap; overflow-wrap: anywhere; margin: .3rem 0; }
   table { border-collapse: collapse; width: 100%; font-variant-numeric: tabular-nums; }
   th, td { text-align: left; vertical-align: top; padding: .3rem .8rem .3rem 0; border-bottom: 1px solid var(--rule); }

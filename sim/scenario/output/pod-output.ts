@@ -66,10 +66,11 @@ export function outputSection(result: ScenarioResult): string[] {
   const all = entriesOf(result, lines);
   const printed = all.filter(({ kind }) => kind !== 'fault');
   const failed = printed.findIndex(({ kind, at }) => kind === 'forbidden' && at === failedAt);
-  const end = failed < 0 ? printed.length : failed + 1;
+  const end = (failed < 0 ? printed.findLastIndex(({ at }) => at <= failedAt) : failed) + 1;
   const shown = printed.slice(Math.max(0, end - linesShownMax), end + linesAfterFailure);
   const untilSeconds = Math.max(failedAt, shown.at(-1)?.at ?? 0);
-  const faults = all.filter(({ kind, at }) => kind === 'fault' && at <= untilSeconds).slice(-faultsShownMax);
+  const marks = all.filter(({ kind, at }) => kind === 'fault' && at <= untilSeconds);
+  const faults = marks.slice(-faultsShownMax);
   const entries = all
     .filter((entry) => shown.includes(entry) || faults.includes(entry))
     .map((entry) =>
@@ -79,7 +80,9 @@ export function outputSection(result: ScenarioResult): string[] {
     );
   const total = lines.length + linesLeftOut;
   const part = shown.length < total ? ` (${shown.length} of ${total} lines; --trace prints all)` : '';
-  return [`Output${part}:`, ...asLines(entries)];
+  const earlier =
+    marks.length > faults.length ? [`  … ${plural(marks.length - faults.length, 'earlier FAULT line')}`] : [];
+  return [`Output${part}:`, ...earlier, ...asLines(entries)];
 }
 
 export function outputTable(result: ScenarioResult): Content {

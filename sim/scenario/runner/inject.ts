@@ -1,5 +1,6 @@
 // Carries out a scenario's faults. They may overlap: a node recovers when the last one on it ends.
 
+import type { Kernel } from '../../programs/kernel/kernel.ts';
 import type { Fault } from '../../world/faults/plan.ts';
 import { describeDegradation } from '../degradation.ts';
 import type { Degradation } from '../degradation.ts';
@@ -32,6 +33,8 @@ const partitionDirections = { out: 'a-to-b', in: 'b-to-a' } as const;
 /** How long a clean stop may take before the power goes off anyway. */
 const shutdownMsMax = 30_000;
 const shutdownPollMs = 50;
+/** How long Docker waits for its containers when the host shuts down. */
+const containerStopMs = 10_000;
 
 export function createInjector(cluster: Cluster): Inject {
   const { world, loop, events, draining } = cluster;
@@ -79,11 +82,28 @@ export function createInjector(cluster: Cluster): Inject {
     const undos = [holdDown(machine)];
     const deadlineMs = cluster.nowMs() + shutdownMsMax;
     world.retire(machine.number);
-    let cancel = loop.after(shutdownPollMs, function powerOff(): void {
-      if (machine.life !== null && cluster.nowMs() < deadlineMs) cancel = loop.after(shutdownPollMs, powerOff);
-      else undos.push(kill([machine]));
+    let programs: ReturnType<Kernel['shutDown']> | undefined;
+    let killAtMs = Infinity;
+    function powerOff(): void {
+      programs?.finish();
+      programs = undefined;
+      undos.push(kill([machine]));
+    }
+    function isStopping(): boolean {
+      if (machine.life !== null && cluster.nowMs() < deadlineMs) return true;
+      programs ??= cluster.kernel?.shutDown(machine);
+      killAtMs = Math.min(killAtMs, cluster.nowMs() + containerStopMs);
+      return programs?.hasPrograms() === true && cluster.nowMs() < killAtMs;
+    }
+    let cancel = loop.after(shutdownPollMs, function poll(): void {
+      if (isStopping()) cancel = loop.after(shutdownPollMs, poll);
+      else powerOff();
     });
-    return () => together([cancel, ...undos])();
+    return () => {
+      // Programs that were told to stop don't outlive a short shutdown.
+      if (programs !== undefined) powerOff();
+      together([cancel, ...undos])();
+    };
   }
 
   function pause({ name, number }: Machine): Undo {

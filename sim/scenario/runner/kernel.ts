@@ -1,5 +1,6 @@
 // Connects a scenario's cluster to the kernel that runs users' programs. Scenarios without programs don't load it.
 
+import type { ContainerSpec } from '../../../cluster/ports.ts';
 import type { Kernel } from '../../programs/kernel/kernel.ts';
 import type { NodeSetup } from '../../world/machine.ts';
 import type { ProgramRunner } from '../../world/ports/containers/program.ts';
@@ -22,8 +23,15 @@ export async function loadKernel(): Promise<KernelSetup> {
   return {
     keys,
     create({ world, state, programs, notes }, epochMs) {
-      function programOf(image: string): { file: string; startMs: number | undefined } | undefined {
-        const file = programs.settingOf(image, 'program');
+      function programOf({
+        image,
+        command,
+        args,
+      }: ContainerSpec): { file: string; startMs: number | undefined } | undefined {
+        const line = ` ${[...command, ...args].join(' ').trim()} `;
+        const isNamed = (words: string): boolean => line.includes(` ${words} `) || line.includes(`/${words} `);
+        const other = Object.entries(programs.settingOf(image, 'commands') ?? {}).find(([words]) => isNamed(words));
+        const file = other?.[1] ?? programs.settingOf(image, 'program');
         return file === undefined ? undefined : { file, startMs: programs.settingOf(image, 'startup') };
       }
       return createKernel({ world, epochMs, state, programOf, notes });

@@ -43,6 +43,12 @@ export function judgeLines(expectation: LineExpectation, { lines, printers }: Ru
   });
 }
 
+/** A forbidden text that was meant as a regular expression would never be found. */
+export const patternWarnings = ({ neverPrints: text }: LineExpectation): string[] =>
+  typeof text === 'string' && /^\/.+\/i?$/.test(text)
+    ? [`neverPrints looks for the text "${text}" with its slashes; write a regular expression as {regex: …}`]
+    : [];
+
 function quote({ at, namespace, pod, text }: LabelledLine): string {
   const when = at < 0 ? 'during the set-up' : `at ${at.toFixed(1)} s`;
   const shown = text.length > quotedCharactersMax ? `${text.slice(0, quotedCharactersMax)}…` : text;
@@ -61,6 +67,9 @@ export function runOutputCheck(
     const outcome: unknown = check([...lines], structuredClone(run));
     if (outcome === true || outcome === undefined) return { expected, actual: 'held', passed: true };
     if (typeof outcome === 'string') return failure(outcome);
+    if (outcome instanceof Error) return failure(outcome.message);
+    const { at, message } = Object(outcome) as { at?: unknown; message?: unknown };
+    if (typeof at === 'number' && typeof message === 'string') return { ...failure(message), at };
     if (!(outcome instanceof Promise)) return failure(`the check returned ${JSON.stringify(outcome)}`);
     outcome.catch(() => undefined);
     return failure('a check must be synchronous');

@@ -1,9 +1,6 @@
 // Keeps what the pods of a simulated cluster print, and which of their containers ran a program.
 
-import { keyOf, resources } from '../../../cluster/objects/objects.ts';
-import type { Pod } from '../../../cluster/objects/types.ts';
 import type { ContainerFact, PodIdentity } from '../../../cluster/ports.ts';
-import { get } from '../../../cluster/state/query.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { scenarioLimits } from '../limits.ts';
 import type { RunOutput } from './line-checks.ts';
@@ -12,6 +9,7 @@ import { applicationOf } from './applications.ts';
 import type { Cluster } from './cluster.ts';
 import { displayName } from './result.ts';
 import type { ScenarioResult } from './result.ts';
+import { findPod } from './select.ts';
 
 export interface OutputRecord {
   /** Oldest first. Their times are the world's, in seconds. */
@@ -40,11 +38,9 @@ export function recordOutput(cluster: Cluster): OutputRecord {
   const withoutProgram = new Set<string>();
   let bytes = 0;
 
-  const podOf = (metadata: PodIdentity): Pod | null => get<Pod>(cluster.state(), keyOf(resources.pods, { metadata }));
-
   function printerOf(identity: PodIdentity): Printer {
     const { uid, namespace, name } = identity;
-    const { metadata } = podOf(identity) ?? {};
+    const { metadata } = findPod(cluster.state(), identity) ?? {};
     const labels = metadata?.uid === uid ? metadata.labels : printers.get(uid)?.labels;
     const printer = { namespace, pod: name, labels: labels ?? {} };
     printers.set(uid, printer);
@@ -53,7 +49,7 @@ export function recordOutput(cluster: Cluster): OutputRecord {
 
   function noteContainer({ id, pod: identity, name }: ContainerFact): void {
     if (world.pods.withProgram.has(id)) return void printerOf(identity);
-    const pod = podOf(identity);
+    const pod = findPod(cluster.state(), identity);
     if (pod === null) return;
     const owner = applicationOf(cluster.state(), pod)?.metadata.name ?? pod.metadata.ownerReferences?.[0]?.name;
     const title = displayName({ namespace: identity.namespace, name: owner ?? identity.name });

@@ -2,10 +2,8 @@
 // its start-up time, and exits if it is an init container or belongs to a pod that runs to completion.
 
 import { RE2JS } from 're2js';
-import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { ContainerFact, ContainerSpec, PodIdentity } from '../../../cluster/ports.ts';
-import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { ContainerLoad, SimHostOptions } from '../../world/ports/containers.ts';
 import { behaviourOf } from '../../world/ports/containers/behaviour.ts';
@@ -15,6 +13,7 @@ import type { ImageRule } from '../schema.ts';
 import type { ProbeAction } from '../../../cluster/ports/probes.ts';
 import { containersOf } from '../surroundings/objects.ts';
 import { pressureLimits } from '../../../cluster/limits/pressure.ts';
+import { findPod } from './select.ts';
 
 export const defaultTimesMs = { pull: 0, startup: 2_000, init: 1_000, job: 30_000 } as const;
 
@@ -109,10 +108,8 @@ export function createPrograms(rules: readonly ImageRule[], dependencies: Progra
     return settingOf(image, 'startup') ?? (hasProgram ? programLimits.startMsMax : defaultTimesMs.startup);
   }
 
-  const podOf = (metadata: PodIdentity): Pod | null => get<Pod>(state(), keyOf(resources.pods, { metadata }));
-
   function runMs({ pod, name, image }: ContainerSpec): number | null {
-    const spec = podOf(pod)?.spec;
+    const spec = findPod(state(), pod)?.spec;
     const init = spec?.initContainers?.find((container) => container.name === name);
     if (init === undefined)
       return spec?.restartPolicy === 'Always' ? null : (settingOf(image, 'run') ?? defaultTimesMs.job);
@@ -146,7 +143,7 @@ export function createPrograms(rules: readonly ImageRule[], dependencies: Progra
   }
 
   function notify(identity: PodIdentity): void {
-    const pod = podOf(identity);
+    const pod = findPod(state(), identity);
     if (pod !== null) changed(pod);
   }
 
@@ -158,7 +155,7 @@ export function createPrograms(rules: readonly ImageRule[], dependencies: Progra
         // The kernel still accepts connections for a frozen process.
         const isKernelEnough = request?.action.type === 'tcp' || request?.action.type === 'listens';
         if (dependencies.isPaused(identity.uid) && !isKernelEnough) return 'the container does not answer';
-        const pod = waits && podOf(identity);
+        const pod = waits && findPod(state(), identity);
         if (!pod) return undefined;
         if (request === undefined) return waits?.beforeExit(pod, name)?.text;
         const wait = waits?.inProbe(pod, name, request.action);
@@ -172,7 +169,7 @@ export function createPrograms(rules: readonly ImageRule[], dependencies: Progra
         if (what !== 'started') {
           servingFromMs.delete(key);
           requestBytes.delete(key);
-          const owner = podOf(pod);
+          const owner = findPod(state(), pod);
           if (owner !== null) ended(owner, container);
           return notify(pod);
         }

@@ -90,7 +90,8 @@ export type SymptomKind =
   | 'job'
   | 'reset'
   | 'data'
-  | 'churn';
+  | 'churn'
+  | 'exception';
 
 export interface Symptom {
   /** The return of any node can leave this behind, whatever the manifests say. */

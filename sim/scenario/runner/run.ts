@@ -7,7 +7,7 @@ import type { KubeEvent, Pod } from '../../../cluster/objects/types.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { scenarioLimits } from '../limits.ts';
-import { judgeLines, runOutputCheck } from './line-checks.ts';
+import { judgeLines, patternWarnings, runOutputCheck } from './line-checks.ts';
 import type { OutputLine } from '../lines.ts';
 import { loadOutputChecks, loadScenario } from '../load.ts';
 import type { Scenario, ScenarioSource } from '../load.ts';
@@ -206,6 +206,7 @@ async function play(
     warnings: [
       ...warnings,
       ...timeline.warnings,
+      ...scenario.expect.flatMap(patternWarnings),
       ...verdicts.flatMap((each) => each.warnings),
       ...imageWarnings(cluster, scenario),
       ...(cluster.kernel?.warnings ?? []),

@@ -3,8 +3,10 @@
 import { registryOf } from '../../../cluster/api/routing/registry.ts';
 import { nameOfResource } from '../../../cluster/api/routing/route.ts';
 import { matchesRequirements, parseLabelSelector } from '../../../cluster/objects/selector.ts';
-import type { KubeObject } from '../../../cluster/objects/types.ts';
-import { list } from '../../../cluster/state/query.ts';
+import { keyOf, resources } from '../../../cluster/objects/objects.ts';
+import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
+import type { PodIdentity } from '../../../cluster/ports.ts';
+import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Kind } from '../../../sdk/client.ts';
 
@@ -28,3 +30,7 @@ export function selectObjects<T extends KubeObject>(state: State, query: ObjectQ
 }
 
 export const unknownKind = ({ apiVersion, kind }: Kind): string => `the cluster has no kind "${kind}" in ${apiVersion}`;
+
+/** By its name, so it may be a later pod than the one that is meant. */
+export const findPod = (state: State, metadata: PodIdentity): Pod | null =>
+  get<Pod>(state, keyOf(resources.pods, { metadata }));

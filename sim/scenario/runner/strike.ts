@@ -59,7 +59,8 @@ export function beginLasting(cluster: Cluster, inject: Inject, fault: Fault, wil
   const nodes = nodesNamedBy(cluster, targets);
   return {
     nodes,
-    how: describeReach(fault),
+    // Beside programs' output, a fault has to explain itself.
+    how: by && cluster.kernel ? describeDegradation(by) : describeReach(fault),
     undo: inject(action, nodes, willEnd, by, { others: far?.nodes, direction }),
   };
 }

@@ -65,6 +65,7 @@ export async function playTimeline(
     if (nodes.length === 0) missed.set(fault, targets);
     const idle = scenario.traffic === undefined ? trafficEffects.filter((name) => blow.by?.[name] !== undefined) : [];
     for (const name of idle) warnings.push(`${name} at ${fault.from} s had no effect: the scenario has no traffic`);
+    warnOfIdleParts(blow, fault.from);
     faults.push(fault);
     active.add(fault);
     if (endMs === scenario.durationMs) return;
@@ -78,6 +79,15 @@ export async function playTimeline(
     if (step.action !== 'fault') return startStep(cluster, step);
     begin(drawForStep(step.fault, index, [...cluster.nodes.values()], spec.seed));
     return { done: Promise.resolve(null), obstacle: () => null };
+  }
+
+  function warnOfIdleParts({ action, targets, apartFrom = [], by }: Blow, at: number): void {
+    for (const target of apartFrom.filter((each) => isPodTarget(each) && podsNamedBy(cluster, each).length === 0)) {
+      warnings.push(`there was no running ${withoutAmount(target)} to ${action} from at ${at} s`);
+    }
+    if (cluster.kernel !== undefined && (by?.latency ?? by?.loss) !== undefined && !targets.some(isPodTarget)) {
+      cluster.notes.add('on a node, latency and loss affect only its peer; degrade pods to reach their programs');
+    }
   }
 
   function warnOfMiss(action: string, target: string, at: number): void {

@@ -23,6 +23,7 @@ export interface Setting {
   readonly platform: Platform;
   /** Whether a controller of the scenario may act on custom resources. */
   readonly hasControllers: boolean;
+  readonly runsPrograms?: boolean;
   readonly caveats: Caveats;
 }
 
@@ -184,7 +185,7 @@ const playedVolumeFields = [
 ];
 const sharedVolumeTypes = ['csi', 'nfs', 'cephfs', 'azureFile', 'image'];
 
-function adaptPodSpec(spec: PodSpec, owner: ObjectInput, { caveats }: Context): object {
+function adaptPodSpec(spec: PodSpec, owner: ObjectInput, { caveats, runsPrograms }: Context): object {
   const { schedulerName = 'default-scheduler' } = spec;
   const skip = (reason: string): void => {
     // A workload with zero replicas needs no caveat, since it has no pods to check.
@@ -199,6 +200,8 @@ function adaptPodSpec(spec: PodSpec, owner: ObjectInput, { caveats }: Context): 
   const volumes = spec.volumes?.map((volume) => {
     const type = Object.keys(volume).find((field) => !playedVolumeFields.includes(field));
     if (type === undefined) return withoutAt(volume, 'hostPath.type');
+    // A program must be able to write to its share.
+    if (type === 'nfs' && runsPrograms) return volume;
     if (sharedVolumeTypes.includes(type)) caveats.assume('Every node can mount inline volumes of these types', type);
     else skip(`its ${type} volume ${volume.name} is not simulated`);
     // A rehearsal would take an emptyDir for a place where data is lost.

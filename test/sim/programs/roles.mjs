@@ -75,6 +75,30 @@ const roles = {
       say(failure ?? 'wrote', now, Date.now() - now);
     }
   },
+  /** Compares the time at which it decided to print with the time at which the line appears. */
+  ticks() {
+    setInterval(() => say('tick', Math.round(performance.now())), 500);
+  },
+  async late() {
+    await sleep(8_000);
+    say('\x1b[31mERROR\x1b[0m: Größe');
+    throw new Error('late');
+  },
+  keeper(...folders) {
+    const read = (path) => codeOf(() => fs.readFileSync(path, 'utf8'));
+    say('found', ...folders.map((folder) => read(`${folder}/synced`)));
+    say('unsynced', ...folders.map((folder) => read(`${folder}/unsynced`)));
+    const writeAll = (name, flush) => folders.map((folder) => fs.writeFileSync(`${folder}/${name}`, name, { flush }));
+    writeAll('synced', true);
+    setInterval(() => {}, 60_000);
+    process.on('SIGTERM', () => {
+      const began = Date.now();
+      writeAll('synced', true);
+      say('slow', Date.now() - began >= 300);
+      writeAll('unsynced', false);
+      process.exit(0);
+    });
+  },
   spins() {
     for (;;);
   },

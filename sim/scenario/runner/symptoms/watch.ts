@@ -21,6 +21,7 @@ import { watchReachability } from './reachability/watch.ts';
 import { withUsersClassName } from '../../surroundings/storage.ts';
 import { idOf as objectId, rollingKinds, titleOf } from '../../surroundings/objects.ts';
 import { watchChurn } from './churn.ts';
+import { watchExceptions } from './exceptions.ts';
 
 type Explained = Pick<ScenarioResult, 'symptoms' | 'expectations' | 'repairSeconds'>;
 
@@ -93,6 +94,7 @@ export function watchSymptoms(cluster: Cluster, causes: Causes, durationMs: numb
   const finishReachability = watchReachability(cluster, causes, report);
   watchData(cluster, causes, report);
   watchChurn(cluster, causes, report);
+  watchExceptions(cluster, causes, report);
 
   const explain: SymptomWatch['explain'] = (measures, expectations) => {
     for (const { object, ends, ...setback } of causes.setbacks) {

@@ -4,11 +4,12 @@ import { constants } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../../../../cluster/random.ts';
-import { argumentsOf } from '../../../../../sim/programs/kernel/command.ts';
+import { commandOf } from '../../../../../sim/programs/kernel/command.ts';
 import { createFiles } from '../../../../../sim/programs/kernel/files.ts';
 import { chunkOf, parseRequest } from '../../../../../sim/programs/kernel/http.ts';
 import { createOutput } from '../../../../../sim/programs/kernel/output.ts';
 import { Volume } from '../../../../../sim/programs/kernel/volume.ts';
+import { CodeCache } from '../../../../../sim/programs/protocol/code-cache.ts';
 import { Mailbox, sides } from '../../../../../sim/programs/protocol/mailbox.ts';
 
 const { O_APPEND, O_CREAT, O_RDWR, O_TRUNC } = constants;
@@ -147,9 +148,33 @@ test("a program's arguments are what follows its script", () => {
     [['sh', '-c', 'node migrate.js && node server.js'], [], null],
     [['sh', '-c', 'sleep 5'], [], null],
     [['node', '-e', '1'], [], null],
+    [['node', '--require', './tracing.js', '--max-old-space-size', '100', 'server.js', 'a'], [], ['a']],
+    [[], ['server.js', '--port', '1'], ['--port', '1']],
+    [['docker-entrypoint.sh', 'node', 'server.js'], [], []],
+    [['tini', '-g', '--', 'node', 'server.js', 'a'], [], ['a']],
+    [['yarn', 'start', '--port', '1'], [], ['--port', '1']],
   ];
   for (const [command, args, expected] of cases)
-    assert.equal(argumentsOf({ command, args }), expected, command.join(' '));
+    assert.equal(commandOf({ command, args, env: [] })?.args ?? null, expected, command.join(' '));
+});
+
+test("Node's flags come from NODE_OPTIONS and the command, without those that change nothing", () => {
+  const command = 'node -r a --import tsx --enable-source-maps --env-file=x=y --expose-gc s.js --import c'.split(' ');
+  const { flags } = commandOf({ command, args: [], env: [{ name: 'NODE_OPTIONS', value: '--import b' }] });
+  assert.equal(
+    flags.map((flag) => flag.join(' ')),
+    ['--import b', '--require a', '--env-file x=y', '--expose-gc '],
+  );
+});
+
+test('the code cache gives every thread the newest entry, and takes none that does not fit', () => {
+  const memory = new SharedArrayBuffer(64);
+  const [first, second] = [new CodeCache(memory), new CodeCache(memory)];
+  first.set('é', Buffer.from('old'));
+  assert.is(second.get('é').toString(), 'old');
+  second.set('é', Buffer.from('new'));
+  second.set('large', Buffer.alloc(30));
+  assert.equal([first.get('é').toString(), first.get('large')], ['new', undefined]);
 });
 
 test('a request is parsed once it is whole, wherever it is cut and whatever its body holds', () => {
