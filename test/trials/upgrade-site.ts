@@ -1,5 +1,5 @@
 // A site on three machines is upgraded with `shoal add` while a visitor writes, and then loses the database's machine.
-// The upgrade must lose nothing and restart no pod with a volume. The volume that stayed mounted must then keep the
+// The upgrade must lose nothing and restart none of the site's pods. The volume that stayed mounted must then keep the
 // files that were never synced. SHOAL_PREVIOUS names a checkout of an earlier release, with its dependencies installed.
 //
 // With both releases built already, this is `npm run trial life -- --from FOLDER --release FOLDER grow upgrade cut-database`.

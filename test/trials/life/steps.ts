@@ -19,15 +19,16 @@ async function retire(site, chore, leaving, flags = '') {
   await each(leaving, 'powerOff');
 }
 
-async function containersWithVolumes(site) {
+/** The IDs of the running containers by pod. The ingress is left out, because an upgrade may change its settings. */
+async function runningContainers(site) {
   const { items } = JSON.parse(await site.ask('kubectl -n guestbook get pods -o json'));
-  const containers = items
-    .filter(
-      ({ spec, status }) => status.phase === 'Running' && spec.volumes?.some((each) => each.persistentVolumeClaim),
-    )
-    .flatMap(({ status }) => status.containerStatuses.map(({ containerID }) => containerID));
-  assert.ok(containers.length > 0, 'no pod with a volume is running');
-  return containers;
+  const pods = items.filter(({ spec, status }) => status.phase === 'Running' && spec.restartPolicy === 'Always');
+  const hasVolume = ({ spec }) => spec.volumes?.some((each) => each.persistentVolumeClaim);
+  assert.ok(pods.some(hasVolume), 'no pod with a volume is running');
+  return pods.map(({ metadata, status }) => [
+    metadata.name,
+    ...status.containerStatuses.map((each) => each.containerID),
+  ]);
 }
 
 /**
@@ -116,10 +117,10 @@ export const steps = {
     from: [],
     stages: ['installing', 'restarting the peer', 'is healthy'],
     async run(site, chore) {
-      const before = await containersWithVolumes(site);
+      const before = await runningContainers(site);
       await site.install(site.release);
       await chore(add(site, site.members));
-      assert.equal(await containersWithVolumes(site), before, 'the upgrade restarted a pod with a volume');
+      assert.equal(await runningContainers(site), before, 'the upgrade restarted a pod of the site');
       const images = "kubectl -n shoal-ingress get pods -o 'jsonpath={.items[*].spec.containers[0].image}'";
       assert.match(await site.ask(images), traefikImage);
     },
