@@ -2,12 +2,14 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { imageConfigOf } from '../../cluster/objects/records/image-config.ts';
 import { composeServiceOf } from '../../cluster/objects/records/project-runs.ts';
 import { takesConnections } from '../../cluster/state/handovers.ts';
 import { drainNotes } from '../../runtime/admin/chores/drain.ts';
 import { rebootHosts } from '../../runtime/admin/chores/reboot.ts';
 import { awaitRemoval, planRetirement } from '../../runtime/admin/chores/retire.ts';
 import { insist, nodesOf, statusOf } from '../../runtime/admin/chores/site.ts';
+import { jobRunnersAmong } from '../../runtime/admin/chores/slow-stops.ts';
 import { runSteps } from '../../runtime/admin/chores/steps.ts';
 import { restoreMinimums } from '../../runtime/admin/chores/volumes.ts';
 import { createClient } from '../../sdk/client.ts';
@@ -229,7 +231,7 @@ test('a reboot waits for a pod that runs to completion, and leaves the database 
 });
 
 /** A project whose worker takes its whole grace period to stop, and shares a volume with the site. */
-async function stageAlbum(web) {
+async function stageAlbum(web, more = {}) {
   const staged = stage(3);
   const common = { restart: 'always', volumes: [{ type: 'volume', source: 'media', target: '/media' }] };
   const depends_on = { queue: { condition: 'service_started' } };
@@ -237,10 +239,13 @@ async function stageAlbum(web) {
     site: { ...common, 'x-shoal': { domain: 'album.example.com', port: 80 }, depends_on, ...web },
     worker: { ...common, stop_grace_period: '40s', environment: { SIM_IGNORE_TERM: '1' }, depends_on },
     queue: { ...common, stop_grace_period: '20s' },
+    ...more,
   };
   const surroundings = { imageOf: () => 'shoal/app:1', claims: new Map(), headless: new Map(), level: 7 };
+  const exposed = { site: ['80/tcp'], worker: ['80/tcp'], cache: ['6379/tcp'] };
+  const configOf = (name) => ({ ...imageConfigOf({}), ports: exposed[name] ?? [] });
   const project = { name: 'default', services, volumes: { media: { 'x-shoal': { size: '64Mi' } } } };
-  const { plan } = translate(project, { ...surroundings, className: 'replicated' });
+  const { plan } = translate(project, { ...surroundings, configOf, className: 'replicated' });
   const history = { ...historyRecordIn('default'), data: { history: JSON.stringify({ current: plan.units }) } };
   for (const object of [
     ...plan.claims,
@@ -277,6 +282,16 @@ test("a drain's plan names the outage if the site depends on a service that is s
   const notes = (await drainNotes(site, { node, staying: [] })).join('\n');
   assert.match(notes, /outage of default\/queue, default\/site lasts until default\/worker has stopped.* up to 40 s/);
   assert.not.match(notes, 'stop default/worker first');
+});
+
+test("a database that is slow to stop isn't taken for a worker, although the file names no port or dependent of it", async () => {
+  const slow = { restart: 'always', stop_grace_period: '1m' };
+  const cache = { ...slow, volumes: [{ type: 'volume', source: 'media', target: '/media' }] };
+  const { site, podsOf } = await stageAlbum({}, { cache, store: slow });
+  const runners = await jobRunnersAmong(site, ['site', 'worker', 'queue', 'cache', 'store'].flatMap(podsOf));
+  assert.equal(runners.map(composeServiceOf), ['worker']);
+  const notes = await drainNotes(site, { node: podsOf('cache')[0].spec.nodeName, staying: [] });
+  assert.match(notes.join('\n'), /outage of .*default\/site lasts until default\/cache has stopped/);
 });
 
 test('a reboot stops if another command has just told a machine to reboot', async () => {

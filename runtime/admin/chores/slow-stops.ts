@@ -2,11 +2,14 @@
 // the others from starting elsewhere until it has stopped.
 
 import { handoverLimits } from '../../../cluster/limits/handover.ts';
+import { listAt } from '../../../cluster/objects/fields.ts';
 import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
 import { composeServiceOf } from '../../../cluster/objects/records/project-runs.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { readReleases } from '../deploy/release-store.ts';
 import { deployedUnits } from '../deploy/releases.ts';
+import { containerIn, notesOf } from '../deploy/translate/deployed.ts';
+import type { Unit } from '../deploy/translate/workload.ts';
 import type { Site } from './site.ts';
 
 /**
@@ -15,19 +18,31 @@ import type { Site } from './site.ts';
  */
 const quickStopSecondsMax = handoverLimits.holdMs / 2 / 1000;
 
-/**
- * The pods that can finish a long job while the rest of their project serves, such as those that work off a queue.
- * They have no ports, and no service depends on them.
- */
+/** The pods that can finish a long job while the rest of their project serves, such as those that work off a queue. */
 export async function jobRunnersAmong({ api }: Site, pods: readonly Pod[]): Promise<Pod[]> {
   const candidates = pods.filter((pod) => mayStopSlowly(pod) && !hasPorts(pod));
   const runners: Pod[] = [];
   for (const [namespace, ofProject] of Map.groupBy(candidates, ({ metadata }) => metadata.namespace ?? '')) {
     const units = deployedUnits(await readReleases(api, namespace));
-    const needed = units.flatMap(({ after }) => after.map(({ name }) => name));
-    runners.push(...ofProject.filter((pod) => !needed.includes(composeServiceOf(pod) ?? '')));
+    for (const pod of ofProject) {
+      const unit = units.find(({ name }) => name === composeServiceOf(pod));
+      if (unit === undefined || mayServeOthers(unit, units)) continue;
+      const holdsVolume = pods.some((other) => serviceOf(other) !== serviceOf(pod) && sharesClaim(other, pod));
+      if (holdsVolume || unit.after.length > 0) runners.push(pod);
+    }
   }
   return runners;
+}
+
+/**
+ * Many files name neither a database's port nor who depends on it, but its image exposes the port. So may a worker's,
+ * if it is made like that of a service with a domain or a published port.
+ */
+function mayServeOthers(unit: Unit, units: readonly Unit[]): boolean {
+  if (units.some(({ after }) => after.some(({ name }) => name === unit.name))) return true;
+  const exposedBy = ({ workload }: Unit): readonly string[] => notesOf(workload)?.config?.ports ?? [];
+  const ofFronts = units.filter(({ workload }) => listAt(containerIn(workload), 'ports').length > 0).flatMap(exposedBy);
+  return exposedBy(unit).some((port) => !ofFronts.includes(port));
 }
 
 /** For a plan: which of the moving pods stop first, and which may cause an outage because they can't. */
@@ -35,7 +50,11 @@ export async function slowStopNotes(site: Site, pods: readonly Pod[]): Promise<s
   const runners = await jobRunnersAmong(site, pods);
   const notes = pods.filter(mayStopSlowly).flatMap((slow) => {
     const time = `up to ${graceSecondsOf(slow)} s`;
-    if (runners.includes(slow)) return `stop ${serviceOf(slow)} first, and wait ${time} for it to finish its work`;
+    if (runners.includes(slow))
+      return (
+        `stop ${serviceOf(slow)} first, and wait ${time} for it to finish its work. ` +
+        'A service that needs it has an outage meanwhile, unless you name it in `depends_on`.'
+      );
     const held = pods.filter((pod) => !runners.includes(pod) && sharesClaim(pod, slow)).map(serviceOf);
     const others = [...new Set(held)].filter((name) => name !== serviceOf(slow));
     if (others.length === 0) return [];
