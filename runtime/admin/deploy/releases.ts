@@ -66,6 +66,7 @@ export function deploymentBegun(all: Releases, deployment: Deployment): Releases
     phase: phaseAfter(operation, 'deploy'),
     point: point?.name,
     migrated: union(operation?.migrated, migrations),
+    finished: stillFinished(all, deployment),
     resumes: operation?.resumes ?? [],
     workingHosts: operation?.workingHosts,
   };
@@ -85,14 +86,23 @@ export function deploymentBegun(all: Releases, deployment: Deployment): Releases
   return { ...added, operation: { ...next, target: added.lastNumber } };
 }
 
-/** The current release's units, but for the services of an unfinished deployment that have since been deployed alone. */
+/** The services that were deployed alone, and that the next attempt neither changes nor migrates. */
+function stillFinished(all: Releases, { units, migrations }: Deployment): readonly string[] | undefined {
+  const settled = settledUnits(all);
+  return all.operation?.finished?.filter((service) => {
+    const isOwn = ({ name }: Unit): boolean => name === service;
+    return !migrations.includes(service) && isSame(settled.filter(isOwn), units.filter(isOwn));
+  });
+}
+
+/** The current release's units, except that a service which was since deployed alone has its newer ones. */
 export function settledUnits(all: Releases): readonly Unit[] {
   const { target, finished = [] } = all.operation ?? {};
   const deployed = releaseAt(all, target)?.units.filter(({ name }) => finished.includes(name)) ?? [];
   return [...deployed, ...missingFrom(deployed, currentUnits(all))];
 }
 
-/** The services that an unfinished deployment changes or may have migrated, and that one of only `part` leaves so. */
+/** The services that an unfinished deployment changed or may have migrated, and that deploying `part` does not finish. */
 export function leftUnfinished(all: Releases, part: readonly Unit[]): string[] {
   const { operation } = all;
   if (operation?.kind !== 'deploy') return [];
@@ -109,7 +119,7 @@ export function leftUnfinished(all: Releases, part: readonly Unit[]): string[] {
  * Records the services that are deployed beside an unfinished deployment, by name or for `compose run`. They become
  * part of its release, so that one rollback undoes both.
  */
-export function partBegun(all: Releases, { units: part, point, migrations }: Deployment): Releases {
+export function partBegun(all: Releases, { units: part, point, migrations, now }: Deployment): Releases {
   const { operation } = all;
   if (operation === undefined) return all;
   const finished = operation.finished?.filter((name) => !part.some((unit) => runsIn(unit, name)));
@@ -117,25 +127,31 @@ export function partBegun(all: Releases, { units: part, point, migrations }: Dep
     ...(point === undefined ? all : withPoint(all, point)),
     operation: { ...operation, migrated: union(operation.migrated, migrations), finished },
   };
-  const attempt = openAttempt(all);
+  const attempt = knownAttempt(all);
   if (attempt === undefined) return next;
   const units = [...withoutSecrets(part), ...missingFrom(part, attempt.units)];
-  const fields = { units, images: imagesOf(units), migrations: union(attempt.migrations, migrations) };
-  return changed(next, attempt.number, fields);
+  if (!hasRun(attempt)) {
+    const fields = { units, images: imagesOf(units), migrations: union(attempt.migrations, migrations) };
+    return changed(next, attempt.number, fields);
+  }
+  // A rollback may return to a release that has run, so a change needs a new one.
+  if (isSame(attempt.units, units)) return next;
+  const added = withRelease(next, units, { startedAt: now, migrations });
+  return { ...added, operation: { ...next.operation, target: added.lastNumber } };
 }
 
 /** The deployment stays unfinished, but no longer because of these services. */
 export function partSucceeded(all: Releases, part: readonly Unit[]): Releases {
   const { operation } = all;
-  if (operation === undefined || openAttempt(all) === undefined) return all;
+  if (operation === undefined || knownAttempt(all) === undefined) return all;
   const names = part.map(({ name }) => name);
   return { ...all, operation: { ...operation, finished: union(operation.finished, names) } };
 }
 
-/** The release of an unfinished deployment, unless it has run before, and so must stay as it is, or isn't known. */
-function openAttempt(all: Releases): Release | undefined {
+/** The release of an unfinished deployment, if its units were recorded. */
+function knownAttempt(all: Releases): Release | undefined {
   const attempt = all.operation?.kind === 'deploy' ? releaseAt(all, all.operation.target) : undefined;
-  return attempt === undefined || hasRun(attempt) || attempt.units.length === 0 ? undefined : attempt;
+  return attempt?.units.length === 0 ? undefined : attempt;
 }
 
 const hasRun = ({ outcome }: Release): boolean => outcome === 'succeeded' || outcome === 'rolledBack';

@@ -51,6 +51,7 @@ test('a rollback leads to the last release that succeeded and differs', () => {
 
 const beginPart = (all, units, migrations = []) => steps.partBegun(all, { units, migrations, now });
 const deployPart = (all, units, migrations) => steps.partSucceeded(beginPart(all, units, migrations), units);
+const settledImages = (all) => steps.settledUnits(all).map(({ workload }) => imageIn(workload));
 
 test('a deployment of other services leaves a failed one unfinished, and joins its release', () => {
   const [db, web, newDb] = [unit('db', 'db'), unit('web', 'v1'), unit('db', 'db2')];
@@ -81,10 +82,7 @@ test('a failed deployment can be finished one service at a time', () => {
   const failed = fail(succeed(first, [unit('api', 'v1'), unit('web', 'v1')]), [unit('api', 'v2'), unit('web', 'v2')]);
   const half = deployPart(failed, [api]);
   assert.equal(steps.leftUnfinished(half, [web]), []);
-  assert.equal(
-    steps.settledUnits(half).map(({ workload }) => imageIn(workload)),
-    ['v3', 'v1'],
-  );
+  assert.equal(settledImages(half), ['v3', 'v1']);
   assert.equal(steps.leftUnfinished(beginPart(half, [unit('api', 'v4')]), [web]), ['api']);
 });
 
@@ -93,7 +91,22 @@ test('a migration of an earlier attempt keeps the deployment unfinished, and no 
   const good = succeed(first, [db, web]);
   const again = fail(fail(good, [db, unit('web', 'v2')], 'monday'), [db, web]);
   assert.equal(steps.leftUnfinished(again, [db]), ['web']);
-  assert.equal(deployPart(again, [unit('db', 'db2')]).releases, again.releases);
+  assert.equal(deployPart(again, [db]).releases, again.releases);
+
+  const changed = deployPart(again, [unit('db', 'db2')]);
+  assert.equal(changed.releases.slice(0, -1), again.releases);
+  assert.equal(settledImages(changed), ['db2', 'v1']);
+  assert.equal([steps.leftUnfinished(changed, [web]), wayBack(changed)], [[], ['db', 'monday']]);
+});
+
+test('a service that was deployed alone stays finished through a later failure, unless that changes it', () => {
+  const [api, web] = [unit('api', 'v2'), unit('web', 'v3')];
+  const failed = fail(succeed(first, [unit('api', 'v1'), unit('web', 'v1')]), [api, unit('web', 'v2')]);
+  const half = deployPart(failed, [api]);
+  assert.equal(steps.leftUnfinished(fail(half, [web, api]), [web]), []);
+  assert.equal(settledImages(fail(half, [web, api])), ['v2', 'v1']);
+  assert.equal(steps.leftUnfinished(fail(half, [web, unit('api', 'v3')]), [web]), ['api']);
+  assert.equal(steps.leftUnfinished(begin(half, [web, api], undefined, ['api']), [web]), ['api']);
 });
 
 test('a release has only the restore point from when it was last left', () => {
