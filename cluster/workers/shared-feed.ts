@@ -100,9 +100,9 @@ export function createSharedFeed(initial: State, failed: Failed = rethrow): Shar
       }
     }
     for (const key of changedAddressRecords(former, contents, changes, failed)) keys.add(key);
-    // When a feature level changes the address records, don't let workers resume the feed from an earlier revision. A member notices a
-    // new feature level only with its next batch of changes, so a worker's previous member may not have sent it the
-    // new address records.
+    // When a feature level changes the address records, don't let workers resume the feed from an earlier revision. A
+    // member notices a new level only with its next batch of changes, so a worker's previous member may not have sent
+    // it the new records.
     if (changesAllRecords(former, contents)) resumableFrom = contents.revision;
     const losses = lossesBetween(former, contents, changes, failed);
     for (const loss of losses) log.push({ revision: contents.revision, loss });

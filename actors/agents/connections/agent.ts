@@ -30,7 +30,7 @@ export function createConnectionAgent(services: PeerServices): Agent | null {
   const refusals = createRefusals(services, (ips) => port.refuse(ips));
   const awaitingAudit = new Set<string>();
   const askMember = createMemberAudit(services, end);
-  /** A node must be audited whose record lists no pods. */
+  /** A node needs an audit, but its record lists no pods, so only the member can do it. */
   let mustAskMember = false;
   const readBook = (): AddressBook => addressBookOf(services.state(), services.self.isWorker);
   /**
@@ -128,8 +128,8 @@ const isUnlisted = (addresses: KnownAddresses): addresses is NodeAddresses & { r
   addresses !== null && addresses !== 'unknown' && addresses.isUnlisted === true;
 
 /**
- * What a node had just before its record began to list pods, or was deleted. The member reports the pods that are gone,
- * but those that are being deleted are lost only through the silence.
+ * Reconstructs a node's addresses from just before it fell silent, when its record listed no pods. The member reports
+ * deleted pods, but not the terminating ones that are given up because their node is silent.
  */
 const beforeSilence = (addresses: KnownAddresses): KnownAddresses =>
   addresses === null || addresses === 'unknown' ? 'unknown' : { ...addresses, abandoned: [] };

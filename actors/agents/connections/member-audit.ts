@@ -1,5 +1,5 @@
-// Has a worker's member say which addresses are free. A worker needs that when it may have missed a loss, because its
-// records list no pods of live nodes.
+// Asks a worker's member which addresses are free, when the worker may have missed a loss. It can't tell by itself,
+// because its records list no pods of live nodes.
 
 import { workerLimits } from '../../../cluster/limits/workers.ts';
 import type { AddressRange } from '../../../cluster/objects/values/address-ranges.ts';

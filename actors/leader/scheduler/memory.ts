@@ -26,7 +26,7 @@ import type { ClusterView, NodeView } from './view.ts';
 export interface MemoryView {
   readonly workloads: Map<string, WorkloadFigures>;
   readonly nodes: Map<string, NodeFigures>;
-  /** By the name of an estimate: the node where a pod of that workload was last stopped, or '' if it failed (vacated-room.ts). */
+  /** By estimate: the node where the workload's pod last stopped, or '' if it failed or was evicted (vacated-room.ts). */
   readonly lastNodes: Map<string, string>;
   /** By node: the highest sum of confirmed peaks that it had when a pod was stopped there. */
   readonly carriedBytes: Map<string, number>;

@@ -37,7 +37,7 @@ export function vacatedNodeOf(view: ClusterView, pod: Pod): NodeView | undefined
   return node !== undefined && memoryOn(view, node).confirmedBytes < (carriedBytes.get(seen) ?? 0) ? node : undefined;
 }
 
-/** The same for a pod that stopped under an earlier leader. The estimates' records tell it, though seconds late. */
+/** Like `vacatedNodeOf`, for a pod that stopped under an earlier leader. It uses the stored estimates, which lag by seconds. */
 function recordedNodeOf(view: ClusterView, workload: string): NodeView | undefined {
   const { lastNode = '' } = view.memory.workloads.get(workload) ?? {};
   const node = view.nodes.get(lastNode);

@@ -123,8 +123,8 @@ function specOf({ claim, user, existing }: ClaimAccess): object {
     affinity: { nodeAffinity: at(user, 'affinity.nodeAffinity') },
     containers: [
       {
-        // Each such pod has the same name. With a container name of its own, it refuses an `exec` that an earlier
-        // command has given up, which could otherwise commit half of this copy.
+        // Every import uses the same pod name. A unique container name keeps an earlier command's late `exec` from
+        // reaching this pod, where it could commit a partial copy.
         name: `mover-${computer().randomUUID().slice(0, 8)}`,
         image: moverImage.name,
         securityContext: { runAsUser: 0 },

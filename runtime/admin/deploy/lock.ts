@@ -148,8 +148,8 @@ export async function withProjectLock<T>(
 }
 
 /**
- * Runs `work`, whose writes end what the lock's holder is doing, and so can't wait for the lock. They carry the present
- * holder's fence, which the next holder revokes. If the lock is free, it is taken. Without fences there is no guard.
+ * Runs `work` that cancels what the lock's holder is doing, and so can't wait for the lock. Its writes carry the holder's
+ * fence, which the next holder revokes. A free lock is taken as usual. In a cluster without fences, `work` gets no guard.
  */
 export async function withHoldersFence<T>(
   endpoint: Endpoint,

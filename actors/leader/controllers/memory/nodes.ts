@@ -67,7 +67,7 @@ export function nodeRecordOp(
   return sameContent(next, stored) ? null : updateOp(nodeMemories, stored, next);
 }
 
-/** It changes when a pod leaves the record, which is written then anyway. An eviction shows that it was too much. */
+/** The sum changes only when a pod leaves the record, so it costs no extra write. An eviction resets it. */
 function nextCarriedBytes(pods: readonly Pod[], stored: NodeEstimate, next: NodeFigures): number | undefined {
   const isListed = (uid: string, { pods: peaks }: NodeFigures): boolean => ownValue(peaks, uid) !== undefined;
   if (pods.some((pod) => isEnded(pod) && isDisrupted(pod) && isListed(pod.metadata.uid, stored))) return undefined;

@@ -89,7 +89,7 @@ function nextEstimate(
   };
 }
 
-/** It is stored while the pod runs, because the leader that sees the pod stop may not live to write anything. */
+/** The node is stored while the pod still runs, because the leader may fail right after the pod stops. */
 function lastNodeOf(state: State, pods: readonly Pod[], stored: string | undefined): string | undefined {
   const isMeasured = ({ metadata, spec }: Pod): boolean =>
     ownValue(get<NodeEstimate>(state, nodeMemoryKey(spec.nodeName ?? ''))?.pods, metadata.uid) !== undefined;
