@@ -267,21 +267,25 @@ test("Node's flags, an image's other commands and installed packages work at eve
     mkdirSync(dirname(join(root, name)), { recursive: true });
     writeFileSync(join(root, name), text);
   }
+  const worker = join(root, 'worker.mjs');
   const running = (name, line) => pod(name, [], { command: line.split(' '), workingDir: '/srv' });
   const run = () =>
     runScenario({
       ...base,
       duration: '1s',
-      images: [{ program: join(root, 'server.mjs'), commands: { 'worker.js': join(root, 'worker.mjs') } }],
+      images: [{ program: join(root, 'server.mjs'), commands: { 'worker.js': worker, 'jobs.js': worker } }],
       manifests: [
         running('server', 'node --import /srv/second.mjs -r ./first.cjs --env-file .env --expose-gc server.js'),
         running('worker', 'node dist/worker.js'),
+        running('unset', 'node --env-file none.env jobs.js'),
         running('migrate', 'npm run migrate'),
       ],
     });
   const result = await run();
   assert.equal(textsOf(result, 'server'), ['required file', 'imported', 'server é meta.js b']);
   assert.equal(textsOf(result, 'worker'), ['worker']);
+  assert.equal(textsOf(result, 'unset'), ['node: none.env: not found']);
+  assert.not.match(result.warnings.join(), 'worker.mjs');
   assert.match(result.warnings.join(), "server.mjs ran without Node's flag --expose-gc");
   assert.match(result.warnings.join(), /server.mjs ran in place of both .*"npm run migrate"/);
   assert.equal(await run(), result);

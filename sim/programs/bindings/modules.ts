@@ -49,14 +49,18 @@ function shortenReads(): void {
   };
 }
 
+const invalidArgumentCode = 9;
+
 const valuesOf = (flag: string): string[] => setup.flags.flatMap(([name, value]) => (name === flag ? value : []));
 
 /** Carries out the flags in Node's own order. */
 export function runProgram(): void {
   const { existsSync } = builtin<{ existsSync(path: string): boolean }>('fs');
-  const envFiles = setup.flags.filter(
-    ([name, path]) => name === '--env-file' || (name === '--env-file-if-exists' && existsSync(path)),
-  );
+  for (const path of valuesOf('--env-file').filter((each) => !existsSync(each))) {
+    console.error(`node: ${path}: not found`);
+    process.exit(invalidArgumentCode);
+  }
+  const envFiles = setup.flags.filter(([name, path]) => name.startsWith('--env-file') && existsSync(path));
   // A later file wins, and loading never overwrites a variable.
   for (const [, path] of envFiles.toReversed()) process.loadEnvFile(path);
   const loader = builtin<Loader>('module');

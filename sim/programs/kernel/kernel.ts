@@ -42,13 +42,21 @@ export interface Kernel {
   close(): Promise<void>;
 }
 
+export interface Program {
+  /** An absolute path. */
+  readonly file: string;
+  /** The time until it begins, if the scenario sets one. */
+  readonly startMs: number | undefined;
+  /** Whether the scenario names it for this very command, and not just for the image. */
+  readonly isForCommand: boolean;
+}
+
 export interface KernelOptions {
   readonly world: World;
   /** The wall time at which the simulation began. */
   readonly epochMs: number;
   state(): State;
-  /** The absolute path of a container's program, and the time until it begins if the scenario sets one. */
-  programOf(spec: ContainerSpec): { readonly file: string; readonly startMs: number | undefined } | undefined;
+  programOf(spec: ContainerSpec): Program | undefined;
   /** Gets the sentences for the report that warn of nothing. */
   readonly notes: Set<string>;
 }
@@ -95,7 +103,7 @@ export function createKernel({ world, epochMs, state, programOf, notes }: Kernel
     const command = commandOf(spec);
     if (command !== null) {
       knownPods.set(spec, pod);
-      checkCommand(program.file, command);
+      checkCommand(program, command);
       return true;
     }
     const why = `its command is a script of its own; write it as "node FILE ARGUMENTS"`;
@@ -106,16 +114,17 @@ export function createKernel({ world, epochMs, state, programOf, notes }: Kernel
     return false;
   }
 
-  function checkCommand(file: string, { entry, flags }: Command): void {
+  function checkCommand({ file, isForCommand }: Program, { entry, flags }: Command): void {
     const name = basename(file);
     for (const [flag] of flags.filter((each) => !isSimulated(each))) {
       report('warning', `${name} ran without Node's flag ${flag}, which the simulator doesn't support`);
     }
+    if (isForCommand) return;
     const own = entry === '' ? "the image's own command" : `"${basename(entry)}"`;
     const first = firstEntries.get(file) ?? own;
     firstEntries.set(file, first);
     if (own === first) return;
-    report('warning', `${name} ran in place of both ${first} and ${own}; give each its own program in "commands"`);
+    report('warning', `${name} ran in place of both ${first} and ${own}; name the program of each in "commands"`);
   }
 
   function fail(started: Container, spec: ContainerSpec, name: string, outcome: Exclude<TurnOutcome, 'ended'>): never {

@@ -1,7 +1,7 @@
 // Connects a scenario's cluster to the kernel that runs users' programs. Scenarios without programs don't load it.
 
 import type { ContainerSpec } from '../../../cluster/ports.ts';
-import type { Kernel } from '../../programs/kernel/kernel.ts';
+import type { Kernel, Program } from '../../programs/kernel/kernel.ts';
 import type { NodeSetup } from '../../world/machine.ts';
 import type { ProgramRunner } from '../../world/ports/containers/program.ts';
 import { keysOf } from '../../world/setup.ts';
@@ -23,16 +23,13 @@ export async function loadKernel(): Promise<KernelSetup> {
   return {
     keys,
     create({ world, state, programs, notes }, epochMs) {
-      function programOf({
-        image,
-        command,
-        args,
-      }: ContainerSpec): { file: string; startMs: number | undefined } | undefined {
+      function programOf({ image, command, args }: ContainerSpec): Program | undefined {
         const line = ` ${[...command, ...args].join(' ').trim()} `;
         const isNamed = (words: string): boolean => line.includes(` ${words} `) || line.includes(`/${words} `);
         const other = Object.entries(programs.settingOf(image, 'commands') ?? {}).find(([words]) => isNamed(words));
         const file = other?.[1] ?? programs.settingOf(image, 'program');
-        return file === undefined ? undefined : { file, startMs: programs.settingOf(image, 'startup') };
+        if (file === undefined) return undefined;
+        return { file, startMs: programs.settingOf(image, 'startup'), isForCommand: other !== undefined };
       }
       return createKernel({ world, epochMs, state, programOf, notes });
     },
