@@ -116,8 +116,9 @@ function requestFor(
     throw new Error(`${from} is not a copy of ${claim}, which has the volume ${own.name}; name a new claim for it`);
   const other = own === undefined ? volumes.find(({ name }) => name === volume) : undefined;
   if (other === undefined) return { volume, node, id };
+  const isLeftover = leftovers.some((file) => leftoverName(file) === leftoverName({ node, volume, id }));
   // A peer that doesn't know `split` would start the existing volume from that file.
-  if (canSplit !== true)
+  if (canSplit !== true || !isLeftover)
     throw new Error(`that volume still exists; run \`shoal volume salvage ${other.claim ?? volume}\``);
   return { volume, node, id, split: true };
 }
