@@ -3,6 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { createClaims } from '../week/claims.ts';
 import { drawWeek } from '../week/draw.ts';
 import { mutants } from '../week/mutants.ts';
 import { namedWeeks } from '../week/named.ts';
@@ -68,6 +69,20 @@ test("`volume restore --cancel` ends an interrupted restore without waiting for 
   const cancel = { line: 'volume restore shop/data --cancel' };
   const output = await outputOf({ line: 'deploy', release: { version: 2 } }, interruptedRestore, cancel, cancel);
   assert.match(output, /--cancel\n.*Cancelled\. [^]*is not being restored/);
+});
+
+test('a later rollback owes the services that a failed one has stopped, unless its plan said that they stop', () => {
+  const state = (running, digest) => ({ running, digest, data: {} });
+  function owedAfter(text) {
+    const claims = createClaims();
+    const [stopped, back] = [state([], 'b'), state([], 'c')];
+    const line = 'deploy --rollback';
+    claims.note({ line, code: 1, said: [{ text }], before: state(['worker'], 'a'), after: stopped });
+    claims.note({ line, code: 0, said: [], before: stopped, after: back });
+    return claims.missing(back);
+  }
+  assert.equal(owedAfter('Stopping the services.'), ['worker']);
+  assert.equal(owedAfter('  worker stops first, because another service takes over its volume'), []);
 });
 
 test('shrinking keeps only the steps, the faults and the flaws that break the same check', async () => {

@@ -1,12 +1,12 @@
 // Judges the first rule: what a command says when it exits with 0 stays true until the next command.
 
-import { kindOf, pointUsed, says, servicesTold } from './told.ts';
+import { kindOf, pointUsed, says, servicesTold, stoppedByPlan } from './told.ts';
 import { demand } from './violation.ts';
 
 export function createClaims() {
   /** What the last command said, if it exited with 0. */
   let claims = null;
-  /** The services that ran before an unfinished rollback stopped them. */
+  /** The services that ran before an unfinished rollback stopped them, unless its plan said that it would. */
   let interrupted = [];
   /** Those that its plan was to leave stopped. A repeat that finds the data back doesn't say so again. */
   let givenUp = [];
@@ -19,7 +19,7 @@ export function createClaims() {
       ...new Set([...before.running, ...(isRollback ? interrupted.filter((name) => !isExcused(name)) : [])]),
     ];
     if (pointUsed(turn) !== undefined) givenUp = ran.filter((name) => servicesTold(turn).get(name) === null);
-    if (isRollback && code !== 0) interrupted = ran;
+    if (isRollback && code !== 0) interrupted = ran.filter((name) => !stoppedByPlan(turn).includes(name));
     else if (before.digest !== after.digest || code === 0) interrupted = [];
     claims = code === 0 && !turn.isOvertaken ? claimsOf(turn, ran) : null;
   }

@@ -25,10 +25,14 @@ export const pointsTaken = (record) => matches(record, /Took the restore point (
 /** The restore point to which the command said that it would return. */
 export const pointUsed = (record) => matches(record, /^The restore point (?<name>\S+) is .* old/).at(-1)?.name;
 
+/** The services that the command's plan stops or removes. */
+export const stoppedByPlan = (record) =>
+  matches(record, /^ {2}(?<name>[\w-]+) (stops|is removed)/).map(({ name }) => name);
+
 /** The last word on each service: `ready`, `stopped` or `removed`. */
 export function servicesTold(record) {
   const told = new Map();
-  for (const { name } of matches(record, /^ {2}(?<name>[\w-]+) (stops|is removed)/)) told.set(name, null);
+  for (const name of stoppedByPlan(record)) told.set(name, null);
   for (const { name } of matches(record, /^(?<name>[\w-]+) stays stopped/)) told.set(name, null);
   for (const { name, word } of matches(record, /^(?<name>[\w-]+): ([1-9]\d* of \d+ )?(?<word>ready|stopped|removed)$/))
     told.set(name, word);
