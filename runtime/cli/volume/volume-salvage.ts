@@ -98,12 +98,8 @@ async function awaitOpening(
 }
 
 /** A volume that has no claim goes by its own name. */
-function requestFor(
-  { volumes, leftovers = [], canSplit }: VolumeList,
-  claim: string,
-  given: string,
-  from = '',
-): SalvageRequest {
+function requestFor(all: VolumeList, claim: string, given: string, from = ''): SalvageRequest {
+  const { volumes, leftovers = [] } = all;
   const own = volumes.find((each) => each.claim === claim || each.name === given);
   const [, node, volume = own?.name, id = ''] = /^([^:]+)(?::([\w-]+)\.([\w-]+)(?:\.img)?)?$/.exec(from) ?? [];
   if (own?.type === 'local') throw new Error(`${claim} is a local claim, which has only one copy`);
@@ -114,13 +110,21 @@ function requestFor(
   }
   if (own !== undefined && volume !== own.name)
     throw new Error(`${from} is not a copy of ${claim}, which has the volume ${own.name}; name a new claim for it`);
-  const other = own === undefined ? volumes.find(({ name }) => name === volume) : undefined;
-  if (other === undefined) return { volume, node, id };
-  const isLeftover = leftovers.some((file) => leftoverName(file) === leftoverName({ node, volume, id }));
+  return own === undefined ? requestForNewClaim(all, { volume, node, id }) : { volume, node, id };
+}
+
+/** A leftover of a volume that still exists is split off from it. */
+function requestForNewClaim(
+  { volumes, leftovers = [], canSplit }: VolumeList,
+  request: SalvageRequest,
+): SalvageRequest {
+  const existing = volumes.find(({ name }) => name === request.volume);
+  if (existing === undefined) return request;
+  const isLeftover = leftovers.some((file) => leftoverName(file) === leftoverName(request));
   // A peer that doesn't know `split` would start the existing volume from that file.
   if (canSplit !== true || !isLeftover)
-    throw new Error(`that volume still exists; run \`shoal volume salvage ${other.claim ?? volume}\``);
-  return { volume, node, id, split: true };
+    throw new Error(`that volume still exists; run \`shoal volume salvage ${existing.claim ?? existing.name}\``);
+  return { ...request, split: true };
 }
 
 function missingChoice(claim: string, own: VolumeSummary | undefined, leftovers: readonly Leftover[]): Error {

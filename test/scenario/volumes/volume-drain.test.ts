@@ -43,6 +43,10 @@ test('the drain of a node without pods waits for the copy on a node that is away
 test('a drain that can never finish says so, and its advice works', () => {
   const scene = database({ peers: 2, node: 1 }),
     { cordon, pods, evict } = drainOf(scene, 'peer-1');
+  // On two servers a new volume needs only one copy.
+  const needsBoth = { metadata: { annotations: { 'shoal.dev/min-copies': '2' } } };
+  accepted(scene.call(1, 'PATCH', `/api/v1/persistentvolumes/${scene.record().metadata.name}`, needsBoth), 200);
+  scene.until('the higher minimum', () => scene.record().requiredCopies === 2, 30_000);
   cordon(true);
   const [pod] = pods(),
     { message, details } = evict(pod).object;
