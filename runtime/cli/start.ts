@@ -170,8 +170,8 @@ export async function merged(flags: StartFlags, through: Settings['join']): Prom
     throw new WrongCall(`"${settings.name}" can't be a node's name: it must be a lower-case DNS name of at most `
       + '63 characters; choose one with --name');
   }
-  if (settings.runtime === 'none' && known.membership !== 'member' && settings.join?.witness !== true
-    && (through !== null || flags.peer === undefined)) {
+  const isNew = through === null ? known.membership === 'none' && flags.peer === undefined : known.membership !== 'member';
+  if (settings.runtime === 'none' && isNew && settings.join?.witness !== true) {
     throw new WrongCall('--runtime none is for a witness; join with a token from `shoal token create --witness`');
   }
   if (settings.role === 'worker' && flags.nodeLabels !== undefined) await refuseReservedLabels(flags.nodeLabels);

@@ -11,11 +11,13 @@ import { drawPlan, faultClasses } from '../world/faults/plan.ts';
 import type { FaultClass, FaultPlan } from '../world/faults/plan.ts';
 import { userNames } from '../world/faults/users.ts';
 import { BadInput } from '../world/artefact.ts';
+import { createRandom, hash32 } from '../../cluster/random.ts';
 
 /** What plans are drawn with. */
 export interface DrawFlags {
   readonly peers?: number;
   readonly workerNodes?: number;
+  readonly witness?: boolean;
   readonly minutes?: number;
   readonly classes?: readonly FaultClass[];
   readonly users?: 'all' | readonly string[];
@@ -31,6 +33,8 @@ export function drawFlags(command: Command): Command {
   return command
     .option('--peers <n>', `number of peers (default: drawn, or ${peersDefault} with --classes, --users or --worker-nodes)`, integer(1, peersMax))
     .option('--worker-nodes <n>', 'how many of the peers are workers (default: some, in one run of four)', integer(0, peersMax))
+    .option('--witness', 'make one of three or more members a witness (default: in one run of four)')
+    .option('--no-witness', 'make no member a witness')
     .option('--minutes <n>', 'simulated minutes (default: drawn, or 10 with --classes or --users)', minutes)
     .option('--classes <list>', `inject only these classes of fault: ${faultClasses.join(', ')}`, classes)
     .option('--users <list>', `simulated users to run, or "all": ${userNames.join(', ')}`, users)
@@ -49,11 +53,19 @@ export const shrinkDefaults = { runs: 500, seconds: 900 } as const;
 export function draw(number: number, flags: DrawFlags): FaultPlan {
   const { minutes: length, classes: allowed, users: who } = flags;
   const focus = allowed === undefined && who === undefined ? drawFocus(number) : { peers: peersDefault, minutes: 10 };
-  const peers = flags.peers ?? (flags.workerNodes === undefined ? focus.peers : peersDefault);
+  const peers = flags.peers ?? (flags.workerNodes === undefined ? peersOf(number, focus.peers, flags) : peersDefault);
   return drawPlan(number, {
     ...focus, peers, minutes: length ?? focus.minutes, workers: workerNodesOf(peers, flags), ...allowed === undefined ? {} : { classes: allowed },
-    ...who === undefined ? {} : { users: who },
+    ...who === undefined ? {} : { users: who }, witness: flags.witness ?? (flags.mutant === undefined && 'some'),
   });
+}
+
+/** Of so many runs that would have three peers, one has two machines alone. */
+const twoMachinesOneIn = 8;
+
+function peersOf(number: number, usual: number, { witness, mutant }: DrawFlags): number {
+  const mayShrink = usual === 3 && witness !== true && mutant === undefined;
+  return mayShrink && createRandom(hash32(number, 0x74776f)).chance(1, twoMachinesOneIn) ? 2 : usual;
 }
 
 function workerNodesOf(peers: number, { workerNodes, mutant }: DrawFlags): number | 'some' {
@@ -71,6 +83,7 @@ export function drawText(flags: DrawFlags): string {
   return [
     ...peers === undefined ? [] : [`--peers ${peers}`], ...length === undefined ? [] : [`--minutes ${length}`],
     ...flags.workerNodes === undefined ? [] : [`--worker-nodes ${flags.workerNodes}`],
+    ...flags.witness === undefined ? [] : [flags.witness ? '--witness' : '--no-witness'],
     ...allowed === undefined ? [] : [`--classes ${allowed.join()}`],
     ...who === undefined ? [] : [`--users ${who === 'all' ? who : who.join()}`],
     ...name === undefined ? [] : [`--canary ${name}`],

@@ -144,6 +144,7 @@ function simNode({ plan, heap, paths, lan, throws }: World, machine: Machine): S
     runOf: (pod) =>
       machine.runs + throws.inKubelet(number) + throws.inKubelet(number, `pod ${pod.namespace}/${pod.name}`),
     wasFenced: (container) => machine.watchdog.hasKilled(container),
+    isWitness: number === plan.witnessPeer,
     get isWorker() {
       return machine.isWorker;
     },

@@ -62,6 +62,7 @@ import type { Throws } from './throws.ts';
 import { createThrows } from './throws.ts';
 import { createEquipment } from './equipment.ts';
 import type { Equipment } from './equipment.ts';
+import { witnessLabel } from '../../cluster/objects/records/witness.ts';
 
 export interface World {
   readonly plan: FaultPlan;
@@ -181,12 +182,13 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
     passes: network.passes, machines: () => machines, state: () => checker.history.state,
     hasHealed: () => heap.nowMs() >= plan.healMs,
   }, options.csi);
+  const isWitnessAt = (i: number): boolean => i + 1 === plan.witnessPeer || options.nodes?.[i]?.config.labels?.[witnessLabel] === 'true';
   const inner: MachineWorld = {
     report, levels, paths, lan, acme, visits, equipment, volumeTasks: options.volumeTasks, replication, throws, observer: () => observer, servers: new Map(),
     plan, scheduler: heap, network, trace, canary: options.canary ?? null, checker: () => checker,
     deliver, witness, doorOf: (guest) => doorOf(world, guest),
     members: () => founders ??= machines.slice(0, plan.peers - (plan.workers ?? 0)).filter(({ rejoins }) => !rejoins).map(founderOf)
-      .map((member, i) => ({ ...member, voter: options.nodes?.[i]?.voter ?? member.voter, ...i + 1 === plan.witnessPeer && { witness: true } })),
+      .map((member, i) => ({ ...member, voter: options.nodes?.[i]?.voter ?? member.voter, ...isWitnessAt(i) && { witness: true } })),
     once, nodes: options.nodes,
   };
   const machines: Machine[] = Array.from({ length: plan.peers }, (_, i) => createMachine(inner, i + 1, 0, options.nodes?.[i]?.name));

@@ -421,8 +421,9 @@ test('a server becomes a witness once its pods and its copy have moved, and can 
   const { scene, site, seen, dialogue, podsOf, marks } = stage(3);
   scene.world.replication.writeUntil(Infinity);
   const give = async (role, options = {}) => runSteps(await planRole(site, 'peer-2', role, options), dialogue);
-  const asked = scene.call(1, 'POST', '/shoal/v1/role', { name: 'peer-2', role: 'witness' });
-  assert.match(asked.object.message, /^peer-2 is cordoned, and waits for /);
+  const ask = () => scene.call(1, 'POST', '/shoal/v1/role', { name: 'peer-2', role: 'witness' }).object.message;
+  assert.match(ask(), 'peer-2 is cordoned, and waits for its pods');
+  assert.match(ask(), 'peer-2 is cordoned, and waits for pod default/');
   await give('witness');
   scene.writes();
   assert.equal([scene.inSync(), scene.health(), scene.files()[1]], [['peer-1', 'peer-3'], 'Healthy', 0]);

@@ -84,26 +84,24 @@ async function minimumsOf({ api }: Site): Promise<Minimum[]> {
 
 /** For two servers and a witness: offers to let the existing volumes go on with one copy, as new ones do. */
 export async function lowerForTwoServers(site: Site, isGiven: boolean | undefined): Promise<Step[]> {
-  const above = (await minimumsOf(site)).filter(
-    ({ volume }) => volume.metadata.annotations?.[minCopiesAnnotation] !== '1',
-  );
-  for (const { title } of above.filter(({ isExplicit }) => isExplicit))
+  async function look(): Promise<{ chosen?: Minimum[]; usual?: Minimum[] }> {
+    const above = (await minimumsOf(site)).filter(
+      ({ volume }) => volume.metadata.annotations?.[minCopiesAnnotation] !== '1',
+    );
+    return Object.groupBy(above, ({ isExplicit }) => (isExplicit ? 'chosen' : 'usual'));
+  }
+  // An earlier step may have replicated more claims.
+  async function run(): Promise<void> {
+    const names = ((await look()).usual ?? []).map(({ volume }) => volume.metadata.name);
+    await lowerMinimums(site, 1, names);
+  }
+  const { chosen = [], usual = [] } = await look();
+  for (const { title } of chosen)
     site.print(`${title} keeps the minCopies that you chose, so its writes wait while either server is away.`);
-  const lowered = above.filter(({ isExplicit }) => !isExplicit);
-  if (lowered.length === 0) return [];
-  const action = `let ${lowered.map(({ title }) => title).join(', ')} take writes with one copy while a server is away`;
-  return [
-    {
-      lines: [action, 'warning: such writes are lost if that one disk fails before the other server has caught up'],
-      consent: { flag: '--lower-min-copies', isGiven, action },
-      run: () =>
-        lowerMinimums(
-          site,
-          1,
-          lowered.map(({ volume }) => volume.metadata.name),
-        ),
-    },
-  ];
+  if (usual.length === 0) return isGiven === true ? [{ lines: [], run }] : [];
+  const action = `let ${usual.map(({ title }) => title).join(', ')} take writes with one copy while a server is away`;
+  const lines = [action, 'warning: such writes are lost if that one disk fails before the other server has caught up'];
+  return [{ lines, consent: { flag: '--lower-min-copies', isGiven, action }, run }];
 }
 
 /**

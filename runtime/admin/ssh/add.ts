@@ -244,7 +244,11 @@ async function upkeepSteps(
   const versions = planned.map(
     ({ machine, plan }) => [nameOf(session, machine), plan.release?.version ?? machine.survey.shoal?.version] as const,
   );
+  // Both the change of a role and the upkeep may plan to move a claim.
+  const moved = new Set<string>();
   async function move(claim: string): Promise<void> {
+    if (moved.has(claim)) return;
+    moved.add(claim);
     options.print(`Moving ${claim}.`);
     await refreshKubeconfig(session);
     options.print((await cluster.run(['volume', 'move', claim, '--yes'])).replace(/^[^]*(?=^Moved )/m, ''));

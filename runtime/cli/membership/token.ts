@@ -17,6 +17,7 @@ import { virtualJoinAddress } from '../status/floating-ips.ts';
 import { openClient, createIn } from '../../client/requests.ts';
 import type { Client, ClientFlags } from '../../client/requests.ts';
 import type { OutputFlag } from '../../../sdk/output-option.ts';
+import { twoCopiesText, witnessTrustText } from '../../../cluster/objects/records/witness.ts';
 
 const home = '/api/v1/namespaces/kube-system', path = `${home}/secrets`, newClusterMs = 10_000;
 const alphabet = 'abcdefghijklmnopqrstuvwxyz0123456789';
@@ -33,6 +34,7 @@ export async function createToken(flags: ClientFlags & { readonly ttl: number; r
   const token = await makeToken(client, flags.ttl, flags.worker, flags.witness), address = status && virtualJoinAddress(status);
   // Scripts take the token from the standard output.
   computer().console.log(token);
+  if (flags.witness === true) computer().console.error(`${witnessTrustText('that joins')} ${twoCopiesText}`);
   if (address !== null) computer().console.error(`On the new machine, run: shoal join ${address} --token ${process.stdout.isTTY ? token : 'TOKEN'}`);
 }
 

@@ -1,7 +1,7 @@
 // What kind of cluster the nodes form, and which of them its control plane needs.
 
 import { byCrowding, domainLabels } from '../../../cluster/log/domains.ts';
-import { votersFor } from '../../../cluster/log/voters.ts';
+import { votersAmong } from '../../../cluster/log/voters.ts';
 import { isOutageKey } from '../../../cluster/objects/records/outages.ts';
 import { peerId } from '../../../cluster/ids.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
@@ -11,6 +11,7 @@ import type { Platform } from '../../../sdk/rehearsal.ts';
 import { capacityOf, membersOf, zoneLabel } from '../../scenario/nodes.ts';
 import type { ScenarioNode } from '../../scenario/nodes.ts';
 import { isStaticPod } from './owners.ts';
+import { witnessLabel } from '../../../cluster/objects/records/witness.ts';
 
 const roleLabel = 'node-role.kubernetes.io/';
 
@@ -37,7 +38,7 @@ export function describeNode({ metadata: { name, labels = {} }, spec, status }: 
 }
 
 /**
- * The voters that a Shoal cluster settles on: spread over failure domains, and otherwise the first of these nodes. One
+ * The voters that a Shoal cluster settles on: servers before a witness, spread over failure domains, and otherwise the first of these nodes. One
  * that is `down` stays a voter unless another can take its place.
  */
 export function spreadVoters(all: readonly ScenarioNode[], down: readonly string[] = []): string[] {
@@ -45,11 +46,17 @@ export function spreadVoters(all: readonly ScenarioNode[], down: readonly string
   const domains = new Map(
     nodes.map(({ name, labels }) => [peerId(name), domainLabels.map((key) => labels[key] ?? '')]),
   );
-  let candidates = nodes.map(({ name }) => ({ id: peerId(name) }) as LogMember);
+  let candidates = nodes.map(
+    ({ name, labels }) =>
+      ({ id: peerId(name), ...(labels[witnessLabel] === 'true' && { witness: true }) }) as LogMember,
+  );
+  const wanted = votersAmong(candidates);
   const voters: LogMember[] = [];
-  while (voters.length < votersFor(nodes.length) && candidates.length > 0) {
+  while (voters.length < wanted && candidates.length > 0) {
     const live = candidates.filter(({ id }) => !down.includes(id));
-    const [next] = byCrowding(live.length > 0 ? live : candidates, voters, domains) as [LogMember];
+    const able = live.length > 0 ? live : candidates;
+    const servers = able.filter(({ witness }) => !witness);
+    const [next] = byCrowding(servers.length > 0 ? servers : able, voters, domains) as [LogMember];
     voters.push(next);
     candidates = candidates.filter((candidate) => candidate !== next);
   }

@@ -11,6 +11,7 @@ import { zonesOf } from '../../scenario/nodes.ts';
 import type { Snapshot } from '../copy/types.ts';
 import type { Model } from './model.ts';
 import { volumesOf } from './volumes.ts';
+import { witnessLabel } from '../../../cluster/objects/records/witness.ts';
 
 export interface Stall {
   /** When a rebuilt copy lets writes go on, in seconds since the failure. Null: never. */
@@ -21,7 +22,9 @@ export interface Stall {
 /** The longest that one of the pod's volumes stalls. Null if none does. A drained node keeps serving its copies. */
 export function stallOf({ snapshot, placer }: Model, pod: Pod, failure: Failure): Stall | null {
   if (failure.kind === 'drain' || failure.kind === 'change' || snapshot.platform !== 'shoal') return null;
-  const alive = snapshot.nodes.length - snapshot.down.length - failure.nodes.length;
+  const alive = serversOf(snapshot).filter(
+    ({ name }) => !snapshot.down.includes(name) && !failure.nodes.includes(name),
+  ).length;
   const stalls = volumesOf(pod, placer.view.storage)
     .filter(({ volume }) => isReplicatedVolume(volume))
     .flatMap(({ claim, volume }) => {
@@ -36,12 +39,17 @@ export function stallOf({ snapshot, placer }: Model, pod: Pod, failure: Failure)
   return stalls.sort((a, b) => (b.until ?? Number.MAX_VALUE) - (a.until ?? Number.MAX_VALUE))[0] ?? null;
 }
 
+const serversOf = ({ nodes }: Snapshot): Snapshot['nodes'] =>
+  nodes.filter(({ labels }) => labels[witnessLabel] !== 'true');
+
 /** Where the copies' nodes aren't known, the failure takes as many as their spread over zones allows. */
 function copiesAfter(
-  { nodes, down, copies: known }: Snapshot,
+  snapshot: Snapshot,
   volume: PersistentVolume,
   failure: Failure,
 ): { left: number; required: number } {
+  const { down, copies: known } = snapshot;
+  const nodes = serversOf(snapshot);
   const own = known[volume.metadata.name];
   if (own !== undefined)
     return { left: own.nodes.filter((node) => !failure.nodes.includes(node)).length, required: own.required };

@@ -46,7 +46,7 @@ export function planFor({ draw = {} }: Mutant, seed: number, over: Partial<Batch
   const minutes = over.minutes ?? draw.minutes ?? usualMinutes;
   const classes = draw.classes === undefined ? {} : { classes: draw.classes };
   // So short a run has time for little: mostly everybody is needed.
-  return drawPlan(seed, { peers, minutes, users: draw.users ?? 'all', ...classes });
+  return drawPlan(seed, { peers, minutes, users: draw.users ?? 'all', witness: draw.witness ?? false, ...classes });
 }
 
 /** `progress`: a seed was run. */

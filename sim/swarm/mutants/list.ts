@@ -20,6 +20,7 @@ import { promotionMutants } from './promotion.ts';
 import { shortageMutants } from './shortage.ts';
 import { twoMachineMutants } from './two-machines.ts';
 import { survivalMutants } from './survival.ts';
+import { witnessMutants } from './witnesses.ts';
 
 export const mutants: readonly Mutant[] = [
   ...raftMutants, ...gossipMutants, ...apiMutants, ...schedulerMutants, ...controllerMutants, ...networkMutants,
@@ -27,6 +28,7 @@ export const mutants: readonly Mutant[] = [
   ...equipmentMutants, ...outcomeMutants, ...reserveMutants, ...survivalMutants, ...shortageMutants, ...excuseMutants,
   ...promotionMutants,
   ...twoMachineMutants,
+  ...witnessMutants,
 ];
 
 /** The environment variable that tells `hook.ts` which mutant this process is to have. */

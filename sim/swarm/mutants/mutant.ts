@@ -29,6 +29,7 @@ export interface Draw {
   readonly peers?: number;
   readonly minutes?: number;
   readonly classes?: readonly FaultClass[];
+  readonly witness?: true;
   /** By name; all without it. */
   readonly users?: readonly string[];
   /** The bug shows while there are faults, or not at all: what comes after them is left out. */

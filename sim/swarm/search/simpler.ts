@@ -22,6 +22,9 @@ export function withoutPeer(plan: FaultPlan, gone: number): FaultPlan | null {
   if (peers <= 1 || core?.join() === String(gone)) return null;
   const workers = (plan.workers ?? 0) - Number(gone > peers - (plan.workers ?? 0)), members = peers - 1 - workers;
   if (members < 1) return null;
+  // The first peer founds the cluster, so it can't be the witness.
+  const { witnessPeer } = plan;
+  if (witnessPeer !== undefined && (gone === witnessPeer || members < 3 || (gone === 1 && witnessPeer === 2))) return null;
   const faults = plan.faults.flatMap((fault) => {
     const left = spare(fault, gone);
     return left === null ? [] : [left];
@@ -31,6 +34,7 @@ export function withoutPeer(plan: FaultPlan, gone: number): FaultPlan | null {
   }
   return {
     ...plan, peers: peers - 1, clocks: clocks.filter((_, at) => at + 1 !== gone), faults, ...plan.workers !== undefined && { workers },
+    ...witnessPeer !== undefined && { witnessPeer: witnessPeer - Number(gone < witnessPeer) },
     ...core === undefined ? {} : { core: without(core, gone) as readonly number[] },
   };
 }

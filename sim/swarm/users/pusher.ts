@@ -29,6 +29,8 @@ export function startPusher(client: UserClient, world: World, store: SimImageSto
     if (options.nowMs() >= options.untilMs) return;
     const path = anyRepository();
     const machine = world.apiOf(random.between(1, world.plan.peers));
+    // A witness refuses uploads.
+    if (machine.number === world.plan.witnessPeer) return next();
     const build = { platform: 'linux/amd64', config: newBlob(), layers: [base, newBlob()] };
     const release = store.upload(machine, [build.config, ...build.layers].map(blobId));
     const tagging = { ...post(path, {}), query: `${anyTag()}&digest=${digestOfBuilds([build])}` };

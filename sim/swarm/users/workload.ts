@@ -111,7 +111,8 @@ export function startUsers(world: World, isRead = (_namespace: string): boolean 
   };
   const during = { untilMs: plan.healMs, nowMs: heap.nowMs, isRead };
   // What is left in the end must hold it all.
-  const peers = plan.core?.length ?? plan.peers;
+  const hasWitness = plan.witnessPeer !== undefined && (plan.core?.includes(plan.witnessPeer) ?? true);
+  const peers = (plan.core?.length ?? plan.peers) - Number(hasWitness);
   const share = Math.floor(peers * machineCapacity.cpuMilli * applicationsPercent / 100 / deployers);
   const applications = Array.from({ length: deployers }, (_, i) => `app-${i + 1}`);
   for (let n = 1; n <= deployers; n += 1) {

@@ -64,6 +64,8 @@ export function unsettled(view: ConvergenceView): Unsettled | null {
     ?? workloads(view, state) ?? jobs(view, state) ?? pods(view, state) ?? services(state)
     ?? running(view, state) ?? said(view, state) ?? routes(view, state) ?? unsettledSet(state, view.lost, view.leaderWallMs);
   if (missing !== null) return { oracle: 'converges', what: missing };
+  const overreach = witnessInPlaceOfServer(view);
+  if (overreach !== null) return { oracle: 'witness-only-votes', what: overreach };
   const waiting = unplaced(state);
   if (waiting !== null) return { oracle: 'feasible-is-bound', what: waiting };
   const orphan = strays(view, state) ?? orphans(view, state);
@@ -122,6 +124,16 @@ function votersMissing(
   return dead > 0 && learners > 0
     ? `${dead} of ${voters.length} voters are lost, and have not been replaced by any of the ${learners} learners`
     : null;
+}
+
+function witnessInPlaceOfServer({ machines, lost }: ConvergenceView): string | null {
+  const { members = [], leader } = machines.find(({ log }) => log?.role === 'leader')?.log ?? {};
+  const witness = members.find((each) => each.witness && each.voter);
+  if (witness === undefined) return null;
+  const servers = members.filter((each) => !each.witness && !lost.includes(each.name));
+  const learner = servers.find(({ voter }) => !voter);
+  if (learner !== undefined) return `the witness ${witness.name} votes, although the server ${learner.name} does not`;
+  return witness.id === leader && servers.length > 0 ? `the witness ${witness.name} still leads` : null;
 }
 
 function nodes({ machines, lost }: ConvergenceView, state: State): string | null {

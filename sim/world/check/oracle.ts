@@ -159,6 +159,7 @@ export const oracles = {
   'workers-hold-no-keys': 'no signing key and no other pod\'s Secret reaches a worker\'s connection or disk',
   'workers-follow': 'a worker\'s revision never goes back, and its pods, routes, DNS and policies are those of the full state',
   'workers-may-write': 'no member refuses a write of a worker\'s own agents as forbidden or invalid',
+  'witness-only-votes': 'a witness runs and holds nothing, never votes alone, and leaves its vote and the lead to servers',
   'answered': 'every request is answered in time',
   'converges': 'after the faults end, the cluster reaches the desired state in time',
   'silence': 'writes stop once the desired state is reached',

@@ -223,6 +223,8 @@ export interface PlanOptions {
   readonly users?: 'all' | readonly string[];
   /** How many of the peers are workers; none without it. `some` draws that, and leaves at least three members. */
   readonly workers?: number | 'some';
+  /** Whether one of three or more members is a witness; `some` draws that. None without it. */
+  readonly witness?: boolean | 'some';
 }
 
 /** Of so many runs that may have a class of faults, one has it. */
@@ -248,8 +250,10 @@ const healingMs = 45_000;
 export function drawPlan(seed: number, options: PlanOptions): FaultPlan {
   const { peers, minutes, classes: allowed = faultClasses, users = drawUsers(seed), stressed } = options;
   const workers = options.workers === 'some' ? drawWorkers(seed, peers) : options.workers ?? 0;
-  // The release before an upgrade has no workers.
-  const classes = faultClasses.filter((each) => allowed.includes(each) && peers - workers >= (peersMin[each] ?? 1) && (workers === 0 || each !== 'upgrade')
+  const witnessPeer = drawWitness(seed, peers - workers, options);
+  const mayUpgrade = workers === 0 && witnessPeer === null;
+  // The release before an upgrade has no workers and no witnesses.
+  const classes = faultClasses.filter((each) => allowed.includes(each) && peers - workers >= (peersMin[each] ?? 1) && (mayUpgrade || each !== 'upgrade')
     && (stressed?.includes(each) || createRandom(hash32(seed, hashText(each), 2)).chance(1, rareClasses[each] ?? classOneIn)));
   const healMs = Math.max(quietMs, Math.round(minutes * 60_000 * 0.55), stressed ? Math.round(minutes * 60_000) - healingMs : 0);
   const span = { peers, fromMs: quietMs, healMs };
@@ -264,6 +268,7 @@ export function drawPlan(seed: number, options: PlanOptions): FaultPlan {
     boundMs: stormy ? 480_000 : 150_000,
     classes, ...drawWorld(createRandom(hash32(seed, 0xfa017)), peers, classes.includes('clocks')),
     ...drawCore(seed, peers, classes, stressed ? focusedCoreOneIn : 2), ...users === 'all' ? {} : { users }, setup: drawSetup(seed, users, classes.includes('upgrade')), ...workers > 0 && { workers },
+    ...witnessPeer !== null && { witnessPeer },
     faults: faults.sort((a, b) => a.atMs - b.atMs || (a.kind < b.kind ? -1 : 1)),
   };
 }
@@ -271,6 +276,13 @@ export function drawPlan(seed: number, options: PlanOptions): FaultPlan {
 function drawWorkers(seed: number, peers: number): number {
   const random = createRandom(hash32(seed, 0x776f726b));
   return peers > 3 && random.chance(1, 4) ? random.between(1, peers - 3) : 0;
+}
+
+/** A run that is meant to upgrade gets a witness only on request. */
+function drawWitness(seed: number, members: number, { witness = false, stressed }: PlanOptions): number | null {
+  const random = createRandom(hash32(seed, 0x7769746e));
+  const isWanted = witness === 'some' ? random.chance(1, 4) && !stressed?.includes('upgrade') : witness;
+  return isWanted && members >= 3 ? random.between(2, members) : null;
 }
 
 /** Each for itself, so that a new one moves no other. */

@@ -112,4 +112,28 @@ test('when a server is replaced, the other votes alone meanwhile, and the volume
   assert.equal([scene.health(), scene.record().requiredCopies], ['Healthy', 1]);
 });
 
+test('a volume needs two copies if its class says so, or if a third server is only cordoned', () => {
+  const prepare = (scene) => {
+    const strict = {
+      metadata: { name: 'strict' },
+      provisioner: 'replicated.shoal.dev',
+      parameters: { minCopies: '2' },
+    };
+    const body = { ...strict, volumeBindingMode: 'WaitForFirstConsumer' };
+    accepted(scene.call(1, 'POST', '/apis/storage.k8s.io/v1/storageclasses', body), 201);
+  };
+  const strict = database({ plan, prepare, className: 'strict' });
+  strict.healthy();
+  assert.is(strict.record().requiredCopies, 2);
+  assert.equal(
+    statusOf(strict, 1).survival.exceptions.map(({ isChosen }) => isChosen),
+    [true, true],
+  );
+
+  const cordon = (scene) =>
+    accepted(scene.call(1, 'PATCH', '/api/v1/nodes/peer-3', { spec: { unschedulable: true } }), 200);
+  const three = database({ prepare: cordon });
+  assert.equal([three.record().wantedCopies, three.record().requiredCopies], [3, 2]);
+});
+
 test.run();

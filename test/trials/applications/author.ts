@@ -32,6 +32,7 @@ export function createAuthor(site: Site, download: Stage['download']) {
   const uploads: Upload[] = [];
   let isWriting = false;
   let writing = Promise.resolve();
+  let failures = 0;
   let lastFailure = new Error('no request has failed');
 
   async function publish(): Promise<void> {
@@ -47,13 +48,17 @@ export function createAuthor(site: Site, download: Stage['download']) {
 
   async function write(): Promise<void> {
     while (isWriting) {
-      await publish().catch((error: Error) => (lastFailure = error));
+      await publish().catch((error: Error) => {
+        lastFailure = error;
+        failures += 1;
+      });
       await sleep(pauseMs);
     }
   }
 
   return {
     name: site.name,
+    failures: () => failures,
     start(): void {
       isWriting = true;
       writing = write();

@@ -32,8 +32,9 @@ export const virtualIP = '10.88.0.100';
 const patienceMs = 300_000;
 const run = promisify(execFile);
 
-/** Only the `deployed` services run. */
-export async function openStage({ names = ['a', 'b', 'c'], deployed = services } = {}) {
+/** Only the `deployed` services run. With `prepareWitness`, the last machine is a witness, which that function sets up. */
+export async function openStage({ names = ['a', 'b', 'c'], deployed = services, prepareWitness = undefined } = {}) {
+  const witness = prepareWitness && names.at(-1);
   const machines = await startMachines(names, []);
   const { laptop, router } = machines;
   const servers = machines.servers.map(withPower);
@@ -50,7 +51,8 @@ export async function openStage({ names = ['a', 'b', 'c'], deployed = services }
     await servers[index].powerOff();
     disks[index] = mountDisk({ dir, kubeconfig: join(dir, 'data/var/lib/shoal/kubeconfig') }, '8G');
     await servers[index].powerOn();
-    await makeTraefik(servers[index].docker);
+    if (names[index] === witness) await prepareWitness(servers[index], disks[index].dir);
+    else await makeTraefik(servers[index].docker);
   }
 
   async function prepareImages(folder = join(router.dir, 'images')): Promise<void> {
@@ -70,7 +72,8 @@ export async function openStage({ names = ['a', 'b', 'c'], deployed = services }
     ]);
     await laptop.ok(laptop.shell(`dpkg -i ${release}/shoal_*_${hostArchitecture()}.deb`));
     addFlags = `--release ${release} --yes`;
-    await add(`${names.map((name) => `you@${name}`).join(' ')} --virtual-ip ${virtualIP}`);
+    const destinations = names.map((name) => `${name === witness ? '--witness ' : ''}you@${name}`);
+    await add(`${destinations.join(' ')} --virtual-ip ${virtualIP}`);
     await type(`shoal ingress enable --acme you@example.com ${pebble.flags.join(' ')}`);
     await type(deployed === services ? 'shoal deploy' : `shoal deploy ${deployed.join(' ')}`);
   }
@@ -82,9 +85,10 @@ export async function openStage({ names = ['a', 'b', 'c'], deployed = services }
       const { survival, problems } = JSON.parse(await ask('shoal status -o json'));
       assert.is(survival.verdict, 'yes', JSON.stringify({ survival, problems }));
       const volumes = await ask('shoal volume');
-      assert.is(volumes.match(/replicated .* 3\/3/g)?.length, services.length, volumes);
+      const complete = witness ? /replicated .* 2\/2/g : /replicated .* 3\/3/g;
+      assert.is(volumes.match(complete)?.length, deployed.length, volumes);
       const pods = await ask('kubectl -n applications get pods -o wide');
-      const hosts = services.map((service) => {
+      const hosts = deployed.map((service) => {
         const host = servers.find(({ name }) => new RegExp(`^${service}-.* Running .* ${name} `, 'm').test(pods));
         assert.ok(host, pods);
         return [service, host];
@@ -144,5 +148,5 @@ export async function openStage({ names = ['a', 'b', 'c'], deployed = services }
     await machines.close();
   }
 
-  return { servers, ask, type, add, curl, download, deploy, settledHosts, cutPower, blackOut, printLogs, close };
+  return { servers, router, ask, type, add, curl, download, deploy, settledHosts, cutPower, blackOut, printLogs, close };
 }

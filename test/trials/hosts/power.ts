@@ -22,6 +22,7 @@ export function withPower(first: Machine) {
 
   const machine = {
     name,
+    dir,
     docker,
     cut() {
       cut();

@@ -22,6 +22,7 @@ export function createCgroups(names, megabytes) {
     }
   }
   return {
+    pathOf: (name) => prefix + name,
     /** Words that run the rest of a command in that cgroup. */
     enter: (name) => ['sh', '-c', 'echo $$ > "$0/cgroup.procs" && exec "$@"', prefix + name],
     async remove() {

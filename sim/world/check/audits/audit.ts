@@ -90,6 +90,7 @@ export interface SimNode {
   /** It is lost, or was destroyed with its disks. */
   readonly isGone: boolean;
   readonly isWorker: boolean;
+  readonly isWitness: boolean;
   readonly host: SimHost;
   readonly storage: SimStorage;
   readonly pressure: SimPressure;

@@ -8,7 +8,16 @@ import { isActive, isOver, isReady } from '../facts/phases.ts';
 import { bears } from '../scheduling/feasible.ts';
 import { firstFinding, mismatch } from './audit.ts';
 import type { Audit } from './audit.ts';
-import { isAvailable, isLeaving, nameOf, podsOwnedBy, selects, selectsNode, shareOf } from '../facts/objects.ts';
+import {
+  isAvailable,
+  isLeaving,
+  nameOf,
+  podsOwnedBy,
+  selects,
+  selectsNode,
+  shareOf,
+  isWitness,
+} from '../facts/objects.ts';
 import { judgePods } from './owned-pods.ts';
 import { historyOf, revisionOf, surplusHistory } from './stateful-sets.ts';
 import type { View } from '../facts/view.ts';
@@ -53,6 +62,7 @@ function suits(
     !spec.tolerations?.some((each) => bears(each, taint));
   return (
     node !== null &&
+    !isWitness(node) &&
     !node.spec?.taints?.some(repels) &&
     selects({ matchLabels: spec.nodeSelector ?? {} }, node) &&
     selectsNode(spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution, node)

@@ -3,7 +3,7 @@
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { ConfigMap, Node, Service } from '../../../../cluster/objects/types.ts';
 import { printerAddress } from '../../ports/floating-ip.ts';
-import { addressOf, isInRange, nameOf } from '../facts/objects.ts';
+import { addressOf, isInRange, nameOf, isWitness } from '../facts/objects.ts';
 import { isReady } from '../facts/phases.ts';
 import type { View } from '../facts/view.ts';
 import { firstFinding } from './audit.ts';
@@ -57,6 +57,7 @@ function nodesFor(view: View, live: readonly SimNode[], service: Service | null)
     .filter(
       (node) =>
         live.some(({ name }) => name === nameOf(node)) &&
+        !isWitness(node) &&
         node.status?.addresses?.some(({ address }) => address.startsWith('10.0.')) &&
         node.metadata.labels?.[service === null ? 'shoal.dev/worker' : excludeLabel] === undefined,
     );

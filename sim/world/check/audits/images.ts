@@ -46,7 +46,7 @@ export function auditImages({ report, excuse, history, nodes, equipment: { image
   };
 
   function missing(image: StoredImage): string | null {
-    const live = nodes().flatMap(({ name, lost, isWorker }) => (lost || isWorker ? [] : name));
+    const live = nodes().flatMap(({ name, lost, isWorker, isWitness }) => (lost || isWorker || isWitness ? [] : name));
     const listed = image.copies.filter((name) => live.includes(name));
     const empty = listed.find((name) => !isWholeOn(name, image));
     if (empty !== undefined) return `${empty} is listed with a copy of ${image.digest}, but has none`;

@@ -28,6 +28,7 @@ import { auditScratchObjects } from './scratch.ts';
 import { auditServices } from './services.ts';
 import { auditStatefulSets } from './stateful-sets.ts';
 import { auditVolumeTasks } from './volume-tasks.ts';
+import { auditWitnesses } from './witnesses.ts';
 
 export const auditFactories: readonly ((context: AuditContext) => Audit)[] = [
   auditStatefulSets,
@@ -57,4 +58,5 @@ export const auditFactories: readonly ((context: AuditContext) => Audit)[] = [
   auditEvictions,
   auditIdentities,
   auditScratchObjects,
+  auditWitnesses,
 ];

@@ -6,6 +6,7 @@ import type { VolumeRecord } from '../../../../cluster/objects/records/replicate
 import type { Node } from '../../../../cluster/objects/types.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import type { Audit, AuditContext } from './audit.ts';
+import { isWitness } from '../facts/objects.ts';
 
 export function auditReplicatedVolumes({ history, nodes, excuse }: AuditContext): Audit {
   function missing({
@@ -23,7 +24,7 @@ export function auditReplicatedVolumes({ history, nodes, excuse }: AuditContext)
     if (lingering !== undefined) return `${lingering.node} has not deleted its copy of volume ${name}`;
     if (phase === 'deleted') return null;
     const open = list<Node>(history.state, resources.nodes).filter(
-      ({ metadata, spec }) => live.includes(metadata.name) && spec?.unschedulable !== true,
+      (node) => live.includes(node.metadata.name) && node.spec?.unschedulable !== true && !isWitness(node),
     ).length;
     const inSync = copies.filter((copy) => copy.inSync && live.includes(copy.node)).length,
       expected = Math.min(wantedCopies, open);

@@ -15,7 +15,7 @@ import type { Backend } from '../../../../cluster/ports.ts';
 import { isReady } from '../facts/phases.ts';
 import { firstFinding, lasting, mismatch, skipUnchanged } from './audit.ts';
 import type { Audit, AuditContext, SimNode } from './audit.ts';
-import { addressOf, isInRange, isLeaving, nameOf, sorted } from '../facts/objects.ts';
+import { addressOf, isInRange, isLeaving, nameOf, sorted, isWitness } from '../facts/objects.ts';
 import type { View } from '../facts/view.ts';
 
 const oracle = 'services-as-told';
@@ -201,6 +201,7 @@ function wrongBalancer(view: View, service: Service): string | null {
     .filter(
       (node) =>
         isReady(node) &&
+        !isWitness(node) &&
         node.metadata.annotations?.['shoal.dev/peer-id'] !== undefined &&
         node.metadata.labels?.['node.kubernetes.io/exclude-from-external-load-balancers'] === undefined,
     );

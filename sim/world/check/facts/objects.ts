@@ -145,3 +145,5 @@ export const isHelperPod = (name: string): boolean => /^shoal-(move|restore)-/.t
 /** The name of the compose service that `shoal deploy` made the object for. */
 export const deployedAs = ({ metadata: { labels = {} } }: KubeObject): string | undefined =>
   labels['app.kubernetes.io/managed-by'] === 'shoal-deploy' ? labels['app.kubernetes.io/name'] : undefined;
+
+export const isWitness = ({ metadata }: Node): boolean => metadata.labels?.['shoal.dev/witness'] === 'true';

@@ -104,6 +104,9 @@ export function createMembershipOracle(report: Report): MembershipOracle {
       if (kind !== 'config') return;
       const members = decodeMembers(data, committed);
       if (isRefusal(members)) return;
+      if (members.every(({ voter, witness }) => !voter || witness)) {
+        report('witness-only-votes', `no server votes among the members of entry ${index}: ${textOf(members)}`);
+      }
       committed = members;
       configs.push({ index, members: textOf(members) });
     },
@@ -129,6 +132,6 @@ function configAt(configs: readonly Config[], index: number): Config | null {
   return null;
 }
 
-/** Who votes and who learns. */
+/** Who votes, who learns, and who is a witness. */
 const textOf = (members: readonly LogMember[]): string =>
-  members.map(({ name, voter }) => (voter ? name : `(${name})`)).sort().join(' ');
+  members.map(({ name, voter, witness }) => `${voter ? name : `(${name})`}${witness ? ':witness' : ''}`).sort().join(' ');

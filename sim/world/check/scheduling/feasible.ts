@@ -6,7 +6,7 @@ import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Node, Pod, Taint, Toleration } from '../../../../cluster/objects/types.ts';
 import { list, podsOnNode } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
-import { selectsNode } from '../facts/objects.ts';
+import { selectsNode, isWitness } from '../facts/objects.ts';
 import { claimsAllow } from '../storage/claims.ts';
 import { portsClash } from './hostports.ts';
 import { isOver, isReady } from '../facts/phases.ts';
@@ -31,6 +31,7 @@ export function closedTo(node: Node, pod: Pod): string | null {
   const { tolerations = [], nodeSelector = {} } = pod.spec;
   const repels = (taint: Taint): boolean => taint.effect !== 'PreferNoSchedule'
     && !tolerations.some((each) => bears(each, taint));
+  if (isWitness(node)) return 'is a witness';
   if (spec?.unschedulable === true && repels(cordon)) return 'is cordoned';
   const taint = spec?.taints?.find(repels);
   if (taint !== undefined) return `has the taint ${taint.key}`;

@@ -270,4 +270,35 @@ test("a machine that can't run a release is refused with the reason", () => {
     assert.throws(() => parseSurvey(good.replace(from, to)), reason);
 });
 
+test('a witness gets no engine and no QEMU, also when it is upgraded, until it is made a server', () =>
+  withMachines(async (world) => {
+    const pi = world.machine('pi');
+    pi.has = pi.has.filter((name) => name !== 'dockerd' && !extras.includes(name));
+    await world.add(['a', 'b', 'pi'], { witness: 'pi', runtime: 'docker', peerArguments: ['--runtime=docker'] });
+    assert.equal([world.log, pi.witness], [steps('a', 'b', 'pi'), true]);
+    assert.not.match(
+      world.scripts.findLast((script) => script.includes('install --brief')),
+      '--runtime',
+    );
+    assert.match(world.printed.join('\n'), /as a witness[^]*whoever controls it[^]*one disk only/);
+
+    world.publish('shoal_0.9.0_amd64.deb');
+    await world.add(['pi']);
+    await world.add(['pi'], { server: 'pi' });
+    assert.equal(world.log.slice(6), [...steps('pi'), 'pi packages', 'pi service']);
+    assert.match(
+      world.scripts.findLast((script) => script.includes('install --brief')),
+      '--runtime=docker',
+    );
+  }));
+
+test('a witness that would not vote is refused before anything is installed', () =>
+  withMachines(async (world) => {
+    assert.match(await failure(world.add(['a', 'pi'], { witness: 'pi' })), 'add a second server first');
+    assert.match(await failure(world.add(['a', 'b', 'c', 'pi'], { witness: 'pi' })), '3 servers have no tie to break');
+    assert.equal(world.log, []);
+    await world.add(['a', 'b', 'pi'], { witness: 'pi' });
+    assert.match(await failure(world.add(['other'], { witness: 'other' })), 'only one witness votes');
+  }));
+
 test.run();

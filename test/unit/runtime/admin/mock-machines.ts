@@ -85,6 +85,7 @@ async function run(world, machine, script, { input = [] } = {}) {
   if (step !== 'service') return '';
   if (script.includes('--token-file') && !world.tokens.has(given)) throw new Error('the token is not valid');
   machine.role ??= given.endsWith('.worker') ? 'worker' : 'member';
+  if (given.endsWith('.witness')) machine.witness = true;
   machine.isOpen ||= script.includes(' --open-firewall');
   Object.assign(machine, { running: machine.version, isDown: machine.breaksAt === machine.version });
   return '';
@@ -94,7 +95,7 @@ const withRole = (world, role) => Object.values(world.machines).filter((machine)
 
 function command(world, words) {
   if (words.includes('token create')) {
-    const token = `abcdef.${String(world.scripts.length).padStart(16, 's')}${words.includes('--worker') ? '.worker' : ''}`;
+    const token = `abcdef.${String(world.scripts.length).padStart(16, 's')}${words.includes('--worker') ? '.worker' : ''}${words.includes('--witness') ? '.witness' : ''}`;
     world.tokens.add(token);
     return token;
   }
@@ -103,8 +104,9 @@ function command(world, words) {
     name: 'a',
     quorum: true,
     survives: 0,
-    members: withRole(world, 'member').map(({ name, running, isDown }, index) => ({
+    members: withRole(world, 'member').map(({ name, running, isDown, witness }, index) => ({
       name,
+      witness,
       version: running,
       leader: index === 0,
       liveness: isDown ? 'dead' : 'alive',
@@ -119,7 +121,7 @@ function command(world, words) {
   });
 }
 
-function survey(world, { name, machine, has, version, role, ca, firewall, isOpen, time }) {
+function survey(world, { name, machine, has, version, role, ca, firewall, isOpen, time, witness }) {
   const server = `https://127.0.0.1:${world.api.address()?.port ?? 1}`;
   const kubeconfig = {
     'current-context': name,
@@ -134,6 +136,7 @@ function survey(world, { name, machine, has, version, role, ca, firewall, isOpen
     membership: 'member',
     hostIP: '127.0.0.1',
     runtime: has.includes('dockerd') ? 'docker' : 'containerd',
+    ...(witness && { runtime: 'none' }),
     join: null,
   };
   return [

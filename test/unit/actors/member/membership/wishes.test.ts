@@ -9,6 +9,7 @@ import type { Wish } from '../../../../../actors/member/membership/wishes.ts';
 import { index, peerId } from '../../../../../cluster/ids.ts';
 import type { PeerId } from '../../../../../cluster/ids.ts';
 import type { LogMember } from '../../../../../cluster/protocol/log.ts';
+import { createState } from '../../../../../cluster/state/state.ts';
 
 const member = (name: string, voter = true, address = `${name}:1`): LogMember =>
   ({ id: peerId(`id-${name}`), name, addresses: [address], voter });
@@ -122,6 +123,25 @@ test('a wish that nobody repeats is dropped', () => {
   assert.is(kinds(), 'remove');
   pass(20_000);
   assert.is(kinds(), '');
+});
+
+test('no change leaves a witness as the only voter', () => {
+  const witness: LogMember = { ...member('w'), witness: true };
+  assert.is(decide([member('a'), witness, member('b', false)], remove('a')), 'a* w* b*');
+  assert.is(decide([member('a'), witness], remove('a')), 'wait');
+  assert.is(decide([member('a'), witness], admit(member('a'))), 'wait');
+  assert.is(decide(pair, { kind: 'role', peer: id('a'), isWitness: true, asOf: index(9) }), 'wait');
+  assert.is(decide([member('a'), { ...witness, voter: false }], remove('a')), 'wait');
+});
+
+test('a late request for a role is dropped once the role has changed again', () => {
+  const wishes = createWishlist({ now: () => 0, state: createState() } as Core, three);
+  wishes.committed([member('a'), member('b'), { ...member('c'), witness: true }], index(10));
+  wishes.committed(three, index(11));
+  wishes.add({ kind: 'role', peer: id('c'), isWitness: true, asOf: index(9) });
+  assert.equal(wishes.current(), []);
+  wishes.add({ kind: 'role', peer: id('c'), isWitness: true, asOf: index(11) });
+  assert.is(wishes.current().length, 1);
 });
 
 test.run();
