@@ -41,9 +41,7 @@ const mutants = [
   [
     volumes,
     'a volume needs two',
-    minimum,
-    'serversIn(state).length',
-    'serversIn(state).filter(({ spec }) => !spec?.unschedulable).length',
+    'cluster/state/servers.ts', '? nodes :', '? nodes.filter(({ spec }) => !spec?.unschedulable) :',
   ],
   [chores, 'a server becomes', 'actors/leader/node/members.ts', 'if (labelled !== node)', 'if (false)'],
   [
