@@ -41,7 +41,9 @@ const mutants = [
   [
     volumes,
     'a volume needs two',
-    'cluster/state/servers.ts', '? nodes :', '? nodes.filter(({ spec }) => !spec?.unschedulable) :',
+    'cluster/state/servers.ts',
+    '? nodes :',
+    '? nodes.filter(({ spec }) => !spec?.unschedulable) :',
   ],
   [chores, 'a server becomes', 'actors/leader/node/members.ts', 'if (labelled !== node)', 'if (false)'],
   [

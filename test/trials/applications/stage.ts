@@ -148,5 +148,19 @@ export async function openStage({ names = ['a', 'b', 'c'], deployed = services, 
     await machines.close();
   }
 
-  return { servers, router, ask, type, add, curl, download, deploy, settledHosts, cutPower, blackOut, printLogs, close };
+  return {
+    servers,
+    router,
+    ask,
+    type,
+    add,
+    curl,
+    download,
+    deploy,
+    settledHosts,
+    cutPower,
+    blackOut,
+    printLogs,
+    close,
+  };
 }
