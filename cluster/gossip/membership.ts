@@ -11,7 +11,7 @@ import { unreachable } from '../assert.ts';
 import { limits } from '../limits.ts';
 import type { Random } from '../random.ts';
 import {
-  answer, beginProbe, createProbing, endProbe, expireRelays, probeIndirectly, tellAtOnce,
+  answer, beginProbe, confront, createProbing, endProbe, expireRelays, probeIndirectly, tellAtOnce,
 } from './probe.ts';
 import { createRumours, forget, tell, tellBeat } from './rumours.ts';
 import { deadlineOf, suspicionMsMin } from './suspicion.ts';
@@ -95,19 +95,30 @@ function fire(m: Membership, timer: GossipTimer, turn: Turn): void {
 }
 
 function receive(m: Membership, from: PeerId, message: GossipMessage, turn: Turn): void {
-  if (!m.peers.has(from)) return;
+  const sender = m.peers.get(from);
+  if (sender === undefined) return;
+  const wasAway = sender.status !== 'alive' || turn.now < sender.returnedAtMs + suspicionMsMin(clusterSize(m));
   remind(m, from, message);
   // First: a rumour that says no more than a beat is not told on.
   for (const beat of message.beats) hearBeat(m, beat, turn);
-  for (const rumour of message.rumours) hear(m, credible(m, rumour, turn), turn);
+  for (const rumour of message.rumours) {
+    if (wasAway && rumour.peer !== from && accusesLiveMember(m, rumour)) confront(m, rumour, turn);
+    else hear(m, credible(m, rumour, turn), turn);
+  }
   // After the rumours: a refutation rides on the very answer.
   answer(m, from, message, turn);
 }
 
 /**
- * A member that was cut off has declared everyone else dead, and says so when it returns. So a death is believed only
- * once this peer has suspected the member for long enough to hear a refutation. Until then it counts as suspicion.
+ * A member that was cut off suspects everyone else, and says so when it returns. Even a brief suspicion moves floating
+ * addresses, so such a rumour goes only to the accused, who refutes it.
  */
+function accusesLiveMember(m: Membership, { peer, status, incarnation }: Rumour): boolean {
+  const view = m.peers.get(peer);
+  return status !== 'alive' && view?.status === 'alive' && incarnation >= view.incarnation;
+}
+
+/** A death is believed only once this peer has suspected the member for long enough to hear a refutation. */
 function credible(m: Membership, rumour: Rumour, turn: Turn): Rumour {
   const view = m.peers.get(rumour.peer);
   if (rumour.status !== 'dead' || view === undefined || view.status === 'dead') return rumour;
@@ -150,7 +161,7 @@ function replaceMembers(m: Membership, listed: readonly PeerId[], turn: Turn): v
   const p = m.probing;
   for (const peer of others) {
     if (m.peers.has(peer)) continue;
-    m.peers.set(peer, { status: 'alive', incarnation: 0, beat: null });
+    m.peers.set(peer, { status: 'alive', incarnation: 0, beat: null, returnedAtMs: -Infinity });
     // A newcomer joins at a random place of what is left of the round that is under way.
     p.ring.splice(p.ringAt + m.random.below(p.ring.length - p.ringAt + 1), 0, peer);
   }

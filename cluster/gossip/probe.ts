@@ -11,7 +11,7 @@ import type { PeerId } from '../ids.ts';
 import { unreachable } from '../assert.ts';
 import { limits } from '../limits.ts';
 import { compose } from './compose.ts';
-import type { GossipEffect, GossipMessage } from '../protocol/gossip.ts';
+import type { GossipEffect, GossipMessage, Rumour } from '../protocol/gossip.ts';
 import { changeHealth, hear } from './view.ts';
 import type { Membership, Turn } from './view.ts';
 
@@ -171,6 +171,14 @@ function pingDead(m: Membership, turn: Turn): void {
 export function tellAtOnce(m: Membership, to: PeerId, turn: Turn): void {
   m.probing.sequence += 1;
   turn.out.push(ping(m, to, m.probing.sequence));
+}
+
+/** Tells a member what is said of it, and probes it next. */
+export function confront(m: Membership, rumour: Rumour, turn: Turn): void {
+  m.probing.next.add(rumour.peer);
+  m.probing.sequence += 1;
+  const message = { type: 'ping', sequence: m.probing.sequence, rumours: [rumour], beats: [] } as const;
+  turn.out.push({ type: 'send', to: rumour.peer, message });
 }
 
 /** `count` different ones of `from`, in random order (Fisher and Yates). */

@@ -20,6 +20,8 @@ export interface PeerView {
   status: Liveness;
   incarnation: number;
   beat: Beat | null;
+  /** When it last refuted a suspicion or its death. */
+  returnedAtMs: number;
 }
 
 export interface Membership {
@@ -79,6 +81,7 @@ function become(m: Membership, rumour: Rumour, view: PeerView, turn: Turn): void
   const before = view.status;
   view.status = rumour.status;
   view.incarnation = rumour.incarnation;
+  if (before !== 'alive' && rumour.status === 'alive') view.returnedAtMs = turn.now;
   if (rumour.status === 'suspect') {
     m.suspicions.set(rumour.peer, suspicionOf(rumour, turn.now));
     if (rumour.from !== m.self) m.probing.next.add(rumour.peer);

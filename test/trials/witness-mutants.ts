@@ -69,6 +69,8 @@ const mutants = [
     '(await unsyncedCopies(site, node))[0]?.why ??',
     '',
   ],
+  [volumes, 'no address moves', 'cluster/gossip/membership.ts', 'wasAway && ', 'false && '],
+  [volumes, 'no address moves', 'actors/agents/paths/tracker.ts', 'services.isWitness?.(services.self.id)', 'false'],
 ];
 
 const chosen = mutants[process.env.WITNESS_MUTANT];

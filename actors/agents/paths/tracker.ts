@@ -116,6 +116,11 @@ export function createPathTracker(
             : [{ node, fault, bytes: fault === 'LargePacketsLost' ? bytes : 0 }],
         ),
     probe(done) {
+      // A witness has no pods. Without a report of its own, nobody probes it either.
+      if (services.isWitness?.(services.self.id) === true) {
+        paths.clear();
+        return done(null);
+      }
       const targets = nextTargets();
       round += 1;
       port.probe(

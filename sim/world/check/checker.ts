@@ -371,7 +371,7 @@ export function createChecker(
       marks.sent(frame);
       if (kind === frameKinds.gossip) {
         replies?.sent(peer, to, frame);
-        return gossip.sent(peer, frame);
+        return gossip.sent(peer, frame, to);
       }
       reads.sent(peer, to, frame);
       if (kind !== frameKinds.log) return;

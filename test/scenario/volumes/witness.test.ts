@@ -2,6 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { goodLink } from '../../../sim/world/ports/network/conditions.ts';
 import { accepted, configMap, configMapsPath, deployment, isReady } from '../world.ts';
 import { cluster, database } from './replicated.ts';
 
@@ -89,6 +90,33 @@ test('no commit waits for a slow witness, even when the leader changes', () => {
   const startMs = scene.nowMs();
   for (let count = 0; count < 10; count++) accepted(scene.call(2, 'POST', configMapsPath, configMap(`c${count}`)), 201);
   assert.ok(scene.nowMs() - startMs < 1_000, 'ten commits took as long as five writes of the witness');
+});
+
+test('no address moves when a witness returns with its suspicions', () => {
+  const scene = cluster({ plan });
+  const { lan } = scene.world;
+  const settings = '/api/v1/namespaces/kube-system/configmaps/shoal-network';
+  accepted(scene.call(1, 'PATCH', settings, { data: { virtualIP: '10.0.199.1' } }), 200);
+  scene.pass(6_000);
+  const held = () => ['peer-1', 'peer-2'].map((name) => lan.heldBy(name).length);
+  const before = held();
+  const links = [1, 2].flatMap((server) => [
+    [server, 3],
+    [3, server],
+  ]);
+  const conditions = { ...goodLink, delayMsMin: 30, delayMsMax: 30 };
+  scene.strike({ kind: 'links', links, conditions, forMs: 60_000 });
+  for (const fault of [
+    { kind: 'clog', links, forMs: 12_000 },
+    { kind: 'partition', a: [3], b: [1, 2], direction: 'both', forMs: 4_000 },
+  ]) {
+    scene.strike(fault);
+    for (let ms = 0; ms < fault.forMs + 10_000; ms += 10) {
+      scene.pass(10);
+      assert.equal(held(), before, `${ms} ms after the ${fault.kind} began`);
+    }
+  }
+  assert.equal([statusOf(scene, 3).problems, statusOf(scene, 3).probesPaths], [[], false]);
 });
 
 test('servers vote before a witness, which stands in for one that is lost', () => {

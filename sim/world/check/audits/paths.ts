@@ -26,8 +26,9 @@ export function auditPaths({ nodes, plan, drift, nowMs, history }: AuditContext)
       const isGossipHit = plan.faults.some(
         ({ kind, atMs, forMs }) => gossipFaults.includes(kind) && atMs <= nowMs() && nowMs() < atMs + forMs + 30_000,
       );
-      const broken = nodes().filter((other) => other !== node && other.isRunning() && !node.reaches(other.name));
-      const silent = nodes().filter((other) => broken.includes(other) || !other.isRunning());
+      const servers = nodes().filter(({ isWitness }) => !isWitness);
+      const broken = servers.filter((other) => other !== node && other.isRunning() && !node.reaches(other.name));
+      const silent = servers.filter((other) => broken.includes(other) || !other.isRunning());
       return lasting(
         20_000 / (1 - drift),
         firstFinding('avoids-broken-paths', broken, ({ name, run }) => {
@@ -41,7 +42,7 @@ export function auditPaths({ nodes, plan, drift, nowMs, history }: AuditContext)
         }),
         (startsOld && levelOf(history.state) < featureLevels.nodeHealth && 'no-path-probes-yet') ||
           (isGossipHit && 'peer-seems-dead') ||
-          (2 * silent.length >= nodes().length - 1 && 'most-paths-broken'),
+          (2 * silent.length >= servers.length - 1 && 'most-paths-broken'),
       );
     },
   };

@@ -16,7 +16,7 @@ export interface Expected { readonly id: PeerId; readonly name: string; readonly
 
 export interface GossipOracle {
   /** A frame of gossip leaves a peer. */
-  sent(peer: PeerId, frame: Uint8Array): void;
+  sent(peer: PeerId, frame: Uint8Array, to?: PeerId): void;
   noted(note: Note): void;
   /** A process starts: it knows nothing, and its words are those of a new run. */
   opened(peer: PeerId, name: string): void;
@@ -64,9 +64,9 @@ export function createGossipOracle(
   let measuredMs = 0;
 
   return {
-    sent(peer, frame) {
+    sent(peer, frame, to) {
       bytes.set(peer, (bytes.get(peer) ?? 0) + frame.length);
-      words.sent(peer, frame);
+      words.sent(peer, frame, to);
     },
     noted({ peer, area, what, fields }) {
       if (area !== 'gossip') return;

@@ -11,7 +11,7 @@ import { decodeMessage, isRefusal } from '../../../../cluster/wire.ts';
 import type { Report } from '../oracle.ts';
 
 export interface WordsOracle {
-  sent(peer: PeerId, frame: Uint8Array): void;
+  sent(peer: PeerId, frame: Uint8Array, to?: PeerId): void;
   /** A new run speaks. */
   opened(peer: PeerId): void;
   /** Its members changed: whoever comes in again is told of anew. */
@@ -70,7 +70,7 @@ export function createWordsOracle(report: Report, readMessage: ReadMessage, samp
     else spoken.add(incarnation);
   }
 
-  function checkRumour(peer: PeerId, { said }: Talk, rumour: Rumour): void {
+  function checkRumour(peer: PeerId, { said }: Talk, rumour: Rumour, to?: PeerId): void {
     const { peer: of, incarnation, status } = rumour;
     if (of === peer) spoke(peer, incarnation);
     else if (incarnation > (own.get(of) ?? 0)) {
@@ -84,6 +84,8 @@ export function createWordsOracle(report: Report, readMessage: ReadMessage, samp
       report('no-resurrection', `${peer} reported ${of} as ${status} in incarnation ${incarnation}, which is older `
         + `than its earlier report: ${Object.keys(rank)[before.rank] ?? ''} in incarnation ${before.incarnation}`);
     }
+    // A peer may tell the accused what another says, without believing it.
+    if (of === to && rumour.from !== peer && status !== 'alive') return;
     if (before === undefined || before.incarnation !== incarnation || before.rank !== now) {
       said.set(of, { incarnation, rank: now });
     }
@@ -102,7 +104,7 @@ export function createWordsOracle(report: Report, readMessage: ReadMessage, samp
   }
 
   return {
-    sent(peer, frame) {
+    sent(peer, frame, to) {
       const message = readMessage(frame);
       if (isRefusal(message) || message.kind !== 'gossip') return;
       const { rumours, beats } = message.message;
@@ -112,7 +114,7 @@ export function createWordsOracle(report: Report, readMessage: ReadMessage, samp
         return;
       }
       const talk = talkOf(peer);
-      for (const rumour of rumours) checkRumour(peer, talk, rumour);
+      for (const rumour of rumours) checkRumour(peer, talk, rumour, to);
       checkBeats(peer, talk, beats);
     },
     opened(peer) {
