@@ -23,7 +23,7 @@ for (const first of [1, 5_000, 670_001]) {
 }
 
 test('the number of peers is drawn unless a flag settles it', () => {
-  assert.equal([...new Set(plansFrom(1, 100).map(({ peers }) => peers))].sort(), [3, 4, 5]);
+  assert.equal([...new Set(plansFrom(1, 100).map(({ peers }) => peers))].sort(), [2, 3, 4, 5]);
   for (let seed = 1; seed <= 19; seed += 1) {
     const flags = [{ peers: 7 }, { workerNodes: 4 }, { users: ['keeper'] }];
     assert.equal(
