@@ -349,6 +349,26 @@ test('colours, an uncaught exception and a fault that cuts nothing do not pass u
   assert.match(warnings.join(), 'neverPrints looks for the text "/ERROR/" with its slashes');
 });
 
+test('an exception in the set-up is a symptom, and both names of a volume are one file system', async () => {
+  const program = join(dir, 'early.mjs');
+  writeFileSync(
+    program,
+    `import fs from 'node:fs';
+    fs.mkdirSync('./data/a');
+    fs.renameSync('./data/a', '/app/data/b');
+    fs.renameSync('./data/b', '/app/data/b/inside');`,
+  );
+  const volumeMounts = [{ name: 'data', mountPath: '/app/data' }];
+  const { symptoms } = await runScenario({
+    ...base,
+    images: [{ program }],
+    manifests: [pod('p', [], { volumeMounts }, { volumes: [{ name: 'data', emptyDir: {} }] })],
+  });
+  const { message, isFromSetUp } = symptoms.find(({ kind }) => kind === 'exception');
+  assert.match(message, /^p dies of an uncaught exception: Error: EINVAL/);
+  assert.is(isFromSetUp, true);
+});
+
 test('a search does not count a plan whose pod was gone as tried', async () => {
   const { metadata, spec } = pod('p', ['server']);
   const template = { metadata: { labels: metadata.labels }, spec: { containers: spec.containers } };

@@ -58,13 +58,18 @@ function parseCommand(words: readonly string[]): Command | null {
 
 function withoutLaunchers(words: readonly string[]): readonly string[] {
   if (!launchers.includes(basename(words[0] ?? ''))) return words;
-  const next = words.findIndex((word, index) => index > 0 && !word.startsWith('-'));
-  return next < 0 ? [] : withoutLaunchers(words.slice(next));
+  return withoutLaunchers(withoutLeadingFlags(words.slice(1)));
+}
+
+function withoutLeadingFlags(words: readonly string[]): readonly string[] {
+  const first = words.findIndex((word) => !word.startsWith('-'));
+  return first < 0 ? [] : words.slice(first);
 }
 
 /** npm keeps the flags that come before `--`, whereas the others pass all on. */
 function parsePackageScript(manager: string, words: readonly string[]): Command {
-  const [script = '', ...rest] = words[0] === 'run' ? words.slice(1) : words;
+  const command = withoutLeadingFlags(words);
+  const [script = '', ...rest] = command[0] === 'run' ? withoutLeadingFlags(command.slice(1)) : command;
   const entry = `${manager} run ${script}`;
   if (rest.includes('--')) return { entry, args: rest.slice(rest.indexOf('--') + 1), flags: [] };
   return { entry, args: manager === 'npm' ? rest.filter((word) => !word.startsWith('-')) : rest, flags: [] };

@@ -98,7 +98,7 @@ export function startContainer(kernel: KernelWorld, network: Network, disks: Dis
   const mounts = (spec.mounts ?? []).flatMap((given) => {
     const mount = disks.mount(machine, pod, spec.name, given);
     const alias = inPackage(resolve('/', given.target));
-    return alias === undefined ? [mount] : [mount, { ...mount, target: namesIn(alias) }];
+    return alias === undefined ? [mount] : [mount, { ...mount, target: namesIn(alias), aliasOf: mount }];
   });
   const layer: Mount = {
     disk: disks.newLayer(),

@@ -30,6 +30,8 @@ export interface Mount {
   readonly target: readonly string[];
   readonly inner: readonly string[];
   readonly isReadOnly: boolean;
+  /** The mount that this one shows again, below the program's real folder. */
+  readonly aliasOf?: Mount;
 }
 
 export interface Disks {

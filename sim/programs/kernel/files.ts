@@ -173,9 +173,9 @@ export function createFiles({ mounts, wallMs, diskState, flushDisk }: FileSurrou
     const from = find(fromPath, false);
     const to = find(toPath, false);
     const inode = inodeAt(from);
-    if (from.mount !== to.mount) failCall('EXDEV');
+    if (trueMountOf(from) !== trueMountOf(to)) failCall('EXDEV');
     if (to.inode === inode) return;
-    if (startsWith(to.names, from.names)) failCall('EINVAL');
+    if (startsWith(namesInMount(to), namesInMount(from))) failCall('EINVAL');
     if (to.inode !== undefined) {
       if (inode.entries === null && to.inode.entries !== null) failCall('EISDIR');
       if (inode.entries !== null && (to.inode.entries ?? failCall('ENOTDIR')).size > 0) failCall('ENOTEMPTY');
@@ -188,7 +188,7 @@ export function createFiles({ mounts, wallMs, diskState, flushDisk }: FileSurrou
     const to = find(path, false);
     if (inodeAt(from).entries !== null) failCall('EPERM');
     if (to.inode !== undefined) failCall('EEXIST');
-    if (from.mount !== to.mount) failCall('EXDEV');
+    if (trueMountOf(from) !== trueMountOf(to)) failCall('EXDEV');
     changeNames(to.mount, nameChange(to, from.inode));
   }
 
@@ -269,3 +269,6 @@ export function createFiles({ mounts, wallMs, diskState, flushDisk }: FileSurrou
 
   return { calls, sync };
 }
+
+const trueMountOf = ({ mount }: Place): Mount => mount.aliasOf ?? mount;
+const namesInMount = ({ mount, names }: Place): readonly string[] => names.slice(mount.target.length);

@@ -33,6 +33,7 @@ import type { ScenarioResult } from './result.ts';
 import { prepareNodes, settle } from './setup.ts';
 import { nodesNamedBy } from './strike.ts';
 import { traceCauses } from './symptoms/causes.ts';
+import { recordExceptions } from './symptoms/exceptions.ts';
 import { watchSymptoms } from './symptoms/watch.ts';
 import { playTimeline } from './timeline.ts';
 import { startTraffic } from './traffic/measure.ts';
@@ -139,6 +140,7 @@ async function play(
   onReady: () => void,
 ): Promise<ScenarioResult> {
   const causes = traceCauses(cluster);
+  const reportExceptions = recordExceptions(cluster, causes);
   const record = recordOutput(cluster);
   await prepareNodes(cluster);
   await (scenario.standIns ? release(cluster, scenario, 'install') : applyManifests(cluster, scenario.manifests));
@@ -165,7 +167,7 @@ async function play(
   const originMs = cluster.nowMs();
   const rest = scenario.fastForward === false ? neverRests : watchRest(cluster);
   const measured = startMeasuring(cluster, rest);
-  const { explain, isDecided } = watchSymptoms(cluster, causes, scenario.durationMs);
+  const { explain, isDecided } = watchSymptoms(cluster, causes, reportExceptions, scenario.durationMs);
   enforceMemory(cluster);
   const traffic = scenario.traffic && startTraffic(cluster, scenario.traffic, scenario.durationMs, rest);
   // Steps and controllers may still create what the traffic names.

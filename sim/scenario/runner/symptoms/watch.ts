@@ -21,7 +21,7 @@ import { watchReachability } from './reachability/watch.ts';
 import { withUsersClassName } from '../../surroundings/storage.ts';
 import { idOf as objectId, rollingKinds, titleOf } from '../../surroundings/objects.ts';
 import { watchChurn } from './churn.ts';
-import { watchExceptions } from './exceptions.ts';
+import type { ReportExceptions } from './exceptions.ts';
 
 type Explained = Pick<ScenarioResult, 'symptoms' | 'expectations' | 'repairSeconds'>;
 
@@ -37,7 +37,12 @@ export interface SymptomWatch {
   explain(measures: Measures, expectations: readonly ExpectationResult[]): Explained;
 }
 
-export function watchSymptoms(cluster: Cluster, causes: Causes, durationMs: number): SymptomWatch {
+export function watchSymptoms(
+  cluster: Cluster,
+  causes: Causes,
+  reportExceptions: ReportExceptions,
+  durationMs: number,
+): SymptomWatch {
   const originMs = cluster.nowMs();
   const found = new Map<string, { symptom: Symptom; worse: number }>();
   const worded = (text: string): string =>
@@ -94,13 +99,13 @@ export function watchSymptoms(cluster: Cluster, causes: Causes, durationMs: numb
   const finishReachability = watchReachability(cluster, causes, report);
   watchData(cluster, causes, report);
   watchChurn(cluster, causes, report);
-  watchExceptions(cluster, causes, report);
 
   const explain: SymptomWatch['explain'] = (measures, expectations) => {
     for (const { object, ends, ...setback } of causes.setbacks) {
       const subject = rollingKinds.includes(object.kind) ? titleOf(object).replace(/^\w+ /, '') : titleOf(object);
       report({ ...setback, subject, object: objectId(object) }, ends);
     }
+    reportExceptions(report);
     finishUnrest();
     finishReachability();
     const timeOf = (seconds: number): number => originMs + seconds * 1000;

@@ -153,6 +153,7 @@ test("a program's arguments are what follows its script", () => {
     [['docker-entrypoint.sh', 'node', 'server.js'], [], []],
     [['tini', '-g', '--', 'node', 'server.js', 'a'], [], ['a']],
     [['yarn', 'start', '--port', '1'], [], ['--port', '1']],
+    [['npm', '--silent', 'run', '-s', 'migrate'], [], []],
   ];
   for (const [command, args, expected] of cases)
     assert.equal(commandOf({ command, args, env: [] })?.args ?? null, expected, command.join(' '));
