@@ -41,12 +41,8 @@ on('the last of three shows what is left, asks, and goes on', async (cluster) =>
   assert.ok(unsure.stdout.includes(`Writes that only ${lost} held will be lost`), unsure.stdout);
   assert.match(unsure.stdout, 'refuses connections, so that machine seems to be on');
   const started = performance.now();
-  // Gossip takes a few seconds to find the dead dead: until then the peer itself refuses.
-  const done = await until('recovered', async () => {
-    const tried = await shoalCommand('recover', '--yes', '--kubeconfig', kubeconfig);
-    if (tried.code !== 0) assert.match(tried.stderr, /can be reached, voters enough/);
-    return tried.code === 0 && tried;
-  }, 30_000);
+  const done = await shoalCommand('recover', '--yes', '--kubeconfig', kubeconfig);
+  assert.is(done.code, 0, done.stderr);
   figure('recover: the last of three takes writes again', performance.now() - started);
   assert.match(done.stdout, /leads in term \d+; the others follow/);
   assert.is((await last.api.send('GET', `${paths.configMaps}/before`)).status, 200);

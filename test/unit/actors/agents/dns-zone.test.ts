@@ -111,6 +111,7 @@ test('answers follow new slices and list each address once', () => {
 });
 
 const node = (n, ready = 'True', containerRuntimeVersion = 'docker://28') => ({
+  metadata: {},
   spec: { podCIDR: `10.244.${n}.0/24` },
   status: { conditions: [{ type: 'Ready', status: ready }], nodeInfo: { containerRuntimeVersion } },
 });
@@ -121,6 +122,8 @@ test('the standby is the next ready node on the pod network', () => {
   assert.equal(withStandby('10.244.1.1', nodes), ['10.244.1.1', '10.244.0.1']);
   const worker = { ...node(1), metadata: { labels: { 'shoal.dev/worker': 'true' } } };
   assert.equal(withStandby('10.244.0.1', [node(0), worker, node(2)]), ['10.244.0.1', '10.244.2.1']);
+  const witness = { ...node(1), metadata: { labels: { 'shoal.dev/witness': 'true' } } };
+  assert.equal(withStandby('10.244.0.1', [node(0), witness, node(2)]), ['10.244.0.1', '10.244.2.1']);
   assert.equal(withStandby('10.244.0.1', [node(0)]), ['10.244.0.1']);
   assert.equal(withStandby('127.53.1.1', nodes), ['127.53.1.1']);
 });
