@@ -40,9 +40,11 @@ function choice(view: View, pod: Pod, to: string, wallMs: number): string | null
     return 'it was moved less than an hour ago';
   if (to === '') return null;
   const node = view.get<Node>(resources.nodes, '', to);
-  const isStable =
-    node !== null && isReady(node) && wallMs - timeOf(conditionOf(node, 'Ready')?.lastTransitionTime) >= 60_000;
-  return isStable ? null : `${to} has not been Ready for a minute`;
+  if (node === null || !isReady(node)) return `${to} is not Ready`;
+  // Two machines spread their replicas as soon as both are back.
+  if (view.list(resources.nodes).length === 2) return null;
+  const readyMs = wallMs - timeOf(conditionOf(node, 'Ready')?.lastTransitionTime);
+  return readyMs >= 60_000 ? null : `${to} has not been Ready for a minute`;
 }
 
 function eviction(view: View, pod: Pod): string | null {
