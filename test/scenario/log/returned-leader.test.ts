@@ -12,7 +12,7 @@ const returned = 5;
 
 test('a peer catches up under a leader that had left when it last looked', () => {
   const logBounds = { logEntriesBeforeSnapshot: 60, logEntriesKept: 10 };
-  const scene = createScene(calmPlan(5, 5, { logBounds }));
+  const scene = createScene(calmPlan(7, 5, { logBounds }));
   const { world } = scene;
   const write = (through: number, name: string): void =>
     accepted(scene.call(through, 'POST', configMapsPath, configMap(name)), 201);
