@@ -52,7 +52,7 @@ export function withStandby(
 }
 
 const positionsOfMembers = memoize((nodes: readonly Node[]) =>
-  nodes.flatMap((node, at) => ('metadata' in node && isWorkerNode(node) ? [] : at)),
+  nodes.flatMap((node, at) => (isWorkerNode(node) ? [] : at)),
 );
 
 /** The address of a node's DNS server on the pod network. */
