@@ -33,7 +33,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
 
 /** A folder of runtime/ imports only from lower levels. */
 const runtimeLevels = {
-  'index.ts': 8, cli: 8, admin: 7, peer: 6, api: 5, engines: 4, dashboard: 4, storage: 3,
+  'index.ts': 8, cli: 8, admin: 7, peer: 6, api: 5, rig: 5, engines: 4, dashboard: 4, storage: 3,
   network: 2, replication: 2, client: 2, streams: 1, host: 0,
 };
 
@@ -42,7 +42,7 @@ const actorLevels = { member: 4, worker: 4, peer: 3, 'node-api': 2, leader: 2, a
 
 /** And for sim/. Shoal's own rig, swarm/, is at the level of scenario/, and no users' tool imports it. */
 const simLevels = {
-  'main.ts': 6, 'index.ts': 5, cli: 5, check: 4, operator: 4, serve: 3, rehearse: 3, lab: 3, scenario: 2, swarm: 2, page: 1, programs: 1, world: 0,
+  'main.ts': 6, 'index.ts': 5, cli: 5, check: 4, operator: 4, real: 4, serve: 3, rehearse: 3, lab: 3, scenario: 2, swarm: 2, page: 1, programs: 1, world: 0,
 };
 
 /** Packages without a door to the world, by folder of the core. */
@@ -57,7 +57,7 @@ const entries = [
   /^bench\/(deploy\/rounds|kubernetes\/worker|workers\/hollow|file-loads)\.ts$/,/^runtime\/cli\/shoal\.ts$/, /^sim\/main\.ts$/, /^bench\/main\.ts$/, /^test\/run\.ts$/,
   /^tools\/\w+\/main\.ts$/, /^test\/(conformance|coverage|extremes|mover|newer|week|differential(\/lab|\/node|\/scheduler|\/rehearse)?)\/main\.ts$/, /^test\/e2e\/(fuzz-main|compose\/planted-faults)\.ts$/,
   /^runtime\/engines\/watchdog\/main\.ts$/, /^runtime\/storage\/(volumes\/worker-main|replicated\/hasher-main|tasks\/main)\.ts$/,
-  /^runtime\/engines\/process\/planner-main\.ts$/,
+  /^runtime\/engines\/process\/planner-main\.ts$/, /^runtime\/rig\/types\.ts$/,
   /^test\/differential\/rehearse\/findings\.ts$/,
   /^sim\/swarm\/mutants\/(hook|worker)\.ts$/,
   /^sim\/programs\/bindings\/(main|self-test)\.ts$/,
@@ -90,6 +90,7 @@ test('imports run one way: cluster ← actors ← (runtime | sim) ← test', () 
   const wrong = sources.flatMap((source) => source.imports.filter((to) =>
     to.startsWith('.')).flatMap((to) => {
     const target = resolve(source.path, to);
+    if (source.path.startsWith('sim/real/') && top(target) === 'runtime') return [];
     if (source.path.startsWith('sim/serve/') && top(target) === 'runtime' && runtimeLevels[target.split('/')[1]] <= runtimeLevels.api) return [];
     return arrows[top(source.path)]?.includes(top(target)) ? [] : [`${source.path} imports ${target}`];
   }));
@@ -135,7 +136,7 @@ test('commands leave engines, the network and storage to admin/', () => {
 
 test('files are deleted and replaced through host/ownership.ts and host/replace-file.ts', () => {
   // These work inside folders that host/data-layout.ts gives to them, or on files that a flag of their own names.
-  const mayDelete = /^runtime\/(host|storage|engines|replication\/disk|admin\/backup|admin\/compose\/((local-)?places|lent-files)|admin\/doctor\/disk|api\/audit)[/.]/;
+  const mayDelete = /^runtime\/(host|rig|storage|engines|replication\/disk|admin\/backup|admin\/compose\/((local-)?places|lent-files)|admin\/doctor\/disk|api\/audit)[/.]/;
   const wrong = sources.filter(({ path }) => top(path) === 'runtime').flatMap(({ path, code, text }) => [
     ...!mayDelete.test(path) && /(?<![.\w])(rm|rmdir|unlink|rename)(Sync)?\(/.test(code) ? [`${path} deletes files itself`] : [],
     ...!path.includes('/process/flows') && /\brename(Sync)?\(`\$\{\w+\}\.(new|tmp)`/.test(text) ? [`${path} replaces a file itself`] : [],

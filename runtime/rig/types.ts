@@ -1,0 +1,114 @@
+// What a rig offers: disposable hosts on a closed network, a Shoal cluster on them, and faults.
+
+import type { Socket } from 'node:net';
+
+export interface RigNode {
+  /** The name of the host and of its Node. */
+  readonly name: string;
+  /** Further flags for `shoal start` or `shoal join`, such as `--cpu`, `--memory` and `--node-labels`. */
+  readonly peerFlags?: readonly string[];
+  readonly isWorker?: boolean;
+  /** Its host boots with the others, but its peer waits for `startPeer`. */
+  readonly startsLater?: boolean;
+}
+
+export interface RigImages {
+  /** Images in the user's Docker, which is only read. */
+  readonly names: readonly string[];
+  /** Paths of tar files in the format of `docker save`. */
+  readonly archives: readonly string[];
+}
+
+export interface RigOptions {
+  /** The first one founds the cluster, and the others join in this order. */
+  readonly nodes: readonly RigNode[];
+  readonly images: RigImages;
+  /** Aborting it makes `openRig` and `startCluster` reject. An open rig must still be closed. */
+  readonly signal?: AbortSignal;
+  onProgress?(message: string): void;
+}
+
+export interface ComputerNeeds {
+  readonly hosts: number;
+  /** The unpacked size of all images. */
+  readonly imageBytes: number;
+}
+
+export interface CommandResult {
+  readonly code: number;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+/** Ends a fault. It may be called twice, and after the host has lost power or the cluster was wiped. */
+export type Undo = () => Promise<void>;
+
+export interface LinkQuality {
+  /** Added to each packet, in each direction. */
+  readonly delayMs: number;
+  /** The chance of losing each packet, in each direction. */
+  readonly lossPercent: number;
+}
+
+/** The operations on one host's power and peer run in turn. One that finds nothing to do, does nothing. */
+export interface RigHost {
+  readonly name: string;
+  readonly ip: string;
+  readonly isOn: boolean;
+  /** The socket of its Docker engine. The path is the computer's, and the same after every boot. */
+  readonly engineSocket: string;
+  /** Runs as root in the host's namespaces and cgroup. Rejects only if the host is off. */
+  run(command: readonly string[], input?: string): Promise<CommandResult>;
+  /** What its peers have printed since `startCluster`. A power cut loses none of it. */
+  peerLog(): string;
+  /** Sends SIGKILL, and keeps the peer down until `startPeer`. Its containers go on. */
+  killPeer(): Promise<void>;
+  /** Sends SIGTERM, waits for the exit, and keeps the peer down until `startPeer`. Its containers go on. */
+  stopPeer(): Promise<void>;
+  /** Resolves once the peer serves, or has had ten seconds to: without a quorum it may not. The first time, it joins. */
+  startPeer(): Promise<void>;
+  pausePeer(): Promise<void>;
+  resumePeer(): Promise<void>;
+  /** Stops the peer and the containers, syncs the disk and turns the host off. */
+  shutDown(): Promise<void>;
+  /** Boots the host and its engine. Then it calls `startPeer`, unless `startsPeer` is false. */
+  powerOn(options?: { readonly startsPeer?: boolean }): Promise<void>;
+  /** Slows down the host's link, also across boots. Overlapping delays and losses add up. */
+  slowLink(quality: LinkQuality): Promise<Undo>;
+  /** The same for the pod with this address on this host. It ends with the pod's network namespace. */
+  slowPodLink(podIp: string, quality: LinkQuality): Promise<Undo>;
+}
+
+/** `both` drops packets in both directions, and `outbound` only those from the first set to the second. */
+export type CutDirection = 'both' | 'outbound' | 'inbound';
+
+export interface RigCluster {
+  /** The administrator's kubeconfig on the computer. Its server is the first host, which only `connect` reaches. */
+  readonly kubeconfig: string;
+  /** Every member serves the API on this port of its address. */
+  readonly apiPort: number;
+}
+
+export interface Rig {
+  readonly id: string;
+  /** In the order of `nodes`. They are off until `startCluster`. */
+  readonly hosts: readonly RigHost[];
+  /** Wipes the hosts and ends all faults, boots the hosts, and resolves once the peers of a new cluster serve. */
+  startCluster(): Promise<RigCluster>;
+  /** Connects from the router. The computer itself has no route to the hosts. */
+  connect(ip: string, port: number): Promise<Socket>;
+  /** Cuts the power of these hosts at the same instant. What wasn't synced is lost, and no packet announces it. */
+  cutPower(hosts: readonly RigHost[]): Promise<void>;
+  /** Drops packets between two sets of hosts. `everyone` is all other hosts and the router. Cuts may overlap. */
+  cut(from: readonly RigHost[], to: readonly RigHost[] | 'everyone', direction?: CutDirection): Promise<Undo>;
+  /** Leaves the hosts running after this process exits. Returns lines that say how to reach them. */
+  keep(): Promise<readonly string[]>;
+  /** Removes everything, unless the rig is kept. It may be called twice, and during any other call. */
+  close(): Promise<void>;
+}
+
+export interface KeptRig {
+  readonly id: string;
+  readonly createdAt: string;
+  readonly hosts: readonly string[];
+}
