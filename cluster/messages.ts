@@ -49,6 +49,8 @@ export type PeerMessage =
   | { readonly kind: 'remove'; readonly peer: PeerId; readonly asOf: Index }
   /** Asks the leader to make a member a witness, or a server again. From feature level 8 on. */
   | { readonly kind: 'role'; readonly peer: PeerId; readonly isWitness: boolean; readonly asOf: Index }
+  /** From a witness, so from feature level 8 on: the voters that it reaches only through other members. */
+  | { readonly kind: 'missing-links'; readonly voters: readonly PeerId[] }
   /**
    * A flow into a container of the peer that runs the pod (`cluster/flow.ts`). Either side may send
    * `limits.flowWindowBytes` and what the other grants by `flow-credit`. `port`: of a port-forward.

@@ -118,7 +118,7 @@ const kinds = [
   'log', 'gossip', 'repair', 'forward', 'not-appended', 'read', 'read-reply', 'logs-open', 'logs-chunk',
   'logs-credit', 'logs-end', 'logs-close', 'join', 'admit', 'remove', 'flow-open', 'flow-input',
   'flow-output', 'flow-credit', 'flow-close', 'usage-ask', 'usage-reply', 'actors-ask', 'actors-reply',
-  'level-ask', 'level-reply', 'page-ask', 'page-reply', 'role',
+  'level-ask', 'level-reply', 'page-ask', 'page-reply', 'role', 'missing-links',
 ] as const satisfies readonly PeerMessage['kind'][];
 const joinTypes = [
   'hello', 'challenge', 'request', 'admitted', 'refused', 'ask', 'stranger', 'recovered',
@@ -144,6 +144,7 @@ function packMessage(m: PeerMessage): Plain {
     case 'admit': return [kind, packMember(m.member), m.asOf];
     case 'remove': return [kind, m.peer, m.asOf];
     case 'role': return [kind, m.peer, m.isWitness, m.asOf];
+    case 'missing-links': return [kind, m.voters];
     case 'flow-open': return [kind, m.flow, packStreams(m.streams), m.port];
     case 'flow-input': return [kind, m.flow, m.sequence, packInput(m.input)];
     case 'flow-output': return [kind, m.flow, m.sequence, packOutput(m.output)];
@@ -200,6 +201,7 @@ function readMessage(fields: Fields): PeerMessage {
     case 'admit': return { kind, member: readMember(fields), asOf: fields.index('asOf') };
     case 'remove': return { kind, peer: fields.peer('peer'), asOf: fields.index('asOf') };
     case 'role': return { kind, peer: fields.peer('peer'), isWitness: fields.flag('isWitness'), asOf: fields.index('asOf') };
+    case 'missing-links': return { kind, voters: fields.list('voters', limits.membersMax, (items) => items.peer('voter')) };
     case 'flow-open':
       return {
         kind, flow: readFlow(fields), streams: whole(fields, readStreams),

@@ -106,6 +106,7 @@ export function createMemberDispatcher(core: Core, recipients: MemberRecipients)
       case 'not-appended':
       case 'read':
       case 'read-reply':
+      case 'missing-links':
         return replication.message(from, message);
       case 'admit':
       case 'remove':

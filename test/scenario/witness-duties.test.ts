@@ -2,6 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { limits } from '../../cluster/limits.ts';
+import { addLimits } from '../../cluster/limits/add.ts';
 import { listeningPortsAnnotation } from '../../cluster/objects/network/node-ports.ts';
 import { resources } from '../../cluster/objects/objects.ts';
 import { deployFactsOf } from '../../cluster/state/deploy-facts.ts';
@@ -41,6 +43,23 @@ test('a volume moves off a server that has lost the leader, although the witness
   scene.writes();
   scene.healthy(60_000);
 });
+
+for (const [peers, direction] of [[3, 'both'], [3, 'a-to-b'], [3, 'b-to-a'], [5, 'both']]) {
+  test(`a witness among ${peers} members says that it can't reach a follower, with the link cut ${direction}`, () => {
+    const scene = cluster({ peers, plan });
+    const statusOf = () => scene.call(1, 'GET', '/shoal/v1/status').object;
+    scene.until('every vote', () => statusOf().survives === (peers - 1) / 2, 30_000);
+    assert.is(scene.leader().number, 1);
+    scene.strike({ kind: 'partition', a: [2], b: [3], direction, forMs: 20_000 });
+    // `shoal add --witness` watches the status for this long.
+    scene.pass(addLimits.settleMs + limits.beatIntervalMs);
+    const { problems, survives } = statusOf();
+    assert.is(problems.find(({ reason }) => reason === 'VotersRelayed')?.subject, 'path/peer-2/peer-3');
+    // Of five voters, any three still have one that reaches the other two.
+    assert.is(survives, peers === 3 ? 0 : 2);
+    scene.until('the end of the problem', () => statusOf().problems.length === 0, 30_000);
+  });
+}
 
 test("`shoal add` keeps the servers' runtime and backup flags from a witness", () => {
   const wanted = { peerArguments: ['--runtime=docker', '--backup-dir=/backups', '--log-level=debug'] };

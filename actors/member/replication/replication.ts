@@ -38,13 +38,15 @@ import { peerStatus, unreachableVoters } from '../status/status.ts';
 import type { PeerStatus } from '../status/status.ts';
 import { createTimeline } from './timeline.ts';
 import type { Timeline } from './timeline.ts';
+import { createWitnessLinks } from './witness-links.ts';
+import type { WitnessLinks } from './witness-links.ts';
 import { codeOf } from '../../../cluster/protocol/not-appended.ts';
 import type { NoRoom } from '../../../cluster/protocol/not-appended.ts';
 import { supports } from '../../../cluster/state/level.ts';
 
 export type ReplicationMessage = Extract<
   PeerMessage,
-  { kind: 'log' | 'gossip' | 'repair' | 'forward' | 'not-appended' | 'read' | 'read-reply' }
+  { kind: 'log' | 'gossip' | 'repair' | 'forward' | 'not-appended' | 'read' | 'read-reply' | 'missing-links' }
 >;
 
 export interface Replication {
@@ -57,6 +59,7 @@ export interface Replication {
   readonly reads: Pick<Reads, 'read' | 'waitFor' | 'alone'>;
   readonly progress: Pick<Progress, 'tick' | 'isLost' | 'finding'>;
   readonly timeline: Pick<Timeline, 'entries' | 'caughtUp'>;
+  readonly witnessLinks: Pick<WitnessLinks, 'missing'>;
   start(): void;
   /** The cluster admitted this peer at or before this entry. */
   admitted(at: Index, inTerm: Term): void;
@@ -124,6 +127,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
   const lag = createLagTracker();
   const flaps = createFlapTracker();
   const roundTrips = createRoundTrips(core);
+  const witnessLinks = createWitnessLinks(core, send);
   const consensus = createConsensus(core, recovery.log, {
     send,
     committed(entries, applied) {
@@ -152,8 +156,11 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
     failed: (message) => core.defer(() => hooks.failed(message)),
   });
   const spread = createSpread(core, consensus, {
-    send: (to, sent) =>
-      send(to, sent.kind === 'gossip' ? { ...sent, message: roundTrips.sending(to, sent.message) } : sent),
+    send(to, sent) {
+      if (sent.kind !== 'gossip') return send(to, sent);
+      witnessLinks.sending(sent.message);
+      send(to, { ...sent, message: roundTrips.sending(to, sent.message) });
+    },
     liveness(peer, status) {
       timeline.liveness(peer, status);
       flaps.liveness(peer, status, core.now());
@@ -167,6 +174,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
         peer === core.self ? Math.min(core.state.revision, consensus.durable()) : spread.heldBy(peer),
         core.now(),
       );
+      if (peer === core.self) witnessLinks.report(() => consensus.describe().members);
       hooks.membership().beat(peer, first);
       hooks.heartbeat(peer);
     },
@@ -289,7 +297,10 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
   }
 
   function receive(from: PeerId, message: ReplicationMessage): void {
-    if (message.kind === 'gossip') roundTrips.received(from, message.message);
+    if (message.kind === 'gossip') {
+      roundTrips.received(from, message.message);
+      witnessLinks.received(from, message.message);
+    }
     switch (message.kind) {
       case 'log':
         return consensus.feed({ type: 'message', from, message: message.message });
@@ -315,6 +326,8 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
         );
       case 'read-reply':
         return reads.answered(message.id, message.index);
+      case 'missing-links':
+        return witnessLinks.reported(from, message.voters);
       default:
         return unreachable(message);
     }
@@ -326,6 +339,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
     commands,
     progress,
     timeline,
+    witnessLinks,
     heardFrom,
     confirmed,
     reads: { ...reads, read: progress.read },

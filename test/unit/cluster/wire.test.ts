@@ -140,6 +140,7 @@ const samples: readonly PeerMessage[] = [
   { kind: 'admit', member: members[0]!, asOf: index(9) },
   { kind: 'remove', peer: bob, asOf: index(9) },
   { kind: 'role', peer: bob, isWitness: true, asOf: index(9) },
+  { kind: 'missing-links', voters: [bob] },
   { kind: 'admit', member: { id: bob, name: 'pi', addresses: [], voter: false, witness: true }, asOf: index(9) },
   { kind: 'join', message: { type: 'request', challenge: '0b', proof: 'bb', name: 'pi', addresses: [], witness: true } },
   { kind: 'flow-open', flow: '7/3/0', port: 0, streams: { ...exec, command: ['sh', '-c', ''] } },
