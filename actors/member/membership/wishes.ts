@@ -55,6 +55,8 @@ function withRole(members: readonly LogMember[], peer: PeerId, isWitness: boolea
     const { witness: _, ...server } = member;
     return isWitness ? { ...server, witness: true } : server;
   });
+  // Whoever asked has checked this too, but another member may have become a witness or left since.
+  if (isWitness && next.filter(({ witness }) => !witness).length < 2) return 'wait';
   return hasServerVote(next) ? next : 'wait';
 }
 

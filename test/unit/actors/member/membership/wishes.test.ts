@@ -134,6 +134,14 @@ test('no change leaves a witness as the only voter', () => {
   assert.is(decide([member('a'), { ...witness, voter: false }], remove('a')), 'wait');
 });
 
+test('of two servers that ask to become witnesses at once, one stays a server if fewer than two would be left', () => {
+  const asWitness = (name: string): Wish => ({ kind: 'role', peer: id(name), isWitness: true, asOf: index(9) });
+  const afterFirst = [member('a'), member('b'), { ...member('c'), witness: true as const }];
+  assert.is(decide(three, asWitness('b')), 'a* b* c*');
+  assert.is(decide(afterFirst, asWitness('b')), 'wait');
+  assert.is(decide([...afterFirst, member('d', false)], asWitness('b')), 'a* b* c* d');
+});
+
 test('a late request for a role is dropped once the role has changed again', () => {
   const wishes = createWishlist({ now: () => 0, state: createState() } as Core, three);
   wishes.committed([member('a'), member('b'), { ...member('c'), witness: true }], index(10));
