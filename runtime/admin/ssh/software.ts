@@ -136,7 +136,9 @@ const unpack = (file: string): string[] => [
   'for path in /opt/shoal /usr/local/bin/shoal; do [ ! -e $path ] || [ -f $path/runtime/cli/shoal ] || [ -L $path -a ! -d $path ] ' +
     '|| { echo "$path is not Shoal; move it away"; exit 1; }; done',
   'rm -rf /opt/.shoal-new /opt/.shoal-old; mkdir -p /opt/.shoal-new /usr/local/bin',
-  `tar -C /opt/.shoal-new --strip-components=1 --no-same-owner -xzf ${file}`,
+  // Without -P, tar makes the link in bin/ last, and fails if that directory's inode number has changed by then, as it
+  // can on an overlay root. The archive is trusted anyway: the next line runs it.
+  `tar -P -C /opt/.shoal-new --strip-components=1 --no-same-owner -xzf ${file}`,
   'chmod 755 /opt/.shoal-new; /opt/.shoal-new/bin/shoal --version; sync -f /opt',
   '[ ! -e /opt/shoal ] || mv /opt/shoal /opt/.shoal-old',
   'mv /opt/.shoal-new /opt/shoal; rm -rf /opt/.shoal-old',
