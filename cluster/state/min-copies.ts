@@ -11,8 +11,8 @@ import { supports } from './level.ts';
 import { serversIn, witnessesIn } from './servers.ts';
 import type { State } from './state.ts';
 
-/** With a witness, a single server is a pair whose other half is being replaced. */
-export function hasTwoServers(state: State): boolean {
+/** Unlike a count of the servers, this stays true while one of two that have a witness is being replaced. */
+function isMeantForTwoServers(state: State): boolean {
   if (!supports(state, 'witnesses')) return false;
   const servers = serversIn(state).length;
   return servers === 2 || (servers === 1 && witnessesIn(state).length > 0);
@@ -27,14 +27,14 @@ export interface NewRedundancy extends Redundancy {
 export function newRedundancy(state: State, { parameters }: StorageClass): NewRedundancy | string {
   const stated = parseRedundancy(parameters);
   if (typeof stated === 'string' || stated.minCopies === 1) return stated;
-  if (parameters?.['minCopies'] !== undefined || !hasTwoServers(state)) return stated;
+  if (parameters?.['minCopies'] !== undefined || !isMeantForTwoServers(state)) return stated;
   return { copies: stated.copies, minCopies: 1, formerMinCopies: stated.minCopies };
 }
 
 /** The volume's own settings, except that it doesn't wait for a third copy in a cluster that is meant to have two. */
 export function currentRedundancy(state: State, volume: PersistentVolume): Redundancy | string {
   const stated = redundancyOf(volume);
-  if (typeof stated === 'string' || !hasTwoServers(state)) return stated;
+  if (typeof stated === 'string' || !isMeantForTwoServers(state)) return stated;
   if (witnessesIn(state).length === 0 && formerMinCopiesOf(volume) === null) return stated;
   return { ...stated, copies: Math.min(stated.copies, Math.max(2, stated.minCopies)) };
 }

@@ -4,7 +4,7 @@
 import { objectKey } from '../ids.ts';
 import { memoize } from '../memoize.ts';
 import { resources } from '../objects/objects.ts';
-import { isWitnessNode } from '../objects/records/witness.ts';
+import { isWitnessedPair, isWitnessNode } from '../objects/records/witness.ts';
 import type { Node } from '../objects/types.ts';
 import { get, list } from './query.ts';
 import type { State } from './state.ts';
@@ -19,9 +19,8 @@ export function isWitness(state: State, nodeName: string): boolean {
   return node !== null && isWitnessNode(node);
 }
 
-/** Whether the cluster has exactly two servers, and a witness to break the tie between them. */
-export const isWitnessedPair = (state: State): boolean =>
-  serversIn(state).length === 2 && witnessesIn(state).length > 0;
+export const hasWitnessedPair = (state: State): boolean =>
+  isWitnessedPair(serversIn(state).length, witnessesIn(state).length);
 
 const witnessesAmong = memoize((nodes: readonly Node[]): readonly Node[] => nodes.filter(isWitnessNode));
 

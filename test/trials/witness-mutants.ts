@@ -37,7 +37,7 @@ const mutants = [
     'false',
   ],
   [volumes, 'a volume waits', minimum, 'minCopies: 1, former', 'minCopies: 2, former'],
-  [volumes, 'a volume needs two', minimum, "parameters?.['minCopies'] !== undefined || !hasTwo", '!hasTwo'],
+  [volumes, 'a volume needs two', minimum, "parameters?.['minCopies'] !== undefined || !isMeant", '!isMeant'],
   [
     volumes,
     'a volume needs two',

@@ -21,6 +21,7 @@ import { nothing } from '../controllers/controller.ts';
 import type { ControllerDefinition, Note, ReconcileContext, Reconciliation } from '../controllers/controller.ts';
 import type { SchedulerActor } from '../scheduler/machine.ts';
 import { PolicyError } from '../scheduler/profile.ts';
+import { soleVoterIn } from '../scheduler/sole-voter.ts';
 import { History } from './history.ts';
 import { followMove } from './moves.ts';
 import { isStableNode, isStranded, observeApplication } from './observe.ts';
@@ -69,7 +70,7 @@ export function createPlanner(services: PeerServices, scheduling: SchedulerActor
     const isRestored = isSpreadingAfterRestore(state, nowWallMs);
     const restedWallMs = nowWallMs - (isRestored ? 0 : plannerLimits.restMs);
     // Two machines don't wait either: if the voter fails while it runs every replica, nothing can replace them.
-    const stableMs = isRestored || current.view.nodes.size === 2 ? 0 : plannerLimits.stableMs;
+    const stableMs = isRestored || soleVoterIn(current.view) !== undefined ? 0 : plannerLimits.stableMs;
     return planRepair({
       view: current.view,
       profile: current.profile,

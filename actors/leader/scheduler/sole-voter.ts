@@ -18,7 +18,10 @@ export const soleVoterScore: Score = {
   },
 };
 
-/** Of two machines only one votes, so that is the leader. Undefined in a cluster of any other size. */
+/**
+ * Of two machines only one votes, so that is the leader. This holds whatever the other is: a server, a worker or a witness.
+ * Undefined in a cluster of any other size.
+ */
 export const soleVoterIn = (view: ClusterView): string | undefined => (view.nodes.size === 2 ? view.leader : undefined);
 
 const prefersVoter = (pod: Pod, view: ClusterView): boolean =>

@@ -28,7 +28,7 @@ import type { State } from '../../../cluster/state/state.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { needsAnnotation } from '../../../cluster/objects/kinds/needs.ts';
 import { replicationFinder } from './own-claims.ts';
-import { isWitnessedPair, witnessesIn } from '../../../cluster/state/servers.ts';
+import { hasWitnessedPair, witnessesIn } from '../../../cluster/state/servers.ts';
 import { hasExplicitMinimum } from '../../../cluster/state/min-copies.ts';
 
 const replicasAdvice = `If its pod's replicas hold the same data, say how many must be ready, with a disruption budget or \`${needsAnnotation}\`.`;
@@ -117,7 +117,7 @@ export function replicaDependencies(state: State): Dependency[] {
 /** How to let the volume go on with one copy, if it has two servers and a witness and only its default is in the way. */
 function loweringFix(state: State, { name, requiredCopies }: VolumeHealth): string | null {
   const volume = get<PersistentVolume>(state, volumeKey(name));
-  if (volume === null || requiredCopies < 2 || !isWitnessedPair(state)) return null;
+  if (volume === null || requiredCopies < 2 || !hasWitnessedPair(state)) return null;
   if (hasExplicitMinimum(volume, get<StorageClass>(state, classKey(volume.spec.storageClassName ?? '')))) return null;
   const witness = witnessesIn(state)[0]?.metadata.name;
   return `Let it go on with one copy with \`shoal role ${witness} witness --lower-min-copies\`.`;

@@ -21,7 +21,7 @@ import { heldAfter } from './maintenance.ts';
 import { possibleRepairs } from './repairs.ts';
 import type { ShortageHold } from './shortage-hold.ts';
 import { zoneSurvival } from './zone-survival.ts';
-import { isWitnessedPair, witnessesIn } from '../../../cluster/state/servers.ts';
+import { hasWitnessedPair, witnessesIn } from '../../../cluster/state/servers.ts';
 import { twoCopiesText, witnessTrustText } from '../../../cluster/objects/records/witness.ts';
 import { allVolumeHealth } from '../../../cluster/state/replicated-volumes.ts';
 
@@ -76,7 +76,7 @@ export function withSurvival(
 /** The price of a witness. */
 function caveatsOf(state: State): string[] {
   const caveats = witnessesIn(state).map(({ metadata }) => witnessTrustText(metadata.name));
-  if (isWitnessedPair(state) && allVolumeHealth(state).some(({ requiredCopies }) => requiredCopies === 1))
+  if (hasWitnessedPair(state) && allVolumeHealth(state).some(({ requiredCopies }) => requiredCopies === 1))
     caveats.unshift(twoCopiesText);
   return caveats;
 }
@@ -119,7 +119,7 @@ function raisesAlarm(
 ): boolean {
   if (isChosen || subject.startsWith('zone/') || members.length < 3 || nodeOf(state, node) === null) return false;
   // With two copies out of two it is healthy, so nothing else says that it stops with either server.
-  if (kind === 'min-copies') return isWitnessedPair(state);
+  if (kind === 'min-copies') return hasWitnessedPair(state);
   return kind === 'local-data' || (survives > 0 && (kind === 'pod' || kind === 'address'));
 }
 

@@ -11,6 +11,9 @@ export const witnessLabel = 'shoal.dev/witness';
 export const isWitnessNode = ({ metadata }: Pick<KubeObject, 'metadata'>): boolean =>
   metadata.labels?.[witnessLabel] === 'true';
 
+/** Whether these are exactly two servers, and a witness to break the tie between them. Workers count as servers. */
+export const isWitnessedPair = (servers: number, witnesses: number): boolean => servers === 2 && witnesses > 0;
+
 /** The same object if its label is right already. */
 export function withWitnessLabel(node: Node, isWitness: boolean): Node {
   if (isWitnessNode(node) === isWitness) return node;

@@ -23,7 +23,7 @@ import type { Site } from './site.ts';
 import type { Step } from './steps.ts';
 import { lowerMinimums, moveClaims, lowerForTwoServers } from './volumes.ts';
 import { markNode } from './maintenance.ts';
-import { isWitnessNode } from '../../../cluster/objects/records/witness.ts';
+import { isWitnessedPair, isWitnessNode } from '../../../cluster/objects/records/witness.ts';
 
 export interface RetireOptions extends RetirementFlags {
   readonly lowerMinCopies?: boolean | undefined;
@@ -113,7 +113,8 @@ const unchanged = (node: string, { becomesWitness }: RetirementFlags): string =>
 
 function leavesWitnessedPair({ nodes, leaving }: RetirementFacts): boolean {
   const staying = nodes.filter(({ metadata }) => !leaving.includes(metadata.name));
-  return staying.some(isWitnessNode) && staying.filter((node) => !isWitnessNode(node)).length === 2;
+  const witnesses = staying.filter(isWitnessNode).length;
+  return isWitnessedPair(staying.length - witnesses, witnesses);
 }
 
 /**

@@ -4,6 +4,7 @@ import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts'
 import { claimText, isFinished } from '../../../cluster/objects/records/volume-task.ts';
 import { backupPath } from '../../../cluster/protocol/backups.ts';
 import { applicationsOf, everything, shortfallOf } from './applications.ts';
+import { isWitnessedPair } from '../../../cluster/objects/records/witness.ts';
 import { claimsAmong, dependenciesOn, insist, statusOf, volumesOf, waitFor } from './site.ts';
 import type { Progress, Site } from './site.ts';
 import type { Step } from './steps.ts';
@@ -47,11 +48,11 @@ export async function planUpkeep(
   const releases = new Map([...staying.map((peer) => [peer.name, peer.version] as const), ...versions]);
   const servers = [...releases.keys()].filter((name) => !witnesses.includes(name)).length;
   const keepsPairs = levelSupports(upgrade?.level ?? 0, 'witnesses');
-  const isWitnessedPair = servers === 2 && releases.size > servers;
+  const willBePair = isWitnessedPair(servers, releases.size - servers);
   // Two servers alone stop with their voter whatever the volumes' class, so their claims move only when asked.
   const mayReplicate =
     servers >= replicatedLimits.copiesDefault ||
-    isWitnessedPair ||
+    willBePair ||
     (servers === 2 && keepsPairs && options.moveClaims === true);
   // The manifests are this command's, so they fit only members of the same release.
   const isCurrent = members.every(({ name }) => !releases.has(name) || releases.get(name) === thisRelease.version);
@@ -60,7 +61,7 @@ export async function planUpkeep(
     site.print('There is no backup schedule to resume; set one with `shoal backup schedule`.');
   return [
     ...(await restoreMinimums(site, servers, keepsPairs)),
-    ...(isWitnessedPair ? await lowerForTwoServers(site, options.lowerMinCopies) : []),
+    ...(willBePair ? await lowerForTwoServers(site, options.lowerMinCopies) : []),
     ...(await replicateClaims(site, mayReplicate, options, move)),
     ...(isCurrent ? await ingressUpdate(site) : []),
     ...(isRestore || options.takeOverDns === true ? await dnsTakeover(site, options) : []),

@@ -21,7 +21,7 @@ export const twoMachineMutants: readonly Mutant[] = [
   mutant(
     'pair-spreads-late',
     'on two machines, replicas wait a minute before they spread to the node that has returned',
-    { file: 'actors/leader/planner/controller.ts', find: ' || current.view.nodes.size === 2', replace: '' },
+    { file: 'actors/leader/planner/controller.ts', find: ' || soleVoterIn(current.view) !== undefined', replace: '' },
   ),
   mutant('stale-copy-accepted', 'a recovery accepts a copy that was known to be behind', {
     file: 'cluster/state/recovery.ts',
