@@ -6,7 +6,7 @@ import { isReadyNode } from '../objects/conditions.ts';
 import { isLoopback } from '../objects/values/ipv4.ts';
 import { lansOf, sharedLan } from '../objects/network/node-lans.ts';
 import type { Lan } from '../objects/network/node-lans.ts';
-import { internalAddress, natAddress, owningPeer, podSubnet, runsProcesses } from '../objects/network/node-network.ts';
+import { internalAddress, natAddress, owningPeer, podSubnet, lacksEngine } from '../objects/network/node-network.ts';
 import { everyNode, wireguardOf } from '../objects/network/node-wireguard.ts';
 import type { Detour, NodeWireguard } from '../objects/network/node-wireguard.ts';
 import { resources } from '../objects/objects.ts';
@@ -59,7 +59,7 @@ export function podPathsIn(state: State): PodPaths | null {
 /** What the choice reads from a Node, besides its addresses and its subnet. */
 export function pathInputs(node: Node): unknown {
   const wireguard = wireguardOf(node);
-  return [natAddress(node), wireguard, wireguard && [isReadyNode(node), runsProcesses(node), isWorkerNode(node)]];
+  return [natAddress(node), wireguard, wireguard && [isReadyNode(node), lacksEngine(node), isWorkerNode(node)]];
 }
 
 export function podPathsOf(backend: PodPaths['backend'], nodes: readonly Node[]): PodPaths {
@@ -137,8 +137,7 @@ function mayShareLan(a: PathEnd, b: PathEnd): boolean {
 }
 
 /** Pods that are processes talk over their hosts' addresses. */
-const needsNoRoute = (a: PathEnd, b: PathEnd): boolean =>
-  a.nat === b.nat && runsProcesses(a.node) && runsProcesses(b.node);
+const needsNoRoute = (a: PathEnd, b: PathEnd): boolean => a.nat === b.nat && lacksEngine(a.node) && lacksEngine(b.node);
 
 /** The worse of what the two ends have found. */
 function detourBetween(a: PathEnd, b: PathEnd): { readonly via: Detour['via'] | null; readonly mtu: number | null } {

@@ -4,7 +4,7 @@ import { runsPods, waysOut } from '../../cluster/api/access/grant-reach.ts';
 import { breachesOf } from '../../cluster/api/admission/confinement.ts';
 import { at, listAt, textAt } from '../../cluster/objects/fields.ts';
 import { confinedLabel, enforceLabel, isConfined } from '../../cluster/objects/records/grants.ts';
-import { runsProcesses } from '../../cluster/objects/network/node-network.ts';
+import { lacksEngine } from '../../cluster/objects/network/node-network.ts';
 import { controllerOf } from '../../cluster/objects/objects.ts';
 import { imagesOfSpec, podTemplateOf } from '../../cluster/objects/kinds/pod-images.ts';
 import { isEnded } from '../../cluster/objects/kinds/pod-state.ts';
@@ -41,7 +41,7 @@ export async function confine(
   const names = open.map(({ metadata }) => metadata.name).join(', ');
   return [
     `Confined ${names}: no pod there can be privileged or use a node's files or network, whoever deploys it.`,
-    ...(nodes.every(runsProcesses) ? ['No pod will start there until a node has Docker or containerd.'] : []),
+    ...(nodes.every(lacksEngine) ? ['No pod will start there until a node has Docker or containerd.'] : []),
   ];
 }
 
@@ -67,7 +67,7 @@ async function workloadsAtRisk(client: Client, namespace: string, nodes: readonl
       const spec = podTemplateOf(workload)?.spec;
       const candidates = nodes.filter(({ metadata }) => metadata.name === (spec?.nodeName || metadata.name));
       const needsProcesses =
-        (candidates.length > 0 && candidates.every(runsProcesses)) ||
+        (candidates.length > 0 && candidates.every(lacksEngine)) ||
         imagesOfSpec(spec).some((image) => image.startsWith('shoal.dev/host'));
       const needs = [...breachesOf(workload, isForeign), ...(needsProcesses ? ['the process runtime'] : [])];
       if (needs.length === 0) return [];

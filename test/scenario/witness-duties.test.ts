@@ -44,7 +44,12 @@ test('a volume moves off a server that has lost the leader, although the witness
   scene.healthy(60_000);
 });
 
-for (const [peers, direction] of [[3, 'both'], [3, 'a-to-b'], [3, 'b-to-a'], [5, 'both']]) {
+for (const [peers, direction] of [
+  [3, 'both'],
+  [3, 'a-to-b'],
+  [3, 'b-to-a'],
+  [5, 'both'],
+]) {
   test(`a witness among ${peers} members says that it can't reach a follower, with the link cut ${direction}`, () => {
     const scene = cluster({ peers, plan });
     const statusOf = () => scene.call(1, 'GET', '/shoal/v1/status').object;

@@ -2,7 +2,7 @@
 
 import { isReadyNode } from '../../../cluster/objects/conditions.ts';
 import { firstAddress } from '../../../cluster/objects/values/ipv4.ts';
-import { podSubnet, runsProcesses } from '../../../cluster/objects/network/node-network.ts';
+import { podSubnet, lacksEngine } from '../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import type { NodeDns } from '../../../cluster/ports/dns.ts';
@@ -58,5 +58,5 @@ const positionsOfMembers = memoize((nodes: readonly Node[]) =>
 /** The address of a node's DNS server on the pod network. */
 export function serverOf(node: Node): string | null {
   const subnet = podSubnet(node);
-  return subnet === null || runsProcesses(node) || isWitnessNode(node) ? null : firstAddress(subnet);
+  return subnet === null || lacksEngine(node) || isWitnessNode(node) ? null : firstAddress(subnet);
 }

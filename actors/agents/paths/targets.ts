@@ -9,7 +9,7 @@ import {
   owningPeer,
   podSubnet,
   probeAddress,
-  runsProcesses,
+  lacksEngine,
 } from '../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { reportOf } from '../../../cluster/objects/network/path-report.ts';
@@ -55,7 +55,7 @@ export function probersIn(state: State): Probers {
 const proberOf = memoize((node: Node): Prober | null => {
   const report = reportOf(node),
     peer = owningPeer(node);
-  const onHost = runsProcesses(node);
+  const onHost = lacksEngine(node);
   const ip = onHost ? internalAddress(node) : probeAddress(podSubnet(node));
   if (report === null || peer === null || ip === null) return null;
   return { node: node.metadata.name, ip, onHost, peer: peerId(peer), report };

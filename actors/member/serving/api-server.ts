@@ -112,7 +112,8 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     }),
     workers: (before) => withWorkers(before, core, worker, observer.liveness),
     paths: (before) => withPathProblems(before, core.state, dependencies.paths?.report()),
-    relays: (before) => withRelayProblems(before, [...(core.ports.network.relayed?.() ?? []), ...replication.witnessLinks.missing()]),
+    relays: (before) =>
+      withRelayProblems(before, [...(core.ports.network.relayed?.() ?? []), ...replication.witnessLinks.missing()]),
     'floating addresses': (before) => withFloatingIps(before, observer),
     survival: (before) =>
       withSurvival(before, core.state, core.ports.clock.wallMs(), core.config.schedulingPolicy, shortageHold),

@@ -2,7 +2,7 @@
 
 import { pathLimits } from '../../../cluster/limits/paths.ts';
 import { networkConfigKey, usesWireguard } from '../../../cluster/objects/network/network-config.ts';
-import { isBehindNat, runsProcesses } from '../../../cluster/objects/network/node-network.ts';
+import { isBehindNat, lacksEngine } from '../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { ConfigMap, Node } from '../../../cluster/objects/types.ts';
 import { finishUpgradeHint } from '../../../cluster/release.ts';
@@ -75,7 +75,7 @@ function withWireguard(paths: PodPaths, ends: readonly PathEnd[]): Problem[] {
     apart = first === undefined ? [] : partners(first, (way) => way === 'none', keyed);
   const onHosts =
     paths.backend === 'wireguard'
-      ? ends.filter(({ node }) => runsProcesses(node) && !isWitnessNode(node)).map(({ name }) => name)
+      ? ends.filter(({ node }) => lacksEngine(node) && !isWitnessNode(node)).map(({ name }) => name)
       : [];
   return [
     ...ofHosts,

@@ -44,8 +44,8 @@ export function trialAddress(subnet: Subnet | null): string | null {
   return subnet && formatAddress(subnet.base);
 }
 
-/** It has no engine, and so no bridge: its pods, if it runs any, are processes on the host's network. */
-export function runsProcesses(node: Node): boolean {
+/** Without an engine it has no bridge. It is a witness, or its pods are processes on the host's network. */
+export function lacksEngine(node: Node): boolean {
   return /^(process|none):/.test(node.status?.nodeInfo?.['containerRuntimeVersion'] ?? '');
 }
 

@@ -17,7 +17,7 @@ import {
   offlineAnnotation,
 } from '../../../cluster/objects/records/drill-record.ts';
 import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
-import { runsProcesses } from '../../../cluster/objects/network/node-network.ts';
+import { lacksEngine } from '../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import { claimKey } from '../../../cluster/objects/kinds/storage.ts';
@@ -107,7 +107,7 @@ export async function runCommand(
   signal: AbortSignal,
 ): Promise<string | null> {
   const node = get<Node>(member.state(), objectKey(resources.nodes, '', member.name));
-  if (node === null || runsProcesses(node)) return `${member.name} has no container engine`;
+  if (node === null || lacksEngine(node)) return `${member.name} has no container engine`;
   if (command.image === undefined)
     return `no pod used the claim; name an image with the annotation ${drillImageAnnotation}`;
   const client = openLocalClient(member.dir);

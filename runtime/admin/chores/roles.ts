@@ -4,11 +4,10 @@ import { levelSupports, neededLevel } from '../../../cluster/features.ts';
 import { votersFor } from '../../../cluster/log/voters.ts';
 import { twoCopiesText, witnessTrustText } from '../../../cluster/objects/records/witness.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
-import { ApiError } from '../../../sdk/client.ts';
 import type { ClusterStatus } from './health.ts';
 import { planRetirement } from './retire.ts';
 import type { RetireOptions } from './retire.ts';
-import { clause, insist, nodeNamed, statusOf, waitFor } from './site.ts';
+import { clause, insist, nodeNamed, obstacleIfNotYet, statusOf, waitFor } from './site.ts';
 import type { Site } from './site.ts';
 import type { Step } from './steps.ts';
 import { replicatedVolumesOf, lowerForTwoServers } from './volumes.ts';
@@ -61,18 +60,11 @@ export const serverStep = (site: Site, node: string): Step => ({
 });
 
 function setRole(site: Site, name: string, role: Role): Promise<void> {
-  return insist(site, async () => {
-    try {
-      const answer = await site.api.request<{ message: string; isDone: boolean }>('POST', '/shoal/v1/role', {
-        name,
-        role,
-      });
-      return answer.isDone ? null : answer.message;
-    } catch (error) {
-      if (error instanceof ApiError && error.code === 429) return error.message;
-      throw error;
-    }
-  });
+  return insist(site, () =>
+    site.api
+      .request<{ message: string; isDone: boolean }>('POST', '/shoal/v1/role', { name, role })
+      .then(({ message, isDone }) => (isDone ? null : message), obstacleIfNotYet),
+  );
 }
 
 /** Ends the drain's cordon, which would keep pods away if the node became a server again, and waits for its last copies to go. */

@@ -7,7 +7,7 @@ import { dependenciesPath } from '../../../cluster/protocol/dependencies.ts';
 import type { Dependency } from '../../../cluster/protocol/dependencies.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
 import type { VolumeList } from '../../../cluster/state/volume-listing.ts';
-import { nullIfMissing } from '../../../sdk/client.ts';
+import { ApiError, nullIfMissing } from '../../../sdk/client.ts';
 import type { Client, ObjectInput } from '../../../sdk/client.ts';
 import { until } from '../../client/waiting.ts';
 import type { Clock } from '../../client/waiting.ts';
@@ -65,6 +65,12 @@ export async function waitFor(
 export async function insist(site: Site, look: Obstacle, timeoutMs?: number): Promise<void> {
   const obstacle = await waitFor(site, look, timeoutMs);
   if (obstacle !== null) throw new Error(`stopped waiting, because ${clause(obstacle)}.`);
+}
+
+/** For `catch`: the cluster answers 429 to a request that it can't grant yet, and says what it waits for. */
+export function obstacleIfNotYet(error: unknown): string {
+  if (error instanceof ApiError && error.code === 429) return error.message;
+  throw error;
 }
 
 export const clause = (sentence: string): string => sentence.replace(/\.$/, '');

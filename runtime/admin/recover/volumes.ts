@@ -4,9 +4,8 @@ import type { PeerStatus } from '../../../actors/peer/status.ts';
 import type { AcceptRequest, RecoveryFacts, RecoveryVolume } from '../../../cluster/state/recovery.ts';
 import type { VolumeHealth } from '../../../cluster/state/replicated-volumes.ts';
 import { volumesPath } from '../../../cluster/state/volume-listing.ts';
-import { ApiError } from '../../../sdk/client.ts';
 import { applicationsOf, checkApplications } from '../chores/applications.ts';
-import { insist, statusOf, volumesOf, waitFor } from '../chores/site.ts';
+import { insist, obstacleIfNotYet, statusOf, volumesOf, waitFor } from '../chores/site.ts';
 import type { Site } from '../chores/site.ts';
 
 export interface VolumeOutlook {
@@ -61,15 +60,8 @@ export async function acceptCopies(site: Site, candidates: readonly Candidate[],
   );
 }
 
-async function accept({ api }: Site, request: AcceptRequest): Promise<string | null> {
-  try {
-    await api.request('POST', `${volumesPath}/accept`, request);
-    return null;
-  } catch (error) {
-    if (error instanceof ApiError && error.code === 429) return error.message;
-    throw error;
-  }
-}
+const accept = ({ api }: Site, request: AcceptRequest): Promise<string | null> =>
+  api.request('POST', `${volumesPath}/accept`, request).then(() => null, obstacleIfNotYet);
 
 async function obstacleToOpening(site: Site, { volume, node }: Candidate): Promise<string | null> {
   const found = (await volumesOf(site)).volumes.find(({ name }) => name === volume.name);

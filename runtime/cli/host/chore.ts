@@ -13,6 +13,7 @@ import { askSecret, confirmed } from '../terminal/ask.ts';
 import { describeRedundancy } from '../redundancy.ts';
 import type { ClusterStatus } from '../../admin/chores/health.ts';
 import type { SessionOptions } from '../../admin/ssh/session.ts';
+import { computer } from '../../client/computer.ts';
 import { chooseContext, clusterNameOf, targetLine, withoutTargetLine } from '../../client/kubeconfig-choice.ts';
 
 export interface SshFlags {
@@ -72,7 +73,7 @@ export function sessionOptions(destinations: readonly string[], flags: ChoreFlag
 
 /** `--yes` asks nothing, and agrees to nothing that has a flag of its own. */
 export const questioner = (yes: boolean | undefined): SessionOptions['ask'] =>
-  yes !== true && process.stdin.isTTY ? confirmed : undefined;
+  yes !== true && computer().process.stdin.isTTY ? confirmed : undefined;
 
 /** The connections are closed when the command ends or is interrupted. */
 export function connector(destinations: readonly string[], flags: SshFlags): SessionOptions['connect'] {
@@ -124,7 +125,8 @@ export function describeOutcome(status: ClusterStatus): string {
 }
 
 export async function confirm(): Promise<void> {
-  if (!process.stdin.isTTY) throw new WrongCall('nothing was changed: pass --yes to continue without confirmation');
+  if (!computer().process.stdin.isTTY)
+    throw new WrongCall('nothing was changed: pass --yes to continue without confirmation');
   if (!(await confirmed('Continue?'))) throw new Error('nothing was changed');
 }
 

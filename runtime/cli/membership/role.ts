@@ -7,8 +7,8 @@ import type { Role } from '../../admin/chores/roles.ts';
 import { statusOf } from '../../admin/chores/site.ts';
 import { runSteps } from '../../admin/chores/steps.ts';
 import { openApi, savedEndpoints } from '../../admin/chores/transport.ts';
+import { computer } from '../../client/computer.ts';
 import type { ClientFlags } from '../../client/requests.ts';
-import { systemClock } from '../../client/waiting.ts';
 import { confirm, describeOutcome, questioner } from '../host/chore.ts';
 import { move } from '../volume/volume.ts';
 
@@ -22,17 +22,18 @@ export async function role(node: string, wanted: Role, flags: RoleFlags): Promis
   const endpoints = savedEndpoints(flags);
   const api = await openApi(() => endpoints);
   if (api === null) throw new Error('no member of the cluster answers');
-  const site = { api, timing: addLimits, clock: systemClock, print: console.log };
+  const print = (line: string): void => computer().console.log(line);
+  const site = { api, timing: addLimits, clock: computer(), print };
   const steps = await planRole(site, node, wanted, {
     ...flags,
     move: (claim) => move(claim, { ...flags, namespace: '', yes: true }),
   });
   const before = await applicationsOf(site);
   await runSteps(steps, {
-    print: console.log,
+    print,
     ask: questioner(flags.yes),
     confirm: async () => (flags.yes === true ? undefined : confirm()),
   });
   await checkApplications(site, asBefore(before), before);
-  console.log(describeOutcome(await statusOf(site)));
+  print(describeOutcome(await statusOf(site)));
 }

@@ -19,7 +19,7 @@ import {
   lacksSubnetTaint,
   owningPeer,
   podSubnet,
-  runsProcesses,
+  lacksEngine,
 } from '../../../../cluster/objects/network/node-network.ts';
 import { createOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import type { ConfigMap, Node } from '../../../../cluster/objects/types.ts';
@@ -103,7 +103,7 @@ const hasStaleTaint = (node: Node): boolean => isTainted(node) && !needsSubnet(n
 
 /** Host processes need no subnet. A leader of an earlier release would never remove the taint. */
 function needsTaint(state: State, node: Node): boolean {
-  return !runsProcesses(node) && !isTainted(node) && supports(state, 'network-settings');
+  return !lacksEngine(node) && !isTainted(node) && supports(state, 'network-settings');
 }
 
 function withoutTaint({ spec: { taints = [], ...spec } = {} }: Node): NonNullable<Node['spec']> {
