@@ -9,7 +9,10 @@ const importPattern = /^import\s*\{([^}]*)\}\s*from\s*['"]([^'"]+)['"];/gm;
 const exportPattern = /^export (?=(?:async function|function|const|class) (\w+))/gm;
 
 /** An expression for a function, which takes `require` and its own `vm.Script`. */
-export function threadScript(): string {
+export const threadScript = (): string => joinedScript(new URL(`./main${extname(import.meta.url)}`, import.meta.url));
+
+/** The same for any entry. */
+export function joinedScript(entry: URL): string {
   const indexes = new Map<string, number>();
   const parts: string[] = [];
 
@@ -33,7 +36,7 @@ export function threadScript(): string {
     return `module${index}`;
   }
 
-  add(new URL(`./main${extname(import.meta.url)}`, import.meta.url));
+  add(entry);
   return `(function (require, ownScript) {\n'use strict';\n${parts.join('\n')}\n})`;
 }
 

@@ -35,6 +35,24 @@ export function commandOf({ command, args, env }: Pick<ContainerSpec, 'command' 
   return found && { ...found, flags: flags.filter(matters) };
 }
 
+/** The file that a rule's `commands` names for these words, if any. */
+export function fileForCommand(
+  commands: Readonly<Record<string, string>> | undefined,
+  words: readonly string[],
+): string | undefined {
+  const line = ` ${words.join(' ').trim()} `;
+  const isNamed = (phrase: string): boolean => line.includes(` ${phrase} `) || line.includes(`/${phrase} `);
+  return Object.entries(commands ?? {}).find(([phrase]) => isNamed(phrase))?.[1];
+}
+
+/** Node.js strips types by itself. */
+export const withoutTypeScriptLoaders = (nodeOptions: string): string =>
+  nodeOptions
+    .replaceAll(/(?:^|\s)-[\w-]+[=\s]+([^-\s]\S*)/g, (flag, value: string) =>
+      typeScriptLoaders.test(value) ? '' : flag,
+    )
+    .trim();
+
 export const isSimulated = ([name]: NodeFlag): boolean => simulatedFlags.includes(name);
 
 /** Node's official image runs arguments that name a command or a script. */

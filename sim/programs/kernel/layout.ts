@@ -8,6 +8,8 @@ export interface Layout {
   /** The real folder that plays the container's image. */
   readonly imageRoot: string;
   readonly cwd: string;
+  /** The folders that the package stands in for. */
+  readonly homes: readonly string[];
   /** What a path below the image's working directory is called in the real folder. */
   inPackage(path: string): string | undefined;
 }
@@ -25,6 +27,7 @@ export function layoutOf(file: string, workingDir: string, mountTargets: readonl
   return {
     imageRoot,
     cwd: isElsewhere ? given : imageRoot,
+    homes,
     inPackage(path) {
       const home = homes.find((each) => each !== imageRoot && path.startsWith(`${each}/`));
       return home === undefined ? undefined : imageRoot + path.slice(home.length);
@@ -33,7 +36,7 @@ export function layoutOf(file: string, workingDir: string, mountTargets: readonl
 }
 
 /** The nearest folder with a package.json, or else the file's own. */
-function packageFolderOf(file: string): string {
+export function packageFolderOf(file: string): string {
   for (let folder = dirname(file); folder !== dirname(folder); folder = dirname(folder)) {
     if (existsSync(join(folder, 'package.json'))) return folder;
   }

@@ -1,6 +1,7 @@
 // Connects a scenario's cluster to the kernel that runs users' programs. Scenarios without programs don't load it.
 
 import type { ContainerSpec } from '../../../cluster/ports.ts';
+import { fileForCommand } from '../../programs/kernel/command.ts';
 import type { Kernel, Program } from '../../programs/kernel/kernel.ts';
 import type { NodeSetup } from '../../world/machine.ts';
 import type { ProgramRunner } from '../../world/ports/containers/program.ts';
@@ -24,10 +25,8 @@ export async function loadKernel(): Promise<KernelSetup> {
     keys,
     create({ world, state, programs, notes }, epochMs) {
       function programOf({ image, command, args }: ContainerSpec): Program | undefined {
-        const line = ` ${[...command, ...args].join(' ').trim()} `;
-        const isNamed = (words: string): boolean => line.includes(` ${words} `) || line.includes(`/${words} `);
-        const other = Object.entries(programs.settingOf(image, 'commands') ?? {}).find(([words]) => isNamed(words));
-        const file = other?.[1] ?? programs.settingOf(image, 'program');
+        const other = fileForCommand(programs.settingOf(image, 'commands'), [...command, ...args]);
+        const file = other ?? programs.settingOf(image, 'program');
         if (file === undefined) return undefined;
         return { file, startMs: programs.settingOf(image, 'startup'), isForCommand: other !== undefined };
       }
