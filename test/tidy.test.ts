@@ -33,7 +33,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
 
 /** A folder of runtime/ imports only from lower levels. */
 const runtimeLevels = {
-  'index.ts': 8, cli: 8, admin: 7, peer: 6, api: 5, rig: 5, engines: 4, dashboard: 4, storage: 3,
+  'index.ts': 8, cli: 8, rig: 8, admin: 7, peer: 6, api: 5, engines: 4, dashboard: 4, storage: 3,
   network: 2, replication: 2, client: 2, streams: 1, host: 0,
 };
 
@@ -57,7 +57,7 @@ const entries = [
   /^bench\/(deploy\/rounds|kubernetes\/worker|workers\/hollow|file-loads)\.ts$/,/^runtime\/cli\/shoal\.ts$/, /^sim\/main\.ts$/, /^bench\/main\.ts$/, /^test\/run\.ts$/,
   /^tools\/\w+\/main\.ts$/, /^test\/(conformance|coverage|extremes|mover|newer|week|differential(\/lab|\/node|\/scheduler|\/rehearse)?)\/main\.ts$/, /^test\/e2e\/(fuzz-main|compose\/planted-faults)\.ts$/,
   /^runtime\/engines\/watchdog\/main\.ts$/, /^runtime\/storage\/(volumes\/worker-main|replicated\/hasher-main|tasks\/main)\.ts$/,
-  /^runtime\/engines\/process\/planner-main\.ts$/, /^runtime\/rig\/types\.ts$/,
+  /^runtime\/engines\/process\/planner-main\.ts$/, /^runtime\/rig\/dialer-main\.ts$/,
   /^test\/differential\/rehearse\/findings\.ts$/,
   /^sim\/swarm\/mutants\/(hook|worker)\.ts$/,
   /^sim\/programs\/bindings\/(main|self-test)\.ts$/,

@@ -23,7 +23,9 @@ export interface RigOptions {
   /** The first one founds the cluster, and the others join in this order. */
   readonly nodes: readonly RigNode[];
   readonly images: RigImages;
-  /** Aborting it makes `openRig` and `startCluster` reject. An open rig must still be closed. */
+  /** Whether any link will be slowed down, which needs further kernel modules. */
+  readonly hasSlowLinks?: boolean;
+  /** Aborting it makes pending and later calls reject. An open rig must still be closed. */
   readonly signal?: AbortSignal;
   onProgress?(message: string): void;
 }
@@ -32,6 +34,7 @@ export interface ComputerNeeds {
   readonly hosts: number;
   /** The unpacked size of all images. */
   readonly imageBytes: number;
+  readonly hasSlowLinks?: boolean;
 }
 
 export interface CommandResult {
@@ -75,7 +78,7 @@ export interface RigHost {
   powerOn(options?: { readonly startsPeer?: boolean }): Promise<void>;
   /** Slows down the host's link, also across boots. Overlapping delays and losses add up. */
   slowLink(quality: LinkQuality): Promise<Undo>;
-  /** The same for the pod with this address on this host. It ends with the pod's network namespace. */
+  /** The same for the pod with this address on this host. It does nothing if there is no such pod. */
   slowPodLink(podIp: string, quality: LinkQuality): Promise<Undo>;
 }
 
@@ -101,7 +104,7 @@ export interface Rig {
   cutPower(hosts: readonly RigHost[]): Promise<void>;
   /** Drops packets between two sets of hosts. `everyone` is all other hosts and the router. Cuts may overlap. */
   cut(from: readonly RigHost[], to: readonly RigHost[] | 'everyone', direction?: CutDirection): Promise<Undo>;
-  /** Leaves the hosts running after this process exits. Returns lines that say how to reach them. */
+  /** Heals the network, and leaves the hosts running after this process exits. Returns lines that say how to reach them. */
   keep(): Promise<readonly string[]>;
   /** Removes everything, unless the rig is kept. It may be called twice, and during any other call. */
   close(): Promise<void>;

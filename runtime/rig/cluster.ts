@@ -1,0 +1,114 @@
+// Founds a cluster on a rig's first host, and has the others join.
+
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
+import { request } from 'node:https';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { connect } from 'node:tls';
+import type { PeerStatus } from '../../actors/peer/status.ts';
+import { secretFromToken } from '../../cluster/join.ts';
+import { votersFor } from '../../cluster/log/voters.ts';
+import { workerTokenSecret } from '../../cluster/workers/tokens.ts';
+import { endpointOf } from '../client/kubeconfig.ts';
+import { within } from '../client/waiting.ts';
+import { replaceFile } from '../host/replace-file.ts';
+import { joinTokenText } from '../peer/join-token.ts';
+import { allOf, apiPort } from './host.ts';
+import type { Host } from './host.ts';
+import type { Router } from './router.ts';
+
+export interface JoinTokens {
+  readonly member: string;
+  readonly worker: string;
+}
+
+export interface ClusterPlan {
+  /** They are on, and their peers are not. */
+  readonly hosts: readonly [Host, ...Host[]];
+  readonly router: Router;
+  /** Where to write the administrator's kubeconfig. */
+  readonly kubeconfig: string;
+  readonly signal: AbortSignal;
+  onTokens(tokens: JoinTokens): void;
+}
+
+/** Enough for an emulated computer. */
+const stepTimeoutMs = 600_000;
+const requestTimeoutMs = 30_000;
+/** Longer than any scenario, whose nodes may join at its end. */
+const tokenLifetimeMs = 7 * 24 * 3_600_000;
+
+export async function formCluster(plan: ClusterPlan): Promise<void> {
+  const { signal, kubeconfig } = plan;
+  const [founder, ...others] = plan.hosts;
+  async function awaitResult<Result>(what: string, check: () => Promise<Result | false>): Promise<Result> {
+    // A new cluster's first requests may meet a missing namespace or an election.
+    const result = await within({ pollMs: 50, timeoutMs: stepTimeoutMs, signal }, () => check().catch(() => undefined));
+    if (result === null) throw new Error(`timed out waiting for ${what}:\n${endOfLog(founder)}`);
+    return result;
+  }
+
+  await startPeer(founder);
+  const config = await awaitResult('the kubeconfig', async () => {
+    const { code, stdout } = await founder.run(['cat', join(founder.peerDir, 'kubeconfig')]);
+    return code === 0 && stdout;
+  });
+  replaceFile(kubeconfig, config.replaceAll('https://127.0.0.1:', `https://${founder.ip}:`), { durable: false });
+  plan.onTokens({
+    member: await awaitResult('a join token', () => createToken(plan, false)),
+    worker: await awaitResult('a join token', () => createToken(plan, true)),
+  });
+
+  // The voters join first, so that the leader has no others to choose from.
+  const joining = others.filter(({ node }) => node.startsLater !== true);
+  const members = joining.filter(({ node }) => node.isWorker !== true);
+  const voters = members.slice(0, votersFor(members.length + 1) - 1);
+  await allOf(voters.map(startPeer));
+  await awaitResult('the voters', async () => {
+    const status = (await askFounder(plan, 'GET', '/shoal/v1/status')) as PeerStatus;
+    return status.members.filter((member) => member.voter).length > voters.length;
+  });
+  await allOf(joining.filter((host) => !voters.includes(host)).map(startPeer));
+}
+
+async function startPeer(host: Host): Promise<void> {
+  await host.startPeer();
+  if (await host.awaitServing(stepTimeoutMs)) return;
+  throw new Error(`the peer on ${host.name} did not start:\n${endOfLog(host)}`);
+}
+
+const endOfLog = (host: Host): string => host.peerLog().slice(-2_000).trimEnd();
+
+async function createToken(plan: ClusterPlan, isWorker: boolean): Promise<string> {
+  const token = { id: randomBytes(3).toString('hex'), secret: randomBytes(8).toString('hex') };
+  const secret = (isWorker ? workerTokenSecret : secretFromToken)(token, Date.now() + tokenLifetimeMs);
+  await askFounder(plan, 'POST', '/api/v1/namespaces/kube-system/secrets', secret);
+  return joinTokenText({ ...token, isWorker });
+}
+
+/** The commands' client connects from the computer, which has no route to the hosts. */
+async function askFounder(plan: ClusterPlan, method: string, path: string, body?: object): Promise<unknown> {
+  const [{ ip: host }] = plan.hosts;
+  const { ca, cert, key } = endpointOf({ kubeconfig: plan.kubeconfig }).credentials();
+  const socket = await plan.router.connect(host, apiPort);
+  const sent = request({
+    host,
+    method,
+    path,
+    headers: { 'content-type': 'application/json' },
+    signal: AbortSignal.any([plan.signal, AbortSignal.timeout(requestTimeoutMs)]),
+    createConnection: () => connect({ socket, host, ca, cert, key }),
+  });
+  sent.on('error', () => undefined).end(body === undefined ? undefined : JSON.stringify(body));
+  try {
+    const [response] = (await once(sent, 'response')) as [IncomingMessage];
+    const answer = await text(response);
+    if ((response.statusCode ?? 500) >= 400) throw new Error(answer);
+    return JSON.parse(answer);
+  } finally {
+    sent.destroy();
+    socket.destroy();
+  }
+}

@@ -1,0 +1,224 @@
+// One host of a rig through its boots: its power, its link and its peer.
+
+import { existsSync, linkSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { servicePaths } from '../admin/service-unit.ts';
+import { within } from '../client/waiting.ts';
+import { diskFiles } from './boot-script.ts';
+import { boot, createRootDisk, engineSocketOf, startEngine, turnOff } from './boot.ts';
+import type { Boot } from './boot.ts';
+import { freeze } from './cgroups.ts';
+import type { Allowance } from './computer.ts';
+import { createDisk, powerCutCommand } from './disks.ts';
+import { createHostLinks } from './host-links.ts';
+import { placeIn } from './ledger.ts';
+import type { Place } from './ledger.ts';
+import { addressCommands, addressOf, configure, plugCommands } from './network.ts';
+import { createPeerService } from './peer-service.ts';
+import type { PeerService } from './peer-service.ts';
+import { attempt, run } from './programs.ts';
+import type { Router } from './router.ts';
+import type { InTurn } from './turns.ts';
+import type { RigHost, RigNode, Undo } from './types.ts';
+
+/** What a host needs of its rig. */
+export interface Surroundings {
+  readonly place: Place;
+  readonly router: Router;
+  readonly allowance: Allowance;
+  /** Aborted when the rig is closed or kept. */
+  readonly signal: AbortSignal;
+  readonly inTurn: InTurn;
+  /** The first arguments of `shoal` for a peer that has never served. */
+  firstCommand(host: Host): readonly string[];
+}
+
+/** What the rig needs of a host. The caller of `wipe`, `goDark` and `abandon` holds the host's turn. */
+export interface Host extends RigHost {
+  readonly node: RigNode;
+  readonly place: Place;
+  /** The name of its link in the router. */
+  readonly port: string;
+  /** The peer's data directory, as the host sees it. */
+  readonly peerDir: string;
+  currentBoot(): Boot | null;
+  /** Whether its peer has served, and is not held down. */
+  isMember(): boolean;
+  /** False if the peer is down for good, or the time is up. */
+  awaitServing(timeoutMs: number): Promise<boolean>;
+  /** Turns it off, ends its faults and gives it new disks. */
+  wipe(): Promise<void>;
+  /** Turns it off without a packet, whatever state it is in. */
+  goDark(): Promise<void>;
+  /** Leaves it running without this process. */
+  abandon(): Promise<void>;
+}
+
+export const apiPort = 6443;
+/** A worker serves no API, but this. */
+const kubeletPort = 10250;
+const servingTimeoutMs = 10_000;
+
+/** The engine stops the containers that are left. `sync` without a path would also write out the other hosts' disks. */
+const haltScript = `
+engine=$(cat /run/docker.pid)
+if kill "$engine"; then timeout 60 tail --pid "$engine" -s 0.05 -f /dev/null; fi
+while read -r _ path type _; do [ "$type" != ext4 ] || timeout 10 sync -f "$path"; done </proc/mounts
+sync -f /`;
+
+export function createHost(node: RigNode, number: number, rig: Surroundings): Host {
+  const { router, allowance, signal } = rig;
+  const { name } = node;
+  const ip = addressOf(0, number);
+  const place = placeIn(rig.place, `host-${number}`);
+  const port = basename(place.path);
+  const logFile = join(place.dir, 'peer.log');
+  // The loop devices of its replicated claims are found by this path.
+  const peerDir = join('/var/lib', place.path);
+  const links = createHostLinks(router.enter, port, engineSocketOf(place));
+  let running: { readonly boot: Boot; readonly peer: PeerService } | null = null;
+  let isPluggedIn = false;
+  let hasServed = false;
+
+  function inTurn<Result>(task: () => Promise<Result> | Result): Promise<Result> {
+    return rig.inTurn([host], async () => {
+      signal.throwIfAborted();
+      return task();
+    });
+  }
+
+  async function addFault(add: () => Promise<Undo>): Promise<Undo> {
+    const undo = await inTurn(add);
+    return () => rig.inTurn([host], async () => (signal.aborted ? undefined : undo()));
+  }
+
+  function peerArgs(): string[] {
+    const command = hasServed ? ['start'] : rig.firstCommand(host);
+    return [...command, '--dir', peerDir, '--name', name, '--runtime', 'docker', ...(node.peerFlags ?? [])];
+  }
+
+  async function turnOn(): Promise<void> {
+    if (running !== null) return;
+    try {
+      const booted = await boot(place, name, signal);
+      await configure(router.enter, plugCommands({ port, lan: 0, namespace: booted.pid, number }));
+      isPluggedIn = true;
+      await configure(booted.enter, addressCommands(ip));
+      await links.setBoot(booted);
+      await startEngine(place, booted, signal);
+      running = { boot: booted, peer: createPeerService({ enter: booted.enter, logFile, signal, args: peerArgs }) };
+    } catch (error) {
+      await goDark();
+      throw error;
+    }
+  }
+
+  async function goDark(): Promise<void> {
+    running?.peer.abandon();
+    running = null;
+    try {
+      // The kernel would close the connections of killed processes, and tell the other side.
+      if (isPluggedIn) await configure(router.enter, [`link delete ${port}`]);
+    } finally {
+      isPluggedIn = false;
+      await links.setBoot(null);
+      await turnOff(place);
+    }
+  }
+
+  async function awaitServing(timeoutMs: number): Promise<boolean> {
+    const peer = running?.peer;
+    const outcome = await within({ pollMs: 50, timeoutMs, signal }, async () => {
+      if (peer?.isActive() !== true) return 'down';
+      const socket = await router.connect(ip, node.isWorker === true ? kubeletPort : apiPort).catch(() => null);
+      socket?.destroy();
+      return socket !== null && peer.isActive() && 'serving';
+    });
+    hasServed ||= outcome === 'serving';
+    return outcome === 'serving';
+  }
+
+  const host: Host = {
+    node,
+    name,
+    ip,
+    place,
+    port,
+    peerDir,
+    engineSocket: engineSocketOf(place),
+    get isOn() {
+      return running !== null;
+    },
+    currentBoot: () => running?.boot ?? null,
+    isMember: () => hasServed && node.isWorker !== true && running?.peer.isActive() === true,
+    awaitServing,
+    goDark,
+    async run(command, input = '') {
+      if (running === null) throw new Error(`the host ${name} is off`);
+      return attempt([...running.boot.enter, ...command], { input });
+    },
+    peerLog: () => (existsSync(logFile) ? readFileSync(logFile, 'utf8') : ''),
+    killPeer: () => inTurn(() => running?.peer.stop('KILL')),
+    stopPeer: () => inTurn(() => running?.peer.stop('TERM')),
+    pausePeer: () => inTurn(() => running?.peer.signal('STOP')),
+    resumePeer: () => inTurn(() => running?.peer.signal('CONT')),
+    async startPeer() {
+      await inTurn(() => running?.peer.start());
+      // The next fault may strike while the peer starts.
+      await awaitServing(servingTimeoutMs);
+    },
+    async powerOn({ startsPeer = true } = {}) {
+      await inTurn(async () => {
+        await turnOn();
+        if (startsPeer) running?.peer.start();
+      });
+      if (startsPeer) await awaitServing(servingTimeoutMs);
+    },
+    shutDown: () =>
+      inTurn(async () => {
+        if (running === null) return;
+        const { enter } = running.boot;
+        await attempt([...enter, 'touch', servicePaths.stopPods], { signal });
+        await running.peer.stop('TERM');
+        await attempt([...enter, 'sh', '-c', haltScript], { signal });
+        await goDark();
+      }),
+    slowLink: (quality) => addFault(() => links.slowHost(quality)),
+    slowPodLink: (podIp, quality) => addFault(() => links.slowPod(podIp, quality)),
+    async wipe() {
+      await goDark();
+      await links.healAll();
+      hasServed = false;
+      rmSync(place.dir, { recursive: true, force: true });
+      mkdirSync(place.dir);
+      linkSync(join(rig.place.dir, diskFiles.images), join(place.dir, diskFiles.images));
+      await createRootDisk(place, name, ip, allowance.rootDiskBytes);
+      await createDisk(join(place.dir, diskFiles.engine), allowance.engineDiskBytes, { hasJournal: false });
+    },
+    async abandon() {
+      running?.peer.abandon();
+      await links.healAll();
+    },
+  };
+  return host;
+}
+
+/** The caller holds the turn of all these hosts. */
+export async function cutPowerOf(hosts: readonly Host[]): Promise<void> {
+  const victims = hosts.filter((host) => host.isOn);
+  const disks = victims.flatMap((host) => host.currentBoot()?.rootDisk ?? []);
+  if (victims.length === 0) return;
+  // No process may see its disk fail, or another host die.
+  await freeze(victims.map((host) => host.place.path));
+  try {
+    await run("cut the power of the hosts' disks", powerCutCommand(disks));
+  } finally {
+    await allOf(victims.map((host) => host.goDark()));
+  }
+}
+
+/** Like `Promise.all`, but a failure is thrown only once the others have ended too. */
+export async function allOf(tasks: readonly Promise<unknown>[]): Promise<void> {
+  await Promise.allSettled(tasks);
+  await Promise.all(tasks);
+}
