@@ -15,6 +15,14 @@ export const scenarioLimits = {
   setupMsMax: 3_600_000,
   /** Simulated time without progress, beyond the known delays, after which the cluster counts as stuck. */
   stuckAfterMs: 30_000,
+  /** How long a last command may take, unless the scenario says. */
+  lastCommandMs: 60_000,
+  /** On real hosts: how long a container may take to become ready, beyond the delays of its probes. */
+  realStartMsMax: 90_000,
+  /** On real hosts: how late a fault may begin or end before the run no longer counts against the program. */
+  lateMsMax: 3_000,
+  /** On real hosts: Events that are kept for the timeline; the oldest stay. */
+  eventsMax: 10_000,
   /** Writes to one object without a pause, or calls with no delay, after which a user's controller is stopped. */
   loopTurnsMax: 2_000,
   /** Pods that a workload may ask for beyond what the nodes can hold. Each costs about 10 ms of real time. */

@@ -99,6 +99,14 @@ const objectLimits = {
 
 const outputCheck = z.custom<OutputCheck>((given) => typeof given === 'function');
 
+/** Each of these fields of an expectation needs one of the others. */
+const neededFields = {
+  pod: ['prints', 'neverPrints', 'command'],
+  after: ['prints', 'neverPrints'],
+  command: ['pod'],
+  timeout: ['command'],
+};
+
 const expectation = z
   .strictObject({
     app: z.string().optional().describe('NAME, NAMESPACE/NAME or NAMESPACE/KIND/NAME of a workload, or * for all.'),
@@ -117,6 +125,12 @@ const expectation = z
     maxTimeWithoutQuorum: duration.optional(),
     prints: linePattern.optional().describe('Text that some pod must print.'),
     neverPrints: linePattern.optional().describe('Text that no pod may print.'),
+    command: z
+      .array(z.string())
+      .min(1)
+      .optional()
+      .describe('A command that must succeed in "pod" at the end, after all faults have healed.'),
+    timeout: positiveDuration.optional().describe('How long that command may take. By default 1m.'),
     pod: printingPods.optional(),
     after: duration.optional().describe('Only the lines from this time on.'),
     module: z
@@ -127,11 +141,11 @@ const expectation = z
   .superRefine((given: Readonly<Record<string, unknown>>, context) => {
     const reject = (message: string): void => context.addIssue({ code: 'custom', message });
     if (Object.keys(given).length === 0)
-      reject('give "app", "client", "objects", "maxTimeWithoutQuorum", "prints", "neverPrints" or "module"');
+      reject('give "app", "client", "objects", "maxTimeWithoutQuorum", "prints", "neverPrints", "module" or "command"');
     const subjects = Object.entries({ app: appLimits, client: clientLimits, objects: objectLimits });
     const isGiven = (name: string): boolean => given[name] !== undefined;
-    for (const filter of ['pod', 'after'].filter(isGiven))
-      if (!isGiven('prints') && !isGiven('neverPrints')) reject(`"${filter}" needs "prints" or "neverPrints"`);
+    for (const [field, needed] of Object.entries(neededFields))
+      if (isGiven(field) && !needed.some(isGiven)) reject(`"${field}" needs "${needed.join('" or "')}"`);
     for (const [subject, limits] of subjects) {
       const names = Object.keys(limits);
       if (isGiven(subject) && !names.some(isGiven)) reject(`"${subject}" needs one of ${names.join(', ')}`);

@@ -44,6 +44,8 @@ export interface ProgramSource {
   /** The container's name. */
   readonly container: string;
   readonly node: string;
+  /** It is a command that was run in the container, and not the container's own. */
+  readonly isFromExec?: boolean;
 }
 
 export interface PrintedLine extends ProgramSource {
@@ -125,7 +127,7 @@ export function createSimPods(nowMs: () => number, reaches: (from: string, to: s
   return {
     events,
     withProgram: new Set(),
-    print: ({ pod, container, node }, text) => void events.emit('line', { pod, container, node, atMs: nowMs(), text }),
+    print: (source, text) => void events.emit('line', { ...source, atMs: nowMs(), text }),
     pause,
     isPaused: (uid) => pauses.has(uid),
     disturb(rule) {

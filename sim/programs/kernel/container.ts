@@ -33,6 +33,8 @@ export interface ContainerPlan extends Pick<ProcessOptions, 'onCall' | 'onFailur
   /** The time until the program begins. */
   readonly startMs: number | undefined;
   readonly epochMs: number;
+  /** It runs beside the container's own program. */
+  readonly isExec: boolean;
   report(kind: 'note' | 'warning', text: string): void;
 }
 
@@ -92,7 +94,13 @@ export function startContainer(kernel: KernelWorld, network: Network, disks: Dis
   const sockets = createSockets(kernel, network, process, end);
   const output = createOutput((line) => {
     container.print(line, programLimits.logLinesMax);
-    pods.print({ pod: spec.pod, container: spec.name, node: machine.name }, stripVTControlCharacters(line));
+    const source = {
+      pod: spec.pod,
+      container: spec.name,
+      node: machine.name,
+      ...(plan.isExec && { isFromExec: true }),
+    };
+    pods.print(source, stripVTControlCharacters(line));
   });
 
   const mounts = (spec.mounts ?? []).flatMap((given) => {

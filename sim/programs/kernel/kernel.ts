@@ -1,7 +1,8 @@
 // The simulated kernel under users' programs. Each container that has a program is a thread (see ../bindings/) that runs
 // only while the simulation waits for it, and that gets its time, network and files from here.
 
-import { basename } from 'node:path';
+import { existsSync } from 'node:fs';
+import { basename, dirname, resolve } from 'node:path';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { ContainerSpec } from '../../../cluster/ports.ts';
@@ -16,7 +17,7 @@ import { programLimits } from '../limits.ts';
 import { commandOf, isSimulated } from './command.ts';
 import type { Command } from './command.ts';
 import { bufferBytesOf, heapBytesOf, startContainer } from './container.ts';
-import type { Container } from './container.ts';
+import type { Container, ContainerPlan } from './container.ts';
 import { createDisks } from './disks.ts';
 import { createNetwork } from './network.ts';
 import type { KernelWorld } from './surroundings.ts';
@@ -27,6 +28,8 @@ export interface Kernel {
   /** Whether a container with this spec gets a program. */
   runs(spec: ContainerSpec): boolean;
   start(machine: Machine, container: ProgramContainer): RunningProgram | undefined;
+  /** Starts a command beside a container's program. Returns a function that kills it, or why it can't run. */
+  exec(pod: Pod, container: string, command: readonly string[], onExit: (code: number) => void): (() => void) | string;
   /**
    * Sends the stop signal to the machine's programs, as a clean shutdown does. `finish` kills those that are left, and
    * syncs the disks.
@@ -163,6 +166,41 @@ export function createKernel({ world, epochMs, state, programOf, notes }: Kernel
     const pod = knownPods.get(spec);
     const command = commandOf(spec);
     if (program === undefined || pod === undefined || command === null) return undefined;
+    return launch({ ...program, container, machine, pod, command, isExec: false });
+  }
+
+  function exec(
+    pod: Pod,
+    name: string,
+    words: readonly string[],
+    onExit: (code: number) => void,
+  ): (() => void) | string {
+    const isWanted = ({ spec }: ProgramContainer): boolean => spec.pod.uid === pod.metadata.uid && spec.name === name;
+    const own = [...running.values()].find(({ container }) => isWanted(container));
+    if (own === undefined) return 'no program runs in that container';
+    const spec = { ...own.container.spec, command: words, args: [] };
+    const command = commandOf(spec);
+    const file = command === null ? undefined : fileOfExec(programOf(spec), programOf(own.container.spec), command);
+    if (command === null || file === undefined) return 'the simulator has no program for it; name one in "commands"';
+    let started: RunningProgram | undefined;
+    function kill(): void {
+      started?.kill(true);
+      started = undefined;
+    }
+    function exit(code: number): void {
+      kill();
+      onExit(code);
+    }
+    const container = { ...own.container, id: `${own.container.id}-exec`, spec, print() {}, exit };
+    started = launch({ file, startMs: undefined, container, machine: own.machine, pod, command, isExec: true });
+    return kill;
+  }
+
+  function launch(
+    given: Omit<ContainerPlan, 'epochMs' | 'report' | 'onCall' | 'onFailure'>,
+  ): RunningProgram | undefined {
+    const { container, machine } = given;
+    const { spec } = container;
     if (running.size === programLimits.runningMax) {
       const error = new BadInput(`at most ${programLimits.runningMax} programs can run at once; use fewer replicas`);
       kernel.after(0, () => {
@@ -170,15 +208,11 @@ export function createKernel({ world, epochMs, state, programOf, notes }: Kernel
       });
       return undefined;
     }
-    const name = basename(program.file);
+    const name = basename(given.file);
     pods.withProgram.add(container.id);
     const started: Container = startContainer(kernel, network, disks, {
-      ...program,
-      container,
-      machine,
-      pod,
+      ...given,
       epochMs,
-      command,
       report: (kind, text) => report(kind, `${name} ${text}`),
       onCall(call, hash) {
         world.addToHash(hash);
@@ -212,6 +246,7 @@ export function createKernel({ world, epochMs, state, programOf, notes }: Kernel
     runs,
     shutDown,
     start,
+    exec,
     warnings,
     cutPower: disks.cutPower,
     endOutput() {
@@ -221,4 +256,11 @@ export function createKernel({ world, epochMs, state, programOf, notes }: Kernel
       await Promise.all([death, ...[...running.keys()].map(({ process }) => process.kill())]);
     },
   };
+}
+
+/** The file that the scenario names for the command, or else the script of that name beside the container's program. */
+function fileOfExec(named: Program | undefined, own: Program | undefined, { entry }: Command): string | undefined {
+  if (named?.isForCommand) return named.file;
+  if (own === undefined || !/\.[cm]?[jt]s$/.test(entry)) return undefined;
+  return [entry, basename(entry)].map((path) => resolve(dirname(own.file), `./${path}`)).find(existsSync);
 }

@@ -20,7 +20,7 @@ import type {
 import { findController } from '../../../cluster/state/applications.ts';
 import { dependents, get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
-import type { Cluster } from './cluster.ts';
+import type { AnyCluster } from './any-cluster.ts';
 import { accountRefusal } from './platform.ts';
 
 export interface Workload extends KubeObject {
@@ -148,15 +148,15 @@ export const runsToCompletion = (workload: KubeObject): boolean =>
 /** Whether its owner counts it. */
 export const isReplica = (pod: Pod): boolean => isActive(pod) && !isReplaced(pod);
 
-export const canAnswer = (cluster: Cluster, pod: Pod): boolean =>
+export const canAnswer = (cluster: AnyCluster, pod: Pod): boolean =>
   !cluster.offline.has(pod.spec.nodeName ?? '') &&
   !cluster.silentPods.has(pod.metadata.uid) &&
   cluster.programs.isServing(pod);
 
-export const isAvailable = (cluster: Cluster, pod: Pod): boolean =>
+export const isAvailable = (cluster: AnyCluster, pod: Pod): boolean =>
   isActive(pod) && isReady(pod) && canAnswer(cluster, pod);
 
-export function countReplicas(cluster: Cluster, workload: Workload): ReplicaCounts {
+export function countReplicas(cluster: AnyCluster, workload: Workload): ReplicaCounts {
   const pods = podsOf(cluster.state(), workload);
   return {
     desired: desiredReplicas(cluster, workload, pods),
@@ -165,7 +165,7 @@ export function countReplicas(cluster: Cluster, workload: Workload): ReplicaCoun
   };
 }
 
-function desiredReplicas(cluster: Cluster, workload: Workload, pods: readonly Pod[]): number {
+function desiredReplicas(cluster: AnyCluster, workload: Workload, pods: readonly Pod[]): number {
   // An evicted bare pod is missing, whereas a deleted workload is no longer wanted.
   if (workload.kind === 'Pod') return 1;
   const current = currentVersion(cluster.state(), workload);
@@ -176,13 +176,13 @@ function desiredReplicas(cluster: Cluster, workload: Workload, pods: readonly Po
 }
 
 /** A replica that isn't ready, or a Job's pod that hasn't ended. */
-export const missingPod = (cluster: Cluster, workload: Workload): Pod | undefined =>
+export const missingPod = (cluster: AnyCluster, workload: Workload): Pod | undefined =>
   podsOf(cluster.state(), workload).find(
     (each) => isReplica(each) && (runsToCompletion(each) || !isAvailable(cluster, each)),
   );
 
 /** Why a replica is missing, in the words of the scheduler, kubelet or controller. */
-export function missingReason(cluster: Cluster, workload: Workload): string {
+export function missingReason(cluster: AnyCluster, workload: Workload): string {
   const pod = missingPod(cluster, workload);
   if (pod === undefined) {
     const conditions = currentVersion(cluster.state(), workload)?.status?.conditions;
@@ -204,7 +204,7 @@ export function missingReason(cluster: Cluster, workload: Workload): string {
   );
 }
 
-const lastWarning = (cluster: Cluster, { metadata }: KubeObject, wanted?: string): string | undefined =>
+const lastWarning = (cluster: AnyCluster, { metadata }: KubeObject, wanted?: string): string | undefined =>
   list<KubeEvent>(cluster.state(), resources.events, metadata.namespace).findLast(
     ({ type, reason, involvedObject }) =>
       type === 'Warning' && (wanted ?? reason) === reason && involvedObject.uid === metadata.uid,

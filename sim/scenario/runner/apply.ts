@@ -1,4 +1,4 @@
-// Applies manifests to a simulated cluster through its API, as `kubectl apply --server-side` would.
+// Applies manifests to a cluster through its API, as `kubectl apply --server-side` would.
 
 import { registryOf } from '../../../cluster/api/routing/registry.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
@@ -13,7 +13,7 @@ import { checkSize } from '../size.ts';
 import { isWorkload } from './applications.ts';
 import { causeAt } from './cause.ts';
 import type { Cause, CauseKind } from './cause.ts';
-import type { Cluster } from './cluster.ts';
+import type { AnyCluster } from './any-cluster.ts';
 import { blamesDuplicateKey, webhookCause } from './obstacles.ts';
 import { selectObjects } from './select.ts';
 import { namespaceOf } from '../surroundings/objects.ts';
@@ -32,7 +32,7 @@ export const isSkipped = ({ object, isAdapted }: Manifest): boolean => !isAdapte
 
 /** Definitions go first and workloads last. Missing namespaces are created. Only `apply` keeps the order. */
 export async function applyManifests(
-  cluster: Cluster,
+  cluster: AnyCluster,
   manifests: readonly Manifest[],
   verb: 'apply' | 'create' = 'apply',
 ): Promise<void> {
@@ -54,7 +54,7 @@ export async function applyManifests(
   }
 }
 
-function missingNamespaces(cluster: Cluster, manifests: readonly Manifest[]): Manifest[] {
+function missingNamespaces(cluster: AnyCluster, manifests: readonly Manifest[]): Manifest[] {
   const users = new Map(manifests.map((each) => [each.object.metadata.namespace || 'default', each]));
   return [...users]
     .filter(([name]) => get(cluster.state(), keyOf(resources.namespaces, { metadata: { name } })) === null)
@@ -66,7 +66,7 @@ function missingNamespaces(cluster: Cluster, manifests: readonly Manifest[]): Ma
 
 /** Rejects with `BadInput`, which names the field's line, if the API refuses the write. On Kubernetes, that is a symptom. */
 export async function writeManifest(
-  cluster: Cluster,
+  cluster: AnyCluster,
   { object, locate }: Manifest,
   verb: 'apply' | 'create' | 'patch' | 'delete',
 ): Promise<void> {
@@ -104,7 +104,7 @@ export async function writeManifest(
   }
 }
 
-function refusalCause(cluster: Cluster, object: ObjectInput, error: ApiError, field: YamlPath): Cause {
+function refusalCause(cluster: AnyCluster, object: ObjectInput, error: ApiError, field: YamlPath): Cause {
   const webhook = webhookCause(cluster, error.message);
   if (webhook !== undefined) return webhook;
   const cause = (kind: CauseKind): Cause => ({ ...causeAt(kind, object, field), detail: field.join('.') });
@@ -124,7 +124,7 @@ function withoutField(value: unknown, [step, ...rest]: YamlPath): unknown {
 }
 
 /** A strategic merge patch, as kubectl's default, or a JSON merge patch for custom resources, which have no other. */
-async function mergeInto({ client }: Cluster, object: ObjectInput): Promise<void> {
+async function mergeInto({ client }: AnyCluster, object: ObjectInput): Promise<void> {
   const { namespace, name = '' } = object.metadata;
   const url = `${await client.pathOf(object, namespace || 'default')}/${encodeURIComponent(name)}`;
   const send = (path: string, type: string): Promise<unknown> =>
@@ -145,7 +145,7 @@ async function mergeInto({ client }: Cluster, object: ObjectInput): Promise<void
 }
 
 /** Charts often put a namespace on cluster-scoped objects. kubectl drops it. */
-function scoped(cluster: Cluster, object: ObjectInput): ObjectInput {
+function scoped(cluster: AnyCluster, object: ObjectInput): ObjectInput {
   const resource = registryOf(cluster.state()).byKind(object.apiVersion, object.kind);
   return resource?.namespaced === false
     ? { ...object, metadata: { ...object.metadata, namespace: undefined } }
@@ -153,7 +153,7 @@ function scoped(cluster: Cluster, object: ObjectInput): ObjectInput {
 }
 
 /** Repeats a call while the cluster is unavailable. */
-export async function retrying<T>(cluster: Cluster, call: () => Promise<T>): Promise<T> {
+export async function retrying<T>(cluster: AnyCluster, call: () => Promise<T>): Promise<T> {
   const deadlineMs = cluster.nowMs() + scenarioLimits.durationMsMax;
   for (;;) {
     try {

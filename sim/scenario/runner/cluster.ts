@@ -6,28 +6,24 @@ import type { InspectionEvent } from 'xstate';
 import { assert, present } from '../../../cluster/assert.ts';
 import { quorum } from '../../../cluster/log/voters.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/records/scheduling-policy.ts';
-import type { Pod } from '../../../cluster/objects/types.ts';
-import type { ContainerFact } from '../../../cluster/ports.ts';
 import { createState } from '../../../cluster/state/state.ts';
 import type { State } from '../../../cluster/state/state.ts';
-import type { Change } from '../../../cluster/state/types.ts';
 import { changesSince } from '../../../cluster/state/watch.ts';
 import { createClient } from '../../../sdk/client.ts';
-import type { Client, ObjectInput } from '../../../sdk/client.ts';
 import { sleep } from '../../../sdk/environment.ts';
 import { observer } from '../../world/check/no-checks.ts';
 import type { Observed } from '../../world/check/checker.ts';
 import { loadPolicy } from '../../world/policy/load.ts';
 import { worldEpochMs } from '../../world/ports/clock.ts';
 import { quietPlan } from '../../world/quiet-plan.ts';
-import type { Degradation } from '../degradation.ts';
-import type { FaultAction } from '../faults.ts';
 import type { ClusterSpec } from '../load.ts';
-import type { Manifest } from '../manifests.ts';
 import type { Machine, NodeSetup } from '../../world/machine.ts';
 import { createWorld } from '../../world/world.ts';
 import type { World } from '../../world/world.ts';
 import type { Kernel } from '../../programs/kernel/kernel.ts';
+import { blankRecords } from './any-cluster.ts';
+import type { AnyCluster, ClusterEvents } from './any-cluster.ts';
+import { simulatedHosts } from './simulated-hosts.ts';
 import { loadKernel } from './kernel.ts';
 import type { KernelSetup } from './kernel.ts';
 import { createLoop } from './loop.ts';
@@ -36,67 +32,12 @@ import { createPrograms } from './programs.ts';
 import type { Programs } from './programs.ts';
 import { createTransport } from './transport.ts';
 import { isWorker, membersOf, reservedLabels } from '../nodes.ts';
-import type { ScenarioNode } from '../nodes.ts';
-import type { YamlPath } from '../../../cluster/objects/values/yaml.ts';
 import { createSimCsi } from '../../world/ports/csi.ts';
-import { Caveats } from '../surroundings/caveats.ts';
-import type { Identity } from '../surroundings/objects.ts';
 import { controlPlane, machinesOf, placingAsGiven } from './platform.ts';
-import type { Cause } from './cause.ts';
-import type { SymptomKind } from './result.ts';
 import { provideStorage } from './storage-driver.ts';
 import { createWaits } from './waits.ts';
 import { answerWebhook } from './webhook-server.ts';
 import { BadInput } from '../../world/artefact.ts';
-
-interface ClusterEvents {
-  commit: [changes: readonly Change[]];
-  /** A container of the pod finished starting up, or ended. */
-  containers: [pod: Pod];
-  /** Just before a fault takes effect on these nodes, and when it is over. */
-  fault: [
-    nodes: readonly string[],
-    phase: 'begin' | 'end',
-    action: FaultAction,
-    willEnd: boolean,
-    detail?: { by: Degradation | undefined; how: string; target: string; pods?: readonly Pod[] } | undefined,
-  ];
-  /** Just before the drain with which a node's removal begins. */
-  removal: [node: string];
-  /** Just before a fault hits this pod alone. */
-  podFault: [pod: Pod, action: FaultAction];
-  /** Just before `containers`. */
-  containerEnded: [pod: Pod, container: ContainerFact];
-  /** The `hog` has exhausted its limit or its node. If there is a `victim`, the kernel is about to kill it. */
-  memory: [why: string, hog: Pod, victim: Pod | null, isLoaded: boolean];
-  /** A client begins to send more requests a second than before. */
-  load: [client: string, perSecond: number];
-  /** Just before the scenario writes an object. */
-  write: [manifest: Manifest, verb: 'apply' | 'create' | 'patch' | 'delete'];
-  /** `offline`, `silentPods` or `degraded` changed, or machines are being added. */
-  reachability: [];
-  setback: [setback: Setback];
-  /** Emitted before and after writes that belong together, such as those of one install, upgrade or rollback. */
-  writing: [isBeginning: boolean];
-  /**
-   * Emitted when an install, upgrade or rollback has written and pruned its objects, just before the closing `writing`
-   * event.
-   */
-  released: [written: readonly ObjectInput[], verb: ReleaseVerb];
-}
-
-export type ReleaseVerb = 'install' | 'upgrade' | 'rollback';
-
-/** A symptom that a step sees for itself, such as a write that is refused. */
-export interface Setback {
-  readonly kind: SymptomKind;
-  readonly object: Identity;
-  /** Follows the object's name. */
-  readonly text: string;
-  readonly field?: YamlPath;
-  readonly cause: Cause;
-  readonly pods?: readonly Pod[];
-}
 
 export interface InspectedSpec extends ClusterSpec {
   /** This run is the one that tries Node's bindings. */
@@ -105,48 +46,14 @@ export interface InspectedSpec extends ClusterSpec {
   readonly inspect?: ((node: string | null, event: InspectionEvent, nowMs: number) => void) | undefined;
 }
 
-export interface Cluster {
+export interface Cluster extends AnyCluster {
   readonly spec: InspectedSpec;
   readonly world: World;
   readonly loop: Loop;
   readonly programs: Programs;
-  /** Runs users' programs, if the scenario has any. */
-  kernel?: Kernel | undefined;
-  readonly events: EventEmitter<ClusterEvents>;
-  /** An administrator's client. */
-  readonly client: Client;
-  /** By name: the machines that belong to the cluster now, whether or not they work. */
-  readonly nodes: Map<string, ScenarioNode>;
-  /** Faults that make the programs of some pods slow or failing. */
-  readonly degraded: Set<{ matches(pod: Pod): boolean; readonly slowdown: number; readonly errors: number }>;
-  /** Nodes that are switched off or isolated, with the number of faults that make them so. */
-  readonly offline: Map<string, number>;
-  /** Likewise the nodes that are being drained. */
-  readonly draining: Map<string, number>;
-  /** Likewise, by uid, the pods that are paused or isolated. */
-  readonly silentPods: Map<string, number>;
-  /** Later machines that don't have their taints yet. They stay NotReady, so that no pod is bound to them. */
-  readonly untainted: Set<string>;
-  /** By client: its id, and those of the nodes that it sends to and of the Services and applications that it has reached. */
-  readonly paths: Map<string, Set<string>>;
-  /** The manifests that were last installed, upgraded or rolled back to. */
-  release: readonly Manifest[];
-  /** The objects of `release` as the user wrote them, including kinds that aren't simulated. Empty without `standIns`. */
-  written: readonly ObjectInput[];
-  /** Whether the applications have had their time to start. */
-  isSetUp: boolean;
-  /** What turned out during the run, besides those of the scenario. */
-  readonly caveats: Caveats;
-  /** What the report should say about the run, although nothing is wrong. */
-  readonly notes: Set<string>;
-  /** The newest state that any peer has applied. */
-  state(): State;
-  nowMs(): number;
-  sleep(ms: number): Promise<void>;
   machine(node: string): Machine;
   /** The members that can answer clients. */
   responsive(): Machine[];
-  /** The leader, if clients and a quorum of voters can reach it. */
   leader(): Machine | undefined;
 }
 
@@ -286,11 +193,9 @@ function createCluster(
   }
 
   const cluster: Cluster = {
-    release: [],
-    written: [],
-    isSetUp: false,
-    caveats: new Caveats(),
-    notes: new Set(),
+    ...blankRecords(spec),
+    hosts: simulatedHosts(() => cluster, kernelSetup !== undefined),
+    pods: world.pods,
     spec,
     world,
     loop,
@@ -298,17 +203,13 @@ function createCluster(
     events,
     offline,
     untainted,
-    draining: new Map(),
-    silentPods: new Map(),
-    paths: new Map(),
-    degraded: new Set(),
-    nodes: new Map(spec.nodes.map((node) => [node.name, node])),
     state,
     nowMs,
     responsive,
     leader,
     client: createClient(createTransport(world, loop, leader), 'shoal-sim'),
     sleep: (ms) => sleep(loop, ms),
+    after: (ms, work) => void world.heap.at(nowMs() + ms, work),
     machine: (node) => present(byName.get(node), `node ${node}`),
   };
   cluster.kernel = kernelSetup?.create(cluster, epochMs);

@@ -1,4 +1,4 @@
-// Carries out the fault `degrade`: on hosts by the faults of random seeds, and on programs through the traffic model.
+// Carries out the fault `degrade` on simulated nodes: by the faults of random seeds, and through the traffic model.
 
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
@@ -7,11 +7,14 @@ import type { Fault, LinkName } from '../../world/faults/plan.ts';
 import { begin } from '../../world/injection/inject.ts';
 import type { Degradation } from '../degradation.ts';
 import type { Cluster } from './cluster.ts';
-import { degradeDisks, followPods } from './hinder-pods.ts';
+import { degradeDisks, degradePrograms, followPods } from './hinder-pods.ts';
 
 /** Returns a function that ends the fault. */
 export function degradeNodes(cluster: Cluster, nodes: readonly string[], by: Degradation): () => void {
   const faults = nodes.flatMap((node) => [...hostFaults(cluster, cluster.machine(node).number, by)]);
+  if (cluster.kernel !== undefined && (by.latency ?? by.loss) !== undefined) {
+    cluster.notes.add('on a node, latency and loss affect only its peer; degrade pods to reach their programs');
+  }
   const isThere = ({ spec }: Pod): boolean => nodes.includes(spec.nodeName ?? '');
   const podsThere = (): Pod[] => list<Pod>(cluster.state(), resources.pods).filter(isThere);
   const ends = [
@@ -20,17 +23,6 @@ export function degradeNodes(cluster: Cluster, nodes: readonly string[], by: Deg
     degradeDisks(cluster, followPods(cluster, podsThere), { disk: by.disk, diskLatency: by.diskLatency }),
   ];
   return () => ends.forEach((end) => end());
-}
-
-/** It also affects the pods that come to match later. */
-export function degradePrograms(cluster: Cluster, matches: (pod: Pod) => boolean, by: Degradation): () => void {
-  const entry = { matches, slowdown: by.slowdown ?? 1, errors: by.errors ?? 0 };
-  cluster.degraded.add(entry);
-  cluster.events.emit('reachability');
-  return () => {
-    cluster.degraded.delete(entry);
-    cluster.events.emit('reachability');
-  };
 }
 
 function* hostFaults({ world }: Cluster, peer: number, by: Degradation): Generator<Fault> {

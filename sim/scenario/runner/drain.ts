@@ -4,16 +4,16 @@ import { controllerOf } from '../../../cluster/objects/objects.ts';
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { podsOnNode } from '../../../cluster/state/query.ts';
-import type { Cluster } from './cluster.ts';
+import type { AnyCluster } from './any-cluster.ts';
 import { patchNode } from './setup.ts';
 
 /** kubectl's interval. */
 const evictionRetryMs = 5_000;
 
-export const podsToDrain = (cluster: Cluster, node: string): Pod[] =>
+export const podsToDrain = (cluster: AnyCluster, node: string): Pod[] =>
   podsOnNode(cluster.state(), node).filter((pod) => isActive(pod) && controllerOf(pod)?.kind !== 'DaemonSet');
 
-export async function drain(cluster: Cluster, node: string, isOver: () => boolean): Promise<void> {
+export async function drain(cluster: AnyCluster, node: string, isOver: () => boolean): Promise<void> {
   await patchNode(cluster, node, { unschedulable: true });
   // A pod that tolerates the cordon may come back. kubectl evicts only the pods that it found at first.
   const found = new Set(podsToDrain(cluster, node).map(({ metadata }) => metadata.uid));
@@ -27,7 +27,7 @@ export async function drain(cluster: Cluster, node: string, isOver: () => boolea
   await patchNode(cluster, node, { unschedulable: false });
 }
 
-export function evict({ client }: Cluster, { metadata: { namespace, name } }: Pod): Promise<unknown> {
+export function evict({ client }: AnyCluster, { metadata: { namespace, name } }: Pod): Promise<unknown> {
   const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { namespace, name } };
   return client.request('POST', `/api/v1/namespaces/${namespace}/pods/${name}/eviction`, eviction);
 }

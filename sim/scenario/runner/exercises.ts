@@ -11,7 +11,7 @@ import { rollingKinds } from '../surroundings/objects.ts';
 import { applicationOf, countReplicas, isWorkload, listApplications, missingReason, podsOf } from './applications.ts';
 import type { Workload } from './applications.ts';
 import { causeAt } from './cause.ts';
-import type { Cluster } from './cluster.ts';
+import type { AnyCluster } from './any-cluster.ts';
 import { evict, podsToDrain } from './drain.ts';
 import { createInjector } from './inject.ts';
 import { budgetsOf } from './measure.ts';
@@ -28,12 +28,12 @@ const powerCutMs = 5_000;
 /** More replicas cost time, and rarely show anything new. */
 const scaledReplicasMax = 12;
 
-export async function exercise(cluster: Cluster, name: Exercise): Promise<void> {
+export async function exercise(cluster: AnyCluster, name: Exercise): Promise<void> {
   await { restart, drain: drainInTurn, evict: evictAllowed, 'cold-start': coldStart, scale }[name](cluster);
   await awaitOutcome(cluster);
 }
 
-async function restart(cluster: Cluster): Promise<void> {
+async function restart(cluster: AnyCluster): Promise<void> {
   const annotations = { 'shoal.dev/rollout': String(cluster.loop.now()) };
   for (const {
     apiVersion,
@@ -48,7 +48,7 @@ async function restart(cluster: Cluster): Promise<void> {
   }
 }
 
-async function drainInTurn(cluster: Cluster): Promise<void> {
+async function drainInTurn(cluster: AnyCluster): Promise<void> {
   for (const node of cluster.nodes.keys()) {
     const found = new Set(podsToDrain(cluster, node).map(({ metadata }) => metadata.uid));
     const left = (): Pod[] =>
@@ -77,7 +77,7 @@ async function drainInTurn(cluster: Cluster): Promise<void> {
 }
 
 /** Several nodes may be drained at once, and then only a budget sets a limit. */
-async function evictAllowed(cluster: Cluster): Promise<void> {
+async function evictAllowed(cluster: AnyCluster): Promise<void> {
   const guarded = listApplications(cluster.state()).filter(
     (each) => each.kind !== 'DaemonSet' && budgetsOf(cluster.state(), each).length > 0,
   );
@@ -85,7 +85,7 @@ async function evictAllowed(cluster: Cluster): Promise<void> {
 }
 
 /** On Kubernetes the pods are gone too, as when a node pool returns from zero. Shoal's API is down with its nodes. */
-async function coldStart(cluster: Cluster): Promise<void> {
+async function coldStart(cluster: AnyCluster): Promise<void> {
   const powerOn = createInjector(cluster)('kill', [...cluster.nodes.keys()], true);
   const pods = cluster.spec.platform === 'kubernetes' ? list<Pod>(cluster.state(), resources.pods) : [];
   await Promise.allSettled(
@@ -98,7 +98,7 @@ async function coldStart(cluster: Cluster): Promise<void> {
 }
 
 /** Each autoscaler goes to its maximum, and the same manifests are released again. */
-async function scale(cluster: Cluster): Promise<void> {
+async function scale(cluster: AnyCluster): Promise<void> {
   const scalers = listApplications(cluster.state()).flatMap((each) => autoscalersOf(cluster, each));
   for (const {
     apiVersion,

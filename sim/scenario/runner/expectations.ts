@@ -6,7 +6,7 @@ import { BadInput } from '../../world/artefact.ts';
 import type { Locate } from '../file.ts';
 import type { Expectation } from '../schema.ts';
 import { isNamed } from './applications.ts';
-import type { Cluster } from './cluster.ts';
+import type { AnyCluster } from './any-cluster.ts';
 import type { Measures } from './measure.ts';
 import { displayName, percent } from './result.ts';
 import type { ApplicationResult, ClientResult, ExpectationResult } from './result.ts';
@@ -28,7 +28,7 @@ export type Judge = (measures: Measures) => ExpectationResult[];
 
 export const quorumSubject = 'time without a quorum';
 
-export function watchExpectation(cluster: Cluster, expectation: Expectation, locate: Locate): Judge {
+export function watchExpectation(cluster: AnyCluster, expectation: Expectation, locate: Locate): Judge {
   const { app, client, objects, maxTimeWithoutQuorum } = expectation;
   const judgeObjects = objects === undefined ? () => [] : watchObjects(cluster, objects, expectation, locate);
   return ({ applications, traffic, secondsWithoutQuorum }) => [
@@ -43,7 +43,7 @@ export function watchExpectation(cluster: Cluster, expectation: Expectation, loc
   ];
 }
 
-export function watchCheck(cluster: Cluster, expected: string, check: Check, when: 'always' | 'finally'): Judge {
+export function watchCheck(cluster: AnyCluster, expected: string, check: Check, when: 'always' | 'finally'): Judge {
   const view: ClusterView = {
     list: <T>(query: ObjectQuery) => {
       const objects = selectObjects(cluster.state(), query);
@@ -121,7 +121,7 @@ function judgeClient(client: ClientResult, limits: Expectation): ExpectationResu
 }
 
 function watchObjects(
-  cluster: Cluster,
+  cluster: AnyCluster,
   query: ObjectQuery,
   limits: Expectation,
   locate: Locate,

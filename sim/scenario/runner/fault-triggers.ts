@@ -9,7 +9,7 @@ import type { Blow, TimedFault } from '../faults.ts';
 import { describePattern, lineMatcher } from '../lines.ts';
 import type { LabelledLine, LineWait } from '../lines.ts';
 import type { Wait } from '../wait.ts';
-import type { Cluster } from './cluster.ts';
+import type { AnyCluster } from './any-cluster.ts';
 import type { OutputRecord } from './output.ts';
 import { waitForCommit, waitingReason } from './wait.ts';
 
@@ -21,7 +21,7 @@ export interface FaultTriggers {
 }
 
 export function createFaultTriggers(
-  cluster: Cluster,
+  cluster: AnyCluster,
   output: OutputRecord,
   begin: (blow: Blow) => void,
 ): FaultTriggers {

@@ -4,7 +4,7 @@ import type { Pod } from '../../../cluster/objects/types.ts';
 import type { PathEnd, PathState } from '../../world/pods.ts';
 import type { Degradation } from '../degradation.ts';
 import type { Blow } from '../faults.ts';
-import type { Cluster } from './cluster.ts';
+import type { AnyCluster } from './any-cluster.ts';
 import { adjust, together } from './overlap.ts';
 import type { Undo } from './overlap.ts';
 import { podsNamedBy } from './pod-faults.ts';
@@ -25,7 +25,7 @@ export interface Reach {
 }
 
 /** The set of all pods that `pods` has given so far, so it includes those that are shutting down. */
-export function followPods(cluster: Cluster, pods: () => readonly Pod[]): PodSet {
+export function followPods(cluster: AnyCluster, pods: () => readonly Pod[]): PodSet {
   const uids = new Set<string>();
   let revision = -1;
   function includes(uid: string): boolean {
@@ -38,9 +38,9 @@ export function followPods(cluster: Cluster, pods: () => readonly Pod[]): PodSet
 }
 
 /** The pause ends early if the kubelet replaces the frozen containers, as after a failed liveness probe. */
-export function pausePod(cluster: Cluster, pod: Pod): Undo {
+export function pausePod(cluster: AnyCluster, pod: Pod): Undo {
   const { uid } = pod.metadata;
-  const resume = together([cluster.world.pods.pause(uid), silence(cluster, [pod])]);
+  const resume = together([cluster.pods.pause(uid), silence(cluster, [pod])]);
   let isOver = false;
   function end(): void {
     if (isOver) return;
@@ -50,14 +50,14 @@ export function pausePod(cluster: Cluster, pod: Pod): Undo {
   }
   function endIfEmpty(ended: Pod): void {
     if (ended.metadata.uid !== uid) return;
-    const { containers } = cluster.machine(pod.spec.nodeName ?? '').host.inspect();
+    const containers = cluster.hosts.containers(pod.spec.nodeName ?? '');
     if (!containers.some((each) => each.pod.uid === uid && each.state === 'running')) cluster.loop.after(0, end);
   }
   cluster.events.on('containerEnded', endIfEmpty);
   return end;
 }
 
-export function isolatePods(cluster: Cluster, pods: readonly Pod[], reach: Reach): Undo {
+export function isolatePods(cluster: AnyCluster, pods: readonly Pod[], reach: Reach): Undo {
   const cut = disturb(
     cluster,
     followPods(cluster, () => pods),
@@ -67,19 +67,30 @@ export function isolatePods(cluster: Cluster, pods: readonly Pod[], reach: Reach
   return together([cut, silence(cluster, reach.far === undefined ? pods : [])]);
 }
 
-export function degradeNetwork(cluster: Cluster, includes: PodSet, reach: Reach, by: Degradation): Undo {
+export function degradeNetwork(cluster: AnyCluster, includes: PodSet, reach: Reach, by: Degradation): Undo {
   const { latency = 0, loss = 0 } = by;
   return latency + loss === 0 ? () => {} : disturb(cluster, includes, reach, { delayMs: latency, loss });
 }
 
-export function degradeDisks(cluster: Cluster, matches: PodSet, { disk, diskLatency = 0 }: Degradation): Undo {
+export function degradeDisks(cluster: AnyCluster, matches: PodSet, { disk, diskLatency = 0 }: Degradation): Undo {
   if (disk === undefined && diskLatency === 0) return () => {};
-  return cluster.world.pods.degradeDisks({ matches, isFull: disk === 'full', syncMs: diskLatency });
+  return cluster.pods.degradeDisks({ matches, isFull: disk === 'full', syncMs: diskLatency });
+}
+
+/** It also affects the pods that come to match later. */
+export function degradePrograms(cluster: AnyCluster, matches: (pod: Pod) => boolean, by: Degradation): () => void {
+  const entry = { matches, slowdown: by.slowdown ?? 1, errors: by.errors ?? 0 };
+  cluster.degraded.add(entry);
+  cluster.events.emit('reachability');
+  return () => {
+    cluster.degraded.delete(entry);
+    cluster.events.emit('reachability');
+  };
 }
 
 /** The pods that are cut off together still reach each other, whereas a bad network is bad between them too. */
 function disturb(
-  cluster: Cluster,
+  cluster: AnyCluster,
   includes: PodSet,
   { far: farSide, direction }: Reach,
   effect: Partial<PathState>,
@@ -88,19 +99,19 @@ function disturb(
   const isNamed = farSide === undefined ? () => true : endsAmong(cluster, farSide);
   const crosses = (near: PathEnd, far: PathEnd): boolean =>
     isInside(near) && isNamed(far) && !(effect.isCut && isInside(far));
-  return cluster.world.pods.disturb({
+  return cluster.pods.disturb({
     ...effect,
     matches: (from, to) => (direction !== 'in' && crosses(from, to)) || (direction !== 'out' && crosses(to, from)),
   });
 }
 
-function endsAmong(cluster: Cluster, { nodes, pods }: FarSide): (end: PathEnd) => boolean {
+function endsAmong(cluster: AnyCluster, { nodes, pods }: FarSide): (end: PathEnd) => boolean {
   const includes = followPods(cluster, () => pods.flatMap((target) => podsNamedBy(cluster, target)));
   return ({ node, pod }) => nodes.includes(node) || (pod !== undefined && includes(pod));
 }
 
 /** No client gets an answer from these pods. */
-function silence(cluster: Cluster, pods: readonly Pod[]): Undo {
+function silence(cluster: AnyCluster, pods: readonly Pod[]): Undo {
   function update(change: 1 | -1): void {
     for (const { metadata } of pods) adjust(cluster.silentPods, metadata.uid, change);
     cluster.events.emit('reachability');

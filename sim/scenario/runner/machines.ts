@@ -8,7 +8,7 @@ import { get } from '../../../cluster/state/query.ts';
 import { ApiError, nullIfMissing } from '../../../sdk/client.ts';
 import type { ScenarioNode } from '../nodes.ts';
 import { retrying } from './apply.ts';
-import type { Cluster } from './cluster.ts';
+import type { AnyCluster } from './any-cluster.ts';
 import { podsToDrain } from './drain.ts';
 import { createInjector } from './inject.ts';
 import { configureNodes } from './setup.ts';
@@ -16,16 +16,18 @@ import { configureNodes } from './setup.ts';
 /** Resolves once `reason` gives null. */
 type WaitWhile = (reason: () => string | null) => Promise<unknown>;
 
-const nodeNamed = (cluster: Cluster, name: string): Node | null =>
+const nodeNamed = (cluster: AnyCluster, name: string): Node | null =>
   get(cluster.state(), objectKey(resources.nodes, '', name));
 
-export async function addNodes(cluster: Cluster, nodes: readonly ScenarioNode[], waitWhile: WaitWhile): Promise<null> {
+export async function addNodes(
+  cluster: AnyCluster,
+  nodes: readonly ScenarioNode[],
+  waitWhile: WaitWhile,
+): Promise<null> {
   cluster.events.emit('reachability');
   for (const node of nodes) {
-    const machine = cluster.machine(node.name);
     cluster.nodes.set(node.name, node);
-    machine.holds -= 1;
-    cluster.world.start(machine.number);
+    cluster.hosts.add(node.name);
   }
   for (const node of nodes) {
     await waitWhile(() => (nodeNamed(cluster, node.name) === null ? `${node.name} has not joined` : null));
@@ -43,13 +45,12 @@ export async function addNodes(cluster: Cluster, nodes: readonly ScenarioNode[],
 
 /** One after the other, each is drained, leaves and is switched off. Resolves to why that failed, or to null. */
 export async function removeNodes(
-  cluster: Cluster,
+  cluster: AnyCluster,
   names: readonly string[],
   waitWhile: WaitWhile,
 ): Promise<string | null> {
   if (names.length === 0) return 'the cluster had no such node';
   for (const name of names) {
-    const machine = cluster.machine(name);
     cluster.events.emit('removal', name);
     createInjector(cluster)('drain', [name]);
     await waitWhile(() => {
@@ -58,7 +59,7 @@ export async function removeNodes(
       const node = nodeNamed(cluster, name);
       return node === null || node.spec?.unschedulable ? null : `${name} is not cordoned`;
     });
-    machine.leaves = true;
+    cluster.hosts.expectLeave(name);
     try {
       await retrying(cluster, () =>
         cluster.client.request('POST', '/shoal/v1/leave', { name, abandonLocalData: true }),
@@ -69,8 +70,7 @@ export async function removeNodes(
     }
     await waitWhile(() => (nodeNamed(cluster, name) === null ? null : `${name} has not left`));
     cluster.nodes.delete(name);
-    machine.holds += 1;
-    cluster.world.crash(machine.number, true);
+    cluster.hosts.remove(name);
   }
   return null;
 }

@@ -8,7 +8,7 @@ import type { State } from '../../../cluster/state/state.ts';
 import type { Change } from '../../../cluster/state/types.ts';
 import { applicationId, applicationOf, countReplicas, isAvailable, listApplications, podsOf } from './applications.ts';
 import type { Workload } from './applications.ts';
-import type { Cluster } from './cluster.ts';
+import type { AnyCluster } from './any-cluster.ts';
 import { neverRests } from './rest.ts';
 import type { Rest } from './rest.ts';
 import { toSeconds } from './result.ts';
@@ -27,7 +27,7 @@ export interface Budget extends KubeObject {
 const quorumPollMs = 50;
 
 /** Returns a function that gives the measures so far. */
-export function startMeasuring(cluster: Cluster, rest: Rest = neverRests): () => Measures {
+export function startMeasuring(cluster: AnyCluster, rest: Rest = neverRests): () => Measures {
   const originMs = cluster.nowMs();
   const elapsedMs = (): number => cluster.nowMs() - originMs;
   const tracked = new Map<string, { workload: Workload; tally: Tally }>();
@@ -96,7 +96,7 @@ export function budgetsOf(state: State, { metadata, spec }: Workload): Budget[] 
   );
 }
 
-function isBelowBudget(cluster: Cluster, workload: Workload): boolean {
+function isBelowBudget(cluster: AnyCluster, workload: Workload): boolean {
   return budgetsOf(cluster.state(), workload).some(({ spec, status }) => {
     const healthy = list<Pod>(cluster.state(), resources.pods, workload.metadata.namespace).filter(
       (pod) => matchesSelector(spec.selector, pod.metadata.labels) && isAvailable(cluster, pod),
@@ -110,7 +110,7 @@ interface Outage {
   toMs?: number;
 }
 
-function watchQuorum(cluster: Cluster, elapsedMs: () => number, rest: Rest): readonly Outage[] {
+function watchQuorum(cluster: AnyCluster, elapsedMs: () => number, rest: Rest): readonly Outage[] {
   const outages: Outage[] = [];
   let open: Outage | null = null;
   function poll(): void {
@@ -120,7 +120,7 @@ function watchQuorum(cluster: Cluster, elapsedMs: () => number, rest: Rest): rea
       open.toMs = elapsedMs();
       open = null;
     }
-    cluster.world.heap.at(cluster.nowMs() + quorumPollMs, poll);
+    cluster.after(quorumPollMs, poll);
   }
   poll();
   return outages;

@@ -1,12 +1,10 @@
 // Lets a scenario's nodes run short of memory, and records the cause. The kubelet reacts to the pressure by itself.
 
-import { pressureLimits } from '../../../cluster/limits/pressure.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { createSimMemory, memoryThresholdBytes, memoryTickMs } from '../../world/ports/memory.ts';
 import type { MemoryUser } from '../../world/ports/containers/usage.ts';
-import type { Shortage } from '../../world/ports/pressure.ts';
 import type { Cluster } from './cluster.ts';
 import { displayName } from './result.ts';
 
@@ -55,16 +53,6 @@ export function enforceMemory(cluster: Cluster): void {
     for (const { name, capacity } of cluster.nodes.values()) review(name, capacity.memoryBytes);
     world.heap.at(cluster.nowMs() + memoryTickMs, tick);
   })();
-}
-
-/**
- * The resource that the pod's node is short of. A memory shortage is still reported for one polling interval after it
- * was last seen, so that the evicted container's exit is attributed to it.
- */
-export function shortageAt(cluster: Cluster, { spec }: Pod): Shortage | undefined {
-  const pressure = cluster.world.machines.find(({ name }) => name === spec.nodeName)?.pressure;
-  const seenAtMs = pressure?.lastSeen('memory')?.atMs ?? -Infinity;
-  return pressure?.current() ?? (cluster.nowMs() - seenAtMs < pressureLimits.intervalMs ? 'memory' : undefined);
 }
 
 const limitOf = ({ container }: MemoryUser): number => container.resources?.memoryLimitBytes ?? 0;

@@ -8,10 +8,10 @@ import { missingPod, missingReason } from './applications.ts';
 import type { Workload } from './applications.ts';
 import { causeAt, stepsOf } from './cause.ts';
 import type { Cause, CauseKind } from './cause.ts';
-import type { Cluster } from './cluster.ts';
+import type { AnyCluster } from './any-cluster.ts';
 
 /** Why a replica is missing, or a Job doesn't finish. */
-export function obstacleOf(cluster: Cluster, workload: Workload, manifest: ObjectInput = workload): Cause {
+export function obstacleOf(cluster: AnyCluster, workload: Workload, manifest: ObjectInput = workload): Cause {
   const pod = missingPod(cluster, workload);
   const wait = pod && cluster.programs.waitOf(pod);
   if (wait !== undefined)
@@ -59,7 +59,7 @@ const phrases: readonly (readonly [phrase: RegExp, kind: CauseKind, field: strin
 const missableKinds = ['Secret', 'ConfigMap', 'PersistentVolumeClaim', 'ServiceAccount'];
 
 /** Maps a Kubernetes error message to a cause. Undefined if the message isn't recognized. */
-export function causeOfComplaint(cluster: Cluster, complaint: string, subject: ObjectInput): Cause | undefined {
+export function causeOfComplaint(cluster: AnyCluster, complaint: string, subject: ObjectInput): Cause | undefined {
   const webhook = webhookCause(cluster, complaint);
   if (webhook !== undefined) return webhook;
   for (const kind of missableKinds) {
@@ -75,7 +75,7 @@ export function causeOfComplaint(cluster: Cluster, complaint: string, subject: O
   return undefined;
 }
 
-export function webhookCause({ release }: Cluster, complaint: string): Cause | undefined {
+export function webhookCause({ release }: AnyCluster, complaint: string): Cause | undefined {
   const name = /failed calling webhook "([^"]+)"/.exec(complaint)?.[1];
   if (name === undefined) return undefined;
   for (const { object } of release.filter((each) => isWebhookConfiguration(each.object))) {

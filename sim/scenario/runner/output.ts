@@ -1,4 +1,4 @@
-// Keeps what the pods of a simulated cluster print, and which of their containers ran a program.
+// Keeps what the pods of a cluster print, and which of their containers ran a program.
 
 import type { ContainerFact, PodIdentity } from '../../../cluster/ports.ts';
 import { BadInput } from '../../world/artefact.ts';
@@ -6,7 +6,7 @@ import { scenarioLimits } from '../limits.ts';
 import type { RunOutput } from './line-checks.ts';
 import type { LabelledLine, OutputLine, Printer } from '../lines.ts';
 import { applicationOf } from './applications.ts';
-import type { Cluster } from './cluster.ts';
+import type { AnyCluster } from './any-cluster.ts';
 import { displayName } from './result.ts';
 import type { ScenarioResult } from './result.ts';
 import { findPod } from './select.ts';
@@ -29,8 +29,8 @@ interface FinishedOutput extends RunOutput {
 const lineOverheadBytes = 100;
 const containersNamedMax = 10;
 
-export function recordOutput(cluster: Cluster): OutputRecord {
-  const { world, events, loop } = cluster;
+export function recordOutput(cluster: AnyCluster): OutputRecord {
+  const { pods, events, loop } = cluster;
   const lines: LabelledLine[] = [];
   const listeners = new Set<(line: LabelledLine) => void>();
   /** By uid. A pod may print after it has left the API. */
@@ -48,7 +48,7 @@ export function recordOutput(cluster: Cluster): OutputRecord {
   }
 
   function noteContainer({ id, pod: identity, name }: ContainerFact): void {
-    if (world.pods.withProgram.has(id)) return void printerOf(identity);
+    if (pods.withProgram.has(id)) return void printerOf(identity);
     const pod = findPod(cluster.state(), identity);
     if (pod === null) return;
     const owner = applicationOf(cluster.state(), pod)?.metadata.name ?? pod.metadata.ownerReferences?.[0]?.name;
@@ -56,7 +56,7 @@ export function recordOutput(cluster: Cluster): OutputRecord {
     withoutProgram.add(title === name ? name : `${name} of ${title}`);
   }
 
-  world.pods.events.on('line', ({ pod, container, node, atMs, text }) => {
+  pods.events.on('line', ({ pod, container, node, atMs, text }) => {
     if (bytes > scenarioLimits.outputBytesMax) return;
     bytes += text.length + lineOverheadBytes;
     if (bytes > scenarioLimits.outputBytesMax) {
@@ -78,10 +78,12 @@ export function recordOutput(cluster: Cluster): OutputRecord {
       return () => void listeners.delete(listener);
     },
     finish(originMs) {
-      const containers = world.machines.flatMap(({ host }) => host.inspect().containers);
-      for (const container of containers) if (container.state === 'running') noteContainer(container);
+      for (const container of cluster.hosts.containers()) if (container.state === 'running') noteContainer(container);
       return {
-        lines: lines.map((line) => ({ ...line, at: Math.round(line.at * 1e6 - originMs * 1e3) / 1e6 })),
+        // Real hosts deliver their lines independently.
+        lines: lines
+          .map((line) => ({ ...line, at: Math.round(line.at * 1e6 - originMs * 1e3) / 1e6 }))
+          .sort((a, b) => a.at - b.at),
         printers: [...printers.values()],
         notes: withoutProgram.size === 0 ? [] : [withoutProgramNote([...withoutProgram].sort())],
       };

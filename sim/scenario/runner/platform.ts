@@ -7,7 +7,7 @@ import { capacityOf, hostnameLabel, withWorkers } from '../nodes.ts';
 import type { ScenarioNode } from '../nodes.ts';
 import { workloadIdOf } from '../surroundings/dump.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
-import type { Cluster } from './cluster.ts';
+import type { AnyCluster } from './any-cluster.ts';
 import { selectObjects } from './select.ts';
 import { repairsByDefault } from '../../../cluster/state/repair.ts';
 
@@ -26,7 +26,7 @@ export const machinesOf = ({ platform, nodes, laterNodes = [] }: ClusterSpec): S
     ? [controlPlane, ...withWorkers([...nodes, ...laterNodes], Infinity)]
     : [...nodes, ...laterNodes];
 
-export function placingAsGiven(given: SchedulingPolicy, spec: ClusterSpec, played: () => Cluster): SchedulingPolicy {
+export function placingAsGiven(given: SchedulingPolicy, spec: ClusterSpec, played: () => AnyCluster): SchedulingPolicy {
   const { platform, placements = {} } = spec;
   const ruled: SchedulingPolicy = platform === 'kubernetes' ? { rules: platform, ...given } : given;
   // Decide whether the planner is enabled (`repair`) as a new cluster would. Do so before adding the filter below,
@@ -66,7 +66,7 @@ export const withoutControlPlane = (text: string): string =>
   });
 
 /** Kubernetes refuses to create such a pod, whereas Shoal would run it without a token. Here it gets no node. */
-export function accountRefusal({ spec, state }: Cluster, pod: Pod): string | undefined {
+export function accountRefusal({ spec, state }: AnyCluster, pod: Pod): string | undefined {
   const name = pod.spec.serviceAccountName || 'default';
   if (spec.platform !== 'kubernetes' || name === 'default' || pod.spec.nodeName !== undefined) return undefined;
   const found = selectObjects(state(), {

@@ -5,16 +5,13 @@ import type { Pod } from '../../../cluster/objects/types.ts';
 import { ApiError } from '../../../sdk/client.ts';
 import { choosePods, parsePodTarget, withoutAmount } from '../pod-target.ts';
 import { retrying } from './apply.ts';
-import type { Cluster } from './cluster.ts';
+import type { AnyCluster } from './any-cluster.ts';
 import { selectObjects } from './select.ts';
 
 export type PodFault = 'kill' | 'crash';
 
-/** The exit code of a process that got SIGKILL. */
-const killedCode = 137;
-
 /** Only those that are on a node. */
-export function podsNamedBy(cluster: Cluster, target: string): Pod[] {
+export function podsNamedBy(cluster: AnyCluster, target: string): Pod[] {
   const query = parsePodTarget(withoutAmount(target));
   if (query === null) return [];
   return (selectObjects<Pod>(cluster.state(), { apiVersion: 'v1', kind: 'Pod', ...query }) ?? []).filter(
@@ -23,16 +20,16 @@ export function podsNamedBy(cluster: Cluster, target: string): Pod[] {
 }
 
 /** The pods of each target. */
-export const findPods = (cluster: Cluster, targets: readonly string[]): Pod[][] =>
+export const findPods = (cluster: AnyCluster, targets: readonly string[]): Pod[][] =>
   choosePods(targets, (target) => podsNamedBy(cluster, target), cluster.spec.seed, cluster.nowMs());
 
-export async function injectPodFault(cluster: Cluster, fault: PodFault, pod: Pod): Promise<void> {
+export async function injectPodFault(cluster: AnyCluster, fault: PodFault, pod: Pod): Promise<void> {
   const { namespace, name, uid } = pod.metadata;
   cluster.events.emit('podFault', pod, fault);
   if (fault === 'crash') {
-    const { host } = cluster.machine(pod.spec.nodeName ?? '');
-    for (const container of host.inspect().containers)
-      if (container.pod.uid === uid) host.exit(container.id, killedCode);
+    const node = pod.spec.nodeName ?? '';
+    for (const container of cluster.hosts.containers(node))
+      if (container.pod.uid === uid) cluster.hosts.killContainer(node, container.id);
     return;
   }
   const options = { gracePeriodSeconds: 0, preconditions: { uid } };

@@ -24,7 +24,7 @@ import { currentVersion, missingReason, podsOf, runsToCompletion } from './appli
 import type { Workload } from './applications.ts';
 import { applyManifests, writeManifest } from './apply.ts';
 import { causeAt } from './cause.ts';
-import type { Cluster, ReleaseVerb } from './cluster.ts';
+import type { AnyCluster, ReleaseVerb } from './any-cluster.ts';
 import { obstacleOf } from './obstacles.ts';
 import { selectObjects } from './select.ts';
 import { awaitOutcome } from './setup.ts';
@@ -39,7 +39,7 @@ interface Release {
 const lastingTtlSecondsMin = 3_600;
 
 export async function release(
-  cluster: Cluster,
+  cluster: AnyCluster,
   { manifests, written = [] }: Release,
   verb: ReleaseVerb,
 ): Promise<void> {
@@ -76,7 +76,7 @@ export async function release(
   );
 }
 
-const liveOf = (cluster: Cluster, object: ObjectInput): Workload | undefined =>
+const liveOf = (cluster: AnyCluster, object: ObjectInput): Workload | undefined =>
   selectObjects<Workload>(cluster.state(), {
     ...object,
     namespace: namespaceOf(object),
@@ -85,7 +85,7 @@ const liveOf = (cluster: Cluster, object: ObjectInput): Workload | undefined =>
 
 /** Makes server-side apply behave as the three-way merge of Helm and kubectl does. Returns what is left to apply. */
 async function prepare(
-  cluster: Cluster,
+  cluster: AnyCluster,
   manifests: readonly Manifest[],
   previous: readonly Manifest[],
 ): Promise<Manifest[]> {
@@ -116,7 +116,7 @@ async function prepare(
 }
 
 /** Leaving `replicas` out keeps their number, unless the previous release had set it: then it falls to 1. */
-function withReplicas(cluster: Cluster, manifest: Manifest, old: Manifest, live: Workload): Manifest {
+function withReplicas(cluster: AnyCluster, manifest: Manifest, old: Manifest, live: Workload): Manifest {
   const running = live.spec?.replicas;
   if (running === undefined) return manifest;
   const stated = at(manifest.object, 'spec.replicas') as number | undefined;
@@ -136,7 +136,7 @@ function withReplicas(cluster: Cluster, manifest: Manifest, old: Manifest, live:
   return { ...manifest, object: withAt(manifest.object, 'spec.replicas', replicas) };
 }
 
-async function prune(cluster: Cluster, previous: readonly Manifest[], next: readonly Manifest[]): Promise<void> {
+async function prune(cluster: AnyCluster, previous: readonly Manifest[], next: readonly Manifest[]): Promise<void> {
   const wanted = Map.groupBy(
     next.map(({ object }) => object),
     idOf,
@@ -154,7 +154,7 @@ async function prune(cluster: Cluster, previous: readonly Manifest[], next: read
   }
 }
 
-async function runHooks(cluster: Cluster, hooks: readonly Manifest[], event: string): Promise<void> {
+async function runHooks(cluster: AnyCluster, hooks: readonly Manifest[], event: string): Promise<void> {
   const weightOf = ({ object: { metadata } }: Manifest): number =>
     Number(metadata.annotations?.['helm.sh/hook-weight'] ?? metadata.annotations?.['argocd.argoproj.io/sync-wave']) ||
     0;
@@ -186,13 +186,13 @@ async function runHooks(cluster: Cluster, hooks: readonly Manifest[], event: str
   );
 }
 
-async function deleteSucceeded(cluster: Cluster, hooks: readonly Manifest[]): Promise<void> {
+async function deleteSucceeded(cluster: AnyCluster, hooks: readonly Manifest[]): Promise<void> {
   for (const hook of hooks)
     if (isDeletedOnSuccess(hook.object) && liveOf(cluster, hook.object)) await writeManifest(cluster, hook, 'delete');
 }
 
 /** A hook must finish. Any other Job only has to get to work, and a CronJob is tried once, whatever its schedule. */
-async function awaitJob(cluster: Cluster, { object, locate }: Manifest, hook?: string): Promise<void> {
+async function awaitJob(cluster: AnyCluster, { object, locate }: Manifest, hook?: string): Promise<void> {
   const live = liveOf(cluster, object);
   const isCron = object.kind === 'CronJob';
   if (live === undefined || !(isCron || runsToCompletion(live)) || at(object, 'spec.suspend') === true) return;

@@ -1,4 +1,4 @@
-// What a scenario run reports. This is also its JSON output. Times are simulated seconds since the run began.
+// What a scenario run reports. This is also its JSON output. Times are seconds since the run began.
 
 import type { FaultResult } from '../faults.ts';
 import type { OutputLine } from '../lines.ts';
@@ -41,11 +41,20 @@ export interface ScenarioResult {
   readonly placements: Readonly<Record<string, string>>;
   /** Those of them that `spare` names, or whose node it names. */
   readonly spared?: readonly string[];
-  /** Equal hashes mean that two runs were the same, event for event. */
+  /** Only on real hosts. */
+  readonly real?: RealRunFacts;
+  /** Equal hashes mean that two runs were the same, event for event. Empty on real hosts. */
   readonly trace: string;
 }
 
 export type { FaultResult, Interval, OutputLine, Sample };
+
+export interface RealRunFacts {
+  /** False if the computer was so busy that a fault was late. A failure may then not be the program's. */
+  readonly keptSchedule: boolean;
+  /** The cluster's Events, with the source `EVENT`, and the hosts' stops and boots, with `HOST`. */
+  readonly events: readonly { readonly at: number; readonly source: string; readonly text: string }[];
+}
 
 export interface PodOutput {
   /** Those that ran a program, as `namespace/name`. */

@@ -1,43 +1,28 @@
-// Runs a scenario: starts the cluster and its applications, plays the timeline, and judges the result.
+// Runs a scenario in the simulator.
 
 import { resources } from '../../../cluster/objects/objects.ts';
-import { storage } from '../../../cluster/objects/kinds/storage.ts';
-import type { PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
-import type { KubeEvent, Pod } from '../../../cluster/objects/types.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { BadInput } from '../../world/artefact.ts';
-import { scenarioLimits } from '../limits.ts';
-import { judgeLines, patternWarnings, runOutputCheck } from './line-checks.ts';
 import type { OutputLine } from '../lines.ts';
 import { loadOutputChecks, loadScenario } from '../load.ts';
 import type { Scenario, ScenarioSource } from '../load.ts';
-import type { NamedOutputCheck } from '../output-check.ts';
 import { guardInspect } from './actors.ts';
 import type { Inspect } from './actors.ts';
-import { countReplicas, isReplica, listApplications, missingReason } from './applications.ts';
-import { applyManifests, isSkipped } from './apply.ts';
 import { withCluster } from './cluster.ts';
 import type { Cluster, InspectedSpec } from './cluster.ts';
 import { hostController } from './controllers.ts';
-import { watchCheck, watchExpectation } from './expectations.ts';
 import type { Check } from './expectations.ts';
-import { startMeasuring } from './measure.ts';
 import { enforceMemory } from './memory.ts';
-import { excerptOf, recordOutput } from './output.ts';
-import { podsNamedBy } from './pod-faults.ts';
+import { play } from './play.ts';
+import type { Playing } from './play.ts';
 import { runAndRepeat } from './repeat.ts';
 import type { CallListener } from './repeat.ts';
 import { neverRests, watchRest } from './rest.ts';
-import { displayName, firstFailureAt, toSeconds } from './result.ts';
+import { toSeconds } from './result.ts';
 import type { ScenarioResult } from './result.ts';
-import { prepareNodes, settle } from './setup.ts';
-import { nodesNamedBy } from './strike.ts';
-import { traceCauses } from './symptoms/causes.ts';
-import { recordExceptions } from './symptoms/exceptions.ts';
-import { watchSymptoms } from './symptoms/watch.ts';
-import { playTimeline } from './timeline.ts';
 import { startTraffic } from './traffic/measure.ts';
-import { release } from './release.ts';
+
+export { setupWarnings } from './play.ts';
 
 export interface RunOptions {
   /** Overrides the scenario's seed. */
@@ -123,147 +108,37 @@ export async function runLoaded(scenario: Scenario, options: PlayOptions): Promi
     cluster.world.pods.events.on('call', (call) =>
       options.onCall?.(call, originMs === null ? null : toSeconds(cluster.nowMs() - originMs)),
     );
-    return play(cluster, scenario, outputChecks, options, () => {
-      originMs = cluster.nowMs();
-    });
+    const onReady = (): void => void (originMs = cluster.nowMs());
+    return playSimulated(cluster, scenario, { ...options, outputChecks, onReady });
   }).finally(() => {
     stopProgress();
     guarded?.rethrow();
   });
 }
 
-async function play(
+/** Adds what only the simulator has: users' controllers, idle time, memory and traffic. */
+async function playSimulated(
   cluster: Cluster,
   scenario: Scenario,
-  outputChecks: readonly NamedOutputCheck[],
-  options: PlayOptions,
-  onReady: () => void,
+  options: Omit<Playing, 'models' | 'endOutput'>,
 ): Promise<ScenarioResult> {
-  const causes = traceCauses(cluster);
-  const reportExceptions = recordExceptions(cluster, causes);
-  const record = recordOutput(cluster);
-  await prepareNodes(cluster);
-  await (scenario.standIns ? release(cluster, scenario, 'install') : applyManifests(cluster, scenario.manifests));
-  cluster.release = scenario.manifests;
-  const judges = [
-    ...scenario.expect.map((each, i) =>
-      watchExpectation(cluster, each, (path) => scenario.locate(['expect', i, ...path])),
-    ),
-    ...(['always', 'finally'] as const).flatMap((when) =>
-      Object.entries(options[when] ?? {}).map(([expected, check]) => watchCheck(cluster, expected, check, when)),
-    ),
-  ];
-  const log: { atMs: number; message: string }[] = [];
-  const controllers = scenario.controllers.map((controller) =>
-    hostController(cluster, controller, (message) => {
-      if (log.push({ atMs: cluster.nowMs(), message }) > scenarioLimits.logLinesMax) log.shift();
-    }),
-  );
-  if (!scenario.standIns || controllers.length > 0) await settle(cluster);
-  cluster.isSetUp = true;
-  const warnings = setupWarnings(cluster, scenario);
-
-  onReady();
-  const originMs = cluster.nowMs();
-  const rest = scenario.fastForward === false ? neverRests : watchRest(cluster);
-  const measured = startMeasuring(cluster, rest);
-  const { explain, isDecided } = watchSymptoms(cluster, causes, reportExceptions, scenario.durationMs);
-  enforceMemory(cluster);
-  const traffic = scenario.traffic && startTraffic(cluster, scenario.traffic, scenario.durationMs, rest);
-  // Steps and controllers may still create what the traffic names.
-  if (scenario.changes.length + controllers.length === 0) traffic?.checkNames();
-  const timeline = await playTimeline(cluster, scenario, isDecided, record);
-  traffic?.checkNames();
-  const measures = { ...measured(), ...(traffic && { traffic: traffic.result(timeline.faults) }) };
-  const verdicts = controllers.map((verdict) => verdict());
-  const expectations = [
-    ...judges.flatMap((judge) => judge(measures)),
-    ...timeline.expectations,
-    ...verdicts.flatMap(({ failures }) => failures),
-  ];
-  const durationSeconds = toSeconds(scenario.untilSettled ? cluster.nowMs() - originMs : scenario.durationMs);
-  cluster.kernel?.endOutput();
-  const output = record.finish(originMs);
-  options.onOutput?.(output.lines);
-  const ofOutput = [
-    ...scenario.expect.flatMap((each) => judgeLines(each, output)),
-    ...outputChecks.map((each) => runOutputCheck(each, output, { faults: timeline.faults, durationSeconds })),
-  ];
-  const explained = explain(measures, expectations);
-  const notes = [...output.notes, ...cluster.notes];
-  return {
-    name: scenario.name,
-    seed: cluster.spec.seed,
-    passed: [...expectations, ...ofOutput].every(({ passed }) => passed),
-    durationSeconds,
-    ...(scenario.caveats && {
-      assumptions: [scenario.caveats, cluster.caveats].flatMap(({ assumptions }) => assumptions),
-      notChecked: [scenario.caveats, cluster.caveats].flatMap(({ notChecked }) => notChecked),
-    }),
-    ...measures,
-    faults: timeline.faults,
-    ...explained,
-    expectations: [...explained.expectations, ...ofOutput],
-    controllers: verdicts.map(({ result }) => result),
-    warnings: [
-      ...warnings,
-      ...timeline.warnings,
-      ...scenario.expect.flatMap(patternWarnings),
-      ...verdicts.flatMap((each) => each.warnings),
-      ...imageWarnings(cluster, scenario),
-      ...(cluster.kernel?.warnings ?? []),
-    ],
-    ...(notes.length > 0 && { notes }),
-    ...excerptOf(output, firstFailureAt(ofOutput)),
-    log: log.map(({ atMs, message }) => ({ at: toSeconds(atMs - originMs), message })),
-    placements: placementsOf(cluster),
-    ...(scenario.spare && { spared: sparedPods(cluster, scenario.spare) }),
-    trace: cluster.world.hash(),
-  };
-}
-
-export function setupWarnings(cluster: Cluster, { manifests, changes }: Scenario): string[] {
-  const skipped = [...manifests, ...changes.flatMap((change) => change.manifests)]
-    .filter(isSkipped)
-    .map(({ object }) => `${object.kind} ${object.metadata.name} was left out: its server doesn't run in a simulation`);
-  const unready = listApplications(cluster.state()).flatMap((workload) => {
-    const { ready, desired } = countReplicas(cluster, workload);
-    if (ready >= desired) return [];
-    const name = displayName(workload.metadata);
-    return `${name} had ${ready} of ${desired} replicas ready before any fault: ${missingReason(cluster, workload)}`;
+  const result = await play(cluster, scenario, {
+    ...options,
+    models: {
+      hostController: (controller, log) => hostController(cluster, controller, log),
+      watchRest: () => (scenario.fastForward === false ? neverRests : watchRest(cluster)),
+      startLoad(rest) {
+        enforceMemory(cluster);
+        return scenario.traffic && startTraffic(cluster, scenario.traffic, scenario.durationMs, rest);
+      },
+    },
+    endOutput: async () => cluster.kernel?.endOutput(),
   });
-  const events = list<KubeEvent>(cluster.state(), resources.events);
-  const claims = list<PersistentVolumeClaim>(cluster.state(), storage.claims)
-    .filter(({ status }) => status?.phase === 'Pending')
-    .flatMap(({ metadata }) => {
-      const event = events.findLast(({ involvedObject }) => involvedObject.uid === metadata.uid);
-      const why =
-        event?.reason === 'ExternalProvisioning' && !cluster.spec.standIns
-          ? "its provisioner doesn't run in a simulation, so add a PersistentVolume or use the class local"
-          : event?.type === 'Warning' && event.message;
-      return why ? `the claim ${displayName(metadata)} has no volume: ${why}` : [];
-    });
-  return [...skipped, ...unready, ...claims];
+  const warnings = [...result.warnings, ...imageWarnings(cluster, scenario), ...(cluster.kernel?.warnings ?? [])];
+  return { ...result, warnings, trace: cluster.world.hash() };
 }
 
 export const imageWarnings = (cluster: Cluster, { images, locate }: Scenario): string[] =>
   images.flatMap((rule, i) =>
     cluster.programs.wasUsed(rule) ? [] : `${locate(['images', i])}: "${rule.match}" matched no container's image`,
   );
-
-function sparedPods(cluster: Cluster, targets: readonly string[]): string[] {
-  const nodes = nodesNamedBy(cluster, targets);
-  const named = targets.flatMap((target) => podsNamedBy(cluster, target));
-  return list<Pod>(cluster.state(), resources.pods)
-    .filter((pod) => isReplica(pod) && (named.includes(pod) || nodes.includes(pod.spec.nodeName ?? '')))
-    .map(({ metadata }) => `${metadata.namespace}/${metadata.name}`);
-}
-
-function placementsOf(cluster: Cluster): Record<string, string> {
-  const pods = list<Pod>(cluster.state(), resources.pods).filter(isReplica);
-  return Object.fromEntries(
-    pods.flatMap(({ metadata, spec: { nodeName } }) =>
-      nodeName === undefined ? [] : [[`${metadata.namespace}/${metadata.name}`, nodeName]],
-    ),
-  );
-}

@@ -1,4 +1,4 @@
-// Finds objects in a simulated cluster's state by the terms that scenarios use.
+// Finds objects in a cluster's state by the terms that scenarios use.
 
 import { registryOf } from '../../../cluster/api/routing/registry.ts';
 import { nameOfResource } from '../../../cluster/api/routing/route.ts';

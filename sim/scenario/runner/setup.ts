@@ -12,7 +12,7 @@ import { scenarioLimits } from '../limits.ts';
 import { countReplicas, isAvailable, listApplications, podsOf } from './applications.ts';
 import type { Workload } from './applications.ts';
 import { retrying } from './apply.ts';
-import type { Cluster } from './cluster.ts';
+import type { AnyCluster } from './any-cluster.ts';
 import { autoscalersOf } from './symptoms/requirements.ts';
 import { reservedLabels, withWorkers } from '../nodes.ts';
 import type { ScenarioNode } from '../nodes.ts';
@@ -23,7 +23,7 @@ const pollMs = 250;
 /** Longer than controllers take to react to each other. */
 const quietMs = 1_000;
 
-export async function prepareNodes(cluster: Cluster): Promise<void> {
+export async function prepareNodes(cluster: AnyCluster): Promise<void> {
   const { timings } = cluster.spec;
   const nodes = machinesOf({ ...cluster.spec, laterNodes: [] });
   const ready = (): Node[] =>
@@ -34,11 +34,12 @@ export async function prepareNodes(cluster: Cluster): Promise<void> {
   await configureNodes(cluster, nodes);
   if (timings === undefined) return;
   const data = formatTimings(timings);
-  await cluster.client.apply({ apiVersion: 'v1', kind: 'ConfigMap', metadata: timingsConfigMap, data });
+  const settings = { apiVersion: 'v1', kind: 'ConfigMap', metadata: timingsConfigMap, data };
+  await retrying(cluster, () => cluster.client.apply(settings));
 }
 
 /** Sets what a peer can't set on its own Node. */
-export async function configureNodes(cluster: Cluster, nodes: readonly ScenarioNode[]): Promise<void> {
+export async function configureNodes(cluster: AnyCluster, nodes: readonly ScenarioNode[]): Promise<void> {
   for (const { name, taints, unschedulable = false } of nodes) {
     if (taints.length > 0 || unschedulable) await patchNode(cluster, name, { taints, unschedulable });
   }
@@ -49,13 +50,13 @@ export async function configureNodes(cluster: Cluster, nodes: readonly ScenarioN
   }
 }
 
-export async function patchNode(cluster: Cluster, name: string, spec: Node['spec']): Promise<void> {
+export async function patchNode(cluster: AnyCluster, name: string, spec: Node['spec']): Promise<void> {
   await retrying(cluster, () =>
     cluster.client.patch({ apiVersion: 'v1', kind: 'Node', metadata: { name } }, { spec }),
   ).catch(nullIfMissing);
 }
 
-export async function waitUntil(cluster: Cluster, condition: () => boolean): Promise<void> {
+export async function waitUntil(cluster: AnyCluster, condition: () => boolean): Promise<void> {
   const deadlineMs = cluster.nowMs() + scenarioLimits.setupMsMax;
   while (!condition() && cluster.nowMs() < deadlineMs) await cluster.sleep(pollMs);
 }
@@ -68,7 +69,7 @@ export interface SettleOptions {
 }
 
 /** Waits until the cluster is done and quiet, or has stopped making progress. */
-export async function settle(cluster: Cluster, options: SettleOptions = {}): Promise<void> {
+export async function settle(cluster: AnyCluster, options: SettleOptions = {}): Promise<void> {
   const { isDone = () => allReady(cluster), pendingUntilMs = () => 0 } = options;
   const milestones = new Set<string>();
   let progressMs = cluster.nowMs();
@@ -94,7 +95,7 @@ export async function settle(cluster: Cluster, options: SettleOptions = {}): Pro
 
 /** Settles, and doesn't give up while a node is down, a pod is within its grace period, or `isBusy`. */
 export function awaitOutcome(
-  cluster: Cluster,
+  cluster: AnyCluster,
   isDone = (): boolean => allReady(cluster),
   isBusy = (): boolean => false,
 ): Promise<void> {
@@ -108,7 +109,7 @@ export function awaitOutcome(
   return settle(cluster, { isDone, pendingUntilMs });
 }
 
-function allReady(cluster: Cluster): boolean {
+function allReady(cluster: AnyCluster): boolean {
   return listApplications(cluster.state()).every((workload) => {
     const { desired, ready } = countReplicas(cluster, workload);
     return (
@@ -121,12 +122,12 @@ function allReady(cluster: Cluster): boolean {
 }
 
 /** An autoscaler brings a workload within its bounds when it first looks, unless that has no replicas. */
-const awaitsAutoscaler = (cluster: Cluster, workload: Workload, desired: number): boolean =>
+const awaitsAutoscaler = (cluster: AnyCluster, workload: Workload, desired: number): boolean =>
   desired > 0 &&
   autoscalersOf(cluster, workload).some(({ spec }) => desired < (spec.minReplicas ?? 1) || desired > spec.maxReplicas);
 
 /** How long probes and `minReadySeconds` can hold things up without any visible change. */
-export function longestDelayMs(cluster: Cluster, pods: readonly Pod[]): number {
+export function longestDelayMs(cluster: AnyCluster, pods: readonly Pod[]): number {
   const probeSeconds = pods
     .filter((pod) => !isAvailable(cluster, pod))
     .flatMap(({ spec }) => [...(spec.initContainers ?? []), ...spec.containers])

@@ -5,7 +5,7 @@ import { BadInput } from '../../world/artefact.ts';
 import type { Manifest } from '../manifests.ts';
 import type { Step } from '../steps.ts';
 import { applyManifests, isSkipped, writeManifest } from './apply.ts';
-import type { Cluster } from './cluster.ts';
+import type { AnyCluster } from './any-cluster.ts';
 import { addNodes, removeNodes } from './machines.ts';
 import { findPods, injectPodFault } from './pod-faults.ts';
 import { selectObjects, unknownKind } from './select.ts';
@@ -25,7 +25,7 @@ export interface RunningStep {
 }
 
 /** Starts the step now, whatever its `atMs`. */
-export function startStep(cluster: Cluster, step: UserStep): RunningStep {
+export function startStep(cluster: AnyCluster, step: UserStep): RunningStep {
   let obstacle = (): string | null => null;
 
   function waitWhile(reason: () => string | null, timeoutMs = Infinity): Promise<string | null> {
@@ -65,7 +65,7 @@ export function startStep(cluster: Cluster, step: UserStep): RunningStep {
   return { done: run(), obstacle: () => obstacle() };
 }
 
-function current(cluster: Cluster, { object, locate }: Manifest): KubeObject | undefined {
+function current(cluster: AnyCluster, { object, locate }: Manifest): KubeObject | undefined {
   const {
     apiVersion,
     kind,
@@ -75,13 +75,13 @@ function current(cluster: Cluster, { object, locate }: Manifest): KubeObject | u
   return selectObjects(cluster.state(), { apiVersion, kind, namespace: namespace || 'default', name })?.[0];
 }
 
-function absence(cluster: Cluster, { object, locate }: Manifest): string {
+function absence(cluster: AnyCluster, { object, locate }: Manifest): string {
   const isServed = selectObjects(cluster.state(), { apiVersion: object.apiVersion, kind: object.kind }) !== null;
   if (!isServed) throw new BadInput(`${locate(['kind'])}: ${unknownKind(object)}`);
   return `there is no ${object.kind} ${object.metadata.name}`;
 }
 
-async function patch(cluster: Cluster, manifests: readonly Manifest[]): Promise<string | null> {
+async function patch(cluster: AnyCluster, manifests: readonly Manifest[]): Promise<string | null> {
   for (const manifest of manifests.filter((each) => !isSkipped(each))) {
     if (current(cluster, manifest) === undefined) return absence(cluster, manifest);
     await writeManifest(cluster, manifest, 'patch');
@@ -90,7 +90,7 @@ async function patch(cluster: Cluster, manifests: readonly Manifest[]): Promise<
 }
 
 /** Asks for the deletions. The function that it resolves to says which object is left, or null. */
-async function remove(cluster: Cluster, manifests: readonly Manifest[]): Promise<() => string | null> {
+async function remove(cluster: AnyCluster, manifests: readonly Manifest[]): Promise<() => string | null> {
   const doomed = manifests
     .filter((each) => !isSkipped(each))
     .map((manifest) => {

@@ -5,9 +5,8 @@ import { describeDegradation } from '../degradation.ts';
 import { describeReach, targetNodes } from '../faults.ts';
 import type { Blow } from '../faults.ts';
 import { isPodTarget, isSinglePod } from '../pod-target.ts';
-import type { Cluster } from './cluster.ts';
-import { degradePrograms } from './degrade.ts';
-import { degradeDisks, degradeNetwork, followPods, isolatePods, pausePod } from './hinder-pods.ts';
+import type { AnyCluster } from './any-cluster.ts';
+import { degradeDisks, degradeNetwork, degradePrograms, followPods, isolatePods, pausePod } from './hinder-pods.ts';
 import type { Reach } from './hinder-pods.ts';
 import type { Inject } from './inject.ts';
 import { together } from './overlap.ts';
@@ -36,7 +35,7 @@ interface Lasting {
 
 const titleOf = ({ metadata }: Pod): string => `pod ${displayName(metadata)}`;
 
-export async function strike(cluster: Cluster, inject: Inject, fault: Fault): Promise<Strike> {
+export async function strike(cluster: AnyCluster, inject: Inject, fault: Fault): Promise<Strike> {
   const { action, targets } = fault;
   if ((action === 'kill' || action === 'crash') && targets.some(isPodTarget)) {
     const pods = findPods(cluster, targets).flat();
@@ -48,7 +47,7 @@ export async function strike(cluster: Cluster, inject: Inject, fault: Fault): Pr
 }
 
 /** For a fault that stays in force until it is undone. */
-export function beginLasting(cluster: Cluster, inject: Inject, fault: Fault, willEnd: boolean): Lasting {
+export function beginLasting(cluster: AnyCluster, inject: Inject, fault: Fault, willEnd: boolean): Lasting {
   const { action, targets, by, apartFrom, direction } = fault;
   const isNode = (target: string): boolean => !isPodTarget(target);
   const far = apartFrom && {
@@ -60,12 +59,12 @@ export function beginLasting(cluster: Cluster, inject: Inject, fault: Fault, wil
   return {
     nodes,
     // Beside programs' output, a fault has to explain itself.
-    how: by && cluster.kernel ? describeDegradation(by) : describeReach(fault),
+    how: by && cluster.hosts.runCode ? describeDegradation(by) : describeReach(fault),
     undo: inject(action, nodes, willEnd, by, { others: far?.nodes, direction }),
   };
 }
 
-function beginOnPods(cluster: Cluster, fault: Fault, reach: Reach, willEnd: boolean): Lasting {
+function beginOnPods(cluster: AnyCluster, fault: Fault, reach: Reach, willEnd: boolean): Lasting {
   const { action, targets, by } = fault;
   // To `degrade`, a plain selector means all pods that match, now or later.
   const isOpen = action === 'degrade' && targets.every(isSinglePod);
@@ -103,7 +102,7 @@ function beginOnPods(cluster: Cluster, fault: Fault, reach: Reach, willEnd: bool
   };
 }
 
-export function nodesNamedBy(cluster: Cluster, targets: readonly string[]): string[] {
+export function nodesNamedBy(cluster: AnyCluster, targets: readonly string[]): string[] {
   const named = targets.flatMap<{ name: string }>((target) =>
     target === 'leader' ? (cluster.leader() ?? []) : targetNodes(target, [...cluster.nodes.values()]),
   );

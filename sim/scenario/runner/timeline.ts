@@ -6,12 +6,13 @@ import type { Scenario } from '../load.ts';
 import { isPodTarget, withoutAmount } from '../pod-target.ts';
 import { describeStep } from '../steps.ts';
 import type { Step } from '../steps.ts';
-import type { Cluster } from './cluster.ts';
+import type { AnyCluster } from './any-cluster.ts';
 import { podsToDrain } from './drain.ts';
 import { createFaultTriggers } from './fault-triggers.ts';
 import { createInjector } from './inject.ts';
 import { recordOutput } from './output.ts';
 import type { OutputRecord } from './output.ts';
+import type { Undo } from './overlap.ts';
 import { findPods, injectPodFault, podsNamedBy } from './pod-faults.ts';
 import type { PodFault } from './pod-faults.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
@@ -21,7 +22,10 @@ import { startStep } from './steps.ts';
 import type { RunningStep } from './steps.ts';
 import { beginLasting } from './strike.ts';
 
-type Played = Pick<ScenarioResult, 'faults' | 'expectations' | 'warnings'>;
+interface Played extends Pick<ScenarioResult, 'faults' | 'expectations' | 'warnings'> {
+  /** Ends the faults that are still in force. No fault or step begins after that. */
+  heal(): void;
+}
 
 export const unsettledWarning = 'the cluster had not settled by the end';
 /** Long enough for the controllers to react to the last event. */
@@ -31,7 +35,7 @@ const trafficEffects = ['slowdown', 'errors'] as const;
 
 /** The expectations in its result are the steps that failed. */
 export async function playTimeline(
-  cluster: Cluster,
+  cluster: AnyCluster,
   scenario: Scenario,
   isDecided = (): boolean => true,
   output: OutputRecord = recordOutput(cluster),
@@ -41,12 +45,15 @@ export async function playTimeline(
   const faults: FaultResult[] = [];
   const warnings: string[] = [];
   const active = new Set<FaultResult>();
+  const undos = new Set<Undo>();
+  let isHealed = false;
   /** Faults that hit nothing at first, with their targets. Pods may still come to match them. */
   const missed = new Map<FaultResult, readonly string[]>();
   const originMs = cluster.nowMs();
   const triggers = createFaultTriggers(cluster, output, begin);
 
   function begin(blow: Blow, atMs = cluster.nowMs() - originMs): void {
+    if (isHealed) return;
     const { action, targets, forMs } = blow;
     if ((action === 'kill' || action === 'crash') && targets.some(isPodTarget)) {
       return hitPods(action, targets, toSeconds(atMs));
@@ -68,25 +75,24 @@ export async function playTimeline(
     warnOfIdleParts(blow, fault.from);
     faults.push(fault);
     active.add(fault);
+    undos.add(undo);
     if (endMs === scenario.durationMs) return;
     loop.after(endMs - atMs, () => {
+      if (!undos.delete(undo)) return;
       finish(fault);
       undo();
     });
   }
 
   function start(step: Step, index: number): RunningStep {
-    if (step.action !== 'fault') return startStep(cluster, step);
-    begin(drawForStep(step.fault, index, [...cluster.nodes.values()], spec.seed));
+    if (step.action === 'fault') begin(drawForStep(step.fault, index, [...cluster.nodes.values()], spec.seed));
+    else if (!isHealed) return startStep(cluster, step);
     return { done: Promise.resolve(null), obstacle: () => null };
   }
 
-  function warnOfIdleParts({ action, targets, apartFrom = [], by }: Blow, at: number): void {
+  function warnOfIdleParts({ action, apartFrom = [] }: Blow, at: number): void {
     for (const target of apartFrom.filter((each) => isPodTarget(each) && podsNamedBy(cluster, each).length === 0)) {
       warnings.push(`there was no running ${withoutAmount(target)} to ${action} from at ${at} s`);
-    }
-    if (cluster.kernel !== undefined && (by?.latency ?? by?.loss) !== undefined && !targets.some(isPodTarget)) {
-      cluster.notes.add('on a node, latency and loss affect only its peer; degrade pods to reach their programs');
     }
   }
 
@@ -148,15 +154,19 @@ export async function playTimeline(
   for (const [{ action, targets }, reason] of triggers.waiting)
     warnings.push(`the fault "${action} ${targets.join(', ')}" never began: ${reason()}`);
   const steps = outcomesOfSteps();
-  return { faults, expectations: steps.expectations, warnings: [...warnings, ...steps.warnings] };
+  function heal(): void {
+    isHealed = true;
+    for (const undo of undos) if (undos.delete(undo)) undo();
+  }
+  return { faults, heal, expectations: steps.expectations, warnings: [...warnings, ...steps.warnings] };
 }
 
 /** Starts each step at its time, or after the one before. The function that it returns reports those that fell short. */
 function playSteps(
-  cluster: Cluster,
+  cluster: AnyCluster,
   steps: readonly Step[],
   start: (step: Step, index: number) => RunningStep,
-): () => Omit<Played, 'faults'> {
+): () => Pick<Played, 'expectations' | 'warnings'> {
   const running = new Map<Step, RunningStep>(),
     outcomes = new Map<Step, string | null>();
   let previous = Promise.resolve(true);

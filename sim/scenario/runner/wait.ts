@@ -6,7 +6,7 @@ import type { Json } from '../../../cluster/objects/values/json.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Wait, WaitGoal } from '../wait.ts';
-import type { Cluster } from './cluster.ts';
+import type { AnyCluster } from './any-cluster.ts';
 import { selectObjects, unknownKind } from './select.ts';
 
 /** Why the wait goes on, or null if it is over. */
@@ -24,7 +24,7 @@ export function waitingReason(state: State, wait: Wait): string | null {
 
 /** Resolves to null at the first commit after which `reason` gives null, or to the reason at the timeout. */
 export function waitForCommit(
-  cluster: Cluster,
+  cluster: AnyCluster,
   reason: () => string | null,
   timeoutMs: number,
 ): Promise<string | null> {

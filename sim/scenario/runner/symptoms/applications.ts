@@ -10,11 +10,10 @@ import { timingsOf } from '../../../../cluster/state/timings.ts';
 import { applicationId, applicationOf, countReplicas, currentVersion } from '../applications.ts';
 import { isAvailable, listApplications, podsOf } from '../applications.ts';
 import type { Workload } from '../applications.ts';
-import type { Cluster } from '../cluster.ts';
+import type { AnyCluster } from '../any-cluster.ts';
 import { causeAt } from '../cause.ts';
 import type { Cause } from '../cause.ts';
 import { budgetsOf } from '../measure.ts';
-import { shortageAt } from '../memory.ts';
 import { displayName } from '../result.ts';
 import type { Symptom, SymptomKind } from '../result.ts';
 import type { Causes, PodHistory } from './causes.ts';
@@ -70,7 +69,7 @@ function causeOfLoss(workload: Workload, ends: readonly (Happening | undefined)[
   return causeAt(kind, workload, kind === 'hook-recreated' ? ['metadata', 'annotations'] : undefined);
 }
 
-export function watchApplications(cluster: Cluster, causes: Causes, report: Report): ApplicationWatch {
+export function watchApplications(cluster: AnyCluster, causes: Causes, report: Report): ApplicationWatch {
   const { events, nowMs } = cluster;
   const all = new Map<string, Tracked>(),
     changed = new Set<Tracked>();
@@ -242,7 +241,7 @@ export function watchApplications(cluster: Cluster, causes: Causes, report: Repo
         );
       }
     }
-    cluster.world.heap.at(nowMs() + tickMs, () => judgeRequirements(nowMs()));
+    cluster.after(tickMs, () => judgeRequirements(nowMs()));
   }
 
   const followAll = (): void => all.forEach(({ workload }) => follow(workload));
@@ -269,7 +268,8 @@ export function watchApplications(cluster: Cluster, causes: Causes, report: Repo
         [causes.triggers.last(), causes.of(pod)?.last],
       );
     }
-    const isEvicted = exitCode > 128 && shortageAt(cluster, pod) === 'memory' && !causes.faultOn(pod.spec.nodeName);
+    const isEvicted =
+      exitCode > 128 && cluster.hosts.shortageAt(pod) === 'memory' && !causes.faultOn(pod.spec.nodeName);
     if ((oomKilled || isEvicted) && isActive(pod))
       report(
         { kind: 'memory', subject, text: `is ${oomKilled ? 'killed' : 'evicted'} for lack of memory`, atMs: nowMs() },

@@ -14,8 +14,7 @@ import { scenarioLimits } from '../../limits.ts';
 import type { Manifest } from '../../manifests.ts';
 import { applicationId, applicationOf, podsOf } from '../applications.ts';
 import type { Workload } from '../applications.ts';
-import type { Cluster, Setback } from '../cluster.ts';
-import { shortageAt } from '../memory.ts';
+import type { AnyCluster, Setback } from '../any-cluster.ts';
 import { displayName } from '../result.ts';
 import { createNotes } from './story.ts';
 import type { Happening, Note } from './story.ts';
@@ -62,7 +61,7 @@ const nameOf = ({ metadata: { namespace = 'default', name = '' } }: Identity): s
 const priorityOf = ({ spec }: Pod): number => spec.priority ?? 0;
 
 /** Must be started before anything else listens to the cluster, so that others find each change explained. */
-export function traceCauses(cluster: Cluster): Causes {
+export function traceCauses(cluster: AnyCluster): Causes {
   const { events } = cluster;
   const note = createNotes(cluster.nowMs);
   const pods = new Map<string, PodHistory>();
@@ -222,7 +221,7 @@ export function traceCauses(cluster: Cluster): Causes {
     if (oomKilled) return befall(pod, `${subject} is killed for lack of memory`, [blow ?? history.last], 'loss');
     // The kubelet stops a pod's containers before it reports the eviction.
     const node = pod.spec.nodeName ?? '';
-    const shortage = shortageAt(cluster, pod);
+    const shortage = cluster.hosts.shortageAt(pod);
     if (exitCode > 128 && shortage !== undefined)
       return befall(pod, `${subject} is stopped while ${node} is short of ${shortage}`, [nodeCause(node)], 'loss');
     const isProbed = exitCode > 128 && (spec?.livenessProbe ?? spec?.startupProbe) !== undefined;

@@ -3,7 +3,7 @@
 import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { applicationId, applicationOf } from '../applications.ts';
-import type { Cluster } from '../cluster.ts';
+import type { AnyCluster } from '../any-cluster.ts';
 import { displayName } from '../result.ts';
 import type { Report } from './applications.ts';
 import type { Causes, PodHistory } from './causes.ts';
@@ -11,7 +11,7 @@ import type { Causes, PodHistory } from './causes.ts';
 /** A repair may move a new pod once or twice more. */
 const removalsMin = 5;
 
-export function watchChurn(cluster: Cluster, causes: Causes, report: Report): void {
+export function watchChurn(cluster: AnyCluster, causes: Causes, report: Report): void {
   /** By uid: the pods that were created since the scenario last did something, each with its application's version. */
   const young = new Map<
     string,

@@ -4,12 +4,18 @@ import type { Pod, Service } from '../../../../cluster/objects/types.ts';
 import { dependencyFinder, dependsOnAnnotation } from '../../surroundings/dependencies.ts';
 import { annotationOf, idOf, namespaceOf, titleOf } from '../../surroundings/objects.ts';
 import { listApplications } from '../applications.ts';
-import type { Cluster } from '../cluster.ts';
+import type { AnyCluster } from '../any-cluster.ts';
 import { displayName } from '../result.ts';
 import type { Report } from './applications.ts';
 import type { Causes } from './causes.ts';
 
-export function reportDependents(cluster: Cluster, causes: Causes, report: Report, service: Service, lost: Pod): void {
+export function reportDependents(
+  cluster: AnyCluster,
+  causes: Causes,
+  report: Report,
+  service: Service,
+  lost: Pod,
+): void {
   // Report nothing while most nodes are down, since an outage is expected then.
   if (cluster.offline.size * 2 > cluster.nodes.size) return;
   const find = dependencyFinder([service]);

@@ -2,7 +2,7 @@
 
 import { scenarioLimits } from '../../limits.ts';
 import { applicationId, applicationOf } from '../applications.ts';
-import type { Cluster } from '../cluster.ts';
+import type { AnyCluster } from '../any-cluster.ts';
 import { displayName } from '../result.ts';
 import { findPod } from '../select.ts';
 import type { Report } from './applications.ts';
@@ -12,9 +12,9 @@ import type { Causes } from './causes.ts';
 export type ReportExceptions = (report: Report) => void;
 
 /** Call it before the set-up, in which programs already run. */
-export function recordExceptions(cluster: Cluster, causes: Causes): ReportExceptions {
+export function recordExceptions(cluster: AnyCluster, causes: Causes): ReportExceptions {
   const found = new Map<string, Parameters<Report>>();
-  cluster.world.pods.events.on('uncaught', (identity, error) => {
+  cluster.pods.events.on('uncaught', (identity, error) => {
     const pod = findPod(cluster.state(), identity);
     const application = pod && applicationOf(cluster.state(), pod);
     const subject = displayName(application?.metadata ?? identity);

@@ -2,7 +2,7 @@
 // an autoscaler that overshoots.
 
 import { applicationId, listApplications } from '../applications.ts';
-import type { Cluster } from '../cluster.ts';
+import type { AnyCluster } from '../any-cluster.ts';
 import type { Measures } from '../measure.ts';
 import { displayName } from '../result.ts';
 import type { ApplicationResult, ClientResult } from '../result.ts';
@@ -23,7 +23,7 @@ export type ExplainClient = (client: ClientResult, fromMs?: number, untilMs?: nu
 
 /** Call the function that it returns at the end of the run. */
 export function watchLoad(
-  cluster: Cluster,
+  cluster: AnyCluster,
   causes: Causes,
   report: Report,
 ): (measures: Measures, explain: ExplainClient) => void {

@@ -12,7 +12,7 @@ import { countReplicas, currentVersion, isAvailable, isReplica, isWorkload, miss
 import type { Workload } from '../applications.ts';
 import { causeAt } from '../cause.ts';
 import type { Cause } from '../cause.ts';
-import type { Cluster } from '../cluster.ts';
+import type { AnyCluster } from '../any-cluster.ts';
 import { blamesSpreading, causeOfComplaint, obstacleOf } from '../obstacles.ts';
 import { budgetsOf } from '../measure.ts';
 import type { SymptomKind } from '../result.ts';
@@ -34,9 +34,9 @@ export interface Broken {
   readonly minor?: boolean;
 }
 
-type Rule = (cluster: Cluster, workload: Workload, pods: readonly Pod[]) => Broken | undefined;
+type Rule = (cluster: AnyCluster, workload: Workload, pods: readonly Pod[]) => Broken | undefined;
 
-export const brokenRequirements = (cluster: Cluster, workload: Workload, pods: readonly Pod[]): Broken[] =>
+export const brokenRequirements = (cluster: AnyCluster, workload: Workload, pods: readonly Pod[]): Broken[] =>
   [progress, drain, spread, affinity, autoscaling].flatMap(
     (rule) => rule(cluster, workload, pods.filter(isReplica)) ?? [],
   );
@@ -113,7 +113,7 @@ const drain: Rule = (cluster, workload, pods) => {
 };
 
 /** For each domain that the pod could use, the pods there that the selector matches. */
-function byDomain(cluster: Cluster, pod: Pod, key: string, selector: LabelSelector | undefined): Map<string, Pod[]> {
+function byDomain(cluster: AnyCluster, pod: Pod, key: string, selector: LabelSelector | undefined): Map<string, Pod[]> {
   const nodes = list<Node>(cluster.state(), resources.nodes).filter(
     (node) => !cluster.offline.has(node.metadata.name) && matchesNodeAffinity(pod.spec, node),
   );
@@ -190,7 +190,7 @@ export interface Autoscaler extends KubeObject {
   };
 }
 
-export function autoscalersOf(cluster: Cluster, { kind, metadata: { namespace, name } }: Identity): Autoscaler[] {
+export function autoscalersOf(cluster: AnyCluster, { kind, metadata: { namespace, name } }: Identity): Autoscaler[] {
   const query = { apiVersion: 'autoscaling/v2', kind: 'HorizontalPodAutoscaler', namespace };
   return (selectObjects<Autoscaler>(cluster.state(), query) ?? []).filter(
     ({ spec: { scaleTargetRef: target } }) => target.kind === kind && target.name === name,

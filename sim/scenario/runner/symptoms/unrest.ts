@@ -6,7 +6,7 @@ import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import { hashText } from '../../../../cluster/random.ts';
 import { applicationOf } from '../applications.ts';
 import type { Workload } from '../applications.ts';
-import type { Cluster } from '../cluster.ts';
+import type { AnyCluster } from '../any-cluster.ts';
 import { displayName } from '../result.ts';
 import type { Report } from './applications.ts';
 import { writerOf } from './causes.ts';
@@ -37,7 +37,7 @@ interface Course {
 }
 
 /** Call the function that it returns at the end of the run. */
-export function watchUnrest(cluster: Cluster, causes: Causes, durationMs: number, report: Report): () => void {
+export function watchUnrest(cluster: AnyCluster, causes: Causes, durationMs: number, report: Report): () => void {
   const originMs = cluster.nowMs();
   const courses = new Map<string, Course>();
   /** By kind and namespace: how much their number grew in each third of the run. */

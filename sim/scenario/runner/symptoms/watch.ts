@@ -1,7 +1,7 @@
 // Collects the symptoms of a run: what the manifests ask for and don't get, with no expectation written.
 
 import { scenarioLimits } from '../../limits.ts';
-import type { Cluster } from '../cluster.ts';
+import type { AnyCluster } from '../any-cluster.ts';
 import { quorumSubject } from '../expectations.ts';
 import type { Measures } from '../measure.ts';
 import { withoutControlPlane } from '../platform.ts';
@@ -38,7 +38,7 @@ export interface SymptomWatch {
 }
 
 export function watchSymptoms(
-  cluster: Cluster,
+  cluster: AnyCluster,
   causes: Causes,
   reportExceptions: ReportExceptions,
   durationMs: number,

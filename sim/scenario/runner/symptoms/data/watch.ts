@@ -10,7 +10,7 @@ import { ownsClaims, podSpecPathOf, templateOf, titleOf } from '../../../surroun
 import { dataFinder } from '../../../surroundings/settings.ts';
 import { causeAt, stepsOf } from '../../cause.ts';
 import type { Cause } from '../../cause.ts';
-import type { Cluster } from '../../cluster.ts';
+import type { AnyCluster } from '../../any-cluster.ts';
 import type { Report } from '../applications.ts';
 import type { Causes } from '../causes.ts';
 import { credentialLosses } from './credentials.ts';
@@ -20,7 +20,7 @@ import { mountsOf, volumeNamesOf } from './mounts.ts';
 import type { Mount } from './mounts.ts';
 import { claimIdsOf, containerSuccessorOf, successorOf } from './successors.ts';
 
-export function watchData(cluster: Cluster, causes: Causes, report: Report): void {
+export function watchData(cluster: AnyCluster, causes: Causes, report: Report): void {
   const installed = cluster.written;
   let previous = installed;
   cluster.events.on('released', (objects, verb) => {

@@ -14,7 +14,7 @@ import { idOf, namespaceOf, ofKind, pathOf, templateOf, titleOf } from '../../..
 import { dataFinder } from '../../../surroundings/settings.ts';
 import { applicationOf, currentVersion, isAvailable } from '../../applications.ts';
 import type { Workload } from '../../applications.ts';
-import type { Cluster } from '../../cluster.ts';
+import type { AnyCluster } from '../../any-cluster.ts';
 import type { Report } from '../applications.ts';
 import type { Causes } from '../causes.ts';
 import { reportDependents } from '../dependents.ts';
@@ -41,7 +41,7 @@ interface Tracked {
  * Starts watching the request paths. Returns a function that reports the paths that never worked; call it last, so that
  * those reports don't crowd out other symptoms.
  */
-export function watchReachability(cluster: Cluster, causes: Causes, report: Report): () => void {
+export function watchReachability(cluster: AnyCluster, causes: Causes, report: Report): () => void {
   const { events } = cluster;
   const services = (): readonly Service[] => list<Service>(cluster.state(), resources.services);
   const originMs = cluster.nowMs();

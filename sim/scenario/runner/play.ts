@@ -1,0 +1,188 @@
+// Plays a scenario on a new cluster, simulated or real: starts the applications, plays the timeline, and judges the result.
+
+import { storage } from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
+import type { KubeEvent, Pod } from '../../../cluster/objects/types.ts';
+import { list } from '../../../cluster/state/query.ts';
+import { scenarioLimits } from '../limits.ts';
+import type { OutputLine } from '../lines.ts';
+import type { HostedController, Scenario } from '../load.ts';
+import type { NamedOutputCheck } from '../output-check.ts';
+import type { AnyCluster } from './any-cluster.ts';
+import { countReplicas, isReplica, listApplications, missingReason } from './applications.ts';
+import { applyManifests, isSkipped } from './apply.ts';
+import type { hostController } from './controllers.ts';
+import { watchCheck, watchExpectation } from './expectations.ts';
+import type { Check } from './expectations.ts';
+import { runLastCommands } from './last-commands.ts';
+import { judgeLines, patternWarnings, runOutputCheck } from './line-checks.ts';
+import { startMeasuring } from './measure.ts';
+import { excerptOf, recordOutput } from './output.ts';
+import { podsNamedBy } from './pod-faults.ts';
+import { release } from './release.ts';
+import { neverRests } from './rest.ts';
+import type { Rest } from './rest.ts';
+import { displayName, firstFailureAt, toSeconds } from './result.ts';
+import type { ScenarioResult } from './result.ts';
+import { prepareNodes, settle } from './setup.ts';
+import { nodesNamedBy } from './strike.ts';
+import { traceCauses } from './symptoms/causes.ts';
+import { recordExceptions } from './symptoms/exceptions.ts';
+import { watchSymptoms } from './symptoms/watch.ts';
+import { playTimeline } from './timeline.ts';
+import type { startTraffic } from './traffic/measure.ts';
+
+export interface Playing {
+  readonly outputChecks: readonly NamedOutputCheck[];
+  readonly always?: Readonly<Record<string, Check>>;
+  readonly finally?: Readonly<Record<string, Check>>;
+  /** Only the simulator has them. */
+  readonly models?: Models;
+  /** The applications have started, and the clock starts now. */
+  onReady(): void;
+  /** Resolves once all that the pods have printed has been reported. */
+  endOutput(): Promise<void>;
+  /** Gets the whole output at the end, of which the result may have only a part. */
+  readonly onOutput?: ((lines: readonly OutputLine[]) => void) | undefined;
+}
+
+interface Models {
+  hostController(controller: HostedController, log: (message: string) => void): ReturnType<typeof hostController>;
+  watchRest(): Rest;
+  /** Starts the use of memory, and the traffic if there is any. */
+  startLoad(rest: Rest): ReturnType<typeof startTraffic> | undefined;
+}
+
+export async function play(
+  cluster: AnyCluster,
+  scenario: Scenario,
+  options: Playing,
+): Promise<Omit<ScenarioResult, 'trace'>> {
+  const { models, outputChecks } = options;
+  const causes = traceCauses(cluster);
+  const reportExceptions = recordExceptions(cluster, causes);
+  const record = recordOutput(cluster);
+  await prepareNodes(cluster);
+  await (scenario.standIns ? release(cluster, scenario, 'install') : applyManifests(cluster, scenario.manifests));
+  cluster.release = scenario.manifests;
+  const judges = [
+    ...scenario.expect.map((each, i) =>
+      watchExpectation(cluster, each, (path) => scenario.locate(['expect', i, ...path])),
+    ),
+    ...(['always', 'finally'] as const).flatMap((when) =>
+      Object.entries(options[when] ?? {}).map(([expected, check]) => watchCheck(cluster, expected, check, when)),
+    ),
+  ];
+  const log: { atMs: number; message: string }[] = [];
+  function addToLog(message: string): void {
+    if (log.push({ atMs: cluster.nowMs(), message }) > scenarioLimits.logLinesMax) log.shift();
+  }
+  const controllers = scenario.controllers.flatMap((controller) => models?.hostController(controller, addToLog) ?? []);
+  if (!scenario.standIns || controllers.length > 0) await settle(cluster);
+  cluster.isSetUp = true;
+  const warnings = setupWarnings(cluster, scenario);
+
+  options.onReady();
+  const originMs = cluster.nowMs();
+  const rest = models?.watchRest() ?? neverRests;
+  const measured = startMeasuring(cluster, rest);
+  const { explain, isDecided } = watchSymptoms(cluster, causes, reportExceptions, scenario.durationMs);
+  const traffic = models?.startLoad(rest);
+  // Steps and controllers may still create what the traffic names.
+  if (scenario.changes.length + controllers.length === 0) traffic?.checkNames();
+  const timeline = await playTimeline(cluster, scenario, isDecided, record);
+  traffic?.checkNames();
+  const measures = { ...measured(), ...(traffic && { traffic: traffic.result(timeline.faults) }) };
+  const verdicts = controllers.map((verdict) => verdict());
+  const expectations = [
+    ...judges.flatMap((judge) => judge(measures)),
+    ...timeline.expectations,
+    ...verdicts.flatMap(({ failures }) => failures),
+  ];
+  const durationSeconds = toSeconds(scenario.untilSettled ? cluster.nowMs() - originMs : scenario.durationMs);
+  const explained = explain(measures, expectations);
+  const placed = placedAtEnd(cluster, scenario);
+  const last = await runLastCommands(cluster, scenario, timeline.heal, originMs);
+  await options.endOutput();
+  const output = record.finish(originMs);
+  options.onOutput?.(output.lines);
+  const ofOutput = [
+    ...scenario.expect.flatMap((each) => judgeLines(each, output)),
+    ...outputChecks.map((each) => runOutputCheck(each, output, { faults: timeline.faults, durationSeconds })),
+    ...last.expectations,
+  ];
+  const notes = [...output.notes, ...cluster.notes];
+  return {
+    name: scenario.name,
+    seed: cluster.spec.seed,
+    passed: [...expectations, ...ofOutput].every(({ passed }) => passed),
+    durationSeconds,
+    ...(scenario.caveats && {
+      assumptions: [scenario.caveats, cluster.caveats].flatMap(({ assumptions }) => assumptions),
+      notChecked: [scenario.caveats, cluster.caveats].flatMap(({ notChecked }) => notChecked),
+    }),
+    ...measures,
+    faults: timeline.faults,
+    ...explained,
+    expectations: [...explained.expectations, ...ofOutput],
+    controllers: verdicts.map(({ result }) => result),
+    warnings: [
+      ...warnings,
+      ...timeline.warnings,
+      ...scenario.expect.flatMap(patternWarnings),
+      ...verdicts.flatMap((each) => each.warnings),
+      ...last.warnings,
+    ],
+    ...(notes.length > 0 && { notes }),
+    ...excerptOf(output, firstFailureAt(ofOutput)),
+    log: log.map(({ atMs, message }) => ({ at: toSeconds(atMs - originMs), message })),
+    ...placed,
+  };
+}
+
+export function setupWarnings(cluster: AnyCluster, { manifests, changes }: Scenario): string[] {
+  const skipped = [...manifests, ...changes.flatMap((change) => change.manifests)]
+    .filter(isSkipped)
+    .map(({ object }) => `${object.kind} ${object.metadata.name} was left out: its server doesn't run in a simulation`);
+  const unready = listApplications(cluster.state()).flatMap((workload) => {
+    const { ready, desired } = countReplicas(cluster, workload);
+    if (ready >= desired) return [];
+    const name = displayName(workload.metadata);
+    return `${name} had ${ready} of ${desired} replicas ready before any fault: ${missingReason(cluster, workload)}`;
+  });
+  const events = list<KubeEvent>(cluster.state(), resources.events);
+  const claims = list<PersistentVolumeClaim>(cluster.state(), storage.claims)
+    .filter(({ status }) => status?.phase === 'Pending')
+    .flatMap(({ metadata }) => {
+      const event = events.findLast(({ involvedObject }) => involvedObject.uid === metadata.uid);
+      const why =
+        event?.reason === 'ExternalProvisioning' && !cluster.spec.standIns
+          ? "its provisioner doesn't run in a simulation, so add a PersistentVolume or use the class local"
+          : event?.type === 'Warning' && event.message;
+      return why ? `the claim ${displayName(metadata)} has no volume: ${why}` : [];
+    });
+  return [...skipped, ...unready, ...claims];
+}
+
+const placedAtEnd = (cluster: AnyCluster, { spare }: Scenario): Pick<ScenarioResult, 'placements' | 'spared'> => ({
+  placements: placementsOf(cluster),
+  ...(spare && { spared: sparedPods(cluster, spare) }),
+});
+
+function sparedPods(cluster: AnyCluster, targets: readonly string[]): string[] {
+  const nodes = nodesNamedBy(cluster, targets);
+  const named = targets.flatMap((target) => podsNamedBy(cluster, target));
+  return list<Pod>(cluster.state(), resources.pods)
+    .filter((pod) => isReplica(pod) && (named.includes(pod) || nodes.includes(pod.spec.nodeName ?? '')))
+    .map(({ metadata }) => `${metadata.namespace}/${metadata.name}`);
+}
+
+function placementsOf(cluster: AnyCluster): Record<string, string> {
+  const pods = list<Pod>(cluster.state(), resources.pods).filter(isReplica);
+  return Object.fromEntries(
+    pods.flatMap(({ metadata, spec: { nodeName } }) =>
+      nodeName === undefined ? [] : [[`${metadata.namespace}/${metadata.name}`, nodeName]],
+    ),
+  );
+}
