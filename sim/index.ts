@@ -12,6 +12,7 @@ export type {
   Interval,
   OutputLine,
   PodOutput,
+  RealRunFacts,
   Sample,
   ScenarioResult,
   StoryLine,

@@ -7,6 +7,7 @@ import { campaignCommand } from './campaign.ts';
 import { capacityCommand } from './capacity.ts';
 import { checkCommand } from './check.ts';
 import { exploreCommand } from './explore.ts';
+import { keptCommand } from './kept.ts';
 import { labCommand } from './lab.ts';
 import { mutantsCommand } from './mutants.ts';
 import { replayCommand } from './replay.ts';
@@ -34,6 +35,7 @@ Exit codes: 0 passed, 1 a check or expectation failed, 2 invalid arguments or in
 Examples
   shoal sim run scenario.yaml --page outage.html            measure your applications under your faults
   shoal sim run scenario.yaml --seeds 100 --save bug.yaml   find a seed that fails, and keep the faults that matter
+  sudo shoal sim run scenario.yaml --real --seeds 5         play it with real containers and true power cuts
   shoal sim explore scenario.yaml                           search for the faults and rollouts that break it
   shoal sim capacity scenario.yaml                          find the highest load that survives those faults
   shoal sim serve scenario.yaml                             use a simulated cluster with kubectl or Helm
@@ -57,7 +59,7 @@ const rigCommands = [
   swarmCommand, replayCommand, reportCommand, checkCommand, campaignCommand, sumCommand, mutantsCommand, scaleCommand,
 ];
 add(runCommand(), { isDefault: true });
-for (const make of [exploreCommand, shrinkCommand, capacityCommand, ...serveCommands, schemaCommand, labCommand]) add(make());
+for (const make of [exploreCommand, shrinkCommand, capacityCommand, ...serveCommands, keptCommand, schemaCommand, labCommand]) add(make());
 for (const make of rigCommands) add(make().helpGroup('Commands that test Shoal itself:'));
 add(new Command('check-request').argument('<flags>')
   .action(async (flags: string) => (await import('./check-manifests.ts')).checkFromRequest(flags)), { hidden: true });

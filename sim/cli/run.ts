@@ -10,7 +10,7 @@ import { runPlan } from '../swarm/run.ts';
 import type { RunOptions, RunResult } from '../swarm/run.ts';
 import type { Inspect } from '../scenario/runner/actors.ts';
 import { withActorsFile } from './actors-file.ts';
-import { draw, drawFlags, jobsOf, range, seed, seedText, workersOption } from './options.ts';
+import { draw, drawFlags, integer, jobsOf, range, seed, seedText, workersOption } from './options.ts';
 import type { DrawFlags } from './options.ts';
 import { outputFlags } from './outputs.ts';
 import type { OutputFlags } from './outputs.ts';
@@ -26,11 +26,13 @@ interface RunFlags extends DrawFlags, OutputFlags {
   readonly seeds?: readonly [number, number];
   readonly workers?: number;
   readonly keepGoing?: boolean;
+  readonly real?: boolean;
 }
 
 /** What peers said last, before a violation: so many lines. */
 const notesMax = 40;
-const scenarioOnlyFlags = ['--output', '--page', '--strict'];
+const realOnlyFlags = ['--runs', '--keep', '--privileged'];
+const scenarioOnlyFlags = ['--output', '--page', '--strict', '--real', ...realOnlyFlags];
 const scenarioFlags = ['--seed', '--seeds', '--jobs', '--keep-going', '--save', '--trace', '--actors', ...scenarioOnlyFlags];
 
 export function runCommand(): Command {
@@ -44,11 +46,15 @@ export function runCommand(): Command {
     .option('--twin', 'also run without faults, and compare the final states')
     .addOption(new Option('--plan <file>', 'run the fault plan in this file instead of a random one')
       .conflicts(['seed', 'seeds', 'peers', 'minutes', 'classes', 'users']))
-    .option('--save <file>', 'save the fault plan and the result; with a scenario, shrink a failing seed and save it as one'))
+    .option('--save <file>', 'save the fault plan and the result; with a scenario, shrink a failing seed and save it as one; with --real, a folder for all runs'))
     .option('--seeds <a..b>', 'run a range of seeds, such as 101..200, or so many from 1 on', range)
     .option(workersOption[0], 'runs at a time (default: one for each core with a scenario, otherwise 1)', workersOption[2])
     .option('--keep-going', 'with --seeds, continue after a failure')
     .option('--strict', 'with a scenario, fail on a symptom too')
+    .option('--real', 'play the scenario with real containers, on disposable hosts on this computer; needs root')
+    .option('--runs <n>', 'with --real, play each seed this often', integer(1, 10_000))
+    .option('--keep', 'with --real, stop at the first failure, and leave its cluster running')
+    .option('--privileged', 'with --real, allow privileged pods, which can change this computer')
     .action(dispatch);
 }
 
@@ -64,6 +70,12 @@ async function dispatch(file: string | undefined, flags: RunFlags, command: Comm
   if (stray !== undefined) throw new BadInput(`a scenario takes ${scenarioFlags.join(', ')}, but not ${stray}`);
   if (given.includes('--seed') && given.includes('--seeds')) throw new BadInput('give either --seed or --seeds');
   if (flags.trace && flags.seeds) throw new BadInput('--trace shows one run; give --seed instead of --seeds');
+  const misfit = given.find((flag) => (flags.real ? ['--jobs', '--actors'] : realOnlyFlags).includes(flag));
+  if (misfit !== undefined) throw new BadInput(`${misfit} ${flags.real ? "doesn't go with" : 'needs'} --real`);
+  if (flags.real) {
+    const { runRealScenario } = await import('./real.ts');
+    return runRealScenario(file, { ...flags, seed: given.includes('--seed') ? flags.seed : undefined });
+  }
   const { runScenarioFile } = await import('./scenario.ts');
   return runScenarioFile(file, { ...flags, jobs: jobsOf(command), seed: given.includes('--seed') ? flags.seed : undefined });
 }

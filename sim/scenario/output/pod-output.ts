@@ -8,10 +8,10 @@ import { plural } from './table.ts';
 
 interface Entry {
   readonly at: number;
-  /** A pod, or `FAULT`. */
+  /** A pod, `FAULT`, or the source of a real run's event. */
   readonly source: string;
   readonly text: string;
-  readonly kind: 'line' | 'forbidden' | 'fault';
+  readonly kind: 'line' | 'forbidden' | 'fault' | 'event';
 }
 
 /** In the terminal: printed lines up to the first failure, or the last ones; and those after a failure. */
@@ -43,8 +43,9 @@ function entriesOf(result: ScenarioResult, lines: readonly OutputLine[]): Entry[
   const ends = faults
     .filter(({ from, to }) => from < to && to < durationSeconds)
     .map((fault) => mark(fault.to, `end of ${faultTitle(fault)}`));
+  const events = (result.real?.events ?? []).map((event): Entry => ({ ...event, kind: 'event' }));
   // Faults are timed to the millisecond. Within one, a line may follow from a fault's end, or make a fault begin.
-  return [...ends, ...printed, ...begins].sort((a, b) => Math.round(a.at * 1000) - Math.round(b.at * 1000));
+  return [...ends, ...printed, ...begins, ...events].sort((a, b) => Math.round(a.at * 1000) - Math.round(b.at * 1000));
 }
 
 const timeOf = (at: number): string => (at < 0 ? 'set-up' : `${at.toFixed(3)} s`);
@@ -64,7 +65,7 @@ export function outputSection(result: ScenarioResult): string[] {
   if (lines.length === 0) return ['The pods printed nothing.'];
   const failedAt = firstFailureAt(result.expectations) ?? Infinity;
   const all = entriesOf(result, lines);
-  const printed = all.filter(({ kind }) => kind !== 'fault');
+  const printed = all.filter(({ kind }) => kind === 'line' || kind === 'forbidden');
   const failed = printed.findIndex(({ kind, at }) => kind === 'forbidden' && at === failedAt);
   const end = (failed < 0 ? printed.findLastIndex(({ at }) => at <= failedAt) : failed) + 1;
   const shown = printed.slice(Math.max(0, end - linesShownMax), end + linesAfterFailure);
@@ -88,7 +89,7 @@ export function outputSection(result: ScenarioResult): string[] {
 export function outputTable(result: ScenarioResult): Content {
   if (result.output === undefined) return '';
   const { lines, linesLeftOut } = result.output;
-  const styles = { line: '', forbidden: 'bad', fault: 'warn' };
+  const styles = { line: '', forbidden: 'bad', fault: 'warn', event: 'muted' };
   const entries = entriesOf(result, lines);
   const first = entries.find(({ kind }) => kind === 'forbidden');
   const rows = entries.map(

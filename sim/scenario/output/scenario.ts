@@ -188,8 +188,8 @@ const controllerLines = ({ controllers = [] }: ScenarioResult): string[] =>
       `${name}: ${plural(writes, 'write')}, ${plural(errors, 'error')}${lastError === null ? '' : `; the last: ${lastError}`}`,
   );
 
-const summary = ({ seed, durationSeconds, faults }: ScenarioResult): string =>
-  `seed ${seed}, ${seconds(durationSeconds)} simulated, ${plural(faults.length, 'fault')}`;
+const summary = ({ seed, durationSeconds, faults, real }: ScenarioResult): string =>
+  `seed ${seed}, ${seconds(durationSeconds)} ${real ? 'on real hosts' : 'simulated'}, ${plural(faults.length, 'fault')}`;
 
 function faultLines({ faults, durationSeconds }: ScenarioResult): string[] {
   return faults.map((fault) => {

@@ -1,0 +1,158 @@
+// `sim run --real FILE`: plays a scenario on disposable hosts, with real peers and containers.
+
+import { constants } from 'node:os';
+import { join } from 'node:path';
+import { messageOf } from '../../sdk/environment.ts';
+import { allManifests, withoutPulls } from '../real/manifests.ts';
+import { refusePrivileged } from '../real/privileges.ts';
+import { notesOnIgnored, refuseUnreal } from '../real/refusals.ts';
+import { openRigFor } from '../real/rig.ts';
+import type { Rig } from '../real/rig.ts';
+import { runOnRig } from '../real/run.ts';
+import type { RealRun, RealRunOptions } from '../real/run.ts';
+import { checkSaveFolder, giveToUser, newSaveFolder, savePeerLogs, saveRun } from '../real/save.ts';
+import { isUndecided, tallyRuns } from '../real/tally.ts';
+import type { RunVerdict } from '../real/tally.ts';
+import { loadOutputChecks, loadScenario } from '../scenario/load.ts';
+import type { Scenario } from '../scenario/load.ts';
+import { wholeOutputLines } from '../scenario/output/pod-output.ts';
+import { scenarioCsv, scenarioPage, scenarioText } from '../scenario/output/scenario.ts';
+import { plural, printable } from '../scenario/output/table.ts';
+import type { ScenarioResult } from '../scenario/runner/result.ts';
+import { hasFailed } from '../scenario/runner/run.ts';
+import type { RunProgress } from '../scenario/runner/run.ts';
+import { BadInput } from '../world/artefact.ts';
+import { writePage } from './outputs.ts';
+import type { OutputFlags } from './outputs.ts';
+import { createProgressLine } from './progress.ts';
+import { countRemarks } from './remarks.ts';
+
+interface RealFlags extends OutputFlags {
+  readonly seed: number | undefined;
+  readonly seeds?: readonly [number, number];
+  readonly runs?: number;
+  readonly strict?: boolean;
+  readonly save?: string;
+  readonly trace?: boolean;
+  readonly keep?: boolean;
+  readonly privileged?: boolean;
+}
+
+const stopSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+const progress = createProgressLine(process.stderr);
+
+export async function runRealScenario(file: string, flags: RealFlags): Promise<void> {
+  const written = await loadScenario(file);
+  refuseUnreal(written);
+  if (!flags.privileged) refusePrivileged(allManifests(written));
+  if (flags.save !== undefined) checkSaveFolder(flags.save);
+  const scenario = withoutPulls(written);
+  const outputChecks = await loadOutputChecks(scenario);
+  const stop = new AbortController();
+  const { signal } = stop;
+  for (const name of stopSignals) process.on(name, () => stop.abort(name));
+  let rig: Rig | undefined;
+  try {
+    const opened = await openRigFor(scenario, { signal, onProgress: (text) => progress.show(text, text) });
+    ({ rig } = opened);
+    const notes = [...notesOnIgnored(scenario), ...opened.notes];
+    const allowsPrivileged = flags.privileged === true;
+    process.exitCode = await playAll(rig, scenario, flags, { outputChecks, notes, signal, allowsPrivileged });
+  } catch (error) {
+    if (!signal.aborted) throw error instanceof BadInput ? error : new BadInput(messageOf(error));
+    process.exitCode = 128 + constants.signals[signal.reason as (typeof stopSignals)[number]];
+  } finally {
+    if (signal.aborted) progress.print('Interrupted; removing the hosts.');
+    await rig?.close();
+    progress.end();
+  }
+}
+
+function* plannedRuns(scenario: Scenario, flags: RealFlags): Generator<{ seed: number; title: string }> {
+  const { seed: only = scenario.seed, seeds: [first, last] = [only, only], runs = 1 } = flags;
+  for (let seed = first; seed <= last; seed += 1)
+    for (let run = 1; run <= runs; run += 1) yield { seed, title: `seed ${seed}${runs > 1 ? ` run ${run}` : ''}` };
+}
+
+/** Resolves to the exit code. */
+async function playAll(
+  rig: Rig,
+  scenario: Scenario,
+  flags: RealFlags,
+  options: Omit<RealRunOptions, 'seed' | 'onProgress'>,
+): Promise<number> {
+  const verdicts: RunVerdict[] = [];
+  const remarks = countRemarks();
+  let { save: folder } = flags;
+  /** The first run that failed, or else the last. */
+  let shown: ScenarioResult | undefined;
+  let kept: readonly string[] = [];
+  const folderOf = (title: string): string => join((folder ??= newSaveFolder()), title.replaceAll(' ', '-'));
+
+  try {
+    for (const { seed, title } of plannedRuns(scenario, flags)) {
+      const onProgress = progressOf(title, scenario.durationMs);
+      const run = await runOnRig(rig, scenario, { ...options, seed, onProgress }).catch((error: unknown) => {
+        if (error instanceof BadInput || options.signal.aborted) throw error;
+        savePeerLogs(folderOf(title), rig.hosts);
+        throw new BadInput(`${title}: ${messageOf(error)}`);
+      });
+      const { result } = run;
+      const verdict = {
+        seed,
+        hasFailed: hasFailed(result, flags.strict),
+        keptSchedule: result.real?.keptSchedule === true,
+      };
+      printRun(run, flags, verdicts.length === 0);
+      progress.print(`${title}: ${wordFor(verdict)}`);
+      if (verdict.hasFailed || flags.save !== undefined) saveRun(folderOf(title), run, rig.hosts);
+      if (verdicts.every((each) => !each.hasFailed || isUndecided(each))) shown = result;
+      verdicts.push(verdict);
+      remarks.add(result);
+      if (!verdict.hasFailed || !flags.keep) continue;
+      kept = [...(await rig.keep()), `Remove it with: sudo shoal sim kept --remove ${rig.id}`];
+      break;
+    }
+  } finally {
+    progress.end();
+    if (shown !== undefined) printReport(shown, flags);
+    const overall = verdicts.length > 1 ? remarks.lines() : [];
+    if (overall.length > 0) console.error(`\nOver all runs:\n${overall.map(printable).join('\n')}`);
+    const saved = folder === undefined ? [] : [`What happened is saved in ${folder}`];
+    if (verdicts.length + saved.length > 0) console.error(['', tallyRuns(verdicts).text, ...saved, ...kept].join('\n'));
+  }
+  return tallyRuns(verdicts).exitCode;
+}
+
+function wordFor(verdict: RunVerdict): string {
+  if (isUndecided(verdict)) return 'failed, but this computer was too busy';
+  return verdict.hasFailed ? 'failed' : 'passed';
+}
+
+/** Without a terminal, each phase gets one line. */
+function progressOf(title: string, durationMs: number): (now: RunProgress) => void {
+  let printed = '';
+  return ({ elapsedMs, pods }) => {
+    const later = (elapsedMs ?? 0) < durationMs ? 'playing the scenario' : 'judging';
+    const phase = `${title}: ${elapsedMs === null ? 'starting the applications' : later}`;
+    const time = elapsedMs === null ? '' : `, ${Math.floor(elapsedMs / 1000)} of ${durationMs / 1000} s`;
+    progress.show(`${phase}${time}, ${plural(pods, 'pod')}`, phase === printed ? null : phase);
+    printed = phase;
+  };
+}
+
+function printRun({ result, lines }: RealRun, flags: RealFlags, isFirst: boolean): void {
+  progress.end();
+  const printTrace = flags.output === 'table' ? console.log : console.error;
+  if (flags.trace) printTrace(wholeOutputLines(result, lines).map(printable).join('\n'));
+  if (flags.output === 'json') console.log(JSON.stringify(result, null, (flags.seeds ?? flags.runs) ? 0 : 2));
+  if (flags.output === 'csv') process.stdout.write(scenarioCsv([result], { header: isFirst }));
+}
+
+function printReport(result: ScenarioResult, { output, page }: RealFlags): void {
+  if (output === 'table') console.log(scenarioText(result));
+  if (output === 'csv') for (const warning of result.warnings) console.error(`Warning: ${warning}`);
+  if (page === undefined) return;
+  writePage(page, scenarioPage(result));
+  giveToUser(page);
+}

@@ -1,0 +1,161 @@
+// Follows the containers of one real host and their output, and freezes, kills or enters them.
+
+import { createInterface } from 'node:readline';
+import { addAbortSignal, PassThrough } from 'node:stream';
+import type { Readable } from 'node:stream';
+import { finished } from 'node:stream/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import Dockerode from 'dockerode';
+import type { ContainerFact } from '../../cluster/ports.ts';
+import { containerFact } from '../../runtime/engines/docker/facts.ts';
+import { statusOf } from '../../runtime/engines/shared/errors.ts';
+import { label } from '../../runtime/engines/shared/labels.ts';
+import type { RigHost } from '../../runtime/rig/types.ts';
+import { messageOf } from '../../sdk/environment.ts';
+import { copyLog } from './logs.ts';
+import type { LogCopy } from './logs.ts';
+
+export interface Engine {
+  containers(): ContainerFact[];
+  /** They run in turn. One whose container has ended meanwhile does nothing. */
+  signal(id: string, action: 'pause' | 'unpause' | 'kill'): Promise<void>;
+  /** Resolves to the exit code, or to why there is none. */
+  exec(container: ContainerFact, command: readonly string[], timeoutMs: number): Promise<number | string>;
+  /** Without power, all containers have ended. */
+  onPower(isOn: boolean): void;
+  /** Stops following. Resolves to whether all output that the host still has was copied. */
+  finish(): Promise<boolean>;
+  close(): void;
+}
+
+export interface EngineListener {
+  /** The container has started or ended. */
+  onChange(container: ContainerFact, isFirstSight: boolean): void;
+  onLine(container: ContainerFact, wallMs: number, text: string, isFromExec: boolean): void;
+}
+
+interface Followed {
+  fact: ContainerFact;
+  readonly log: LogCopy;
+  /** Resolves to whether the log was read to its end. */
+  copying: Promise<boolean>;
+}
+
+const reconnectMs = 100;
+const killedCode = 137;
+const ofPods = { label: [`${label.kind}=container`] };
+
+export function followEngine(host: RigHost, listener: EngineListener): Engine {
+  const docker = new Dockerode({ socketPath: host.engineSocket });
+  const followed = new Map<string, Followed>();
+  /** Aborted when the host loses its power, and at the end. */
+  let boot = new AbortController();
+  let signalling = Promise.resolve();
+
+  function update(known: Followed, fact: ContainerFact): void {
+    // After a power cut, the engine may take a container for running until it has looked.
+    if (known.fact.state === 'exited' || known.fact.state === fact.state) return;
+    known.fact = fact;
+    listener.onChange(fact, false);
+  }
+
+  const markEnded = (known: Followed): void => update(known, { ...known.fact, state: 'exited', exitCode: killedCode });
+
+  async function look(id: string, signal: AbortSignal): Promise<void> {
+    const info = await docker.getContainer(id).inspect().catch(nullIfGone);
+    const known = followed.get(id);
+    if (signal.aborted) return;
+    if (known !== undefined) return info === null ? markEnded(known) : update(known, containerFact(info));
+    if (info === null || containerFact(info).state === 'created') return;
+    const fact = containerFact(info);
+    const source = { socketPath: host.engineSocket, id, hasTerminal: info.Config.Tty };
+    const log = copyLog(source, (wallMs, text) => listener.onLine(fact, wallMs, text, false));
+    // Following may miss the last lines of a container that ends.
+    followed.set(id, { fact, log, copying: log.follow(signal).then(() => host.isOn && log.catchUp()) });
+    listener.onChange(fact, true);
+  }
+
+  async function followEvents(signal: AbortSignal): Promise<void> {
+    const filters = { ...ofPods, type: ['container' as const], event: ['start', 'die'] };
+    const events = addAbortSignal(signal, (await docker.getEvents({ filters })) as Readable);
+    try {
+      const lines = createInterface({ input: events })[Symbol.asyncIterator]();
+      for (const known of followed.values()) copyRest(known);
+      for (const { Id } of await docker.listContainers({ all: true, filters: ofPods })) await look(Id, signal);
+      for await (const line of lines) await look((JSON.parse(line) as { Actor: { ID: string } }).Actor.ID, signal);
+    } finally {
+      events.destroy();
+    }
+  }
+
+  function copyRest(known: Followed): void {
+    known.copying = known.copying.then((isWhole) => isWhole || known.log.catchUp());
+  }
+
+  async function keepFollowing(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      await followEvents(signal).catch(() => undefined);
+      await sleep(reconnectMs);
+    }
+  }
+
+  async function send(id: string, action: 'pause' | 'unpause' | 'kill'): Promise<void> {
+    const container = docker.getContainer(id);
+    try {
+      await container[action]();
+    } catch (error) {
+      const { State: now } = (await container.inspect().catch(() => undefined)) ?? {};
+      if (now?.Running && (action === 'kill' || now.Paused !== (action === 'pause'))) throw error;
+    }
+  }
+
+  async function exec(fact: ContainerFact, command: readonly string[], signal: AbortSignal): Promise<number> {
+    const container = docker.getContainer(fact.id);
+    const started = await container.exec({ Cmd: [...command], AttachStdout: true, AttachStderr: true });
+    const stream = addAbortSignal(signal, await started.start({}));
+    const outputs = [new PassThrough(), new PassThrough()] as const;
+    const printed = outputs.map(async (input) => {
+      for await (const text of createInterface({ input })) listener.onLine(fact, Date.now(), text, true);
+    });
+    docker.modem.demuxStream(stream, ...outputs);
+    await finished(stream, { writable: false }).finally(() => {
+      for (const output of outputs) output.end();
+      return Promise.all(printed);
+    });
+    for (;;) {
+      const { Running: isRunning, ExitCode: code } = await started.inspect();
+      if (!isRunning && code !== null) return code;
+      await sleep(reconnectMs, undefined, { signal });
+    }
+  }
+
+  void keepFollowing(boot.signal);
+  return {
+    containers: () => [...followed.values()].map(({ fact }) => fact),
+    signal: (id, action) => (signalling = signalling.then(() => send(id, action))),
+    exec(container, command, timeoutMs) {
+      const timeout = AbortSignal.timeout(timeoutMs);
+      return exec(container, command, AbortSignal.any([timeout, boot.signal])).catch((error: unknown) =>
+        timeout.aborted ? `it had not ended after ${timeoutMs / 1000} s` : messageOf(error),
+      );
+    },
+    onPower(isOn) {
+      boot.abort();
+      if (!isOn) return followed.forEach(markEnded);
+      boot = new AbortController();
+      void keepFollowing(boot.signal);
+    },
+    async finish() {
+      boot.abort();
+      const running = [...followed.values()].filter(({ fact }) => fact.state === 'running');
+      await Promise.all([...followed.values()].map(({ copying }) => copying));
+      return (await Promise.all(running.map(({ copying }) => copying))).every(Boolean);
+    },
+    close: () => boot.abort(),
+  };
+}
+
+function nullIfGone(error: unknown): null {
+  if (statusOf(error) === 404) return null;
+  throw error;
+}

@@ -1,0 +1,72 @@
+// Copies one container's output off its host as it is printed. After an interruption it goes on where it stopped.
+
+import { once } from 'node:events';
+import { get } from 'node:http';
+import type { IncomingMessage } from 'node:http';
+import { endsLine, parseLogRecords } from '../../runtime/engines/docker/log-records.ts';
+
+export interface LogCopy {
+  /** Reads until the container ends, its host goes down or `signal` is aborted. */
+  follow(signal: AbortSignal): Promise<void>;
+  /** Reads what the engine has now. Resolves to whether that worked. */
+  catchUp(): Promise<boolean>;
+}
+
+export interface LogSource {
+  readonly socketPath: string;
+  readonly id: string;
+  readonly hasTerminal: boolean;
+}
+
+/** A longer line is split. */
+const lineBytesMax = 1024 * 1024;
+const catchUpMsMax = 30_000;
+/** The two streams are stamped separately, so the log isn't strictly in order. */
+const overlapMs = 5_000;
+
+export function copyLog(source: LogSource, onLine: (wallMs: number, text: string) => void): LogCopy {
+  /** By stream: the timestamp of the last line that was passed on. Such timestamps sort as text. */
+  const lastStamps = new Map<number, string>();
+  let newestMs = 0;
+
+  async function read(follows: boolean, signal: AbortSignal): Promise<void> {
+    const known = new Map(lastStamps);
+    const unfinished = new Map<number, { stamp: string; text: Buffer }>();
+    function passOn(stream: number, stamp: string, text: Buffer): void {
+      unfinished.delete(stream);
+      lastStamps.set(stream, stamp);
+      newestMs = Math.max(newestMs, Date.parse(stamp));
+      onLine(Date.parse(stamp), text.toString().replace(/\r?\n$/, ''));
+    }
+    for await (const records of parseLogRecords(await open(follows, signal), source.hasTerminal)) {
+      for (const record of records) {
+        const { stream, bytes } = record;
+        const stamp = bytes.toString('latin1', 0, bytes.indexOf(' '));
+        if (stamp <= (known.get(stream) ?? '')) continue;
+        const text = Buffer.concat([unfinished.get(stream)?.text ?? Buffer.of(), bytes.subarray(stamp.length + 1)]);
+        if (endsLine(record) || text.length >= lineBytesMax) passOn(stream, stamp, text);
+        else unfinished.set(stream, { stamp, text });
+      }
+    }
+    if (!follows) for (const [stream, { stamp, text }] of unfinished) passOn(stream, stamp, text);
+  }
+
+  async function open(follows: boolean, signal: AbortSignal): Promise<IncomingMessage> {
+    const since = Math.max(0, Math.floor((newestMs - overlapMs) / 1000));
+    const path = `/containers/${source.id}/logs?stdout=1&stderr=1&timestamps=1&follow=${follows}&since=${since}`;
+    const request = get({ socketPath: source.socketPath, path, signal, agent: false }).on('error', () => undefined);
+    const [response] = (await once(request, 'response')) as [IncomingMessage];
+    if (response.statusCode === 200) return response;
+    response.destroy();
+    throw new Error(`the engine answered with HTTP ${response.statusCode}`);
+  }
+
+  return {
+    follow: (signal) => read(true, signal).catch(() => undefined),
+    catchUp: () =>
+      read(false, AbortSignal.timeout(catchUpMsMax)).then(
+        () => true,
+        () => false,
+      ),
+  };
+}

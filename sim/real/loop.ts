@@ -1,0 +1,75 @@
+// The clock of a run on real hosts. It also notices when the computer is too busy to keep the schedule.
+
+import { scenarioLimits } from '../scenario/limits.ts';
+import type { AnyCluster } from '../scenario/runner/any-cluster.ts';
+
+export type RealLoop = AnyCluster['loop'] & {
+  /** Since the loop was created. */
+  nowMs(): number;
+  /** Like `spawn`, for the beginning or the end of a fault, which is due now. */
+  spawnOnTime(what: string, task: Promise<unknown>): void;
+  /** Forgets all delays so far. */
+  startSchedule(): void;
+  /** Describes the worst delay since then, if it was long enough to change the outcome. */
+  missedSchedule(): string | undefined;
+  /** Rejects as soon as a spawned task or a timer's work fails. */
+  readonly failure: Promise<never>;
+  /** Cancels all timers, so that whatever waits for them never goes on. */
+  close(): void;
+};
+
+export function createRealLoop(): RealLoop {
+  const startedMs = performance.now();
+  const nowMs = (): number => performance.now() - startedMs;
+  const timers = new Set<NodeJS.Timeout>();
+  const { promise: failure, reject: fail } = Promise.withResolvers<never>();
+  failure.catch(() => undefined);
+  let isClosed = false;
+  let worst = { what: '', lateMs: 0 };
+
+  function noteDelay(what: string, dueMs: number): void {
+    const lateMs = nowMs() - dueMs;
+    if (lateMs > worst.lateMs) worst = { what, lateMs };
+  }
+
+  function after(ms: number, work: () => void): () => void {
+    if (isClosed) return () => {};
+    const dueMs = nowMs() + ms;
+    const timer = setTimeout(() => {
+      timers.delete(timer);
+      noteDelay('the schedule ran', dueMs);
+      try {
+        work();
+      } catch (error) {
+        fail(error);
+      }
+    }, ms);
+    timers.add(timer);
+    return () => {
+      clearTimeout(timer);
+      timers.delete(timer);
+    };
+  }
+
+  return {
+    nowMs,
+    after,
+    failure,
+    now: Date.now,
+    wake() {},
+    spawn: (task) => void task.catch(fail),
+    spawnOnTime(what, task) {
+      const dueMs = nowMs();
+      task.then(() => noteDelay(`${what} took effect`, dueMs), fail);
+    },
+    startSchedule() {
+      worst = { what: '', lateMs: 0 };
+    },
+    missedSchedule: () =>
+      worst.lateMs > scenarioLimits.lateMsMax ? `${worst.what} ${(worst.lateMs / 1000).toFixed(1)} s late` : undefined,
+    close() {
+      isClosed = true;
+      for (const timer of timers) clearTimeout(timer);
+    },
+  };
+}

@@ -1,0 +1,66 @@
+// What a scenario's manifests need from a closed network: their images, and no attempt to pull them.
+
+import { fieldsOf, listAt, textAt, withAt } from '../../cluster/objects/fields.ts';
+import type { Kind, ObjectInput } from '../../sdk/client.ts';
+import type { Scenario } from '../scenario/load.ts';
+import type { Manifest } from '../scenario/manifests.ts';
+import { podSpecPathOf } from '../scenario/surroundings/objects.ts';
+import { BadInput } from '../world/artefact.ts';
+
+const containerLists = ['initContainers', 'containers'];
+
+/** Those of the steps too. */
+export const allManifests = ({ manifests, changes }: Scenario): Manifest[] => [
+  ...manifests,
+  ...changes.flatMap((step) => (step.action === 'delete' ? [] : step.manifests)),
+];
+
+/** Also those that a rule names with a tag, such as the images that an operator will use. */
+export function imagesOf(scenario: Scenario): string[] {
+  const inPods = allManifests(scenario).flatMap(({ object }) =>
+    containerPaths(object).flatMap((path) => listAt(object, path).map((each) => textAt(each, 'image'))),
+  );
+  const inRules = scenario.images.map(({ match }) => match).filter((match) => /^[^*]+:[^*/]+$/.test(match));
+  return [...new Set([...inPods, ...inRules].filter((image) => image !== ''))].sort();
+}
+
+/** The kinds that the scenario writes, waits for or counts. */
+export function kindsOf({ manifests, changes, faults, expect }: Scenario): Kind[] {
+  return [
+    ...[...manifests, ...changes.flatMap((step) => step.manifests)].map(({ object }) => object),
+    ...changes.flatMap((step) => (step.action === 'wait' ? step.wait : [])),
+    ...faults.flatMap(({ when }) => (when !== undefined && 'kind' in when ? when : [])),
+    ...expect.flatMap(({ objects }) => objects ?? []),
+  ];
+}
+
+export const withoutPulls = (scenario: Scenario): Scenario => ({
+  ...scenario,
+  manifests: scenario.manifests.map(usingLocalImages),
+  changes: scenario.changes.map((step) => ({ ...step, manifests: step.manifests.map(usingLocalImages) })),
+});
+
+function containerPaths(object: ObjectInput): string[] {
+  const specPath = podSpecPathOf(object);
+  if (specPath === undefined) return [];
+  return containerLists.map((list) => `${specPath}.${list}`).filter((path) => listAt(object, path).length > 0);
+}
+
+function usingLocalImages(manifest: Manifest): Manifest {
+  let { object } = manifest;
+  for (const path of containerPaths(object)) {
+    const containers = listAt(object, path).map((container, i) => {
+      const image = textAt(container, 'image');
+      if (image === '') return container;
+      // An image that was copied from one engine to another has lost its digest.
+      const [tagged = '', digest] = image.split('@');
+      if (digest !== undefined && !/:[^/]+$/.test(tagged)) {
+        const place = manifest.locate([...path.split('.'), i, 'image']);
+        throw new BadInput(`${place}: real hosts find an image by its tag; add one before the digest`);
+      }
+      return { ...fieldsOf(container), image: tagged, imagePullPolicy: 'IfNotPresent' };
+    });
+    object = withAt(object, path, containers);
+  }
+  return { ...manifest, object };
+}

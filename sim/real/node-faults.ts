@@ -1,0 +1,174 @@
+// Carries out the faults of nodes on real hosts, and knows what is in force.
+
+import { present } from '../../cluster/assert.ts';
+import type { Rig, RigHost, Undo as RigUndo } from '../../runtime/rig/types.ts';
+import { sleep } from '../../sdk/environment.ts';
+import type { Degradation } from '../scenario/degradation.ts';
+import type { Cut, Hosts } from '../scenario/runner/any-cluster.ts';
+import { adjust, together } from '../scenario/runner/overlap.ts';
+import type { Undo } from '../scenario/runner/overlap.ts';
+import type { RealLoop } from './loop.ts';
+
+export interface NodeFaults extends Pick<Hosts, 'begin' | 'add' | 'expectLeave' | 'remove'> {
+  /** Whether its peer runs, and clients can reach it. */
+  isResponsive(node: string): boolean;
+  /** Whether packets pass both ways. */
+  areConnected(a: string, b: string): boolean;
+}
+
+export interface NodeFaultOptions {
+  readonly rig: Rig;
+  readonly loop: RealLoop;
+  /** The cluster's count of the faults that switch off or isolate each node. */
+  readonly offline: Map<string, number>;
+  readonly laterNodes: readonly string[];
+  /** `offline`, or an answer of `NodeFaults`, may have changed. */
+  onChange(): void;
+  onPower(host: RigHost, isOn: boolean): void;
+  dropPodTraffic(node: string): Undo;
+}
+
+const pollMs = 20;
+const directions = { in: 'inbound', out: 'outbound' } as const;
+
+export function createNodeFaults(options: NodeFaultOptions): NodeFaults {
+  const { rig, loop, offline, onChange, onPower } = options;
+  /** By node: the numbers of faults that hold its power off, its peer down, and its peer frozen. */
+  const unpowered = new Map<string, number>();
+  const stopped = new Map(options.laterNodes.map((name) => [name, 1]));
+  const paused = new Map<string, number>();
+  const cuts = new Set<{ inside: readonly RigHost[]; outside: readonly RigHost[] }>();
+
+  const hostOf = (node: string): RigHost =>
+    present(
+      rig.hosts.find(({ name }) => name === node),
+      `host ${node}`,
+    );
+  const namesOf = (hosts: readonly RigHost[]): string => hosts.map(({ name }) => name).join(', ');
+
+  function count(counts: Map<string, number>, { name }: RigHost, change: 1 | -1): number {
+    const faults = adjust(counts, name, change);
+    onChange();
+    return faults;
+  }
+
+  async function startPeer(host: RigHost): Promise<void> {
+    if (stopped.has(host.name) || unpowered.has(host.name)) return;
+    const started = host.startPeer();
+    await Promise.all([started, paused.has(host.name) && host.pausePeer()]);
+  }
+
+  /** The node stays offline until it has booted. */
+  async function powerOn(host: RigHost): Promise<void> {
+    await host.powerOn({ startsPeer: false });
+    count(offline, host, -1);
+    if (!unpowered.has(host.name)) onPower(host, true);
+    await startPeer(host);
+  }
+
+  function switchedOff(host: RigHost): void {
+    count(offline, host, 1);
+    onPower(host, false);
+  }
+
+  function restorePower(hosts: readonly RigHost[]): void {
+    for (const host of hosts) if (count(unpowered, host, -1) === 0) loop.spawn(powerOn(host));
+  }
+
+  /** Clearing a host away takes much longer than cutting its power. */
+  async function untilOff(hosts: readonly RigHost[]): Promise<void> {
+    while (hosts.some(({ isOn }) => isOn)) await sleep(loop, pollMs);
+  }
+
+  function kill(hosts: readonly RigHost[]): Undo {
+    const running = hosts.filter((host) => count(unpowered, host, 1) === 1);
+    if (running.length > 0) {
+      const cleared = rig.cutPower(running);
+      loop.spawn(cleared);
+      loop.spawnOnTime(`the power cut of ${namesOf(running)}`, Promise.race([cleared, untilOff(running)]));
+    }
+    running.forEach(switchedOff);
+    return () => restorePower(hosts);
+  }
+
+  function shutdown(host: RigHost): Undo {
+    if (count(unpowered, host, 1) === 1) loop.spawn(host.shutDown().then(() => switchedOff(host)));
+    return () => restorePower([host]);
+  }
+
+  function crash(host: RigHost): Undo {
+    count(stopped, host, 1);
+    loop.spawnOnTime(`the crash of ${host.name}`, host.killPeer());
+    return () => {
+      if (count(stopped, host, -1) === 0) loop.spawn(startPeer(host));
+    };
+  }
+
+  function pause(host: RigHost): Undo {
+    count(paused, host, 1);
+    loop.spawnOnTime(`the pause of ${host.name}`, host.pausePeer());
+    return () => {
+      if (count(paused, host, -1) === 0) loop.spawnOnTime(`the end of ${host.name}'s pause`, host.resumePeer());
+    };
+  }
+
+  function lasting(what: string, begun: Promise<RigUndo>): Undo {
+    loop.spawnOnTime(what, begun);
+    return () =>
+      loop.spawnOnTime(
+        `the end of ${what}`,
+        begun.then((undo) => undo()),
+      );
+  }
+
+  function isolate(inside: readonly RigHost[], { others, direction }: Cut): Undo {
+    const outside = (others?.map(hostOf) ?? rig.hosts).filter((host) => !inside.includes(host));
+    const cut = { inside, outside };
+    const way = direction === undefined ? 'both' : directions[direction];
+    const undo = lasting(`the cut of ${namesOf(inside)}`, rig.cut(inside, others ? outside : 'everyone', way));
+    function update(change: 1 | -1): void {
+      if (others === undefined) for (const { name } of inside) adjust(offline, name, change);
+      onChange();
+    }
+    cuts.add(cut);
+    update(1);
+    return () => {
+      undo();
+      cuts.delete(cut);
+      update(-1);
+    };
+  }
+
+  function degrade(host: RigHost, { latency = 0, loss = 0, podTraffic }: Degradation): Undo {
+    const undos = podTraffic === undefined ? [] : [options.dropPodTraffic(host.name)];
+    if (latency + loss > 0)
+      undos.push(lasting(`the bad link of ${host.name}`, host.slowLink({ delayMs: latency, lossPercent: loss * 100 })));
+    return together(undos);
+  }
+
+  return {
+    begin(action, nodes, by, cut) {
+      const hosts = nodes.map(hostOf);
+      if (action === 'kill') return kill(hosts);
+      if (action === 'isolate') return isolate(hosts, cut);
+      return together(hosts.map((host) => ({ shutdown, crash, pause, degrade })[action](host, by)));
+    },
+    add(node) {
+      count(stopped, hostOf(node), -1);
+      loop.spawn(startPeer(hostOf(node)));
+    },
+    expectLeave() {},
+    remove(node) {
+      kill([hostOf(node)]);
+      offline.delete(node);
+    },
+    isResponsive: (node) => [offline, unpowered, stopped, paused].every((counts) => !counts.has(node)),
+    areConnected(a, b) {
+      const [first, second] = [hostOf(a), hostOf(b)];
+      return ![...cuts].some(
+        ({ inside, outside }) =>
+          (inside.includes(first) && outside.includes(second)) || (inside.includes(second) && outside.includes(first)),
+      );
+    },
+  };
+}

@@ -1,0 +1,75 @@
+// What a scenario may ask of the simulator, but not of real hosts.
+
+import type { YamlPath } from '../../cluster/objects/values/yaml.ts';
+import type { Blow } from '../scenario/faults.ts';
+import type { Scenario } from '../scenario/load.ts';
+import { nodeGroup } from '../scenario/nodes.ts';
+import { isPodTarget } from '../scenario/pod-target.ts';
+import { BadInput } from '../world/artefact.ts';
+
+type Refusal = readonly [path: YamlPath, why: string];
+
+const noClock = "all hosts share this computer's clock";
+const noTraffic = 'it changes modelled traffic';
+const refusedEffects: Readonly<Record<string, string>> = {
+  clockAhead: noClock,
+  clockBehind: noClock,
+  slowdown: noTraffic,
+  errors: noTraffic,
+  diskLatency: 'real disks are as fast as this computer',
+  disk: 'fill a volume from a pod instead',
+  failedPulls: 'the hosts pull no images',
+  failedStarts: 'use "crash" instead',
+  pressure: "the hosts share this computer's memory and processes",
+  engine: 'use "pause" or "crash" instead',
+};
+
+const imageModel = ['pull', 'startup', 'run', 'crashAfter', 'memory'] as const;
+
+/** Throws `BadInput` that names every such field. */
+export function refuseUnreal(scenario: Scenario): void {
+  const refusals = [...inCluster(scenario), ...inFaults(scenario)];
+  const lines = refusals.map(([path, why]) => `${scenario.locate(path)}: not on real hosts: ${why}`);
+  if (lines.length > 0) throw new BadInput([...new Set(lines)].join('\n'));
+}
+
+/** For the fields that only describe what real containers do by themselves. */
+export function notesOnIgnored({ images, exec }: Scenario): string[] {
+  const fields = imageModel.filter((field) => images.some((rule) => rule[field] !== undefined));
+  return [
+    ...(fields.length === 0
+      ? []
+      : [`real images behave as they do, so these fields are ignored: ${fields.join(', ')}`]),
+    ...(exec.length === 0 ? [] : ['commands really run, so "exec" is ignored']),
+  ];
+}
+
+function* inCluster(scenario: Scenario): Generator<Refusal> {
+  const { platform, standIns, traffic, controllers, program, scheduler, nodes, laterNodes = [] } = scenario;
+  if (platform === 'kubernetes') yield [['platform'], 'they run Shoal'];
+  else if (standIns) yield [['standIns'], 'add the real objects to the manifests'];
+  if (traffic !== undefined) yield [['traffic'], 'send requests from a pod'];
+  if (controllers.length > 0 || program !== undefined) yield [['controllers'], 'run a controller as a pod'];
+  if (typeof scheduler === 'object') yield [['scheduler'], 'only the name of a built-in policy works'];
+  const usual = nodeGroup.parse({});
+  for (const { group, capacity } of [...nodes, ...laterNodes]) {
+    const [resource] = Object.keys(capacity.extended ?? {});
+    if (resource !== undefined) yield [['nodes'], `the group ${group} can't have the resource ${resource}`];
+    if (capacity.pods !== usual.pods) yield [['nodes'], `the group ${group} can't set "pods"`];
+  }
+}
+
+function* inFaults({ faults, changes }: Scenario): Generator<Refusal> {
+  for (const [i, fault] of faults.entries()) yield* inFault(fault, ['faults', i]);
+  for (const [i, step] of changes.entries())
+    if (step.action === 'fault') yield* inFault(step.fault, ['changes', i, 'fault']);
+}
+
+function* inFault({ by = {}, targets, apartFrom, direction }: Blow, path: YamlPath): Generator<Refusal> {
+  for (const effect of Object.keys(by)) {
+    const why = refusedEffects[effect];
+    if (why !== undefined) yield [[...path, 'by', effect], why];
+  }
+  if (by.latency !== undefined && targets.some(isPodTarget) && (apartFrom ?? direction) !== undefined)
+    yield [[...path, 'by', 'latency'], 'all packets of a pod are delayed alike; remove "from" and "direction"'];
+}

@@ -1,0 +1,70 @@
+// Opens a rig with a scenario's nodes and images.
+
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { workerLabel } from '../../cluster/objects/records/workers.ts';
+import { openRig } from '../../runtime/rig/rig.ts';
+import type { Rig, RigNode, RigOptions } from '../../runtime/rig/types.ts';
+import type { Scenario } from '../scenario/load.ts';
+import { hostnameLabel, isWorker, reservedLabels } from '../scenario/nodes.ts';
+import type { ScenarioNode } from '../scenario/nodes.ts';
+import { isPodTarget } from '../scenario/pod-target.ts';
+import { allManifests, imagesOf } from './manifests.ts';
+import { buildProgramImages } from './program-images.ts';
+
+export { listKept, removeKept } from '../../runtime/rig/leftovers.ts';
+export type { Rig };
+
+/** The notes say how the programs' images differ from what the manifests expect. */
+export async function openRigFor(
+  scenario: Scenario,
+  options: Pick<RigOptions, 'signal' | 'onProgress'>,
+): Promise<{ rig: Rig; notes: readonly string[] }> {
+  const images = imagesOf(scenario);
+  const objects = allManifests(scenario).map(({ object }) => object);
+  const commands = scenario.expect.flatMap(({ command }) => (command === undefined ? [] : [command]));
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-programs-'));
+  try {
+    const { archives, built, notes } = await buildProgramImages(scenario.images, images, dir, objects, commands);
+    const names = images.filter((image) => !built.includes(image));
+    const needs = { nodes: rigNodesOf(scenario), images: { names, archives }, hasSlowLinks: hasSlowLinks(scenario) };
+    return { rig: await openRig({ ...options, ...needs }), notes };
+  } finally {
+    rmSync(dir, { recursive: true, force: true });
+  }
+}
+
+const hasSlowLinks = ({ faults, changes }: Scenario): boolean =>
+  [...faults, ...changes.flatMap((step) => (step.action === 'fault' ? step.fault : []))].some(
+    ({ by, targets }) => by?.latency !== undefined || (by?.loss !== undefined && !targets.some(isPodTarget)),
+  );
+
+/** The first to join are the first to vote. */
+export function rigNodesOf({ nodes, laterNodes = [], voters, scheduler }: Scenario): RigNode[] {
+  const votes = ({ name }: ScenarioNode): number => Number(voters.includes(name));
+  return [...nodes.toSorted((a, b) => votes(b) - votes(a)), ...laterNodes].map((node) => ({
+    name: node.name,
+    isWorker: isWorker(node),
+    startsLater: laterNodes.includes(node),
+    peerFlags: [
+      ...capacityFlags(node),
+      ...labelFlags(node),
+      ...(typeof scheduler === 'string' && !isWorker(node) ? ['--scheduler-policy', scheduler] : []),
+    ],
+  }));
+}
+
+const capacityFlags = ({ capacity: { cpuMilli, memoryBytes } }: ScenarioNode): string[] => [
+  `--cpu=${cpuMilli}m`,
+  `--memory=${memoryBytes}`,
+  '--system-reserved=cpu=0,memory=0',
+];
+
+function labelFlags(node: ScenarioNode): string[] {
+  const reserved = reservedLabels(node);
+  const own = Object.entries(node.labels).filter(
+    ([key, value]) => !(key in reserved) && key !== workerLabel && !(key === hostnameLabel && value === node.name),
+  );
+  return own.length === 0 ? [] : ['--node-labels', own.map(([key, value]) => `${key}=${value}`).join(',')];
+}

@@ -1,0 +1,120 @@
+// Plays a scenario once, on a new cluster on a rig's hosts.
+
+import { isReadyNode } from '../../cluster/objects/conditions.ts';
+import { resources } from '../../cluster/objects/objects.ts';
+import type { KubeEvent, Node } from '../../cluster/objects/types.ts';
+import { list } from '../../cluster/state/query.ts';
+import type { Change } from '../../cluster/state/types.ts';
+import type { Rig } from '../../runtime/rig/types.ts';
+import { scenarioLimits } from '../scenario/limits.ts';
+import type { Scenario } from '../scenario/load.ts';
+import type { NamedOutputCheck } from '../scenario/output-check.ts';
+import { retrying } from '../scenario/runner/apply.ts';
+import { play } from '../scenario/runner/play.ts';
+import { displayName, toSeconds } from '../scenario/runner/result.ts';
+import type { OutputLine, ScenarioResult } from '../scenario/runner/result.ts';
+import type { RunProgress } from '../scenario/runner/run.ts';
+import { attachToCluster } from './cluster.ts';
+import type { RealCluster } from './cluster.ts';
+import { kindsOf } from './manifests.ts';
+import { privilegePolicy } from './privileges.ts';
+
+export interface RealRunOptions {
+  readonly seed: number;
+  readonly outputChecks: readonly NamedOutputCheck[];
+  readonly allowsPrivileged: boolean;
+  readonly notes: readonly string[];
+  readonly signal: AbortSignal;
+  onProgress(progress: RunProgress): void;
+}
+
+export interface RealRun {
+  readonly result: ScenarioResult;
+  /** All that the pods printed. */
+  readonly lines: readonly OutputLine[];
+}
+
+const progressMs = 1_000;
+const pollMs = 100;
+const formingMsMax = 180_000;
+
+export async function runOnRig(rig: Rig, scenario: Scenario, options: RealRunOptions): Promise<RealRun> {
+  const { seed, signal } = options;
+  const happenings: { atMs: number; source: string; text: string }[] = [];
+  function record(source: string, text: string): void {
+    if (happenings.length < scenarioLimits.eventsMax) happenings.push({ atMs: cluster.nowMs(), source, text });
+  }
+  const cluster = attachToCluster(rig, await rig.startCluster(), {
+    spec: { ...scenario, seed },
+    kinds: kindsOf(scenario),
+    onPower: (node, isOn) => record('HOST', `${node} ${isOn ? 'has booted' : 'is off'}`),
+  });
+  cluster.events.on('commit', (changes) => changes.flatMap(eventText).forEach((text) => record('EVENT', text)));
+  let originMs: number | null = null;
+  let lines: readonly OutputLine[] = [];
+  let incomplete: readonly string[] = [];
+
+  async function playAll(): Promise<Omit<ScenarioResult, 'trace'>> {
+    await untilFormed(cluster);
+    for (const object of options.allowsPrivileged ? [] : privilegePolicy)
+      await retrying(cluster, () => cluster.client.apply(object));
+    for (const note of options.notes) cluster.notes.add(note);
+    return play(cluster, scenario, {
+      outputChecks: options.outputChecks,
+      onReady() {
+        originMs = cluster.nowMs();
+        cluster.loop.startSchedule();
+      },
+      endOutput: async () => void (incomplete = await cluster.endOutput()),
+      onOutput: (all) => void (lines = all),
+    });
+  }
+
+  (function tick(): void {
+    const elapsedMs = originMs === null ? null : cluster.nowMs() - originMs;
+    options.onProgress({ elapsedMs, pods: list(cluster.state(), resources.pods).length });
+    cluster.after(progressMs, tick);
+  })();
+  const abort = (): void => cluster.loop.spawn(Promise.reject(signal.reason));
+  signal.addEventListener('abort', abort);
+  try {
+    signal.throwIfAborted();
+    const played = await Promise.race([playAll(), cluster.loop.failure]);
+    const missed = cluster.loop.missedSchedule();
+    const warnings = [
+      ...played.warnings,
+      ...incomplete.map((node) => `the last output of the pods on ${node} could not be copied`),
+      ...(missed === undefined ? [] : [`this computer was too busy to keep the schedule: ${missed}`]),
+    ];
+    const events = happenings.map(({ atMs, ...rest }) => ({ at: toSeconds(atMs - (originMs ?? 0)), ...rest }));
+    return { lines, result: { ...played, warnings, real: { keptSchedule: missed === undefined, events }, trace: '' } };
+  } finally {
+    signal.removeEventListener('abort', abort);
+    cluster.close();
+  }
+}
+
+/** A simulated cluster begins with all its voters, whereas a real one promotes them after they have joined. */
+async function untilFormed(cluster: RealCluster): Promise<void> {
+  const { nodes, voters } = cluster.spec;
+  function obstacle(): string | null {
+    const leader = cluster.leader();
+    if (leader === undefined || !cluster.isMirrored()) return 'it has no leader that answers';
+    const ready = list<Node>(cluster.state(), resources.nodes).filter(isReadyNode);
+    const missing = nodes.find(({ name }) => !ready.some(({ metadata }) => metadata.name === name));
+    if (missing !== undefined) return `${missing.name} is not ready`;
+    return leader.voters.length < voters.length ? `only ${leader.voters.length} nodes vote` : null;
+  }
+  const deadlineMs = cluster.nowMs() + formingMsMax;
+  while (obstacle() !== null) {
+    if (cluster.nowMs() > deadlineMs) throw new Error(`the cluster did not form: ${obstacle()}`);
+    await cluster.sleep(pollMs);
+  }
+}
+
+function eventText({ type, object }: Change): string[] {
+  if (object.kind !== 'Event' || type === 'DELETED') return [];
+  const { involvedObject: about, reason, message } = object as KubeEvent;
+  const name = displayName({ namespace: about.namespace || 'default', name: about.name ?? '' });
+  return [`${about.kind} ${name}: ${reason}: ${message}`];
+}

@@ -1,0 +1,53 @@
+// Saves what happened in runs on real hosts, since they can't be repeated exactly.
+
+import { existsSync, lchownSync, mkdirSync, mkdtempSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import type { RigHost } from '../../runtime/rig/types.ts';
+import { wholeOutputLines } from '../scenario/output/pod-output.ts';
+import { scenarioPage } from '../scenario/output/scenario.ts';
+import { BadInput } from '../world/artefact.ts';
+import type { RealRun } from './run.ts';
+
+/** Fails before any run. */
+export function checkSaveFolder(dir: string): void {
+  if (/\.ya?ml$/i.test(dir)) throw new BadInput(`real runs aren't shrunk, so --save takes a folder, not ${dir}`);
+  if (existsSync(dir) && (!statSync(dir).isDirectory() || readdirSync(dir).length > 0))
+    throw new BadInput(`--save needs a new or empty folder, and ${dir} is neither`);
+}
+
+export const newSaveFolder = (): string => giveToUser(mkdtempSync(join(tmpdir(), 'shoal-runs-')));
+
+export function saveRun(dir: string, { result, lines }: RealRun, hosts: readonly RigHost[]): void {
+  const asText = (rows: readonly string[]): string => rows.map((row) => `${row}\n`).join('');
+  write(join(dir, 'timeline.txt'), asText(wholeOutputLines(result, lines)));
+  write(join(dir, 'result.json'), `${JSON.stringify(result, null, 2)}\n`);
+  write(join(dir, 'report.html'), scenarioPage(result));
+  const byContainer = Map.groupBy(lines, ({ namespace, pod, container }) => join(namespace, pod, `${container}.log`));
+  for (const [path, own] of byContainer) write(join(dir, 'pods', path), asText(own.map(({ text }) => text)));
+  savePeerLogs(dir, hosts);
+}
+
+export function savePeerLogs(dir: string, hosts: readonly RigHost[]): void {
+  for (const host of hosts) write(join(dir, 'peers', `${host.name}.log`), host.peerLog());
+}
+
+function write(file: string, text: string): void {
+  makeFolder(dirname(file));
+  writeFileSync(file, text, { flag: 'wx' });
+  giveToUser(file);
+}
+
+function makeFolder(dir: string): void {
+  if (existsSync(dir)) return;
+  makeFolder(dirname(dir));
+  mkdirSync(dir);
+  giveToUser(dir);
+}
+
+/** To the one who called `sudo`. */
+export function giveToUser(path: string): string {
+  const { SUDO_UID: uid, SUDO_GID: gid } = process.env;
+  if (uid && gid) lchownSync(path, Number(uid), Number(gid));
+  return path;
+}
