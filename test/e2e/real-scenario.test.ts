@@ -1,0 +1,48 @@
+// `shoal sim run --real`: one short scenario on real hosts, and the same file in the simulator.
+
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { runScenario } from '../../sim/index.ts';
+import { shoalCommand } from './host-cluster.ts';
+import { needingHosts } from './hosts.ts';
+
+const file = 'test/data/real/scenario.yaml';
+const dir = mkdtempSync(join(tmpdir(), 'shoal-real-scenario-'));
+test.after(() => rmSync(dir, { recursive: true }));
+
+const verdictsOf = ({ expectations }) => expectations.map(({ expected, passed }) => [expected, passed]);
+
+needingHosts(test)('a power cut loses what a pod did not sync, and the run is judged as in the simulator', async () => {
+  const [program, ...args] = [...shoalCommand, 'sim', 'run', '--real', file, '-o', 'json', '--save', dir];
+  const { status, stdout, stderr } = spawnSync(program, args, { encoding: 'utf8' });
+  assert.ok(stdout, stderr);
+  const result = JSON.parse(stdout);
+  assert.equal(verdictsOf(result), [
+    ['server: ready replicas at least 1', false],
+    ['a pod prints "earlier starts: 1 synced, 0 unsynced"', true],
+    ['"node client.js once" succeeds in pod client', true],
+  ]);
+  assert.is(status, result.real.keptSchedule ? 1 : 2);
+  assert.match(stderr, result.real.keptSchedule ? 'Failed in 1 of 1 run' : 'Not counted: 1 run');
+  assert.equal(result.notes, ['real images behave as they do, so these fields are ignored: startup']);
+
+  const saved = (path) => readFileSync(join(dir, 'seed-1', path), 'utf8');
+  assert.match(
+    saved('pods/default/server-0/main.log'),
+    /^earlier starts: 0 synced, 0 unsynced\nearlier starts: 1 synced/,
+  );
+  assert.match(saved('timeline.txt'), /FAULT +kill node store.*HOST +store has booted.*EVENT +Pod server-0: Started/s);
+  assert.equal(readdirSync(join(dir, 'seed-1/peers')), ['office.log', 'store.log']);
+
+  // The simulator draws what an unsynced write leaves, so only the other verdicts are certain there.
+  const simulated = await runScenario(file);
+  assert.equal(verdictsOf(simulated).toSpliced(1, 1), verdictsOf(result).toSpliced(1, 1));
+  const hits = ({ faults }) => faults.map(({ action, nodes }) => [action, nodes]);
+  assert.equal(hits(result), hits(simulated));
+});
+
+test.run();

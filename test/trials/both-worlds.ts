@@ -1,0 +1,105 @@
+// Plays five scenarios on real hosts and in the simulator, and compares their downtimes.
+// The simulator gets the image's start-up time from the real runs. The trial fails where the two differ by more than
+// 3 s and a fifth. Run it on an idle computer, as root. Arguments choose scenarios by name.
+
+import { join } from 'node:path';
+import { runScenario } from '../../sim/index.ts';
+import { withoutPulls } from '../../sim/real/manifests.ts';
+import { openRigFor } from '../../sim/real/rig.ts';
+import { runOnRig } from '../../sim/real/run.ts';
+import { loadScenario } from '../../sim/scenario/load.ts';
+import { wholeOutputLines } from '../../sim/scenario/output/pod-output.ts';
+import { textTable } from '../../sim/scenario/output/table.ts';
+
+const labels = { app: 'server' };
+const container = {
+  name: 'main',
+  image: 'server',
+  readinessProbe: { tcpSocket: { port: 80 }, periodSeconds: 1 },
+  volumeMounts: [{ name: 'data', mountPath: '/data' }],
+};
+
+function workload(kind, volume) {
+  const spec = {
+    terminationGracePeriodSeconds: 2,
+    // Away from the first leader, so that the scenario decides whether there is an election.
+    nodeSelector: { role: 'server' },
+    containers: [container],
+    volumes: [{ name: 'data', ...volume }],
+  };
+  const template = { metadata: { labels }, spec };
+  return {
+    apiVersion: 'apps/v1',
+    kind,
+    metadata: { name: 'server' },
+    spec: { selector: { matchLabels: labels }, template },
+  };
+}
+
+function withClaim(storageClassName) {
+  const spec = { storageClassName, accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '64Mi' } } };
+  const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'data' }, spec };
+  return [claim, workload('StatefulSet', { persistentVolumeClaim: { claimName: 'data' } })];
+}
+
+const stateless = [workload('Deployment', { emptyDir: {} })];
+const onItsNode = (action, rest) => ({
+  when: { printed: 'earlier starts' },
+  after: '2s',
+  [action]: 'that node',
+  ...rest,
+});
+const scenarios = {
+  'node-lost': { duration: '25s', manifests: stateless, faults: [onItsNode('kill')] },
+  'power-cut': { duration: '25s', manifests: withClaim('local'), faults: [onItsNode('kill', { for: '5s' })] },
+  'replicated-failover': { duration: '35s', manifests: withClaim('replicated'), faults: [onItsNode('kill')] },
+  'drain-and-crash': {
+    duration: '20s',
+    manifests: stateless,
+    faults: [onItsNode('drain'), { at: '12s', crash: 'pod app=server' }],
+  },
+  blackout: { duration: '30s', manifests: stateless, faults: [{ at: '2s', kill: 'all', for: '3s' }] },
+};
+
+const sourceOf = (name, image) => ({
+  name,
+  root: join(import.meta.dirname, '../data/real'),
+  nodes: [{ name: 'first' }, { name: 'server', count: 2, labels: { role: 'server' } }],
+  images: [{ match: 'server', program: 'server.js', ...image }],
+  ...scenarios[name],
+});
+
+/** From the kubelet's last look for the image until the program's next line. */
+function startupSeconds({ result, lines }) {
+  const pulls = result.real.events.filter(({ text }) => text.includes(': Pulled: '));
+  return lines.flatMap((line) => line.at - (pulls.findLast(({ at }) => at < line.at)?.at ?? line.at) || []);
+}
+
+const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(scenarios);
+const load = async (name) => withoutPulls(await loadScenario(sourceOf(name)));
+const { signal } = new AbortController();
+const runs = [];
+const { rig } = await openRigFor(await load(names[0]), { signal });
+try {
+  for (const name of names) {
+    const options = { seed: 1, outputChecks: [], allowsPrivileged: false, notes: [], signal, onProgress() {} };
+    const run = await runOnRig(rig, await load(name), options);
+    console.log([`\n${name}`, ...wholeOutputLines(run.result, run.lines), ...run.result.warnings].join('\n'));
+    runs.push(run);
+  }
+} finally {
+  await rig.close();
+}
+
+const startups = runs.flatMap(startupSeconds).sort((a, b) => a - b);
+const startup = `${Math.round(startups[Math.floor(startups.length / 2)] * 1000)}ms`;
+const rows = [['SCENARIO', 'REAL', 'SIMULATED', '']];
+for (const { result } of runs) {
+  const [real] = result.applications;
+  const [simulated] = (await runScenario(sourceOf(result.name, { startup }))).applications;
+  const difference = Math.abs(real.downtimeSeconds - simulated.downtimeSeconds);
+  const agrees = real.recovered && simulated.recovered && difference <= Math.max(3, real.downtimeSeconds / 5);
+  if (!agrees) process.exitCode = 1;
+  rows.push([result.name, real.downtimeSeconds, simulated.downtimeSeconds, agrees ? '' : 'differs']);
+}
+console.log(`\nSeconds of downtime, with startup: ${startup}\n${textTable(rows)}`);

@@ -1,0 +1,50 @@
+// Copying a container's output off a host whose engine goes away and comes back.
+
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { copyLog } from '../../../../sim/real/logs.ts';
+
+function record(stream, nanoseconds, text) {
+  const body = Buffer.from(`2027-01-01T00:00:01.${String(nanoseconds).padStart(9, '0')}Z ${text}`);
+  const head = Buffer.of(stream, 0, 0, 0, 0, 0, 0, body.length);
+  return Buffer.concat([head, body]);
+}
+
+test('each line arrives once and whole, wherever the connection broke', async () => {
+  const log = Buffer.concat([
+    record(1, 2, 'first\n'),
+    record(2, 1, 'an error\r\n'),
+    record(1, 3, 'a long '),
+    record(1, 3, 'line\n'),
+    record(1, 4, 'first\n'),
+    record(1, 5, 'no line break'),
+  ]);
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-logs-'));
+  const socketPath = join(dir, 'engine');
+  let breakAt = 0;
+  const server = createServer(({ url }, response) => {
+    if (url.includes('follow=false')) response.end(log);
+    else response.write(log.subarray(0, breakAt), () => response.destroy());
+  });
+  await once(server.listen(socketPath), 'listening');
+  try {
+    for (; breakAt <= log.length; breakAt += 5) {
+      const lines = [];
+      const copy = copyLog({ socketPath, id: 'c', hasTerminal: false }, (_, text) => lines.push(text));
+      await copy.follow(new AbortController().signal);
+      assert.equal([await copy.catchUp(), await copy.catchUp()], [true, true]);
+      assert.equal(lines, ['first', 'an error', 'a long line', 'first', 'no line break'], `broken at ${breakAt}`);
+    }
+  } finally {
+    await once(server.close(), 'close');
+    rmSync(dir, { recursive: true });
+  }
+  assert.not(await copyLog({ socketPath, id: 'c', hasTerminal: false }, assert.unreachable).catchUp());
+});
+
+test.run();

@@ -1,0 +1,119 @@
+// What becomes of a scenario before it is played on real hosts, and how its runs are summed up.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { allManifests, imagesOf, withoutPulls } from '../../../../sim/real/manifests.ts';
+import { refusePrivileged } from '../../../../sim/real/privileges.ts';
+import { notesOnIgnored, refuseUnreal } from '../../../../sim/real/refusals.ts';
+import { rigNodesOf } from '../../../../sim/real/rig.ts';
+import { tallyRuns } from '../../../../sim/real/tally.ts';
+import { loadScenario } from '../../../../sim/scenario/load.ts';
+
+const load = (given) => loadScenario({ nodes: [{ count: 3 }], ...given });
+const pod = (container, name = 'web') => ({
+  apiVersion: 'v1',
+  kind: 'Pod',
+  metadata: { name },
+  spec: { containers: [{ name: 'main', image: 'web', ...container }] },
+});
+
+function refusalOf(check) {
+  try {
+    return check() ?? '';
+  } catch ({ message }) {
+    return message;
+  }
+}
+
+test("each field that can't be real is refused by name, all at once", async () => {
+  const scenario = await load({
+    platform: 'kubernetes',
+    nodes: [{ name: 'gpu', count: 2, resources: { 'nvidia.com/gpu': 1 } }],
+    traffic: { clients: [{ service: 'web', rate: 1 }] },
+    faults: [
+      { at: '1s', degrade: 'node gpu-1', by: { clockAhead: '1m', loss: '1%' } },
+      { at: '1s', degrade: 'pod web', by: { latency: '1s' }, direction: 'in' },
+      { at: '1s', degrade: 'pod web', by: { loss: '1%' }, direction: 'in' },
+    ],
+    changes: [{ fault: { degrade: 'all', by: { disk: 'full' } } }],
+  });
+  const lines = refusalOf(() => refuseUnreal(scenario)).split('\n');
+  assert.equal(
+    lines.map((line) => line.split(': ')[1]),
+    ['platform', 'traffic', 'nodes', 'faults[0].by.clockAhead', 'faults[1].by.latency', 'changes[0].fault.by.disk'],
+  );
+});
+
+test('fields that only describe an image are ignored with a note', async () => {
+  const scenario = await load({ images: [{ startup: '1s' }, { match: 'db', pull: '1s' }] });
+  refuseUnreal(scenario);
+  assert.equal(notesOnIgnored(scenario), ['real images behave as they do, so these fields are ignored: pull, startup']);
+});
+
+test('a privileged container needs the flag, also in a step', async () => {
+  async function refusalFor(securityContext) {
+    const scenario = await load({ changes: [{ apply: [pod({ securityContext })] }] });
+    return refusalOf(() => refusePrivileged(allManifests(scenario)));
+  }
+  assert.match(await refusalFor({ privileged: true }), /securityContext: a privileged container .* add --privileged/);
+  assert.match(await refusalFor({ capabilities: { add: ['NET_ADMIN', 'cap_sys_admin'] } }), 'cap_sys_admin of main');
+  assert.is(await refusalFor({ privileged: false, capabilities: { add: ['NET_ADMIN', 'CAP_IPC_LOCK'] } }), '');
+});
+
+test('no pod pulls its image, and the hosts get those of steps and rules too', async () => {
+  const scenario = withoutPulls(
+    await load({
+      manifests: [pod({ image: 'db:1@sha256:0123', imagePullPolicy: 'Always' })],
+      changes: [{ patch: [pod({ image: 'db:2' })] }, { delete: [pod({ image: 'gone' }, 'other')] }],
+      images: [{ match: 'operand:3' }, { match: 'db' }, { match: '*:4' }, { match: 'registry:5000/db' }],
+    }),
+  );
+  assert.equal(scenario.manifests[0].object.spec.containers, [
+    { name: 'main', image: 'db:1', imagePullPolicy: 'IfNotPresent' },
+  ]);
+  assert.equal(imagesOf(scenario), ['db:1', 'db:2', 'operand:3']);
+  const pinned = await load({ manifests: [pod({ image: 'registry:5000/db@sha256:0123' })] });
+  assert.match(
+    refusalOf(() => withoutPulls(pinned)),
+    'image: real hosts find an image by its tag',
+  );
+});
+
+test('the voters join first, and later nodes wait', async () => {
+  const nodes = rigNodesOf(
+    await load({
+      nodes: [{ count: 3, cpu: '500m', memory: '1Ki', zones: ['a'] }],
+      workers: 1,
+      voters: ['node-2'],
+      changes: [{ addNodes: { name: 'late' } }],
+    }),
+  );
+  assert.equal(
+    nodes.map(({ name, isWorker, startsLater }) => [name, isWorker, startsLater]),
+    [
+      ['node-2', false, false],
+      ['node-1', false, false],
+      ['node-3', true, false],
+      ['late', false, true],
+    ],
+  );
+  assert.is(
+    nodes[0].peerFlags.join(' '),
+    '--cpu=500m --memory=1024 --system-reserved=cpu=0,memory=0 --node-labels topology.kubernetes.io/zone=a',
+  );
+});
+
+test('a failure on a computer that was too busy counts neither way', () => {
+  const run = (seed, hasFailed, keptSchedule = true) => ({ seed, hasFailed, keptSchedule });
+  assert.equal(tallyRuns([run(1, false), run(2, false, false)]), { text: 'Passed in 2 of 2 runs.', exitCode: 0 });
+  assert.equal(tallyRuns([run(1, true), run(1, true), run(2, false)]), {
+    text: 'Failed in 2 of 3 runs (seed 1).',
+    exitCode: 1,
+  });
+  const busy = tallyRuns([run(1, false), run(2, true, false)]);
+  assert.match(busy.text, /^Passed in 1 of 1 run. Not counted: 1 run that failed while this computer was too busy/);
+  assert.is(busy.exitCode, 2);
+  assert.is(tallyRuns([run(1, true), run(2, true, false)]).exitCode, 1);
+});
+
+test.run();
