@@ -371,6 +371,10 @@ export const keyTable = {
     is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
     help: 'What its engine supports.',
   },
+  'seeds-volumes': {
+    is: 'annotation', on: ['Job'], setBy: 'shoal', restore: 'keep', needs: null,
+    help: 'In the output of `shoal deploy --print --nodes`: the Job fills new volumes with the files of an image.',
+  },
   'shares-domains': {
     is: 'annotation', on: ['Ingress'], setBy: 'administrator', value: boolean, restore: 'keep', needs: null,
     help: "It may serve [other namespaces' domains](../guides/ingress.md).",
@@ -390,6 +394,14 @@ export const keyTable = {
   'site-failed': {
     is: 'annotation', on: ['Ingress'], setBy: 'shoal', restore: 'original', needs: 'site-options',
     help: 'When a deployment found that its page answers with a server error.',
+  },
+  'start-after': {
+    is: 'annotation', on: ['workload'], setBy: 'shoal', restore: 'keep', needs: null,
+    help: 'In the output of `shoal deploy --print --nodes`: the workloads that a [scenario](../simulating/scenarios.md#compose-projects) starts before this one.',
+  },
+  'start-after-ready': {
+    is: 'annotation', on: ['workload'], setBy: 'shoal', restore: 'keep', needs: null,
+    help: 'Likewise those that must be available or complete first.',
   },
   'stopped-replicas': {
     is: 'annotation', on: ['workload'], setBy: 'shoal', restore: 'keep', needs: null,

@@ -62,6 +62,11 @@ export const addDeploy = (program: Command): Command =>
     .addOption(
       new Option('--print', 'print the manifests instead of deploying them').conflicts(['pull', 'prune', 'dryRun']),
     )
+    .option(
+      '--nodes <count>',
+      'with --print: for a new Shoal cluster of this many nodes, as scenarios get them',
+      (text) => between(text, 1, Number.MAX_SAFE_INTEGER),
+    )
     .addOption(
       new Option('--timeout <duration>', 'how long to wait for each service')
         .argParser(duration)

@@ -3,7 +3,7 @@
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import { messageOf } from '../../sdk/environment.ts';
-import { allManifests, withoutPulls } from '../real/manifests.ts';
+import { allManifests, withoutPulls, withSeeds } from '../real/manifests.ts';
 import { refusePrivileged } from '../real/privileges.ts';
 import { notesOnIgnored, refuseUnreal } from '../real/refusals.ts';
 import { openRigFor } from '../real/rig.ts';
@@ -46,7 +46,7 @@ export async function runRealScenario(file: string, flags: RealFlags): Promise<v
   refuseUnreal(written);
   if (!flags.privileged) refusePrivileged(allManifests(written));
   if (flags.save !== undefined) checkSaveFolder(flags.save);
-  const scenario = withoutPulls(written);
+  const scenario = withoutPulls(withSeeds(written));
   const outputChecks = await loadOutputChecks(scenario);
   const stop = new AbortController();
   const { signal } = stop;

@@ -6,7 +6,7 @@ import { messageOf } from '../../sdk/environment.ts';
 import { mainFailureOf } from '../scenario/explore/failures.ts';
 import { exploreThreads } from '../scenario/explore/search.ts';
 import { shrinkScenario } from '../scenario/explore/shrink.ts';
-import { asWritten, loadScenario } from '../scenario/load.ts';
+import { asWritten, loadScenario, loadVariant } from '../scenario/load.ts';
 import { outputSection } from '../scenario/output/pod-output.ts';
 import { plural, printable } from '../scenario/output/table.ts';
 import { faultsYaml, scenarioYaml } from '../scenario/output/yaml.ts';
@@ -62,7 +62,7 @@ export async function shrinkAndSave(
   const keys = [mainFailureOf(result)?.key ?? ''];
   const deadlineMs = performance.now() + seconds * 1000;
   const progress = createProgressLine(process.stderr);
-  const threads = exploreThreads(jobs, async (scenario) => runLoaded(await loadScenario(scenario), {}));
+  const threads = exploreThreads(jobs, async (scenario) => runLoaded(await loadVariant(scenario), {}));
   let runs = 0;
   let faults = result.faults.length;
   let isInterrupted = false;

@@ -1,10 +1,12 @@
 // What a scenario's manifests need from a closed network: their images, and no attempt to pull them.
 
 import { fieldsOf, listAt, textAt, withAt } from '../../cluster/objects/fields.ts';
+import { builtinImages } from '../../runtime/engines/images/archive.ts';
 import type { Kind, ObjectInput } from '../../sdk/client.ts';
 import type { Scenario } from '../scenario/load.ts';
 import type { Manifest } from '../scenario/manifests.ts';
-import { podSpecPathOf } from '../scenario/surroundings/objects.ts';
+import { patternOf } from '../scenario/runner/programs.ts';
+import { podSpecPathOf, templateOf } from '../scenario/surroundings/objects.ts';
 import { BadInput } from '../world/artefact.ts';
 
 const containerLists = ['initContainers', 'containers'];
@@ -21,7 +23,9 @@ export function imagesOf(scenario: Scenario): string[] {
     containerPaths(object).flatMap((path) => listAt(object, path).map((each) => textAt(each, 'image'))),
   );
   const inRules = scenario.images.map(({ match }) => match).filter((match) => /^[^*]+:[^*/]+$/.test(match));
-  return [...new Set([...inPods, ...inRules].filter((image) => image !== ''))].sort();
+  // Every peer brings these along.
+  const isNeeded = (image: string): boolean => image !== '' && !builtinImages.some(({ name }) => name === image);
+  return [...new Set([...inPods, ...inRules].filter(isNeeded))].sort();
 }
 
 /** The kinds that the scenario writes, waits for or counts. */
@@ -32,6 +36,16 @@ export function kindsOf({ manifests, changes, faults, expect }: Scenario): Kind[
     ...faults.flatMap(({ when }) => (when !== undefined && 'kind' in when ? when : [])),
     ...expect.flatMap(({ objects }) => objects ?? []),
   ];
+}
+
+/** Adds the Jobs that fill a compose project's volumes. A program's image has no files for them. */
+export function withSeeds(scenario: Scenario): Scenario {
+  const patterns = scenario.images.flatMap(({ match, program }) => (program === undefined ? [] : patternOf(match)));
+  const seeds = (scenario.project?.seeds ?? []).filter(({ object }) => {
+    const image = templateOf(object)?.spec.containers[0]?.image ?? '';
+    return !patterns.some((pattern) => pattern.matches(image));
+  });
+  return { ...scenario, manifests: [...scenario.manifests, ...seeds] };
 }
 
 export const withoutPulls = (scenario: Scenario): Scenario => ({

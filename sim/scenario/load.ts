@@ -14,6 +14,8 @@ import type { Controller } from '../../sdk/controller.ts';
 import { messageOf } from '../../sdk/environment.ts';
 import { BadInput } from '../world/artefact.ts';
 import type { SchedulerSpec } from '../world/policy/load.ts';
+import { loadComposeProject } from './compose.ts';
+import type { ComposeProject } from './compose.ts';
 import { targetError } from './faults.ts';
 import type { FaultRule } from './faults.ts';
 import { check, locator, readChecked, readDocuments } from './file.ts';
@@ -77,6 +79,8 @@ export interface Scenario extends ClusterSpec {
   readonly untilSettled?: boolean;
   readonly caveats?: Caveats;
   readonly manifests: readonly Manifest[];
+  /** What `compose` gives besides its part of `manifests`. */
+  readonly project?: Omit<ComposeProject, 'manifests'> | undefined;
   /** All objects as the user wrote them, before they were adapted for simulation. Set only with `standIns`. */
   readonly written?: readonly ObjectInput[];
   readonly controllers: readonly HostedController[];
@@ -103,13 +107,18 @@ export type ScenarioSource =
 
 /** Rejects with `BadInput` if anything is wrong. */
 export async function loadScenario(source: ScenarioSource): Promise<Scenario> {
-  if (typeof source !== 'string') {
-    const locate = locator(() => 'scenario');
-    const value = check(source, scenarioSchema, locate);
-    return build(value, value.root ?? '.', locate);
-  }
+  if (typeof source !== 'string') return loadObject(source, false);
   const { value, locate } = readChecked(source, scenarioSchema);
-  return build({ name: basename(source, extname(source)), ...value }, rootOf(source, value.root), locate);
+  return build({ name: basename(source, extname(source)), ...value }, rootOf(source, value.root), locate, false);
+}
+
+/** For a search's variants of one scenario. It doesn't read their compose project again. */
+export const loadVariant = (variant: ScenarioInput): Promise<Scenario> => loadObject(variant, true);
+
+async function loadObject(source: Exclude<ScenarioSource, string>, isVariant: boolean): Promise<Scenario> {
+  const locate = locator(() => 'scenario');
+  const value = check(source, scenarioSchema, locate);
+  return build(value, value.root ?? '.', locate, isVariant);
 }
 
 export const rootOf = (file: string, root = '.'): string => (isAbsolute(root) ? root : join(dirname(file), root));
@@ -125,7 +134,7 @@ export const defaultVoters = (nodes: readonly ScenarioNode[]): string[] =>
     .slice(0, votersFor(membersOf(nodes).length))
     .map(({ name }) => name);
 
-async function build(file: ScenarioFile, baseDir: string, locate: Locate): Promise<Scenario> {
+async function build(file: ScenarioFile, baseDir: string, locate: Locate, isVariant: boolean): Promise<Scenario> {
   const groups = [...file.nodes, ...file.changes.flatMap(({ addNodes }) => addNodes ?? [])];
   if (groups.reduce((sum, group) => sum + (group.count ?? 1), 0) > limits.membersMax) {
     throw new BadInput(`${locate(['nodes'])}: a cluster has at most ${limits.membersMax} nodes; try \`shoal lab\``);
@@ -136,6 +145,7 @@ async function build(file: ScenarioFile, baseDir: string, locate: Locate): Promi
   const allNodes = [...nodes, ...laterNodes];
   const [mistake] = [
     ...mistakesIn(file, nodes),
+    ...mistakesWithProject(file, changes),
     ...mistakesInTargets(file, allNodes),
     ...mistakesInSteps(changes, allNodes),
   ];
@@ -143,7 +153,10 @@ async function build(file: ScenarioFile, baseDir: string, locate: Locate): Promi
   const { name = 'scenario', seed, images, scheduler, faults, expect, exec, platform, untilSettled } = file;
   const { standIns = platform === 'kubernetes', timings = platform === 'kubernetes' ? kubernetesTimings : undefined } =
     file;
-  const manifests = collectManifests(file.manifests, baseDir, (path) => locate(['manifests', ...path]));
+  const given = collectManifests(file.manifests, baseDir, (path) => locate(['manifests', ...path]));
+  const request = { baseDir, nodeCount: nodes.length, place: locate(['compose']), mayReuse: isVariant };
+  const project = file.compose === undefined ? undefined : await loadComposeProject(file.compose, request);
+  const manifests = [...(project?.manifests ?? []), ...given];
   const program = file.controllers.find((each) => 'program' in each);
   return {
     name,
@@ -165,6 +178,7 @@ async function build(file: ScenarioFile, baseDir: string, locate: Locate): Promi
     standIns,
     untilSettled,
     ...(standIns ? adapted(file, manifests, changes) : { manifests, changes }),
+    ...(project && { project }),
     laterNodes,
     spare: file.spare,
     hasPressure:
@@ -255,6 +269,19 @@ function* mistakesIn(file: ScenarioFile, nodes: readonly ScenarioNode[]): Genera
   for (const [i, { atMs }] of file.faults.entries()) if (atMs >= file.duration) yield [['faults', i, 'at'], tooLate];
   for (const [i, { after = 0 }] of file.expect.entries())
     if (after >= file.duration) yield [['expect', i, 'after'], tooLate];
+}
+
+function* mistakesWithProject(file: ScenarioFile, steps: readonly Step[]): Generator<[YamlPath, string]> {
+  if (file.compose === undefined) return;
+  if (file.platform === 'kubernetes' || file.standIns === true)
+    yield [
+      ['compose'],
+      'a compose project runs on Shoal, without "standIns"; put the output of `shoal deploy --print` in "manifests" instead',
+    ];
+  for (const [i, { action }] of steps.entries()) {
+    if (action === 'upgrade' || action === 'rollback')
+      yield [['changes', i, action], 'this would delete the compose project; use "patch" or "apply"'];
+  }
 }
 
 function* mistakesInTargets(

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { quantityValue } from '../../cluster/objects/quantity.ts';
 import { schedulerSchema } from '../world/policy/load.ts';
+import { composeSchema } from './compose.ts';
 import { faultRule, sparedTargets } from './faults.ts';
 import { scenarioLimits } from './limits.ts';
 import type { OutputCheck } from './output-check.ts';
@@ -183,6 +184,7 @@ export const scenarioSchema = z
     workers: count.default(0).describe('So many of the nodes, the last ones, are workers.'),
     voters: z.array(z.string()).optional().describe('The nodes that vote at first. By default the first 1, 3 or 5.'),
     manifests: manifestList.default([]).describe('Files, folders or inline objects. Paths are relative to this file.'),
+    compose: composeSchema.optional().describe('A compose project, which starts as with `shoal compose up`.'),
     images: z.array(imageRule).default([]),
     timings: timings.optional(),
     scheduler: schedulerSchema.optional(),

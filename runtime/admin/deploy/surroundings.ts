@@ -74,6 +74,19 @@ export async function askCluster(client: Client, namespace: string): Promise<Clu
   };
 }
 
+export const factsWithoutCluster = (namespace: string, choice: ClassChoice): ClusterFacts => ({
+  installed: [],
+  pods: [],
+  choice,
+  ingressHasPort80: false,
+  level: 0,
+  takenPorts: {},
+  choices: {},
+  nodes: [],
+  hasOneNode: false,
+  trialNamespace: namespace,
+});
+
 /** Before release 0.6.0, only the status has the level. Who may not read it goes by a route that came with 0.5.0. */
 async function askDeployFacts(client: Client, namespace: string): Promise<DeployFacts> {
   const ask = <T>(path: string): Promise<T | null> =>

@@ -25,7 +25,7 @@ import { refuse } from '../../admin/deploy/request.ts';
 import { needsSeed } from '../../admin/deploy/rollout.ts';
 import { selectServices } from '../../admin/deploy/selection.ts';
 import type { SelectionFlags } from '../../admin/deploy/selection.ts';
-import { askCluster, surroundingsOf } from '../../admin/deploy/surroundings.ts';
+import { askCluster, factsWithoutCluster, surroundingsOf } from '../../admin/deploy/surroundings.ts';
 import type { ClusterFacts } from '../../admin/deploy/surroundings.ts';
 import { objectName } from '../../admin/deploy/translate/context.ts';
 import type { Manifest } from '../../admin/deploy/translate/context.ts';
@@ -45,6 +45,7 @@ import { createProgress } from '../terminal/progress.ts';
 import { afterError, afterFailure } from './auto-rollback.ts';
 import type { Interruption } from './auto-rollback.ts';
 import { announceVolumes, folderQuestion } from './plan.ts';
+import { objectsForNewCluster } from './print-new.ts';
 import { release } from './release.ts';
 import { addressLines, reportDomains, warn } from './report.ts';
 import { shortageWarnings } from './shortages.ts';
@@ -66,6 +67,7 @@ export interface DeployFlags extends ClientFlags, ComposeFlags, SelectionFlags {
   /** False with --no-restore-point. */
   readonly restorePoint?: boolean;
   readonly print?: boolean;
+  readonly nodes?: number;
   readonly timeout: number;
 }
 
@@ -73,10 +75,12 @@ const clientFor = (flags: ClientFlags): Client => projectClient(endpointOf(flags
 
 export async function deploy(flags: DeployFlags): Promise<void> {
   if (flags.point !== undefined && flags.data !== true) throw new WrongCall('--point needs --rollback --data');
+  if (flags.nodes !== undefined && flags.print !== true) throw new WrongCall('--nodes needs --print');
   if (flags.rollback === true) return rollBack(flags);
   if (flags.data === true) throw new WrongCall('--data needs --rollback');
   if (flags.to !== undefined) throw new WrongCall('--to needs --rollback');
   const compose = await openCompose(flags);
+  if (flags.nodes !== undefined) return printObjects(await objectsForNewCluster(compose, flags, flags.nodes));
   if (flags.print === true) return print(compose, flags);
   const plan = await withPrepared(compose, flags, undefined, async (_client, prepared, releaseIt) => {
     await releaseIt(prepared.plan);
@@ -259,18 +263,7 @@ async function print(compose: Compose, flags: DeployFlags): Promise<void> {
     namespace = await namespaceFor(clientFor(flags), project.name);
     return askCluster(clientFor(flags), namespace);
   };
-  const facts = await ask().catch((error: Error) => ({
-    installed: [],
-    pods: [],
-    choice: { whyNot: error.message },
-    ingressHasPort80: false,
-    level: 0,
-    takenPorts: {},
-    choices: {},
-    nodes: [],
-    hasOneNode: false,
-    trialNamespace: namespace,
-  }));
+  const facts = await ask().catch((error: Error) => factsWithoutCluster(namespace, { whyNot: error.message }));
   const configs = new Map<string, KnownConfig | undefined>();
   for (const name of services) {
     const live = workloadsIn(facts.installed).find(({ metadata }) => metadata.name === objectName(name));
@@ -298,10 +291,10 @@ async function print(compose: Compose, flags: DeployFlags): Promise<void> {
     if (dependencies !== undefined)
       warn(`services.${name}.depends_on: manifests have no order, so it may start before its dependencies`);
   }
-  computer().console.log(
-    [namespaceOf(plan), ...plan.claims.flatMap((claim) => exportOf(plan, claim) ?? []), ...objectsOf(plan)]
-      .map((object) => stringify(object, { version: '1.1', compat: 'core' }))
-      .join('---\n')
-      .trimEnd(),
-  );
+  printObjects([namespaceOf(plan), ...plan.claims.flatMap((claim) => exportOf(plan, claim) ?? []), ...objectsOf(plan)]);
+}
+
+function printObjects(objects: readonly Manifest[]): void {
+  const documents = objects.map((object) => stringify(object, { version: '1.1', compat: 'core' }));
+  computer().console.log(documents.join('---\n').trimEnd());
 }

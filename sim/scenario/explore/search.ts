@@ -6,7 +6,7 @@ import { createRandom } from '../../../cluster/random.ts';
 import { threadsFor } from '../../world/threads.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { scenarioLimits } from '../limits.ts';
-import { asWritten, loadScenario } from '../load.ts';
+import { asWritten, loadScenario, loadVariant } from '../load.ts';
 import type { ScenarioResult } from '../runner/result.ts';
 import type { ScenarioInput } from '../schema.ts';
 import { failuresOf } from './failures.ts';
@@ -83,7 +83,7 @@ export async function explore(source: string | ScenarioInput, options: ExploreOp
     name: own.name,
     ...(platform && { platform }),
   };
-  const scenario = platform === undefined ? own : await loadScenario(written);
+  const scenario = platform === undefined ? own : await loadVariant(written);
   if (scenario.program !== undefined) throw new BadInput('a program keeps its own clock; use `shoal sim test`');
   const { faults: faultsMax = 1, runs: runsMax = Infinity, seed = scenario.seed, workers = 1, onRun } = options;
   for (const [name, least] of [
@@ -105,7 +105,7 @@ export async function explore(source: string | ScenarioInput, options: ExploreOp
   const jobs = staysHere ? 1 : workers;
   const threads = exploreThreads(
     jobs,
-    staysHere ? async (each) => runLoaded(await loadScenario(each), checks) : undefined,
+    staysHere ? async (each) => runLoaded(await loadVariant(each), checks) : undefined,
   );
   const findings: Finding[] = [],
     seen = new Set<string>(),
@@ -120,7 +120,7 @@ export async function explore(source: string | ScenarioInput, options: ExploreOp
     const best = await shrinkScenario({ scenario: full, result }, { keys, jobs, run: threads.run });
     const failures = best.result === result ? found : failuresOf(best.result).filter(({ key }) => keys.includes(key));
     if (result.output === undefined) return { scenario: best.scenario, failures };
-    const checked = await runTwiceIfFailing(await loadScenario(best.scenario), checks, true);
+    const checked = await runTwiceIfFailing(await loadVariant(best.scenario), checks, true);
     const repeats = checked.repeats === true && checked.trace === best.result.trace;
     return { scenario: best.scenario, failures, result: { ...best.result, warnings: checked.warnings, repeats } };
   }

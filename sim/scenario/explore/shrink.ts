@@ -5,7 +5,7 @@ import { BadInput } from '../../world/artefact.ts';
 import { ddmin } from '../../world/ddmin.ts';
 import { expandEach } from '../faults.ts';
 import type { FaultRule, TimedFault } from '../faults.ts';
-import { loadScenario } from '../load.ts';
+import { loadVariant } from '../load.ts';
 import type { ScenarioResult } from '../runner/result.ts';
 import type { ScenarioInput, WrittenFault } from '../schema.ts';
 import { failuresOf } from './failures.ts';
@@ -77,7 +77,7 @@ function lastMomentMs({ expectations }: ScenarioResult, keys: readonly string[])
 
 /** Writes out what the seed draws, up to that time. Null if it draws nothing. */
 async function singleFaults(written: ScenarioInput, untilMs: number): Promise<WrittenFault[] | null> {
-  const { faults: rules, nodes, seed, durationMs } = await loadScenario(written);
+  const { faults: rules, nodes, seed, durationMs } = await loadVariant(written);
   const drawn = expandEach(rules, nodes, seed, durationMs);
   if (rules.every((rule, i) => isFixed(rule, drawn[i]?.[0]))) return null;
   return drawn

@@ -5,7 +5,7 @@ import { serveJobs } from '../../world/threads.ts';
 import type { ScenarioInput } from '../schema.ts';
 
 resolveOwnImportsQuickly();
-const { loadScenario } = await import('../load.ts');
+const { loadVariant } = await import('../load.ts');
 const { runLoaded } = await import('../runner/run.ts');
 
-serveJobs(async (scenario: ScenarioInput) => runLoaded(await loadScenario(scenario), {}));
+serveJobs(async (scenario: ScenarioInput) => runLoaded(await loadVariant(scenario), {}));

@@ -16,6 +16,7 @@ import type { Cause, CauseKind } from './cause.ts';
 import type { AnyCluster } from './any-cluster.ts';
 import { blamesDuplicateKey, webhookCause } from './obstacles.ts';
 import { selectObjects } from './select.ts';
+import { isOrdered, startInOrder } from './start-order.ts';
 import { namespaceOf } from '../surroundings/objects.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
 import { fieldAtFault } from '../surroundings/validate.ts';
@@ -37,7 +38,7 @@ export async function applyManifests(
   verb: 'apply' | 'create' = 'apply',
 ): Promise<void> {
   const stages = Object.groupBy(
-    manifests.filter((each) => !isSkipped(each)),
+    manifests.filter((each) => !isSkipped(each) && !isOrdered(each)),
     ({ object }) => {
       if (object.kind === 'Namespace' || object.kind === 'CustomResourceDefinition') return 'definitions';
       return isWorkload(object) ? 'workloads' : 'others';
@@ -52,6 +53,7 @@ export async function applyManifests(
   for (let first = 0; first < workloads.length; first += batchSize) {
     await Promise.all(workloads.slice(first, first + batchSize).map((each) => writeManifest(cluster, each, verb)));
   }
+  await startInOrder(cluster, manifests, (manifest, how) => writeManifest(cluster, manifest, how));
 }
 
 function missingNamespaces(cluster: AnyCluster, manifests: readonly Manifest[]): Manifest[] {

@@ -112,7 +112,7 @@ export async function play(
     ...outputChecks.map((each) => runOutputCheck(each, output, { faults: timeline.faults, durationSeconds })),
     ...last.expectations,
   ];
-  const notes = [...output.notes, ...cluster.notes];
+  const notes = [...(scenario.project?.notes ?? []), ...output.notes, ...cluster.notes];
   return {
     name: scenario.name,
     seed: cluster.spec.seed,

@@ -1,0 +1,57 @@
+// `shoal deploy --print --nodes N`: prints what a first deployment would write to a new cluster. It asks no cluster, and
+// only reads the project and the user's Docker. Scenarios get a compose project from here.
+
+import { replicatedClassName } from '../../../cluster/objects/kinds/replicated-class.ts';
+import { thisRelease } from '../../../cluster/release.ts';
+import type { Compose } from '../../admin/deploy/compose.ts';
+import { imageNameOf } from '../../admin/deploy/images.ts';
+import { inspectLocal } from '../../admin/deploy/local-images.ts';
+import { orderedObjectsOf } from '../../admin/deploy/ordered-objects.ts';
+import { partOf } from '../../admin/deploy/prepare.ts';
+import { refuse } from '../../admin/deploy/request.ts';
+import { selectServices } from '../../admin/deploy/selection.ts';
+import type { SelectionFlags } from '../../admin/deploy/selection.ts';
+import { factsWithoutCluster, surroundingsOf } from '../../admin/deploy/surroundings.ts';
+import { objectName } from '../../admin/deploy/translate/context.ts';
+import type { Manifest } from '../../admin/deploy/translate/context.ts';
+import type { KnownConfig } from '../../admin/deploy/translate/deployed.ts';
+import { translate } from '../../admin/deploy/translate/translate.ts';
+import { announceVolumes } from './plan.ts';
+import { warn } from './report.ts';
+
+export async function objectsForNewCluster(
+  compose: Compose,
+  flags: SelectionFlags,
+  nodes: number,
+): Promise<Manifest[]> {
+  const { project, services } = await selectServices(compose, flags);
+  const namespace = objectName(project.name);
+  const hasOneNode = nodes === 1;
+  const choice = hasOneNode ? { whyNot: 'the cluster has only one server' } : { className: replicatedClassName };
+  const facts = { ...factsWithoutCluster(namespace, choice), level: thisRelease.maxLevel, hasOneNode };
+  const configs = new Map<string, KnownConfig | undefined>();
+  for (const name of services) configs.set(name, (await inspectLocal(imageNameOf(project, name)))?.config);
+  const surroundings = {
+    ...(await surroundingsOf(compose, project, facts)),
+    createsExternal: true,
+    configOf: (name: string) => configs.get(name),
+  };
+  const translation = translate({ ...project, name: namespace }, surroundings);
+  const plan = partOf(translation.plan, services);
+  refuse(translation.refusals);
+  translation.warnings.forEach(warn);
+  announceVolumes(plan.claims, choice);
+  for (const name of services) {
+    const image = imageNameOf(project, name);
+    const isBuilt = project.services[name]?.build !== undefined;
+    if (configs.get(name) === undefined && !image.startsWith('shoal.dev/')) {
+      const remedy = `docker compose ${isBuilt ? 'build' : 'pull'} ${name}`;
+      warn(
+        `services.${name}: your Docker lacks ${image}, so its volumes and health check are left out; run \`${remedy}\``,
+      );
+    } else if (isBuilt) {
+      warn(`services.${name}.build: nothing is built, so ${image} is as \`docker compose build\` last made it`);
+    }
+  }
+  return orderedObjectsOf(plan);
+}

@@ -1,0 +1,135 @@
+// Gets the objects of a scenario's compose project from `shoal deploy --print --nodes`, which changes nothing and asks no
+// cluster. They hold the project's secrets, so they stay in memory: a saved scenario only names the project.
+
+import { execFile } from 'node:child_process';
+import { existsSync, statSync } from 'node:fs';
+import { dirname, extname, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { z } from 'zod';
+import { seedAnnotation } from '../../cluster/objects/records/start-order.ts';
+import { BadInput } from '../world/artefact.ts';
+import { readDocuments } from './file.ts';
+import { scenarioLimits } from './limits.ts';
+import { collectManifests } from './manifests.ts';
+import type { Manifest } from './manifests.ts';
+
+const paths = z.array(z.string().min(1));
+
+export const composeSchema = z.union(
+  [
+    z.string().min(1),
+    z.strictObject({
+      folder: z.string().min(1).optional().describe("The project's folder. By default the first file's."),
+      files: paths.min(1).optional().describe('By default those that Compose finds in the folder.'),
+      envFiles: paths.optional().describe('Instead of .env.'),
+      profiles: paths.optional(),
+      name: z.string().min(1).optional().describe("The project's name, which is also its namespace."),
+    }),
+  ],
+  'expected a folder, a compose file or a mapping',
+);
+
+type ComposeField = z.output<typeof composeSchema>;
+
+export interface ComposeProject {
+  readonly manifests: readonly Manifest[];
+  /** Jobs that fill new volumes with their images' files. Only real images have files. */
+  readonly seeds: readonly Manifest[];
+  readonly notes: readonly string[];
+}
+
+export interface ComposeRequest {
+  readonly baseDir: string;
+  readonly nodeCount: number;
+  /** The field's place, for messages. */
+  readonly place: string;
+  /** Whether the last answer will do, if the question is the same. */
+  readonly mayReuse: boolean;
+}
+
+interface Printed {
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+/** Compose only reads files, and Docker is only asked about its own images. */
+const printMsMax = 120_000;
+const defaultFiles = ['compose.yaml', 'compose.yml', 'docker-compose.yaml', 'docker-compose.yml'];
+
+/** A search loads hundreds of variants of one scenario, and each question takes seconds. */
+let last: { readonly key: string; readonly printed: Printed } | undefined;
+
+export async function loadComposeProject(field: ComposeField, request: ComposeRequest): Promise<ComposeProject> {
+  const { place } = request;
+  const { folder, flags } = invocationOf(field, request);
+  const key = JSON.stringify([folder, flags]);
+  const printed = request.mayReuse && last?.key === key ? last.printed : await print(folder, flags, place);
+  last = { key, printed };
+  const objects = readDocuments(place, Buffer.from(printed.stdout)).map(({ value }) => value);
+  const all = collectManifests(objects, folder, () => place).map(({ object }) => ({
+    object,
+    locate: () => `${place}: ${object.kind} ${object.metadata.name}`,
+  }));
+  const groups = Object.groupBy(all, ({ object }) => {
+    if (object.kind === 'Ingress') return 'ingresses';
+    return object.metadata.annotations?.[seedAnnotation] === 'true' ? 'seeds' : 'manifests';
+  });
+  const { manifests = [], seeds = [], ingresses = [] } = groups;
+  const notes = [
+    ...printed.stderr.split('\n').filter(Boolean),
+    ...ingresses.map(
+      ({ object: { metadata } }) =>
+        `services.${metadata.name}: no Ingress controller serves its domains here; pods reach it as ${metadata.name}.${metadata.namespace}`,
+    ),
+  ];
+  return { manifests, seeds, notes: notes.map((note) => `compose: ${note}`) };
+}
+
+function invocationOf(
+  field: ComposeField,
+  { baseDir, nodeCount, place }: ComposeRequest,
+): { folder: string; flags: string[] } {
+  function find(path: string): string {
+    const found = resolve(baseDir, path);
+    if (!existsSync(found)) throw new BadInput(`${place}: there is no ${found}`);
+    return found;
+  }
+  function settingsOf(path: string): Exclude<ComposeField, string> {
+    return statSync(find(path)).isDirectory() ? { folder: path } : { files: [path] };
+  }
+  const settings = typeof field === 'string' ? settingsOf(field) : field;
+  const { files = [], envFiles = [], profiles = [], name } = settings;
+  const [firstFile] = files;
+  const folder = find(settings.folder ?? (firstFile === undefined ? '.' : dirname(find(firstFile))));
+  if (!statSync(folder).isDirectory()) throw new BadInput(`${place}: ${folder} is no folder; list it in "files"`);
+  // Compose would take the project of a folder above. Variables may name other files, though.
+  const mayHaveFiles = [...defaultFiles, '.env'].some((each) => existsSync(resolve(folder, each)));
+  if (!mayHaveFiles && files.length + envFiles.length === 0)
+    throw new BadInput(`${place}: ${folder} has no compose.yaml`);
+  const flags = [
+    `--nodes=${nodeCount}`,
+    ...files.map((file) => `--file=${find(file)}`),
+    ...(firstFile === undefined ? [] : [`--project-directory=${folder}`]),
+    ...envFiles.map((file) => `--env-file=${find(file)}`),
+    ...profiles.map((profile) => `--profile=${profile}`),
+    ...(name === undefined ? [] : [`--project-name=${name}`]),
+  ];
+  return { folder, flags };
+}
+
+async function print(folder: string, flags: readonly string[], place: string): Promise<Printed> {
+  const shoal = fileURLToPath(new URL(`../../runtime/cli/shoal${extname(import.meta.url)}`, import.meta.url));
+  try {
+    return await promisify(execFile)(process.execPath, [shoal, 'deploy', '--print', ...flags], {
+      cwd: folder,
+      env: { ...process.env, FORCE_COLOR: undefined, NO_COLOR: '1' },
+      maxBuffer: scenarioLimits.fileBytesMax,
+      timeout: printMsMax,
+    });
+  } catch (error) {
+    const { stderr = '', killed, message } = error as Error & { stderr?: string; killed?: boolean };
+    const why = killed ? `Compose or Docker gave no answer in ${printMsMax / 1000} s` : stderr.trim() || message;
+    throw new BadInput(`${place}: ${why}`);
+  }
+}

@@ -1,0 +1,95 @@
+// Starts the workloads of a compose project in the order of `depends_on`, as `shoal compose up` does.
+
+import { conditionOf } from '../../../cluster/objects/conditions.ts';
+import { numberAt, withAt } from '../../../cluster/objects/fields.ts';
+import { followsAnnotation, needsAnnotation, seedAnnotation } from '../../../cluster/objects/records/start-order.ts';
+import { BadInput } from '../../world/artefact.ts';
+import type { Manifest } from '../manifests.ts';
+import { idOf, namespaceOf } from '../surroundings/objects.ts';
+import type { AnyCluster } from './any-cluster.ts';
+import { missingReason } from './applications.ts';
+import type { Workload } from './applications.ts';
+import { selectObjects } from './select.ts';
+
+const orderAnnotations = [needsAnnotation, followsAnnotation, seedAnnotation];
+const pollMs = 250;
+/** The default `--timeout` of `shoal compose up`. */
+const neededMsMax = 600_000;
+/** A service that only has to have started may itself be waiting for those that follow it. */
+const followedMsMax = 30_000;
+
+/** Whether it has to wait for others, or to be cleared away. */
+export const isOrdered = ({ object: { metadata } }: Manifest): boolean =>
+  orderAnnotations.some((key) => metadata.annotations?.[key] !== undefined);
+
+/** Writes those of `manifests` that `isOrdered`, after the caller has written the others. Rejects if a needed one fails. */
+export async function startInOrder(
+  cluster: AnyCluster,
+  manifests: readonly Manifest[],
+  write: (manifest: Manifest, verb: 'apply' | 'delete') => Promise<void>,
+): Promise<void> {
+  const pending = new Set(manifests.filter(isOrdered));
+  if (pending.size === 0) return;
+  const byId = new Map(manifests.map((each) => [idOf(each.object), each]));
+  const writtenMs = new Map(manifests.filter((each) => !pending.has(each)).map((each) => [each, cluster.nowMs()]));
+  const done = new Set<Manifest>();
+
+  function listedIn({ object }: Manifest, annotation: string): Manifest[] {
+    const names = String(object.metadata.annotations?.[annotation] ?? '').split(',');
+    return names.flatMap((name) => byId.get(`${namespaceOf(object)}/${name}`) ?? []);
+  }
+
+  async function hasSucceeded(manifest: Manifest, isNeeded: boolean): Promise<boolean> {
+    if (done.has(manifest)) return true;
+    const sinceMs = writtenMs.get(manifest);
+    if (sinceMs === undefined) return false;
+    const { object } = manifest;
+    const query = { ...object, namespace: namespaceOf(object), name: object.metadata.name ?? '' };
+    const live = selectObjects<Workload>(cluster.state(), query)?.[0];
+    if (live !== undefined && isUp(live)) {
+      done.add(manifest);
+      if (object.metadata.annotations?.[seedAnnotation] === 'true') await write(manifest, 'delete');
+      return true;
+    }
+    const waitedMs = cluster.nowMs() - sinceMs;
+    if (!isNeeded) return waitedMs > followedMsMax;
+    const failure = conditionOf(live?.status?.conditions, 'Failed');
+    if (failure === null && waitedMs < neededMsMax) return false;
+    const why = failure?.message ?? (live === undefined ? 'it was deleted' : missingReason(cluster, live));
+    const what = failure === null ? `was not ready after ${neededMsMax / 60_000} minutes` : 'has failed';
+    throw new BadInput(`${manifest.locate([])} ${what}, so the services that need it can't start: ${why}`);
+  }
+
+  async function mayStart(manifest: Manifest): Promise<boolean> {
+    for (const other of listedIn(manifest, needsAnnotation)) if (!(await hasSucceeded(other, true))) return false;
+    for (const other of listedIn(manifest, followsAnnotation)) if (!(await hasSucceeded(other, false))) return false;
+    return true;
+  }
+
+  // Without a cycle, the workloads start or fail one after the other at worst.
+  const deadlineMs = cluster.nowMs() + (pending.size + 1) * (neededMsMax + followedMsMax);
+  for (;;) {
+    for (const manifest of pending) {
+      if (!(await mayStart(manifest))) continue;
+      await write(withoutOrder(manifest), 'apply');
+      pending.delete(manifest);
+      writtenMs.set(manifest, cluster.nowMs());
+    }
+    const [waiting] = pending;
+    if (waiting === undefined) return;
+    if (cluster.nowMs() > deadlineMs) throw new BadInput(`${waiting.locate([])} waits for itself, by way of others`);
+    await cluster.sleep(pollMs);
+  }
+}
+
+/** A rehearsal copies the cluster's objects, and starts them all at once. */
+function withoutOrder(manifest: Manifest): Manifest {
+  const all = Object.entries(manifest.object.metadata.annotations ?? {});
+  const annotations = Object.fromEntries(all.filter(([key]) => !orderAnnotations.includes(key)));
+  return { ...manifest, object: withAt(manifest.object, 'metadata.annotations', annotations) };
+}
+
+function isUp(workload: Workload): boolean {
+  if (workload.kind === 'Job') return conditionOf(workload.status?.conditions, 'Complete') !== null;
+  return (numberAt(workload, 'status.availableReplicas') ?? 0) >= (numberAt(workload, 'spec.replicas') ?? 1);
+}
