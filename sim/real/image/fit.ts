@@ -2,7 +2,7 @@
 // become links to the launcher, and the folders in which they expect the package become links to it.
 
 import { existsSync, readFileSync, statSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { listAt } from '../../../cluster/objects/fields.ts';
 import type { Container } from '../../../cluster/objects/types.ts';
 import { commandOf, fileForCommand } from '../../programs/kernel/command.ts';
@@ -10,6 +10,7 @@ import { layoutOf, packageFolderOf } from '../../programs/kernel/layout.ts';
 import type { Layout } from '../../programs/kernel/layout.ts';
 import { BadInput } from '../../world/artefact.ts';
 import type { Entries, Entry } from './archive.ts';
+import { isCallOf } from './launch.ts';
 import type { LaunchSettings } from './launch.ts';
 import { tools } from './node-layer.ts';
 import { imagePaths, inImage, isWithin } from './paths.ts';
@@ -48,12 +49,19 @@ export function fitToContainers(
   const uses = users.map((user) => useOf(user, program, commands));
   const entries: Entries = new Map();
   for (const [home, folder] of homesOf(uses)) entries.set(home, { kind: 'link', target: inImage(folder) });
+  const namedLast = lastCommands.filter((last) => fileForCommand(commands, last) !== undefined);
   const notes: string[] = [];
   const passingCommands: (readonly string[])[] = [];
   for (const use of uses) {
-    linkCommand(entries, use);
+    for (const command of [use.container.command ?? [], ...namedLast]) linkCommand(entries, use, command);
     for (const probe of use.probes) {
       if (!linkProbe(entries, use, probe)) continue;
+      const twin = lastCommands.find((last) => isCallOf(probe, last));
+      if (twin !== undefined) {
+        throw new BadInput(
+          `${use.title} has "${twin.join(' ')}" as a probe or hook, which passes without running, so it can't be a last command`,
+        );
+      }
       passingCommands.push(probe);
       notes.push(`${use.title} has a probe or hook that passes without running: ${probe.join(' ')}`);
     }
@@ -61,13 +69,14 @@ export function fitToContainers(
   const elsewhere = uses.filter(
     ({ layout }) => layout.cwd === layout.imageRoot && layout.cwd !== packageFolderOf(program),
   );
+  const ownCommands = users.flatMap(({ container: { command = [], args = [] } }) =>
+    command.length === 0 ? [] : [[...command, ...args]],
+  );
   const settings: LaunchSettings = {
     program: inImage(program),
     commands: Object.fromEntries(Object.entries(commands).map(([words, file]) => [words, inImage(file)])),
     otherPackages: Object.fromEntries(elsewhere.map(({ file, layout }) => [inImage(file), inImage(layout.cwd)])),
-    containerCommands: users.flatMap(({ container: { command = [], args = [] } }) =>
-      command.length === 0 ? [] : [[...command, ...args]],
-    ),
+    programCommands: [...ownCommands, ...namedLast],
     passingCommands,
   };
   entries.set(imagePaths.settings, { kind: 'text', text: JSON.stringify(settings), mode: 0o644 });
@@ -122,8 +131,7 @@ function homesOf(uses: readonly Use[]): Map<string, string> {
   return homes;
 }
 
-function linkCommand(entries: Entries, use: Use): void {
-  const [word] = use.container.command ?? [];
+function linkCommand(entries: Entries, use: Use, [word]: readonly string[]): void {
   if (word === undefined) return;
   if (word.includes('$(')) throw refusal(use, word, 'which is only known once it runs');
   if (isInVolume(word, use)) throw refusal(use, word, 'which lies in a volume');
@@ -189,7 +197,7 @@ function canRun(command: readonly string[]): boolean {
 /** The real files that these commands may run. */
 function scriptsIn(commands: readonly (readonly string[])[], program: string, layout: Layout): string[] {
   const names = commands.flatMap(wordsIn).filter((word) => /\.[cm]?[jt]s$/.test(word));
-  const beside = names.map((name) => join(dirname(program), name));
+  const beside = names.flatMap((name) => [name, basename(name)]).map((name) => join(dirname(program), name));
   return [...names.flatMap((name) => realPathOf(name, layout) ?? []), ...beside].filter(isFile);
 }
 

@@ -1,7 +1,7 @@
 // Decides what a command in a program's image stands for. A container's own command runs the rule's file, by the
 // simulator's rules. Any other, such as a probe's, runs as it is written.
 
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { commandOf, fileForCommand, withoutTypeScriptLoaders } from '../../programs/kernel/command.ts';
 import { imagePaths } from './paths.ts';
 
@@ -11,8 +11,8 @@ export interface LaunchSettings {
   readonly commands: Readonly<Record<string, string>>;
   /** The folder of each program's package, if that is not the image's working directory. */
   readonly otherPackages: Readonly<Record<string, string>>;
-  /** The containers' commands. In a pod that shares its processes, they are not process 1. */
-  readonly containerCommands: readonly (readonly string[])[];
+  /** These run a rule's file even if they aren't process 1: the containers' own, and last commands that `commands` names. */
+  readonly programCommands: readonly (readonly string[])[];
   /** The probes and hooks that need programs which the image lacks. They pass, as in the simulator. */
   readonly passingCommands: readonly (readonly string[])[];
 }
@@ -40,9 +40,9 @@ const notFoundCode = 127;
 export function launchOf(settings: LaunchSettings, call: Call): Launch {
   const { path, args } = call;
   const isAmong = (commands: readonly (readonly string[])[]): boolean =>
-    commands.some((command) => isCallOf(command, call));
+    commands.some((command) => isCallOf(command, [path, ...args]));
   if (path === imagePaths.start) return programLaunch(settings, [], call);
-  if (call.isFirstProcess || isAmong(settings.containerCommands)) return programLaunch(settings, [path], call);
+  if (call.isFirstProcess || isAmong(settings.programCommands)) return programLaunch(settings, [path], call);
   if (isAmong(settings.passingCommands)) return { kind: 'exit', code: 0, message: '' };
   const name = basename(path);
   const file = join(imagePaths.programs, name);
@@ -67,15 +67,16 @@ function programLaunch(settings: LaunchSettings, command: readonly string[], { a
   };
 }
 
-/** A script that the working directory lacks may lie beside the program. */
+/** As in the simulator, a script may lie beside the program. */
 function withScriptFound({ program }: LaunchSettings, { args, exists }: Call): readonly string[] {
   const script = commandOf({ command: ['node'], args, env: [] })?.entry ?? '';
-  const beside = resolve(dirname(program), script);
-  if (script === '' || exists(script) || !exists(beside)) return args;
-  return args.with(args.indexOf(script), beside);
+  if (script === '') return args;
+  const folder = dirname(program);
+  const found = [join(folder, script), script, join(folder, basename(script))].find((path) => exists(path));
+  return args.with(args.indexOf(script), found ?? script);
 }
 
-function isCallOf([first = '', ...rest]: readonly string[], { path, args }: Call): boolean {
+export function isCallOf([first = '', ...rest]: readonly string[], [path = '', ...args]: readonly string[]): boolean {
   if (basename(first) !== basename(path) || rest.length !== args.length) return false;
   // The kubelet has filled in the variables.
   return rest.every((word, i) => word === args[i] || /\$[($]/.test(word));

@@ -146,6 +146,13 @@ test('only a probe that needs a missing program passes without running', () => {
   assert.not(passes('./src/worker.js'));
 });
 
+test('a last command may not be a probe that passes without running', () => {
+  const container = { readinessProbe: { exec: { command: ['curl', '$(URL)'] } } };
+  const fitWith = (last) => fitToContainers(at('shop/src/server.ts'), {}, [{ title: 'web', container }], [last]);
+  assert.throws(() => fitWith(['curl', 'localhost']), /can't be a last command/);
+  assert.not.throws(() => fitWith(['node', 'check.mjs']));
+});
+
 test('images without a program are not built', async () => {
   const built = await buildProgramImages([{ match: '*', startup: 1 }], ['postgres:18'], dir);
   assert.equal(built, { archives: [], built: [], notes: [] });
@@ -159,7 +166,11 @@ const canIsolate = spawnSync('unshare', [...isolation, 'true']).status === 0;
     {
       match: 'shop',
       program: at('shop/src/server.ts'),
-      commands: { 'run work': at('shop/src/worker.js'), 'worker.js': at('shop/src/worker.js') },
+      commands: {
+        '/check': at('shop/src/check.mjs'),
+        'run work': at('shop/src/worker.js'),
+        'worker.js': at('shop/src/worker.js'),
+      },
     },
     { match: '*/plain', program: at('shop/src/plain.js') },
   ];
@@ -172,7 +183,16 @@ const canIsolate = spawnSync('unshare', [...isolation, 'true']).status === 0;
   const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'shop' }, spec: { containers } };
   const images = ['shop:1', 'postgres:18', 'example.com:5000/plain', 'shop:1'];
   for (const folder of ['out', 'archive', 'root']) mkdirSync(at(folder));
-  const { archives, built, notes } = await buildProgramImages(rules, images, at('out'), [pod], [['node', 'check.mjs']]);
+  const { archives, built, notes } = await buildProgramImages(
+    rules,
+    images,
+    at('out'),
+    [pod],
+    [
+      ['node', 'check.mjs'],
+      ['/check', 'some'],
+    ],
+  );
   assert.equal(built, ['shop:1', 'example.com:5000/plain']);
   assert.equal(notes, ['the container c0 of Pod shop has a probe or hook that passes without running: curl $(URL)']);
   assert.equal(readdirSync(at('out')), ['programs.tar']);
@@ -224,6 +244,8 @@ const canIsolate = spawnSync('unshare', [...isolation, 'true']).status === 0;
   const exec = (...command) => run(command, { isFirst: false });
   assert.is(exec('node', 'check.mjs', 'all').stdout, 'checked all\n');
   assert.is(exec('/bin/sh', '-c', 'test -f .env && cat /srv/.env').stdout, 'A=1');
+  assert.is(exec('node', '/app/dist/check.mjs', 'all').stdout, 'checked all\n');
+  assert.is(exec('/check', 'some').stdout, 'checked some\n');
   assert.is(exec('cat', '/tmp/ready').status, 1);
   assert.is(exec('curl', 'localhost').status, 0);
   assert.is(exec('curl', '--fail', 'localhost').status, 127);
