@@ -54,6 +54,7 @@ export function hasExplicitMinimum(volume: PersistentVolume, storageClass: Stora
   const stated = redundancyOf(volume);
   if (typeof stated === 'string') return true;
   const former = formerMinCopiesOf(volume);
-  if (former !== null) return stated.minCopies >= former;
+  // A minimum above the default is still the owner's after `shoal leave` has lowered it.
+  if (former !== null) return stated.minCopies >= former || former > replicatedLimits.minCopiesDefault;
   return stated.minCopies !== Math.min(stated.copies, replicatedLimits.minCopiesDefault);
 }

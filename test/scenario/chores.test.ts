@@ -4,6 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { imageConfigOf } from '../../cluster/objects/records/image-config.ts';
 import { composeServiceOf } from '../../cluster/objects/records/project-runs.ts';
+import { createRandom } from '../../cluster/random.ts';
 import { takesConnections } from '../../cluster/state/handovers.ts';
 import { drainNotes } from '../../runtime/admin/chores/drain.ts';
 import { rebootHosts } from '../../runtime/admin/chores/reboot.ts';
@@ -116,7 +117,7 @@ function stage(peers, className, plan) {
         spec.taints,
       ]),
     ).match(/cordon|PreferNoSchedule|maintenance|reboot/g) ?? [];
-  return { scene, site, seen, dialogue, podsOf, reboot, retire, marks };
+  return { scene, site, seen, dialogue, podsOf, reboot, retire, marks, request };
 }
 
 test('a reboot that fails halfway is continued, moves the database once and no copy, and keeps the web serving', async () => {
@@ -447,8 +448,71 @@ test('--lower-min-copies leaves a minimum alone that the owner chose', async () 
   const volume = `/api/v1/persistentvolumes/${scene.record().metadata.name}`;
   accepted(scene.call(1, 'PATCH', volume, { metadata: { annotations: { 'shoal.dev/min-copies': '2' } } }), 200);
   await runSteps(await planRole(site, 'peer-3', 'witness', { lowerMinCopies: true }), dialogue);
-  assert.equal([minimumOf(scene), seen.printed[0].includes('keeps the minCopies that you chose')], ['2', true]);
+  assert.equal([minimumOf(scene), seen.printed[0].includes('has a minCopies that you chose')], ['2', true]);
 });
+
+test('a minimum of three that the owner chose falls no further than the two servers need', async () => {
+  const { scene, site, dialogue } = stage(3);
+  const volume = `/api/v1/persistentvolumes/${scene.record().metadata.name}`;
+  accepted(scene.call(1, 'PATCH', volume, { metadata: { annotations: { 'shoal.dev/min-copies': '3' } } }), 200);
+  scene.until('the minimum', () => scene.record().requiredCopies === 3, 10_000);
+  await runSteps(await planRole(site, 'peer-3', 'witness', { lowerMinCopies: true }), dialogue);
+  assert.is(minimumOf(scene), '2');
+});
+
+test('a server does not become a witness while only one other could take its data', async () => {
+  const { scene, site } = stage(3);
+  const cordon = (unschedulable) => scene.call(1, 'PATCH', '/api/v1/nodes/peer-3', { spec: { unschedulable } });
+  cordon(true);
+  await fails(planRole(site, 'peer-2', 'witness', {}), 'peer-3 is down or cordoned');
+  cordon(null);
+  scene.world.crash(3);
+  await insist(site, async () => ((await nodesOf(site)).every(isReady) ? 'all are ready' : null));
+  await fails(planRole(site, 'peer-2', 'witness', {}), 'peer-3 is down or cordoned');
+});
+
+test('a witness is not blamed for standing by, or for a server that is down, and its removal names the price', async () => {
+  const { scene, site, seen, dialogue, retire } = stage(4, undefined, { witnessPeer: 4 });
+  const confirmRole = async () => runSteps(await planRole(site, 'peer-4', 'witness', {}), dialogue);
+  await confirmRole();
+  assert.match(seen.printed.at(-1), 'Beside 3 servers, it votes only in place of a lost one');
+  await retire(['peer-3'], { lowerMinCopies: true });
+  const plan = (await planRetirement(site, ['peer-4'], {})).steps.flatMap(({ lines }) => lines);
+  assert.match(plan.join('\n'), /^remove the witness peer-4 permanently\nwarning: only one server then votes/);
+  scene.world.crash(1);
+  await insist(site, async () => ((await nodesOf(site)).every(isReady) ? 'all are ready' : null));
+  await fails(confirmRole(), /peer-1 is unreachable(?!.*shoal leave peer-4)/);
+});
+
+for (const seed of [1, 2])
+  test(`changes of role that are interrupted, repeated or reversed end as the last one says, with seed ${seed}`, async () => {
+    const random = createRandom(seed);
+    const { scene, site, dialogue, marks, request } = stage(3);
+    scene.world.replication.writeUntil(Infinity);
+    const give = async (through, node, role) =>
+      runSteps(await planRole(through, node, role, { lowerMinCopies: true }), dialogue);
+    // A killed command makes no further request, so it tidies nothing up.
+    function interrupt(node, role, writes) {
+      const { promise: killed, resolve: kill } = Promise.withResolvers();
+      let left = writes;
+      function untilKilled(call) {
+        if (call.method !== 'GET') left--;
+        return left >= 0 ? request(call) : new Promise(() => kill());
+      }
+      const api = createClient({ request: untilKilled }, 'test');
+      return Promise.race([killed, give({ ...site, api }, node, role)]);
+    }
+    const node = `peer-${2 + random.below(2)}`;
+    for (const role of ['server', 'witness', 'server']) {
+      await interrupt(node, 'witness', 2 + random.below(6));
+      await give(site, node, role);
+      const copies = role === 'witness' ? 2 : 3;
+      const isSettled = () => scene.inSync().length === copies && scene.record().requiredCopies === copies - 1;
+      scene.until(`the copies beside a ${role}`, isSettled, 30_000);
+      const { members } = await statusOf(site);
+      assert.equal([members.some(({ witness }) => witness), await marks()], [role === 'witness', []]);
+    }
+  });
 
 test('two servers and a witness reboot without an outage, and the last server cannot leave', async () => {
   const { scene, seen, reboot, retire } = stage(3, undefined, { witnessPeer: 3 });

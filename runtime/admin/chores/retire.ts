@@ -75,9 +75,11 @@ export async function planRetirement(
     const isDrained = drained.includes(name);
     const isHere = ({ node }: Dependency): boolean => node === name;
     const end = options.becomesWitness === true ? `make ${name} a witness` : `remove ${name} permanently`;
-    const actions = isDrained
+    let actions = isDrained
       ? [`move the pods and the volumes' copies of ${name} to other nodes`, end]
       : [`${end}, along with its pods`];
+    if (facts.status.members.some((member) => member.name === name && member.witness))
+      actions = [`remove the witness ${name} permanently`, ...tieWarning(facts)];
     if (!isDrained && options.becomesWitness === true)
       throw new Error(
         `nothing was changed: ${name} and another server must be ready, so that its pods and data can move`,
@@ -110,6 +112,11 @@ export async function planRetirement(
 
 const unchanged = (node: string, { becomesWitness }: RetirementFlags): string =>
   becomesWitness === true ? `${node} is still a server` : `${node} was not removed`;
+
+function tieWarning({ status, leaving }: RetirementFacts): string[] {
+  if (status.members.filter(({ name }) => !leaving.includes(name)).length !== 2) return [];
+  return ['warning: only one server then votes, and pods with a replicated volume stop whenever it is away'];
+}
 
 function leavesWitnessedPair({ nodes, leaving }: RetirementFacts): boolean {
   const staying = nodes.filter(({ metadata }) => !leaving.includes(metadata.name));

@@ -2,12 +2,13 @@
 
 import { levelSupports, neededLevel } from '../../../cluster/features.ts';
 import { votersFor } from '../../../cluster/log/voters.ts';
-import { twoCopiesText, witnessTrustText } from '../../../cluster/objects/records/witness.ts';
+import { isWitnessNode, twoCopiesText, witnessTrustText } from '../../../cluster/objects/records/witness.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
+import { problemOf } from './health.ts';
 import type { ClusterStatus } from './health.ts';
 import { planRetirement } from './retire.ts';
 import type { RetireOptions } from './retire.ts';
-import { clause, insist, nodeNamed, obstacleIfNotYet, statusOf, waitFor } from './site.ts';
+import { clause, insist, nodeNamed, nodesOf, obstacleIfNotYet, statusOf, takesPods, waitFor } from './site.ts';
 import type { Site } from './site.ts';
 import type { Step } from './steps.ts';
 import { replicatedVolumesOf, lowerForTwoServers } from './volumes.ts';
@@ -21,7 +22,7 @@ export async function planRole(site: Site, node: string, role: Role, options: Ro
   const member = members.find(({ name }) => name === node);
   if (member === undefined)
     throw new Error(`no member is named "${node}"; the members are ${members.map(({ name }) => name).join(', ')}`);
-  if (role === 'server') return member.witness ? [serverStep(site, node)] : [];
+  if (role === 'server') return planServer(site, node, member.witness === true);
   const others = members.filter((each) => each !== member);
   const servers = others.filter(({ witness }) => !witness).map(({ name }) => name);
   const steps: Step[] = [];
@@ -45,6 +46,7 @@ export async function planWitness(
   servers: number,
   options: RoleOptions,
 ): Promise<readonly Step[]> {
+  await refuseLoneServer(site, node);
   const { steps } = await planRetirement(site, [node], {
     ...options,
     becomesWitness: true,
@@ -54,10 +56,33 @@ export async function planWitness(
   return [...steps, { lines: priceOfWitness(node, servers), run: () => finishWitness(site, node) }];
 }
 
-export const serverStep = (site: Site, node: string): Step => ({
-  lines: [`make ${node} a server, which takes pods and copies of volumes`],
-  run: () => setRole(site, node, 'server'),
-});
+/** A server that is down or cordoned takes no copy, so the data would be left on one machine. */
+async function refuseLoneServer(site: Site, node: string): Promise<void> {
+  const others = (await nodesOf(site)).filter((each) => each.metadata.name !== node && !isWitnessNode(each));
+  const unable = others.filter((each) => !takesPods(each)).map(({ metadata }) => metadata.name);
+  if (unable.length === 0 || others.length - unable.length >= 2) return;
+  throw new Error(
+    `nothing was changed: two other servers must take the pods and data of ${node}, ` +
+      `and ${unable.join(', ')} ${unable.length === 1 ? 'is' : 'are'} down or cordoned`,
+  );
+}
+
+/** A change to a witness that was interrupted has left the node cordoned, whichever role it has now. */
+export async function planServer(site: Site, node: string, isWitness: boolean): Promise<Step[]> {
+  const steps: Step[] = [];
+  if (isWitness) {
+    const lines = [`make ${node} a server, which takes pods and copies of volumes`];
+    steps.push({ lines, run: () => setRole(site, node, 'server') });
+  }
+  if ((await site.api.get<Node>(nodeNamed(node)))?.spec?.unschedulable === true)
+    steps.push({ lines: [`uncordon ${node}`], run: () => uncordon(site, node) });
+  return steps;
+}
+
+async function uncordon({ api }: Site, name: string): Promise<void> {
+  const node = await api.get<Node>(nodeNamed(name));
+  if (node?.spec?.unschedulable === true) await api.patch(node, { spec: { unschedulable: null } });
+}
 
 function setRole(site: Site, name: string, role: Role): Promise<void> {
   return insist(site, () =>
@@ -69,8 +94,7 @@ function setRole(site: Site, name: string, role: Role): Promise<void> {
 
 /** Ends the drain's cordon, which would keep pods away if the node became a server again, and waits for its last copies to go. */
 export async function finishWitness(site: Site, name: string): Promise<void> {
-  const node = await site.api.get<Node>(nodeNamed(name));
-  if (node?.spec?.unschedulable === true) await site.api.patch(node, { spec: { unschedulable: null } });
+  await uncordon(site, name);
   await insist(site, async () => {
     const volume = (await replicatedVolumesOf(site)).find(
       ({ claim, copies }) => claim !== null && copies.some((copy) => copy.node === name),
@@ -88,7 +112,7 @@ export function refuseIdleWitness(servers: readonly string[], others: readonly s
     throw new Error(
       'nothing was changed: a witness breaks the tie between two servers, so add a second server first, or name it too',
     );
-  if (votersFor(servers.length + 1) <= servers.length)
+  if (!hasTie(servers.length))
     throw new Error(
       `nothing was changed: a witness would not vote, because ${servers.length} servers have no tie to break`,
     );
@@ -99,6 +123,9 @@ export function refuseIdleWitness(servers: readonly string[], others: readonly s
     );
   }
 }
+
+/** Whether a witness votes beside this many servers while they are all up. */
+const hasTie = (servers: number): boolean => votersFor(servers + 1) > servers;
 
 export function refuseOldLevel(level: number | undefined): void {
   if (!levelSupports(level ?? 0, 'witnesses'))
@@ -112,7 +139,7 @@ export const priceOfWitness = (name: string, servers: number): string[] => [
   `the cluster's objects must fit into the memory of ${name} too`,
 ];
 
-/** Rejects unless the witness votes, and has a connection of its own to every server that votes. */
+/** Rejects unless the witness votes wherever there is a tie, and has a connection of its own to every server that votes. */
 export async function checkWitness(site: Site, name: string): Promise<void> {
   // A connection through a relay takes a moment to show.
   let soundSinceMs = Infinity;
@@ -122,20 +149,30 @@ export async function checkWitness(site: Site, name: string): Promise<void> {
     soundSinceMs = found === null ? Math.min(soundSinceMs, nowMs) : Infinity;
     return found ?? (nowMs - soundSinceMs < site.timing.settleMs ? `${name} has only just begun to vote` : null);
   }
+  const servers = serversOf(await statusOf(site));
+  if (servers.length > 2 && !hasTie(servers.length))
+    return site.print(`${name} is a witness. Beside ${servers.length} servers, it votes only in place of a lost one.`);
   const problem = await waitFor(site, look, site.timing.settleMs * 6);
   if (problem === null) return site.print(`${name} is a witness, and votes.`);
-  throw new Error(
-    `${name} has joined, but does not protect the cluster yet: ${clause(problem)}. ` +
-      `Fix that and run this command again, or remove it with \`shoal leave ${name}\`.`,
-  );
+  // Without the witness, the other server would lose its quorum too.
+  const isServerDown = serversOf(await statusOf(site)).some(({ liveness }) => liveness !== 'alive');
+  const advice = isServerDown ? '' : ` Fix that and run this command again, or remove it with \`shoal leave ${name}\`.`;
+  throw new Error(`${name} has joined, but does not protect the cluster yet: ${clause(problem)}.${advice}`);
 }
 
-function witnessProblem({ members, problems = [] }: ClusterStatus, name: string): string | null {
+const serversOf = ({ members }: ClusterStatus): ClusterStatus['members'] => members.filter(({ witness }) => !witness);
+
+function witnessProblem(status: ClusterStatus, name: string): string | null {
+  const { members, problems = [] } = status;
   const member = members.find((each) => each.name === name);
   if (member?.witness !== true) return `${name} is not a witness`;
   const apart = problems.find(({ reason }) => reason === 'VotersRelayed' || reason === 'TooFewVoters');
   if (apart !== undefined) return apart.message;
   const absent = members.find(({ voter, keepsUp }) => voter && !keepsUp);
-  if (absent !== undefined) return `${absent.name} is not up to date`;
-  return member.voter ? null : `${name} does not vote; it must connect directly to both servers`;
+  if (absent !== undefined) return problemOf(status, absent.name) ?? `${absent.name} is not up to date`;
+  if (member.voter) return null;
+  if (serversOf(status).length < 2) return 'the cluster has only one server';
+  const other = members.find(({ voter, witness }) => voter && witness);
+  if (other !== undefined) return `only one witness votes, and that is ${other.name}`;
+  return `${name} does not vote; it must connect directly to both servers`;
 }

@@ -97,7 +97,7 @@ export async function lowerForTwoServers(site: Site, isGiven: boolean | undefine
   }
   const { chosen = [], usual = [] } = await look();
   for (const { title } of chosen)
-    site.print(`${title} keeps the minCopies that you chose, so its writes wait while either server is away.`);
+    site.print(`${title} has a minCopies that you chose, so its writes wait while either server is away.`);
   if (usual.length === 0) return isGiven === true ? [{ lines: [], run }] : [];
   const action = `let ${usual.map(({ title }) => title).join(', ')} take writes with one copy while a server is away`;
   const lines = [action, 'warning: such writes are lost if that one disk fails before the other server has caught up'];

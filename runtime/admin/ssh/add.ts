@@ -35,10 +35,10 @@ import type { Candidate, RoleFlags, Roles } from './roles.ts';
 import {
   checkWitness,
   finishWitness,
+  planServer,
   planWitness,
   priceOfWitness,
   refuseOldLevel,
-  serverStep,
 } from '../chores/roles.ts';
 import { unsyncedCopies } from '../chores/volumes.ts';
 
@@ -259,8 +259,8 @@ async function upkeepSteps(
     isRestore: options.backup !== undefined,
     witnesses: roles.witnesses,
   };
-  const { witness, newServer, servers } = roles;
-  const steps = newServer === null ? [] : [serverStep(site, newServer)];
+  const { witness, server, servers } = roles;
+  const steps = server === null ? [] : await planServer(site, server.node, server.isWitness);
   if (witness !== null) refuseOldLevel((await statusOf(site)).upgrade?.level);
   if (witness?.is === 'server')
     steps.push(...(await planWitness(site, witness.node, servers.length, { ...options, move })));

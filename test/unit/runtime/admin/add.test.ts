@@ -301,4 +301,12 @@ test('a witness that would not vote is refused before anything is installed', ()
     assert.match(await failure(world.add(['other'], { witness: 'other' })), 'only one witness votes');
   }));
 
+test('the machine that replaces a witness does not become a server unasked', () =>
+  withMachines(async (world) => {
+    await world.add(['a', 'b', 'pi'], { witness: 'pi' });
+    const logged = world.log.length;
+    assert.match(await failure(world.add(['new'], { replace: ['pi'] })), 'with --witness new or --server new');
+    assert.is(world.log.length, logged);
+  }));
+
 test.run();
