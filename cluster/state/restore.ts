@@ -12,6 +12,7 @@ import type { State } from './state.ts';
 import { recordResource } from '../objects/record-kinds.ts';
 import { uninitializedTaint } from '../objects/network/cloud-provider.ts';
 import { controlPlaneLabel, workerLabel } from '../objects/records/workers.ts';
+import { witnessLabel } from '../objects/records/witness.ts';
 
 /** What a node gets back when it joins under its old name. Deleted once it has. */
 export interface AwaitedNode extends KubeObject {
@@ -33,7 +34,8 @@ export function withRestoredSettings<T extends { metadata: { name: string; label
 ): T {
   const awaited = awaitedNode(state, node.metadata.name);
   if (awaited === null) return node;
-  const labels = { ...awaited.labels };
+  // The role is that of the machine that joins, whoever had its name before.
+  const { [witnessLabel]: _, ...labels } = awaited.labels;
   // A worker that joins under a former member's name must not inherit that member's control-plane label.
   if (workerLabel in node.metadata.labels) delete labels[controlPlaneLabel];
   const taints = awaited.taints.filter(({ key }) => key !== uninitializedTaint.key);

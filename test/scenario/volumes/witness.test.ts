@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { goodLink } from '../../../sim/world/ports/network/conditions.ts';
-import { accepted, configMap, configMapsPath, deployment, isReady } from '../world.ts';
+import { accepted, configMap, configMapsPath, deployment, deploymentsPath, isReady } from '../world.ts';
 import { cluster, database } from './replicated.ts';
 
 const plan = { witnessPeer: 3 };
@@ -68,7 +68,11 @@ test('a witness gets no daemon, refuses a pod that names it, and keeps its label
     scene.call(1, 'POST', pods, { metadata: { name: 'selecting' }, spec: { ...template.spec, nodeSelector } }),
     201,
   );
+  const pinned = deployment('pinned', 1);
+  pinned.spec.template.spec.nodeName = 'peer-3';
+  accepted(scene.call(1, 'POST', deploymentsPath, pinned), 201);
   scene.pass(5_000);
+  assert.match(JSON.stringify(scene.call(1, 'GET', `${deploymentsPath}/pinned`).object.status), 'which is a witness');
   const [first, second, named, selecting, ...others] = scene.pods();
   assert.equal([[first.spec.nodeName, second.spec.nodeName].sort(), others], [['peer-1', 'peer-2'], []]);
   assert.equal([named.status.phase, named.status.reason], ['Failed', 'NodeIsWitness']);

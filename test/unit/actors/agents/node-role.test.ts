@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert';
 import { createRegistration } from '../../../../actors/agents/kubelet/registration.ts';
 import { uninitializedTaint } from '../../../../cluster/objects/network/cloud-provider.ts';
 import { controlPlaneLabel, workerLabel } from '../../../../cluster/objects/records/workers.ts';
+import { witnessLabel } from '../../../../cluster/objects/records/witness.ts';
 import { place } from '../../../../cluster/state/indexes.ts';
 import { awaitedNodes, restoreMarkKey } from '../../../../cluster/state/restore.ts';
 import { emptyContents } from '../../../../cluster/state/state.ts';
@@ -53,6 +54,11 @@ for (const [who, expected, objects, options] of [
     assert.is(controlPlaneLabel in register(objects, options).metadata.labels, expected);
   });
 }
+
+test("a server with a restored witness's name gets its labels, but not its role", () => {
+  const { labels } = register([restored, awaited('new', { [witnessLabel]: 'true', room: 'attic' })]).metadata;
+  assert.equal([labels.room, witnessLabel in labels], ['attic', false]);
+});
 
 const kubelet = { cloudProvider: 'external', taints: [uninitializedTaint] };
 
