@@ -4,7 +4,7 @@
 // Source: the Node.js manual, module.enableCompileCache.
 
 import { channel, subscribe } from 'node:diagnostics_channel';
-import { enableCompileCache } from 'node:module';
+import { enableCompileCache, flushCompileCache } from 'node:module';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 
@@ -16,6 +16,8 @@ export function compileCacheDir(): string {
 /** For what is imported from now on. */
 export function useCompileCache(): void {
   enableCompileCache(compileCacheDir());
+  // Node would write it only at the exit, which a peer that loses power never reaches.
+  onStarted(flushCompileCache);
 }
 
 /** A channel, because the bundle and its loader each have their own copy of this module. */

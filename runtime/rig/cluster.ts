@@ -15,6 +15,7 @@ import { endpointOf } from '../client/kubeconfig.ts';
 import { within } from '../client/waiting.ts';
 import { replaceFile } from '../host/replace-file.ts';
 import { joinTokenText } from '../peer/join-token.ts';
+import { restoreCompileCache, saveCompileCache } from './compile-cache.ts';
 import { allOf, apiPort } from './host.ts';
 import type { Host } from './host.ts';
 import type { Router } from './router.ts';
@@ -30,6 +31,8 @@ export interface ClusterPlan {
   readonly router: Router;
   /** Where to write the administrator's kubeconfig. */
   readonly kubeconfig: string;
+  /** The file in which the rig keeps its peers' compiled code. */
+  readonly compileCache: string;
   readonly signal: AbortSignal;
   onTokens(tokens: JoinTokens): void;
 }
@@ -41,7 +44,7 @@ const requestTimeoutMs = 30_000;
 const tokenLifetimeMs = 7 * 24 * 3_600_000;
 
 export async function formCluster(plan: ClusterPlan): Promise<void> {
-  const { signal, kubeconfig } = plan;
+  const { signal, kubeconfig, compileCache } = plan;
   const [founder, ...others] = plan.hosts;
   async function awaitResult<Result>(what: string, check: () => Promise<Result | false>): Promise<Result> {
     // A new cluster's first requests may meet a missing namespace or an election.
@@ -50,6 +53,7 @@ export async function formCluster(plan: ClusterPlan): Promise<void> {
     return result;
   }
 
+  await restoreCompileCache(founder, compileCache);
   await startPeer(founder);
   const config = await awaitResult('the kubeconfig', async () => {
     const { code, stdout } = await founder.run(['cat', join(founder.peerDir, 'kubeconfig')]);
@@ -60,6 +64,9 @@ export async function formCluster(plan: ClusterPlan): Promise<void> {
     member: await awaitResult('a join token', () => createToken(plan, false)),
     worker: await awaitResult('a join token', () => createToken(plan, true)),
   });
+
+  await saveCompileCache(founder, compileCache);
+  await allOf(others.map((host) => restoreCompileCache(host, compileCache)));
 
   // The voters join first, so that the leader has no others to choose from.
   const joining = others.filter(({ node }) => node.startsLater !== true);

@@ -86,6 +86,7 @@ interface Parts {
 function assemble({ options, record, router, allowance, signal, end }: Parts): Rig {
   const inTurn = createTurns();
   const kubeconfig = join(record.dir, 'kubeconfig');
+  const compileCache = join(record.dir, 'compile-cache.tar');
   const surroundings = { place: record, router, allowance, signal, inTurn, firstCommand };
   const hosts = options.nodes.map((node, index) => createHost(node, index + 1, surroundings)) as [Host, ...Host[]];
   let tokens: JoinTokens | null = null;
@@ -131,7 +132,7 @@ function assemble({ options, record, router, allowance, signal, end }: Parts): R
       });
       await allOf(hosts.map((host) => host.powerOn({ startsPeer: false })));
       options.onProgress?.('starting the peers');
-      await formCluster({ hosts, router, kubeconfig, signal, onTokens: (made) => (tokens = made) });
+      await formCluster({ hosts, router, kubeconfig, compileCache, signal, onTokens: (made) => (tokens = made) });
       return { kubeconfig, apiPort };
     },
     cutPower(chosen) {
