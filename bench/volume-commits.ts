@@ -1,7 +1,7 @@
 // `npm run bench volume-commits -- [FOLDER]`: times commits and bulk writes on a replicated volume. Runs alternate
 // between this checkout and the one in FOLDER or, without FOLDER, between write-through on and off. First the three
 // hosts have no network delay and write-through is forced. Then their links are slowed, and Shoal chooses the mode.
-// Needs root, QEMU, PostgreSQL, sqlite3 and wirefilter.
+// Needs root, QEMU, PostgreSQL and sqlite3.
 //
 // `--same-mode` measures the cost of a code change instead: both checkouts run pgbench and a bulk copy, first without
 // write-through and then with it. Their links are slowed only if `--round-trip` is given.

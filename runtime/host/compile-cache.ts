@@ -17,7 +17,7 @@ export function compileCacheDir(): string {
 export function useCompileCache(): void {
   enableCompileCache(compileCacheDir());
   // Node would write it only at the exit, which a peer that loses power never reaches.
-  onStarted(flushCompileCache);
+  onStarted(() => flushCompileCache());
 }
 
 /** A channel, because the bundle and its loader each have their own copy of this module. */

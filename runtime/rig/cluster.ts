@@ -46,11 +46,24 @@ const tokenLifetimeMs = 7 * 24 * 3_600_000;
 export async function formCluster(plan: ClusterPlan): Promise<void> {
   const { signal, kubeconfig, compileCache } = plan;
   const [founder, ...others] = plan.hosts;
-  async function awaitResult<Result>(what: string, check: () => Promise<Result | false>): Promise<Result> {
-    // A new cluster's first requests may meet a missing namespace or an election.
-    const result = await within({ pollMs: 50, timeoutMs: stepTimeoutMs, signal }, () => check().catch(() => undefined));
-    if (result === null) throw new Error(`timed out waiting for ${what}:\n${endOfLog(founder)}`);
+
+  async function awaitResult<Result>(
+    what: string,
+    check: () => Promise<Result | false>,
+    host = founder,
+  ): Promise<Result> {
+    const result = await within({ pollMs: 50, timeoutMs: stepTimeoutMs, signal }, () => {
+      if (host.hasPeerExited()) throw new Error(`the peer on ${host.name} has exited:\n${endOfLog(host)}`);
+      // A new cluster's first requests may meet a missing namespace or an election.
+      return check().catch(() => undefined);
+    });
+    if (result === null) throw new Error(`timed out waiting for ${what}:\n${endOfLog(host)}`);
     return result;
+  }
+
+  async function startPeer(host: Host): Promise<void> {
+    await host.startPeer();
+    await awaitResult(`the peer on ${host.name}`, () => host.awaitServing(0), host);
   }
 
   await restoreCompileCache(founder, compileCache);
@@ -78,12 +91,6 @@ export async function formCluster(plan: ClusterPlan): Promise<void> {
     return status.members.filter((member) => member.voter).length > voters.length;
   });
   await allOf(joining.filter((host) => !voters.includes(host)).map(startPeer));
-}
-
-async function startPeer(host: Host): Promise<void> {
-  await host.startPeer();
-  if (await host.awaitServing(stepTimeoutMs)) return;
-  throw new Error(`the peer on ${host.name} did not start:\n${endOfLog(host)}`);
 }
 
 const endOfLog = (host: Host): string => host.peerLog().slice(-2_000).trimEnd();

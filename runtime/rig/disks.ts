@@ -1,6 +1,6 @@
 // Disks that can lose power: ext4 in a sparse file, on a loop device.
 
-import { readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { within } from '../client/waiting.ts';
 import { attempt, python, run } from './programs.ts';
 
@@ -59,17 +59,19 @@ export function powerCutCommand(disks: readonly MountedDisk[]): string[] {
 /** Replaces the file with an empty disk. */
 export async function createDisk(image: string, bytes: number, options: DiskOptions = {}): Promise<void> {
   rmSync(image, { force: true });
-  writeFileSync(image, '', { mode: 0o600 });
-  truncateSync(image, bytes - (bytes % 2 ** 20));
-  await run("format a host's disk", formatCommand(image, options));
+  await run("format a host's disk", formatCommand(image, `${Math.floor(bytes / 2 ** 20)}M`, options));
 }
 
-/** A new sparse file reads as zeros, so nothing needs to be cleared. */
-export function formatCommand(image: string, { contents, hasJournal = true }: DiskOptions = {}): string[] {
-  const command = ['mkfs.ext4', '-q', '-F', '-m', '0', '-E', 'lazy_itable_init=1,lazy_journal_init=1,nodiscard'];
+/** Creates the file, with a size such as `1G`. A new sparse file reads as zeros, so nothing needs to be cleared. */
+export function formatCommand(
+  image: string,
+  size: string,
+  { contents, hasJournal = true }: DiskOptions = {},
+): string[] {
+  const command = ['mkfs.ext4', '-q', '-F', '-E', 'lazy_itable_init=1,lazy_journal_init=1,nodiscard'];
   if (!hasJournal) command.push('-O', '^has_journal');
   if (contents !== undefined) command.push('-d', contents);
-  return [...command, image];
+  return [...command, image, size];
 }
 
 /** Has the kernel free each loop device whose file is below a folder named `path`, as soon as nothing uses it. */

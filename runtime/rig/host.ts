@@ -44,6 +44,8 @@ export interface Host extends RigHost {
   currentBoot(): Boot | null;
   /** Whether its peer has served, and is not held down. */
   isMember(): boolean;
+  /** Whether a peer has exited in this boot. */
+  hasPeerExited(): boolean;
   /** False if the peer is down for good, or the time is up. */
   awaitServing(timeoutMs: number): Promise<boolean>;
   /** Turns it off, ends its faults and gives it new disks. */
@@ -151,6 +153,7 @@ export function createHost(node: RigNode, number: number, rig: Surroundings): Ho
     },
     currentBoot: () => running?.boot ?? null,
     isMember: () => hasServed && node.isWorker !== true && running?.peer.isActive() === true,
+    hasPeerExited: () => running?.peer.hasExited() === true,
     awaitServing,
     goDark,
     async run(command, input = '') {

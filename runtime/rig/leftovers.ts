@@ -15,8 +15,9 @@ export const initCgroup = 'init';
 /** Removes the rigs whose runs have died without keeping them. One that resists is reported, and stays recorded. */
 export async function removeAbandoned(report: (message: string) => void): Promise<void> {
   for (const id of recordedIds()) {
-    const record = lockRecord(id);
+    const record = readKept(id) === null ? lockRecord(id) : null;
     if (record === null) continue;
+    // Its run may have kept it and exited just now.
     if (readKept(id) !== null) {
       record.unlock();
       continue;

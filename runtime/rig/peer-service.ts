@@ -12,6 +12,8 @@ import { shoalEntry } from './root-files.ts';
 export interface PeerService {
   /** Whether the peer runs or is about to be restarted. */
   isActive(): boolean;
+  /** Whether a peer has exited in this boot. */
+  hasExited(): boolean;
   start(): void;
   signal(name: 'STOP' | 'CONT'): Promise<void>;
   /** Resolves once the peer has exited. It stays down. */
@@ -43,6 +45,7 @@ export function createPeerService({ enter, logFile, signal, args }: PeerServiceO
   let child: ChildProcess | null = null;
   let restart: NodeJS.Timeout | undefined;
   let isActive = false;
+  let exits = 0;
   const isRunning = (): boolean => child !== null && !hasExited(child);
 
   function launch(): void {
@@ -51,6 +54,7 @@ export function createPeerService({ enter, logFile, signal, args }: PeerServiceO
     const variables = { GLIBC_TUNABLES: allocatorSettings, NODE_COMPILE_CACHE: servicePaths.cache };
     child = startDaemon([...enter, 'sh', '-c', launchScript, 'sh', ...shoal], logFile, variables);
     child.on('exit', (code) => {
+      exits += 1;
       if (finalCodes.includes(code)) isActive = false;
       if (isActive) restart = setTimeout(launch, restartDelayMs).unref();
     });
@@ -80,6 +84,7 @@ export function createPeerService({ enter, logFile, signal, args }: PeerServiceO
 
   return {
     isActive: () => isActive,
+    hasExited: () => exits > 0,
     start() {
       if (isActive) return;
       isActive = true;

@@ -2,6 +2,7 @@
 // docs/internals/simulator.md for how they are kept from the computer.
 
 import { setMaxListeners } from 'node:events';
+import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { createLimitedCgroup, inCgroup } from './cgroups.ts';
 import { formCluster } from './cluster.ts';
@@ -28,7 +29,7 @@ const peerPort = 7443;
 
 /** Checks the computer, clears up after dead runs and loads the images. If it fails, it leaves nothing behind. */
 export async function openRig(options: RigOptions): Promise<Rig> {
-  const { nodes, images, hasSlowLinks = false, onProgress = () => undefined } = options;
+  const { nodes, hasSlowLinks = false, onProgress = () => undefined } = options;
   const [first] = nodes;
   if (first === undefined || first.isWorker === true || first.startsLater === true) {
     throw new Error('the first node founds the cluster, so it must be a member that is there from the start');
@@ -37,7 +38,6 @@ export async function openRig(options: RigOptions): Promise<Rig> {
   if (process.platform === 'linux' && process.getuid?.() === 0) await removeAbandoned(onProgress);
   const needs = { hosts: nodes.length, imageBytes: 0, hasSlowLinks };
   await checkComputer(needs);
-  const allowance = await checkComputer({ ...needs, imageBytes: await measureImages(images, options.signal) });
 
   const ended = new AbortController();
   const signal = AbortSignal.any([ended.signal, ...(options.signal === undefined ? [] : [options.signal])]);
@@ -45,6 +45,10 @@ export async function openRig(options: RigOptions): Promise<Rig> {
   signal.throwIfAborted();
   const record = createRecord();
   try {
+    const scratch = join(record.dir, 'scratch');
+    mkdirSync(scratch);
+    const images = typeof options.images === 'function' ? await options.images(scratch) : options.images;
+    const allowance = await checkComputer({ ...needs, imageBytes: await measureImages(images, signal) });
     createLimitedCgroup(record.path, {
       memoryBytes: allowance.memoryBytes,
       processes: nodes.length * processesPerHostMax,
@@ -59,6 +63,7 @@ export async function openRig(options: RigOptions): Promise<Rig> {
       env: process.env,
     });
     await allOf([bundled, loadImages(record, images, allowance.imagesDiskBytes, signal)]);
+    rmSync(scratch, { recursive: true });
     return assemble({
       options,
       record,

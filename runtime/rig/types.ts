@@ -22,7 +22,8 @@ export interface RigImages {
 export interface RigOptions {
   /** The first one founds the cluster, and the others join in this order. */
   readonly nodes: readonly RigNode[];
-  readonly images: RigImages;
+  /** A function gets a folder for archives that it makes, which is removed even if this process is killed. */
+  readonly images: RigImages | ((scratch: string) => Promise<RigImages>);
   /** Whether any link will be slowed down, which needs further kernel modules. */
   readonly hasSlowLinks?: boolean;
   /** Aborting it makes pending and later calls reject. An open rig must still be closed. */

@@ -1,11 +1,8 @@
 // Opens a rig with a scenario's nodes and images.
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { workerLabel } from '../../cluster/objects/records/workers.ts';
 import { openRig } from '../../runtime/rig/rig.ts';
-import type { Rig, RigNode, RigOptions } from '../../runtime/rig/types.ts';
+import type { Rig, RigImages, RigNode, RigOptions } from '../../runtime/rig/types.ts';
 import type { Scenario } from '../scenario/load.ts';
 import { hostnameLabel, isWorker, reservedLabels } from '../scenario/nodes.ts';
 import type { ScenarioNode } from '../scenario/nodes.ts';
@@ -24,15 +21,14 @@ export async function openRigFor(
   const images = imagesOf(scenario);
   const objects = allManifests(scenario).map(({ object }) => object);
   const commands = scenario.expect.flatMap(({ command }) => (command === undefined ? [] : [command]));
-  const dir = mkdtempSync(join(tmpdir(), 'shoal-programs-'));
-  try {
-    const { archives, built, notes } = await buildProgramImages(scenario.images, images, dir, objects, commands);
-    const names = images.filter((image) => !built.includes(image));
-    const needs = { nodes: rigNodesOf(scenario), images: { names, archives }, hasSlowLinks: hasSlowLinks(scenario) };
-    return { rig: await openRig({ ...options, ...needs }), notes };
-  } finally {
-    rmSync(dir, { recursive: true, force: true });
+  const notes: string[] = [];
+  async function prepareImages(scratch: string): Promise<RigImages> {
+    const programs = await buildProgramImages(scenario.images, images, scratch, objects, commands);
+    notes.push(...programs.notes);
+    return { names: images.filter((image) => !programs.built.includes(image)), archives: programs.archives };
   }
+  const needs = { nodes: rigNodesOf(scenario), images: prepareImages, hasSlowLinks: hasSlowLinks(scenario) };
+  return { rig: await openRig({ ...options, ...needs }), notes };
 }
 
 const hasSlowLinks = ({ faults, changes }: Scenario): boolean =>

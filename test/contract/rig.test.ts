@@ -27,7 +27,9 @@ const shell = async (script) => (await host.run(['sh', '-c', script])).stdout.tr
 /** The rig's cgroups and loop devices. Every process of a rig is in one of these cgroups. */
 function tracesOf(id) {
   const cgroups = globSync(`/sys/fs/cgroup/{,*/}shoal-rig-${id}`);
-  const loops = readdirSync('/sys/block').filter((name) => readOrEmpty(`/sys/block/${name}/loop/backing_file`).includes(id));
+  const loops = readdirSync('/sys/block').filter((name) =>
+    readOrEmpty(`/sys/block/${name}/loop/backing_file`).includes(id),
+  );
   return [...cgroups, ...loops, ...globSync(join(folder, `*${id}*`))];
 }
 

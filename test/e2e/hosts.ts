@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import Dockerode from 'dockerode';
 import { isLinuxRoot } from '../../runtime/host/command.ts';
+import { addressCommands, addressOf, lanCommands, plugCommands, routerNumber } from '../../runtime/rig/network.ts';
 import { endWithUs, forget } from '../ending.ts';
 import { until } from './cluster.ts';
 import type { Output } from './cluster.ts';
@@ -90,29 +91,18 @@ export async function startHosts({ lans, docker = true, inMemory = false }: Host
   };
   endWithUs(ending);
   try {
-    const router = create('router', `10.88.${lans[0]}.254`),
+    const router = create('router', addressOf(lans[0] ?? 0, routerNumber)),
       hub = `${basename(root)}-router`;
     await router.ok(['tee', '/proc/sys/net/ipv4/ip_forward'], '1');
-    for (const lan of new Set(lans)) {
-      configure(
-        hub,
-        `link add lan${lan} address 02:00:00:00:00:fe up type bridge`,
-        `address add 10.88.${lan}.254/24 dev lan${lan}`,
-      );
-    }
+    for (const lan of new Set(lans)) configure(hub, ...lanCommands(lan));
     for (const [index, lan] of lans.entries()) {
-      const host = create(`host-${index + 1}`, `10.88.${lan}.${index + 1}`),
+      const number = index + 1;
+      const host = create(`host-${number}`, addressOf(lan, number)),
         netns = `${basename(root)}-${host.name}`;
       if (inMemory) execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', host.dir]);
       const heal = (): void => configure(hub, `link set ${host.name} master lan${lan} up`);
-      configure(hub, `link add ${host.name} type veth peer name eth0 netns ${netns}`);
-      heal();
-      configure(
-        netns,
-        `address add ${host.ip}/24 dev eth0`,
-        'link set eth0 up',
-        `route add default via 10.88.${lan}.254`,
-      );
+      configure(hub, ...plugCommands({ port: host.name, lan, namespace: netns, number }));
+      configure(netns, ...addressCommands(host.ip));
       const engine = new Dockerode({ socketPath: join(host.dir, 'docker.sock') });
       all.push({ ...host, docker: engine, heal, cut: () => configure(hub, `link set ${host.name} nomaster`) });
     }
@@ -124,7 +114,7 @@ export async function startHosts({ lans, docker = true, inMemory = false }: Host
   }
 }
 
-function configure(netns: string, ...commands: readonly string[]): void {
+export function configure(netns: string, ...commands: readonly string[]): void {
   execFileSync('ip', ['-netns', netns, '-batch', '-'], { input: `${commands.join('\n')}\n` });
 }
 

@@ -1,5 +1,5 @@
 // The default pod network and WireGuard on real hosts: behind NAT, in a cloud, on a cut LAN and on a narrow path.
-// Arguments select networks by name. Needs WireGuard's tools and tcpdump, and for `nat` also vde and QEMU.
+// Arguments select networks by name. Needs WireGuard's tools and tcpdump, and for `nat` also QEMU.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

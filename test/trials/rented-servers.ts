@@ -1,5 +1,5 @@
 // Three commands put a site on servers that share no LAN, and DNS follows them through failures. It needs what
-// `three-commands` needs, and BIND, lego, wirefilter and external-dns.
+// `three-commands` needs, and BIND, lego and external-dns.
 //
 //     npm run trial rented-servers -- [RELEASE_FOLDER] [--parts cuts,drain,quiet,wildcard]
 
@@ -17,9 +17,7 @@ const { values, positionals } = parseArgs({ options: { parts: { type: 'string' }
 const chosen = values.parts?.split(',') ?? Object.keys(parts);
 for (const name of chosen) assert.ok(name in parts, `no part is named ${name}`);
 
-const missing = ['external-dns', 'lego', 'named', 'dig', 'wirefilter'].find(
-  (name) => spawnSync('which', [name]).status !== 0,
-);
+const missing = ['external-dns', 'lego', 'named', 'dig'].find((name) => spawnSync('which', [name]).status !== 0);
 if (missing !== undefined) {
   console.log(`SKIP ${missing} is not on the PATH`);
   process.exit(77);

@@ -1,5 +1,5 @@
 // Counts the API's writes on two servers, by turns with a fast, near witness and with a slow, distant one.
-// The second must reach 0.9 of the first. Needs root, vde-switch, vde-wirefilter and an otherwise idle machine.
+// The second must reach 0.9 of the first. Needs root and an otherwise idle machine.
 
 import { loadavg } from 'node:os';
 import { join } from 'node:path';

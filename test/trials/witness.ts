@@ -4,7 +4,7 @@
 //
 //     npm run trial witness -- [--release FOLDER] [--images FOLDER] [reboot]
 //
-// It needs what the trial `applications` needs, and vde-switch and vde-wirefilter.
+// It needs what the trial `applications` needs.
 
 import { loadavg } from 'node:os';
 import { resolve } from 'node:path';

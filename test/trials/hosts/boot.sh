@@ -11,9 +11,10 @@ for path in $(awk '$2 ~ "^/(tmp|var|run)/" { print $2 }' /proc/mounts | sort -r)
   case $path in "$dir"/data/*) continue ;; esac # Keep this test machine's own disks mounted.
   case $dir/ in "$path"/*) ;; *) umount -l "$path" || true ;; esac
 done
+# Without xino, a directory's inode number can change while tar unpacks into it.
 for top in etc opt root usr var; do
   mkdir -p "$dir/upper/$top" "$dir/work/$top"
-  mount -t overlay overlay -o "lowerdir=/$top,upperdir=$dir/upper/$top,workdir=$dir/work/$top" "/$top"
+  mount -t overlay overlay -o "xino=on,lowerdir=/$top,upperdir=$dir/upper/$top,workdir=$dir/work/$top" "/$top"
 done
 mount -t tmpfs -o mode=755 tmpfs /run
 # These start empty, and an engine can't keep its layers on an overlay.

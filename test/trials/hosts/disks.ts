@@ -1,23 +1,28 @@
-// A disk of its own for a peer's data directory: ext4 on a loop device, which can stall or lose power.
+// A disk of its own for a test peer's data directory, which can stall or lose power.
 
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, renameSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { formatCommand, powerCutCommand } from '../../../runtime/rig/disks.ts';
+import { mountImageScript } from '../../../runtime/storage/loop-mount.ts';
 
-/** EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH: nothing more reaches the device, not even the journal. */
-const shutDown =
-  'import fcntl, os, struct, sys\nfor dir in sys.argv[1:]: fcntl.ioctl(os.open(dir, os.O_RDONLY), 0x8004587D, struct.pack("I", 2))';
+/** By mount point. */
+const images = new Map<string, string>();
+
+const execute = ([program, ...args]: readonly string[]) => execFileSync(program, args, { stdio: 'pipe' });
 
 /** Cuts the power of all the disks from one process, so that no peer has time to react to the others' failure. */
-export const cutPowerOf = (dirs: readonly string[]) => execFileSync('python3', ['-c', shutDown, ...dirs]);
+export const cutPowerOf = (dirs: readonly string[]) =>
+  execute(powerCutCommand(dirs.map((path) => ({ path, image: images.get(path) }))));
 
 /** Call it before the peer first starts. Closing the hosts unmounts the disk, which must be thawed by then. */
 export function mountDisk(peer, size = '1G') {
   const image = join(peer.dir, 'disk.img'),
     dir = dirname(peer.kubeconfig);
-  const mount = () => execFileSync('mount', ['-o', 'loop', image, dir]);
+  const mount = () => execute(['sh', '-ec', mountImageScript('"$0"', '"$1"', 'noinit_itable'), image, dir]);
   mkdirSync(dir, { recursive: true });
-  execFileSync('mkfs.ext4', ['-q', image, size], { stdio: 'ignore' });
+  execute(formatCommand(image, size));
+  images.set(dir, image);
   mount();
   return {
     dir,
@@ -28,7 +33,7 @@ export function mountDisk(peer, size = '1G') {
     /** Whatever used the disk must have exited. */
     powerOn() {
       execFileSync('umount', ['--recursive', dir]);
-      // Other mount namespaces may keep the dead file system, and mounting its image again would bring that back.
+      // Other mount namespaces may keep the dead file system, and with it the loop device of this file.
       execFileSync('cp', ['--sparse=always', image, `${image}~`]);
       renameSync(`${image}~`, image);
       mount();

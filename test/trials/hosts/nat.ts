@@ -10,7 +10,7 @@ export const publicAddresses = ['10.88.0.101', '10.88.0.102'] as const;
 
 /** Puts LAN 1 and LAN 2 behind NAT. Like a home router, it changes source ports at random. */
 export async function addNat(router: Namespace): Promise<void> {
-  // Otherwise a connection would be tracked, without NAT, as soon as it crosses the bridge of a slow link.
+  // Otherwise a connection would be tracked, without NAT, as soon as it crosses a bridge.
   await router.run(['tee', '/proc/sys/net/bridge/bridge-nf-call-iptables'], '0');
   for (const address of publicAddresses) await router.ok(['ip', 'address', 'add', `${address}/24`, 'dev', 'lan0']);
   await router.ok(

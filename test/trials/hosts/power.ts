@@ -5,17 +5,16 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { addressCommands, plugCommands } from '../../../runtime/rig/network.ts';
+import { configure } from '../../e2e/hosts.ts';
 import { until } from '../../until.ts';
 import type { Machine } from './machines.ts';
-
-const ip = (netns, ...commands) =>
-  execFileSync('ip', ['-netns', netns, '-batch', '-'], { input: `${commands.join('\n')}\n` });
 
 export function withPower(first: Machine) {
   const { name, dir, docker, cut, heal } = first;
   const port = basename(dir);
   const [netns, hub] = [port, 'router'].map((each) => `${basename(dirname(dir))}-${each}`);
-  const [{ address: mac }] = JSON.parse(execFileSync('ip', ['-netns', netns, '-json', 'link', 'show', 'eth0']));
+  const [lan, number] = first.ip.split('.').slice(2).map(Number);
   const rebootFile = join(dir, 'data/var/log/reboot');
   let running = first;
   let rebooting = Promise.resolve();
@@ -41,7 +40,7 @@ export function withPower(first: Machine) {
       if (running === null) return;
       const { init, isRunning } = running;
       running = null;
-      ip(hub, `link delete ${port}`);
+      configure(hub, `link delete ${port}`);
       machine.faultsMs.push(performance.now());
       if (isRunning()) process.kill(init, 'SIGKILL');
       await until(`${name} is off`, () => !isRunning());
@@ -50,10 +49,8 @@ export function withPower(first: Machine) {
     },
     async powerOn() {
       if (running !== null) return;
-      ip(hub, `link add ${port} type veth peer name eth0 address ${mac} netns ${netns}`);
-      heal();
-      const route = `route add default via ${machine.ip.replace(/\d+$/, '254')}`;
-      ip(netns, 'link set lo up', `address add ${machine.ip}/24 dev eth0`, 'link set eth0 up', route);
+      configure(hub, ...plugCommands({ port, lan, namespace: netns, number }));
+      configure(netns, ...addressCommands(machine.ip));
       running = await first.bootAgain();
       await machine.run('! systemctl is-enabled shoal || systemctl restart shoal');
     },

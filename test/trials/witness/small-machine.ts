@@ -18,13 +18,14 @@ export async function makeSmall(router, host, diskDir) {
   const io = isV1 ? `/sys/fs/cgroup/blkio/shoal-witness-${process.pid}` : memory.pathOf('witness');
   const device = execFileSync('findmnt', ['-no', 'MAJ:MIN', diskDir], { encoding: 'utf8' }).trim();
   mkdirSync(io, { recursive: true });
-  // Only this host's link is slow, and that is half of the path that `slowLinks` expects.
-  await slowLinks({ router, peers: [{ name: port, ip: host.ip }] }, 2 * roundTripMs, 0);
+  let link;
 
   async function setSlow(isSlow) {
     if (isV1) writeFileSync(join(io, 'blkio.throttle.write_iops_device'), `${device} ${isSlow ? writesPerSecond : 0}`);
     else writeFileSync(join(io, 'io.max'), `${device} wiops=${isSlow ? writesPerSecond : 'max'}`);
-    await router.ok(['ip', 'link', 'set', port, 'master', isSlow ? `br-${port}` : 'lan0']);
+    await link?.remove();
+    // Only this host's link is slow, and that is half of the path that `slowLinks` expects.
+    [link] = isSlow ? await slowLinks({ router, peers: [{ name: port }] }, 2 * roundTripMs, 0) : [];
   }
   await setSlow(true);
   return {
