@@ -34,8 +34,9 @@ export function withRestoredSettings<T extends { metadata: { name: string; label
 ): T {
   const awaited = awaitedNode(state, node.metadata.name);
   if (awaited === null) return node;
+  const labels = { ...awaited.labels };
   // The role is that of the machine that joins, whoever had its name before.
-  const { [witnessLabel]: _, ...labels } = awaited.labels;
+  delete labels[witnessLabel];
   // A worker that joins under a former member's name must not inherit that member's control-plane label.
   if (workerLabel in node.metadata.labels) delete labels[controlPlaneLabel];
   const taints = awaited.taints.filter(({ key }) => key !== uninitializedTaint.key);
