@@ -10,8 +10,8 @@ import { openRigFor } from '../real/rig.ts';
 import type { Rig } from '../real/rig.ts';
 import { runOnRig } from '../real/run.ts';
 import type { RealRun, RealRunOptions } from '../real/run.ts';
-import { checkSaveFolder, giveToUser, newSaveFolder, savePeerLogs, saveRun } from '../real/save.ts';
-import { isUndecided, tallyRuns } from '../real/tally.ts';
+import { checkSaveFolder, giveToUser, newSaveFolder, saveLogs, saveRun } from '../real/save.ts';
+import { isCounted, tallyRuns } from '../real/tally.ts';
 import type { RunVerdict } from '../real/tally.ts';
 import { loadOutputChecks, loadScenario } from '../scenario/load.ts';
 import type { Scenario } from '../scenario/load.ts';
@@ -84,7 +84,7 @@ async function playAll(
   const verdicts: RunVerdict[] = [];
   const remarks = countRemarks();
   let { save: folder } = flags;
-  /** The first run that failed, or else the last. */
+  /** The first of the most interesting runs. */
   let shown: ScenarioResult | undefined;
   let kept: readonly string[] = [];
   const folderOf = (title: string): string => join((folder ??= newSaveFolder()), title.replaceAll(' ', '-'));
@@ -92,21 +92,18 @@ async function playAll(
   try {
     for (const { seed, title } of plannedRuns(scenario, flags)) {
       const onProgress = progressOf(title, scenario.durationMs);
-      const run = await runOnRig(rig, scenario, { ...options, seed, onProgress }).catch((error: unknown) => {
-        if (error instanceof BadInput || options.signal.aborted) throw error;
-        savePeerLogs(folderOf(title), rig.hosts);
+      let timeline: readonly string[] = [];
+      const onError = (lines: readonly string[]): void => void (timeline = lines);
+      const run = await runOnRig(rig, scenario, { ...options, seed, onProgress, onError }).catch((error: unknown) => {
+        if (!options.signal.aborted) saveLogs(folderOf(title), timeline, rig.hosts);
         throw new BadInput(`${title}: ${messageOf(error)}`);
       });
       const { result } = run;
-      const verdict = {
-        seed,
-        hasFailed: hasFailed(result, flags.strict),
-        keptSchedule: result.real?.keptSchedule === true,
-      };
+      const verdict = { seed, hasFailed: hasFailed(result, flags.strict), doubts: result.real?.doubts ?? [] };
       printRun(run, flags, verdicts.length === 0);
       progress.print(`${title}: ${wordFor(verdict)}`);
       if (verdict.hasFailed || flags.save !== undefined) saveRun(folderOf(title), run, rig.hosts);
-      if (verdicts.every((each) => !each.hasFailed || isUndecided(each))) shown = result;
+      if (shown === undefined || interestOf(verdict) > Math.max(...verdicts.map(interestOf))) shown = result;
       verdicts.push(verdict);
       remarks.add(result);
       if (!verdict.hasFailed || !flags.keep) continue;
@@ -124,10 +121,10 @@ async function playAll(
   return tallyRuns(verdicts).exitCode;
 }
 
-function wordFor(verdict: RunVerdict): string {
-  if (isUndecided(verdict)) return 'failed, but this computer was too busy';
-  return verdict.hasFailed ? 'failed' : 'passed';
-}
+const interestOf = (verdict: RunVerdict): number => 2 * Number(verdict.hasFailed) + Number(isCounted(verdict));
+
+const wordFor = (verdict: RunVerdict): string =>
+  `${verdict.hasFailed ? 'failed' : 'passed'}${isCounted(verdict) ? '' : ", but doesn't count"}`;
 
 /** Without a terminal, each phase gets one line. */
 function progressOf(title: string, durationMs: number): (now: RunProgress) => void {

@@ -41,6 +41,7 @@ export interface RealCluster extends AnyCluster {
 
 export interface RealClusterOptions {
   readonly spec: ClusterSpec;
+  readonly durationMs: number;
   /** The kinds of objects that the scenario names. */
   readonly kinds: readonly Kind[];
   onPower(node: string, isOn: boolean): void;
@@ -55,7 +56,13 @@ export function attachToCluster(rig: Rig, started: RigCluster, options: RealClus
   const connections = createConnections(rig, started);
   const state = (): ReturnType<AnyCluster['state']> => mirror.state;
   const pods = createSimPods(loop.nowMs, () => true);
-  const podNetwork = createPodNetwork(rig.hosts, pods, state, loop);
+  const podNetwork = createPodNetwork({
+    hosts: rig.hosts,
+    pods,
+    loop,
+    state,
+    sandboxOf: ({ pod = '', node }) => runningIn(pod, node)[0]?.sandbox,
+  });
   let busyUntilMs = 0;
 
   const engines = new Map(rig.hosts.map((host) => [host.name, engineOn(host)]));
@@ -70,6 +77,7 @@ export function attachToCluster(rig: Rig, started: RigCluster, options: RealClus
         // A crash loop is not progress worth waiting for.
         if (isFirstSight && container.attempt === 0) busyUntilMs = loop.nowMs() + scenarioLimits.realStartMsMax;
         if (container.state === 'running' && pods.isPaused(container.pod.uid)) freeze(container.pod.uid, 'pause');
+        if (pods.isDisturbed()) podNetwork.update();
         const pod = findPod(state(), container.pod);
         if (pod?.metadata.uid !== container.pod.uid) return;
         if (container.state !== 'running') events.emit('containerEnded', pod, container);
@@ -151,6 +159,7 @@ export function attachToCluster(rig: Rig, started: RigCluster, options: RealClus
     state,
     leader,
     untainted: new Set(),
+    patience: { settleMs: scenarioLimits.realPatienceMs, apiMs: options.durationMs + scenarioLimits.realPatienceMs },
     pods: withUpdates(pods, podNetwork.update),
     programs: {
       isServing({ metadata, spec: { nodeName, containers } }) {

@@ -12,18 +12,20 @@ import { statusOf } from '../../runtime/engines/shared/errors.ts';
 import { label } from '../../runtime/engines/shared/labels.ts';
 import type { RigHost } from '../../runtime/rig/types.ts';
 import { messageOf } from '../../sdk/environment.ts';
+import { scenarioLimits } from '../scenario/limits.ts';
+import { killedCode } from '../scenario/runner/any-cluster.ts';
 import { copyLog } from './logs.ts';
 import type { LogCopy } from './logs.ts';
 
 export interface Engine {
   containers(): ContainerFact[];
-  /** They run in turn. One whose container has ended meanwhile does nothing. */
+  /** Signals are sent in order, and ignored if the container has ended. */
   signal(id: string, action: 'pause' | 'unpause' | 'kill'): Promise<void>;
   /** Resolves to the exit code, or to why there is none. */
   exec(container: ContainerFact, command: readonly string[], timeoutMs: number): Promise<number | string>;
   /** Without power, all containers have ended. */
   onPower(isOn: boolean): void;
-  /** Stops following. Resolves to whether all output that the host still has was copied. */
+  /** Stops following. Resolves to whether all output was copied. A host without power has no more to give. */
   finish(): Promise<boolean>;
   close(): void;
 }
@@ -42,14 +44,15 @@ interface Followed {
 }
 
 const reconnectMs = 100;
-const killedCode = 137;
 const ofPods = { label: [`${label.kind}=container`] };
 
-export function followEngine(host: RigHost, listener: EngineListener): Engine {
+export function followEngine(host: Pick<RigHost, 'engineSocket'>, listener: EngineListener): Engine {
   const docker = new Dockerode({ socketPath: host.engineSocket });
   const followed = new Map<string, Followed>();
-  /** Aborted when the host loses its power, and at the end. */
+  /** Aborted as soon as the host is to lose its power, and at the end. */
   let boot = new AbortController();
+  /** Logs are followed until the power is really gone. */
+  const finishing = new AbortController();
   let signalling = Promise.resolve();
 
   function update(known: Followed, fact: ContainerFact): void {
@@ -70,9 +73,23 @@ export function followEngine(host: RigHost, listener: EngineListener): Engine {
     const fact = containerFact(info);
     const source = { socketPath: host.engineSocket, id, hasTerminal: info.Config.Tty };
     const log = copyLog(source, (wallMs, text) => listener.onLine(fact, wallMs, text, false));
-    // Following may miss the last lines of a container that ends.
-    followed.set(id, { fact, log, copying: log.follow(signal).then(() => host.isOn && log.catchUp()) });
+    followed.set(id, { fact, log, copying: copyUntilEnd(id, log, signal) });
     listener.onChange(fact, true);
+  }
+
+  async function copyUntilEnd(id: string, log: LogCopy, signal: AbortSignal): Promise<boolean> {
+    while (!signal.aborted) {
+      await log.follow(finishing.signal);
+      const inspected = docker.getContainer(id).inspect({ abortSignal: signal });
+      const hasEnded = await inspected.then(
+        ({ State }) => !State.Running,
+        (error: unknown) => statusOf(error) === 404,
+      );
+      // Following may miss the last lines of a container that ends.
+      if (hasEnded) return log.catchUp();
+      await sleep(reconnectMs);
+    }
+    return false;
   }
 
   async function followEvents(signal: AbortSignal): Promise<void> {
@@ -80,7 +97,7 @@ export function followEngine(host: RigHost, listener: EngineListener): Engine {
     const events = addAbortSignal(signal, (await docker.getEvents({ filters })) as Readable);
     try {
       const lines = createInterface({ input: events })[Symbol.asyncIterator]();
-      for (const known of followed.values()) copyRest(known);
+      for (const known of followed.values()) if (known.fact.state === 'exited') copyRest(known);
       for (const { Id } of await docker.listContainers({ all: true, filters: ofPods })) await look(Id, signal);
       for await (const line of lines) await look((JSON.parse(line) as { Actor: { ID: string } }).Actor.ID, signal);
     } finally {
@@ -111,22 +128,37 @@ export function followEngine(host: RigHost, listener: EngineListener): Engine {
 
   async function exec(fact: ContainerFact, command: readonly string[], signal: AbortSignal): Promise<number> {
     const container = docker.getContainer(fact.id);
-    const started = await container.exec({ Cmd: [...command], AttachStdout: true, AttachStderr: true });
-    const stream = addAbortSignal(signal, await started.start({}));
+    const started = await container.exec({
+      Cmd: [...command],
+      AttachStdout: true,
+      AttachStderr: true,
+      abortSignal: signal,
+    });
+    const stream = addAbortSignal(signal, await started.start({ abortSignal: signal }));
     const outputs = [new PassThrough(), new PassThrough()] as const;
     const printed = outputs.map(async (input) => {
       for await (const text of createInterface({ input })) listener.onLine(fact, Date.now(), text, true);
     });
     docker.modem.demuxStream(stream, ...outputs);
+    let bytes = 0;
+    stream.on('data', ({ length }: Buffer) => {
+      bytes += length;
+      if (bytes > scenarioLimits.outputBytesMax) stream.destroy(new Error('it printed too much'));
+    });
     await finished(stream, { writable: false }).finally(() => {
       for (const output of outputs) output.end();
       return Promise.all(printed);
     });
     for (;;) {
-      const { Running: isRunning, ExitCode: code } = await started.inspect();
+      const { Running: isRunning, ExitCode: code } = await started.inspect({ abortSignal: signal });
       if (!isRunning && code !== null) return code;
       await sleep(reconnectMs, undefined, { signal });
     }
+  }
+
+  function close(): void {
+    boot.abort();
+    finishing.abort();
   }
 
   void keepFollowing(boot.signal);
@@ -146,12 +178,13 @@ export function followEngine(host: RigHost, listener: EngineListener): Engine {
       void keepFollowing(boot.signal);
     },
     async finish() {
-      boot.abort();
-      const running = [...followed.values()].filter(({ fact }) => fact.state === 'running');
-      await Promise.all([...followed.values()].map(({ copying }) => copying));
-      return (await Promise.all(running.map(({ copying }) => copying))).every(Boolean);
+      const isOff = boot.signal.aborted;
+      close();
+      if (isOff) return true;
+      followed.forEach(copyRest);
+      return (await Promise.all([...followed.values()].map(({ copying }) => copying))).every(Boolean);
     },
-    close: () => boot.abort(),
+    close,
   };
 }
 

@@ -12,8 +12,9 @@ export interface Leader {
   readonly voters: readonly string[];
 }
 
-/** The first is the resolution of the time without a quorum. A fault that ends a leadership is known at once. */
+/** How often the members are asked while there is no leader, and so the resolution of the time without a quorum. */
 const searchMs = 200;
+/** How often the leader is asked. A fault that ends its leadership is known at once. */
 const confirmMs = 1_000;
 
 /** Returns a function that gives the leader, if clients and a quorum of voters can reach it. */

@@ -8,7 +8,7 @@ import { endsLine, parseLogRecords } from '../../runtime/engines/docker/log-reco
 export interface LogCopy {
   /** Reads until the container ends, its host goes down or `signal` is aborted. */
   follow(signal: AbortSignal): Promise<void>;
-  /** Reads what the engine has now. Resolves to whether that worked. */
+  /** Reads what the engine has now. Resolves to whether it has nothing more. */
   catchUp(): Promise<boolean>;
 }
 
@@ -20,6 +20,8 @@ export interface LogSource {
 
 /** A longer line is split. */
 const lineBytesMax = 1024 * 1024;
+/** The container is gone, or is being removed. */
+const removedCodes = [404, 409];
 const catchUpMsMax = 30_000;
 /** The two streams are stamped separately, so the log isn't strictly in order. */
 const overlapMs = 5_000;
@@ -58,7 +60,7 @@ export function copyLog(source: LogSource, onLine: (wallMs: number, text: string
     const [response] = (await once(request, 'response')) as [IncomingMessage];
     if (response.statusCode === 200) return response;
     response.destroy();
-    throw new Error(`the engine answered with HTTP ${response.statusCode}`);
+    throw new Error(`the engine answered with HTTP ${response.statusCode}`, { cause: response.statusCode });
   }
 
   return {
@@ -66,7 +68,7 @@ export function copyLog(source: LogSource, onLine: (wallMs: number, text: string
     catchUp: () =>
       read(false, AbortSignal.timeout(catchUpMsMax)).then(
         () => true,
-        () => false,
+        ({ cause }: Error) => removedCodes.includes(Number(cause)),
       ),
   };
 }

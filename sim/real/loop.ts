@@ -8,6 +8,8 @@ export type RealLoop = AnyCluster['loop'] & {
   nowMs(): number;
   /** Like `spawn`, for the beginning or the end of a fault, which is due now. */
   spawnOnTime(what: string, task: Promise<unknown>): void;
+  /** Whether one of those hasn't finished. */
+  hasPending(): boolean;
   /** Forgets all delays so far. */
   startSchedule(): void;
   /** Describes the worst delay since then, if it was long enough to change the outcome. */
@@ -25,6 +27,7 @@ export function createRealLoop(): RealLoop {
   const { promise: failure, reject: fail } = Promise.withResolvers<never>();
   failure.catch(() => undefined);
   let isClosed = false;
+  const pending = new Set<{ what: string; dueMs: number }>();
   let worst = { what: '', lateMs: 0 };
 
   function noteDelay(what: string, dueMs: number): void {
@@ -59,14 +62,22 @@ export function createRealLoop(): RealLoop {
     wake() {},
     spawn: (task) => void task.catch(fail),
     spawnOnTime(what, task) {
-      const dueMs = nowMs();
-      task.then(() => noteDelay(`${what} took effect`, dueMs), fail);
+      const entry = { what: `${what} was`, dueMs: nowMs() };
+      pending.add(entry);
+      task.then(() => {
+        pending.delete(entry);
+        noteDelay(entry.what, entry.dueMs);
+      }, fail);
     },
+    hasPending: () => pending.size > 0,
     startSchedule() {
       worst = { what: '', lateMs: 0 };
     },
-    missedSchedule: () =>
-      worst.lateMs > scenarioLimits.lateMsMax ? `${worst.what} ${(worst.lateMs / 1000).toFixed(1)} s late` : undefined,
+    missedSchedule() {
+      for (const { what, dueMs } of pending) noteDelay(what, dueMs);
+      const { what, lateMs } = worst;
+      return lateMs > scenarioLimits.lateMsMax ? `${what} ${(lateMs / 1000).toFixed(1)} s late` : undefined;
+    },
     close() {
       isClosed = true;
       for (const timer of timers) clearTimeout(timer);

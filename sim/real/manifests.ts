@@ -54,7 +54,8 @@ export const withoutPulls = (scenario: Scenario): Scenario => ({
   changes: scenario.changes.map((step) => ({ ...step, manifests: step.manifests.map(usingLocalImages) })),
 });
 
-function containerPaths(object: ObjectInput): string[] {
+/** The fields of a workload that list containers. */
+export function containerPaths(object: ObjectInput): string[] {
   const specPath = podSpecPathOf(object);
   if (specPath === undefined) return [];
   return containerLists.map((list) => `${specPath}.${list}`).filter((path) => listAt(object, path).length > 0);
@@ -76,5 +77,6 @@ function usingLocalImages(manifest: Manifest): Manifest {
     });
     object = withAt(object, path, containers);
   }
-  return { ...manifest, object };
+  // Webhooks' servers really run here, so their configurations are not left out.
+  return { ...manifest, object, isAdapted: true };
 }

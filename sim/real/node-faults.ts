@@ -9,7 +9,7 @@ import { adjust, together } from '../scenario/runner/overlap.ts';
 import type { Undo } from '../scenario/runner/overlap.ts';
 import type { RealLoop } from './loop.ts';
 
-export interface NodeFaults extends Pick<Hosts, 'begin' | 'add' | 'expectLeave' | 'remove'> {
+export interface NodeFaults extends Pick<Hosts, 'begin' | 'isBusy' | 'add' | 'expectLeave' | 'remove'> {
   /** Whether its peer runs, and clients can reach it. */
   isResponsive(node: string): boolean;
   /** Whether packets pass both ways. */
@@ -37,6 +37,7 @@ export function createNodeFaults(options: NodeFaultOptions): NodeFaults {
   const unpowered = new Map<string, number>();
   const stopped = new Map(options.laterNodes.map((name) => [name, 1]));
   const paused = new Map<string, number>();
+  const inTransition = new Map<string, number>();
   const cuts = new Set<{ inside: readonly RigHost[]; outside: readonly RigHost[] }>();
 
   const hostOf = (node: string): RigHost =>
@@ -60,7 +61,7 @@ export function createNodeFaults(options: NodeFaultOptions): NodeFaults {
 
   /** The node stays offline until it has booted. */
   async function powerOn(host: RigHost): Promise<void> {
-    await host.powerOn({ startsPeer: false });
+    await transition(host, host.powerOn({ startsPeer: false }));
     count(offline, host, -1);
     if (!unpowered.has(host.name)) onPower(host, true);
     await startPeer(host);
@@ -76,29 +77,44 @@ export function createNodeFaults(options: NodeFaultOptions): NodeFaults {
   }
 
   /** Clearing a host away takes much longer than cutting its power. */
-  async function untilOff(hosts: readonly RigHost[]): Promise<void> {
-    while (hosts.some(({ isOn }) => isOn)) await sleep(loop, pollMs);
+  async function untilOff(hosts: readonly RigHost[], cleared: Promise<void>): Promise<void> {
+    let isCleared = false;
+    while (!isCleared && hosts.some(({ isOn }) => isOn))
+      isCleared = await Promise.race([cleared.then(() => true), sleep(loop, pollMs).then(() => false)]);
   }
 
   function kill(hosts: readonly RigHost[]): Undo {
     const running = hosts.filter((host) => count(unpowered, host, 1) === 1);
-    if (running.length > 0) {
-      const cleared = rig.cutPower(running);
+    // One that is shutting down still has power to lose.
+    const victims = hosts.filter((host) => running.includes(host) || host.isOn);
+    if (victims.length > 0) {
+      const cleared = rig.cutPower(victims);
       loop.spawn(cleared);
-      loop.spawnOnTime(`the power cut of ${namesOf(running)}`, Promise.race([cleared, untilOff(running)]));
+      loop.spawnOnTime(`the power cut of ${namesOf(victims)}`, untilOff(victims, cleared));
     }
     running.forEach(switchedOff);
     return () => restorePower(hosts);
   }
 
   function shutdown(host: RigHost): Undo {
-    if (count(unpowered, host, 1) === 1) loop.spawn(host.shutDown().then(() => switchedOff(host)));
+    if (count(unpowered, host, 1) === 1) loop.spawn(transition(host, host.shutDown()).then(() => switchedOff(host)));
     return () => restorePower([host]);
+  }
+
+  /** The faults of a host that boots or shuts down wait for that, which doesn't mean that the computer is busy. */
+  function carryOut(host: RigHost, what: string, task: Promise<unknown>): void {
+    if (inTransition.has(host.name)) loop.spawn(task);
+    else loop.spawnOnTime(what, task);
+  }
+
+  function transition(host: RigHost, task: Promise<void>): Promise<void> {
+    adjust(inTransition, host.name, 1);
+    return task.finally(() => adjust(inTransition, host.name, -1));
   }
 
   function crash(host: RigHost): Undo {
     count(stopped, host, 1);
-    loop.spawnOnTime(`the crash of ${host.name}`, host.killPeer());
+    carryOut(host, `the crash of ${host.name}`, host.killPeer());
     return () => {
       if (count(stopped, host, -1) === 0) loop.spawn(startPeer(host));
     };
@@ -106,16 +122,16 @@ export function createNodeFaults(options: NodeFaultOptions): NodeFaults {
 
   function pause(host: RigHost): Undo {
     count(paused, host, 1);
-    loop.spawnOnTime(`the pause of ${host.name}`, host.pausePeer());
+    carryOut(host, `the pause of ${host.name}`, host.pausePeer());
     return () => {
-      if (count(paused, host, -1) === 0) loop.spawnOnTime(`the end of ${host.name}'s pause`, host.resumePeer());
+      if (count(paused, host, -1) === 0) carryOut(host, `the end of ${host.name}'s pause`, host.resumePeer());
     };
   }
 
-  function lasting(what: string, begun: Promise<RigUndo>): Undo {
-    loop.spawnOnTime(what, begun);
+  function lasting(what: string, begun: Promise<RigUndo>, spawn = loop.spawnOnTime): Undo {
+    spawn(what, begun);
     return () =>
-      loop.spawnOnTime(
+      spawn(
         `the end of ${what}`,
         begun.then((undo) => undo()),
       );
@@ -141,8 +157,10 @@ export function createNodeFaults(options: NodeFaultOptions): NodeFaults {
 
   function degrade(host: RigHost, { latency = 0, loss = 0, podTraffic }: Degradation): Undo {
     const undos = podTraffic === undefined ? [] : [options.dropPodTraffic(host.name)];
-    if (latency + loss > 0)
-      undos.push(lasting(`the bad link of ${host.name}`, host.slowLink({ delayMs: latency, lossPercent: loss * 100 })));
+    if (latency + loss > 0) {
+      const slowed = host.slowLink({ delayMs: latency, lossPercent: loss * 100 });
+      undos.push(lasting(`the bad link of ${host.name}`, slowed, (what, task) => carryOut(host, what, task)));
+    }
     return together(undos);
   }
 
@@ -158,9 +176,12 @@ export function createNodeFaults(options: NodeFaultOptions): NodeFaults {
       loop.spawn(startPeer(hostOf(node)));
     },
     expectLeave() {},
+    isBusy: () => inTransition.size > 0 || loop.hasPending(),
     remove(node) {
-      kill([hostOf(node)]);
-      offline.delete(node);
+      const host = hostOf(node);
+      count(unpowered, host, 1);
+      loop.spawn(rig.cutPower([host]));
+      onPower(host, false);
     },
     isResponsive: (node) => [offline, unpowered, stopped, paused].every((counts) => !counts.has(node)),
     areConnected(a, b) {

@@ -9,13 +9,14 @@ import type { State } from '../../cluster/state/state.ts';
 import type { RigHost, Undo as RigUndo } from '../../runtime/rig/types.ts';
 import { adjust } from '../scenario/runner/overlap.ts';
 import type { Undo } from '../scenario/runner/overlap.ts';
-import type { SimPods } from '../world/pods.ts';
+import { BadInput } from '../world/artefact.ts';
+import type { PathEnd, SimPods } from '../world/pods.ts';
 import type { RealLoop } from './loop.ts';
 import { noRules, podRules } from './pod-rules.ts';
 import type { Addressed } from './pod-rules.ts';
 
 export interface PodNetwork {
-  /** The faults or the pods have changed. */
+  /** The faults, the pods or their containers have changed. */
   update(): void;
   /** The host has lost its rules, or can take them again. */
   onPower(host: RigHost, isOn: boolean): void;
@@ -25,19 +26,23 @@ export interface PodNetwork {
 /** What is in force on a host since it booted. */
 interface Applied {
   rules: string;
-  /** By the pod's address. */
+  /** By sandbox, since a delay ends with it. */
   readonly delays: Map<string, { readonly delayMs: number; readonly undo: RigUndo }>;
   turn: Promise<void>;
 }
 
 const nothingApplied = (): Applied => ({ rules: noRules, delays: new Map(), turn: Promise.resolve() });
 
-export function createPodNetwork(
-  hosts: readonly RigHost[],
-  pods: SimPods,
-  state: () => State,
-  loop: RealLoop,
-): PodNetwork {
+export interface PodNetworkOptions {
+  readonly hosts: readonly RigHost[];
+  readonly pods: SimPods;
+  readonly loop: RealLoop;
+  state(): State;
+  /** The id of the sandbox in which a container of the pod runs now. */
+  sandboxOf(end: PathEnd): string | undefined;
+}
+
+export function createPodNetwork({ hosts, pods, loop, state, sandboxOf }: PodNetworkOptions): PodNetwork {
   const applied = new Map(hosts.map((host) => [host, nothingApplied()]));
   const droppingAll = new Map<string, number>();
 
@@ -47,15 +52,23 @@ export function createPodNetwork(
       node: node.metadata.name,
       addresses: [hosts.find(({ name }) => name === node.metadata.name)?.ip ?? [], gatewayOf(node)].flat(),
     }));
-    const running = list<Pod>(state(), resources.pods).filter((pod) => !isEnded(pod) && !pod.spec.hostNetwork);
-    return [
-      ...nodes,
-      ...running.map(({ metadata, spec, status }) => ({
-        node: spec.nodeName ?? '',
-        pod: metadata.uid,
-        addresses: status?.podIP ? [status.podIP] : [],
-      })),
-    ];
+    const running = list<Pod>(state(), resources.pods).filter((pod) => !isEnded(pod));
+    const endOf = ({ metadata, spec, status }: Pod): Addressed => ({
+      node: spec.nodeName ?? '',
+      pod: metadata.uid,
+      addresses: status?.podIP ? [status.podIP] : [],
+    });
+    const all = [...nodes, ...running.filter(({ spec }) => !spec.hostNetwork).map(endOf)];
+    const singled = running.find((pod) => pod.spec.hostNetwork && isSingledOut(endOf(pod), all));
+    if (singled === undefined) return all;
+    throw new BadInput(`pod ${singled.metadata.name} shares its node's network, so make its node the fault's target`);
+  }
+
+  /** Whether a fault treats the pod differently from its node. */
+  function isSingledOut(end: PathEnd, others: readonly PathEnd[]): boolean {
+    const paths = (from: PathEnd): string =>
+      JSON.stringify(others.map((other) => [pods.disturbance(from, other), pods.disturbance(other, from)]));
+    return paths(end) !== paths({ node: end.node });
   }
 
   async function applyRules(host: RigHost, known: Applied, all: readonly Addressed[]): Promise<void> {
@@ -68,15 +81,21 @@ export function createPodNetwork(
 
   async function applyDelays(host: RigHost, { delays }: Applied, all: readonly Addressed[]): Promise<void> {
     const own = all.filter(({ node, pod }) => node === host.name && pod !== undefined);
-    const wanted = new Map(own.map((end) => [end.addresses[0], pods.disturbance(end, { node: end.node }).delayMs]));
-    for (const [ip, { delayMs, undo }] of delays) {
-      if (wanted.get(ip) === delayMs) continue;
-      delays.delete(ip);
+    const wanted = new Map<string, { ip: string; delayMs: number }>();
+    for (const end of own) {
+      const [ip] = end.addresses;
+      const sandbox = sandboxOf(end);
+      const { delayMs } = pods.disturbance(end, { node: end.node });
+      if (ip !== undefined && sandbox !== undefined && delayMs > 0) wanted.set(sandbox, { ip, delayMs });
+    }
+    for (const [sandbox, { delayMs, undo }] of delays) {
+      if (wanted.get(sandbox)?.delayMs === delayMs) continue;
+      delays.delete(sandbox);
       await undo();
     }
-    for (const [ip, delayMs] of wanted) {
-      if (ip === undefined || delayMs === 0 || delays.has(ip)) continue;
-      delays.set(ip, { delayMs, undo: await host.slowPodLink(ip, { delayMs, lossPercent: 0 }) });
+    for (const [sandbox, { ip, delayMs }] of wanted) {
+      if (!delays.has(sandbox))
+        delays.set(sandbox, { delayMs, undo: await host.slowPodLink(ip, { delayMs, lossPercent: 0 }) });
     }
   }
 

@@ -2,8 +2,8 @@
 
 import { at, listAt, textAt } from '../../cluster/objects/fields.ts';
 import type { Manifest } from '../scenario/manifests.ts';
-import { podSpecPathOf } from '../scenario/surroundings/objects.ts';
 import { BadInput } from '../world/artefact.ts';
+import { containerPaths } from './manifests.ts';
 
 /** Those that a container has anyway, and those that end at its own namespaces and limits. */
 const harmlessCapabilities = (
@@ -16,11 +16,10 @@ const advice = 'could change this computer; add --privileged if you trust it';
 /** Throws `BadInput` for the first container that needs the flag. */
 export function refusePrivileged(manifests: readonly Manifest[]): void {
   for (const { object, locate } of manifests) {
-    const specPath = podSpecPathOf(object);
-    for (const list of specPath === undefined ? [] : ['initContainers', 'containers']) {
-      for (const [i, container] of listAt(object, `${specPath}.${list}`).entries()) {
+    for (const list of containerPaths(object)) {
+      for (const [i, container] of listAt(object, list).entries()) {
         const what = privilegeOf(container);
-        const path = [...`${specPath}.${list}`.split('.'), i, 'securityContext'];
+        const path = [...list.split('.'), i, 'securityContext'];
         if (what !== undefined) throw new BadInput(`${locate(path)}: ${what} ${advice}`);
       }
     }

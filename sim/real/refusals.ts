@@ -29,7 +29,7 @@ const imageModel = ['pull', 'startup', 'run', 'crashAfter', 'memory'] as const;
 /** Throws `BadInput` that names every such field. */
 export function refuseUnreal(scenario: Scenario): void {
   const refusals = [...inCluster(scenario), ...inFaults(scenario)];
-  const lines = refusals.map(([path, why]) => `${scenario.locate(path)}: not on real hosts: ${why}`);
+  const lines = refusals.map(([path, why]) => `${scenario.locate(path)}: not supported with --real: ${why}`);
   if (lines.length > 0) throw new BadInput([...new Set(lines)].join('\n'));
 }
 
@@ -46,7 +46,7 @@ export function notesOnIgnored({ images, exec }: Scenario): string[] {
 
 function* inCluster(scenario: Scenario): Generator<Refusal> {
   const { platform, standIns, traffic, controllers, program, scheduler, nodes, laterNodes = [] } = scenario;
-  if (platform === 'kubernetes') yield [['platform'], 'they run Shoal'];
+  if (platform === 'kubernetes') yield [['platform'], 'the hosts run Shoal'];
   else if (standIns) yield [['standIns'], 'add the real objects to the manifests'];
   if (traffic !== undefined) yield [['traffic'], 'send requests from a pod'];
   if (controllers.length > 0 || program !== undefined) yield [['controllers'], 'run a controller as a pod'];

@@ -26,6 +26,8 @@ export interface RealRunOptions {
   readonly notes: readonly string[];
   readonly signal: AbortSignal;
   onProgress(progress: RunProgress): void;
+  /** Gets the Events and the last output of a run that ends without a result. */
+  onError?(timeline: readonly string[]): void;
 }
 
 export interface RealRun {
@@ -46,10 +48,16 @@ export async function runOnRig(rig: Rig, scenario: Scenario, options: RealRunOpt
   }
   const cluster = attachToCluster(rig, await rig.startCluster(), {
     spec: { ...scenario, seed },
+    durationMs: scenario.durationMs,
     kinds: kindsOf(scenario),
     onPower: (node, isOn) => record('HOST', `${node} ${isOn ? 'has booted' : 'is off'}`),
   });
   cluster.events.on('commit', (changes) => changes.flatMap(eventText).forEach((text) => record('EVENT', text)));
+  const lastLines: typeof happenings = [];
+  cluster.pods.events.on('line', ({ atMs, pod, text }) => {
+    const line = { atMs, source: displayName(pod), text: text.slice(0, scenarioLimits.outputLineCharactersMax) };
+    if (lastLines.push(line) > scenarioLimits.outputLinesMax) lastLines.shift();
+  });
   let originMs: number | null = null;
   let lines: readonly OutputLine[] = [];
   let incomplete: readonly string[] = [];
@@ -81,13 +89,19 @@ export async function runOnRig(rig: Rig, scenario: Scenario, options: RealRunOpt
     signal.throwIfAborted();
     const played = await Promise.race([playAll(), cluster.loop.failure]);
     const missed = cluster.loop.missedSchedule();
-    const warnings = [
-      ...played.warnings,
-      ...incomplete.map((node) => `the last output of the pods on ${node} could not be copied`),
+    const doubts = [
+      ...incomplete.map((node) => `some output of the pods on ${node} could not be copied`),
       ...(missed === undefined ? [] : [`this computer was too busy to keep the schedule: ${missed}`]),
     ];
     const events = happenings.map(({ atMs, ...rest }) => ({ at: toSeconds(atMs - (originMs ?? 0)), ...rest }));
-    return { lines, result: { ...played, warnings, real: { keptSchedule: missed === undefined, events }, trace: '' } };
+    const warnings = [...played.warnings, ...doubts.map((doubt) => `this run doesn't count, because ${doubt}`)];
+    return { lines, result: { ...played, warnings, real: { doubts, events }, trace: '' } };
+  } catch (error) {
+    const all = [...happenings, ...lastLines].sort((a, b) => a.atMs - b.atMs);
+    options.onError?.(
+      all.map(({ atMs, source, text }) => `${toSeconds(atMs - (originMs ?? 0))} s  ${source}  ${text}`),
+    );
+    throw error;
   } finally {
     signal.removeEventListener('abort', abort);
     cluster.close();

@@ -19,18 +19,20 @@ export function checkSaveFolder(dir: string): void {
 export const newSaveFolder = (): string => giveToUser(mkdtempSync(join(tmpdir(), 'shoal-runs-')));
 
 export function saveRun(dir: string, { result, lines }: RealRun, hosts: readonly RigHost[]): void {
-  const asText = (rows: readonly string[]): string => rows.map((row) => `${row}\n`).join('');
-  write(join(dir, 'timeline.txt'), asText(wholeOutputLines(result, lines)));
+  saveLogs(dir, wholeOutputLines(result, lines), hosts);
   write(join(dir, 'result.json'), `${JSON.stringify(result, null, 2)}\n`);
   write(join(dir, 'report.html'), scenarioPage(result));
   const byContainer = Map.groupBy(lines, ({ namespace, pod, container }) => join(namespace, pod, `${container}.log`));
   for (const [path, own] of byContainer) write(join(dir, 'pods', path), asText(own.map(({ text }) => text)));
-  savePeerLogs(dir, hosts);
 }
 
-export function savePeerLogs(dir: string, hosts: readonly RigHost[]): void {
+/** All that a run without a result leaves. */
+export function saveLogs(dir: string, timeline: readonly string[], hosts: readonly RigHost[]): void {
+  write(join(dir, 'timeline.txt'), asText(timeline));
   for (const host of hosts) write(join(dir, 'peers', `${host.name}.log`), host.peerLog());
 }
+
+const asText = (rows: readonly string[]): string => rows.map((row) => `${row}\n`).join('');
 
 function write(file: string, text: string): void {
   makeFolder(dirname(file));

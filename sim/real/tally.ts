@@ -5,28 +5,26 @@ import { plural } from '../scenario/output/table.ts';
 export interface RunVerdict {
   readonly seed: number;
   readonly hasFailed: boolean;
-  readonly keptSchedule: boolean;
+  /** With any of these, a failure may be the computer's, and a pass may have tested nothing. */
+  readonly doubts: readonly string[];
 }
 
-/** A failure in a run that missed its schedule may be the computer's, so it counts neither way. */
-export const isUndecided = ({ hasFailed, keptSchedule }: RunVerdict): boolean => hasFailed && !keptSchedule;
+export const isCounted = ({ doubts }: RunVerdict): boolean => doubts.length === 0;
 
+/** The exit code is 2 if no run counts, or if only such runs failed. */
 export function tallyRuns(verdicts: readonly RunVerdict[]): { text: string; exitCode: 0 | 1 | 2 } {
-  const counted = verdicts.filter((each) => !isUndecided(each));
+  const counted = verdicts.filter(isCounted);
+  const doubtful = verdicts.filter((each) => !isCounted(each));
   const failed = counted.filter(({ hasFailed }) => hasFailed);
-  const undecided = verdicts.length - counted.length;
   const seeds = [...new Set(failed.map(({ seed }) => seed))];
   const sentences: string[] = [];
   if (failed.length > 0) {
     const which = `${seeds.length === 1 ? 'seed' : 'seeds'} ${seeds.join(' ')}`;
     sentences.push(`Failed in ${failed.length} of ${plural(counted.length, 'run')} (${which}).`);
   } else if (counted.length > 0) sentences.push(`Passed in ${counted.length} of ${plural(counted.length, 'run')}.`);
-  if (undecided > 0) {
-    sentences.push(
-      `Not counted: ${plural(undecided, 'run')} that failed while this computer was too busy to keep the schedule.`,
-      'Stop other work, or use fewer nodes.',
-    );
-  }
-  const withoutFailure = undecided > 0 ? 2 : 0;
-  return { text: sentences.join(' '), exitCode: failed.length > 0 ? 1 : withoutFailure };
+  if (doubtful.length > 0)
+    sentences.push(`${plural(doubtful.length, 'run')} didn't count, the first because ${doubtful[0]?.doubts[0]}.`);
+  const text = sentences.join(' ');
+  if (failed.length > 0) return { text, exitCode: 1 };
+  return { text, exitCode: counted.length === 0 || doubtful.some(({ hasFailed }) => hasFailed) ? 2 : 0 };
 }

@@ -19,7 +19,9 @@ export const scenarioLimits = {
   lastCommandMs: 60_000,
   /** On real hosts: how long a container may take to become ready, beyond the delays of its probes. */
   realStartMsMax: 90_000,
-  /** On real hosts: how late a fault may begin or end before the run no longer counts against the program. */
+  /** On real hosts: how long the applications may take to settle, and the API to come back after the faults. */
+  realPatienceMs: 600_000,
+  /** On real hosts: how late a fault may begin or end before the run no longer counts. */
   lateMsMax: 3_000,
   /** On real hosts: Events that are kept for the timeline; the oldest stay. */
   eventsMax: 10_000,

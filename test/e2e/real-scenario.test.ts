@@ -26,8 +26,9 @@ needingHosts(test)('a power cut loses what a pod did not sync, and the run is ju
     ['a pod prints "earlier starts: 1 synced, 0 unsynced"', true],
     ['"node client.js once" succeeds in pod client', true],
   ]);
-  assert.is(status, result.real.keptSchedule ? 1 : 2);
-  assert.match(stderr, result.real.keptSchedule ? 'Failed in 1 of 1 run' : 'Not counted: 1 run');
+  const isCounted = result.real.doubts.every((doubt) => !doubt.includes('too busy'));
+  assert.is(status, isCounted ? 1 : 2);
+  assert.match(stderr, isCounted ? 'Failed in 1 of 1 run' : "1 run didn't count");
   assert.equal(result.notes, ['real images behave as they do, so these fields are ignored: startup']);
 
   const saved = (path) => readFileSync(join(dir, 'seed-1', path), 'utf8');

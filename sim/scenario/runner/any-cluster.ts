@@ -28,6 +28,8 @@ export interface AnyCluster {
   readonly spec: ClusterSpec;
   readonly loop: Omit<Loop, 'drive'>;
   readonly hosts: Hosts;
+  /** How long applications may take to settle, and the API to come back. */
+  readonly patience: { readonly settleMs: number; readonly apiMs: number };
   /** The faults that are in force on pods, and what pods print. */
   readonly pods: SimPods;
   readonly programs: Pick<Programs, 'isServing' | 'busyUntilMs' | 'waitOf' | 'startMs'>;
@@ -76,6 +78,8 @@ export interface Hosts {
   readonly runCode: boolean;
   /** Faults may overlap: a node recovers when the last one on it ends. */
   begin(action: Exclude<FaultAction, 'drain'>, nodes: readonly string[], by: Degradation, cut: Cut): Undo;
+  /** Whether the beginning or the end of a fault is still under way. */
+  isBusy(): boolean;
   /** Those of one node, or of all. */
   containers(node?: string): readonly ContainerFact[];
   killContainer(node: string, id: string): void;
@@ -90,6 +94,9 @@ export interface Hosts {
   /** Switches off a node that has left. */
   remove(node: string): void;
 }
+
+/** The exit code of a process that got SIGKILL. */
+export const killedCode = 137;
 
 /** Narrows `isolate` to some of the other nodes, or to one direction. */
 export interface Cut {

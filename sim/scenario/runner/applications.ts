@@ -22,6 +22,7 @@ import { dependents, get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { AnyCluster } from './any-cluster.ts';
 import { accountRefusal } from './platform.ts';
+import { displayName } from './result.ts';
 
 export interface Workload extends KubeObject {
   readonly spec: {
@@ -180,6 +181,15 @@ export const missingPod = (cluster: AnyCluster, workload: Workload): Pod | undef
   podsOf(cluster.state(), workload).find(
     (each) => isReplica(each) && (runsToCompletion(each) || !isAvailable(cluster, each)),
   );
+
+/** `when` is such as `before any fault`. */
+export const unreadyWarnings = (cluster: AnyCluster, when: string): string[] =>
+  listApplications(cluster.state()).flatMap((workload) => {
+    const { ready, desired } = countReplicas(cluster, workload);
+    if (ready >= desired) return [];
+    const name = displayName(workload.metadata);
+    return `${name} had ${ready} of ${desired} replicas ready ${when}: ${missingReason(cluster, workload)}`;
+  });
 
 /** Why a replica is missing, in the words of the scheduler, kubelet or controller. */
 export function missingReason(cluster: AnyCluster, workload: Workload): string {

@@ -7,7 +7,6 @@ import { get } from '../../../cluster/state/query.ts';
 import { ApiError, nullIfMissing } from '../../../sdk/client.ts';
 import type { ObjectInput } from '../../../sdk/client.ts';
 import { BadInput } from '../../world/artefact.ts';
-import { scenarioLimits } from '../limits.ts';
 import type { Manifest } from '../manifests.ts';
 import { checkSize } from '../size.ts';
 import { isWorkload } from './applications.ts';
@@ -156,7 +155,7 @@ function scoped(cluster: AnyCluster, object: ObjectInput): ObjectInput {
 
 /** Repeats a call while the cluster is unavailable. */
 export async function retrying<T>(cluster: AnyCluster, call: () => Promise<T>): Promise<T> {
-  const deadlineMs = cluster.nowMs() + scenarioLimits.durationMsMax;
+  const deadlineMs = cluster.nowMs() + cluster.patience.apiMs;
   for (;;) {
     try {
       return await call();

@@ -16,6 +16,7 @@ import type { Observed } from '../../world/check/checker.ts';
 import { loadPolicy } from '../../world/policy/load.ts';
 import { worldEpochMs } from '../../world/ports/clock.ts';
 import { quietPlan } from '../../world/quiet-plan.ts';
+import { scenarioLimits } from '../limits.ts';
 import type { ClusterSpec } from '../load.ts';
 import type { Machine, NodeSetup } from '../../world/machine.ts';
 import { createWorld } from '../../world/world.ts';
@@ -196,6 +197,7 @@ function createCluster(
     ...blankRecords(spec),
     hosts: simulatedHosts(() => cluster, kernelSetup !== undefined),
     pods: world.pods,
+    patience: { settleMs: scenarioLimits.setupMsMax, apiMs: scenarioLimits.durationMsMax },
     spec,
     world,
     loop,

@@ -6,11 +6,11 @@ import { scenarioLimits } from '../limits.ts';
 import type { Scenario } from '../load.ts';
 import type { Expectation } from '../schema.ts';
 import type { AnyCluster } from './any-cluster.ts';
-import { countReplicas, listApplications, missingReason } from './applications.ts';
+import { unreadyWarnings } from './applications.ts';
 import { podsNamedBy } from './pod-faults.ts';
-import { displayName, toSeconds } from './result.ts';
+import { toSeconds } from './result.ts';
 import type { ExpectationResult, ScenarioResult } from './result.ts';
-import { awaitOutcome } from './setup.ts';
+import { awaitOutcome, waitUntil } from './setup.ts';
 
 const defaultContainerAnnotation = 'kubectl.kubernetes.io/default-container';
 /** Of the command and of its last line, in a verdict. */
@@ -26,13 +26,9 @@ export async function runLastCommands(
   const wanted = expect.filter(({ command }) => command !== undefined);
   if (wanted.length === 0) return { expectations: [], warnings: [] };
   heal();
+  await waitUntil(cluster, () => cluster.offline.size === 0 && !cluster.hosts.isBusy());
   await awaitOutcome(cluster);
-  const warnings = listApplications(cluster.state()).flatMap((workload) => {
-    const { ready, desired } = countReplicas(cluster, workload);
-    if (ready >= desired) return [];
-    const name = displayName(workload.metadata);
-    return `${name} had ${ready} of ${desired} replicas ready after the faults: ${missingReason(cluster, workload)}`;
-  });
+  const warnings = unreadyWarnings(cluster, 'after the faults');
   const expectations: ExpectationResult[] = [];
   for (const each of wanted) {
     const result = await runCommand(cluster, each);

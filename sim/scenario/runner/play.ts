@@ -10,7 +10,7 @@ import type { OutputLine } from '../lines.ts';
 import type { HostedController, Scenario } from '../load.ts';
 import type { NamedOutputCheck } from '../output-check.ts';
 import type { AnyCluster } from './any-cluster.ts';
-import { countReplicas, isReplica, listApplications, missingReason } from './applications.ts';
+import { isReplica, unreadyWarnings } from './applications.ts';
 import { applyManifests, isSkipped } from './apply.ts';
 import type { hostController } from './controllers.ts';
 import { watchCheck, watchExpectation } from './expectations.ts';
@@ -145,12 +145,7 @@ export function setupWarnings(cluster: AnyCluster, { manifests, changes }: Scena
   const skipped = [...manifests, ...changes.flatMap((change) => change.manifests)]
     .filter(isSkipped)
     .map(({ object }) => `${object.kind} ${object.metadata.name} was left out: its server doesn't run in a simulation`);
-  const unready = listApplications(cluster.state()).flatMap((workload) => {
-    const { ready, desired } = countReplicas(cluster, workload);
-    if (ready >= desired) return [];
-    const name = displayName(workload.metadata);
-    return `${name} had ${ready} of ${desired} replicas ready before any fault: ${missingReason(cluster, workload)}`;
-  });
+  const unready = unreadyWarnings(cluster, 'before any fault');
   const events = list<KubeEvent>(cluster.state(), resources.events);
   const claims = list<PersistentVolumeClaim>(cluster.state(), storage.claims)
     .filter(({ status }) => status?.phase === 'Pending')

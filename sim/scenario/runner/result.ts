@@ -50,8 +50,8 @@ export interface ScenarioResult {
 export type { FaultResult, Interval, OutputLine, Sample };
 
 export interface RealRunFacts {
-  /** False if the computer was so busy that a fault was late. A failure may then not be the program's. */
-  readonly keptSchedule: boolean;
+  /** Why the run counts neither as passed nor as failed, such as a computer that was too busy. Usually empty. */
+  readonly doubts: readonly string[];
   /** The cluster's Events, with the source `EVENT`, and the hosts' stops and boots, with `HOST`. */
   readonly events: readonly { readonly at: number; readonly source: string; readonly text: string }[];
 }

@@ -22,6 +22,7 @@ import { toSeconds } from './result.ts';
 import type { ScenarioResult } from './result.ts';
 import { startTraffic } from './traffic/measure.ts';
 
+// Released programs import it from here.
 export { setupWarnings } from './play.ts';
 
 export interface RunOptions {

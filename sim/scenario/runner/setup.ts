@@ -57,7 +57,7 @@ export async function patchNode(cluster: AnyCluster, name: string, spec: Node['s
 }
 
 export async function waitUntil(cluster: AnyCluster, condition: () => boolean): Promise<void> {
-  const deadlineMs = cluster.nowMs() + scenarioLimits.setupMsMax;
+  const deadlineMs = cluster.nowMs() + cluster.patience.settleMs;
   while (!condition() && cluster.nowMs() < deadlineMs) await cluster.sleep(pollMs);
 }
 

@@ -3,17 +3,16 @@
 import { pressureLimits } from '../../../cluster/limits/pressure.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { Shortage } from '../../world/ports/pressure.ts';
+import { killedCode } from './any-cluster.ts';
 import type { Hosts } from './any-cluster.ts';
 import type { Cluster } from './cluster.ts';
 import { createNodeFaults } from './node-faults.ts';
-
-/** The exit code of a process that got SIGKILL. */
-const killedCode = 137;
 
 export function simulatedHosts(played: () => Cluster, runCode: boolean): Hosts {
   let begin: Hosts['begin'] | undefined;
   return {
     runCode,
+    isBusy: () => false,
     begin: (...fault) => (begin ??= createNodeFaults(played()))(...fault),
     containers(node) {
       const machines = node === undefined ? played().world.machines : [played().machine(node)];

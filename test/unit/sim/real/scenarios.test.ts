@@ -8,6 +8,7 @@ import { notesOnIgnored, refuseUnreal } from '../../../../sim/real/refusals.ts';
 import { rigNodesOf } from '../../../../sim/real/rig.ts';
 import { tallyRuns } from '../../../../sim/real/tally.ts';
 import { loadScenario } from '../../../../sim/scenario/load.ts';
+import { isSkipped } from '../../../../sim/scenario/runner/apply.ts';
 
 const load = (given) => loadScenario({ nodes: [{ count: 3 }], ...given });
 const pod = (container, name = 'web') => ({
@@ -103,17 +104,32 @@ test('the voters join first, and later nodes wait', async () => {
   );
 });
 
-test('a failure on a computer that was too busy counts neither way', () => {
-  const run = (seed, hasFailed, keptSchedule = true) => ({ seed, hasFailed, keptSchedule });
-  assert.equal(tallyRuns([run(1, false), run(2, false, false)]), { text: 'Passed in 2 of 2 runs.', exitCode: 0 });
+test('a run on a computer that was too busy counts neither way', () => {
+  const run = (seed, hasFailed, ...doubts) => ({ seed, hasFailed, doubts });
   assert.equal(tallyRuns([run(1, true), run(1, true), run(2, false)]), {
     text: 'Failed in 2 of 3 runs (seed 1).',
     exitCode: 1,
   });
-  const busy = tallyRuns([run(1, false), run(2, true, false)]);
-  assert.match(busy.text, /^Passed in 1 of 1 run. Not counted: 1 run that failed while this computer was too busy/);
-  assert.is(busy.exitCode, 2);
-  assert.is(tallyRuns([run(1, true), run(2, true, false)]).exitCode, 1);
+  assert.equal(tallyRuns([run(1, false), run(2, true, 'it was busy')]), {
+    text: "Passed in 1 of 1 run. 1 run didn't count, the first because it was busy.",
+    exitCode: 2,
+  });
+  assert.is(tallyRuns([run(1, true), run(2, true, 'it was busy')]).exitCode, 1);
+  assert.is(tallyRuns([run(1, false), run(2, false, 'it was busy')]).exitCode, 0);
+  assert.is(tallyRuns([run(1, false, 'it was busy')]).exitCode, 2);
+});
+
+test('webhook configurations are applied on real hosts', async () => {
+  const webhook = {
+    apiVersion: 'admissionregistration.k8s.io/v1',
+    kind: 'ValidatingWebhookConfiguration',
+    metadata: { name: 'w' },
+  };
+  const scenario = await load({ manifests: [webhook] });
+  assert.equal(
+    [scenario, withoutPulls(scenario)].map(({ manifests }) => isSkipped(manifests[0])),
+    [true, false],
+  );
 });
 
 test.run();
