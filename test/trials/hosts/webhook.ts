@@ -3,7 +3,9 @@
 import { createInterface } from 'node:readline';
 
 const server = `require('node:http').createServer(async (call, answer) => {
-  console.log(await require('node:stream/consumers').text(call).catch(() => '{}'));
+  const body = await require('node:stream/consumers').text(call).catch(() => '');
+  // A member without a quorum first probes the receiver, with a request that has no body.
+  if (body !== '') console.log(body);
   answer.end();
 }).listen(9000)`;
 
