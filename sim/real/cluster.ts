@@ -44,7 +44,8 @@ export interface RealClusterOptions {
   readonly durationMs: number;
   /** The kinds of objects that the scenario names. */
   readonly kinds: readonly Kind[];
-  onPower(node: string, isOn: boolean): void;
+  /** Gets sentences for the timeline. */
+  onHostEvent(text: string): void;
 }
 
 export function attachToCluster(rig: Rig, started: RigCluster, options: RealClusterOptions): RealCluster {
@@ -111,8 +112,9 @@ export function attachToCluster(rig: Rig, started: RigCluster, options: RealClus
     onPower(host, isOn) {
       engineOf(host.name).onPower(isOn);
       podNetwork.onPower(host, isOn);
-      options.onPower(host.name, isOn);
+      options.onHostEvent(`${host.name} ${isOn ? 'has booted' : 'is off'}`);
     },
+    onPeerStart: (node) => options.onHostEvent(`the peer on ${node} has started`),
   });
   const members = (): string[] => membersOf([...records.nodes.values()]).map(({ name }) => name);
   const leader = followLeader(members, connections, faults, loop);

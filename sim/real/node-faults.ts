@@ -25,6 +25,7 @@ export interface NodeFaultOptions {
   /** `offline`, or an answer of `NodeFaults`, may have changed. */
   onChange(): void;
   onPower(host: RigHost, isOn: boolean): void;
+  onPeerStart(node: string): void;
   dropPodTraffic(node: string): Undo;
 }
 
@@ -57,6 +58,7 @@ export function createNodeFaults(options: NodeFaultOptions): NodeFaults {
     if (stopped.has(host.name) || unpowered.has(host.name)) return;
     const started = host.startPeer();
     await Promise.all([started, paused.has(host.name) && host.pausePeer()]);
+    if (host.isOn && !stopped.has(host.name) && !paused.has(host.name)) options.onPeerStart(host.name);
   }
 
   /** The node stays offline until it has booted. */

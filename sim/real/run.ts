@@ -50,7 +50,7 @@ export async function runOnRig(rig: Rig, scenario: Scenario, options: RealRunOpt
     spec: { ...scenario, seed },
     durationMs: scenario.durationMs,
     kinds: kindsOf(scenario),
-    onPower: (node, isOn) => record('HOST', `${node} ${isOn ? 'has booted' : 'is off'}`),
+    onHostEvent: (text) => record('HOST', text),
   });
   cluster.events.on('commit', (changes) => changes.flatMap(eventText).forEach((text) => record('EVENT', text)));
   const lastLines: typeof happenings = [];

@@ -51,6 +51,8 @@ export interface ClusterSpec {
   readonly laterNodes?: readonly ScenarioNode[];
   /** Whether a node can run short of something, so that kubelets have to measure it. */
   readonly hasPressure?: boolean;
+  /** From the return of a node's power until its peer runs. */
+  readonly bootMs?: number | undefined;
   readonly voters: readonly string[];
   readonly images: readonly ImageRule[];
   /** Whether containers run the programs that `images` names, whose paths are then absolute. */
@@ -173,6 +175,7 @@ async function build(file: ScenarioFile, baseDir: string, locate: Locate, isVari
     locate,
     durationMs: file.duration,
     fastForward: file.fastForward,
+    bootMs: file.bootTime,
     voters: platform === 'kubernetes' ? [] : (file.voters ?? defaultVoters(nodes)),
     platform,
     standIns,

@@ -35,6 +35,15 @@ test('degraded pods are slow or fail, until the fault ends', async () => {
   assert.equal([3, 8, 13, 18, 28].map(succeeded), [10, 7, 10, 6, 10]);
 });
 
+test('a node is back only after its boot time', async () => {
+  async function downtime(bootTime) {
+    const faults = [{ at: '1s', kill: 'all', for: '2s' }];
+    const { applications } = await run({ duration: '20s', nodes: [{}], bootTime, faults });
+    return applications[0].downtimeSeconds;
+  }
+  assert.is(Math.round((await downtime('6s')) - (await downtime(undefined))), 6);
+});
+
 test('each fault of a host shows in the cluster, and is over when it ends', async () => {
   const node = (goal) => ({ apiVersion: 'v1', kind: 'Node', name: 'node-3', for: goal });
   const pod = (goal) => ({ ...pods, for: goal });

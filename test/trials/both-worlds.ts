@@ -1,5 +1,5 @@
 // Plays five scenarios on real hosts and in the simulator, and compares their downtimes.
-// The simulator gets the image's start-up time from the real runs. The trial fails where the two differ by more than
+// The simulator gets the times of the image's start and the hosts' boots from the real runs. The trial fails where the two differ by more than
 // 3 s and a fifth. Run it on an idle computer, as root. Arguments choose scenarios by name.
 
 import { join } from 'node:path';
@@ -69,11 +69,21 @@ const sourceOf = (name, image) => ({
   ...scenarios[name],
 });
 
-/** From the kubelet's last look for the image until the program's next line. */
+const median = (seconds) =>
+  `${Math.round((seconds.sort((a, b) => a - b)[Math.floor(seconds.length / 2)] ?? 0) * 1000)}ms`;
+
+/** From each pod's placement until its first line. Mounting a claim is not the image's time. */
 function startupSeconds({ result, lines }) {
-  const pulls = result.real.events.filter(({ text }) => text.includes(': Pulled: '));
-  return lines.flatMap((line) => line.at - (pulls.findLast(({ at }) => at < line.at)?.at ?? line.at) || []);
+  if (scenarios[result.name].manifests !== stateless) return [];
+  return lines.flatMap(({ pod, at, text }) => {
+    const placed = result.real.events.find((event) => event.text.startsWith(`Pod ${pod}: Scheduled`));
+    return text.includes(': 0 synced') ? at - placed.at : [];
+  });
 }
+
+/** Hosts that boot together share this computer's cores, so it differs between scenarios. */
+const bootSeconds = ({ real, faults }) =>
+  real.events.filter(({ text }) => text.endsWith('has started')).map(({ at }) => at - faults[0].to);
 
 const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(scenarios);
 const load = async (name) => withoutPulls(await loadScenario(sourceOf(name)));
@@ -91,15 +101,15 @@ try {
   await rig.close();
 }
 
-const startups = runs.flatMap(startupSeconds).sort((a, b) => a - b);
-const startup = `${Math.round(startups[Math.floor(startups.length / 2)] * 1000)}ms`;
-const rows = [['SCENARIO', 'REAL', 'SIMULATED', '']];
+const startup = median(runs.flatMap(startupSeconds));
+const rows = [['SCENARIO', 'BOOT', 'REAL', 'SIMULATED', '']];
 for (const { result } of runs) {
+  const bootTime = median(bootSeconds(result));
   const [real] = result.applications;
-  const [simulated] = (await runScenario(sourceOf(result.name, { startup }))).applications;
+  const [simulated] = (await runScenario({ ...sourceOf(result.name, { startup }), bootTime })).applications;
   const difference = Math.abs(real.downtimeSeconds - simulated.downtimeSeconds);
   const agrees = real.recovered && simulated.recovered && difference <= Math.max(3, real.downtimeSeconds / 5);
   if (!agrees) process.exitCode = 1;
-  rows.push([result.name, real.downtimeSeconds, simulated.downtimeSeconds, agrees ? '' : 'differs']);
+  rows.push([result.name, bootTime, real.downtimeSeconds, simulated.downtimeSeconds, agrees ? '' : 'differs']);
 }
 console.log(`\nSeconds of downtime, with startup: ${startup}\n${textTable(rows)}`);

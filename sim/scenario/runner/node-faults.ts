@@ -56,8 +56,11 @@ export function createNodeFaults(cluster: Cluster): Hosts['begin'] {
   }
 
   // A node without power doesn't close its connections, so the others have to notice its silence.
-  const kill = (machines: readonly Machine[]): Undo =>
-    together([isolate(machines), ...machines.map((machine) => crash(machine, true))]);
+  function kill(machines: readonly Machine[]): Undo {
+    const start = together([isolate(machines), ...machines.map((machine) => crash(machine, true))]);
+    const { bootMs = 0 } = cluster.spec;
+    return bootMs === 0 ? start : () => void loop.after(bootMs, start);
+  }
 
   function shutdown(machine: Machine): Undo {
     const undos = [holdDown(machine)];

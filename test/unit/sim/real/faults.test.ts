@@ -30,7 +30,15 @@ function oneHost() {
   const rig = { hosts: [host], cutPower: call('cut power', undefined, false), cut: async () => async () => {} };
   const loop = createRealLoop();
   const offline = new Map();
-  const faults = createNodeFaults({ rig, loop, offline, laterNodes: [], onChange() {}, onPower() {} });
+  const faults = createNodeFaults({
+    rig,
+    loop,
+    offline,
+    laterNodes: [],
+    onChange() {},
+    onPower() {},
+    onPeerStart() {},
+  });
   return { calls, loop, offline, faults, stopped, booted, begin: (action) => faults.begin(action, ['a'], {}, {}) };
 }
 
