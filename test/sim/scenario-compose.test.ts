@@ -120,6 +120,7 @@ withCompose(
     assert.ok(namesOf(loaded, 'Service').includes('db-published'));
     assert.equal(classesOf(loaded), ['replicated', 'replicated']);
     assert.equal(namesOf({ manifests: loaded.project.seeds }, 'Job'), ['db-seed']);
+    assert.is(loaded.project.seeds[0].object.spec.backoffLimit, 2);
     assert.match(JSON.stringify(ofKind(loaded, 'Secret')), new RegExp(`very-secret|${btoa('very-secret')}`));
 
     const createdMs = {};

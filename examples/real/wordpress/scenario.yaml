@@ -1,6 +1,7 @@
 # WordPress and MariaDB, from an ordinary compose file, lose each of their three servers in turn. An author publishes
 # posts meanwhile, and at the end every post that WordPress has acknowledged must be there.
 #
+#     sudo apt-get install qemu-system-common qemu-utils     # for replicated volumes
 #     docker compose --project-directory examples/real/wordpress/blog pull
 #     sudo shoal sim run --real examples/real/wordpress/scenario.yaml
 #

@@ -3,6 +3,7 @@
 import { listAt, withAt } from '../../../cluster/objects/fields.ts';
 import { followsAnnotation, needsAnnotation, seedAnnotation } from '../../../cluster/objects/records/start-order.ts';
 import { exportOf } from './exports.ts';
+import { seedAttemptsMax } from './rollout.ts';
 import { unlessEmpty } from './translate/context.ts';
 import type { Manifest } from './translate/context.ts';
 import { namespaceOf } from './translate/translate.ts';
@@ -20,7 +21,9 @@ function objectsOfUnit({ secrets, network, workload, seed, after }: Unit, { unit
   const needs = workloadsOf(after.filter(({ needsHealth }) => needsHealth));
   const follows = workloadsOf(after.filter(({ needsHealth }) => !needsHealth));
   if (seed === undefined) return [...secrets, ...network, prepared(workload, needs, follows)];
-  const job = prepared(seed.job, needs, follows, { [seedAnnotation]: 'true' });
+  const job = prepared(withAt(seed.job, 'spec.backoffLimit', seedAttemptsMax - 1), needs, follows, {
+    [seedAnnotation]: 'true',
+  });
   return [...secrets, ...network, job, prepared(workload, [...needs, job], follows)];
 }
 

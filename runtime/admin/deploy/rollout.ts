@@ -61,7 +61,7 @@ const earlyPollMs = 200;
 const earlyMs = 15_000;
 const latePollMs = 500;
 /** The copy of an image's files is safe to repeat, and may fail for a passing reason, such as a lost node. */
-const seedAttemptsMax = 3;
+export const seedAttemptsMax = 3;
 
 /** A database syncs hundreds of times while it fills a new volume, and each sync waits for copies that may be far away. */
 const initializeSeconds = 300;

@@ -1,8 +1,12 @@
-// Fails if WordPress takes no new post, or lacks one that it has acknowledged.
+// Fails if WordPress lacks a post that it has acknowledged, takes no new one, or took none for a long time.
 
 import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { listTitles, notesFile, publish } from './wordpress.mjs';
+
+const gapSecondsMax = 90;
+const deadlineMs = Date.now() + 40_000;
 
 // WordPress doesn't run in the simulator. On real hosts the author would not be ready, which fails the scenario.
 if (!existsSync(notesFile)) {
@@ -11,10 +15,28 @@ if (!existsSync(notesFile)) {
 }
 
 const last = randomUUID();
-await publish(last, 20_000);
-const acknowledged = [...readFileSync(notesFile, 'utf8').split('\n').slice(0, -1), last];
-const found = new Set(await listTitles(30_000));
-const lost = acknowledged.filter((title) => !found.has(title));
-for (const title of lost) console.log(`lost ${title}`);
-console.log(`${lost.length} of ${acknowledged.length} acknowledged posts are lost`);
-process.exitCode = lost.length === 0 ? 0 : 1;
+await retrying(() => publish(last, 15_000));
+const lines = readFileSync(notesFile, 'utf8').split('\n').slice(0, -1);
+const acknowledged = [...lines.map((line) => JSON.parse(line)), { title: last, atMs: Date.now() }];
+const found = new Set(await retrying(() => listTitles(15_000)));
+
+const lost = acknowledged.filter(({ title }) => !found.has(title));
+const gapsMs = acknowledged.slice(1).map(({ atMs }, i) => atMs - acknowledged[i].atMs);
+const gapSeconds = Math.round(Math.max(...gapsMs) / 1000);
+for (const { title } of lost) console.log(`lost ${title}`);
+console.log(
+  `${lost.length} of ${acknowledged.length} acknowledged posts are lost; the longest gap was ${gapSeconds} s`,
+);
+process.exitCode = lost.length === 0 && gapSeconds <= gapSecondsMax ? 0 : 1;
+
+async function retrying(call) {
+  for (; ; await sleep(1000)) {
+    try {
+      return await call();
+    } catch (error) {
+      if (Date.now() < deadlineMs) continue;
+      console.log(`WordPress doesn't work: ${error.cause?.code ?? error.message}`);
+      process.exit(1);
+    }
+  }
+}

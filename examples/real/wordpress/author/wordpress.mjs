@@ -4,7 +4,7 @@ const home = 'http://wordpress.blog';
 const user = 'author';
 const password = 'example-password';
 
-/** Lists the titles of the posts that WordPress has acknowledged. */
+/** Has a line for each post that WordPress has acknowledged. */
 export const notesFile = '/notes/acknowledged';
 
 /** Does nothing if the site is installed already. */

@@ -15,7 +15,7 @@ for (; ; await sleep(1000)) {
     isInstalled = true;
     const title = randomUUID();
     await publish(title, 5000);
-    appendFileSync(notesFile, `${title}\n`);
+    appendFileSync(notesFile, `${JSON.stringify({ title, atMs: Date.now() })}\n`);
     console.log(`published ${title}`);
     lastFailure = null;
   } catch (error) {
