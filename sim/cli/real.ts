@@ -6,7 +6,7 @@ import { messageOf } from '../../sdk/environment.ts';
 import { allManifests, withoutPulls, withSeeds } from '../real/manifests.ts';
 import { refusePrivileged } from '../real/privileges.ts';
 import { notesOnIgnored, refuseUnreal } from '../real/refusals.ts';
-import { openRigFor } from '../real/rig.ts';
+import { openRigFor, removalCommand } from '../real/rig.ts';
 import type { Rig } from '../real/rig.ts';
 import { runOnRig } from '../real/run.ts';
 import type { RealRun, RealRunOptions } from '../real/run.ts';
@@ -51,6 +51,9 @@ export async function runRealScenario(file: string, flags: RealFlags): Promise<v
   const stop = new AbortController();
   const { signal } = stop;
   for (const name of stopSignals) process.on(name, () => stop.abort(name));
+  // Other commands exit as soon as their reader is gone, but this one has hosts to remove first.
+  for (const output of [process.stdout, process.stderr])
+    output.removeAllListeners('error').on('error', () => stop.abort('SIGPIPE'));
   let rig: Rig | undefined;
   try {
     const opened = await openRigFor(scenario, { signal, onProgress: (text) => progress.show(text, text) });
@@ -60,7 +63,7 @@ export async function runRealScenario(file: string, flags: RealFlags): Promise<v
     process.exitCode = await playAll(rig, scenario, flags, { outputChecks, notes, signal, allowsPrivileged });
   } catch (error) {
     if (!signal.aborted) throw error instanceof BadInput ? error : new BadInput(messageOf(error));
-    process.exitCode = 128 + constants.signals[signal.reason as (typeof stopSignals)[number]];
+    process.exitCode = 128 + constants.signals[signal.reason as NodeJS.Signals];
   } finally {
     if (signal.aborted) progress.print('Interrupted; removing the hosts.');
     await rig?.close();
@@ -107,7 +110,7 @@ async function playAll(
       verdicts.push(verdict);
       remarks.add(result);
       if (!verdict.hasFailed || !flags.keep) continue;
-      kept = [...(await rig.keep()), `Remove it with: sudo shoal sim kept --remove ${rig.id}`];
+      kept = [...(await rig.keep()), `Remove it with: ${removalCommand(rig.id)}`];
       break;
     }
   } finally {

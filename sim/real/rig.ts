@@ -1,6 +1,8 @@
 // Opens a rig with a scenario's nodes and images.
 
+import { resolve } from 'node:path';
 import { workerLabel } from '../../cluster/objects/records/workers.ts';
+import { shellWord } from '../../cluster/shell-word.ts';
 import { openRig } from '../../runtime/rig/rig.ts';
 import type { Rig, RigImages, RigNode, RigOptions } from '../../runtime/rig/types.ts';
 import type { Scenario } from '../scenario/load.ts';
@@ -35,6 +37,11 @@ const hasSlowLinks = ({ faults, changes }: Scenario): boolean =>
   [...faults, ...changes.flatMap((step) => (step.action === 'fault' ? step.fault : []))].some(
     ({ by, targets }) => by?.latency !== undefined || (by?.loss !== undefined && !targets.some(isPodTarget)),
   );
+
+export function removalCommand(id: string): string {
+  const folder = process.env['SHOAL_RIG_DIR'];
+  return `sudo ${folder ? `SHOAL_RIG_DIR=${shellWord(resolve(folder))} ` : ''}shoal sim kept --remove ${id}`;
+}
 
 /** The first to join are the first to vote. */
 export function rigNodesOf({ nodes, laterNodes = [], voters, scheduler }: Scenario): RigNode[] {

@@ -89,7 +89,9 @@ export async function runOnRig(rig: Rig, scenario: Scenario, options: RealRunOpt
     signal.throwIfAborted();
     const played = await Promise.race([playAll(), cluster.loop.failure]);
     const missed = cluster.loop.missedSchedule();
+    const hasFaults = scenario.faults.length > 0 || scenario.changes.some(({ action }) => action === 'fault');
     const doubts = [
+      ...(hasFaults && played.passed && played.faults.length === 0 ? ['none of its faults struck'] : []),
       ...incomplete.map((node) => `some output of the pods on ${node} could not be copied`),
       ...(missed === undefined ? [] : [`this computer was too busy to keep the schedule: ${missed}`]),
     ];

@@ -1,7 +1,7 @@
 // `shoal sim run --real`: one short scenario on real hosts, and the same file in the simulator.
 
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
@@ -44,6 +44,15 @@ needingHosts(test)('a power cut loses what a pod did not sync, and the run is ju
   assert.equal(verdictsOf(simulated).toSpliced(1, 1), verdictsOf(result).toSpliced(1, 1));
   const hits = ({ faults }) => faults.map(({ action, nodes }) => [action, nodes]);
   assert.equal(hits(result), hits(simulated));
+});
+
+needingHosts(test)('a closed pipe ends the command, which leaves nothing behind', () => {
+  const rigs = join(dir, 'rigs');
+  mkdirSync(rigs);
+  const script = 'set -o pipefail; "$@" 2>&1 | true';
+  const env = { ...process.env, SHOAL_RIG_DIR: rigs };
+  const { status } = spawnSync('bash', ['-c', script, '-', ...shoalCommand, 'sim', 'run', '--real', file], { env });
+  assert.equal([status, readdirSync(rigs)], [141, []]);
 });
 
 test.run();
