@@ -68,7 +68,7 @@ for (const [peers, direction] of [
 
 test("`shoal add` keeps the servers' runtime and backup flags from a witness", () => {
   const wanted = { peerArguments: ['--runtime=docker', '--backup-dir=/backups', '--log-level=debug'] };
-  const argumentsOf = (node) => wantedOf(wanted, { node }, { witnesses: ['pi'], server: null }).peerArguments;
+  const argumentsOf = (node) => wantedOf(wanted, { node }, { witnesses: ['pi'], newServer: null }).peerArguments;
   assert.equal([argumentsOf('pi'), argumentsOf('a')], [['--log-level=debug'], wanted.peerArguments]);
 });
 

@@ -114,7 +114,8 @@ const unchanged = (node: string, { becomesWitness }: RetirementFlags): string =>
   becomesWitness === true ? `${node} is still a server` : `${node} was not removed`;
 
 function tieWarning({ status, leaving }: RetirementFacts): string[] {
-  if (status.members.filter(({ name }) => !leaving.includes(name)).length !== 2) return [];
+  const staying = status.members.filter(({ name }) => !leaving.includes(name));
+  if (staying.length !== 2 || staying.some(({ witness }) => witness)) return [];
   return ['warning: only one server then votes, and pods with a replicated volume stop whenever it is away'];
 }
 

@@ -6,6 +6,7 @@ import { isWitnessNode, twoCopiesText, witnessTrustText } from '../../../cluster
 import type { Node } from '../../../cluster/objects/types.ts';
 import { problemOf } from './health.ts';
 import type { ClusterStatus } from './health.ts';
+import { progressOf } from './maintenance.ts';
 import { planRetirement } from './retire.ts';
 import type { RetireOptions } from './retire.ts';
 import { clause, insist, nodeNamed, nodesOf, obstacleIfNotYet, statusOf, takesPods, waitFor } from './site.ts';
@@ -74,7 +75,9 @@ export async function planServer(site: Site, node: string, isWitness: boolean): 
     const lines = [`make ${node} a server, which takes pods and copies of volumes`];
     steps.push({ lines, run: () => setRole(site, node, 'server') });
   }
-  if ((await site.api.get<Node>(nodeNamed(node)))?.spec?.unschedulable === true)
+  const stored = await site.api.get<Node>(nodeNamed(node));
+  // A reboot lifts its own cordon.
+  if (stored?.spec?.unschedulable === true && progressOf(stored).hasCordoned !== true)
     steps.push({ lines: [`uncordon ${node}`], run: () => uncordon(site, node) });
   return steps;
 }

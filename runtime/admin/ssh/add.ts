@@ -259,8 +259,8 @@ async function upkeepSteps(
     isRestore: options.backup !== undefined,
     witnesses: roles.witnesses,
   };
-  const { witness, server, servers } = roles;
-  const steps = server === null ? [] : await planServer(site, server.node, server.isWitness);
+  const { witness, newServer, servers } = roles;
+  const steps = newServer === null ? [] : await planServer(site, newServer, true);
   if (witness !== null) refuseOldLevel((await statusOf(site)).upgrade?.level);
   if (witness?.is === 'server')
     steps.push(...(await planWitness(site, witness.node, servers.length, { ...options, move })));

@@ -27,8 +27,8 @@ export interface Roles {
   readonly servers: readonly string[];
   /** The node of `--witness`, and what it is now. */
   readonly witness: { readonly node: string; readonly is: 'new' | 'server' | 'witness' } | null;
-  /** The node of `--server`, and whether it is a witness now. */
-  readonly server: { readonly node: string; readonly isWitness: boolean } | null;
+  /** The node of `--server`, if it is a witness now. */
+  readonly newServer: string | null;
 }
 
 /** `status` is null while the cluster is new or down. Throws if the witness would be of no use. */
@@ -49,9 +49,9 @@ export function planRoles(
   }
   const replacedWitness = status?.members.find(({ name, witness }) => witness && isReplaced(name));
   if (replacedWitness !== undefined) refuseUnstatedRole(replacedWitness.name, machines, options);
-  const serverNode = machines.find(({ destination }) => destination === options.server)?.node;
-  const server = serverNode === undefined ? null : { node: serverNode, isWitness: isWitness.get(serverNode) === true };
-  if (server?.isWitness === true) isWitness.set(server.node, false);
+  const server = machines.find(({ destination }) => destination === options.server);
+  const newServer = server !== undefined && isWitness.get(server.node) === true ? server.node : null;
+  if (newServer !== null) isWitness.set(newServer, false);
   const named = machines.find(({ destination }) => destination === options.witness);
   const witness = named === undefined ? null : { node: named.node, is: currentRole(named, isWitness) };
   if (witness !== null) isWitness.set(witness.node, true);
@@ -63,14 +63,14 @@ export function planRoles(
       servers,
       witnesses.filter((name) => name !== witness.node),
     );
-  return { witnesses, servers, witness, server };
+  return { witnesses, servers, witness, newServer };
 }
 
 /** A machine that is small enough to be a witness would fail as a server, and every volume would then need two copies. */
 function refuseUnstatedRole(replaced: string, machines: readonly Candidate[], { witness, server }: RoleFlags): void {
   const newcomers = machines.filter(({ survey }) => !hasJoined(survey));
   const heir = newcomers.find(({ node }) => node === replaced) ?? newcomers[0];
-  if (heir === undefined || witness !== undefined || server !== undefined) return;
+  if (heir === undefined || newcomers.some(({ destination }) => [witness, server].includes(destination))) return;
   throw new Error(
     `nothing was changed: ${replaced} is a witness; say what takes its place, ` +
       `with --witness ${heir.destination} or --server ${heir.destination}`,
@@ -87,12 +87,12 @@ function currentRole(
 }
 
 /** A witness takes no `--runtime` and no flags for backups. One that becomes a server needs a runtime. */
-export function wantedOf(wanted: Wanted, { node, survey }: Candidate, { witnesses, server }: Roles): Wanted {
+export function wantedOf(wanted: Wanted, { node, survey }: Candidate, { witnesses, newServer }: Roles): Wanted {
   if (witnesses.includes(node)) {
     const peerArguments = wanted.peerArguments.filter((argument) => !/^--(runtime=|backup-)/.test(argument));
     return { ...wanted, isWitness: true, worker: false, runtime: undefined, peerArguments };
   }
-  if (node !== server?.node || survey.settings?.runtime !== 'none' || wanted.runtime !== undefined) return wanted;
+  if (node !== newServer || survey.settings?.runtime !== 'none' || wanted.runtime !== undefined) return wanted;
   const runtime = !survey.has.has('dockerd') && survey.has.has('containerd') ? 'containerd' : 'docker';
   return { ...wanted, runtime, peerArguments: [...wanted.peerArguments, `--runtime=${runtime}`] };
 }

@@ -306,6 +306,7 @@ test('the machine that replaces a witness does not become a server unasked', () 
     await world.add(['a', 'b', 'pi'], { witness: 'pi' });
     const logged = world.log.length;
     assert.match(await failure(world.add(['new'], { replace: ['pi'] })), 'with --witness new or --server new');
+    assert.match(await failure(world.add(['new', 'a'], { replace: ['pi'], server: 'a' })), 'with --witness new');
     assert.is(world.log.length, logged);
   }));
 
