@@ -48,6 +48,8 @@ export interface Host extends RigHost {
   hasPeerExited(): boolean;
   /** False if the peer is down for good, or the time is up. */
   awaitServing(timeoutMs: number): Promise<boolean>;
+  /** Cuts short the boots and shutdowns that were asked for so far, because the power is about to go. */
+  interrupt(): void;
   /** Turns it off, ends its faults and gives it new disks. */
   wipe(): Promise<void>;
   /** Turns it off without a packet, whatever state it is in. */
@@ -81,12 +83,23 @@ export function createHost(node: RigNode, number: number, rig: Surroundings): Ho
   let running: { readonly boot: Boot; readonly peer: PeerService } | null = null;
   let isPluggedIn = false;
   let hasServed = false;
+  let powerLoss = new AbortController();
 
   function inTurn<Result>(task: () => Promise<Result> | Result): Promise<Result> {
     return rig.inTurn([host], async () => {
       signal.throwIfAborted();
       return task();
     });
+  }
+
+  /** `task` gets a signal that `interrupt` aborts. It then ends without an error. */
+  function untilPowerLoss(task: (giveUp: AbortSignal) => Promise<void>): Promise<void> {
+    const lost = powerLoss.signal;
+    return inTurn(() =>
+      task(AbortSignal.any([signal, lost])).catch((error: unknown) => {
+        if (!lost.aborted) throw error;
+      }),
+    );
   }
 
   async function addFault(add: () => Promise<Undo>): Promise<Undo> {
@@ -99,15 +112,15 @@ export function createHost(node: RigNode, number: number, rig: Surroundings): Ho
     return [...command, '--dir', peerDir, '--name', name, '--runtime', 'docker', ...(node.peerFlags ?? [])];
   }
 
-  async function turnOn(): Promise<void> {
+  async function turnOn(giveUp: AbortSignal): Promise<void> {
     if (running !== null) return;
     try {
-      const booted = await boot(place, name, signal);
+      const booted = await boot(place, name, giveUp);
       await configure(router.enter, plugCommands({ port, lan: 0, namespace: booted.pid, number }));
       isPluggedIn = true;
       await configure(booted.enter, addressCommands(ip));
       await links.setBoot(booted);
-      await startEngine(place, booted, signal);
+      await startEngine(place, booted, giveUp);
       running = { boot: booted, peer: createPeerService({ enter: booted.enter, logFile, signal, args: peerArgs }) };
     } catch (error) {
       await goDark();
@@ -156,6 +169,10 @@ export function createHost(node: RigNode, number: number, rig: Surroundings): Ho
     hasPeerExited: () => running?.peer.hasExited() === true,
     awaitServing,
     goDark,
+    interrupt() {
+      powerLoss.abort();
+      powerLoss = new AbortController();
+    },
     async run(command, input = '') {
       if (running === null) throw new Error(`the host ${name} is off`);
       return attempt([...running.boot.enter, ...command], { input });
@@ -171,19 +188,19 @@ export function createHost(node: RigNode, number: number, rig: Surroundings): Ho
       await awaitServing(servingTimeoutMs);
     },
     async powerOn({ startsPeer = true } = {}) {
-      await inTurn(async () => {
-        await turnOn();
+      await untilPowerLoss(async (giveUp) => {
+        await turnOn(giveUp);
         if (startsPeer) running?.peer.start();
       });
       if (startsPeer) await awaitServing(servingTimeoutMs);
     },
     shutDown: () =>
-      inTurn(async () => {
+      untilPowerLoss(async (giveUp) => {
         if (running === null) return;
         const { enter } = running.boot;
-        await attempt([...enter, 'touch', servicePaths.stopPods], { signal });
-        await running.peer.stop('TERM');
-        await attempt([...enter, 'sh', '-c', haltScript], { signal });
+        await attempt([...enter, 'touch', servicePaths.stopPods], { signal: giveUp });
+        await running.peer.stop('TERM', giveUp);
+        await attempt([...enter, 'sh', '-c', haltScript], { signal: giveUp });
         await goDark();
       }),
     slowLink: (quality) => addFault(() => links.slowHost(quality)),

@@ -16,8 +16,8 @@ export interface PeerService {
   hasExited(): boolean;
   start(): void;
   signal(name: 'STOP' | 'CONT'): Promise<void>;
-  /** Resolves once the peer has exited. It stays down. */
-  stop(name: 'TERM' | 'KILL'): Promise<void>;
+  /** Resolves once the peer has exited. It stays down. `giveUp` ends the wait. */
+  stop(name: 'TERM' | 'KILL', giveUp?: AbortSignal): Promise<void>;
   /** Leaves the peer as it is, and restarts it no more. */
   abandon(): void;
 }
@@ -72,11 +72,11 @@ export function createPeerService({ enter, logFile, signal, args }: PeerServiceO
     clearTimeout(restart);
   }
 
-  async function stop(name: 'TERM' | 'KILL'): Promise<void> {
+  async function stop(name: 'TERM' | 'KILL', giveUp = signal): Promise<void> {
     abandon();
     await send(name);
     if (name === 'TERM') await send('CONT');
-    const hasStopped = await within({ pollMs: 20, timeoutMs: stopTimeoutMs, signal }, () => !isRunning());
+    const hasStopped = await within({ pollMs: 20, timeoutMs: stopTimeoutMs, signal: giveUp }, () => !isRunning());
     if (hasStopped !== null) return;
     if (name === 'KILL') throw new Error("a peer doesn't end although it was killed");
     await stop('KILL');

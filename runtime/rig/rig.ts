@@ -142,6 +142,7 @@ function assemble({ options, record, router, allowance, signal, end }: Parts): R
     },
     cutPower(chosen) {
       const victims = ownHosts(chosen);
+      for (const victim of victims) victim.interrupt();
       return inTurn(victims, async () => {
         signal.throwIfAborted();
         await cutPowerOf(victims);

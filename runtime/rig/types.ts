@@ -101,7 +101,10 @@ export interface Rig {
   startCluster(): Promise<RigCluster>;
   /** Connects from the router. The computer itself has no route to the hosts. */
   connect(ip: string, port: number): Promise<Socket>;
-  /** Cuts the power of these hosts at the same instant. What wasn't synced is lost, and no packet announces it. */
+  /**
+   * Cuts the power of these hosts at the same instant. What wasn't synced is lost, and no packet announces it. A boot or
+   * a shutdown that is under way ends early, without an error.
+   */
   cutPower(hosts: readonly RigHost[]): Promise<void>;
   /** Drops packets between two sets of hosts. `everyone` is all other hosts and the router. Cuts may overlap. */
   cut(from: readonly RigHost[], to: readonly RigHost[] | 'everyone', direction?: CutDirection): Promise<Undo>;

@@ -8,8 +8,10 @@ import { buffer } from 'node:stream/consumers';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { architecture, layerArchive } from '../../runtime/engines/images/archive.ts';
+import { powerCutCommand } from '../../runtime/rig/disks.ts';
 import { recordedIds } from '../../runtime/rig/ledger.ts';
 import { listKept, removeAbandoned, removeKept } from '../../runtime/rig/leftovers.ts';
+import { attempt } from '../../runtime/rig/programs.ts';
 import { openRig } from '../../runtime/rig/rig.ts';
 import { busybox, busyboxFiles } from '../docker.ts';
 import { needingHosts } from '../e2e/hosts.ts';
@@ -131,6 +133,31 @@ onHosts('a power cut loses what was not synced, keeps what was, and closes no co
   assert.is(await shell('cat /synced /unsynced'), 'kept');
   assert.is.not(await shell('cat /proc/sys/kernel/random/boot_id'), bootId);
   assert.is(await shell('nft list tables'), '');
+});
+
+onHosts("the power cut refuses a disk that isn't the one it was told, and then stops none", async () => {
+  const { rootDisk } = host.currentBoot();
+  for (const other of ['var/lib/docker', 'run']) {
+    const { code, stderr } = await attempt(
+      powerCutCommand([rootDisk, { ...rootDisk, path: join(rootDisk.path, other) }]),
+    );
+    assert.is(code, 1);
+    assert.match(stderr, `${other} is not on the loop device of`);
+  }
+  assert.is(await shell('touch /a /var/lib/docker/a && echo writable'), 'writable');
+});
+
+onHosts('a power cut ends a shutdown and a boot that are under way', async () => {
+  // A frozen engine keeps the shutdown waiting.
+  await shell('echo lost >/unsynced; kill -STOP $(cat /run/docker.pid)');
+  const shutdown = host.shutDown();
+  await until('the shutdown to begin', () => shell('ls /run/shoal-stop-pods').then(Boolean), patienceMs);
+  await Promise.all([shutdown, rig.cutPower([host])]);
+  await Promise.all([host.powerOn(), rig.cutPower([host])]);
+  assert.not.ok(host.isOn);
+
+  await host.powerOn({ startsPeer: false });
+  assert.is(await shell('cat /synced /unsynced'), 'kept');
 });
 
 onHosts('the next run clears up after a killed one, and leaves a live and a kept one alone', async () => {
