@@ -53,6 +53,19 @@ export function createLimitedCgroup(path: string, { memoryBytes, processes, cpuS
   }
 }
 
+/** Returns a function that tells whether the cgroup's own memory limit has cost a process since this call. */
+export function watchForOomKills(path: string): () => boolean {
+  const counter = (file: string, name: string): number =>
+    Number(new RegExp(`^${name} ?(\\d+)`, 'm').exec(read(file))?.[1]);
+  // On cgroup v1, the limit's counter also rises when only caches are dropped, and the kills' counter is the computer's.
+  const counters = (): number[] =>
+    hostCgroups().isV2
+      ? [counter(join(cgroupRoot, path, 'memory.events.local'), 'oom')]
+      : [counter(join(cgroupRoot, 'memory', path, 'memory.failcnt'), ''), counter('/proc/vmstat', 'oom_kill')];
+  const before = counters();
+  return () => counters().every((count, index) => count > (before[index] ?? 0));
+}
+
 /** Lets the cgroup's children use its controllers. On cgroup v2, it must have no processes of its own. */
 export function delegateControllers(path: string): void {
   if (!hostCgroups().isV2) return;
@@ -60,9 +73,9 @@ export function delegateControllers(path: string): void {
   writeFileSync(join(cgroupRoot, path, 'cgroup.subtree_control'), names.map((name) => `+${name}`).join(' '));
 }
 
-/** The command doesn't run if the cgroup is gone, so nothing can start behind the back of a clean-up. */
+/** The command gets a service's umask. It doesn't run if the cgroup is gone, so nothing can start during a clean-up. */
 export function inCgroup(path: string): Prefix {
-  const script = 'while [ "$1" != -- ]; do echo 0 >"$1/cgroup.procs"; shift; done; shift; exec "$@"';
+  const script = 'umask 022; while [ "$1" != -- ]; do echo 0 >"$1/cgroup.procs"; shift; done; shift; exec "$@"';
   return ['sh', '-ec', script, 'sh', ...hierarchies().map((root) => join(root, path)), '--'];
 }
 
@@ -80,9 +93,9 @@ export async function killProcesses(path: string, isSpared: (dir: string) => boo
     subtree(top)
       .filter((dir) => !isSpared(dir))
       .flatMap(processesIn);
-  const isEmpty = await within({ pollMs: 20, timeoutMs: killTimeoutMs }, () => {
+  const isEmpty = await within({ pollMs: 20, timeoutMs: killTimeoutMs }, async () => {
     // While they are frozen, none can exit and leave its pid to a process of the computer.
-    setFrozen(top, true);
+    if (victims().length > 0) await freeze([path]);
     const pids = victims();
     for (const pid of pids) send(pid, 'SIGKILL');
     // On cgroup v1 a frozen process dies only once it is thawed, and a paused container has a freezer of its own.

@@ -9,6 +9,7 @@ import { v1Controllers } from './cgroups.ts';
 import { ledgerFolder } from './ledger.ts';
 import { routerNumber } from './network.ts';
 import { attempt, findProgram } from './programs.ts';
+import { shoalEntry } from './root-files.ts';
 import type { ComputerNeeds } from './types.ts';
 
 /** The most that a rig may take. Its disks are sparse files, so it usually takes far less. */
@@ -27,7 +28,7 @@ const hostMemoryBytesMin = 0.4 * gibibyte;
 const memoryShare = 0.9;
 const hostDiskBytesMin = 2 * gibibyte;
 const hostDiskBytesMax = 64 * gibibyte;
-/** What stays free even if the hosts fill their disks. */
+/** What stays free even if this rig's hosts fill their disks. */
 const spareDiskBytes = gibibyte;
 
 /** The Debian package of each program. */
@@ -35,7 +36,6 @@ const packages = {
   dockerd: 'docker.io',
   docker: 'docker-cli',
   ip: 'iproute2',
-  tc: 'iproute2',
   nft: 'nftables',
   conntrack: 'conntrack',
   unshare: 'util-linux',
@@ -48,24 +48,31 @@ const packages = {
   tar: 'tar',
 };
 
+const slowLinkPackages = { tc: 'iproute2' };
+const replicationPackages = { 'qemu-storage-daemon': 'qemu-system-common', 'qemu-img': 'qemu-utils' };
+
 /** What the kernel would load by itself for the rig, the engines and the peers. */
 const modules = `loop ext4 overlay fuse veth bridge br_netfilter nf_tables nf_conntrack nf_conntrack_netlink nf_nat
   nft_chain_nat nft_ct nft_nat nft_masq nft_redir nft_numgen nft_hash nft_limit nft_fib_ipv4 nft_fib_inet
-  nft_reject_ipv4 nft_reject_inet`.split(/\s+/);
+  nft_reject_ipv4 nft_reject_inet nft_dup_ipv4 vxlan`.split(/\s+/);
 const slowLinkModules = ['tun', 'sch_ingress', 'cls_u32', 'act_mirred'];
 
 /** Throws one error that lists everything that is missing. It changes nothing. */
 export async function checkComputer(needs: ComputerNeeds): Promise<Allowance> {
   if (process.platform !== 'linux') throw new Error('real hosts need Linux; run this in a Linux virtual machine');
   if (process.getuid?.() !== 0) {
-    throw new Error('real hosts need root, to make their namespaces and disks; run this with sudo');
+    // sudo has a PATH of its own, which may lack this Node.
+    const command = `sudo --preserve-env=DOCKER_HOST,SHOAL_RIG_DIR ${process.execPath} ${shoalEntry}`;
+    throw new Error(
+      `real hosts need root, to make their namespaces and disks; in place of \`shoal\`, type: ${command}`,
+    );
   }
   if (needs.hosts >= routerNumber) throw new Error(`there can be at most ${routerNumber - 1} real hosts`);
   const folder = ledgerFolder();
   const { bavail, bsize } = statfsSync(folder);
   const free = { diskBytes: bavail * bsize, memoryBytes: readMemoryInfo().availableBytes };
   const problems = [
-    ...programProblems(),
+    ...programProblems(needs),
     ...moduleProblems(needs),
     ...cgroupProblems(),
     ...(await permissionProblems()),
@@ -77,8 +84,13 @@ export async function checkComputer(needs: ComputerNeeds): Promise<Allowance> {
   return allowanceOf(needs, free);
 }
 
-function programProblems(): string[] {
-  const missing = Object.entries(packages).filter(([program]) => findProgram(program) === null);
+function programProblems({ hasSlowLinks, hasReplicatedClaims }: ComputerNeeds): string[] {
+  const wanted = {
+    ...packages,
+    ...(hasSlowLinks && slowLinkPackages),
+    ...(hasReplicatedClaims && replicationPackages),
+  };
+  const missing = Object.entries(wanted).filter(([program]) => findProgram(program) === null);
   if (missing.length === 0) return [];
   const names = new Set(missing.map(([, name]) => name));
   // docker.io brings the CLI, which older releases have no package for.

@@ -42,7 +42,7 @@ export interface Host extends RigHost {
   /** The peer's data directory, as the host sees it. */
   readonly peerDir: string;
   currentBoot(): Boot | null;
-  /** Whether its peer has served, and is not held down. */
+  /** Whether its peer has served, and is neither held down nor paused. */
   isMember(): boolean;
   /** Whether a peer has exited in this boot. */
   hasPeerExited(): boolean;
@@ -66,8 +66,8 @@ const servingTimeoutMs = 10_000;
 /** The engine stops the containers that are left. `sync` without a path would also write out the other hosts' disks. */
 const haltScript = `
 engine=$(cat /run/docker.pid)
-if kill "$engine"; then timeout 60 tail --pid "$engine" -s 0.05 -f /dev/null; fi
-while read -r _ path type _; do [ "$type" != ext4 ] || timeout 10 sync -f "$path"; done </proc/mounts
+if kill "$engine"; then timeout --foreground 60 tail --pid "$engine" -s 0.05 -f /dev/null; fi
+while read -r _ path type _; do [ "$type" != ext4 ] || timeout --foreground 10 sync -f "$path"; done </proc/mounts
 sync -f /`;
 
 export function createHost(node: RigNode, number: number, rig: Surroundings): Host {
@@ -165,7 +165,8 @@ export function createHost(node: RigNode, number: number, rig: Surroundings): Ho
       return running !== null;
     },
     currentBoot: () => running?.boot ?? null,
-    isMember: () => hasServed && node.isWorker !== true && running?.peer.isActive() === true,
+    isMember: () =>
+      hasServed && node.isWorker !== true && running?.peer.isActive() === true && !running.peer.isPaused(),
     hasPeerExited: () => running?.peer.hasExited() === true,
     awaitServing,
     goDark,

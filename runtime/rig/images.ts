@@ -26,14 +26,21 @@ export async function measureImages({ names, archives }: RigImages, signal?: Abo
   const missing = names.filter((_, index) => sizes[index] === null);
   if (missing.length > 0) {
     const { code, stderr } = await attempt(['docker', 'version'], { env: process.env, signal });
-    if (code !== 0) throw new Error(`the images come from your Docker, which doesn't answer: ${stderr.trim()}`);
+    if (code !== 0) {
+      throw new Error(`the images come from your Docker, which doesn't answer: ${stderr.trim()}${sudoHint()}`);
+    }
     throw new Error(
       `your Docker lacks the ${missing.length === 1 ? 'image' : 'images'} ${missing.join(', ')}; ` +
-        'the hosts have no uplink, so run `docker pull` or `docker build` first',
+        `the hosts have no uplink, so run \`docker pull\` or \`docker build\` first${sudoHint()}`,
     );
   }
   for (const size of sizes) bytes += size ?? 0;
   return bytes;
+}
+
+function sudoHint(): string {
+  if (process.env['SUDO_USER'] === undefined || process.env['DOCKER_HOST']) return '';
+  return "\nUnder sudo, that is root's Docker. If yours is rootless or a context, name it: sudo DOCKER_HOST=… shoal …";
 }
 
 async function sizeInDocker(name: string, signal?: AbortSignal): Promise<number | null> {

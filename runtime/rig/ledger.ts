@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { closeSync, constants, existsSync, fstatSync, lstatSync, mkdirSync, openSync } from 'node:fs';
-import { readdirSync, readFileSync, realpathSync } from 'node:fs';
+import { readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { replaceFile } from '../host/replace-file.ts';
 import { cleanEnvironment } from './programs.ts';
@@ -54,6 +54,7 @@ export function createRecord(): LockedRecord {
     // Another run may take the folder for a dead run's before it is locked, and then removes it.
     const record = lockRecord(id);
     if (record !== null) return record;
+    rmSync(dirOf(id), { recursive: true, force: true });
   }
   throw new Error(`can't lock a folder in ${ledgerFolder()}; set SHOAL_RIG_DIR to a folder on a local disk`);
 }

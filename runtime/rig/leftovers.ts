@@ -5,7 +5,7 @@ import { basename, dirname } from 'node:path';
 import { messageOf } from '../../cluster/error-message.ts';
 import { killProcesses, removeCgroup } from './cgroups.ts';
 import { awaitLoopsReleased, releaseLoops } from './disks.ts';
-import { keptFileOf, lockRecord, readKept, recordedIds } from './ledger.ts';
+import { keptFileOf, ledgerFolder, lockRecord, readKept, recordedIds } from './ledger.ts';
 import type { LockedRecord, Place } from './ledger.ts';
 import type { KeptRig } from './types.ts';
 
@@ -35,7 +35,7 @@ export async function removeKept(id: string): Promise<void> {
   if (readKept(id) === null) {
     const known = listKept().map((rig) => rig.id);
     throw new Error(
-      `no kept cluster has the id "${id}"; ${known.length > 0 ? `there are: ${known.join(', ')}` : 'there is none'}`,
+      `no kept cluster in ${ledgerFolder()} has the id "${id}"; ${known.length > 0 ? `there are: ${known.join(', ')}` : 'there is none'}`,
     );
   }
   const record = lockRecord(id);

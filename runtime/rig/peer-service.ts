@@ -14,6 +14,7 @@ export interface PeerService {
   isActive(): boolean;
   /** Whether a peer has exited in this boot. */
   hasExited(): boolean;
+  isPaused(): boolean;
   start(): void;
   signal(name: 'STOP' | 'CONT'): Promise<void>;
   /** Resolves once the peer has exited. It stays down. `giveUp` ends the wait. */
@@ -45,6 +46,7 @@ export function createPeerService({ enter, logFile, signal, args }: PeerServiceO
   let child: ChildProcess | null = null;
   let restart: NodeJS.Timeout | undefined;
   let isActive = false;
+  let isPaused = false;
   let exits = 0;
   const isRunning = (): boolean => child !== null && !hasExited(child);
 
@@ -55,6 +57,7 @@ export function createPeerService({ enter, logFile, signal, args }: PeerServiceO
     child = startDaemon([...enter, 'sh', '-c', launchScript, 'sh', ...shoal], logFile, variables);
     child.on('exit', (code) => {
       exits += 1;
+      isPaused = false;
       if (finalCodes.includes(code)) isActive = false;
       if (isActive) restart = setTimeout(launch, restartDelayMs).unref();
     });
@@ -90,7 +93,11 @@ export function createPeerService({ enter, logFile, signal, args }: PeerServiceO
       isActive = true;
       launch();
     },
-    signal: send,
+    isPaused: () => isPaused,
+    async signal(name) {
+      await send(name);
+      isPaused = name === 'STOP' && isRunning();
+    },
     stop,
     abandon,
   };

@@ -4,7 +4,7 @@
 import { setMaxListeners } from 'node:events';
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { createLimitedCgroup, inCgroup } from './cgroups.ts';
+import { createLimitedCgroup, inCgroup, watchForOomKills } from './cgroups.ts';
 import { formCluster } from './cluster.ts';
 import type { JoinTokens } from './cluster.ts';
 import { checkComputer } from './computer.ts';
@@ -29,14 +29,14 @@ const peerPort = 7443;
 
 /** Checks the computer, clears up after dead runs and loads the images. If it fails, it leaves nothing behind. */
 export async function openRig(options: RigOptions): Promise<Rig> {
-  const { nodes, hasSlowLinks = false, onProgress = () => undefined } = options;
+  const { nodes, hasSlowLinks = false, hasReplicatedClaims = false, onProgress = () => undefined } = options;
   const [first] = nodes;
   if (first === undefined || first.isWorker === true || first.startsLater === true) {
     throw new Error('the first node founds the cluster, so it must be a member that is there from the start');
   }
   // A dead run's hosts may hold the room that this one needs.
   if (process.platform === 'linux' && process.getuid?.() === 0) await removeAbandoned(onProgress);
-  const needs = { hosts: nodes.length, imageBytes: 0, hasSlowLinks };
+  const needs = { hosts: nodes.length, imageBytes: 0, hasSlowLinks, hasReplicatedClaims };
   await checkComputer(needs);
 
   const ended = new AbortController();
@@ -95,13 +95,18 @@ function assemble({ options, record, router, allowance, signal, end }: Parts): R
   const surroundings = { place: record, router, allowance, signal, inTurn, firstCommand };
   const hosts = options.nodes.map((node, index) => createHost(node, index + 1, surroundings)) as [Host, ...Host[]];
   let tokens: JoinTokens | null = null;
+  let ranOutOfMemory = watchForOomKills(record.path);
   /** Set once the rig is closed or kept. */
   let ending: Promise<void> | null = null;
 
   function firstCommand(host: Host): string[] {
     if (tokens === null) return ['start'];
-    const member = hosts.find((each) => each.isMember()) ?? hosts[0];
+    const member = memberFor(host.port);
     return ['join', `${member.ip}:${peerPort}`, '--token', host.node.isWorker === true ? tokens.worker : tokens.member];
+  }
+
+  function memberFor(port: string): Host {
+    return hosts.find((host) => host.isMember() && !router.separates(port, host.port)) ?? hosts[0];
   }
 
   const ownHosts = (chosen: readonly RigHost[]): Host[] => hosts.filter((host) => chosen.includes(host));
@@ -128,11 +133,13 @@ function assemble({ options, record, router, allowance, signal, end }: Parts): R
     id: record.id,
     hosts,
     connect: router.connect,
+    ranOutOfMemory: () => ranOutOfMemory(),
     async startCluster() {
       options.onProgress?.('booting the hosts');
       await inTurn(hosts, async () => {
         signal.throwIfAborted();
         tokens = null;
+        ranOutOfMemory = watchForOomKills(record.path);
         await allOf([router.healAll(), ...hosts.map((host) => host.wipe())]);
       });
       await allOf(hosts.map((host) => host.powerOn({ startsPeer: false })));
@@ -162,9 +169,10 @@ function assemble({ options, record, router, allowance, signal, end }: Parts): R
         await remove();
         throw error;
       });
+      const { ip } = memberFor(routerPort);
       await ending;
       return [
-        `kubectl: sudo ${router.enter.join(' ')} kubectl --kubeconfig ${kubeconfig} get pods -A`,
+        `kubectl: sudo ${router.enter.join(' ')} kubectl --kubeconfig ${kubeconfig} --server https://${ip}:${apiPort} get pods -A`,
         ...hosts.map(describeAccess),
       ];
     },

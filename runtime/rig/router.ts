@@ -18,6 +18,8 @@ export interface Router {
   readonly enter: Prefix;
   connect(ip: string, port: number): Promise<Socket>;
   cut(cuts: readonly Cut[]): Promise<Undo>;
+  /** Whether a cut drops packets between these ports, in either direction. */
+  separates(port: string, other: string): boolean;
   healAll(): Promise<void>;
   /** Ends `connect`. The network stays. */
   disconnect(): void;
@@ -53,6 +55,11 @@ export async function startRouter({ path }: Place, signal: AbortSignal): Promise
       return async () => {
         if (active.delete(cuts)) await applyCuts();
       };
+    },
+    separates(port, other) {
+      const drops = (sender: string, receiver: string): boolean =>
+        [...active].flat().some(({ from, to }) => from.includes(sender) && to.includes(receiver));
+      return drops(port, other) || drops(other, port);
     },
     async healAll() {
       active.clear();

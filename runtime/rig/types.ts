@@ -19,23 +19,26 @@ export interface RigImages {
   readonly archives: readonly string[];
 }
 
-export interface RigOptions {
+/** What needs further programs or kernel modules. */
+export interface RigFeatures {
+  readonly hasSlowLinks?: boolean;
+  readonly hasReplicatedClaims?: boolean;
+}
+
+export interface RigOptions extends RigFeatures {
   /** The first one founds the cluster, and the others join in this order. */
   readonly nodes: readonly RigNode[];
   /** A function gets a folder for archives that it makes, which is removed even if this process is killed. */
   readonly images: RigImages | ((scratch: string) => Promise<RigImages>);
-  /** Whether any link will be slowed down, which needs further kernel modules. */
-  readonly hasSlowLinks?: boolean;
   /** Aborting it makes pending and later calls reject. An open rig must still be closed. */
   readonly signal?: AbortSignal;
   onProgress?(message: string): void;
 }
 
-export interface ComputerNeeds {
+export interface ComputerNeeds extends RigFeatures {
   readonly hosts: number;
   /** The unpacked size of all images. */
   readonly imageBytes: number;
-  readonly hasSlowLinks?: boolean;
 }
 
 export interface CommandResult {
@@ -108,6 +111,8 @@ export interface Rig {
   cutPower(hosts: readonly RigHost[]): Promise<void>;
   /** Drops packets between two sets of hosts. `everyone` is all other hosts and the router. Cuts may overlap. */
   cut(from: readonly RigHost[], to: readonly RigHost[] | 'everyone', direction?: CutDirection): Promise<Undo>;
+  /** Whether the kernel has killed a process since `startCluster`, because the hosts had used up their share of memory. */
+  ranOutOfMemory(): boolean;
   /** Heals the network, and leaves the hosts running after this process exits. Returns lines that say how to reach them. */
   keep(): Promise<readonly string[]>;
   /** Removes everything, unless the rig is kept. It may be called twice, and during any other call. */

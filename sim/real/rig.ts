@@ -1,6 +1,8 @@
 // Opens a rig with a scenario's nodes and images.
 
 import { resolve } from 'node:path';
+import { at, listAt } from '../../cluster/objects/fields.ts';
+import { replicatedClassName } from '../../cluster/objects/kinds/replicated-class.ts';
 import { workerLabel } from '../../cluster/objects/records/workers.ts';
 import { shellWord } from '../../cluster/shell-word.ts';
 import { openRig } from '../../runtime/rig/rig.ts';
@@ -29,8 +31,19 @@ export async function openRigFor(
     notes.push(...programs.notes);
     return { names: images.filter((image) => !programs.built.includes(image)), archives: programs.archives };
   }
-  const needs = { nodes: rigNodesOf(scenario), images: prepareImages, hasSlowLinks: hasSlowLinks(scenario) };
+  const needs = {
+    nodes: rigNodesOf(scenario),
+    images: prepareImages,
+    hasSlowLinks: hasSlowLinks(scenario),
+    hasReplicatedClaims: objects.some(asksForReplication),
+  };
   return { rig: await openRig({ ...options, ...needs }), notes };
+}
+
+/** A claim, or a StatefulSet's template for one. */
+function asksForReplication(object: unknown): boolean {
+  const claims = [object, ...listAt(object, 'spec.volumeClaimTemplates')];
+  return claims.some((claim) => at(claim, 'spec.storageClassName') === replicatedClassName);
 }
 
 const hasSlowLinks = ({ faults, changes }: Scenario): boolean =>

@@ -91,6 +91,7 @@ export async function runOnRig(rig: Rig, scenario: Scenario, options: RealRunOpt
     const missed = cluster.loop.missedSchedule();
     const hasFaults = scenario.faults.length > 0 || scenario.changes.some(({ action }) => action === 'fault');
     const doubts = [
+      ...(rig.ranOutOfMemory() ? ['this computer had too little memory for the hosts'] : []),
       ...(hasFaults && played.passed && played.faults.length === 0 ? ['none of its faults struck'] : []),
       ...incomplete.map((node) => `some output of the pods on ${node} could not be copied`),
       ...(missed === undefined ? [] : [`this computer was too busy to keep the schedule: ${missed}`]),

@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -62,7 +62,7 @@ onLinux(
 
 onLinux(
   'only kept rigs are listed, even if their mark is damaged, and only they can be removed by id',
-  inLedger(async () => {
+  inLedger(async (folder) => {
     const [kept, running] = [createRecord(), createRecord()];
     markKept(kept, ['a', 'b']);
     assert.equal(
@@ -74,7 +74,7 @@ onLinux(
 
     running.unlock();
     const refusal = await removeKept(running.id).catch(({ message }) => message);
-    assert.is(refusal, `no kept cluster has the id "${running.id}"; there are: ${kept.id}`);
+    assert.is(refusal, `no kept cluster in ${realpathSync(folder)} has the id "${running.id}"; there are: ${kept.id}`);
     assert.is(recordedIds().length, 2);
     kept.unlock();
   }),
