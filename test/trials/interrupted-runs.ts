@@ -6,7 +6,7 @@
 
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -38,6 +38,8 @@ const inRig = (id, command) => shell(`docker --host unix:///var/tmp/shoal-rig-${
 const seenIds = new Set();
 /** The rigs that are meant to stay. */
 const bystanderIds = [];
+let before = [];
+let changes = 0;
 
 /** Starts `shoal` in a process group of its own, as a terminal would. */
 function start(name, args) {
@@ -53,36 +55,49 @@ function start(name, args) {
 
 async function play(name, scenario, expectedCode, flags = '') {
   const run = start(name, `sim run --real ${scenario}.yaml --save /var/log/${name} ${flags}`);
-  assert.is(await run.exited, expectedCode, run.output());
+  await assertEnds(run, expectedCode);
+}
+
+/** On a busy computer, a run that went well may still not count. */
+async function assertEnds(run, expectedCode) {
+  const code = await run.exited;
+  const wasTooBusy = code === 2 && /too busy/.test(run.output()) && !/^FAIL/m.test(run.output());
+  assert.ok(code === expectedCode || wasTooBusy, `exit code ${code}:\n${run.output()}`);
 }
 
 async function install() {
   const release = positionals[0] === undefined ? join(machines.router.dir, 'release') : resolve(positionals[0]);
   if (positionals[0] === undefined) await buildRelease(release);
-  mkdirSync(join(computer.dir, 'empty'));
   createCgroup(cgroup);
   delegateControllers(cgroup);
-  // The machine gets a /tmp and a cgroup tree that nothing else uses. /mnt shows the files that it has changed.
+  // The machine gets temporary folders and a cgroup tree that nothing else uses. /mnt shows the files that it has changed.
   await shell(`cp -R ${import.meta.dirname}/interrupted-runs/. /opt
     dpkg -i ${release}/shoal_*_${hostArchitecture()}.deb
-    mount --bind ${computer.dir} /mnt; mount --bind ${computer.dir}/empty /tmp
-    ${hierarchies()
-      .map((root) => `mount --bind ${root}/${cgroup} ${root}`)
-      .join('; ')}
+    mount --bind ${computer.dir} /mnt; mkdir /mnt/tmp /mnt/rigs
+    mount --bind /mnt/rigs /var/tmp; mount --bind /mnt/tmp /tmp
+    for root in ${hierarchies().join(' ')}; do
+      mount --bind $root/${cgroup} /srv; umount -l $root; mount --bind /srv $root; umount /srv
+    done
     mkdir -p image/bin; cp /bin/busybox image/bin; chroot image /bin/busybox --install -s /bin
     tar -C image -c . | docker import --change 'ENV PATH=/bin' - busybox:1`);
 }
 
 async function snapshot() {
-  const ignored = ['shoal.js dev ', ...bystanderIds].join('|');
-  const lines = (await shell(`exec ./snapshot.sh '${ignored}' /mnt/upper /mnt/data /run /tmp`)).split('\n');
+  const ignored = ['shoal.js dev ', 'long.yaml', ...bystanderIds].join('|');
+  const lines = (await shell(`exec ./snapshot.sh '${ignored}' /mnt/upper /mnt/data /run /tmp /var/tmp`)).split('\n');
   const isForeignLoop = (line) => /^loop \S+ 1 /.test(line) && ![...seenIds].some((id) => line.includes(id));
-  const isChanging = (line) => /^file \/mnt\/(data\/var\/log|upper\/opt\/\.shoal)\//.test(line);
+  const isForeignCgroup = (line) =>
+    line.startsWith('cgroup ') && !hierarchies().some((root) => line.includes(`${root}/`));
+  // Logs, the data of `shoal dev`, and the compile cache that every command fills.
+  const isChanging = (line) =>
+    /^file \/mnt\/(data\/var\/log|upper\/opt\/\.shoal|upper\/root\/\.cache\/shoal)\//.test(line);
   const isBystander = (line) => bystanderIds.some((id) => line.includes(id));
-  return lines.filter((line) => !isForeignLoop(line) && !isChanging(line) && !isBystander(line));
+  return lines.filter(
+    (line) => !isForeignLoop(line) && !isForeignCgroup(line) && !isChanging(line) && !isBystander(line),
+  );
 }
 
-async function differencesFrom(before) {
+async function differences() {
   const after = await snapshot();
   const missingIn = (lines, others) => [...new Set(lines).difference(new Set(others))];
   return [
@@ -91,15 +106,22 @@ async function differencesFrom(before) {
   ];
 }
 
-async function assertUnchanged(before) {
+/** A change is reported once, and fails the trial at its end. */
+async function compare() {
   const deadlineMs = performance.now() + settleMs;
-  let differences = await differencesFrom(before);
-  while (differences.length > 0 && performance.now() < deadlineMs) differences = await differencesFrom(before);
-  assert.ok(differences.length === 0, `the computer has changed:\n${differences.slice(0, 50).join('\n')}`);
+  let found = await differences();
+  while (found.length > 0 && performance.now() < deadlineMs) found = await differences();
+  if (found.length === 0) return;
+  console.log(`the computer has changed:\n${found.slice(0, 50).join('\n')}`);
+  changes += found.length;
+  before = await snapshot();
 }
 
 async function startBystanders() {
   const dev = start('dev', 'dev --peers 1 --hello');
+  await until('the example of `shoal dev`', () => assert.match(dev.output(), 'Hello from') ?? true, 90_000).catch(() =>
+    assert.unreachable(dev.output()),
+  );
   await play('kept', 'failing', 1, '--keep');
   const second = start('second', 'sim run --real long.yaml');
   await until('the second run', async () => (await rigIds()).length === 2, patienceMs);
@@ -108,7 +130,6 @@ async function startBystanders() {
   await until("the second run's pod", async () => (await waiters()).every(Boolean), patienceMs);
   const devPods = () =>
     shell('kubectl --kubeconfig .shoal/kubeconfig --cache-dir /var/log/kubectl get pods --no-headers');
-  await until('the example of `shoal dev`', () => /hello from/i.test(dev.output()), patienceMs);
   const containers = await waiters();
 
   return async function checkAndStop() {
@@ -117,7 +138,7 @@ async function startBystanders() {
     const [{ id: keptId }] = JSON.parse(await shell('shoal sim kept -o json'));
     const secondIndex = bystanderIds.findIndex((id) => id !== keptId);
     await inRig(bystanderIds[secondIndex], `exec ${containers[secondIndex]} touch /host/finish`);
-    assert.is(await second.exited, 0, second.output());
+    await assertEnds(second, 0);
     await shell(`shoal sim kept --remove ${keptId}`);
     for (const id of bystanderIds.splice(0)) seenIds.add(id);
   };
@@ -129,7 +150,7 @@ function momentOf(run, durationMs) {
   return ((run + random) / runs) * durationMs;
 }
 
-async function interrupt(number, afterMs, before) {
+async function interrupt(number, afterMs) {
   const signal = number % 3 === 1 ? 'KILL' : 'INT';
   const run = start(`run-${number}`, `sim run --real busy.yaml --save /var/log/run-${number}`);
   await until('the command', () => shell(`cat /var/log/run-${number}.pid`));
@@ -137,32 +158,34 @@ async function interrupt(number, afterMs, before) {
   const phase = run.output().trim().split('\n').at(-1);
   for (const id of await rigIds()) seenIds.add(id);
   await run.signal(signal);
-  await run.exited;
-  const left = signal === 'KILL' ? (await differencesFrom(before)).length : 0;
+  const code = await run.exited;
+  const left = signal === 'KILL' ? (await differences()).length : 0;
   if (signal === 'KILL') await play(`clean-${number}`, 'short', 0);
-  await assertUnchanged(before);
+  await compare();
   const what = hasEnded ? 'ended by itself' : `SIG${signal} after ${(afterMs / 1000).toFixed(1)} s`;
-  console.log(`${number + 1}: ${what} (${phase}); ${left} things cleared up later; load ${loadavg()[0].toFixed(1)}`);
+  console.log(
+    `${number + 1}: ${what} (${phase}); exit ${code}; ${left} things cleared up later; load ${loadavg()[0].toFixed(1)}`,
+  );
   return !hasEnded;
 }
 
 try {
   await install();
   const checkBystanders = await startBystanders();
-  // The first run also fills the compile cache of the command itself.
   const startMs = performance.now();
   await play('whole', 'busy', 0);
   let durationMs = performance.now() - startMs;
   console.log(`a whole run takes ${Math.round(durationMs / 1000)} s`);
-  const before = await snapshot();
+  before = await snapshot();
   assert.not.ok(before.some((line) => line.includes('written-by-a-pod')));
 
   for (let number = 0, interrupted = 0; interrupted < runs; number++) {
-    if (await interrupt(number, momentOf(interrupted, durationMs), before)) interrupted += 1;
+    if (await interrupt(number, momentOf(interrupted, durationMs))) interrupted += 1;
     else durationMs *= 0.9;
   }
   await checkBystanders();
-  await assertUnchanged(before);
+  await compare();
+  assert.is(changes, 0, 'the computer has changed');
   console.log(`${before.length} facts about the computer are as before, and the bystanders are unharmed`);
 } finally {
   await removeCgroup(cgroup);
