@@ -121,6 +121,22 @@ test('new machines take over the pods and the votes of removed ones', async () =
   );
 });
 
+test('a machine is removed once its pods have stopped, or without that if it is down', async () => {
+  const container = { lifecycle: { preStop: { sleep: { seconds: 25 } } } };
+  async function removedAt(faults) {
+    const { faults: struck } = await run({
+      duration: '40s',
+      manifests: [workload('web', 1, { nodeSelector: { 'kubernetes.io/hostname': 'node-3' } }, { container })],
+      faults,
+      changes: [{ at: '1s', removeNodes: 'node node-3' }, { fault: { drain: 'all' } }],
+    });
+    return struck.at(-1).from;
+  }
+  assert.ok((await removedAt([])) > 26);
+  const afterKill = await removedAt([{ at: '0s', kill: 'node node-3' }]);
+  assert.ok(afterKill > 1 && afterKill < 26);
+});
+
 test('a new machine has its taints before any pod can be bound to it', async () => {
   const taints = [{ key: 'gpu', effect: 'NoSchedule' }];
   const nodeSelector = { pool: 'gpu' };

@@ -2,9 +2,10 @@
 
 import { objectKey } from '../../../cluster/ids.ts';
 import { isReadyNode } from '../../../cluster/objects/conditions.ts';
+import { isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
-import type { Node } from '../../../cluster/objects/types.ts';
-import { get } from '../../../cluster/state/query.ts';
+import type { Node, Pod } from '../../../cluster/objects/types.ts';
+import { get, podsOnNode } from '../../../cluster/state/query.ts';
 import { ApiError, nullIfMissing } from '../../../sdk/client.ts';
 import type { ScenarioNode } from '../nodes.ts';
 import { retrying } from './apply.ts';
@@ -18,6 +19,15 @@ type WaitWhile = (reason: () => string | null) => Promise<unknown>;
 
 const nodeNamed = (cluster: AnyCluster, name: string): Node | null =>
   get(cluster.state(), objectKey(resources.nodes, '', name));
+
+/** Those within their grace period. A node that isn't ready would never report their end. */
+function podsStopping(cluster: AnyCluster, name: string): Pod[] {
+  const node = nodeNamed(cluster, name);
+  if (node === null || !isReadyNode(node)) return [];
+  return podsOnNode(cluster.state(), name).filter(
+    (pod) => pod.metadata.deletionTimestamp !== undefined && !isEnded(pod),
+  );
+}
 
 export async function addNodes(
   cluster: AnyCluster,
@@ -54,7 +64,7 @@ export async function removeNodes(
     cluster.events.emit('removal', name);
     createInjector(cluster)('drain', [name]);
     await waitWhile(() => {
-      const [pod] = podsToDrain(cluster, name);
+      const [pod] = [...podsToDrain(cluster, name), ...podsStopping(cluster, name)];
       if (pod !== undefined) return `${pod.metadata.name} is still on ${name}`;
       const node = nodeNamed(cluster, name);
       return node === null || node.spec?.unschedulable ? null : `${name} is not cordoned`;
