@@ -26,6 +26,7 @@ import type { RealLoop } from './loop.ts';
 import { startMirror } from './mirror.ts';
 import { createNodeFaults } from './node-faults.ts';
 import { createPodNetwork } from './pod-network.ts';
+import { isServing } from './serving.ts';
 import { createRealTransport } from './transport.ts';
 
 export interface RealCluster extends AnyCluster {
@@ -85,7 +86,7 @@ export function attachToCluster(rig: Rig, started: RigCluster, options: RealClus
         events.emit('containers', pod);
       },
       onLine({ pod, name: container }, wallMs, line, isFromExec) {
-        const atMs = loop.nowMs() - (Date.now() - wallMs);
+        const atMs = loop.fromWallMs(wallMs);
         const text = stripVTControlCharacters(line);
         pods.events.emit('line', { pod, container, node: host.name, atMs, text, isFromExec });
       },
@@ -164,10 +165,7 @@ export function attachToCluster(rig: Rig, started: RigCluster, options: RealClus
     patience: { settleMs: scenarioLimits.realPatienceMs, apiMs: options.durationMs + scenarioLimits.realPatienceMs },
     pods: withUpdates(pods, podNetwork.update),
     programs: {
-      isServing({ metadata, spec: { nodeName, containers } }) {
-        const running = runningIn(metadata.uid, nodeName).map(({ name }) => name);
-        return containers.every(({ name }) => running.includes(name));
-      },
+      isServing: (pod) => isServing(pod, runningIn(pod.metadata.uid, pod.spec.nodeName)),
       busyUntilMs: () => busyUntilMs,
       waitOf: () => undefined,
       startMs: () => scenarioLimits.realStartMsMax,

@@ -16,6 +16,8 @@ export interface Leader {
 const searchMs = 200;
 /** How often the leader is asked. A fault that ends its leadership is known at once. */
 const confirmMs = 1_000;
+/** Behind a bad link, a leader may be replaced long before it answers. After this silence, the others are asked too. */
+const overdueMs = 2_000;
 
 /** Returns a function that gives the leader, if clients and a quorum of voters can reach it. */
 export function followLeader(
@@ -58,8 +60,9 @@ export function followLeader(
 
   function candidates(): readonly string[] {
     const current = leader();
-    if (current === undefined) return members().filter(faults.isResponsive);
-    return loop.nowMs() - confirmedMs < confirmMs ? [] : [current.name];
+    const silentMs = loop.nowMs() - confirmedMs;
+    if (current === undefined || silentMs > overdueMs) return members().filter(faults.isResponsive);
+    return silentMs < confirmMs ? [] : [current.name];
   }
 
   (function poll(): void {

@@ -37,8 +37,9 @@ export function copyLog(source: LogSource, onLine: (wallMs: number, text: string
     function passOn(stream: number, stamp: string, text: Buffer): void {
       unfinished.delete(stream);
       lastStamps.set(stream, stamp);
-      newestMs = Math.max(newestMs, Date.parse(stamp));
-      onLine(Date.parse(stamp), text.toString().replace(/\r?\n$/, ''));
+      const wallMs = wallMsOf(stamp);
+      newestMs = Math.max(newestMs, wallMs);
+      onLine(wallMs, text.toString().replace(/\r?\n$/, ''));
     }
     for await (const records of parseLogRecords(await open(follows, signal), source.hasTerminal)) {
       for (const record of records) {
@@ -71,4 +72,10 @@ export function copyLog(source: LogSource, onLine: (wallMs: number, text: string
         ({ cause }: Error) => removedCodes.includes(Number(cause)),
       ),
   };
+}
+
+/** With the digits after the milliseconds, which tell a request in one pod from its answer in another. */
+function wallMsOf(stamp: string): number {
+  const [, rest = '0'] = /\.\d{3}(\d+)/.exec(stamp) ?? [];
+  return Date.parse(stamp) + Number(`0.${rest}`);
 }

@@ -6,6 +6,8 @@ import type { AnyCluster } from '../scenario/runner/any-cluster.ts';
 export type RealLoop = AnyCluster['loop'] & {
   /** Since the loop was created. */
   nowMs(): number;
+  /** Converts a time of the computer's wall clock, and keeps the order of such times. */
+  fromWallMs(wallMs: number): number;
   /** Like `spawn`, for the beginning or the end of a fault, which is due now. */
   spawnOnTime(what: string, task: Promise<unknown>): void;
   /** Whether one of those hasn't finished. */
@@ -20,6 +22,9 @@ export type RealLoop = AnyCluster['loop'] & {
   close(): void;
 };
 
+/** If the wall clock moves this far against the loop's, it was set. */
+const clockStepMs = 1_000;
+
 export function createRealLoop(): RealLoop {
   const startedMs = performance.now();
   const nowMs = (): number => performance.now() - startedMs;
@@ -29,6 +34,15 @@ export function createRealLoop(): RealLoop {
   let isClosed = false;
   const pending = new Set<{ what: string; dueMs: number }>();
   let worst = { what: '', lateMs: 0 };
+
+  /** Each reading of this differs by up to a millisecond, which would reorder the lines that a pod prints in a burst. */
+  let wallOffsetMs = Date.now() - nowMs();
+
+  function fromWallMs(wallMs: number): number {
+    const offsetMs = Date.now() - nowMs();
+    if (Math.abs(offsetMs - wallOffsetMs) > clockStepMs) wallOffsetMs = offsetMs;
+    return wallMs - wallOffsetMs;
+  }
 
   function noteDelay(what: string, dueMs: number): void {
     const lateMs = nowMs() - dueMs;
@@ -56,6 +70,7 @@ export function createRealLoop(): RealLoop {
 
   return {
     nowMs,
+    fromWallMs,
     after,
     failure,
     now: Date.now,

@@ -38,6 +38,8 @@ export function createNodeFaults(options: NodeFaultOptions): NodeFaults {
   const unpowered = new Map<string, number>();
   const stopped = new Map(options.laterNodes.map((name) => [name, 1]));
   const paused = new Map<string, number>();
+  /** Likewise those that make its link lose every packet. */
+  const unlinked = new Map<string, number>();
   const inTransition = new Map<string, number>();
   const cuts = new Set<{ inside: readonly RigHost[]; outside: readonly RigHost[] }>();
 
@@ -163,6 +165,10 @@ export function createNodeFaults(options: NodeFaultOptions): NodeFaults {
       const slowed = host.slowLink({ delayMs: latency, lossPercent: loss * 100 });
       undos.push(lasting(`the bad link of ${host.name}`, slowed, (what, task) => carryOut(host, what, task)));
     }
+    if (loss >= 1) {
+      count(unlinked, host, 1);
+      undos.push(() => void count(unlinked, host, -1));
+    }
     return together(undos);
   }
 
@@ -185,7 +191,7 @@ export function createNodeFaults(options: NodeFaultOptions): NodeFaults {
       loop.spawn(rig.cutPower([host]));
       onPower(host, false);
     },
-    isResponsive: (node) => [offline, unpowered, stopped, paused].every((counts) => !counts.has(node)),
+    isResponsive: (node) => [offline, unpowered, stopped, paused, unlinked].every((counts) => !counts.has(node)),
     areConnected(a, b) {
       const [first, second] = [hostOf(a), hostOf(b)];
       return ![...cuts].some(

@@ -6,9 +6,11 @@ import * as assert from 'uvu/assert';
 import { keyOf, resources } from '../../../../cluster/objects/objects.ts';
 import { place } from '../../../../cluster/state/indexes.ts';
 import { contentsOf, createState, stateOf } from '../../../../cluster/state/state.ts';
+import { followLeader } from '../../../../sim/real/leader.ts';
 import { createRealLoop } from '../../../../sim/real/loop.ts';
 import { createNodeFaults } from '../../../../sim/real/node-faults.ts';
 import { createPodNetwork } from '../../../../sim/real/pod-network.ts';
+import { isServing } from '../../../../sim/real/serving.ts';
 import { createSimPods } from '../../../../sim/world/pods.ts';
 
 /** A host whose shutdown and boot last until the test ends them. */
@@ -25,6 +27,7 @@ function oneHost() {
     shutDown: call('shut down', stopped.promise, false),
     powerOn: call('power on', booted.promise, true),
     startPeer: call('start peer'),
+    slowLink: async () => async () => {},
     killPeer: call('kill peer', booted.promise),
   });
   const rig = { hosts: [host], cutPower: call('cut power', undefined, false), cut: async () => async () => {} };
@@ -75,6 +78,43 @@ test('a node that is removed while it is isolated is not offline afterwards', ()
   faults.remove('a');
   heal();
   assert.is(offline.size, 0);
+});
+
+test("a node whose link loses every packet doesn't respond", () => {
+  const { faults } = oneHost();
+  faults.begin('degrade', ['a'], { loss: 0.5 }, {});
+  assert.ok(faults.isResponsive('a'));
+  const heal = faults.begin('degrade', ['a'], { loss: 1 }, {});
+  assert.not(faults.isResponsive('a'));
+  heal();
+  assert.ok(faults.isResponsive('a'));
+});
+
+test('a new leader is found while the old one has yet to answer', async () => {
+  const members = ['a', 'b', 'c'];
+  const status = (role, term) => ({
+    status: 200,
+    body: JSON.stringify({ role, term, quorum: true, members: members.map((name) => ({ name, voter: true })) }),
+  });
+  const answers = { a: status('leader', 1), b: status('follower', 1), c: status('follower', 1) };
+  let [nowMs, poll] = [0];
+  const loop = { nowMs: () => nowMs, spawn() {}, after: (_ms, work) => (poll = work) };
+  const faults = { isResponsive: () => true, areConnected: () => true };
+  const leader = followLeader(() => members, { request: async (name) => answers[name] }, faults, loop);
+  await turn();
+  assert.is(leader().name, 'a');
+  Object.assign(answers, { a: new Promise(() => {}), b: status('leader', 2) });
+  for (; nowMs <= 3_000; nowMs += 200) await turn(poll());
+  assert.is(leader().name, 'b');
+});
+
+test("a restarted container with a probe doesn't serve on the strength of its predecessor's status", () => {
+  const status = { containerStatuses: [{ name: 'db', containerID: 'docker://old', ready: true }] };
+  const serves = (probes, id) =>
+    isServing({ spec: { containers: [{ name: 'db', ...probes }] }, status }, id ? [{ name: 'db', id }] : []);
+  for (const probes of [{ readinessProbe: {} }, { startupProbe: {} }])
+    assert.equal([serves(probes, 'old'), serves(probes, 'new'), serves(probes)], [true, false, false]);
+  assert.equal([serves({}, 'new'), serves({})], [true, false]);
 });
 
 test('a fault that is still pending counts as late', () => {

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { copyLog } from '../../../../sim/real/logs.ts';
+import { createRealLoop } from '../../../../sim/real/loop.ts';
 
 function record(stream, nanoseconds, text) {
   const body = Buffer.from(`2027-01-01T00:00:01.${String(nanoseconds).padStart(9, '0')}Z ${text}`);
@@ -45,6 +46,17 @@ test('each line arrives once and whole, wherever the connection broke', async ()
     rmSync(dir, { recursive: true });
   }
   assert.not(await copyLog({ socketPath, id: 'c', hasTerminal: false }, assert.unreachable).catchUp());
+});
+
+test('lines keep their order on the timeline, whenever they arrive', () => {
+  const loop = createRealLoop();
+  const wallMs = Date.now();
+  const times = Array.from({ length: 1_000 }, (_, i) => loop.fromWallMs(wallMs + Math.floor(i / 100) / 100));
+  assert.equal(
+    times,
+    times.toSorted((a, b) => a - b),
+  );
+  assert.is(new Set(times).size, 10);
 });
 
 test.run();
