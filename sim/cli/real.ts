@@ -10,7 +10,7 @@ import { openRigFor, removalCommand } from '../real/rig.ts';
 import type { Rig } from '../real/rig.ts';
 import { runOnRig } from '../real/run.ts';
 import type { RealRun, RealRunOptions } from '../real/run.ts';
-import { checkSaveFolder, giveToUser, newSaveFolder, saveLogs, saveRun } from '../real/save.ts';
+import { checkPage, checkSaveFolder, giveToUser, newSaveFolder, saveLogs, saveRun } from '../real/save.ts';
 import { isCounted, tallyRuns } from '../real/tally.ts';
 import type { RunVerdict } from '../real/tally.ts';
 import { loadOutputChecks, loadScenario } from '../scenario/load.ts';
@@ -46,6 +46,7 @@ export async function runRealScenario(file: string, flags: RealFlags): Promise<v
   refuseUnreal(written);
   if (!flags.privileged) refusePrivileged(allManifests(written));
   if (flags.save !== undefined) checkSaveFolder(flags.save);
+  if (flags.page !== undefined) checkPage(flags.page);
   const scenario = withoutPulls(withSeeds(written));
   const outputChecks = await loadOutputChecks(scenario);
   const stop = new AbortController();
@@ -91,14 +92,18 @@ async function playAll(
   let shown: ScenarioResult | undefined;
   let kept: readonly string[] = [];
   const folderOf = (title: string): string => join((folder ??= newSaveFolder()), title.replaceAll(' ', '-'));
+  const isKept = (result: ScenarioResult): boolean => flags.keep === true && hasFailed(result, flags.strict);
 
   try {
     for (const { seed, title } of plannedRuns(scenario, flags)) {
       const onProgress = progressOf(title, scenario.durationMs);
       let timeline: readonly string[] = [];
       const onError = (lines: readonly string[]): void => void (timeline = lines);
-      const run = await runOnRig(rig, scenario, { ...options, seed, onProgress, onError }).catch((error: unknown) => {
-        if (!options.signal.aborted) saveLogs(folderOf(title), timeline, rig.hosts);
+      const onWaiting = (reasons: readonly string[]): void =>
+        reasons.forEach((reason) => progress.print(`${title}: ${printable(reason)}`));
+      const ofRun = { ...options, seed, onProgress, onWaiting, onError, isKept };
+      const run = await runOnRig(rig, scenario, ofRun).catch((error: unknown) => {
+        if (!options.signal.aborted || flags.save !== undefined) saveLogs(folderOf(title), timeline, rig.hosts);
         throw new BadInput(`${title}: ${messageOf(error)}`);
       });
       const { result } = run;
@@ -109,7 +114,7 @@ async function playAll(
       if (shown === undefined || interestOf(verdict) > Math.max(...verdicts.map(interestOf))) shown = result;
       verdicts.push(verdict);
       remarks.add(result);
-      if (!verdict.hasFailed || !flags.keep) continue;
+      if (!isKept(result)) continue;
       kept = [...(await rig.keep()), `Remove it with: ${removalCommand(rig.id)}`];
       break;
     }

@@ -28,6 +28,11 @@ export function imagesOf(scenario: Scenario): string[] {
   return [...new Set([...inPods, ...inRules].filter(isNeeded))].sort();
 }
 
+const hasTag = (image: string): boolean => /:[^/]+$/.test(image);
+
+/** To `docker save`, a name without a tag means all of its tags. */
+export const withTag = (image: string): string => (hasTag(image) ? image : `${image}:latest`);
+
 /** The kinds that the scenario writes, waits for or counts. */
 export function kindsOf({ manifests, changes, faults, expect }: Scenario): Kind[] {
   return [
@@ -69,7 +74,7 @@ function usingLocalImages(manifest: Manifest): Manifest {
       if (image === '') return container;
       // An image that was copied from one engine to another has lost its digest.
       const [tagged = '', digest] = image.split('@');
-      if (digest !== undefined && !/:[^/]+$/.test(tagged)) {
+      if (digest !== undefined && !hasTag(tagged)) {
         const place = manifest.locate([...path.split('.'), i, 'image']);
         throw new BadInput(`${place}: real hosts find an image by its tag; add one before the digest`);
       }

@@ -11,7 +11,7 @@ import type { Scenario } from '../scenario/load.ts';
 import { hostnameLabel, isWorker, reservedLabels } from '../scenario/nodes.ts';
 import type { ScenarioNode } from '../scenario/nodes.ts';
 import { isPodTarget } from '../scenario/pod-target.ts';
-import { allManifests, imagesOf } from './manifests.ts';
+import { allManifests, imagesOf, withTag } from './manifests.ts';
 import { buildProgramImages } from './program-images.ts';
 
 export { listKept, removeKept } from '../../runtime/rig/leftovers.ts';
@@ -29,7 +29,8 @@ export async function openRigFor(
   async function prepareImages(scratch: string): Promise<RigImages> {
     const programs = await buildProgramImages(scenario.images, images, scratch, objects, commands);
     notes.push(...programs.notes);
-    return { names: images.filter((image) => !programs.built.includes(image)), archives: programs.archives };
+    const names = images.filter((image) => !programs.built.includes(image)).map(withTag);
+    return { names, archives: programs.archives };
   }
   const needs = {
     nodes: rigNodesOf(scenario),

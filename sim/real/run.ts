@@ -9,14 +9,17 @@ import type { Rig } from '../../runtime/rig/types.ts';
 import { scenarioLimits } from '../scenario/limits.ts';
 import type { Scenario } from '../scenario/load.ts';
 import type { NamedOutputCheck } from '../scenario/output-check.ts';
+import { unreadyWarnings } from '../scenario/runner/applications.ts';
 import { retrying } from '../scenario/runner/apply.ts';
 import { play } from '../scenario/runner/play.ts';
 import { displayName, toSeconds } from '../scenario/runner/result.ts';
 import type { OutputLine, ScenarioResult } from '../scenario/runner/result.ts';
 import type { RunProgress } from '../scenario/runner/run.ts';
+import { waitUntil } from '../scenario/runner/setup.ts';
 import { attachToCluster } from './cluster.ts';
 import type { RealCluster } from './cluster.ts';
 import { kindsOf } from './manifests.ts';
+import { pullWarnings } from './missing-images.ts';
 import { privilegePolicy } from './privileges.ts';
 
 export interface RealRunOptions {
@@ -26,6 +29,10 @@ export interface RealRunOptions {
   readonly notes: readonly string[];
   readonly signal: AbortSignal;
   onProgress(progress: RunProgress): void;
+  /** Gets a sentence for each application that is slow to start. */
+  onWaiting?(reasons: readonly string[]): void;
+  /** If so, the faults are healed, because nothing could end them later. */
+  isKept?(result: ScenarioResult): boolean;
   /** Gets the Events and the last output of a run that ends without a result. */
   onError?(timeline: readonly string[]): void;
 }
@@ -37,6 +44,7 @@ export interface RealRun {
 }
 
 const progressMs = 1_000;
+const waitingMs = 30_000;
 const pollMs = 100;
 const formingMsMax = 180_000;
 
@@ -53,6 +61,9 @@ export async function runOnRig(rig: Rig, scenario: Scenario, options: RealRunOpt
     onHostEvent: (text) => record('HOST', text),
   });
   cluster.events.on('commit', (changes) => changes.flatMap(eventText).forEach((text) => record('EVENT', text)));
+  cluster.events.on('step', (text) => record('STEP', text));
+  const failedPulls = new Set<string>();
+  cluster.events.on('commit', (changes) => changes.flatMap(pullWarnings).forEach((text) => failedPulls.add(text)));
   const lastLines: typeof happenings = [];
   cluster.pods.events.on('line', ({ atMs, pod, text }) => {
     const line = { atMs, source: displayName(pod), text: text.slice(0, scenarioLimits.outputLineCharactersMax) };
@@ -61,18 +72,28 @@ export async function runOnRig(rig: Rig, scenario: Scenario, options: RealRunOpt
   let originMs: number | null = null;
   let lines: readonly OutputLine[] = [];
   let incomplete: readonly string[] = [];
+  let heal = (): void => {};
+
+  function reportWaiting(): void {
+    if (originMs !== null) return;
+    const unready = unreadyWarnings(cluster, `after ${Math.round(cluster.nowMs() / 1000)} s`);
+    options.onWaiting?.([...unready, ...failedPulls]);
+    cluster.after(waitingMs, reportWaiting);
+  }
 
   async function playAll(): Promise<Omit<ScenarioResult, 'trace'>> {
     await untilFormed(cluster);
     for (const object of options.allowsPrivileged ? [] : privilegePolicy)
       await retrying(cluster, () => cluster.client.apply(object));
     for (const note of options.notes) cluster.notes.add(note);
+    cluster.after(waitingMs, reportWaiting);
     return play(cluster, scenario, {
       outputChecks: options.outputChecks,
       onReady() {
         originMs = cluster.nowMs();
         cluster.loop.startSchedule();
       },
+      onPlayed: (given) => void (heal = given),
       endOutput: async () => void (incomplete = await cluster.endOutput()),
       onOutput: (all) => void (lines = all),
     });
@@ -97,8 +118,14 @@ export async function runOnRig(rig: Rig, scenario: Scenario, options: RealRunOpt
       ...(missed === undefined ? [] : [`this computer was too busy to keep the schedule: ${missed}`]),
     ];
     const events = happenings.map(({ atMs, ...rest }) => ({ at: toSeconds(atMs - (originMs ?? 0)), ...rest }));
-    const warnings = [...played.warnings, ...doubts.map((doubt) => `this run doesn't count, because ${doubt}`)];
-    return { lines, result: { ...played, warnings, real: { doubts, events }, trace: '' } };
+    const warnings = [
+      ...played.warnings,
+      ...failedPulls,
+      ...doubts.map((doubt) => `this run doesn't count, because ${doubt}`),
+    ];
+    const result = { ...played, warnings, real: { doubts, events }, trace: '' };
+    if (options.isKept?.(result)) await Promise.race([healAll(cluster, heal), cluster.loop.failure]);
+    return { lines, result };
   } catch (error) {
     const all = [...happenings, ...lastLines].sort((a, b) => a.atMs - b.atMs);
     options.onError?.(
@@ -127,6 +154,15 @@ async function untilFormed(cluster: RealCluster): Promise<void> {
     if (cluster.nowMs() > deadlineMs) throw new Error(`the cluster did not form: ${obstacle()}`);
     await cluster.sleep(pollMs);
   }
+}
+
+async function healAll(cluster: RealCluster, heal: () => void): Promise<void> {
+  const drained = [...cluster.draining.keys()];
+  const isCordoned = ({ metadata, spec }: Node): boolean => drained.includes(metadata.name) && !!spec?.unschedulable;
+  heal();
+  await waitUntil(cluster, () => cluster.offline.size === 0 && !cluster.hosts.isBusy());
+  await waitUntil(cluster, () => cluster.leader() !== undefined);
+  await waitUntil(cluster, () => !list<Node>(cluster.state(), resources.nodes).some(isCordoned));
 }
 
 function eventText({ type, object }: Change): string[] {

@@ -1,11 +1,23 @@
 // Saves what happened in runs on real hosts, since they can't be repeated exactly.
 
-import { existsSync, lchownSync, mkdirSync, mkdtempSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import {
+  accessSync,
+  constants,
+  existsSync,
+  lchownSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import type { RigHost } from '../../runtime/rig/types.ts';
+import { messageOf } from '../../sdk/environment.ts';
 import { wholeOutputLines } from '../scenario/output/pod-output.ts';
 import { scenarioPage } from '../scenario/output/scenario.ts';
+import { printable } from '../scenario/output/table.ts';
 import { BadInput } from '../world/artefact.ts';
 import type { RealRun } from './run.ts';
 
@@ -14,6 +26,27 @@ export function checkSaveFolder(dir: string): void {
   if (/\.ya?ml$/i.test(dir)) throw new BadInput(`real runs aren't shrunk, so --save takes a folder, not ${dir}`);
   if (existsSync(dir) && (!statSync(dir).isDirectory() || readdirSync(dir).length > 0))
     throw new BadInput(`--save needs a new or empty folder, and ${dir} is neither`);
+  checkWritable(dir);
+}
+
+/** Fails before any run. */
+export function checkPage(file: string): void {
+  if (existsSync(file) && statSync(file).isDirectory())
+    throw new BadInput(`--page needs a file, and ${file} is a folder`);
+  checkWritable(file);
+}
+
+/** Whether the path can be written, or else created with its missing folders. */
+function checkWritable(path: string): void {
+  let existing = resolve(path);
+  while (!existsSync(existing)) existing = dirname(existing);
+  if (existing !== resolve(path) && !statSync(existing).isDirectory())
+    throw new BadInput(`cannot write ${path}: ${existing} is not a folder`);
+  try {
+    accessSync(existing, constants.W_OK);
+  } catch (error) {
+    throw new BadInput(`cannot write ${path}: ${messageOf(error)}`);
+  }
 }
 
 export const newSaveFolder = (): string => giveToUser(mkdtempSync(join(tmpdir(), 'shoal-runs-')));
@@ -28,7 +61,7 @@ export function saveRun(dir: string, { result, lines }: RealRun, hosts: readonly
 
 /** All that a run without a result leaves. */
 export function saveLogs(dir: string, timeline: readonly string[], hosts: readonly RigHost[]): void {
-  write(join(dir, 'timeline.txt'), asText(timeline));
+  write(join(dir, 'timeline.txt'), asText(timeline.map(printable)));
   for (const host of hosts) write(join(dir, 'peers', `${host.name}.log`), host.peerLog());
 }
 

@@ -69,12 +69,15 @@ export function scenarioText(result: ScenarioResult): string {
     .join('\n\n');
 }
 
-/** One row for each application and client of each run. The clients' columns are there only with traffic. */
+/** One row for each application and client of each run. The clients' columns are there only with traffic, and `counts` only for real runs. */
 export function scenarioCsv(results: readonly ScenarioResult[], { header = true } = {}): string {
   const more = results.some(({ traffic }) => traffic !== undefined) ? clientColumns : [];
+  const isReal = results.some(({ real }) => real !== undefined);
   return csvText([
-    ...(header ? [['scenario', 'seed', 'passed', ...csvColumns, 'secondsWithoutQuorum', ...more]] : []),
-    ...results.flatMap(({ name, seed, passed, applications, traffic, secondsWithoutQuorum }) => {
+    ...(header
+      ? [['scenario', 'seed', 'passed', ...csvColumns, 'secondsWithoutQuorum', ...more, ...(isReal ? ['counts'] : [])]]
+      : []),
+    ...results.flatMap(({ name, seed, passed, applications, traffic, secondsWithoutQuorum, real }) => {
       const subjects: Partial<Omit<ApplicationResult & ClientResult, 'timeline'>>[] = [
         ...applications,
         ...(traffic?.clients ?? []).map((client) => ({ ...client, kind: 'Client' })),
@@ -86,6 +89,7 @@ export function scenarioCsv(results: readonly ScenarioResult[], { header = true 
         ...csvColumns.map((column) => subject?.[column] ?? null),
         secondsWithoutQuorum,
         ...more.map((column) => subject?.[column] ?? null),
+        ...(isReal ? [!real?.doubts.length] : []),
       ]);
     }),
   ]);
@@ -98,6 +102,8 @@ export function scenarioPage(result: ScenarioResult): string {
   const verdict = (passed: boolean): Markup =>
     passed ? html`<b class="good">Passed</b>` : html`<b class="bad">Failed</b>`;
   const { traffic } = result;
+  const [doubt] = result.real?.doubts ?? [];
+  const judged = result.expectations.length === 0 ? 'No expectations' : verdict(result.passed);
   const restartsOf = ({ namespace, kind, name }: ApplicationResult): readonly number[] =>
     traffic?.applications.find((each) => each.namespace === namespace && each.kind === kind && each.name === name)
       ?.restarts ?? [];
@@ -117,7 +123,7 @@ export function scenarioPage(result: ScenarioResult): string {
     `${result.name} · Shoal scenario`,
     html`
     <h1>${result.name}</h1>
-    <p>${result.expectations.length === 0 ? 'No expectations' : verdict(result.passed)} · ${summary(result)}</p>
+    <p>${doubt === undefined ? judged : html`<b class="warn">Doesn't count</b>, because ${doubt}`} · ${summary(result)}</p>
     ${listSection(
       'Symptoms',
       result.symptoms.map(({ message, story }) => html`<b class="bad">${message}</b>${storyList(story)}`),

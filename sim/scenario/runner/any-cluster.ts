@@ -116,6 +116,8 @@ export interface ClusterEvents {
     willEnd: boolean,
     detail?: { by: Degradation | undefined; how: string; target: string; pods?: readonly Pod[] } | undefined,
   ];
+  /** A step begins, other than a fault. */
+  step: [description: string];
   /** Just before the drain with which a node's removal begins. */
   removal: [node: string];
   /** Just before a fault hits this pod alone. */

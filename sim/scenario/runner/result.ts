@@ -52,7 +52,7 @@ export type { FaultResult, Interval, OutputLine, Sample };
 export interface RealRunFacts {
   /** Why the run counts neither as passed nor as failed, such as a computer that was too busy. Usually empty. */
   readonly doubts: readonly string[];
-  /** The cluster's Events, with the source `EVENT`, and the hosts' stops and boots, with `HOST`. */
+  /** The cluster's Events, with the source `EVENT`, the steps, with `STEP`, and the hosts' stops and boots, with `HOST`. */
   readonly events: readonly { readonly at: number; readonly source: string; readonly text: string }[];
 }
 

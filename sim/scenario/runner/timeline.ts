@@ -86,7 +86,10 @@ export async function playTimeline(
 
   function start(step: Step, index: number): RunningStep {
     if (step.action === 'fault') begin(drawForStep(step.fault, index, [...cluster.nodes.values()], spec.seed));
-    else if (!isHealed) return startStep(cluster, step);
+    else if (!isHealed) {
+      cluster.events.emit('step', describeStep(step));
+      return startStep(cluster, step);
+    }
     return { done: Promise.resolve(null), obstacle: () => null };
   }
 

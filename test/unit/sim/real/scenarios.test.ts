@@ -1,14 +1,19 @@
 // What becomes of a scenario before it is played on real hosts, and how its runs are summed up.
 
+import { tmpdir } from 'node:os';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { allManifests, imagesOf, withoutPulls } from '../../../../sim/real/manifests.ts';
+import { allManifests, imagesOf, withoutPulls, withTag } from '../../../../sim/real/manifests.ts';
+import { pullWarnings } from '../../../../sim/real/missing-images.ts';
 import { refusePrivileged } from '../../../../sim/real/privileges.ts';
 import { notesOnIgnored, refuseUnreal } from '../../../../sim/real/refusals.ts';
 import { rigNodesOf } from '../../../../sim/real/rig.ts';
+import { checkPage, checkSaveFolder } from '../../../../sim/real/save.ts';
 import { tallyRuns } from '../../../../sim/real/tally.ts';
 import { loadScenario } from '../../../../sim/scenario/load.ts';
+import { scenarioCsv, scenarioPage } from '../../../../sim/scenario/output/scenario.ts';
 import { isSkipped } from '../../../../sim/scenario/runner/apply.ts';
+import { runScenario } from '../../../../sim/scenario/runner/run.ts';
 
 const load = (given) => loadScenario({ nodes: [{ count: 3 }], ...given });
 const pod = (container, name = 'web') => ({
@@ -104,6 +109,18 @@ test('the voters join first, and later nodes wait', async () => {
   );
 });
 
+test('only the latest of an image without a tag is copied', () => {
+  assert.equal(['db', 'db:1', 'registry:5000/db'].map(withTag), ['db:latest', 'db:1', 'registry:5000/db:latest']);
+});
+
+test("a page or a folder that can't be written is refused before any run", () => {
+  const { filename, dirname } = import.meta;
+  assert.throws(() => checkPage(`${filename}/pages/run.html`), /is not a folder/);
+  assert.throws(() => checkSaveFolder(`${filename}/runs`), /is not a folder/);
+  assert.throws(() => checkPage(dirname), /needs a file/);
+  checkPage(`${tmpdir()}/no/such/folder/run.html`);
+});
+
 test('a run on a computer that was too busy counts neither way', () => {
   const run = (seed, hasFailed, ...doubts) => ({ seed, hasFailed, doubts });
   assert.equal(tallyRuns([run(1, true), run(1, true), run(2, false)]), {
@@ -117,6 +134,27 @@ test('a run on a computer that was too busy counts neither way', () => {
   assert.is(tallyRuns([run(1, true), run(2, true, 'it was busy')]).exitCode, 1);
   assert.is(tallyRuns([run(1, false), run(2, false, 'it was busy')]).exitCode, 0);
   assert.is(tallyRuns([run(1, false, 'it was busy')]).exitCode, 2);
+});
+
+test("the page and the CSV of a run that doesn't count say so", async () => {
+  const passed = await runScenario({ nodes: [{}], duration: '1s', expect: [{ maxTimeWithoutQuorum: '1s' }] });
+  const [counted, doubtful] = [[], ['it was busy']].map((doubts) => ({ ...passed, real: { doubts, events: [] } }));
+  assert.match(scenarioPage(counted), 'Passed</b> · seed');
+  assert.match(scenarioPage(doubtful), "Doesn't count</b>, because it was busy · seed");
+  assert.match(scenarioCsv([counted, doubtful]), /,counts\s+.*,true\s+.*,false\s+$/);
+  assert.not.match(scenarioCsv([passed]), 'counts');
+});
+
+test("a pod that can't get its image is told how to", () => {
+  function warningsFor(container, reason) {
+    const status = { containerStatuses: [{ name: 'main', state: { waiting: { reason } } }] };
+    return pullWarnings({ object: { ...pod(container), status } });
+  }
+  assert.equal(warningsFor({ image: 'db:1' }, 'ErrImagePull'), [
+    "the hosts can't pull db:1; list it as images: [{match: 'db:1'}]",
+  ]);
+  assert.match(warningsFor({ imagePullPolicy: 'Always' }, 'ImagePullBackOff')[0], /'web:latest'.*IfNotPresent/);
+  assert.equal(warningsFor({}, 'CrashLoopBackOff'), []);
 });
 
 test('webhook configurations are applied on real hosts', async () => {
