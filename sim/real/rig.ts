@@ -67,6 +67,8 @@ export function rigNodesOf({ nodes, laterNodes = [], voters, scheduler }: Scenar
     peerFlags: [
       ...capacityFlags(node),
       ...labelFlags(node),
+      // It then registers with a taint, which keeps waiting pods away until the node's own taints replace it.
+      ...(laterNodes.includes(node) && node.taints.length > 0 ? ['--cloud-provider=external'] : []),
       ...(typeof scheduler === 'string' && !isWorker(node) ? ['--scheduler-policy', scheduler] : []),
     ],
   }));

@@ -109,6 +109,16 @@ test('the voters join first, and later nodes wait', async () => {
   );
 });
 
+test('a later node with taints is tainted from its first moment', async () => {
+  const taints = [{ key: 'gpu', effect: 'NoSchedule' }];
+  const changes = [{ addNodes: { name: 'gpu', taints } }, { addNodes: { name: 'plain' } }];
+  const nodes = rigNodesOf(await load({ nodes: [{ name: 'first', taints }], changes }));
+  assert.equal(
+    nodes.filter(({ peerFlags }) => peerFlags.includes('--cloud-provider=external')).map(({ name }) => name),
+    ['gpu'],
+  );
+});
+
 test('only the latest of an image without a tag is copied', () => {
   assert.equal(['db', 'db:1', 'registry:5000/db'].map(withTag), ['db:latest', 'db:1', 'registry:5000/db:latest']);
 });
