@@ -180,9 +180,10 @@ export function followEngine(host: Pick<RigHost, 'engineSocket'>, listener: Engi
     async finish() {
       const isOff = boot.signal.aborted;
       close();
-      if (isOff) return true;
-      followed.forEach(copyRest);
-      return (await Promise.all([...followed.values()].map(({ copying }) => copying))).every(Boolean);
+      const all = [...followed.values()];
+      if (!isOff) all.forEach(copyRest);
+      const isAtEnd = isOff || (await Promise.all(all.map(({ copying }) => copying))).every(Boolean);
+      return isAtEnd && !all.some(({ log }) => log.hasGap());
     },
     close,
   };

@@ -6,10 +6,12 @@ import type { IncomingMessage } from 'node:http';
 import { endsLine, parseLogRecords } from '../../runtime/engines/docker/log-records.ts';
 
 export interface LogCopy {
-  /** Reads until the container ends, its host goes down or `signal` is aborted. */
+  /** Reads until the container ends, its host goes down, `signal` is aborted or lines may have been skipped. */
   follow(signal: AbortSignal): Promise<void>;
   /** Reads what the engine has now. Resolves to whether it has nothing more. */
   catchUp(): Promise<boolean>;
+  /** Whether the engine has rotated lines away before they were copied. */
+  hasGap(): boolean;
 }
 
 export interface LogSource {
@@ -25,26 +27,48 @@ const removedCodes = [404, 409];
 const catchUpMsMax = 30_000;
 /** The two streams are stamped separately, so the log isn't strictly in order. */
 const overlapMs = 5_000;
+/** The engine rotates a log at 10 MB, with its escapes, and takes longer than this to write as much. */
+const rotation = { bytesMin: 1_000_000, fillMsMin: 50 };
 
 export function copyLog(source: LogSource, onLine: (wallMs: number, text: string) => void): LogCopy {
   /** By stream: the timestamp of the last line that was passed on. Such timestamps sort as text. */
   const lastStamps = new Map<number, string>();
   let newestMs = 0;
+  let copiedBytes = 0;
+  let hasGap = false;
 
   async function read(follows: boolean, signal: AbortSignal): Promise<void> {
     const known = new Map(lastStamps);
     const unfinished = new Map<number, { stamp: string; text: Buffer }>();
+    const knownUntilMs = newestMs;
+    const openedMs = Date.now();
+    let previous: { wallMs: number; arrivedMs: number } | undefined;
+
+    /**
+     * A follower that falls behind by a whole file of the log goes on in the newest, without a word. That looks like a
+     * pause that was over before its beginning arrived. A new read gets both files, and its overlap shows a loss.
+     */
+    function mayHaveSkippedTo(wallMs: number): boolean {
+      if (!follows || previous === undefined || copiedBytes < rotation.bytesMin || wallMs < openedMs) return false;
+      return wallMs - previous.wallMs > rotation.fillMsMin && wallMs < previous.arrivedMs;
+    }
+
     function passOn(stream: number, stamp: string, text: Buffer): void {
       unfinished.delete(stream);
       lastStamps.set(stream, stamp);
       const wallMs = wallMsOf(stamp);
       newestMs = Math.max(newestMs, wallMs);
+      copiedBytes += stamp.length + text.length;
       onLine(wallMs, text.toString().replace(/\r?\n$/, ''));
     }
     for await (const records of parseLogRecords(await open(follows, signal), source.hasTerminal)) {
       for (const record of records) {
         const { stream, bytes } = record;
         const stamp = bytes.toString('latin1', 0, bytes.indexOf(' '));
+        const wallMs = wallMsOf(stamp);
+        if (previous === undefined && known.size > 0 && wallMs > knownUntilMs) hasGap = true;
+        if (mayHaveSkippedTo(wallMs)) return;
+        previous = { wallMs, arrivedMs: Date.now() };
         if (stamp <= (known.get(stream) ?? '')) continue;
         const text = Buffer.concat([unfinished.get(stream)?.text ?? Buffer.of(), bytes.subarray(stamp.length + 1)]);
         if (endsLine(record) || text.length >= lineBytesMax) passOn(stream, stamp, text);
@@ -65,6 +89,7 @@ export function copyLog(source: LogSource, onLine: (wallMs: number, text: string
   }
 
   return {
+    hasGap: () => hasGap,
     follow: (signal) => read(true, signal).catch(() => undefined),
     catchUp: () =>
       read(false, AbortSignal.timeout(catchUpMsMax)).then(
