@@ -103,7 +103,7 @@ export function excerptOf(
 ): Pick<ScenarioResult, 'output'> {
   if (printers.length === 0) return {};
   const { outputLinesMax, outputLineCharactersMax } = scenarioLimits;
-  const failed = failedAt === undefined ? lines.length : lines.findIndex(({ at }) => at >= failedAt);
+  const failed = lines.findLastIndex(({ at }) => at < (failedAt ?? Infinity)) + 1;
   const end = Math.min(lines.length, Math.max(outputLinesMax, failed + outputLinesMax / 4));
   const kept = lines.slice(Math.max(0, end - outputLinesMax), end).map(({ labels: _, ...line }): OutputLine => {
     const isLong = line.text.length > outputLineCharactersMax;

@@ -13,6 +13,7 @@ import { tallyRuns } from '../../../../sim/real/tally.ts';
 import { loadScenario } from '../../../../sim/scenario/load.ts';
 import { scenarioCsv, scenarioPage } from '../../../../sim/scenario/output/scenario.ts';
 import { isSkipped } from '../../../../sim/scenario/runner/apply.ts';
+import { excerptOf } from '../../../../sim/scenario/runner/output.ts';
 import { runScenario } from '../../../../sim/scenario/runner/run.ts';
 
 const load = (given) => loadScenario({ nodes: [{ count: 3 }], ...given });
@@ -165,6 +166,12 @@ test("a pod that can't get its image is told how to", () => {
   ]);
   assert.match(warningsFor({ imagePullPolicy: 'Always' }, 'ImagePullBackOff')[0], /'web:latest'.*IfNotPresent/);
   assert.equal(warningsFor({}, 'CrashLoopBackOff'), []);
+});
+
+test('a failure after the last line is shown with the end of the output', () => {
+  const lines = Array.from({ length: 5_000 }, (_, at) => ({ at, text: '' }));
+  const lastShown = (failedAt) => excerptOf({ lines, printers: [{}] }, failedAt).output.lines.at(-1).at;
+  assert.equal([undefined, 6_000, 3_000, 0].map(lastShown), [4_999, 4_999, 3_499, 1_999]);
 });
 
 test('webhook configurations are applied on real hosts', async () => {
