@@ -26,6 +26,16 @@ let host;
 
 const shell = async (script) => (await host.run(['sh', '-c', script])).stdout.trim();
 
+/** The kernel may write a file out at any moment, so this writes two unsynced lines before each synced one, until the end. */
+const keepWriting = `: >/unsynced; : >/synced; sync /synced /
+  setsid -f sh -c 'while echo >>/unsynced; do echo >>/unsynced; echo >>/synced; sync /synced; done' >/dev/null 2>&1
+  until [ -s /synced ] && [ "$(wc -l </synced)" -gt 1 ]; do sleep 0.01; done`;
+
+async function assertOnlySyncedLinesStayed() {
+  const [synced, unsynced] = (await shell('wc -l </synced; wc -l </unsynced')).split('\n').map(Number);
+  assert.ok(synced > 0 && unsynced < 2 * synced, `${synced} synced and ${unsynced} unsynced lines`);
+}
+
 /** The rig's cgroups and loop devices. Every process of a rig is in one of these cgroups. */
 function tracesOf(id) {
   const cgroups = globSync(`/sys/fs/cgroup/{,*/}shoal-rig-${id}`);
@@ -123,14 +133,14 @@ onHosts('a host stays cut off until its last cut has ended', async () => {
 onHosts('a power cut loses what was not synced, keeps what was, and closes no connection', async () => {
   const bootId = await shell('cat /proc/sys/kernel/random/boot_id');
   const socket = (await rig.connect(host.ip, 6443)).resume().on('error', () => undefined);
-  await shell('echo kept >/synced; sync /synced /; echo lost >/unsynced; nft add table ip before');
+  await shell(`echo kept >/kept; sync /kept /; nft add table ip before; ${keepWriting}`);
   await rig.cutPower([host]);
   assert.not.ok(host.isOn);
   assert.is(socket.readyState, 'open');
   socket.destroy();
 
   await host.powerOn({ startsPeer: false });
-  assert.is(await shell('cat /synced /unsynced'), 'kept');
+  await assertOnlySyncedLinesStayed();
   assert.is.not(await shell('cat /proc/sys/kernel/random/boot_id'), bootId);
   assert.is(await shell('nft list tables'), '');
 });
@@ -149,7 +159,7 @@ onHosts("the power cut refuses a disk that isn't the one it was told, and then s
 
 onHosts('a power cut ends a shutdown and a boot that are under way', async () => {
   // A frozen engine keeps the shutdown waiting.
-  await shell('echo lost >/unsynced; kill -STOP $(cat /run/docker.pid)');
+  await shell(`kill -STOP $(cat /run/docker.pid); ${keepWriting}`);
   const shutdown = host.shutDown();
   await until('the shutdown to begin', () => shell('ls /run/shoal-stop-pods').then(Boolean), patienceMs);
   await Promise.all([shutdown, rig.cutPower([host])]);
@@ -157,7 +167,7 @@ onHosts('a power cut ends a shutdown and a boot that are under way', async () =>
   assert.not.ok(host.isOn);
 
   await host.powerOn({ startsPeer: false });
-  assert.is(await shell('cat /synced /unsynced'), 'kept');
+  await assertOnlySyncedLinesStayed();
 });
 
 onHosts('the next run clears up after a killed one, and leaves a live and a kept one alone', async () => {
@@ -172,11 +182,11 @@ onHosts('the next run clears up after a killed one, and leaves a live and a kept
 
   await removeAbandoned(() => undefined);
   assert.equal(tracesOf(dead), []);
-  assert.is(await shell('cat /synced'), 'kept');
+  assert.is(await shell('cat /kept'), 'kept');
 
   await rig.keep();
   await removeAbandoned(() => undefined);
-  assert.is(await shell('cat /synced'), 'kept');
+  assert.is(await shell('cat /kept'), 'kept');
 
   await removeKept(rig.id);
   assert.equal(tracesOf(rig.id), []);

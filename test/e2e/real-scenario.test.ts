@@ -23,7 +23,7 @@ needingHosts(test)('a power cut loses what a pod did not sync, and the run is ju
   const result = JSON.parse(stdout);
   assert.equal(verdictsOf(result), [
     ['server: ready replicas at least 1', false],
-    ['a pod prints "earlier starts: 1 synced, 0 unsynced"', true],
+    ['a pod prints "started with its synced writes, and without the others"', true],
     ['"node client.js once" succeeds in pod client', true],
   ]);
   const isCounted = result.real.doubts.every((doubt) => !doubt.includes('too busy'));
@@ -32,10 +32,7 @@ needingHosts(test)('a power cut loses what a pod did not sync, and the run is ju
   assert.equal(result.notes, ['real images behave as they do, so these fields are ignored: startup']);
 
   const saved = (path) => readFileSync(join(dir, 'seed-1', path), 'utf8');
-  assert.match(
-    saved('pods/default/server-0/main.log'),
-    /^earlier starts: 0 synced, 0 unsynced\nearlier starts: 1 synced/,
-  );
+  assert.match(saved('pods/default/server-0/main.log'), /^started without data\nstarted with its synced writes/);
   assert.match(saved('timeline.txt'), /FAULT +kill node store.*HOST +store has booted.*EVENT +Pod server-0: Started/s);
   assert.equal(readdirSync(join(dir, 'seed-1/peers')), ['office.log', 'store.log']);
 

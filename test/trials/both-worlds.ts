@@ -43,12 +43,7 @@ function withClaim(storageClassName) {
 }
 
 const stateless = [workload('Deployment', { emptyDir: {} })];
-const onItsNode = (action, rest) => ({
-  when: { printed: 'earlier starts' },
-  after: '2s',
-  [action]: 'that node',
-  ...rest,
-});
+const onItsNode = (action, rest) => ({ when: { printed: 'started' }, after: '2s', [action]: 'that node', ...rest });
 const scenarios = {
   'node-lost': { duration: '25s', manifests: stateless, faults: [onItsNode('kill')] },
   'power-cut': { duration: '25s', manifests: withClaim('local'), faults: [onItsNode('kill', { for: '5s' })] },
@@ -77,7 +72,7 @@ function startupSeconds({ result, lines }) {
   if (scenarios[result.name].manifests !== stateless) return [];
   return lines.flatMap(({ pod, at, text }) => {
     const placed = result.real.events.find((event) => event.text.startsWith(`Pod ${pod}: Scheduled`));
-    return text.includes(': 0 synced') ? at - placed.at : [];
+    return text === 'started without data' ? at - placed.at : [];
   });
 }
 

@@ -11,6 +11,6 @@ images:
 faults:
   - {when: {printed: the server answers}, kill: node store, for: 1s}
 expect:
-  - {prints: 'earlier starts: 1 synced, 0 unsynced'}
+  - {prints: 'started with its synced writes, and without the others'}
   - {pod: client, command: [node, client.js, once]}
   - {app: server, minReady: 1}
