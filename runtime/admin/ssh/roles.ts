@@ -49,6 +49,9 @@ export function planRoles(
   }
   const replacedWitness = status?.members.find(({ name, witness }) => witness && isReplaced(name));
   if (replacedWitness !== undefined) refuseUnstatedRole(replacedWitness.name, machines, options);
+  // A witness that has left, or that a recovery has left out, still has its settings.
+  const formerWitnesses = machines.filter(({ survey }) => !hasJoined(survey) && survey.settings?.runtime === 'none');
+  if (!options.worker) for (const each of formerWitnesses) refuseUnstatedRole(each.node, [each], options);
   const server = machines.find(({ destination }) => destination === options.server);
   const newServer = server !== undefined && isWitness.get(server.node) === true ? server.node : null;
   if (newServer !== null) isWitness.set(newServer, false);
@@ -72,7 +75,7 @@ function refuseUnstatedRole(replaced: string, machines: readonly Candidate[], { 
   const heir = newcomers.find(({ node }) => node === replaced) ?? newcomers[0];
   if (heir === undefined || newcomers.some(({ destination }) => [witness, server].includes(destination))) return;
   throw new Error(
-    `nothing was changed: ${replaced} is a witness; say what takes its place, ` +
+    `nothing was changed: ${replaced} was a witness; say which role ${heir.destination} gets, ` +
       `with --witness ${heir.destination} or --server ${heir.destination}`,
   );
 }

@@ -4,6 +4,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { planRoles } from '../../../../runtime/admin/ssh/roles.ts';
 import { parse } from 'yaml';
 import { obstacleTo, problemOf } from '../../../../runtime/admin/chores/health.ts';
 import { joinCandidates } from '../../../../runtime/admin/ssh/provision.ts';
@@ -309,5 +310,13 @@ test('the machine that replaces a witness does not become a server unasked', () 
     assert.match(await failure(world.add(['new', 'a'], { replace: ['pi'], server: 'a' })), 'with --witness new');
     assert.is(world.log.length, logged);
   }));
+
+test('a former witness that joins again does not become a server unasked', () => {
+  const pi = { destination: 'you@pi', node: 'pi', survey: { settings: { membership: 'left', runtime: 'none' } } };
+  const status = { members: [{ name: 'a' }, { name: 'b' }] };
+  assert.throws(() => planRoles([pi], status, {}), /with --witness you@pi or --server you@pi/);
+  assert.equal(planRoles([pi], status, { witness: 'you@pi' }).witnesses, ['pi']);
+  assert.equal(planRoles([pi], status, { server: 'you@pi' }).servers, ['a', 'b', 'pi']);
+});
 
 test.run();
