@@ -1,7 +1,7 @@
 // Reproduces known results about NATS JetStream, Redis, PostgreSQL and etcd with `shoal sim run --real`. Each faulty
 // scenario in examples/real/ must show its fault in at least four of five runs, and each sound one must pass ten.
 //
-//     npm run trial known-results -- [--save FOLDER] [nats] [redis/faulty] …
+//     npm run trial known-results -- [--save FOLDER] [--seeds FIRST..LAST] [nats] [redis/faulty] …
 //
 // --save keeps each run's output. Needs root, Docker and Go. An image that Docker lacks is made from packages by
 // known-results/make-images.sh, and removed afterwards.
@@ -27,10 +27,14 @@ const examples = [
   { name: 'postgres', images: ['postgres:18.6'], server: ['postgres'], finding: lostWrites },
   { name: 'etcd', images: ['etcd:v3.4.23'], server: ['etcd'], finding: /^not linearizable/ },
 ];
-const runs = { faulty: 5, sound: 10 };
-const findingsMin = 4;
+const usualSeeds = { faulty: '1..5', sound: '1..10' };
+/** The least share of the runs that must have the known outcome. */
+const sharesMin = { faulty: 4 / 5, sound: 1 };
 
-const { values, positionals } = parseArgs({ options: { save: { type: 'string' } }, allowPositionals: true });
+const { values, positionals } = parseArgs({
+  options: { save: { type: 'string' }, seeds: { type: 'string' } },
+  allowPositionals: true,
+});
 const all = examples.flatMap((example) =>
   (['faulty', 'sound'] as const).map((setting) => ({ ...example, setting, id: `${example.name}/${setting}` })),
 );
@@ -50,22 +54,21 @@ if (process.getuid?.() !== 0 || !succeeds('docker', 'version') || !succeeds('go'
 }
 
 /**
- * `found` is the fault that the example is about. A run is `other` if it fails in another way, fails on a computer that
- * was too busy, or ends before one of its faults.
+ * `found` is the fault that the example is about. A run is `other` if it fails in another way, ends before one of
+ * its faults, or is in doubt because the computer was too busy.
  */
 type Outcome = 'passed' | 'found' | 'other';
 
 function outcomeOf(result: ScenarioResult, finding: RegExp, faultCount: number): Outcome {
-  if (result.faults.length < faultCount) return 'other';
+  if (result.faults.length < faultCount || result.real?.doubts.length !== 0) return 'other';
   if (result.passed) return 'passed';
-  if (!result.real?.keptSchedule) return 'other';
   return result.expectations.every(({ passed, actual }) => passed || finding.test(actual)) ? 'found' : 'other';
 }
 
 async function play({ id, setting, finding }: (typeof all)[number]): Promise<Outcome[]> {
   const file = join(root, 'examples/real', `${id}.yaml`);
   const faultCount = parse(readFileSync(file, 'utf8')).faults.length;
-  const flags = ['--seeds', String(runs[setting]), '-o', 'json'];
+  const flags = ['--seeds', values.seeds ?? usualSeeds[setting], '-o', 'json'];
   if (values.save !== undefined) flags.push('--save', resolve(values.save, id));
   const shoal = spawn(process.execPath, [join(root, 'runtime/cli/shoal.ts'), 'sim', 'run', '--real', file, ...flags], {
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -84,9 +87,11 @@ async function play({ id, setting, finding }: (typeof all)[number]): Promise<Out
       if (!passed) console.log(`  ${expected}: ${actual}`);
     for (const warning of result.warnings) console.log(`  warning: ${warning}`);
   }
-  await closed;
+  const [code] = await closed;
   process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
   assert.not(shoal.killed, 'interrupted');
+  // With any other exit code, the command stopped early or couldn't judge a run.
+  if (code !== 0 && code !== 1) process.exitCode = 1;
   return outcomes;
 }
 
@@ -109,7 +114,8 @@ try {
   for (const scenario of chosen) {
     const outcomes = await play(scenario);
     const count = (wanted: Outcome): number => outcomes.filter((outcome) => outcome === wanted).length;
-    const isAsKnown = scenario.setting === 'faulty' ? count('found') >= findingsMin : count('passed') === runs.sound;
+    const share = count(scenario.setting === 'faulty' ? 'found' : 'passed') / outcomes.length;
+    const isAsKnown = share >= sharesMin[scenario.setting];
     if (!isAsKnown) process.exitCode = 1;
     const counts = [outcomes.length, count('passed'), count('found'), count('other')].map(String);
     rows.push([scenario.id, versionOf(scenario), ...counts, isAsKnown ? 'yes' : 'NO']);
