@@ -14,12 +14,13 @@ import type { RigHost } from '../../runtime/rig/types.ts';
 import { messageOf } from '../../sdk/environment.ts';
 import { scenarioLimits } from '../scenario/limits.ts';
 import { killedCode } from '../scenario/runner/any-cluster.ts';
+import { freezeAtWork } from './catch-at-work.ts';
 import { copyLog } from './logs.ts';
 import type { LogCopy } from './logs.ts';
 
 export interface Engine {
   containers(): ContainerFact[];
-  /** Signals are sent in order, and ignored if the container has ended. */
+  /** A container's signals are sent in order, and ignored if the container has ended. */
   signal(id: string, action: 'pause' | 'unpause' | 'kill'): Promise<void>;
   /** Resolves to the exit code, or to why there is none. */
   exec(container: ContainerFact, command: readonly string[], timeoutMs: number): Promise<number | string>;
@@ -46,14 +47,15 @@ interface Followed {
 const reconnectMs = 100;
 const ofPods = { label: [`${label.kind}=container`] };
 
-export function followEngine(host: Pick<RigHost, 'engineSocket'>, listener: EngineListener): Engine {
+export function followEngine(host: Pick<RigHost, 'engineSocket' | 'run'>, listener: EngineListener): Engine {
   const docker = new Dockerode({ socketPath: host.engineSocket });
   const followed = new Map<string, Followed>();
   /** Aborted as soon as the host is to lose its power, and at the end. */
   let boot = new AbortController();
   /** Logs are followed until the power is really gone. */
   const finishing = new AbortController();
-  let signalling = Promise.resolve();
+  /** By container: the last signal in line. */
+  const signalling = new Map<string, Promise<void>>();
 
   function update(known: Followed, fact: ContainerFact): void {
     // After a power cut, the engine may take a container for running until it has looked.
@@ -119,7 +121,8 @@ export function followEngine(host: Pick<RigHost, 'engineSocket'>, listener: Engi
   async function send(id: string, action: 'pause' | 'unpause' | 'kill'): Promise<void> {
     const container = docker.getContainer(id);
     try {
-      await container[action]();
+      const pid = action === 'pause' ? (await container.inspect()).State.Pid : 0;
+      await (pid > 0 ? freezeAtWork(host, pid, () => container.pause()) : container[action]());
     } catch (error) {
       const { State: now } = (await container.inspect().catch(() => undefined)) ?? {};
       if (now?.Running && (action === 'kill' || now.Paused !== (action === 'pause'))) throw error;
@@ -164,7 +167,11 @@ export function followEngine(host: Pick<RigHost, 'engineSocket'>, listener: Engi
   void keepFollowing(boot.signal);
   return {
     containers: () => [...followed.values()].map(({ fact }) => fact),
-    signal: (id, action) => (signalling = signalling.then(() => send(id, action))),
+    signal(id, action) {
+      const sent = (signalling.get(id) ?? Promise.resolve()).then(() => send(id, action));
+      signalling.set(id, sent);
+      return sent;
+    },
     exec(container, command, timeoutMs) {
       const timeout = AbortSignal.timeout(timeoutMs);
       return exec(container, command, AbortSignal.any([timeout, boot.signal])).catch((error: unknown) =>
