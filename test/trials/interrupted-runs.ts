@@ -7,13 +7,13 @@
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { loadavg } from 'node:os';
+import { loadavg, totalmem } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import * as assert from 'uvu/assert';
 import { hostArchitecture } from '../../runtime/host/architecture.ts';
-import { createCgroup, delegateControllers, hierarchies, removeCgroup } from '../../runtime/rig/cgroups.ts';
+import { createLimitedCgroup, hierarchies, removeCgroup } from '../../runtime/rig/cgroups.ts';
 import { until } from '../until.ts';
 import { startMachines } from './hosts/machines.ts';
 import { buildRelease } from './hosts/release.ts';
@@ -68,8 +68,8 @@ async function assertEnds(run, expectedCode) {
 async function install() {
   const release = positionals[0] === undefined ? join(machines.router.dir, 'release') : resolve(positionals[0]);
   if (positionals[0] === undefined) await buildRelease(release);
-  createCgroup(cgroup);
-  delegateControllers(cgroup);
+  // It gets the processor's shares of the four hosts that run in it.
+  createLimitedCgroup(cgroup, { memoryBytes: totalmem(), processes: 32_768, cpuShares: 4 });
   // The machine gets temporary folders and a cgroup tree that nothing else uses. /mnt shows the files that it has changed.
   await shell(`cp -R ${import.meta.dirname}/interrupted-runs/. /opt
     dpkg -i ${release}/shoal_*_${hostArchitecture()}.deb
@@ -84,7 +84,8 @@ async function install() {
 
 async function snapshot() {
   const ignored = ['shoal.js dev ', 'long.yaml', ...bystanderIds].join('|');
-  const lines = (await shell(`exec ./snapshot.sh '${ignored}' /mnt/upper /mnt/data /run /tmp /var/tmp`)).split('\n');
+  await shell(`exec ./snapshot.sh '${ignored}' /mnt/upper /mnt/data /run /tmp /var/tmp >/mnt/snapshot`);
+  const lines = readFileSync(join(computer.dir, 'snapshot'), 'utf8').split('\n');
   const isForeignLoop = (line) => /^loop \S+ 1 /.test(line) && ![...seenIds].some((id) => line.includes(id));
   const isForeignCgroup = (line) =>
     line.startsWith('cgroup ') && !hierarchies().some((root) => line.includes(`${root}/`));

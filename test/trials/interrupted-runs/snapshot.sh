@@ -9,7 +9,7 @@ find /sys/fs/cgroup -type d -printf 'cgroup %p\n' 2>/dev/null
 sed 's/^/mount /' /proc/self/mounts
 losetup --list --noheadings --raw --output NAME,AUTOCLEAR,BACK-FILE | sed 's/^/loop /'
 [ ! -e /proc/modules ] || sed 's/ .*//; s/^/module /' /proc/modules
-{ nft --stateless list ruleset; iptables-legacy -S; } 2>/dev/null | sed 's/^/firewall /'
+{ nft --stateless list ruleset; iptables-legacy-save | grep -v '^[#:]'; } 2>/dev/null | sed 's/^/firewall /'
 { ip -oneline link; ip route show table all; ip rule; ip netns; } | sed 's/^/network /'
 { docker ps --all --quiet --no-trunc; docker images --format '{{.Repository}}:{{.Tag}} {{.ID}}'; } | sed 's/^/docker /'
 
