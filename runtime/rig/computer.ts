@@ -54,7 +54,7 @@ const replicationPackages = { 'qemu-storage-daemon': 'qemu-system-common', 'qemu
 /** What the kernel would load by itself for the rig, the engines and the peers. */
 const modules = `loop ext4 overlay fuse veth bridge br_netfilter nf_tables nf_conntrack nf_conntrack_netlink nf_nat
   nft_chain_nat nft_ct nft_nat nft_masq nft_redir nft_numgen nft_hash nft_limit nft_fib_ipv4 nft_fib_inet
-  nft_reject_ipv4 nft_reject_inet nft_dup_ipv4 vxlan`.split(/\s+/);
+  nft_reject_ipv4 nft_reject_inet nft_dup_ipv4 nft_meta_bridge vxlan inet_diag tcp_diag udp_diag`.split(/\s+/);
 const slowLinkModules = ['tun', 'sch_ingress', 'cls_u32', 'act_mirred'];
 
 /** Throws one error that lists everything that is missing. It changes nothing. */
