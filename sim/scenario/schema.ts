@@ -181,9 +181,7 @@ export const scenarioSchema = z
       .describe('Supply what the manifests expect from a cluster. By default only for Kubernetes.'),
     fastForward: z.boolean().default(true).describe('Leave out most heartbeats and probes while nothing changes.'),
     nodes: z.array(nodeGroup).min(1),
-    bootTime: duration
-      .optional()
-      .describe("From the return of a node's power until its peer runs. By default no time."),
+    bootTime: duration.optional().describe("From the return of a node's power until it is back. By default no time."),
     workers: count.default(0).describe('So many of the nodes, the last ones, are workers.'),
     voters: z.array(z.string()).optional().describe('The nodes that vote at first. By default the first 1, 3 or 5.'),
     manifests: manifestList.default([]).describe('Files, folders or inline objects. Paths are relative to this file.'),

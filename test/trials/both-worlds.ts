@@ -76,9 +76,11 @@ function startupSeconds({ result, lines }) {
   });
 }
 
-/** Hosts that boot together share this computer's cores, so it differs between scenarios. */
+/** Until a node is ready, which takes a simulated peer no time. Hosts that boot together share this computer's cores. */
 const bootSeconds = ({ real, faults }) =>
-  real.events.filter(({ text }) => text.endsWith('has started')).map(({ at }) => at - faults[0].to);
+  real.events
+    .filter(({ at, text }) => at > faults[0].to && text.includes(': NodeReady: '))
+    .map(({ at }) => at - faults[0].to);
 
 const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(scenarios);
 const load = async (name) => withoutPulls(await loadScenario(sourceOf(name)));
