@@ -42,6 +42,8 @@ const engineFlags = [
 
 /** Enough for an emulated computer. */
 const engineTimeoutMs = 300_000;
+/** On a busy computer, dockerd may give up waiting for its containerd. Its systemd unit would start it again too. */
+const engineStartsMax = 3;
 
 export const engineSocketOf = ({ dir }: Place): string => join(dir, 'docker.sock');
 
@@ -78,14 +80,15 @@ export async function startEngine(place: Place, { pid, enter }: Boot, signal: Ab
   // If the pid is given out again, a path with the rig's name in it can't lead to the computer's engine.
   const socket = `/run/${dirname(place.path)}.sock`;
   const logFile = join(place.dir, 'docker.log');
-  const engine = startDaemon([...enter, 'dockerd', ...engineFlags, `--host=unix://${socket}`], logFile);
   symlinkSync(`/proc/${pid}/root${socket}`, engineSocketOf(place));
   const answers = async (): Promise<boolean> => 'version' in (await findEngine([engineSocketOf(place)]));
   const pace = { pollMs: 50, timeoutMs: engineTimeoutMs, signal };
-  const hasEnded = await within(pace, async () => hasExited(engine) || (await answers()));
-  if (hasEnded === null || hasExited(engine)) {
-    throw new Error(`a host's Docker engine did not start:\n${readFileSync(logFile, 'utf8').slice(-2_000)}`);
+  for (let start = 0; start < engineStartsMax; start++) {
+    const engine = startDaemon([...enter, 'dockerd', ...engineFlags, `--host=unix://${socket}`], logFile);
+    if ((await within(pace, async () => hasExited(engine) || (await answers()))) === null) break;
+    if (!hasExited(engine)) return;
   }
+  throw new Error(`a host's Docker engine did not start:\n${readFileSync(logFile, 'utf8').slice(-2_000)}`);
 }
 
 /** Kills the host's processes. Its disks are unmounted cleanly, unless their power was cut. */
