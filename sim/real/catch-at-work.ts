@@ -4,6 +4,7 @@
 // takes far too long to hit that gap. So a watcher on the host stops the container's first process just after the
 // container begins to compute. Until then it did nothing, as if it had been frozen already.
 
+import { python } from '../../runtime/rig/programs.ts';
 import type { RigHost } from '../../runtime/rig/types.ts';
 
 const watcher = `
@@ -44,7 +45,7 @@ export async function freezeAtWork(
   pid: number,
   freeze: () => Promise<unknown>,
 ): Promise<void> {
-  await host.run(['python3', '-IS', '-c', watcher, String(pid)]);
+  await host.run([...python, watcher, String(pid)]);
   try {
     await freeze();
   } finally {
