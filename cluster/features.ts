@@ -99,7 +99,6 @@ export const features = {
     help: "Resizing init containers, and refusing a resize that exceeds the node's allocatable resources.",
   },
   'restore-points': { level: 7, help: 'Restore points, and keeping backups by hours, days and weeks.' },
-  'restore-room': { level: 8, help: 'A restore in place ends at once if a node has no room for it.' },
   'salvage-undo': { level: 7, help: 'Undoing the salvage of a volume from a copy that turns out to be lost.' },
   'set-aside-data': { level: 8, help: 'Keeping the data that an automatic rollback replaces.' },
   'site-options': { level: 7, help: "Checks of deployed sites' pages, redirects from `www`, and passwords." },
@@ -108,6 +107,10 @@ export const features = {
   'sync-after-write': {
     level: 7,
     help: 'Write-through that is safe on QEMU 10, also for mounted volumes, and that ends where a node lacks what it needs.',
+  },
+  'task-shortages': {
+    level: 8,
+    help: 'Ending a restore in place at once if room is lacking. Recording missing restic.',
   },
   'two-machines': {
     level: 8,

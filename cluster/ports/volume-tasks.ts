@@ -76,4 +76,10 @@ export type TaskReply =
   /** `isLive`: the capture made no full copy, so the upload reads from the volume. */
   | { readonly ok: true; readonly saved?: Saved; readonly isLive?: boolean }
   /** `isInterrupted`: the snapshot was lost while it was sent, so another must be taken. */
-  | { readonly ok: false; readonly message: string; readonly isInterrupted?: boolean; readonly lacksRoom?: boolean };
+  | {
+      readonly ok: false;
+      readonly message: string;
+      readonly isInterrupted?: boolean;
+      readonly lacksRoom?: boolean;
+      readonly lacksRestic?: boolean;
+    };

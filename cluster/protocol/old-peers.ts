@@ -39,6 +39,11 @@ export function isPortUnreachable(fault: { readonly message: string; readonly is
   return fault.isUnreachable ?? fault.message.includes(' at TCP ');
 }
 
+/** Whether a task failed because its node has no restic. Older peers set no `lacksRestic`. */
+export function lacksRestic(task: { readonly message: string; readonly lacksRestic?: boolean }): boolean {
+  return task.lacksRestic ?? task.message.endsWith('restic is not installed; install the package restic');
+}
+
 /** Whether a 404 means that the peer lacks the image store's routes, as before 0.3.0. */
 export const lacksImageStore = (message: string): boolean => message.includes('could not find the requested resource');
 

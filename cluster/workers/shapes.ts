@@ -90,6 +90,7 @@ export const isTaskProgress = having({
   phase: oneOf('running', 'holding', 'releasing', 'uploading', 'copied', 'done', 'failed'),
   attempts: count,
   lacksRoom: optional(flag),
+  lacksRestic: optional(flag),
   message: text,
   finishedAt: optional(text),
   warnings: optional(listOf(text)),

@@ -140,7 +140,18 @@ const rules = new Map([
   rule<VolumeTask>(volumeTasks, {
     owns: (task, { node, state }) => runsTask(task, node, state),
     mayHaveOwned: ({ action }, writer) => action === 'restore' && hasLostWork(writer),
-    fields: ['phase', 'node', 'attempts', 'message', 'lacksRoom', 'finishedAt', 'saved', 'repository', 'warnings'],
+    fields: [
+      'phase',
+      'node',
+      'attempts',
+      'message',
+      'lacksRoom',
+      'lacksRestic',
+      'finishedAt',
+      'saved',
+      'repository',
+      'warnings',
+    ],
     allows: allowsTask,
   }),
   rule<SpareImages>(spareImages, {

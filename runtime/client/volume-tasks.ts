@@ -1,8 +1,9 @@
 // Follows work on volumes from a client. A change of leader doesn't interrupt the work, so it must not end the wait.
 
 import { volumeTaskLimits } from '../../cluster/limits/volume-tasks.ts';
-import { isFinished, resticMissing } from '../../cluster/objects/records/backups/volume-task.ts';
+import { isFinished } from '../../cluster/objects/records/backups/volume-task.ts';
 import type { BackupTask, QuiesceTask } from '../../cluster/objects/records/backups/volume-task.ts';
+import { lacksRestic } from '../../cluster/protocol/old-peers.ts';
 import { volumesPath } from '../../cluster/state/volumes/volume-listing.ts';
 import type {
   RepositoryTaskSummary,
@@ -121,9 +122,6 @@ export function followTask<Task extends TaskSummary | RepositoryTaskSummary>(
 
 export class ResticMissing extends Error {}
 
-/**
- * Turns a failed task's message into a typed error. Nodes report no error code, so this one function matches the text.
- */
-function failureOf({ message }: Pick<TaskSummary, 'message'>): Error {
-  return message.endsWith(resticMissing) ? new ResticMissing(message) : new Error(message);
+function failureOf(task: Pick<TaskSummary, 'message' | 'lacksRestic'>): Error {
+  return lacksRestic(task) ? new ResticMissing(task.message) : new Error(task.message);
 }

@@ -143,7 +143,7 @@ const chart = setup({
       assertEvent(event, 'failed');
       const { restoreRetryMs, retryMs } = volumeTaskLimits;
       const restMs = context.begun?.task.action === 'restore' ? restoreRetryMs : retryMs;
-      return { change: steps.failed(event.problem, event.lacksRoom), restMs };
+      return { change: steps.failed(event.problem, event), restMs };
     }),
   },
   delays: {

@@ -32,13 +32,18 @@ export interface Attempt {
   readonly mountPath: string | null;
 }
 
+interface Shortages {
+  readonly lacksRoom?: boolean | undefined;
+  readonly lacksRestic?: boolean | undefined;
+}
+
 export type StepEvent =
   | { readonly type: 'written' }
   | { readonly type: 'refused' }
   | { readonly type: 'listed'; readonly containers: readonly ContainerFact[] }
   | { readonly type: 'mounted'; readonly path: string }
   | { readonly type: 'succeeded'; readonly saved?: Saved | undefined; readonly isLive?: boolean | undefined }
-  | { readonly type: 'failed'; readonly problem: string; readonly lacksRoom?: boolean | undefined }
+  | ({ readonly type: 'failed'; readonly problem: string } & Shortages)
   /** Nothing is wrong, but the attempt has to start again. */
   | { readonly type: 'interrupted' };
 
@@ -132,7 +137,13 @@ function call({ services: { host }, session }: Attempt, request: TaskCall, answe
     host.expect('volumeTasks', volumeTaskLimits.stepTimeoutMs, (reply) => {
       if (reply?.ok === true) answer({ type: 'succeeded', saved: reply.saved, isLive: reply.isLive });
       else if (reply?.isInterrupted === true) answer({ type: 'interrupted' });
-      else answer({ type: 'failed', problem: reply?.message ?? 'it took too long', lacksRoom: reply?.lacksRoom });
+      else
+        answer({
+          type: 'failed',
+          problem: reply?.message ?? 'it took too long',
+          lacksRoom: reply?.lacksRoom,
+          lacksRestic: reply?.lacksRestic,
+        });
     }),
     request,
     session,
@@ -170,11 +181,13 @@ export const saved =
 
 /** A restore never gives up, because its pods can't start without it. */
 export const failed =
-  (problem: string, lacksRoom = false): Change =>
+  (problem: string, { lacksRoom, lacksRestic }: Shortages = {}): Change =>
   (task, { self, state, wallMs }) => {
     const message = `on node ${self.name}: ${problem}`;
-    if (task.action !== 'restore') return update(task, finished(task, message, wallMs()));
-    return update(task, { ...task, message, ...(lacksRoom && supports(state(), 'restore-room') && { lacksRoom }) });
+    const mayRecord = supports(state(), 'task-shortages');
+    if (task.action !== 'restore')
+      return update(task, { ...finished(task, message, wallMs()), ...(lacksRestic && mayRecord && { lacksRestic }) });
+    return update(task, { ...task, message, ...(lacksRoom && mayRecord && { lacksRoom }) });
   };
 
 export const restored: Change = (task, services) => {

@@ -6,6 +6,7 @@ import type { TaskReply } from '../../../cluster/ports/volume-tasks.ts';
 import { NoRoom } from '../room.ts';
 import type { SessionRequest } from '../tasks.ts';
 import { SnapshotInterrupted } from './live-snapshot.ts';
+import { NoRestic } from './restic.ts';
 import { createSession } from './session.ts';
 
 const ending = new AbortController();
@@ -25,6 +26,7 @@ input.on('line', (line) => {
       message: error.message,
       ...(error instanceof SnapshotInterrupted && { isInterrupted: true }),
       ...(error instanceof NoRoom && { lacksRoom: true }),
+      ...(error instanceof NoRestic && { lacksRestic: true }),
     }))
     .then((reply) => void process.stdout.write(`${JSON.stringify(reply)}\n`));
 });

@@ -8,7 +8,6 @@ import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
 import {
   emptySnapshotId,
   isPathRepository,
-  resticMissing,
   withoutCredentials,
 } from '../../../cluster/objects/records/backups/volume-task.ts';
 import type { Repository, Snapshot } from '../../../cluster/objects/records/backups/volume-task.ts';
@@ -16,6 +15,8 @@ import { MissingProgram } from '../../host/run-program.ts';
 import { mountImageScript } from '../loop-mount.ts';
 import { runChecked, script } from './programs.ts';
 import type { ProgramOptions } from './programs.ts';
+
+export class NoRestic extends MissingProgram {}
 
 /** Returns the repository's id. It is created if there is none and no id is expected. */
 export async function openRepository(repository: Repository, signal?: AbortSignal): Promise<string> {
@@ -247,7 +248,8 @@ async function run(
     try {
       return await runChecked(command, { ...options, env: environmentOf(repository) });
     } catch (error) {
-      if (error instanceof MissingProgram && command[0] === 'restic') throw new MissingProgram(resticMissing);
+      if (error instanceof MissingProgram && command[0] === 'restic')
+        throw new NoRestic('restic is not installed; install the package restic');
       const { message } = error as Error;
       if (leftMs <= 0 || !message.includes('is already locked')) throw new Error(withoutCredentials(message));
     }

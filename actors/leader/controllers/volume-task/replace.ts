@@ -108,7 +108,7 @@ function obstacleOf(state: State, task: ReplaceTask): string | null {
 /** Why there is no room for the new volume. The application runs on the old one meanwhile, so nothing waits for room. */
 function shortageOf(state: State, task: ReplaceTask): string | null {
   const target = moveTargetClaim(state, task);
-  if (target === null || !supports(state, 'restore-room')) return null;
+  if (target === null || !supports(state, 'task-shortages')) return null;
   const subject = `there is no room for a second volume of ${task.claim.name}`;
   const filling = unfinishedTask(state, 'restore', target.metadata.uid);
   if (filling?.lacksRoom === true) return `${subject} ${filling.message}`;

@@ -56,6 +56,8 @@ interface TaskBase extends KubeObject {
   readonly message: string;
   /** A restore or a replace has failed, or last failed, because a disk is too full. Needs feature level 8. */
   readonly lacksRoom?: boolean;
+  /** It has failed because its node has no restic. Needs feature level 8. */
+  readonly lacksRestic?: boolean;
   readonly finishedAt?: string;
   /**
    * The names of the tasks that this task waits for. It starts once the leader sees that they no longer conflict with
@@ -264,8 +266,6 @@ export const isRepositoryVariable = (name: string): boolean =>
   );
 
 export const isPathRepository = ({ location }: Pick<Repository, 'location'>): boolean => location.startsWith('/');
-
-export const resticMissing = 'restic is not installed; install the package restic';
 
 /** Without the user name and password that a URL may hold. */
 export const withoutCredentials = (text: string): string => text.replace(/\/\/[^/\s]*@/g, '//');

@@ -2,14 +2,13 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { resticMissing } from '../../../../cluster/objects/records/backups/volume-task.ts';
 import { saveContents } from '../../../../runtime/admin/backup/contents.ts';
 
 const repository = { location: '/backups', password: 'secret', environment: {}, id: null };
 const saved = { repositoryId: 'f00', snapshot: { id: 'abc', bytes: 1 } };
 
 /** Two nodes, two claims and an image. `failureOf` gives a task's failure, if any. */
-function save(failureOf, planned = {}) {
+function save(failureOf, planned = {}, failureFields = {}) {
   const volumes = ['default/a', 'default/b'].map((claim) => ({ claim, name: 'volume' }));
   const nodes = ['one', 'two'];
   const plan = {
@@ -31,6 +30,7 @@ function save(failureOf, planned = {}) {
         phase: message ? 'failed' : 'done',
         message,
         saved,
+        ...(message && failureFields),
       });
     },
   };
@@ -47,11 +47,16 @@ test('what the plan must leave out makes the backup incomplete, and the claims a
   assert.equal([missing, claims.length], [["can't back up pushed images"], 2]);
 });
 
-test('a node that has no claim needs no restic', async () => {
-  const { missing, images } = await save(({ node }) => node === 'one' && resticMissing);
-  assert.is(missing, undefined);
-  assert.equal(images[0].images, [{ digest: 'sha256:1', name: 'app:1' }]);
-});
+for (const [peer, message, fields] of [
+  ['a node', 'in any words', { lacksRestic: true }],
+  ['an older node', 'on node one: restic is not installed; install the package restic', {}],
+]) {
+  test(`${peer} that has no claim needs no restic`, async () => {
+    const { missing, images } = await save(({ node }) => node === 'one' && message, {}, fields);
+    assert.is(missing, undefined);
+    assert.equal(images[0].images, [{ digest: 'sha256:1', name: 'app:1' }]);
+  });
+}
 
 test('a claim or an image that fails is recorded, and the rest is saved', async () => {
   const { missing, claims } = await save(({ claim, action }) => (claim === 'default/a' || action === 'images') && 'no');
