@@ -31,7 +31,7 @@ export type SubmitOutcome =
       readonly ok: false;
       readonly refusal: Omit<Refusal, 'reason'>
         & { readonly reason: 'Unavailable'; readonly uncertain?: true; readonly overloaded?: true }
-        & { readonly code?: NoRoom['code'] };
+        & { readonly code?: NoRoom['code']; readonly namesVoters?: true };
     };
 
 export type RuntimeResult =

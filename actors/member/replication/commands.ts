@@ -86,8 +86,10 @@ export function createCommands(core: Core, hooks: CommandHooks): Commands {
   const pendingBytesMax = shareOf('writes', core.config.heapBytesMax);
 
   const isHopeless = (): boolean => leader === null && core.now() - leaderlessMs >= limits.noLeaderPatienceMs;
-  const noLeader = (): SubmitOutcome =>
-    unavailable(`no leader: cannot reach voters ${hooks.unreachable().join(', ') || '(all seem alive)'}`);
+  const noLeader = (): SubmitOutcome => {
+    const message = `no leader: cannot reach voters ${hooks.unreachable().join(', ') || '(all seem alive)'}`;
+    return { ok: false, refusal: { reason: 'Unavailable', message, namesVoters: true } };
+  };
 
   function submit(ops: readonly Op[], fence: Term | null, done: (outcome: SubmitOutcome) => void, account?: string,
     projectFence?: ProjectFence): void {

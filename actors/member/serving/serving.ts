@@ -303,12 +303,12 @@ export function createServing(core: Core, parts: ServingParts): Serving {
     parts.commands.submit(ops, null, (outcome) => {
       if (!live.has(incoming.id)) return;
       if (isUnavailable(outcome)) {
-        const { message, uncertain, overloaded, code } = outcome.refusal;
+        const { message, uncertain, overloaded, code, namesVoters } = outcome.refusal;
         respond(incoming.id, overloaded === true ? failure(429, 'TooManyRequests', message)
           : uncertain === true ? failure(504, 'Timeout', message)
             // Without Retry-After, so that the user hears of it at once.
             : code !== undefined ? problemResponse(problem(503, 'ServiceUnavailable', message, {}))
-              : unavailableResponse(message));
+              : unavailableResponse(message, namesVoters));
         return;
       }
       if (!outcome.ok && outcome.refusal.reason === 'Fenced') {
@@ -328,10 +328,10 @@ export function createServing(core: Core, parts: ServingParts): Serving {
   const notCurrent = (): ApiResponse =>
     unavailableResponse('this peer can\'t confirm that its state is current; try another peer');
 
-  function unavailableResponse(message: string): ApiResponse {
+  function unavailableResponse(message: string, namesVoters = false): ApiResponse {
     const { unreachable: voters } = parts.isolation();
     const who = voters.length === 0 ? '' : `; cannot reach voters ${voters.join(', ')}`;
-    const text = `${message}${message.includes('voters') ? '' : who}`;
+    const text = `${message}${namesVoters ? '' : who}`;
     // Within an election's time it is worth trying again. Told so, clients do it for long without a word.
     return isCutOff() ? problemResponse(problem(503, 'ServiceUnavailable', text, {}))
       : failure(503, 'ServiceUnavailable', text);

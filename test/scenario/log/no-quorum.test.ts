@@ -35,6 +35,7 @@ test('not ready, refuses writes without asking for patience, and waits for no de
   const refused = ask(scene, 2, 'POST', configMapsPath, configMap('late'));
   assert.is(refused.status, 503);
   assert.match(refused.body, 'cannot reach voters peer-1, peer-3');
+  assert.not.match(refused.body, /reach voters.*reach voters/);
   assert.is(refused.headers['retry-after'], undefined);
   const log = ask(scene, 2, 'GET', `/api/v1/namespaces/default/pods/${elsewhere}/log`);
   assert.match(log.body, 'the peer of node peer-3 does not answer');
