@@ -8,7 +8,7 @@ import type { Readiness } from '../../cluster/protocol/workers.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { createAgents } from '../agents/agents.ts';
 import type { Agents } from '../agents/agents.ts';
-import { stoppingReason } from '../agents/floating-ip/election.ts';
+import { stoppingReason } from '../../cluster/objects/records/nodes/node-checks.ts';
 import { createHostCalls } from '../agents/host.ts';
 import { createRuntimeCalls } from '../agents/runtime.ts';
 import type { RuntimeCalls } from '../agents/runtime.ts';

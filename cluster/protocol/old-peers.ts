@@ -1,11 +1,30 @@
 // Peers of earlier releases say some things only in a message. This is the one file that matches those sentences, and
-// each function prefers the field that newer peers send.
+// each function prefers the field that newer peers send, if there is one.
 
+import { conditionOf } from '../objects/conditions.ts';
+import { headlines, nodeChecks, stoppingReason } from '../objects/records/nodes/node-checks.ts';
+import type { NodeCheck } from '../objects/records/nodes/node-checks.ts';
 import type { Comparison } from '../objects/records/volumes/replicated-volume.ts';
-import type { StatusCause } from '../objects/types.ts';
+import type { Node, StatusCause } from '../objects/types.ts';
 import { noNodeForCopy } from './dependencies.ts';
 import { stateIsFull } from './not-appended.ts';
 import type { NotAppendedCode } from './not-appended.ts';
+
+/**
+ * The checks that a heartbeat or a Ready condition names. Current peers use this form too, since older ones drop a
+ * heartbeat that has a field they don't know.
+ */
+export function checksIn(reason: string): readonly NodeCheck[] {
+  return reason === '' ? [] : nodeChecks.filter((check) => reason.includes(`${headlines[check]}: `));
+}
+
+export function failedChecksOf(node: Node): readonly NodeCheck[] {
+  const ready = conditionOf(node.status?.conditions, 'Ready');
+  return ready?.status === 'False' ? checksIn(ready.message ?? '') : [];
+}
+
+/** Whether a heartbeat says that its peer is about to stop. For the same reason, this has no field either. */
+export const isStopping = ({ reason }: { readonly reason: string }): boolean => reason === stoppingReason;
 
 /** Why a leader didn't append a command. It sends no code before feature level 5. */
 export function codeOf(refusal: { readonly code?: NotAppendedCode; readonly reason: string }): NotAppendedCode {
@@ -39,7 +58,7 @@ export function isPortUnreachable(fault: { readonly message: string; readonly is
   return fault.isUnreachable ?? fault.message.includes(' at TCP ');
 }
 
-/** Whether a task failed because its node has no restic. Older peers set no `lacksRestic`. */
+/** Whether a task failed because its node has no restic. Nodes set no `lacksRestic` before feature level 8. */
 export function lacksRestic(task: { readonly message: string; readonly lacksRestic?: boolean }): boolean {
   return task.lacksRestic ?? task.message.endsWith('restic is not installed; install the package restic');
 }

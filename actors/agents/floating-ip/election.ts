@@ -3,16 +3,13 @@
 import { objectKey, peerId } from '../../../cluster/ids.ts';
 import type { PeerId } from '../../../cluster/ids.ts';
 import type { FloatingIp } from '../../../cluster/objects/network/floating-ip.ts';
-import { checksIn } from '../../../cluster/objects/records/nodes/node-checks.ts';
+import { checksIn, isStopping } from '../../../cluster/protocol/old-peers.ts';
 import { owningPeer } from '../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { PeerServices } from '../../core/services.ts';
-
-/** The reason in the heartbeat of a peer that is about to stop. It doesn't make the node NotReady. */
-export const stoppingReason = 'the peer is stopping';
 
 /** Lower is better. Without a quorum no node is `ready`, and the best of the rest answers. */
 export const fitness = { ready: 0, withoutLog: 1, notReady: 2, absent: 3 } as const;
@@ -27,7 +24,7 @@ export function fitnessOf(observer: Observer, peer: PeerId): Fitness {
   const isGone = observer.isStale?.() === true ? status === 'dead' : status !== 'alive';
   if (isGone || stranger === true) return fitness.absent;
   if (beat === null) return fitness.ready;
-  if (beat.reason === stoppingReason) return fitness.absent;
+  if (isStopping(beat)) return fitness.absent;
   if (beat.ready) return fitness.ready;
   return checksIn(beat.reason).join() === 'log' ? fitness.withoutLog : fitness.notReady;
 }

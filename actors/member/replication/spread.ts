@@ -20,8 +20,8 @@ import type {
 } from '../../../cluster/protocol/gossip.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { healthLimits } from '../../../cluster/limits/health.ts';
-import { checksIn } from '../../../cluster/objects/records/nodes/node-checks.ts';
 import type { NodeCheck } from '../../../cluster/objects/records/nodes/node-checks.ts';
+import { checksIn } from '../../../cluster/protocol/old-peers.ts';
 import type { Entry, LogEvent, LogMember } from '../../../cluster/protocol/log.ts';
 import type { PeerMessage } from '../../../cluster/messages.ts';
 import { featureLevels } from '../../../cluster/release.ts';

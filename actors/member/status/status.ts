@@ -10,7 +10,7 @@ import type { MemberStatus, PeerStatus, WorkerStatus } from '../../peer/status.t
 import { backupProblems, backupStatuses } from './backups/backup-status.ts';
 import { certificateProblems, certificateStatuses } from './ingress/certificate-problems.ts';
 import { problemsOf } from './problems.ts';
-import { checksIn } from '../../../cluster/objects/records/nodes/node-checks.ts';
+import { checksIn } from '../../../cluster/protocol/old-peers.ts';
 import { releaseOfNode } from '../../../cluster/objects/records/nodes/node-release.ts';
 import { nodeOf } from './nodes/member-nodes.ts';
 import { upgradeStatus } from './nodes/upgrade-status.ts';

@@ -1,9 +1,6 @@
 // The checks that a peer runs on its own node. A failed check travels as the reason in the peer's heartbeat and
 // becomes the message of its Ready condition. It is plain text, so peers of earlier releases pass it on unchanged.
 
-import { conditionOf } from '../../conditions.ts';
-import type { Node } from '../../types.ts';
-
 export const nodeChecks = ['disk', 'engine', 'network', 'dns', 'log', 'agent', 'descriptors'] as const;
 export type NodeCheck = (typeof nodeChecks)[number];
 
@@ -14,7 +11,7 @@ export interface Finding {
 }
 
 /** Other peers recognise a check by these words, so they must not change. */
-const headlines: Readonly<Record<NodeCheck, string>> = {
+export const headlines: Readonly<Record<NodeCheck, string>> = {
   disk: 'the disk is failing',
   engine: 'the container runtime is down',
   network: 'the pod network is broken',
@@ -23,6 +20,9 @@ const headlines: Readonly<Record<NodeCheck, string>> = {
   agent: 'an agent keeps failing',
   descriptors: 'the peer is out of file descriptors',
 };
+
+/** The reason in the heartbeat of a peer that is about to stop. It doesn't make the node NotReady, and must not change. */
+export const stoppingReason = 'the peer is stopping';
 
 export const fixes: Readonly<Record<NodeCheck, string>> = {
   disk: 'Check the file system of its data directory and the disk below it; `dmesg` shows I/O errors.',
@@ -41,13 +41,3 @@ export const findingOfDiskError = (message: string): Finding =>
   /^E[MN]FILE\b/.test(message) ? outOfDescriptors : { check: 'disk', detail: message };
 
 export const describeFinding = ({ check, detail }: Finding): string => `${headlines[check]}: ${detail}`;
-
-/** The checks that a heartbeat or a Ready condition names. */
-export function checksIn(reason: string): readonly NodeCheck[] {
-  return reason === '' ? [] : nodeChecks.filter((check) => reason.includes(`${headlines[check]}: `));
-}
-
-export function failedChecksOf(node: Node): readonly NodeCheck[] {
-  const ready = conditionOf(node.status?.conditions, 'Ready');
-  return ready?.status === 'False' ? checksIn(ready.message ?? '') : [];
-}
