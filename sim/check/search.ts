@@ -66,8 +66,7 @@ export async function search(
         message: `In ${plan.title}, ${message} if it keeps a quorum, as its image suggests. ${advice}`,
       });
     }
-    if (result.warnings.includes(unsettledWarning))
-      notChecked.push({ message: `The outcome of ${plan.title}: ${unsettledWarning}.` });
+    if (result.isUnsettled) notChecked.push({ message: `The outcome of ${plan.title}: ${unsettledWarning}.` });
   }
 
   const install = installPlan(versions);

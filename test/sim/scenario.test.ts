@@ -124,7 +124,7 @@ test('a budget blocks a drain, but not a power cut', async () => {
 
 test('taints and extended resources decide placement, and a pod that cannot start is explained', async () => {
   const gpu = { container: { resources: { limits: { 'example.com/gpu': 1 } } } };
-  const { placements, warnings } = await run({
+  const { placements, warnings, unready } = await run({
     duration: '1s',
     nodes: [
       { name: 'plain' },
@@ -133,7 +133,14 @@ test('taints and extended resources decide placement, and a pod that cannot star
     manifests: [workload('web', 2), workload('train', 2, { tolerations: [{ key: 'gpu', operator: 'Exists' }] }, gpu)],
   });
   assert.equal(Object.values(placements), ['gpu', 'plain', 'plain']);
+  assert.equal(unready, [{ application: 'train', warning: warnings[0] }]);
   assert.match(warnings[0], /train had 1 of 2 replicas ready.*Insufficient example.com\/gpu/);
+});
+
+test('a run says if its time ends before the cluster has settled', async () => {
+  const faults = [{ at: '1s', kill: 'node node-2', for: '1m' }];
+  assert.is((await run({ duration: '3s', untilSettled: true, faults })).isUnsettled, true);
+  assert.is((await run({ untilSettled: true })).isUnsettled, undefined);
 });
 
 test('the examples match the JSON Schema, and maintenance stays within its budget', async () => {

@@ -200,7 +200,8 @@ export async function explore(source: string | ScenarioInput, options: ExploreOp
   }
   const coverage = coverageOf(planned, runs, missed);
   const { assumptions = [], notChecked = [] } = calm;
-  const warnings = calm.warnings.filter((text) => !neverStarted(calm).some((name) => text.startsWith(`${name} had `)));
+  const reported = (calm.unready ?? []).filter(({ application }) => neverStarted(calm).includes(application));
+  const warnings = calm.warnings.filter((text) => !reported.some(({ warning }) => warning === text));
   return {
     seed,
     platform: scenario.platform ?? 'shoal',

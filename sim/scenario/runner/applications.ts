@@ -24,6 +24,7 @@ import type { State } from '../../../cluster/state/state.ts';
 import type { AnyCluster } from './any-cluster.ts';
 import { accountRefusal } from './platform.ts';
 import { displayName } from './result.ts';
+import type { Unready } from './result.ts';
 
 export interface Workload extends KubeObject {
   readonly spec: {
@@ -188,13 +189,17 @@ export const missingPod = (cluster: AnyCluster, workload: Workload): Pod | undef
   );
 
 /** `when` is such as `before any fault`. */
-export const unreadyWarnings = (cluster: AnyCluster, when: string): string[] =>
+export const unreadyApplications = (cluster: AnyCluster, when: string): Unready[] =>
   listApplications(cluster.state()).flatMap((workload) => {
     const { ready, desired } = countReplicas(cluster, workload);
     if (ready >= desired) return [];
     const name = displayName(workload.metadata);
-    return `${name} had ${ready} of ${desired} replicas ready ${when}: ${missingReason(cluster, workload)}`;
+    const warning = `${name} had ${ready} of ${desired} replicas ready ${when}: ${missingReason(cluster, workload)}`;
+    return { application: name, warning };
   });
+
+export const unreadyWarnings = (cluster: AnyCluster, when: string): string[] =>
+  unreadyApplications(cluster, when).map(({ warning }) => warning);
 
 /** Why a replica is missing, in the words of the scheduler, kubelet or controller. */
 export function missingReason(cluster: AnyCluster, workload: Workload): string {

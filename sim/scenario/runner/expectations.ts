@@ -24,9 +24,19 @@ export interface ClusterView {
 export type Check = (cluster: ClusterView) => boolean | void;
 
 /** Called at the end of the run. */
-export type Judge = (measures: Measures) => ExpectationResult[];
+export type Judge = (measures: Measures) => Judged[];
 
-export const quorumSubject = 'time without a quorum';
+export interface Judged extends ExpectationResult {
+  /** What was measured, which selects the story of a failure. A run's result leaves it out. */
+  readonly about?: {
+    readonly application?: ApplicationResult;
+    readonly client?: ClientResult;
+    readonly isQuorum?: true;
+  };
+}
+
+const about = (subject: NonNullable<Judged['about']>, results: readonly ExpectationResult[]): Judged[] =>
+  results.map((result) => ({ ...result, about: subject }));
 
 export function watchExpectation(cluster: AnyCluster, expectation: Expectation, locate: Locate): Judge {
   const { app, client, objects, maxTimeWithoutQuorum } = expectation;
@@ -34,12 +44,17 @@ export function watchExpectation(cluster: AnyCluster, expectation: Expectation, 
   return ({ applications, traffic, secondsWithoutQuorum }) => [
     ...(app === undefined
       ? []
-      : named(app, applications, locate).flatMap((each) => judgeApplication(each, expectation))),
+      : named(app, applications, locate).flatMap((each) =>
+          about({ application: each }, judgeApplication(each, expectation)),
+        )),
     ...(traffic?.clients ?? [])
       .filter(({ name }) => client === name || client === '*')
-      .flatMap((each) => judgeClient(each, expectation)),
+      .flatMap((each) => about({ client: each }, judgeClient(each, expectation))),
     ...judgeObjects(),
-    ...atMost(quorumSubject, secondsWithoutQuorum, inSeconds(maxTimeWithoutQuorum), ' s'),
+    ...about(
+      { isQuorum: true },
+      atMost('time without a quorum', secondsWithoutQuorum, inSeconds(maxTimeWithoutQuorum), ' s'),
+    ),
   ];
 }
 

@@ -6,10 +6,10 @@ import { scenarioLimits } from '../limits.ts';
 import type { Scenario } from '../load.ts';
 import type { Expectation } from '../schema.ts';
 import type { AnyCluster } from './any-cluster.ts';
-import { unreadyWarnings } from './applications.ts';
+import { unreadyApplications } from './applications.ts';
 import { podsNamedBy } from './pod-faults.ts';
 import { toSeconds } from './result.ts';
-import type { ExpectationResult, ScenarioResult } from './result.ts';
+import type { ExpectationResult, Unready } from './result.ts';
 import { awaitOutcome, healFaults } from './setup.ts';
 
 const defaultContainerAnnotation = 'kubectl.kubernetes.io/default-container';
@@ -22,18 +22,18 @@ export async function runLastCommands(
   { expect }: Scenario,
   heal: () => void,
   originMs: number,
-): Promise<Pick<ScenarioResult, 'expectations' | 'warnings'>> {
+): Promise<{ expectations: ExpectationResult[]; unready: Unready[] }> {
   const wanted = expect.filter(({ command }) => command !== undefined);
-  if (wanted.length === 0) return { expectations: [], warnings: [] };
+  if (wanted.length === 0) return { expectations: [], unready: [] };
   await healFaults(cluster, heal);
   await awaitOutcome(cluster);
-  const warnings = unreadyWarnings(cluster, 'after the faults');
+  const unready = unreadyApplications(cluster, 'after the faults');
   const expectations: ExpectationResult[] = [];
   for (const each of wanted) {
     const result = await runCommand(cluster, each);
     expectations.push({ ...result, at: toSeconds(cluster.nowMs() - originMs) });
   }
-  return { expectations, warnings };
+  return { expectations, unready };
 }
 
 async function runCommand(cluster: AnyCluster, expectation: Expectation): Promise<ExpectationResult> {

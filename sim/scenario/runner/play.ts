@@ -10,7 +10,7 @@ import type { OutputLine } from '../lines.ts';
 import type { HostedController, Scenario } from '../load.ts';
 import type { NamedOutputCheck } from '../output-check.ts';
 import type { AnyCluster } from './any-cluster.ts';
-import { isReplica, unreadyWarnings } from './applications.ts';
+import { isReplica, unreadyApplications, unreadyWarnings } from './applications.ts';
 import { applyManifests, isSkipped } from './apply.ts';
 import type { hostController } from './controllers.ts';
 import { watchCheck, watchExpectation } from './expectations.ts';
@@ -84,6 +84,7 @@ export async function play(
   if (!scenario.standIns || controllers.length > 0) await settle(cluster);
   cluster.isSetUp = true;
   const warnings = setupWarnings(cluster, scenario);
+  const unreadyAtFirst = unreadyApplications(cluster, beforeFaults);
 
   options.onReady();
   const originMs = cluster.nowMs();
@@ -115,6 +116,7 @@ export async function play(
     ...outputChecks.map((each) => runOutputCheck(each, output, { faults: timeline.faults, durationSeconds })),
     ...last.expectations,
   ];
+  const unready = [...unreadyAtFirst, ...last.unready];
   const notes = [...(scenario.project?.notes ?? []), ...output.notes, ...cluster.notes];
   return {
     name: scenario.name,
@@ -135,8 +137,10 @@ export async function play(
       ...timeline.warnings,
       ...scenario.expect.flatMap(patternWarnings),
       ...verdicts.flatMap((each) => each.warnings),
-      ...last.warnings,
+      ...last.unready.map(({ warning }) => warning),
     ],
+    ...(unready.length > 0 && { unready }),
+    ...(timeline.isUnsettled && { isUnsettled: true }),
     ...(notes.length > 0 && { notes }),
     ...excerptOf(output, firstFailureAt(ofOutput)),
     log: log.map(({ atMs, message }) => ({ at: toSeconds(atMs - originMs), message })),
@@ -144,11 +148,13 @@ export async function play(
   };
 }
 
+const beforeFaults = 'before any fault';
+
 export function setupWarnings(cluster: AnyCluster, { manifests, changes }: Scenario): string[] {
   const skipped = [...manifests, ...changes.flatMap((change) => change.manifests)]
     .filter(isSkipped)
     .map(({ object }) => `${object.kind} ${object.metadata.name} was left out: its server doesn't run in a simulation`);
-  const unready = unreadyWarnings(cluster, 'before any fault');
+  const unready = unreadyWarnings(cluster, beforeFaults);
   const events = list<KubeEvent>(cluster.state(), resources.events);
   const claims = list<PersistentVolumeClaim>(cluster.state(), storage.claims)
     .filter(({ status }) => status?.phase === 'Pending')

@@ -29,6 +29,10 @@ export interface ScenarioResult {
   readonly assumptions?: readonly string[];
   readonly notChecked?: readonly NotChecked[];
   readonly warnings: readonly string[];
+  /** The warnings that are about an application's missing replicas, if there are any. */
+  readonly unready?: readonly Unready[];
+  /** The run was to last until the cluster had settled, but reached its time limit first. */
+  readonly isUnsettled?: true;
   /** What the run didn't model, such as the containers that ran no program. */
   readonly notes?: readonly string[];
   /** Only if a program ran. */
@@ -48,6 +52,11 @@ export interface ScenarioResult {
 }
 
 export type { FaultResult, Interval, OutputLine, Sample };
+
+export interface Unready {
+  readonly application: string;
+  readonly warning: string;
+}
 
 export interface RealRunFacts {
   /** Why the run counts neither as passed nor as failed, such as a computer that was too busy. Usually empty. */

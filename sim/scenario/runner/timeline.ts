@@ -25,6 +25,7 @@ import { beginLasting } from './strike.ts';
 interface Played extends Pick<ScenarioResult, 'faults' | 'expectations' | 'warnings'> {
   /** Ends the faults that are still in force. No fault or step begins after that. */
   heal(): void;
+  readonly isUnsettled: boolean;
 }
 
 export const unsettledWarning = 'the cluster had not settled by the end';
@@ -47,6 +48,7 @@ export async function playTimeline(
   const active = new Set<FaultResult>();
   const undos = new Set<Undo>();
   let isHealed = false;
+  let isUnsettled = false;
   /** Faults that hit nothing at first, with their targets. Pods may still come to match them. */
   const missed = new Map<FaultResult, readonly string[]>();
   const originMs = cluster.nowMs();
@@ -151,7 +153,8 @@ export async function playTimeline(
       await cluster.sleep(1_000);
       quietSeconds = isOver() ? quietSeconds + 1 : 0;
     }
-    if (quietSeconds === 0) warnings.push(unsettledWarning);
+    isUnsettled = quietSeconds === 0;
+    if (isUnsettled) warnings.push(unsettledWarning);
   } else await cluster.sleep(scenario.durationMs);
   active.forEach(finish);
   for (const [{ action, targets }, reason] of triggers.waiting)
@@ -161,7 +164,7 @@ export async function playTimeline(
     isHealed = true;
     for (const undo of undos) if (undos.delete(undo)) undo();
   }
-  return { faults, heal, expectations: steps.expectations, warnings: [...warnings, ...steps.warnings] };
+  return { faults, heal, isUnsettled, expectations: steps.expectations, warnings: [...warnings, ...steps.warnings] };
 }
 
 /** Starts each step at its time, or after the one before. The function that it returns reports those that fell short. */

@@ -2,11 +2,11 @@
 
 import { scenarioLimits } from '../../limits.ts';
 import type { AnyCluster } from '../any-cluster.ts';
-import { quorumSubject } from '../expectations.ts';
+import type { Judged } from '../expectations.ts';
 import type { Measures } from '../measure.ts';
 import { withoutControlPlane } from '../platform.ts';
-import { displayName, toSeconds } from '../result.ts';
-import type { ApplicationResult, ClientResult, ExpectationResult, ScenarioResult, Symptom } from '../result.ts';
+import { toSeconds } from '../result.ts';
+import type { ApplicationResult, ClientResult, ScenarioResult, Symptom } from '../result.ts';
 import { watchApplications } from './applications.ts';
 import type { Report } from './applications.ts';
 import type { Causes } from './causes.ts';
@@ -34,7 +34,7 @@ export interface SymptomWatch {
   /** Whether all that is broken now has been reported. */
   isDecided(): boolean;
   /** Ends the watch, and gives each failed expectation its story. */
-  explain(measures: Measures, expectations: readonly ExpectationResult[]): Explained;
+  explain(measures: Measures, expectations: readonly Judged[]): Explained;
 }
 
 export function watchSymptoms(
@@ -126,12 +126,11 @@ export function watchSymptoms(
       ];
     };
 
-    function explainExpectation({ expected }: ExpectationResult): readonly (Happening | undefined)[] {
-      const client = clients.find(({ name }) => expected.startsWith(`client ${name}: `));
+    function explainExpectation(about: Judged['about']): readonly (Happening | undefined)[] {
+      const { application: app, client, isQuorum } = about ?? {};
       if (client !== undefined) return explainClient(client);
-      if (expected.startsWith(quorumSubject))
+      if (isQuorum)
         return measures.quorumOutages.flatMap(({ from }) => triggers.on([peers], timeOf(from) + roundingMs));
-      const app = measures.applications.find((each) => expected.startsWith(`${displayName(each)}: `));
       if (app === undefined)
         return [triggers.last(), ...measures.applications.flatMap((each) => applications.atWorst(idOf(each)))];
       const losses = applications.atWorst(idOf(app));
@@ -148,8 +147,8 @@ export function watchSymptoms(
     return {
       symptoms: [...found.values()].map(({ symptom }) => symptom).sort((a, b) => a.at - b.at),
       repairSeconds: toSeconds(applications.repairMs()),
-      expectations: expectations.map((each) =>
-        each.passed ? each : { ...each, story: storyOf(explainExpectation(each)) },
+      expectations: expectations.map(({ about, ...each }) =>
+        each.passed ? each : { ...each, story: storyOf(explainExpectation(about)) },
       ),
     };
   };
