@@ -73,12 +73,12 @@ export async function projectVolumes(
   };
   const { facts, surroundings: seen } = await lookAround(client, request);
   const draft = translate({ ...active, name: namespace }, { ...seen, createsExternal: true }),
-    refusal = draft.refusals.find((text) => text.startsWith('volumes.'));
+    refusal = draft.refusals.find((text) => draft.keyOf(text).startsWith('volumes.'));
   if (refusal !== undefined) throw new Error(refusal);
   if (importing && (await client.get(namespaceOf(live))) === null) await client.create(namespaceOf(live));
   const { className } = importing && facts.choice.isTentative ? await settleClass(client, namespace) : facts.choice;
   const surroundings = { ...(await withAnswers(client, request, seen)), createsExternal: true, className };
-  const { plan, doubts, refusals } = translate({ ...project, name: namespace }, surroundings);
+  const { plan, doubts, refusals, keyOf } = translate({ ...project, name: namespace }, surroundings);
 
   const found = new Map<string, ProjectVolume>(),
     inherited: string[] = [];
@@ -92,7 +92,7 @@ export async function projectVolumes(
           folder = folderOf(manifest);
         const { source } =
           project.services[service]?.volumes?.find((each) => cleanPath(each.target) === cleanPath(target)) ?? {};
-        if (refusals.some((text) => text.startsWith(`volumes.${source}.`))) continue;
+        if (refusals.some((text) => keyOf(text).startsWith(`volumes.${source}.`))) continue;
         const home: Home =
           folder !== undefined
             ? { type: 'folder', path: resolve(compose.directory, folder) }

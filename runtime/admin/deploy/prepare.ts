@@ -30,6 +30,8 @@ export interface Prepared {
   /** The plan's objects that need no write. */
   readonly unchanged: readonly Manifest[];
   readonly warnings: readonly string[];
+  /** Empty for a warning about an image. */
+  readonly keyOf: Translation['keyOf'];
   readonly readImage: ImageReader;
   /** To remember once the deployment begins. */
   readonly choices: Choices;
@@ -53,16 +55,14 @@ export async function draftOf(
 /** Refuses what can be refused before any image is built or pulled. It changes nothing. */
 export async function checkDraft(client: Client, request: Request): Promise<Draft> {
   const draft = await draftOf(client, request);
-  refuse(draft.refusals.filter((finding) => concerns(request, finding)));
+  refuse(draft.refusals.filter((finding) => concerns(request, draft.keyOf(finding))));
   refuse(await preflight(client, askedPart(draft.plan, request), draft.facts));
   return draft;
 }
 
-const concerns = ({ services }: Request, finding: string): boolean =>
-  !finding.startsWith('services.') ||
-  services
-    .flatMap((name) => [name, objectName(name)])
-    .some((name) => ['.', ':'].some((end) => finding.startsWith(`services.${name}${end}`)));
+const concerns = ({ services }: Request, key: string): boolean =>
+  !key.startsWith('services.') ||
+  services.flatMap((name) => [name, objectName(name)]).some((name) => `${key}.`.startsWith(`services.${name}.`));
 
 /** The surroundings with the images' digests and configurations. Without `request.push`, it refuses nothing. */
 export async function lookAround(
@@ -128,7 +128,7 @@ export async function prepare(client: Client, request: Request): Promise<Prepare
   const choice = mustAsk ? await settleClass(client, request.namespace) : facts.choice;
   const settled = { ...surroundings, className: choice.className };
   const translation = translate(project, settled),
-    isAsked = (finding: string): boolean => concerns(request, finding);
+    isAsked = (finding: string): boolean => concerns(request, translation.keyOf(finding));
   refuse(translation.refusals.filter(isAsked));
   const whole = request.recreate
     ? translation.plan
@@ -144,6 +144,7 @@ export async function prepare(client: Client, request: Request): Promise<Prepare
     whole,
     unchanged,
     warnings: [...translation.warnings.filter(isAsked), ...warnings],
+    keyOf: translation.keyOf,
   };
 }
 

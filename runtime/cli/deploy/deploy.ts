@@ -180,7 +180,9 @@ async function withPrepared<T>(
       });
       // Scripts call `run` often, so it repeats only what concerns the files that its command sees.
       [
-        ...prepared.warnings.filter((text) => !isForRun || text.startsWith(`services.${oneOff}.volumes`)),
+        ...prepared.warnings.filter(
+          (text) => !isForRun || prepared.keyOf(text).startsWith(`services.${oneOff}.volumes`),
+        ),
         ...warnings,
       ].forEach(warn);
       const workloads = prepared.plan.units.map(({ workload }) => workload);

@@ -29,6 +29,8 @@ export interface Translation {
   readonly plan: Plan;
   readonly refusals: readonly string[];
   readonly warnings: readonly string[];
+  /** The key that one of these findings is about, such as `services.web.ports`. */
+  keyOf(finding: string): string;
   /** The mounts that are copied although they may be data. */
   readonly doubts: readonly Doubt[];
 }
@@ -43,8 +45,14 @@ export interface Doubt {
 export function translate(given: Project, surroundings: Surroundings): Translation {
   const refusals = new Set<string>(),
     warnings = new Set<string>();
+  const keys = new Map<string, string>();
   function findingsAt(parent: string): Findings {
-    const line = (key: string, text: string): string => `${[parent, key].filter(Boolean).join('.')}: ${text}`;
+    function line(key: string, text: string): string {
+      const path = [parent, key].filter(Boolean).join('.');
+      const finding = `${path}: ${text}`;
+      keys.set(finding, path);
+      return finding;
+    }
     return {
       refuse: (...args) => void refusals.add(line(...args)),
       warn: (...args) => void warnings.add(line(...args)),
@@ -63,8 +71,9 @@ export function translate(given: Project, surroundings: Surroundings): Translati
   );
   const { original } = surroundings;
   if (original?.isGone === false)
-    warnings.add(
-      `name: this is a restored copy of ${original.namespace}, so it gets none of that project's domains and ports, and only reads the nodes' folders`,
+    findingsAt('').warn(
+      'name',
+      `this is a restored copy of ${original.namespace}, so it gets none of that project's domains and ports, and only reads the nodes' folders`,
     );
   const units = withGuests(project, apart, findingsAt('services')).map((unit) =>
       apartFrom(original, { ...unit, workload: withNotedLimits(unit.workload) }),
@@ -82,7 +91,13 @@ export function translate(given: Project, surroundings: Surroundings): Translati
   // As JSON, the objects lose their undefined fields.
   const plan = JSON.parse(JSON.stringify({ namespace, claims, exports, units })) as Plan;
   if (refusals.size === 0) checkClashes(plan, findingsAt(''));
-  return { plan, refusals: [...refusals], warnings: [...warnings], doubts };
+  return {
+    plan,
+    refusals: [...refusals],
+    warnings: [...warnings],
+    keyOf: (finding) => keys.get(finding) ?? '',
+    doubts,
+  };
 }
 
 export const namespaceOf = ({ namespace }: Pick<Plan, 'namespace'>): Manifest => ({

@@ -302,4 +302,10 @@ test('a user without a name is root, except in a service that release 0.5.0 star
   assert.equal(idsOf(':', { ...deployed({}), renews: true }), [0, undefined, 0]);
 });
 
+test('each finding has the key that it is about', () => {
+  const services = { web: { image: 'web', entrypoint: [] } };
+  const { refusals, keyOf } = translate({ name: 'p', services }, surroundings);
+  assert.equal(refusals.map(keyOf), ['services.web.entrypoint']);
+});
+
 test.run();
