@@ -39,6 +39,8 @@ const { only, skip, tier, serial, quick, rewrite, changed, resume, shard, 'save-
 if (tier !== undefined && !tiers.includes(tier)) refuse(`no tier is named "${tier}"; there are: ${tiers.join(', ')}`);
 if (shard !== undefined && parseShard(shard) === null) refuse(`--shard takes K/N, such as 1/3, and not "${shard}"`);
 if (rewrite) process.env['REWRITE'] = '1';
+// tsc, esbuild, kubectl, Helm and Docker are Go programs, which finish sooner with fewer garbage collections.
+process.env['GOGC'] = '300';
 
 const isQuick = (file) => /^test\/(tidy|unit\/)/.test(file) && !/random|fuzz|process-runtime|command-line/.test(file);
 const files = affected(globSync('test/**/*.test.ts').sort())

@@ -1,9 +1,9 @@
 // A worker thread of the trial pool.
 
+import { resolveOwnImportsQuickly } from '../world/own-imports.ts';
 import { serveJobs } from '../world/threads.ts';
 import type { Failure, Trial } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
-import { runTrials } from './trial.ts';
 
 export interface TrialRequest {
   readonly snapshot: Snapshot;
@@ -11,5 +11,8 @@ export interface TrialRequest {
 }
 
 export type TrialReply = Trial[];
+
+resolveOwnImportsQuickly();
+const { runTrials } = await import('./trial.ts');
 
 serveJobs(({ snapshot, failures }: TrialRequest): Promise<TrialReply> => runTrials(snapshot, failures));

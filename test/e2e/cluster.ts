@@ -12,17 +12,14 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { openClient } from '../../runtime/client/requests.ts';
-import { removePods } from '../../runtime/admin/remove-pods.ts';
 import { makeToken } from '../../runtime/cli/membership/token.ts';
 import { peerEnvironment } from '../../runtime/host/allocator.ts';
 import { nodeFlags } from '../../runtime/host/node-flags.ts';
-import { createNetworkIdentity } from '../../runtime/replication/libp2p.ts';
 import { endWithUs, forget } from '../ending.ts';
 import { freePorts } from '../ports.ts';
 import { until } from '../until.ts';
 import { connectClient } from './client.ts';
 import type { ApiClient } from './client.ts';
-import { leftovers } from './leftovers.ts';
 
 // Peers inherit this, and leave the host's /var/log and /var/lib/kubelet alone.
 process.env['SHOAL_SHARED_HOST'] = '1';
@@ -99,6 +96,11 @@ export interface Cluster {
 const shoal = fileURLToPath(new URL('../../runtime/cli/shoal.ts', import.meta.url));
 const startTimeoutMs = 60_000, stopTimeoutMs = 20_000, tokenMs = 600_000;
 
+/** Loads libp2p on demand: that takes a second, and most files that import this one start no cluster through it. */
+async function createNetworkIdentity(dir: string): Promise<string> {
+  return (await import('../../runtime/replication/libp2p.ts')).createNetworkIdentity(dir);
+}
+
 let clusters = 0;
 /**
  * The last part of a peer's address says which addresses its pods have (`runtime/engines/process/address.ts`),
@@ -135,6 +137,8 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     async close() {
       forget(ending);
       await Promise.all(peers.map((peer) => peer.stop().catch(() => peer.kill())));
+      const { removePods } = await import('../../runtime/admin/remove-pods.ts');
+      const { leftovers } = await import('./leftovers.ts');
       const ids = [];
       for (const peer of peers) {
         // A peer that has left has erased its identity.

@@ -56,6 +56,7 @@ test.before(async () => {
     .map((name) => join(root, name));
   cpSync(root, source, { recursive: true, filter: (path) => !generated.includes(path) });
   await run(source, 'git', 'init');
+  for (const setting of ['core.compression', 'pack.window', 'gc.auto']) await run(source, 'git', 'config', setting, '0');
   await run(source, 'git', 'add', '--all');
   await run(source, 'git', '-c', 'user.name=test', '-c', 'user.email=test@example.test', 'commit', '-qm', 'Snapshot');
   symlinkSync(join(root, 'node_modules'), join(source, 'node_modules'));

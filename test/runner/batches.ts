@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
  * The size of a batch, by group: a folder, or `tools` for the asynchronous tests of the simulator's tools. Each process
  * must warm up V8's compilers again, so large batches save CPU time. At these sizes, none runs for more than a few minutes.
  */
-const filesPerBatch = { unit: 45, scenario: 28, sim: 12, tools: 12 };
+const filesPerBatch = { unit: 80, scenario: 52, sim: 12, tools: 12 };
 
 /**
  * These flags save about a sixth of a simulation's CPU time. A larger heap needs fewer garbage collections, and most
@@ -56,6 +56,6 @@ export function batches(files) {
 
 /** Node's arguments for a batch. */
 export function nodeArguments(batch) {
-  if (batch.length === 1) return /^test\/(scenario|sim)\//.test(batch[0]) ? [...simulationFlags, ...batch] : batch;
+  if (batch.length === 1 && !/^test\/(scenario|sim)\//.test(batch[0])) return batch;
   return [...simulationFlags, 'test/runner/run-batch.ts', ...batch];
 }

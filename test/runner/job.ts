@@ -20,8 +20,7 @@ export async function runJob({ files, kind, user }, slot) {
     `SHOAL_TEST_SLOT=${slot}`,
     'SHOAL_SHARED_HOST=1',
     'SHOAL_STRICT=1',
-    // tsc, kubectl, Helm and Docker's client are Go programs, which finish sooner with fewer garbage collections.
-    'GOGC=300',
+    `GOGC=${process.env['GOGC']}`,
   ];
   const child = place.spawn([
     ...priority,

@@ -2,7 +2,9 @@
 // start can inherit this process's flags.
 
 import { pathToFileURL } from 'node:url';
+import { resolveOwnImportsQuickly } from '../../sim/world/own-imports.ts';
 
+resolveOwnImportsQuickly();
 // The tests must not take these arguments for their own.
 const files = process.argv.splice(2);
 // With static imports, every file registers its tests before uvu runs any.

@@ -41,7 +41,7 @@ if [ ! -e /var/you ]; then
   ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key
 fi
 /usr/sbin/sshd -f /dev/null -h /etc/ssh/ssh_host_ed25519_key -o AuthorizedKeysFile=/etc/ssh/authorized_keys -E /var/log/sshd.log
-PATH=${3:+$3:}$PATH dockerd --host unix:///run/docker.sock --host "unix://$dir/docker.sock" >/var/log/docker.log 2>&1 &
+GOGC=300 PATH=${3:+$3:}$PATH dockerd --host unix:///run/docker.sock --host "unix://$dir/docker.sock" >/var/log/docker.log 2>&1 &
 # The shell reaps orphans while it waits, also once Docker has stopped.
 sleep infinity &
 wait
