@@ -18,7 +18,7 @@ import { labLimits } from '../model/limits.ts';
 import { experimentSchema } from '../model/schema.ts';
 import type { ClusterSpec, ExperimentSpec, PolicySpec } from '../model/schema.ts';
 import { rackLabel } from '../model/types.ts';
-import { modelVersion } from '../model/version.ts';
+import { version } from '../model/version.ts';
 import type { Run } from '../results/compare.ts';
 import { readBytes, readTrace, sha256 } from '../../scenario/csv/read.ts';
 import type { Provenance } from '../../scenario/csv/read.ts';
@@ -217,7 +217,7 @@ function listRuns(spec: ExperimentSpec, axes: readonly ReadonlyMap<string, unkno
   const count = axes.reduce((product, { size }) => product * size, spec.seeds.length);
   if (count > labLimits.runsMax) throw new BadInput(`${count} runs exceed ${labLimits.runsMax}; split the experiment`);
   const common = JSON.stringify([
-    modelVersion,
+    version,
     spec.duration,
     spec.startup,
     spec.detection,
