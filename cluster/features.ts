@@ -110,7 +110,7 @@ export const features = {
   },
   'task-shortages': {
     level: 8,
-    help: 'Ending a restore in place at once if room is lacking. Recording missing restic.',
+    help: 'Ending a restore in place at once if room is lacking. A failed task records that its node has no restic.',
   },
   'two-machines': {
     level: 8,

@@ -19,6 +19,7 @@ export type {
   Symptom,
   SymptomKind,
   TrafficResult,
+  Unready,
 } from './scenario/runner/result.ts';
 export type { OutputCheck } from './scenario/output-check.ts';
 export type { LabelledLine } from './scenario/lines.ts';
