@@ -10,7 +10,7 @@ import type { OutputLine } from '../lines.ts';
 import type { HostedController, Scenario } from '../load.ts';
 import type { NamedOutputCheck } from '../output-check.ts';
 import type { AnyCluster } from './any-cluster.ts';
-import { isReplica, unreadyApplications, unreadyWarnings } from './applications.ts';
+import { isReplica, unreadyApplications } from './applications.ts';
 import { applyManifests, isSkipped } from './apply.ts';
 import type { hostController } from './controllers.ts';
 import { watchCheck, watchExpectation } from './expectations.ts';
@@ -83,8 +83,8 @@ export async function play(
   const controllers = scenario.controllers.flatMap((controller) => models?.hostController(controller, addToLog) ?? []);
   if (!scenario.standIns || controllers.length > 0) await settle(cluster);
   cluster.isSetUp = true;
-  const warnings = setupWarnings(cluster, scenario);
   const unreadyAtFirst = unreadyApplications(cluster, beforeFaults);
+  const warnings = setupWarnings(cluster, scenario, unreadyAtFirst);
 
   options.onReady();
   const originMs = cluster.nowMs();
@@ -150,11 +150,15 @@ export async function play(
 
 const beforeFaults = 'before any fault';
 
-export function setupWarnings(cluster: AnyCluster, { manifests, changes }: Scenario): string[] {
+export function setupWarnings(
+  cluster: AnyCluster,
+  { manifests, changes }: Scenario,
+  unreadyAtFirst = unreadyApplications(cluster, beforeFaults),
+): string[] {
   const skipped = [...manifests, ...changes.flatMap((change) => change.manifests)]
     .filter(isSkipped)
     .map(({ object }) => `${object.kind} ${object.metadata.name} was left out: its server doesn't run in a simulation`);
-  const unready = unreadyWarnings(cluster, beforeFaults);
+  const unready = unreadyAtFirst.map(({ warning }) => warning);
   const events = list<KubeEvent>(cluster.state(), resources.events);
   const claims = list<PersistentVolumeClaim>(cluster.state(), storage.claims)
     .filter(({ status }) => status?.phase === 'Pending')
