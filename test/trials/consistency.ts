@@ -113,6 +113,7 @@ async function healthy() {
       // The office asks the first member for the status.
       follower: hostOf(({ voter, leader, name }) => voter && !leader && name !== peers[0].name),
       database: hostOf(({ name }) => name === spec.nodeName),
+      withoutLocalWrites: databases[1].withoutWrites,
       untilLearnerVotes: () =>
         untilStatus('the learner to vote', (now) =>
           now.members.some(({ name, voter }) => voter && name === learner.name),

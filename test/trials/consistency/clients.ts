@@ -79,7 +79,11 @@ async function client(peer: Peer): Promise<void> {
     const slot = randomInt(keys.length);
     if (keys[slot]!.cost >= keyCostMax) retired.push(...keys.splice(slot, 1, newKey()));
     const old = retired.shift();
-    if (old !== undefined) await write(peer, old, 'delete');
+    // Keys are replaced during every outage, and only a read after it shows whether their last writes were lost.
+    if (old !== undefined) {
+      if (await read(peer, old)) await write(peer, old, 'delete');
+      else retired.push(old);
+    }
     const action = pick([
       'list',
       'read',
@@ -98,12 +102,14 @@ async function client(peer: Peer): Promise<void> {
   }
 }
 
-async function read(peer: Peer, key: Key): Promise<void> {
+/** Returns whether it got a current answer. */
+async function read(peer: Peer, key: Key): Promise<boolean> {
   const calledMs = performance.now();
   const { status, isStale, body } = await send(peer, 'GET', `${path}/${key.name}`);
-  if (isStale || (status !== 200 && status !== 404)) return;
+  if (isStale || (status !== 200 && status !== 404)) return false;
   const version = status === 200 ? versionOf(body) : undefined;
   answered(peer, key, calledMs, { op: 'read', value: version?.value ?? null }, version);
+  return true;
 }
 
 /** By status code. Any other leaves it unknown whether the write took effect. */

@@ -65,6 +65,7 @@ export function startAppending(spawn, ips: readonly string[], nodePort: number) 
   let appended = 0;
   let acknowledged = 0;
   let isStopped = false;
+  let isReadOnly = false;
 
   /** `use` gets a function that resolves to a query's one row, and rejects if none comes. Resolves to whether all did. */
   async function session(use): Promise<boolean> {
@@ -110,7 +111,7 @@ export function startAppending(spawn, ips: readonly string[], nodePort: number) 
 
   async function work(query): Promise<void> {
     for (; !isStopped; await sleep(randomInt(200)))
-      await (randomInt(5) === 0 ? read(query, randomInt(lastKey() + 1)) : append(query));
+      await (isReadOnly || randomInt(5) === 0 ? read(query, randomInt(lastKey() + 1)) : append(query));
   }
 
   const clients = Array.from({ length: clientsPerDatabase }, async () => {
@@ -118,6 +119,10 @@ export function startAppending(spawn, ips: readonly string[], nodePort: number) 
   });
   return {
     acknowledged: () => acknowledged,
+    async withoutWrites(meanwhile) {
+      isReadOnly = true;
+      await meanwhile().finally(() => (isReadOnly = false));
+    },
     stop() {
       isStopped = true;
       return Promise.all(clients);

@@ -11,6 +11,12 @@ const anyWay = () => (randomInt(2) === 0 ? 'inbound' : 'outbound');
 /** Each takes the faults, and the hosts by their roles. `database` runs the database on the replicated claim. */
 export const rounds = {
   'all-off': ({ off }, { all }) => off(all, seconds(1, 4)),
+  // A flush empties the whole disk's cache, so busy neighbours would hide a volume that never flushes.
+  'all-off-quietly': ({ off }, { all, withoutLocalWrites }) =>
+    withoutLocalWrites(async () => {
+      await Promise.all(all.map((host) => host.pausePeer()));
+      await after(1, 2, () => off(all, seconds(1, 4)));
+    }),
   'new-voter': ({ crash }, { follower, untilLearnerVotes }) => crash(follower, untilLearnerVotes),
   'leader-paused': ({ pause }, { leader }) => pause(leader, seconds(3, 8)),
   'database-off': ({ off }, { database }) => off([database], seconds(12, 30)),
