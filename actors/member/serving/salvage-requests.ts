@@ -58,15 +58,8 @@ export function planSalvage(state: State, request: unknown, birth: () => Birth):
   if (isProblem(source)) return source;
   if (!isNodeReady(state, source.node)) return conflict(`node ${source.node} is not ready`);
   if (at(request, 'split') === true) return planSplit(state, volume, source, birth);
-  if (record?.attachment && ['Healthy', 'Degraded'].includes(volumeHealth(state, record).health))
-    return conflict('the volume works and is mounted; stop its pods before you salvage it');
-  if (record?.attachment && !isNodeReady(state, record.attachment.node)) {
-    const { health, goodCopies, requiredCopies } = volumeHealth(state, record);
-    if (health === 'Blocked' && goodCopies >= requiredCopies)
-      return conflict(
-        `the volume has enough good copies, and works again once its pods leave ${record.attachment.node}`,
-      );
-  }
+  const objection = record && objectionToSalvage(state, record, source);
+  if (objection !== null) return conflict(objection);
   const { id, sizeBytes, loss } = source;
   const answer: SalvageAnswer = { id, sizeBytes, loss, rebuilds: source.isRetained !== true };
   if (source.isRetained === true) return { ops: [], answer };
@@ -79,6 +72,21 @@ export function planSalvage(state: State, request: unknown, birth: () => Birth):
     ...(record !== null && supports(state, 'salvage-undo') && { beforeSalvage: setAside(record) }),
   };
   return { ops: [writeRecord(record, salvaged), ...displaceChores(state, born.nowWallMs)], answer };
+}
+
+function objectionToSalvage(state: State, record: VolumeRecord, source: Source): string | null {
+  const { health, goodCopies, requiredCopies, copies } = volumeHealth(state, record);
+  const { attachment } = record;
+  const good = copies.find((copy) => copy.state === 'InSync');
+  const isResyncing = record.copies.some(({ id, inSync, role }) => id === source.id && !inSync && role !== 'idle');
+  if (isResyncing && good !== undefined)
+    return `the copy on ${source.node} is being resynced, and is incomplete; the one on ${good.node} is in sync`;
+  if (attachment === null) return null;
+  if (['Healthy', 'Degraded'].includes(health))
+    return 'the volume works and is mounted; stop its pods before you salvage it';
+  if (!isNodeReady(state, attachment.node) && health === 'Blocked' && goodCopies >= requiredCopies)
+    return `the volume has enough good copies, and works again once its pods leave ${attachment.node}`;
+  return null;
 }
 
 function losesWrites(state: State, record: VolumeRecord | null, source: Source): boolean {

@@ -1,6 +1,6 @@
 // A user who backs up claims, restores them in place or under new names, moves local ones to replicated volumes, and
 // cancels some of that. Its class and its claims draw their options, their numbers of copies change, and it salvages
-// volumes from any copy.
+// volumes from any copy that has a file system.
 
 import { copiesAnnotation, replicatedProvisioner } from '../../../cluster/objects/kinds/replicated-class.ts';
 import { claimKey } from '../../../cluster/objects/kinds/storage.ts';
@@ -11,6 +11,7 @@ import { get } from '../../../cluster/state/query.ts';
 import { recordOf } from '../../../cluster/state/volumes/replicated-volumes.ts';
 import { volumesPath } from '../../../cluster/state/volumes/volume-listing.ts';
 import { allTasks } from '../../../cluster/state/backups/volume-tasks.ts';
+import { superblock } from '../../world/ports/replicated/file-system.ts';
 import { allBlocks } from '../../world/ports/replicated/store.ts';
 import type { SimVolumeTasks } from '../../world/ports/volume-tasks.ts';
 import type { World } from '../../world/world.ts';
@@ -93,8 +94,11 @@ export function startArchivist(client: UserClient, world: World, port: SimVolume
 
   function salvage(): Call {
     const volume = anyVolume();
-    const holders = recordOf(history.state, volume ?? '')?.copies.map(({ node }) => node) ?? [];
-    return post(`${volumesPath}/salvage`, { volume, node: pick(random, [...holders, 'nobody']) });
+    const copy = pick(random, [...(recordOf(history.state, volume ?? '')?.copies ?? []), undefined]);
+    const file = world.machines.find(({ name }) => name === copy?.node)?.engine.files.get(`${volume}/${copy?.id}`);
+    // An interrupted first resync leaves a copy that nothing can mount. The command warns of that before it asks.
+    const isUseless = copy?.inSync === false && file?.durable[0] !== superblock;
+    return post(`${volumesPath}/salvage`, { volume, node: copy === undefined || isUseless ? 'nobody' : copy.node });
   }
 
   function changeCopies(): Call {

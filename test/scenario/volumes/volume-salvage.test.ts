@@ -2,6 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { copiesAnnotation } from '../../../cluster/objects/kinds/replicated-class.ts';
 import { leftoverName } from '../../../cluster/state/volumes/leftovers.ts';
 import { claims, claimSpec, database, sets, workload } from './replicated.ts';
 import { accepted } from '../world.ts';
@@ -93,6 +94,17 @@ test('a stale copy is salvaged once the good ones are lost, and their files are 
     3,
   );
   scene.writes();
+});
+
+test('a copy that is being resynced is not salvaged while a good one is at hand', () => {
+  const scene = withVolume({ peers: 5, node: 2 });
+  const annotations = { [copiesAnnotation]: '4' };
+  accepted(scene.call(1, 'PATCH', `${volumesPath}/${scene.volume}`, { metadata: { annotations } }), 200);
+  const learner = () => scene.record().copies.find(({ role, run }) => role === 'learner' && run !== null);
+  scene.until('a resync', () => learner() !== undefined, 40_000);
+  const answer = scene.salvage({ node: learner().node });
+  accepted(answer, 409);
+  assert.match(answer.object.message, /is being resynced, and is incomplete; the one on peer-\d is in sync/);
 });
 
 test('a retained volume keeps its files but no daemons, and returns with its PersistentVolume', () => {

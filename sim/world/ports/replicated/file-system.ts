@@ -42,7 +42,7 @@ export interface FileSystem {
 type Reply = (reply: StorageReply) => void;
 
 const ioError: StorageReply = { ok: false, message: 'input/output error' };
-const superblock = 1;
+export const superblock = 1;
 /** The data blocks from this index on hold the files that are never synced, if the program has any. */
 export const firstUnsyncedBlock = coldBlock - 4;
 
