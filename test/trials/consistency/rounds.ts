@@ -15,7 +15,8 @@ export const rounds = {
   'all-off-quietly': ({ off }, { all, withoutLocalWrites }) =>
     withoutLocalWrites(async () => {
       await Promise.all(all.map((host) => host.pausePeer()));
-      await after(1, 2, () => off(all, seconds(1, 4)));
+      // Not much longer, because ext4 flushes by itself after five seconds.
+      await after(0.5, 1, () => off(all, seconds(1, 4)));
     }),
   'new-voter': ({ crash }, { follower, untilLearnerVotes }) => crash(follower, untilLearnerVotes),
   'leader-paused': ({ pause }, { leader }) => pause(leader, seconds(3, 8)),
