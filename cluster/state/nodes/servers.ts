@@ -28,6 +28,12 @@ export function isWitness(state: State, nodeName: string): boolean {
 export const takesPods = (node: Node): boolean =>
   isReadyNode(node) && node.spec?.unschedulable !== true && !isWitnessNode(node);
 
+/** Whether a volume has no third server for a copy, so that its writes wait for a lost one unless its minimum is 1. */
+export const isLimitedToTwoCopies = (servers: number): boolean => servers === 2;
+
+/** Whether a witness would have no second server to decide for. */
+export const isTooFewForWitness = (servers: number): boolean => servers < 2;
+
 export const hasWitnessedPair = (state: State): boolean =>
   isWitnessedPair(storageServersIn(state).length, witnessesIn(state).length);
 

@@ -14,6 +14,7 @@ import type { Site } from './site.ts';
 import type { Step } from './steps.ts';
 import { replicatedVolumesOf, lowerForTwoServers } from './volumes.ts';
 import { cordonOwnerOf, rebootMarkOf } from '../../../cluster/objects/records/nodes/chores.ts';
+import { isLimitedToTwoCopies, isTooFewForWitness } from '../../../cluster/state/nodes/servers.ts';
 
 export type Role = 'witness' | 'server';
 export type RoleOptions = Pick<RetireOptions, 'move' | 'moveClaims' | 'lowerMinCopies' | 'before'>;
@@ -37,7 +38,8 @@ export async function planRole(site: Site, node: string, role: Role, options: Ro
     );
     steps.push(...(await planWitness(site, node, servers.length + workers.length, options)));
   }
-  if (servers.length + workers.length === 2) steps.push(...(await lowerForTwoServers(site, options.lowerMinCopies)));
+  if (isLimitedToTwoCopies(servers.length + workers.length))
+    steps.push(...(await lowerForTwoServers(site, options.lowerMinCopies)));
   return [...steps, { lines: [], run: () => checkWitness(site, node) }];
 }
 
@@ -116,7 +118,7 @@ export async function finishWitness(site: Site, name: string): Promise<void> {
  * servers and witnesses.
  */
 export function refuseIdleWitness(servers: readonly string[], others: readonly string[]): void {
-  if (servers.length < 2)
+  if (isTooFewForWitness(servers.length))
     throw new Error(
       'nothing was changed: a witness breaks the tie between two servers, so add a second server first, or name it too',
     );
@@ -143,7 +145,7 @@ export function refuseOldLevel(level: number | undefined): void {
 /** For the plan in which the owner decides. */
 export const priceOfWitness = (name: string, servers: number): string[] => [
   `warning: ${witnessTrustText(name)}`,
-  ...(servers === 2 ? [`warning: ${twoCopiesText}`] : []),
+  ...(isLimitedToTwoCopies(servers) ? [`warning: ${twoCopiesText}`] : []),
   `the cluster's objects must fit into the memory of ${name} too`,
 ];
 
@@ -158,7 +160,7 @@ export async function checkWitness(site: Site, name: string): Promise<void> {
     return found ?? (nowMs - soundSinceMs < site.timing.settleMs ? `${name} has only just begun to vote` : null);
   }
   const servers = serversOf(await statusOf(site));
-  if (servers.length > 2 && !hasTie(servers.length))
+  if (!isTooFewForWitness(servers.length) && !hasTie(servers.length))
     return site.print(`${name} is a witness. Beside ${servers.length} servers, it votes only in place of a lost one.`);
   const problem = await waitFor(site, look, site.timing.settleMs * 6);
   if (problem === null) return site.print(`${name} is a witness, and votes.`);
@@ -179,7 +181,7 @@ function witnessProblem(status: ClusterStatus, name: string): string | null {
   const absent = members.find(({ voter, keepsUp }) => voter && !keepsUp);
   if (absent !== undefined) return problemOf(status, absent.name) ?? `${absent.name} is not up to date`;
   if (member.voter) return null;
-  if (serversOf(status).length < 2) return 'the cluster has only one server';
+  if (isTooFewForWitness(serversOf(status).length)) return 'the cluster has only one server';
   const other = members.find(({ voter, witness }) => voter && witness);
   if (other !== undefined) return `only one witness votes, and that is ${other.name}`;
   return `${name} does not vote; it must connect directly to both servers`;

@@ -20,6 +20,7 @@ import { obstacleOf } from '../ingress/installation.ts';
 import { ingressDaemonSet } from '../ingress/manifest.ts';
 import { levelSupports } from '../../../cluster/features.ts';
 import type { UpgradeStatus } from '../../../actors/peer/status.ts';
+import { isLimitedToTwoCopies } from '../../../cluster/state/nodes/servers.ts';
 
 export interface UpkeepOptions {
   readonly moveClaims?: boolean | undefined;
@@ -53,7 +54,7 @@ export async function planUpkeep(
   const servers = allServers.filter((name) => !refusing.includes(name)).length;
   const keepsPairs = supportsPairs(upgrade);
   const willBePair = isWitnessedPair(servers, releases.size - allServers.length);
-  const isPlainPair = servers === 2 && keepsPairs;
+  const isPlainPair = isLimitedToTwoCopies(servers) && keepsPairs;
   // Two servers alone stop with their voter whatever the volumes' class, so their claims move only when asked.
   const mayReplicate =
     servers >= replicatedLimits.copiesDefault || willBePair || (isPlainPair && options.moveClaims === true);
