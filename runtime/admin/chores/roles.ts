@@ -4,7 +4,7 @@ import { levelSupports, neededLevel } from '../../../cluster/features.ts';
 import { votersFor } from '../../../cluster/log/voters.ts';
 import { isWitnessNode, twoCopiesText, witnessTrustText } from '../../../cluster/objects/records/nodes/witness.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
-import { takesPods } from '../../../cluster/state/nodes/servers.ts';
+import { isLimitedToTwoCopies, isTooFewForWitness, takesPods } from '../../../cluster/state/nodes/servers.ts';
 import { problemOf } from './health.ts';
 import type { ClusterStatus } from './health.ts';
 import { planRetirement } from './retire.ts';
@@ -14,7 +14,6 @@ import type { Site } from './site.ts';
 import type { Step } from './steps.ts';
 import { replicatedVolumesOf, lowerForTwoServers } from './volumes.ts';
 import { cordonOwnerOf, rebootMarkOf } from '../../../cluster/objects/records/nodes/chores.ts';
-import { isLimitedToTwoCopies, isTooFewForWitness } from '../../../cluster/state/nodes/servers.ts';
 
 export type Role = 'witness' | 'server';
 export type RoleOptions = Pick<RetireOptions, 'move' | 'moveClaims' | 'lowerMinCopies' | 'before'>;
