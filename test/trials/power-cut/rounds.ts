@@ -25,6 +25,7 @@ async function backUpAndRestore(site, typeBackup, typeRestore): Promise<void> {
   // That check's note is newer than the backup.
   site.expected.notes.pop();
   await site.ask("kubectl -n site exec service/web -- sh -c 'rm /data/note-* /data/page; sync /data'");
+  await site.shareRepository();
   await typeRestore('shoal restore ../backup --key-file ../key --namespace site --yes');
 }
 

@@ -48,7 +48,7 @@ export async function openSite(names: readonly string[]) {
     servers,
     scratch: router.dir,
     /** Several machines need a folder that all of them see. */
-    repository: servers.length === 1 ? '/var/backups/shoal' : join(router.dir, 'repository'),
+    repository: servers.length === 1 ? '/var/you/repository' : join(router.dir, 'repository'),
     /** What has been acknowledged. Null until the site is deployed. */
     expected: null,
     ask,
@@ -61,6 +61,12 @@ export async function openSite(names: readonly string[]) {
         laptop.shell(`rm -rf /opt/shoal; tar -C /opt -xzf ${archive}; ln -sf /opt/shoal/bin/shoal /usr/bin/`),
       );
     },
+
+    /** A restore's command lists the repository, which the nodes have written as root. */
+    shareRepository: () =>
+      servers.length === 1
+        ? ask(`rm -rf ${site.repository}; ssh you@${servers[0].name} sudo tar -cP ${site.repository} | tar -xP`)
+        : laptop.ok(laptop.shell(`chown -R you ${site.repository}`)),
 
     async writeProject() {
       await makeBusybox(laptop.docker);
