@@ -1,7 +1,6 @@
 // Calls to restic. The repository and its secrets go through the environment, never on a command line.
 
-import { existsSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
@@ -38,8 +37,12 @@ export async function findRepository(repository: Repository, signal?: AbortSigna
   const where = withoutCredentials(repository.location);
   const isShared = isPathRepository(repository) && repository.id !== null;
   const advice = isShared ? '; a path must lead to the same shared directory on every node' : '';
-  if (isShared && !existsSync(join(repository.location, 'config')))
-    throw new Error(`can't find the repository ${where}${advice}`);
+  if (isShared) {
+    await readFile(join(repository.location, 'config')).catch(({ code }: NodeJS.ErrnoException) => {
+      if (code === 'EACCES') throw new Error(`you may not read the repository ${where}; run this command as its owner`);
+      throw new Error(`can't find the repository ${where}${advice}`);
+    });
+  }
   const options = { signal, timeoutMs: volumeTaskLimits.openTimeoutMs };
   const config = await run(repository, restic('--no-lock', 'cat', 'config'), options).catch((error: Error) => {
     throw error instanceof MissingProgram ? error : new Error(`can't open the repository ${where}: ${error.message}`);
