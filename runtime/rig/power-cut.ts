@@ -28,7 +28,7 @@ import contextlib, ctypes, fcntl, os, random, stat, struct, sys, time
 LOOP_MAJOR, LOOP_GET_STATUS64 = 7, 0x4C05
 EXT4_IOC_SHUTDOWN, NOLOGFLUSH = 0x8004587D, 2
 CACHESTAT, WRITE_AND_WAIT, PAGE = 451, 7, 4096
-# The kernel may write this much as one folio, so some regions get few pages written, or none.
+# A kernel might still write this much as one folio, so some regions get few pages written, or none.
 REGION, PAGES_PER_REGION = 2 << 20, [0, 16, 128, 256, 256]
 # The kernel has written out older changes by itself.
 DIRTY_SECONDS_MAX = 60
@@ -111,6 +111,11 @@ export function powerCutCommand(disks: readonly CachedDisk[]): string[] {
 /** The outer file system's journal and tables take the rest. */
 const innerShare = 0.95;
 const outerJournalMiB = 4;
+/**
+ * Nothing is encrypted, but ext4 uses no large folios with this feature. Storing any page of a folio stores all of it, so
+ * a small write into a preallocated file, such as a database's log, would survive most cuts.
+ */
+const singlePages = ['-O', 'encrypt'];
 
 /**
  * Removes the image, and returns the commands that make a new one. The inner image has the same path in the outer one,
@@ -121,7 +126,7 @@ export function prepareCachedDisk(image: string, bytes: number, contents?: strin
   const inner = join(staging, image);
   const outerMiB = Math.floor(bytes / 2 ** 20);
   const innerMiB = Math.floor(outerMiB * innerShare) - outerJournalMiB;
-  const flags = ['-b', '4096', '-N', '64', '-m', '0', '-J', `size=${outerJournalMiB}`];
+  const flags = ['-b', '4096', '-N', '64', '-m', '0', '-J', `size=${outerJournalMiB}`, ...singlePages];
   for (const path of [image, staging]) rmSync(path, { recursive: true, force: true });
   mkdirSync(dirname(inner), { recursive: true });
   return [

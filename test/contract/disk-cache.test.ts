@@ -12,8 +12,8 @@ import { mountNewDisk } from '../trials/hosts/disks.ts';
 
 const onHosts = needingHosts(test);
 const { O_CREAT, O_DIRECT, O_DSYNC, O_SYNC, O_WRONLY } = constants;
-/** 64 KiB, aligned as direct writes need. */
-const block = Buffer.from(new WebAssembly.Memory({ initial: 1 }).buffer);
+/** 1 MiB, aligned as direct writes need. */
+const block = Buffer.from(new WebAssembly.Memory({ initial: 16 }).buffer);
 
 function withDisks(names, use) {
   const root = mkdtempSync(join(tmpdir(), 'shoal-cache-'));
@@ -30,7 +30,7 @@ function withDisks(names, use) {
   }
 }
 
-onHosts('a power cut tears unflushed writes, direct or buffered, and keeps flushed ones', async () =>
+onHosts('a power cut tears unflushed writes page by page, direct or buffered, and keeps flushed ones', async () =>
   withDisks(['disk'], (disk) => {
     const flags = { synced: O_DSYNC, direct: O_DIRECT, buffered: 0 };
     const write = (name, letter, flag) =>
@@ -43,7 +43,7 @@ onHosts('a power cut tears unflushed writes, direct or buffered, and keeps flush
       disk.cutPower();
       disk.powerOn();
       assert.ok(read('synced') === 'n'.repeat(block.length));
-      for (const name of Object.keys(flags)) if (/on|no/.test(read(name))) torn.add(name);
+      for (const name of Object.keys(flags)) if (read(name).split('on').length > 20) torn.add(name);
     }
     assert.equal([...torn].sort(), ['buffered', 'direct']);
   }),
