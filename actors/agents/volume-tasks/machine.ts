@@ -135,6 +135,12 @@ const chart = setup({
       const job = jobNow(context, task);
       return { begun: task && job && { task, job }, containers: [], mountPath: null, restMs: volumeTaskLimits.retryMs };
     }),
+    // During a precopy, a move learns which pods were stopped, and an early copy becomes part of a restore point.
+    refreshTask: assign(({ context }) => {
+      const { begun } = context;
+      const task = latest(context);
+      return begun && task ? { begun: { ...begun, task: { ...task, attempts: begun.task.attempts } } } : {};
+    }),
     takeTurn: ({ context }) => context.turn.take(),
     releaseTurn: ({ context }) => context.turn.release(),
     noteContainers: assign(({ event }) => (event.type === 'listed' ? { containers: event.containers } : {})),
@@ -195,7 +201,7 @@ const precopying = chart.createStateConfig({
     // The session keeps the copy, while the leader has the hooks run or the pods stopped.
     waiting: {
       entry: raise({ type: 'review' }),
-      on: { review: { guard: and(['holdsMountEpoch', 'isRunning']), target: 'ready' } },
+      on: { review: { guard: and(['holdsMountEpoch', 'isRunning']), target: 'ready', actions: 'refreshTask' } },
     },
     ready: { always: [{ guard: 'isMove', target: '#moving' }, { target: '#backingUp' }] },
   },

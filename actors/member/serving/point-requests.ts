@@ -33,6 +33,7 @@ import { endPoint, pointRecordOf, pointRepository } from '../../../cluster/state
 import { identityOf } from '../../../cluster/state/backups/restore.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { boundVolumeOf, podsUsing } from '../../../cluster/state/backups/volume-tasks.ts';
+import { earlyCopyFor, planEarlyCopies, takingOver } from './early-copies.ts';
 import { withQuiescing } from './quiesce-requests.ts';
 import { newTask } from './volume-requests.ts';
 
@@ -62,6 +63,18 @@ export function takePoint(
   return [stored === null ? createOp(pointRecords, next) : updateOp(pointRecords, stored, next), ...planned.ops];
 }
 
+/** Begins to copy the local volumes for the point that will be taken just before a restore switches. */
+export function preparePoint(
+  state: State,
+  namespace: string,
+  claims: unknown,
+  birth: () => Birth,
+): readonly Op[] | Problem {
+  if (!areClaimNames(claims)) return badRequest('"claims" must list the names of claims');
+  const saved = claims.filter((claim) => whyUnsaved(state, namespace, claim) === '');
+  return planEarlyCopies(state, namespace, saved, backupsOf(state)?.schedule?.pauseMsMax ?? 0, birth);
+}
+
 /**
  * Marks a restore point as failed if its snapshots aren't complete. The deployment continues without the point, so a
  * snapshot taken later could hold migrated data.
@@ -81,11 +94,13 @@ export function pointObstacle(state: State): string | null {
   return 'no backup schedule has a repository; set one with `shoal backup schedule --repository URL --key-file FILE`';
 }
 
+const areClaimNames = (value: unknown): value is readonly string[] => listOf(matching(/^[a-z\d.-]{1,253}$/))(value);
+
 const isPointRequest = (value: unknown): value is PointRequest =>
   having({
     name: matching(/^[\w-]{1,40}$/),
     reason: oneOf('deployment', 'rollback'),
-    claims: listOf(matching(/^[a-z\d.-]{1,253}$/)),
+    claims: areClaimNames,
     isRequired: optional(flag),
     keep: optional(text),
   })(value);
@@ -146,10 +161,12 @@ function planPoint(
     // Don't delay the upload of a local claim whose pods can't be paused, because that upload is what captures its
     // data.
     const holdsUpload = pauseMsMax > 0 || !isLocal(state, namespace, claim);
-    const plan = withQuiescing(state, { ...(task as BackupTask), point: { holdsUpload } }, birth, tasks);
+    const backup = { ...(task as BackupTask), point: { holdsUpload } };
+    const early = earlyCopyFor(state, backup);
+    const plan = withQuiescing(state, early ? takingOver(backup, early) : backup, birth, tasks);
     if (isProblem(plan)) return plan;
     tasks.push(plan.task as BackupTask);
-    ops.push(createOp(volumeTasks, plan.task), ...plan.with);
+    ops.push(early ? updateOp(volumeTasks, early, plan.task) : createOp(volumeTasks, plan.task), ...plan.with);
   }
   const point: RestorePoint = {
     name: request.name,

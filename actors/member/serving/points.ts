@@ -3,8 +3,8 @@
 // from the cluster's state.
 
 import type { Op } from '../../../cluster/objects/commands.ts';
-import { listAt, textAt } from '../../../cluster/objects/fields.ts';
-import { hasFullCopy } from '../../../cluster/objects/records/backups/volume-task.ts';
+import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
+import { hasFullCopy, isEarlyCopy } from '../../../cluster/objects/records/backups/volume-task.ts';
 import { pointsPath } from '../../../cluster/protocol/restore-points.ts';
 import type { PointList } from '../../../cluster/protocol/restore-points.ts';
 import { isProblem, problemResponse } from '../../../cluster/protocol/status.ts';
@@ -15,7 +15,7 @@ import type { State } from '../../../cluster/state/state.ts';
 import { may, usersWho, whoMayList } from './callers.ts';
 import { json } from './decisions.ts';
 import { allowSwitch, openClaims } from './group-restores.ts';
-import { abandonPoint, pointObstacle, takePoint } from './point-requests.ts';
+import { abandonPoint, pointObstacle, preparePoint, takePoint } from './point-requests.ts';
 import { cancelRestore, latestRestore, restorePoint } from './point-restores.ts';
 import { deciding } from './route.ts';
 import type { Route, RouteCall } from './route.ts';
@@ -46,6 +46,15 @@ export const pointRoutes: readonly Route[] = [
     summary: 'Takes a restore point of `claims`.',
     handle: planning((state, { namespace }, { request, body, birth }) =>
       takePoint(state, namespace, body, request.user, birth),
+    ),
+  },
+  {
+    method: 'POST',
+    path: `${pointsPath}/{namespace}/prepare`,
+    callers: claimOwners,
+    summary: 'Before a restore switches, copies the local volumes of `claims` for the next point.',
+    handle: planning((state, { namespace }, { body, birth }) =>
+      preparePoint(state, namespace, at(body, 'claims'), birth),
     ),
   },
   {
@@ -123,7 +132,8 @@ function listPoints(state: State, namespace: string): PointList {
       .map(({ claim }) => claim.name),
     transfers: transfersOf(allTasks(state)).filter(({ claim }) => claim.startsWith(`${namespace}/`)),
     precopying: runningBackups(state)
-      .filter((task) => task.claim.namespace === namespace && task.precopy === 'wanted' && task.attempts > 0)
+      .filter((task) => task.claim.namespace === namespace && task.precopy === 'wanted')
+      .filter((task) => task.attempts > 0 || isEarlyCopy(task))
       .map(({ metadata }) => metadata.name),
   };
 }

@@ -44,6 +44,12 @@ export const pointRepository = (state: State): Repository | null =>
 export const restoreTasksOf = (state: State, { group }: KeptVolumes): GroupedTask[] =>
   allTasks(state).filter((task): task is GroupedTask => task.action === 'replace' && task.group?.id === group);
 
+/** Whether a restore of one of the namespace's points is under way, and has yet to switch the volumes. */
+export function awaitsSwitch(state: State, namespace: string): boolean {
+  const restore = pointRecordOf(state, namespace)?.kept[0];
+  return restore !== undefined && restoreTasksOf(state, restore).some(({ phase }) => phase === 'preparing');
+}
+
 export function tasksOfPoint(state: State, { parts }: RestorePoint): { backups: BackupTask[]; helpers: QuiesceTask[] } {
   const backups = parts.flatMap(({ task }) => get<BackupTask>(state, taskKey(task)) ?? []);
   const names = backups.flatMap(({ quiescing = [] }) => quiescing);

@@ -2,7 +2,7 @@
 // backup's. A task only waits for older tasks, so there is no deadlock.
 
 import { claimNamesOf } from '../../objects/kinds/storage.ts';
-import { hasFullCopy, isFinished, taskKey } from '../../objects/records/backups/volume-task.ts';
+import { hasFullCopy, isEarlyCopy, isFinished, taskKey } from '../../objects/records/backups/volume-task.ts';
 import type { BackupTask, Task } from '../../objects/records/backups/volume-task.ts';
 import { get } from '../query.ts';
 import { recordOf } from '../volumes/replicated-volumes.ts';
@@ -16,7 +16,7 @@ export function tasksBefore(state: State, task: BackupTask, planned: readonly Ba
   const isLocal = (each: BackupTask): boolean =>
     recordOf(state, claimOfTask(state, each)?.spec.volumeName ?? '') === null;
   return [...runningBackups(state), ...planned].flatMap((other) => {
-    if (task.point === undefined && other.point === undefined) return [];
+    if (isEarlyCopy(other) || (task.point === undefined && other.point === undefined)) return [];
     if (other.claim.namespace !== namespace || !related.has(other.claim.name)) return [];
     const { quiescing = [] } = other;
     // Two tasks conflict if they snapshot the same volume copy, which allows one snapshot at a time, or if they pause

@@ -71,6 +71,20 @@ export async function takePoint(
   }
 }
 
+/**
+ * Has the local volumes copied while their pods run, so that the next point needs only what has changed since. Call it
+ * before a restore switches. Where the cluster can't do that, the point copies everything.
+ */
+export async function preparePoint(scope: PointScope, claims: readonly string[]): Promise<void> {
+  try {
+    await send(scope, 'POST', '/prepare', { claims });
+  } catch (error) {
+    if (error instanceof ApiError) return;
+    throw error;
+  }
+  await watch(scope, ({ precopying = [] }) => (precopying.length === 0 ? true : undefined));
+}
+
 /** Gives the point up, unless it has its full copies by now. */
 export async function abandonPoint(scope: PointScope, name: string): Promise<void> {
   await send(scope, 'POST', '/abandon', { name });

@@ -7,7 +7,7 @@ import type { ReleasePoint } from '../../../cluster/objects/records/projects/rel
 import type { Deployment, KubeObject } from '../../../cluster/objects/types.ts';
 import type { PointSummary } from '../../../cluster/protocol/restore-points.ts';
 import type { Client } from '../../../sdk/client.ts';
-import { endRestore, listPoints, switchToPoint, watchPoint } from '../../admin/backup/points.ts';
+import { endRestore, listPoints, preparePoint, switchToPoint, watchPoint } from '../../admin/backup/points.ts';
 import { findIn, listInstalled, workloadsIn } from '../../admin/deploy/installed.ts';
 import { orphansIn, projectClaims, versionOf } from '../../admin/deploy/migrations.ts';
 import { timeNow } from '../../admin/deploy/release-store.ts';
@@ -155,6 +155,8 @@ export async function rollBackData(
   let hasStopped = false;
   let mayGiveUp = !wasRestoring;
   async function beforeSwitch(): Promise<void> {
+    // An automatic rollback's services don't work, and must not get the time to begin serving.
+    if (savePresent === undefined) await preparePoint(rollback, claims);
     client.extendPatience();
     mayGiveUp &&= savePresent !== undefined;
     computer().console.log(

@@ -10,10 +10,12 @@ import { pointLimits } from '../../../cluster/limits/restore-points.ts';
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import { allPoints, pointRecordOf, pointSummaries } from '../../../cluster/state/backups/restore-points.ts';
+import { runningBackups } from '../../../cluster/state/backups/snapshot-order.ts';
 import {
   dismissSetAside,
   endRestore,
   listPoints,
+  preparePoint,
   setAside,
   switchToPoint,
   takePoint,
@@ -332,5 +334,59 @@ test("restore point requests are limited to the user's namespace, capped in numb
   call(1, 'DELETE', '/shoal/v1/backup/schedule');
   assert.match((await listPoints(scope)).obstacle, 'shoal backup schedule --repository');
 });
+
+/** Takes a point, and begins to go back to it. */
+async function rollBackWith({ take, until, points, scope }, beforeSwitch) {
+  const { name } = await take();
+  until('the upload', () => points()[0].phase === 'stored', 60_000);
+  await switchToPoint(scope, name, { print() {}, beforeSwitch });
+}
+
+test("a rollback's point of the present data takes over the copies that were made while the pods ran", async () => {
+  const scene = shop();
+  const { tools, calls, points, scope } = scene;
+  await rollBackWith(scene, async () => {
+    tools.calls.length = 0;
+    tools.takesMs = ({ call }) => (call === 'precopy' ? 20_000 : 1_000);
+    for (let run = 0; run < 2; run++) await preparePoint(scope, [...names, 'missing']);
+    assert.equal(
+      calls('precopy').map(({ endMs }) => endMs <= scene.nowMs()),
+      [true, true],
+    );
+    accepted(scene.call(1, 'DELETE', `${deploymentsPath}/web`), 200);
+    scene.until(
+      'the stop',
+      () => !list(scene.state(), 'core/pods', 'default').some(({ metadata }) => metadata.labels?.app === 'web'),
+      60_000,
+    );
+    assert.equal(calls('capture'), []);
+
+    const { uid } = await scene.take({ reason: 'rollback' }, 15_000);
+    scene.until('the upload', () => points()[0].phase === 'stored', 60_000);
+    assert.equal([calls('precopy').length, calls('capture').length], [2, 3]);
+    assert.equal(
+      calls('upload').map(({ tags }) => tags[0]),
+      names.map(() => `shoal-point=${uid}`),
+    );
+  });
+});
+
+for (const end of ['cancelled', 'switched']) {
+  test(`early copies hold up no backup, and go once their restore is ${end}`, async () => {
+    const scene = shop();
+    const running = () => runningBackups(scene.state()).length;
+    await preparePoint(scene.scope, names);
+    assert.is(running(), 0, 'there is no restore');
+    const cancellation = new Error('cancelled');
+    await rollBackWith(scene, async () => {
+      await preparePoint(scene.scope, names);
+      scene.call(1, 'POST', tasks, { action: 'backup', claim: 'default/uploads', repository, pauseMsMax: 1_000 });
+      assert.is(running(), 3);
+      scene.until('the backup', () => running() === 2, 20_000);
+      if (end === 'cancelled') throw cancellation;
+    }).catch((error) => (error === cancellation ? endRestore(scene.scope, 'cancel') : Promise.reject(error)));
+    scene.until('the end of the early copies', () => running() === 0, 5_000);
+  });
+}
 
 test.run();

@@ -2,8 +2,15 @@
 
 import { objectKey } from '../../../../cluster/ids.ts';
 import { resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { finished, isFinished, taskKey, volumeTasks } from '../../../../cluster/objects/records/backups/volume-task.ts';
+import {
+  finished,
+  isEarlyCopy,
+  isFinished,
+  taskKey,
+  volumeTasks,
+} from '../../../../cluster/objects/records/backups/volume-task.ts';
 import type { BackupTask, QuiesceTask, Task } from '../../../../cluster/objects/records/backups/volume-task.ts';
+import { awaitsSwitch } from '../../../../cluster/state/backups/restore-points.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import { recordOf } from '../../../../cluster/state/volumes/replicated-volumes.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -13,6 +20,10 @@ import type { ReconcileContext, Reconciliation } from '../controller.ts';
 import { writeOne } from '../steps.ts';
 
 export function advanceBackup(state: State, task: BackupTask, { nowWallMs }: ReconcileContext): Reconciliation {
+  if (isEarlyCopy(task)) {
+    if (awaitsSwitch(state, task.claim.namespace)) return nothing;
+    return change(task, finished(task, 'no restore point has used its copy', nowWallMs));
+  }
   if (!needsQuiet(state, task)) return nothing;
   const helpers = (task.quiescing ?? []).flatMap((name) => get<QuiesceTask>(state, taskKey(name)) ?? []);
   const failed = helpers.find((helper) => helper.phase === 'failed' || (!isFinished(helper) && helper.message !== ''));

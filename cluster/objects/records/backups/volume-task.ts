@@ -95,9 +95,10 @@ export interface BackupTask extends ClaimTask {
   readonly hasHooks?: boolean;
   /**
    * Set if the backup is part of a restore point. With `holdsUpload`, the leader delays the upload until all of the
-   * point's volumes have their snapshots.
+   * point's volumes have their snapshots. With `isEarly`, the point doesn't exist yet: the task only makes its precopy,
+   * and stays `preparing` until a point takes it over. That needs feature level 9.
    */
-  readonly point?: { readonly holdsUpload: boolean };
+  readonly point?: { readonly holdsUpload: boolean; readonly isEarly?: boolean };
   /** The upload reads from the volume itself, and not from a full copy. */
   readonly isLive?: boolean;
   /** The snapshot's instant is fixed, but the upload still waits for its full copy. Needs feature level 9. */
@@ -286,6 +287,8 @@ export const withoutCredentials = (text: string): string => text.replace(/\/\/[^
 export const claimText = ({ namespace, name }: ClaimReference): string => `${namespace}/${name}`;
 
 export const isFinished = ({ phase }: Pick<VolumeTask, 'phase'>): boolean => phase === 'done' || phase === 'failed';
+
+export const isEarlyCopy = ({ point }: BackupTask): boolean => point?.isEarly === true;
 
 /** Whether the backup is uploading from a snapshot that was copied whole, and so no longer needs its volume. */
 export const hasFullCopy = (task: BackupTask): boolean => hasLastingSnapshot(task) && task.isCopying !== true;

@@ -187,6 +187,17 @@ test('a move fails if its new volume stays unmounted during the precopy', () => 
   assert.equal([peer.calls(), peer.task().phase], [[], 'failed']);
 });
 
+test('after its precopy, a move notices the container of a pod that was deleted by force', () => {
+  const peer = createNode('local');
+  peer.bind('kube-system/shoal-move-task', 'target', 'replicated');
+  peer.begin({ action: 'move', claim, stopping: [], phase: 'preparing', precopy: 'wanted' });
+  peer.answer('precopy');
+  peer.containers.push({ ...container('old'), pod: { uid: 'deleted', name: 'deleted' } });
+  peer.put(volumeTasks, 'task', { phase: 'running', stopping: ['deleted'] });
+  peer.run(20);
+  assert.match(peer.task().message, 'pod deleted still runs with the claim');
+});
+
 test('a snapshot is taken again if a container started while it was being taken', () => {
   const peer = createNode('local');
   peer.begin({ ...backup, pauseMsMax: 20_000 });
