@@ -58,7 +58,7 @@ async function drawVictims(focus) {
 }
 
 /** Returns the round's row of the table. */
-async function typeWithCut(name: string, command: string, victims): Promise<string[]> {
+async function typeWithCut(name: string, command: string, victims, focus): Promise<string[]> {
   const type = () => site.type(`timeout ${commandSecondsMax} ${command}`);
   const startMs = performance.now();
   const elapsedMs = (): number => Math.round(performance.now() - startMs);
@@ -81,7 +81,8 @@ async function typeWithCut(name: string, command: string, victims): Promise<stri
   const isRepeated = (await outcome) === 'failed';
   assert.ok(elapsedMs() < 1_000 * commandSecondsMax, 'the command hung');
   // A machine that was being added may have no peer yet.
-  if (!isRepeated || !command.includes('you@')) await site.untilBooted(victims);
+  if (!isRepeated) await site.untilBooted(victims);
+  else if (site.expected !== null) await site.untilBooted(victims.filter((server) => server !== focus));
   if (isRepeated) await type();
   return [name, names, moment, isRepeated ? 'yes' : 'no'];
 }
@@ -109,7 +110,7 @@ async function play(name: string): Promise<void> {
   let row: string[];
   async function withCut(command: string, focus): Promise<void> {
     const victims = await drawVictims(focus);
-    const action = () => typeWithCut(name, command, victims);
+    const action = () => typeWithCut(name, command, victims, focus);
     row = await (quietRounds.includes(name) ? action() : whileVisited(action));
   }
   if (site.expected === null && !foundingRounds.includes(name)) await moveIn(site, release);
