@@ -27,6 +27,12 @@ export function floorBytes(path: string, thresholds: Thresholds | undefined): nu
 export const floorOf = (diskBytes: number, thresholds: Thresholds | undefined): number =>
   Math.max(floorBytesMin, thresholdFactor * thresholdOf(thresholds, 'nodefs.available', diskBytes));
 
+/** How many more files the disk of `path` can take. Some file systems, such as Btrfs, have no limit. */
+export function spareInodes(path: string, thresholds: Thresholds | undefined): number {
+  const { files, ffree } = statfsSync(path);
+  return files === 0 ? Infinity : ffree - thresholdFactor * thresholdOf(thresholds, 'nodefs.inodesFree', files);
+}
+
 export interface BulkWrite {
   /** Begins a message, such as "the restore". */
   readonly subject: string;

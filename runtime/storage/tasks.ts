@@ -24,16 +24,25 @@ export interface VolumeTasksOptions {
   deliver(event: HostEvent<'volumeTasks'>): void;
 }
 
-/** One line of a session's input. */
+/** The processes of each container to pause. */
+export type Pids = readonly (readonly number[])[];
+
 export interface SessionRequest {
   readonly call: TaskCall;
-  /** For each container to pause. */
-  readonly pids: readonly (readonly number[])[];
+  readonly pids: Pids;
   readonly thresholds?: Thresholds | undefined;
+  /**
+   * The peer understands lines other than the reply. One of 0.8.0 doesn't, and it starts this release's sessions from
+   * the package's installation until its own restart.
+   */
+  readonly isInteractive?: boolean;
 }
 
+/** One line of a session's input: a request, or the answer to `wantsPids`. */
+export type SessionInput = SessionRequest | { readonly pids: Pids };
+
 /** One line of a session's output. */
-export type SessionOutput = TaskReply | { readonly progress: TaskProgress | null };
+export type SessionOutput = TaskReply | { readonly progress: TaskProgress | null } | { readonly wantsPids: true };
 
 const program = join(import.meta.dirname, 'tasks', `main${extname(import.meta.filename)}`);
 
@@ -44,10 +53,13 @@ export function createVolumeTasks({ dir, thresholds, pidsOf, deliver }: VolumeTa
   return {
     call(op, call, id = mainSession) {
       const source = call.call === 'capture' ? call.source : null;
-      const pids = source?.kind === 'local' && source.pauseMsMax > 0 ? source.containers.map(pidsOf) : [];
+      const findPids = (): Pids =>
+        source?.kind === 'local' && source.pauseMsMax > 0 ? source.containers.map(pidsOf) : [];
       const session = sessions.get(id) ?? startSession(dir, id);
       sessions.set(id, session);
-      session.send({ call, pids, thresholds }, (event) => deliver({ type: 'host', port: 'volumeTasks', op, event }));
+      session.send({ call, pids: findPids(), thresholds, isInteractive: true }, findPids, (event) =>
+        deliver({ type: 'host', port: 'volumeTasks', op, event }),
+      );
     },
     end(id = mainSession) {
       sessions.get(id)?.end();
@@ -59,7 +71,7 @@ export function createVolumeTasks({ dir, thresholds, pidsOf, deliver }: VolumeTa
 }
 
 interface Session {
-  send(request: SessionRequest, done: (reply: TaskReply) => void): void;
+  send(request: SessionRequest, findPids: () => Pids, done: (reply: TaskReply) => void): void;
   progress(): TaskProgress | null;
   end(): void;
 }
@@ -75,7 +87,7 @@ function startSession(dir: string, id: number): Session {
     String(id),
   ];
   const child = spawn('flock', command, { cwd: '/', env, detached: true });
-  let pending: { readonly request: SessionRequest; done(reply: TaskReply): void } | null = null;
+  let pending: { pids: Pids; findPids(): Pids; done(reply: TaskReply): void } | null = null;
   let progress: TaskProgress | null = null;
   let hasWorked = false;
   let errors = '',
@@ -88,6 +100,18 @@ function startSession(dir: string, id: number): Session {
     done?.(result);
   }
 
+  function currentPids(): Pids {
+    if (pending === null) return [];
+    try {
+      pending.pids = pending.findPids();
+    } catch {
+      // The peer may be out of file descriptors. The last known processes and their children must do.
+    }
+    return pending.pids;
+  }
+
+  const write = (input: SessionInput): void => void child.stdin.write(`${JSON.stringify(input)}\n`);
+
   child.stdin.on('error', () => {});
   child.stderr.on('data', (chunk: Buffer) => {
     errors = (errors + chunk.toString()).slice(-volumeTaskLimits.messageCharsMax);
@@ -95,6 +119,7 @@ function startSession(dir: string, id: number): Session {
   createInterface({ input: child.stdout }).on('line', (line) => {
     const output = JSON.parse(line) as SessionOutput;
     if ('progress' in output) progress = output.progress;
+    else if ('wantsPids' in output) write({ pids: currentPids() });
     else reply(output);
   });
   child.on('error', () => {
@@ -102,7 +127,7 @@ function startSession(dir: string, id: number): Session {
   });
   child.on('close', () => {
     // A session that was killed could not resume what it had paused.
-    for (const pid of pending?.request.pids.flat() ?? []) resume(pid);
+    for (const pid of currentPids().flat()) resume(pid);
     // Nor could it drop its snapshot, which would keep growing.
     if (hasWorked && child.exitCode !== 0) startSession(dir, id).end();
     failure ??= `the helper process has ended: ${errors.trim() || 'it was killed'}`;
@@ -110,10 +135,10 @@ function startSession(dir: string, id: number): Session {
   });
   child.unref();
   return {
-    send(request, done) {
-      pending = { request, done };
+    send(request, findPids, done) {
+      pending = { pids: request.pids, findPids, done };
       hasWorked = true;
-      if (failure === null) child.stdin.write(`${JSON.stringify(request)}\n`);
+      if (failure === null) write(request);
       else setImmediate(reply, { ok: false, message: failure });
     },
     progress: () => progress,

@@ -27,6 +27,9 @@ import { saveSnapshot } from '../../runtime/storage/tasks/restic.ts';
 import { until } from '../e2e/cluster.ts';
 import { whilePaused } from '../../runtime/storage/tasks/pause.ts';
 import { hasReliableChangeTimes } from '../../runtime/storage/tasks/mirror/change-times.ts';
+import { createLocalSnapshot } from '../../runtime/storage/tasks/local-snapshot.ts';
+import { createMeter } from '../../runtime/storage/tasks/meter.ts';
+import { NoRoom } from '../../runtime/storage/room.ts';
 
 const hasRestic = process.platform === 'linux' && spawnSync('restic', ['version']).status === 0;
 if (!hasRestic) console.log('SKIP backups of claims: they need Linux and restic');
@@ -35,7 +38,7 @@ const needingRestic = hasRestic ? test : test.skip;
 const listing = (dir) =>
   execFileSync('sh', ['-c', 'find . -printf "%p %y %m %U %G %l\\n" | sort; cat file'], { cwd: dir, encoding: 'utf8' });
 
-async function withNode(body) {
+async function withNode(body, pidsOf = (id) => [Number(id)]) {
   const dir = mkdtempSync(join(tmpdir(), 'shoal-tasks-')),
     replies = new EventEmitter(),
     volume = (name) => join(dir, 'volumes', name);
@@ -46,11 +49,7 @@ async function withNode(body) {
   symlinkSync('nowhere', join(volume('old'), 'link'));
   chmodSync(join(volume('old'), 'private'), 0o700);
   chmodSync(volume('old'), 0o2770);
-  const port = createVolumeTasks({
-    dir,
-    pidsOf: (id) => [Number(id)],
-    deliver: ({ event }) => replies.emit('reply', event),
-  });
+  const port = createVolumeTasks({ dir, pidsOf, deliver: ({ event }) => replies.emit('reply', event) });
   async function call(request, session) {
     const keepAlive = setInterval(() => {}, 1_000);
     port.call('op', request, session);
@@ -126,6 +125,56 @@ needingRestic('a snapshot and a move have what changed after their precopy', () 
     assert.ok(room.neededBytes > 9e6 && room.spareBytes > room.neededBytes);
   }),
 );
+
+needingRestic('a snapshot whose room another takes for a while does without a copy', () =>
+  withNode(async ({ dir, volume }) => {
+    if (!hasReliableChangeTimes(dir)) return;
+    writeFileSync(volume('old/large'), Buffer.alloc(9e6, 1));
+    const meter = {
+      ...createMeter(),
+      reach() {
+        throw new NoRoom('the disk was filling up');
+      },
+    };
+    const { signal } = new AbortController();
+    const snapshot = createLocalSnapshot({ from: volume('old'), to: volume('copy'), floorBytes: 0, meter, signal });
+    const room = await snapshot.prepare();
+    assert.ok(room.spareBytes <= room.neededBytes);
+    assert.equal(await snapshot.prepare(), room);
+    assert.not.ok(snapshot.hasRoom());
+    assert.equal(readdirSync(volume('copy')), []);
+  }),
+);
+
+needingRestic('a peer of 0.8.0 gets only the reply from a newly installed session', () =>
+  withNode(async ({ dir, repository }) => {
+    const program = join(import.meta.dirname, '../../runtime/storage/tasks/main.ts');
+    const session = spawn(process.execPath, [program, dir]);
+    const source = { kind: 'local', handle: 'old', containers: [], pauseMsMax: 60_000 };
+    session.stdin.write(`${JSON.stringify({ call: { call: 'capture', repository, source }, pids: [] })}\n`);
+    const [first] = await once(session.stdout, 'data');
+    session.stdin.end();
+    await once(session, 'exit');
+    assert.equal(JSON.parse(first), { ok: true });
+  }),
+);
+
+needingRestic('a pause stops the processes that a container has by then, and no former one', async () => {
+  const [former, later] = [0, 1].map(() => spawn('sh', ['-c', 'trap "exit 7" CONT; echo; read line; exit 0']));
+  const exits = Promise.all([former, later].map(async (each) => (await once(each, 'exit'))[0]));
+  await Promise.all([former, later].map(({ stdout }) => once(stdout, 'data')));
+  let member = former;
+  await withNode(
+    async ({ call, repository }) => {
+      const source = { kind: 'local', handle: 'old', containers: ['app'], pauseMsMax: 60_000 };
+      const capturing = call({ call: 'capture', repository, source });
+      member = later;
+      assert.equal(await capturing, { ok: true });
+    },
+    () => [member.pid],
+  ).finally(() => [former, later].forEach(({ stdin }) => stdin.end()));
+  assert.equal(await exits, [0, 7]);
+});
 
 needingRestic('a pause ends at its limit, although its work goes on', async () => {
   const sleeper = spawn('sleep', ['600']);
@@ -284,6 +333,23 @@ asRoot('a local claim that leaves no room for a copy is saved as of one instant'
       execFileSync('cmp', [join(path, 'large'), join(volume('old'), 'large')]);
     } finally {
       writer.kill('SIGKILL');
+      execFileSync('umount', ['--lazy', join(dir, 'volumes')]);
+    }
+  }),
+);
+
+asRoot('a local claim is saved although the disk lacks the inodes for a copy', () =>
+  withNode(async ({ dir, volume, call, repository }) => {
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64m,nr_inodes=200', 'tmpfs', join(dir, 'volumes')]);
+    try {
+      mkdirSync(volume('old'));
+      for (let number = 0; number < 120; number += 1) writeFileSync(volume(`old/${number}`), 'mail');
+      const source = { kind: 'local', handle: 'old', containers: [], pauseMsMax: 60_000 };
+      assert.equal(await call({ call: 'capture', repository, source, tags: ['default/data'] }), { ok: true });
+      const { snapshot, room } = (await call({ call: 'upload', claim: 'default/data' })).saved;
+      assert.is(snapshot.bytes, 480);
+      assert.ok(room.lacksInodes);
+    } finally {
       execFileSync('umount', ['--lazy', join(dir, 'volumes')]);
     }
   }),

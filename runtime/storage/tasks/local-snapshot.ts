@@ -1,29 +1,34 @@
 // Makes a full copy of a local volume as of one instant, within the room that the node's disk can spare.
 
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, statfsSync } from 'node:fs';
+import { dirname } from 'node:path';
 import type { SnapshotRoom } from '../../../cluster/objects/records/backups/backup-margins.ts';
-import { freeBytes, NoRoom, withRoom } from '../room.ts';
+import type { Thresholds } from '../../../cluster/ports/pressure.ts';
+import { freeBytes, NoRoom, spareInodes, withRoom } from '../room.ts';
 import { copyScript } from './copy-scripts.ts';
 import { SnapshotInterrupted } from './live-snapshot.ts';
 import type { Meter } from './meter.ts';
 import { startMirror, TreeChanged, emptyMirror } from './mirror.ts';
 import type { Mirror } from './mirror.ts';
-import { diskBytesOf, runChecked, script } from './programs.ts';
+import { diskBytesOf, inodesOf, runChecked, script } from './programs.ts';
 
 export interface LocalSnapshot {
   readonly from: string;
   readonly to: string;
   /** Measures the room, and copies what it can while the pods run. It may be called again, to catch up. */
   prepare(): Promise<SnapshotRoom>;
-  /** Completes the copy, if the room was enough. Returns what `paused` returns: how long the pause took. */
+  hasRoom(): boolean;
+  /** Completes the copy, if it has room. Returns what `paused` returns: how long the pause took. */
   take(paused: (work: (signal: AbortSignal) => Promise<unknown>) => Promise<number>): Promise<number>;
 }
 
 interface Options {
   readonly from: string;
+  /** Its parent is for the snapshot alone, and also gets temporary files. */
   readonly to: string;
   /** What must stay free on the disk. */
   readonly floorBytes: number;
+  readonly thresholds: Thresholds | undefined;
   readonly meter: Meter;
   readonly signal: AbortSignal;
 }
@@ -31,17 +36,28 @@ interface Options {
 /** A volume up to this size is copied whole about as quickly as a last pass would be. */
 const smallBytesMax = 8 * 2 ** 20;
 
-export const fits = ({ neededBytes, spareBytes }: SnapshotRoom): boolean => neededBytes <= spareBytes;
+const fits = ({ neededBytes, spareBytes, lacksInodes }: SnapshotRoom): boolean =>
+  lacksInodes !== true && neededBytes <= spareBytes;
 
-export function createLocalSnapshot({ from, to, floorBytes, meter, signal }: Options): LocalSnapshot {
+export function createLocalSnapshot({ from, to, floorBytes, thresholds, meter, signal }: Options): LocalSnapshot {
   const write = { subject: 'the snapshot', path: to, neededBytes: 0, floorBytes };
   let mirror: Mirror | null = null;
   let room: SnapshotRoom = { neededBytes: 0, spareBytes: 0 };
+  let hasRunOutOfRoom = false;
   mkdirSync(to);
+
+  async function hasInodes(): Promise<boolean> {
+    const spare = spareInodes(to, thresholds);
+    const { files, ffree } = statfsSync(from);
+    // Most disks could take all their files again, which saves counting.
+    if (files > 0 && files - ffree <= spare) return true;
+    return spare === Infinity || (await inodesOf(from, signal)) <= spare;
+  }
 
   async function measure(): Promise<SnapshotRoom> {
     const neededBytes = await diskBytesOf(from, signal);
-    return { neededBytes, spareBytes: Math.max(0, Math.floor(freeBytes(to) - floorBytes)) };
+    const spareBytes = Math.max(0, Math.floor(freeBytes(to) - floorBytes));
+    return (await hasInodes()) ? { neededBytes, spareBytes } : { neededBytes, spareBytes, lacksInodes: true };
   }
 
   async function makePasses(bounded: AbortSignal): Promise<void> {
@@ -50,17 +66,21 @@ export function createLocalSnapshot({ from, to, floorBytes, meter, signal }: Opt
   }
 
   async function prepare(): Promise<SnapshotRoom> {
+    if (hasRunOutOfRoom) return room;
     if (mirror === null) room = await measure();
     if (!fits(room) || room.neededBytes <= smallBytesMax) return room;
     try {
       await withRoom({ ...write, signal }, makePasses);
     } catch (error) {
       if (!(error instanceof NoRoom)) throw error;
-      // The volume may have outgrown the room since it was measured, as by a hook's dump.
+      // The room has gone since it was measured, as to a hook's dump or another snapshot. It seems to be back once
+      // that snapshot has given up too, so what counts is how far the copy got.
+      const copiedBytes = await diskBytesOf(dirname(to), signal);
+      hasRunOutOfRoom = true;
       mirror = null;
       await emptyMirror(to, signal);
       room = await measure();
-      if (fits(room)) throw error;
+      if (fits(room)) room = { ...room, spareBytes: Math.min(copiedBytes, room.neededBytes) };
     }
     return room;
   }
@@ -81,6 +101,7 @@ export function createLocalSnapshot({ from, to, floorBytes, meter, signal }: Opt
     from,
     to,
     prepare,
+    hasRoom: () => !hasRunOutOfRoom && fits(room),
     async take(paused) {
       const pausedMs = await paused((limited) => withRoom({ ...write, signal: limited }, copyRest));
       await mirror?.seal(signal);

@@ -1,10 +1,11 @@
 // The program that runs one session of volume tasks. Its arguments are the peer's directory and the session's number.
-// It answers each line of input with lines of progress, and then one reply.
+// It answers each request with lines of progress, and then one reply. Before a pause, it asks which processes to stop.
 
+import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { TaskReply } from '../../../cluster/ports/volume-tasks.ts';
 import { NoRoom } from '../room.ts';
-import type { SessionRequest, SessionOutput } from '../tasks.ts';
+import type { Pids, SessionInput, SessionOutput } from '../tasks.ts';
 import { SnapshotInterrupted } from './live-snapshot.ts';
 import { NoRestic } from './restic.ts';
 import { createSession } from './session.ts';
@@ -21,10 +22,21 @@ process.title = 'shoal-volume-task';
 process.stdout.on('error', () => {});
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => input.close());
 
+async function askForPids(): Promise<Pids> {
+  print({ wantsPids: true });
+  const [line] = (await once(input, 'line', { signal: ending.signal })) as [string];
+  return (JSON.parse(line) as SessionInput).pids;
+}
+
 input.on('line', (line) => {
+  const request = JSON.parse(line) as SessionInput;
+  if (!('call' in request)) return;
   meter.reset();
-  const running = session.run(JSON.parse(line) as SessionRequest);
-  const replying = whileProgressing(running, meter, (progress) => print({ progress }))
+  const { isInteractive = false } = request;
+  const running = session.run(request, isInteractive ? askForPids : undefined);
+  const replying = whileProgressing(running, meter, (progress) => {
+    if (isInteractive) print({ progress });
+  })
     .catch((error: Error): TaskReply => ({
       ok: false,
       message: error.message,

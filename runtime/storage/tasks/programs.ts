@@ -38,3 +38,6 @@ export const script = (text: string, ...args: readonly string[]): string[] => ['
 /** What a tree takes on its disk. Files may vanish meanwhile. */
 export const diskBytesOf = async (path: string, signal: AbortSignal): Promise<number> =>
   Number.parseInt(await runChecked(['du', '-sk', path], { signal, tolerated: [1] }), 10) * 1024;
+
+export const inodesOf = async (path: string, signal: AbortSignal): Promise<number> =>
+  Number.parseInt(await runChecked(['du', '-s', '--inodes', path], { signal, tolerated: [1] }), 10);

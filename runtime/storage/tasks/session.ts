@@ -16,7 +16,7 @@ import { mainSession } from '../../../cluster/ports/volume-tasks.ts';
 import { damageOf } from '../replicated/filesystem-check.ts';
 import { volumePaths } from '../replicated/paths.ts';
 import { requireStore } from '../replicated/store.ts';
-import type { SessionRequest } from '../tasks.ts';
+import type { Pids, SessionRequest } from '../tasks.ts';
 import { foreignPath } from './foreign-source.ts';
 import { saveBlobs } from './image-blobs.ts';
 import { dropLiveSnapshot, savedRangesSuffix, takeLiveSnapshot } from './live-snapshot.ts';
@@ -39,12 +39,13 @@ import type { StoreSnapshot } from './store-snapshot.ts';
 import { messageOf } from '../../../cluster/error-message.ts';
 import { replaceScript } from './copy-scripts.ts';
 import { createLocalMove } from './local-move.ts';
-import { createLocalSnapshot, fits } from './local-snapshot.ts';
+import { createLocalSnapshot } from './local-snapshot.ts';
 import { createMeter } from './meter.ts';
 import type { LocalSnapshot } from './local-snapshot.ts';
 
 export interface Session {
-  run(request: SessionRequest): Promise<TaskReply>;
+  /** `findPids` gives the processes at the pause, which may come long after the request. */
+  run(request: SessionRequest, findPids?: () => Promise<Pids>): Promise<TaskReply>;
   close(): Promise<void>;
 }
 
@@ -160,7 +161,7 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
     const from = localPath(handle);
     if (local?.from === from) return local;
     const to = join(await emptyScratch(handle), 'data');
-    local = createLocalSnapshot({ from, to, floorBytes: scratchReserve(), meter, signal });
+    local = createLocalSnapshot({ from, to, floorBytes: scratchReserve(), thresholds, meter, signal });
     return local;
   }
 
@@ -172,7 +173,8 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
 
   async function capture(
     { repository, source, tags = [] }: CaptureCall,
-    pids: SessionRequest['pids'],
+    pids: Pids,
+    findPids: () => Promise<Pids>,
   ): Promise<Captured> {
     const repositoryId = checkedId ?? (await openRepository(repository, signal));
     checkedId = null;
@@ -191,11 +193,11 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
 
     if (pids.some((each) => each.length === 0))
       throw new Error(`this peer can't see the processes of the claim's pods; try again, or ${unpausedAdvice}`);
-    const { from, to, prepare, take } = await localSnapshot(source.handle);
+    const { from, to, prepare, hasRoom, take } = await localSnapshot(source.handle);
     local = null;
     const room = await prepare();
-    if (fits(room)) {
-      const pausedMs = await take((work) => paused(pids, source.pauseMsMax, work));
+    if (hasRoom()) {
+      const pausedMs = await take((work) => paused(findPids, source.pauseMsMax, work));
       return { ...known, room, pausedMs, source: { directory: to } };
     }
 
@@ -206,7 +208,7 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
     const first =
       pids.length === 0 ? null : await save(repository, { directory: from, isLive: true }, firstTags, signal);
     let sent: Snapshot | null = null;
-    const pausedMs = await paused(pids, source.pauseMsMax, async (bounded) => {
+    const pausedMs = await paused(findPids, source.pauseMsMax, async (bounded) => {
       await runChecked(script(markChangedScript, from, stamp), { signal: bounded });
       const snapshot = await save(
         repository,
@@ -256,10 +258,11 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
 
   /** Returns how long the pods were paused. */
   async function paused(
-    pids: SessionRequest['pids'],
+    findPids: () => Promise<Pids>,
     pauseMsMax: number,
     work: (bounded: AbortSignal) => Promise<unknown>,
   ): Promise<number> {
+    const pids = await findPids();
     const limit = pids.length === 0 ? null : AbortSignal.timeout(pauseMsMax),
       bounded = AbortSignal.any([signal, ...(limit ? [limit] : [])]);
     const startMs = performance.now();
@@ -349,11 +352,11 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
     return { repositoryId, ...stored(snapshot), consistency: 'point-in-time', pausedMs: 0 };
   }
 
-  async function run(request: SessionRequest): Promise<TaskReply> {
+  async function run(request: SessionRequest, findPids = () => Promise.resolve(request.pids)): Promise<TaskReply> {
     const { call, pids } = request;
     thresholds = request.thresholds;
     if (call.call === 'capture') {
-      captured = await capture(call, pids);
+      captured = await capture(call, pids, findPids);
       const isLive = live !== null || captured.consistency === 'file-by-file';
       return { ok: true, ...(isLive && { isLive }), ...(copying !== null && { isCopying: true }) };
     }

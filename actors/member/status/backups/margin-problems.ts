@@ -94,9 +94,12 @@ function ofRoom({ volume, margins }: Subject): Problem[] {
     localVolumeOf(volume) === null
       ? 'a backup slows its writes, and fails if much is written meanwhile'
       : 'its pods stay paused while their changes are uploaded, which can fail backups and restore points';
+  const need =
+    room.lacksInodes === true
+      ? `more inodes than ${node} could spare`
+      : `${bytesText(room.neededBytes)}, and ${node} could spare ${bytesText(room.spareBytes)}`;
   const message =
-    `A snapshot of ${claim} needs ${bytesText(room.neededBytes)}, and ${node} could spare ${bytesText(room.spareBytes)} ` +
-    `at the last backup. Without that room, ${consequence}. Free some of that disk or enlarge it, ` +
-    'then run `shoal backup schedule --now`.';
+    `A snapshot of ${claim} needs ${need} at the last backup. Without that room, ${consequence}. ` +
+    'Free some of that disk or enlarge it, then run `shoal backup schedule --now`.';
   return [{ reason: 'BackupRoomLow', subject: `claim/${claim}`, message }];
 }

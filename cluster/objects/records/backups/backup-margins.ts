@@ -1,11 +1,13 @@
 // How near a claim's backup came to the limits at which it would fail.
 
-import { count, having, optional, text } from '../../values/shape.ts';
+import { count, flag, having, optional, text } from '../../values/shape.ts';
 
 /** What a full copy of the volume takes on its node's disk, and what the disk could spare for it. */
 export interface SnapshotRoom {
   readonly neededBytes: number;
   readonly spareBytes: number;
+  /** The disk can't take that many more files, whatever their size. */
+  readonly lacksInodes?: boolean;
 }
 
 export interface ClaimMargins {
@@ -27,9 +29,9 @@ export const isPauseTight = ({ pausedMs, pauseMsMax }: ClaimMargins): boolean =>
   pauseMsMax > 0 && pausedMs > pauseShareMax * pauseMsMax;
 
 export const isRoomTight = ({ room }: ClaimMargins): boolean =>
-  room !== undefined && room.neededBytes > roomShareMax * room.spareBytes;
+  room !== undefined && (room.lacksInodes === true || room.neededBytes > roomShareMax * room.spareBytes);
 
-export const isSnapshotRoom = having({ neededBytes: count, spareBytes: count });
+export const isSnapshotRoom = having({ neededBytes: count, spareBytes: count, lacksInodes: optional(flag) });
 
 export const isClaimMargins = having({
   claim: text,
