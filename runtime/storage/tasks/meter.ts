@@ -37,6 +37,8 @@ const gauges = {
 
 /** A program that only waits still moves a few bytes, for its timers and its lock. */
 const noiseBytes = 256 * 1024;
+/** The first bytes are mostly a program's start, and say nothing of its rate. */
+const sampleBytes = 16 * 2 ** 20;
 
 export function createMeter(nowMs = (): number => performance.now(), programsNow = runningPrograms): Meter {
   let current: Omit<TaskProgress, 'leftMs'> | null = null;
@@ -70,7 +72,8 @@ export function createMeter(nowMs = (): number => performance.now(), programsNow
       begin('verifying', totalBytes);
       baseBytes = -gaugedBytes('verifying', programs);
     }
-    const leftMs = doneBytes === 0 ? null : Math.round(((nowMs() - beganAtMs) * (totalBytes - doneBytes)) / doneBytes);
+    const hasRate = doneBytes > Math.min(sampleBytes, totalBytes / 10);
+    const leftMs = hasRate ? Math.round(((nowMs() - beganAtMs) * (totalBytes - doneBytes)) / doneBytes) : null;
     return { step, doneBytes, totalBytes, leftMs };
   }
 

@@ -31,6 +31,14 @@ test("a step's bytes are those that it has finished and those of its running pro
   assert.equal(meter.read().progress, { step: 'copying', doneBytes: 250, totalBytes: 1_000, leftMs: 30_000 });
 });
 
+test("a program's first few bytes give no time left", () => {
+  const { clock, io, meter } = measuring('restic');
+  meter.begin('downloading', 250e6);
+  io.writtenBytes = 1;
+  clock.ms = 2_000;
+  assert.is(meter.read().progress.leftMs, null);
+});
+
 test('a download is followed by its verification', () => {
   const { io, meter } = measuring('restic');
   meter.begin('downloading', 1_000);
