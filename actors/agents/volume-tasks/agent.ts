@@ -84,7 +84,8 @@ export function createVolumeTaskAgent(services: PeerServices): Agent | null {
 
   /** A restore follows its claim, and names a node only once that has begun it. */
   function isLocal(task: Task): boolean {
-    if (isFinished(task) || task.after !== undefined) return false;
+    // Only an early copy can have begun before it has to wait. It keeps its session, and holds back its snapshot.
+    if (isFinished(task) || (task.after !== undefined && task.attempts === 0)) return false;
     if (task.node === node || task.action !== 'restore') return task.node === node;
     return attempt(services, unitOf(task), () => jobOf(services.state(), task, node) !== null) === true;
   }

@@ -108,6 +108,7 @@ const chart = setup({
       return task !== null && isWithNode(task);
     },
     isRunning: ({ context }) => stored(context)?.phase === 'running',
+    awaitsOthers: ({ context }) => stored(context)?.after !== undefined,
     hasPrecopy: ({ context }) => stored(context)?.precopy !== undefined,
     isMove: ({ context }) => stored(context)?.action === 'move',
     isLocal: ({ context }) => context.begun?.job.kind === 'local',
@@ -201,7 +202,13 @@ const precopying = chart.createStateConfig({
     // The session keeps the copy, while the leader has the hooks run or the pods stopped.
     waiting: {
       entry: raise({ type: 'review' }),
-      on: { review: { guard: and(['holdsMountEpoch', 'isRunning']), target: 'ready', actions: 'refreshTask' } },
+      on: {
+        review: {
+          guard: and(['holdsMountEpoch', 'isRunning', not('awaitsOthers')]),
+          target: 'ready',
+          actions: 'refreshTask',
+        },
+      },
     },
     ready: { always: [{ guard: 'isMove', target: '#moving' }, { target: '#backingUp' }] },
   },

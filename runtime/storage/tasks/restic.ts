@@ -39,7 +39,7 @@ export async function findRepository(repository: Repository, signal?: AbortSigna
   const advice = isShared ? '; a path must lead to the same shared directory on every node' : '';
   if (isShared) {
     await readFile(join(repository.location, 'config')).catch(({ code }: NodeJS.ErrnoException) => {
-      if (code === 'EACCES') throw new Error(`you may not read the repository ${where}; run this command as its owner`);
+      if (code === 'EACCES') throw new Error(`no permission to read the repository ${where}`);
       throw new Error(`can't find the repository ${where}${advice}`);
     });
   }

@@ -353,17 +353,13 @@ test("a rollback's point of the present data takes over the copies that were mad
       calls('precopy').map(({ endMs }) => endMs <= scene.nowMs()),
       [true, true],
     );
-    accepted(scene.call(1, 'DELETE', `${deploymentsPath}/web`), 200);
-    scene.until(
-      'the stop',
-      () => !list(scene.state(), 'core/pods', 'default').some(({ metadata }) => metadata.labels?.app === 'web'),
-      60_000,
-    );
+    scene.pass(5_000);
     assert.equal(calls('capture'), []);
 
     const { uid } = await scene.take({ reason: 'rollback' }, 15_000);
     scene.until('the upload', () => points()[0].phase === 'stored', 60_000);
     assert.equal([calls('precopy').length, calls('capture').length], [2, 3]);
+    assert.not(overlap(calls('capture').filter(({ source }) => source.kind === 'local')), 'they pause the same pod');
     assert.equal(
       calls('upload').map(({ tags }) => tags[0]),
       names.map(() => `shoal-point=${uid}`),

@@ -15,7 +15,7 @@ test("a repository that belongs to somebody else isn't called missing", async ()
     assert.match(await complaint(), "can't find the repository");
     writeFileSync(join(location, 'config'), '', { mode: 0 });
     if (user === 0) process.seteuid(65534);
-    assert.match(await complaint(), 'you may not read the repository');
+    assert.match(await complaint(), 'no permission to read the repository');
   } finally {
     process.seteuid(user);
     rmSync(location, { recursive: true });
