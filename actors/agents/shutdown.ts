@@ -76,8 +76,13 @@ export function shutDownPods(
   // Otherwise writes on other nodes would wait until this node's copy has timed out.
   const areCopiesSpared = (): boolean =>
     list<VolumeRecord>(services.state(), volumeRecords).every((record) => !isDroppingCopy(record, services.self.name));
+  const isUnmounting = (): boolean =>
+    list<VolumeRecord>(services.state(), volumeRecords).some(
+      ({ attachment }) => attachment?.node === services.self.name && attachment.pods.length === 0,
+    );
+  const awaitUnmounts = (): void => waitUntil(() => !isUnmounting(), shutdownLimits.unmountMs, done);
   const awaitReports = (): void =>
-    waitUntil(() => isReported() && areVolumesReleased() && areCopiesSpared(), shutdownLimits.reportMs, done);
+    waitUntil(() => isReported() && areVolumesReleased() && areCopiesSpared(), shutdownLimits.reportMs, awaitUnmounts);
   stopGroup(ordinary, grace.ordinaryMs, () => stopGroup(critical, grace.criticalMs, awaitReports));
 }
 

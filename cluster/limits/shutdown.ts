@@ -9,6 +9,8 @@ export const shutdownLimits = {
   killMs: 5_000,
   /** How long the last status updates may take to commit. Without a quorum they never would. */
   reportMs: 2_000,
+  /** Time for a replicated volume to write out what its pods have left in the cache. Then it is taken by force. */
+  unmountMs: 15_000,
   /** How often progress is checked. */
   pollMs: 100,
 } as const;

@@ -33,6 +33,8 @@ export interface SimEngine extends StorageHost {
   runsOldQemu: boolean;
   /** How long a store takes to move on to a new epoch. */
   fenceMs: number;
+  /** How long an unmount takes before its last writes. */
+  unmountMs: number;
   /** What its measurements find. By default they vary, so that a run has attachments of both write modes. */
   flushUs: number;
   roundTripUs(): number;
@@ -296,14 +298,15 @@ export function createSimEngine(options: EngineOptions): SimEngine {
       front.fail('the device was removed');
       reply(result);
     };
-    if (call.force) remove(ok);
-    else {
-      const isClean = (): boolean => writer === writers.get(volume) && writer?.status().failedNodes.length === 0;
+    const isClean = (): boolean => writer === writers.get(volume) && writer?.status().failedNodes.length === 0;
+    const unmount = (): void =>
       fileSystem.sync((result) => {
         fileSystem.wasUnmounted = result.ok;
         remove(result.ok && writer && isClean() ? { ok: true, cleanEpoch: writer.epoch } : result);
       });
-    }
+    if (call.force) remove(ok);
+    else if (engine.unmountMs > 0) fabric.later(engine.unmountMs, unmount);
+    else unmount();
   }
 
   function newDevice(
@@ -341,6 +344,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     runsOldQemu: false,
     flushUs: 1_000,
     fenceMs: latencyMs,
+    unmountMs: 0,
     roundTripUs() {
       // Half of them are shorter than a flush, also with the time that the leader adds for the daemons.
       const us = fabric.random.between(500, 1_500);

@@ -6,6 +6,7 @@ import { inSyncSet, isOpen } from '../../../../../cluster/objects/records/volume
 import type { Attachment, VolumeRecord } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { VolumeFacts, VolumeUser } from './facts.ts';
 import { initialWriteMode } from './write-mode.ts';
+import { shutdownLimits } from '../../../../../cluster/limits/shutdown.ts';
 
 export function reviewAttachment(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const { attachment } = record;
@@ -42,6 +43,7 @@ function attach(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const users = facts.users.filter(({ isTerminating }) => !isTerminating),
     node = users[0]?.node;
   if (node === undefined || facts.node(node).presence !== 'up' || facts.isDeleted || record.unconfirmed) return record;
+  if (facts.node(node).isShuttingDown === true) return record;
   const serial = record.serial + 1,
     pods = users.filter((user) => user.node === node).map(({ uid }) => uid);
   return {
@@ -77,7 +79,9 @@ function hasEnded(record: VolumeRecord, { id, node, pods, report }: Attachment, 
   if (report?.state === 'failed') return facts.hasWaited(`${id} failed`, replicatedLimits.replaceAfterMs);
   // The new epoch stops the node's writes, but only the end of its lease stops its reads.
   if (pods.length > 0 || facts.isLeased(node)) return false;
-  if (facts.node(node).presence !== 'up' || facts.isDeleted) return true;
+  const { presence, isShuttingDown = false } = facts.node(node);
+  if (isShuttingDown) return facts.hasWaited(`${id} shutting down`, shutdownLimits.unmountMs);
+  if (presence !== 'up' || facts.isDeleted) return true;
   // Taking it by force loses what the pods wrote without syncing, and is of no use while writes wait.
   return (
     facts.users.length > 0 && isOpen(record) && facts.hasWaited(`${id} releasing`, replicatedLimits.releaseTimeoutMs)

@@ -68,6 +68,8 @@ export interface NodeFacts {
    * left the cluster.
    */
   readonly presence: 'up' | 'restarting' | 'down' | 'gone';
+  /** It counts as `down`, but is still stopping its pods and unmounting their volumes. */
+  readonly isShuttingDown?: boolean;
   readonly isHandingOver: boolean;
   readonly zone: string;
   readonly domains?: NodeDomains;

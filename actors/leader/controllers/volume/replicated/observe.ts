@@ -13,6 +13,7 @@ import { isEnded, isTerminating } from '../../../../../cluster/objects/kinds/pod
 import { isHandingOver } from '../../../../../cluster/objects/kinds/replicated-class.ts';
 import {
   copyOn,
+  inSyncSet,
   isComparing,
   storageNodeKey,
   volumeRecords,
@@ -48,6 +49,7 @@ export function nodeFacts(state: State, name: string, nowWallMs: number = Infini
   return {
     name,
     presence: presenceOf(node),
+    ...(node !== null && isShuttingDown(node) && { isShuttingDown: true }),
     isHandingOver: node !== null && (isWitnessNode(node) || (isHandingOver(node) && !isInMaintenance(node, nowWallMs))),
     zone: node?.metadata.labels?.[zoneLabel] ?? '',
     ...(node && { domains: domainsOf(node), isVouchedFor: isVouchedFor(node) }),
@@ -58,6 +60,18 @@ export function nodeFacts(state: State, name: string, nowWallMs: number = Infini
   };
 }
 
+/** While its host shuts down, a volume's only good copy goes on serving the pods that are stopping there. */
+export function nodeFactsFor(state: State, record: VolumeRecord, name: string, nowWallMs: number): NodeFacts {
+  const facts = nodeFacts(state, name, nowWallMs);
+  if (facts.isShuttingDown !== true || record.attachment?.node !== name) return facts;
+  return inSyncSet(record).every(({ node }) => node === name) ? { ...facts, presence: 'up' } : facts;
+}
+
+function isShuttingDown({ status }: Node): boolean {
+  const ready = conditionOf(status?.conditions, 'Ready');
+  return ready?.status === 'False' && ready.message?.includes(shuttingDownMessage) === true;
+}
+
 /**
  * A peer whose node fails a check, such as that of its container runtime, still looks after its stores. The exception is
  * one that can't follow the log: it hears of no new epoch, and can't report that it has released a volume.
@@ -65,7 +79,7 @@ export function nodeFacts(state: State, name: string, nowWallMs: number = Infini
 function presenceOf(node: Node | null): NodeFacts['presence'] {
   if (node === null) return 'gone';
   const ready = conditionOf(node.status?.conditions, 'Ready');
-  if (ready?.status === 'False' && ready.message?.includes(shuttingDownMessage)) return 'down';
+  if (isShuttingDown(node)) return 'down';
   const notice = node.metadata.annotations?.[restartAnnotation];
   if (notice === 'stopped' || failedChecksOf(node).includes('log')) return 'restarting';
   return ready === null || ready.status === 'Unknown' ? 'down' : 'up';
