@@ -20,6 +20,8 @@ export interface PointList {
   readonly transfers?: readonly Transfer[];
   /** The backup tasks that are copying a local volume while its pods run. From release 0.9.0 on. */
   readonly precopying?: readonly string[];
+  /** The copies that `prepare` has asked for are still being made. From release 0.9.0 on. */
+  readonly isPreparing?: boolean;
 }
 
 export interface PointSummary extends RestorePoint {

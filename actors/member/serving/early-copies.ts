@@ -51,5 +51,5 @@ export const takingOver = (task: BackupTask, { metadata, attempts, precopy = 'wa
   precopy,
 });
 
-const earlyCopiesIn = (state: State, namespace: string): BackupTask[] =>
+export const earlyCopiesIn = (state: State, namespace: string): BackupTask[] =>
   runningBackups(state).filter((task) => isEarlyCopy(task) && task.claim.namespace === namespace);

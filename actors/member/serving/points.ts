@@ -4,7 +4,7 @@
 
 import type { Op } from '../../../cluster/objects/commands.ts';
 import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
-import { hasFullCopy, isEarlyCopy } from '../../../cluster/objects/records/backups/volume-task.ts';
+import { hasFullCopy } from '../../../cluster/objects/records/backups/volume-task.ts';
 import { pointsPath } from '../../../cluster/protocol/restore-points.ts';
 import type { PointList } from '../../../cluster/protocol/restore-points.ts';
 import { isProblem, problemResponse } from '../../../cluster/protocol/status.ts';
@@ -14,6 +14,7 @@ import { runningBackups } from '../../../cluster/state/backups/snapshot-order.ts
 import type { State } from '../../../cluster/state/state.ts';
 import { may, usersWho, whoMayList } from './callers.ts';
 import { json } from './decisions.ts';
+import { earlyCopiesIn } from './early-copies.ts';
 import { allowSwitch, openClaims } from './group-restores.ts';
 import { abandonPoint, pointObstacle, preparePoint, takePoint } from './point-requests.ts';
 import { cancelRestore, latestRestore, restorePoint } from './point-restores.ts';
@@ -132,9 +133,9 @@ function listPoints(state: State, namespace: string): PointList {
       .map(({ claim }) => claim.name),
     transfers: transfersOf(allTasks(state)).filter(({ claim }) => claim.startsWith(`${namespace}/`)),
     precopying: runningBackups(state)
-      .filter((task) => task.claim.namespace === namespace && task.precopy === 'wanted')
-      .filter((task) => task.attempts > 0 || isEarlyCopy(task))
+      .filter((task) => task.claim.namespace === namespace && task.precopy === 'wanted' && task.attempts > 0)
       .map(({ metadata }) => metadata.name),
+    isPreparing: earlyCopiesIn(state, namespace).some(({ precopy }) => precopy === 'wanted'),
   };
 }
 

@@ -82,7 +82,7 @@ export async function preparePoint(scope: PointScope, claims: readonly string[])
     if (error instanceof ApiError) return;
     throw error;
   }
-  await watch(scope, ({ precopying = [] }) => (precopying.length === 0 ? true : undefined));
+  await watch(scope, ({ isPreparing }) => (isPreparing === true ? undefined : true));
 }
 
 /** Gives the point up, unless it has its full copies by now. */
