@@ -5,8 +5,12 @@ import * as assert from 'uvu/assert';
 import { accepted } from '../world.ts';
 import { claims, claimSpec, cluster, database, sets, workload } from './replicated.ts';
 
-for (const peers of [1, 3]) {
-  test(`on ${peers} peers, a volume gets over the loss of its writer while its host shuts down`, () => {
+for (const [peers, needed] of [
+  [1, 1],
+  [3, 2],
+  [3, 3],
+]) {
+  test(`a volume that needs ${needed} of ${peers} copies gets over the loss of its writer while its host shuts down`, () => {
     const scene = cluster({ peers });
     const spec = workload(1, [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }]);
     spec.template.spec.terminationGracePeriodSeconds = 60;
@@ -15,6 +19,9 @@ for (const peers of [1, 3]) {
     scene.pass(1_000);
     accepted(scene.call(1, 'POST', sets, { metadata: { name: 'db' }, spec }), 201);
     scene.writes();
+    const metadata = { annotations: { 'shoal.dev/min-copies': String(needed) } };
+    accepted(scene.call(1, 'PATCH', `/api/v1/persistentvolumes/${scene.record().metadata.name}`, { metadata }), 200);
+    scene.until('the minimum', () => scene.record().requiredCopies === needed, 10_000);
     function expectWrites(when) {
       const goal = scene.acknowledged() + 8;
       scene.until(`writes ${when}`, () => scene.acknowledged() >= goal, 10_000);
@@ -28,7 +35,9 @@ for (const peers of [1, 3]) {
     expectWrites('through a new writer');
     scene.until('the release', () => scene.record().attachment?.node !== host.name, 40_000);
   });
+}
 
+for (const peers of [1, 3]) {
   test(`on ${peers} peers, a shutdown leaves a slow volume the time to unmount`, () => {
     const scene = database({ peers });
     const { attachment, metadata } = scene.record();

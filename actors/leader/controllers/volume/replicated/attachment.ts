@@ -80,8 +80,10 @@ function hasEnded(record: VolumeRecord, { id, node, pods, report }: Attachment, 
   // The new epoch stops the node's writes, but only the end of its lease stops its reads.
   if (pods.length > 0 || facts.isLeased(node)) return false;
   const { presence, isShuttingDown = false } = facts.node(node);
-  if (isShuttingDown) return facts.hasWaited(`${id} shutting down`, shutdownLimits.unmountMs);
-  if (presence !== 'up' || facts.isDeleted) return true;
+  if (facts.isDeleted) return true;
+  if (isShuttingDown)
+    return record.phase === 'blocked' || facts.hasWaited(`${id} shutting down`, shutdownLimits.unmountMs);
+  if (presence !== 'up') return true;
   // Taking it by force loses what the pods wrote without syncing, and is of no use while writes wait.
   return (
     facts.users.length > 0 && isOpen(record) && facts.hasWaited(`${id} releasing`, replicatedLimits.releaseTimeoutMs)

@@ -60,11 +60,12 @@ export function nodeFacts(state: State, name: string, nowWallMs: number = Infini
   };
 }
 
-/** While its host shuts down, a volume's only good copy goes on serving the pods that are stopping there. */
+/** While its host shuts down, a copy that writes can't do without goes on serving the pods that are stopping there. */
 export function nodeFactsFor(state: State, record: VolumeRecord, name: string, nowWallMs: number): NodeFacts {
   const facts = nodeFacts(state, name, nowWallMs);
   if (facts.isShuttingDown !== true || record.attachment?.node !== name) return facts;
-  return inSyncSet(record).every(({ node }) => node === name) ? { ...facts, presence: 'up' } : facts;
+  const isNeeded = copyOn(record, name)?.inSync === true && inSyncSet(record).length <= record.requiredCopies;
+  return isNeeded ? { ...facts, presence: 'up' } : facts;
 }
 
 function isShuttingDown({ status }: Node): boolean {
