@@ -68,7 +68,7 @@ export interface NodeFacts {
    * left the cluster.
    */
   readonly presence: 'up' | 'restarting' | 'down' | 'gone';
-  /** It counts as `down`, but is still stopping its pods and unmounting their volumes. */
+  /** It is still stopping its pods and unmounting their volumes. It is `down` unless they need its copy. */
   readonly isShuttingDown?: boolean;
   readonly isHandingOver: boolean;
   readonly zone: string;
