@@ -1,8 +1,8 @@
 // Backs up a local volume of many files, of which 40 MB are in use, and takes a restore point of it. Neither may pause
 // the pod for over 2 s. It restores each, moves the volume, and compares every file each time. Needs root, Docker and
-// QEMU, and room for three times the volume.
+// QEMU, and room for three times the volume, or twice without the move.
 //
-//     npm run trial many-files -- [FILES]      of 100 kB each
+//     npm run trial many-files -- [--no-move] [FILES]      of 100 kB each
 
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -10,13 +10,15 @@ import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { loadavg } from 'node:os';
 import { dirname, join } from 'node:path';
+import { parseArgs } from 'node:util';
 import { assert } from '../../cluster/assert.ts';
 import { busybox } from '../docker.ts';
 import { until } from '../e2e/cluster.ts';
 import { projectFolder } from '../e2e/compose/desk.ts';
 import { shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
 
-const files = Number(process.argv[2] ?? 20_000);
+const { values, positionals } = parseArgs({ options: { 'no-move': { type: 'boolean' } }, allowPositionals: true });
+const files = Number(positionals[0] ?? 20_000);
 const cluster = await startHostCluster({ lans: [0] });
 const host = cluster.peer(1);
 const project = projectFolder(host, host.kubeconfig, 'photos');
@@ -62,6 +64,15 @@ async function compare(root: string): Promise<void> {
   console.log(`── all ${files} files are equal, and the busy ones are of one instant`);
 }
 
+async function moveAndCompare(): Promise<void> {
+  const checksum = 'cd /data; busybox find . -type f | busybox sort | busybox xargs busybox md5sum | busybox md5sum';
+  const before = await shoal('compose', 'exec', '-T', 'app', 'sh', '-ec', checksum);
+  assert(/^\w{32} +-\n$/.test(before), 'the pod gave no checksum');
+  await shoal('volume', 'move', 'photos/data', '--yes');
+  await host.kubectl('-n', 'photos', 'rollout', 'status', 'deployment/app');
+  assert((await shoal('compose', 'exec', '-T', 'app', 'sh', '-ec', checksum)) === before, 'the move changed files');
+}
+
 /** It writes a rising number into two files. It ends with its first container, so that restored files stay as they are. */
 const writer = `trap exit TERM; cd /data; if [ -e first ]; then sleep 99999 & wait; fi
 for f in first second; do busybox dd if=/dev/urandom of=$$f bs=1000000 count=20; done
@@ -101,12 +112,7 @@ try {
   await shoal('deploy', '--rollback', '--data', '--yes');
   await compare(await directoryOf('data'));
 
-  const checksum = 'cd /data; busybox find . -type f | busybox sort | busybox xargs busybox md5sum | busybox md5sum';
-  const before = await shoal('compose', 'exec', '-T', 'app', 'sh', '-ec', checksum);
-  assert(/^\w{32} +-\n$/.test(before), 'the pod gave no checksum');
-  await shoal('volume', 'move', 'photos/data', '--yes');
-  await host.kubectl('-n', 'photos', 'rollout', 'status', 'deployment/app');
-  assert((await shoal('compose', 'exec', '-T', 'app', 'sh', '-ec', checksum)) === before, 'the move changed files');
+  if (!values['no-move']) await moveAndCompare();
   assert(pausedSeconds <= 2, `the backup paused the pod for ${pausedSeconds} s`);
 } finally {
   await cluster.close();
