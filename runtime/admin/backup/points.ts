@@ -73,16 +73,25 @@ export async function takePoint(
 
 /**
  * Has the local volumes copied while their pods run, so that the next point needs only what has changed since. Call it
- * before a restore switches. Where the cluster can't do that, the point copies everything.
+ * before a restore switches. Returns why the copies aren't ready, or null. The point then copies what they lack.
  */
-export async function preparePoint(scope: PointScope, claims: readonly string[]): Promise<void> {
+export async function preparePoint(
+  scope: PointScope,
+  claims: readonly string[],
+  timeoutMs = Infinity,
+): Promise<string | null> {
+  const deadlineMs = computer().nowMs() + timeoutMs;
   try {
     await send(scope, 'POST', '/prepare', { claims });
   } catch (error) {
-    if (error instanceof ApiError) return;
+    if (error instanceof ApiError) return error.message;
     throw error;
   }
-  await watch(scope, ({ isPreparing }) => (isPreparing === true ? undefined : true));
+  const isReady = await watch(scope, ({ isPreparing }) => {
+    if (isPreparing !== true) return true;
+    return computer().nowMs() > deadlineMs ? false : undefined;
+  });
+  return isReady ? null : `it took more than ${goDuration(timeoutMs)}`;
 }
 
 /** Gives the point up, unless it has its full copies by now. */

@@ -131,6 +131,7 @@ export async function rollBackData(
   rollback: Rollback,
   plan: DataPlan,
   savePresent?: () => Promise<string>,
+  timeoutMs = Infinity,
 ): Promise<void> {
   const { client, namespace, store, target } = rollback;
   const { point, installed, claims } = plan;
@@ -156,7 +157,9 @@ export async function rollBackData(
   let mayGiveUp = !wasRestoring;
   async function beforeSwitch(): Promise<void> {
     // An automatic rollback's services don't work, and must not get the time to begin serving.
-    if (savePresent === undefined) await preparePoint(rollback, claims);
+    const obstacle = savePresent === undefined ? await preparePoint(rollback, claims, timeoutMs) : null;
+    if (obstacle !== null)
+      warn(`the services may stop for longer, because the present data could not be copied first: ${obstacle}`);
     client.extendPatience();
     mayGiveUp &&= savePresent !== undefined;
     computer().console.log(

@@ -73,7 +73,7 @@ export async function rollBackProject(
   if (asks) {
     await showPlan(rollback, next, data, flags);
     await (data === null ? confirmRollback(target, flags) : confirmRestore(namespace, flags));
-    if (data !== null) await rollBackData(rollback, data);
+    if (data !== null) await rollBackData(rollback, data, undefined, flags.timeout);
     next = { ...next, facts: await askCluster(client, namespace), isPlanShown: true };
   }
   // Don't ask again: the user has confirmed this plan already.

@@ -26,6 +26,8 @@ export interface SimVolumeTasks {
   writeLocal(storage: SimStorage, handle: string, blocks: readonly number[]): boolean;
   /** Draws how long the full copy of a lasting snapshot takes. */
   copyMs: () => number;
+  /** Draws how long any other call takes. */
+  callMs: (call: TaskCall) => number;
   /** Is told when a call begins. Returns the function to call if it succeeds. */
   witness: (work: Work) => () => void;
 }
@@ -132,7 +134,7 @@ export function createSimVolumeTasks({ hasHealed, state }: Surroundings, random:
         if (target === undefined || source === null) return fail();
         if (call.call === 'capture') captured = source ?? null;
         const succeeded = tasks.witness({ node, call, target, snapshot });
-        later(random.between(50, hasHealed() ? callMsMax / 6 : callMsMax), () => {
+        later(tasks.callMs(call), () => {
           if (pending !== op) return;
           const fails = !hasHealed() && random.chance(1, failsOneIn);
           if (fails && call.call === 'upload' && random.chance(2, 3))
@@ -179,6 +181,7 @@ export function createSimVolumeTasks({ hasHealed, state }: Surroundings, random:
     },
     open: (process) => withSessions(() => openSession(process)),
     copyMs: () => random.between(50, hasHealed() ? callMsMax / 6 : copyMsMax),
+    callMs: () => random.between(50, hasHealed() ? callMsMax / 6 : callMsMax),
     witness: () => () => {},
   };
   return tasks;
