@@ -172,7 +172,13 @@ export type ResyncRanges =
   /** Where the local copy differs from the hashes that the target has published. */
   | { readonly kind: 'hashes' }
   /** The same, by the hashes that the local store has published. No writer may have run since. */
-  | { readonly kind: 'published' };
+  | { readonly kind: 'published' }
+  /**
+   * The same, by the hashes that it published for a comparison, and what changed since that one's mark. A block that
+   * nobody wrote must have its hash before and after it is copied, or the resync fails. If it was copied, it is erased
+   * from the target, where it would vote for the damage. `passMark` must outlast the call, and `since` only its start.
+   */
+  | { readonly kind: 'compared'; readonly since: string; readonly passMark: string };
 
 export type WriterCall =
   /** Kills any other writer, and starts one on these stores. It reads from the first. It is never restarted. */

@@ -27,6 +27,7 @@ import { SnapshotInterrupted, takeLiveSnapshot } from '../../runtime/storage/tas
 import { until } from '../e2e/cluster.ts';
 import { clientOf } from './volumes.ts';
 import { beforeAll } from '../before-all.ts';
+import { damageMessage } from '../../cluster/objects/records/volumes/volume-votes.ts';
 
 const test = suite(),
   obstacle = engineProblem() ?? (existsSync('/dev/fuse') ? null : 'there is no /dev/fuse');
@@ -356,6 +357,52 @@ step('a restarted store has a new run and no marks, and hashes find its differen
   assert.equal(results, [{ node: 'c', differingBytes: 4 * mebibyte, skippedBytes: 0 }]);
   assert.is((await resync(a, c, { kind: 'hashes' }, { bytesPerSecond: 100 * mebibyte })).bytes, 4 * mebibyte);
   assert.ok(areEqual(a, c));
+});
+
+step('a resync spreads no damage that has struck since the comparison', async () => {
+  const [a, b, c] = nodes,
+    original = readFileSync(a.file);
+  const ranges = { kind: 'compared', since: 'c2', passMark: 'c2' };
+  await electorate(a, [c]);
+  await damage(a, sizeBytes - 100);
+  assert.is((await resync(a, c, ranges)).bytes, 0);
+  assert.ok(original.equals(readFileSync(c.file)), 'the target keeps its good block');
+
+  await damage(c, sizeBytes - 10_000, 'stale');
+  await c.must('publish', { since: null, hashes: true });
+  const stale = readFileSync(c.file);
+  const { reason, message } = await resync(a, c, ranges);
+  assert.equal([reason, message], ['source', damageMessage]);
+  assert.ok(stale.equals(readFileSync(c.file)), 'nothing was copied');
+
+  // The repair is a write, so it is passed on although the hashes don't know of it.
+  await electorate(a, [c]);
+  await resync(b, a, { kind: 'hashes' });
+  assert.is((await resync(a, c, ranges)).bytes, 4 * mebibyte);
+  for (const { name, file } of nodes) assert.ok(original.equals(readFileSync(file)), `${name} is repaired`);
+});
+
+step('a resync erases from its target a block that was damaged while it ran', async () => {
+  const [a, b, c] = nodes;
+  await a.must('mark', { mark: 'quiet' });
+  for (let offset = 0; offset < sizeBytes; offset += 4 * mebibyte) await damage(c, offset, 'stale');
+  await electorate(a, [c]);
+  const ranges = { kind: 'compared', since: 'quiet', passMark: 'quiet' };
+  const reply = resync(a, c, ranges, { bytesPerSecond: sizeBytes / 8 });
+  await until('the first block', () => readFileSync(c.file).toString('latin1', 0, 5) !== 'stale', patienceMs);
+  await damage(a, sizeBytes - 100);
+  assert.is((await reply).message, damageMessage);
+  assert.ok(
+    readFileSync(c.file)
+      .subarray(-4 * mebibyte)
+      .equals(Buffer.alloc(4 * mebibyte)),
+  );
+
+  await a.must('unmark', { marks: ['quiet'] });
+  await electorate(a, [c]);
+  await resync(b, a, { kind: 'hashes' });
+  await resync(a, c, ranges);
+  assert.ok(areEqual(b, c), 'without the mark, it hashes afresh');
 });
 
 step('a vote repairs each part of a block by its own majority', async () => {

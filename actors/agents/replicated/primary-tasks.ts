@@ -3,11 +3,13 @@
 import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts';
 import {
   checkpointMark,
+  comparisonBefore,
   comparisonRun,
   hashRun,
   isOpen,
   isServing,
   passMark,
+  runOf,
   voteId,
   voters,
 } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
@@ -68,13 +70,17 @@ function resyncTasks(
   const { rebuildBytesPerSecond, laterPassSpeedup, resyncStallMs: stallMs } = replicatedLimits;
   // While writes wait, the resync competes with nothing.
   const bytesPerSecond = isOpen(record) ? rebuildBytesPerSecond * (session.pass > 0 ? laterPassSpeedup : 1) : null;
-  const ranges: ResyncRanges = ownHashes === null ? rangesOf(copy, session) : { kind: 'published' };
+  const ranges: ResyncRanges = ownHashes === null ? rangesOf(record, memory, copy, session) : { kind: 'published' };
   return [{ key, done, command: { call: 'resync', target, key: record.key, ranges, bytesPerSecond, stallMs } }];
 }
 
-function rangesOf({ caughtUp }: Copy, { resync }: Session): ResyncRanges {
+function rangesOf(record: VolumeRecord, { hashed }: Memory, copy: Copy, session: Session): ResyncRanges {
+  const { resync } = session;
   if (typeof resync === 'number') return { kind: 'both', since: checkpointMark(resync) };
-  return resync === 'caughtUp' ? { kind: 'ours', since: caughtUp ?? '' } : { kind: 'hashes' };
+  if (resync === 'caughtUp') return { kind: 'ours', since: copy.caughtUp ?? '' };
+  const comparison = comparisonBefore(record, copy);
+  if (comparison === null || hashed !== runOf(comparison)) return { kind: 'hashes' };
+  return { kind: 'compared', since: checkpointMark(comparison.since), passMark: passMark(session) };
 }
 
 function transferOf({ node, address, export: name }: StoreTarget, reply: StorageReply): Transfer {

@@ -3,6 +3,7 @@
 import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts';
 import {
   checkpointMark,
+  comparisonBefore,
   comparisonRun,
   hashRun,
   isChecked,
@@ -106,12 +107,14 @@ function markTasks({ status: { store } }: View, record: VolumeRecord, { role, se
 }
 
 /** An absent copy's last checkpoint is kept, so that it needs only what has changed since. */
-export function neededMarks({ copies, mark, checkpoint, comparison }: VolumeRecord): readonly string[] {
+export function neededMarks(record: VolumeRecord): readonly string[] {
+  const { copies, mark, checkpoint, comparison } = record;
   const numbers = [
     mark,
     checkpoint,
     ...copies.flatMap(({ base }) => base ?? []),
     ...(comparison?.state === 'running' ? [comparison.since] : []),
+    ...copies.flatMap((copy) => comparisonBefore(record, copy)?.since ?? []),
   ];
   return [
     ...numbers.map(checkpointMark),

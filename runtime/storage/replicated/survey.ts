@@ -35,14 +35,20 @@ export async function changedRanges(paths: VolumePaths, mark: string, { signal }
 }
 
 /** Reads only what was ever written, so an empty copy takes no time. */
-export async function hashCopy(paths: VolumePaths, work: Work, bytesPerSecond: number | null = null): Promise<Hashes> {
+export async function hashCopy(
+  paths: VolumePaths,
+  work: Work,
+  bytesPerSecond: number | null = null,
+  isWanted: (block: number) => boolean = () => true,
+): Promise<Hashes> {
   const store = requireStore(paths),
     { file, isDirect, sizeBytes } = store;
   const hashes: Record<number, string> = {};
   await takeTurn();
   try {
     const image = [`json:${JSON.stringify(readOnlyFile(store))}`];
-    const blocks = [...blocksOf(await mapImage(image, sizeBytes, ({ zero }) => !zero, work.signal), hashBlockBytes)];
+    const allocated = await mapImage(image, sizeBytes, ({ zero }) => !zero, work.signal);
+    const blocks = [...blocksOf(allocated, hashBlockBytes)].filter(isWanted);
     if (blocks.length === 0) return hashes;
     const threads = bytesPerSecond === null ? threadsFor(blocks.length) : 1;
     const options: HasherOptions = { file, threads, isDirect, sizeBytes, blockBytes: hashBlockBytes, bytesPerSecond };

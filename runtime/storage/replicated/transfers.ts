@@ -3,8 +3,10 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
-import { differingBlocks } from '../../../cluster/objects/records/volumes/volume-votes.ts';
+import { damageMessage, differingBlocks } from '../../../cluster/objects/records/volumes/volume-votes.ts';
 import type { ResyncCall, StorageResult, TransferCall } from '../../../cluster/ports/replicated-storage.ts';
+import { baselineFor, damagedAmong } from './baseline.ts';
+import type { Baseline } from './baseline.ts';
 import { copyRanges } from './copier.ts';
 import { EngineError } from './failure.ts';
 import { request, withKey } from './nbd.ts';
@@ -24,14 +26,20 @@ export function resync(paths: VolumePaths, call: ResyncCall, work: Work): Promis
   return withKey(paths, call.key, async (keys) => {
     const target = { ...call.target, keys },
       own = servedExport(paths);
-    const ranges = await rangesToCopy(paths, target, call, work);
+    const baseline = await baselineFor(paths, call, work);
+    const ranges = await rangesToCopy(paths, target, call, work, baseline);
+    const findDamage = async (): Promise<Range[]> => (baseline ? damagedAmong(paths, ranges, baseline, work) : []);
+    if ((await findDamage()).length > 0) throw new EngineError('source', damageMessage);
     await copyRanges(paths, target, ranges, call, work);
+    const damaged = await findDamage();
+    for (const { start, length } of damaged) await request(target, `write -z ${start} ${length}`, call.stallMs);
     await Promise.all([
       request(target, 'flush', call.stallMs),
       request(own, 'flush', commandTimeoutMs).catch(({ message }: Error) => {
         throw new EngineError('source', `can't flush this node's copy: ${message}`);
       }),
     ]);
+    if (damaged.length > 0) throw new EngineError('source', damageMessage);
     return { bytes: bytesIn(ranges) };
   });
 }
@@ -41,14 +49,17 @@ async function rangesToCopy(
   target: Remote,
   { ranges, stallMs }: ResyncCall,
   work: Work,
+  baseline: Baseline | null,
 ): Promise<Range[]> {
   const { sizeBytes } = requireStore(paths);
   const fetched = (): Promise<Publication> => fetchPublication(target, sizeBytes, stallMs);
-  if (ranges.kind === 'hashes' || ranges.kind === 'published') {
+  if (ranges.kind !== 'ours' && ranges.kind !== 'both') {
     const theirs = partOf(await fetched(), 'hashes');
-    const ours = ranges.kind === 'hashes' ? await hashCopy(paths, work) : partOf(ownPublication(paths), 'hashes');
+    const published = ranges.kind === 'published' ? partOf(ownPublication(paths), 'hashes') : baseline?.hashes;
+    const differing = differingBlocks([published ?? (await hashCopy(paths, work)), theirs]);
+    const blocks = [...differing, ...(baseline?.written ?? [])];
     return merged(
-      differingBlocks([ours, theirs]).map((block) => blockRange(block, hashBlockBytes, sizeBytes)),
+      blocks.map((block) => blockRange(block, hashBlockBytes, sizeBytes)),
       0,
     );
   }

@@ -420,7 +420,13 @@ export const isComparing = ({ comparison }: VolumeRecord): boolean =>
 
 /** Identifies the running comparison in reports. One that a new epoch interrupts starts over under another name. */
 export const comparisonRun = ({ comparison }: VolumeRecord): string | null =>
-  comparison?.state === 'running' ? `${comparison.id}/${comparison.since}` : null;
+  comparison?.state === 'running' ? runOf(comparison) : null;
+
+export const runOf = ({ id, since }: Comparison): string => `${id}/${since}`;
+
+/** The finished comparison for which this learner's present resync has waited, if any. */
+export const comparisonBefore = ({ comparison }: VolumeRecord, { session }: Copy): Comparison | null =>
+  comparison?.state === 'done' && comparison.witnesses?.includes(session?.export ?? '') ? comparison : null;
 
 /** Identifies the vote that the primary should hold now. */
 export const voteId = ({ phase, epoch, vote }: VolumeRecord): string | null =>

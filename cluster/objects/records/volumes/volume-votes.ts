@@ -39,6 +39,8 @@ function majorityOf<Value>(ballots: readonly Ballot<Value>[]): Ballot<Value> | u
 /** By the number of a block. Blocks of zeros are left out. */
 export type Hashes = Readonly<Record<number, string>>;
 
+export const damageMessage = 'data on its disk has changed without a write. Check that disk';
+
 /** The blocks in which any of the copies differ, in order. */
 export function differingBlocks(copies: readonly Hashes[]): number[] {
   const written = new Set(copies.flatMap((hashes) => Object.keys(hashes).map(Number)));

@@ -1,6 +1,6 @@
 // The simulated transfers. A resync copies one block at a time, so that faults can interrupt it.
 
-import { differingBlocks } from '../../../../cluster/objects/records/volumes/volume-votes.ts';
+import { damageMessage, differingBlocks } from '../../../../cluster/objects/records/volumes/volume-votes.ts';
 import type { ResyncCall, TransferCall } from '../../../../cluster/ports/replicated-storage.ts';
 import { ask, isReachable } from './network.ts';
 import type { TransferContext } from './network.ts';
@@ -10,6 +10,7 @@ import { compare, vote } from './votes.ts';
 
 /** Copying a block takes this long without a limit. */
 const blockMs = 40;
+const damageFound = { ok: false, reason: 'source', message: damageMessage } as const;
 
 export function transfer(context: TransferContext, call: Exclude<TransferCall, { call: 'time-round-trip' }>): void {
   const { host, volume, reply } = context,
@@ -49,7 +50,16 @@ function resync(context: TransferContext, source: Store, call: ResyncCall): void
     session = source.export;
   const isAlive = (): boolean => host.stores.get(volume) === source && source.export === session;
   const ours = 'since' in ranges ? source.marks.get(ranges.since) : [];
-  if (ours === undefined) return reply({ ok: false, reason: 'source', message: 'the mark is missing' });
+  if (ours === undefined && ranges.kind !== 'compared')
+    return reply({ ok: false, reason: 'source', message: 'the mark is missing' });
+  const baseline = ranges.kind === 'compared' && ours !== undefined ? source.published?.hashes : undefined;
+
+  function damagedAmong(blocks: readonly number[]): number[] {
+    if (ranges.kind !== 'compared' || baseline === undefined) return [];
+    const written = [...(ours ?? []), ...(source.marks.get(ranges.passMark) ?? [])];
+    const found = hashesOf(source.file);
+    return blocks.filter((block) => found[block] !== baseline[block] && !written.includes(block));
+  }
 
   function copy(blocks: readonly number[], at: number): void {
     if (!isAlive()) return reply({ ok: false, message: 'the transfer was aborted' });
@@ -57,14 +67,18 @@ function resync(context: TransferContext, source: Store, call: ResyncCall): void
       return reply({ ok: false, reason: 'source', message: 'input/output error' });
     const block = blocks[at];
     if (block === undefined) {
+      const damaged = damagedAmong(blocks);
       flushFile(source.file);
       return ask(
         context,
         call,
         stallMs,
         isAlive,
-        ({ file }) => flushFile(file),
-        () => reply({ ok: true, bytes: blocks.length * blockBytes }),
+        (target) => {
+          for (const each of damaged) writeBlock(target, each, 0);
+          flushFile(target.file);
+        },
+        () => reply(damaged.length > 0 ? damageFound : { ok: true, bytes: blocks.length * blockBytes }),
       );
     }
     const value = source.file.blocks[block] ?? 0;
@@ -91,14 +105,16 @@ function resync(context: TransferContext, source: Store, call: ResyncCall): void
     isAlive,
     ({ published }) => published,
     (published) => {
-      const changed = [...ours];
+      const changed = [...(ours ?? [])];
       if (ranges.kind === 'ours') return copy(changed, 0);
       if (ranges.kind === 'both' && published?.changed !== undefined)
         return copy([...new Set([...changed, ...published.changed])], 0);
-      const own = ranges.kind === 'hashes' ? hashesOf(source.file) : source.published?.hashes;
+      const own = ranges.kind === 'published' ? source.published?.hashes : (baseline ?? hashesOf(source.file));
       if (ranges.kind === 'both' || published?.hashes === undefined || own === undefined)
         return reply({ ok: false, message: 'nothing is published' });
-      copy(differingBlocks([own, published.hashes]), 0);
+      const blocks = [...new Set([...differingBlocks([own, published.hashes]), ...changed])];
+      if (damagedAmong(blocks).length > 0) return reply(damageFound);
+      copy(blocks, 0);
     },
   );
 }

@@ -4,6 +4,7 @@
 
 import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
 import {
+  comparisonBefore,
   comparisonRun,
   copyOn,
   isChecked,
@@ -128,5 +129,4 @@ const isDamaged = ({ suspect }: Copy): boolean => suspect === 'damaged';
 const breaksTie = ({ session }: Copy): boolean => session?.isWitness === true;
 const isListed = ({ witnesses = [] }: Comparison, { session }: Copy): boolean =>
   witnesses.includes(session?.export ?? '');
-const wasCompared = ({ comparison }: VolumeRecord, copy: Copy): boolean =>
-  comparison?.state === 'done' && isListed(comparison, copy);
+const wasCompared = (record: VolumeRecord, copy: Copy): boolean => comparisonBefore(record, copy) !== null;

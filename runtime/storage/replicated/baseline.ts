@@ -1,0 +1,46 @@
+// Holds a resync to the hashes of the comparison before it, so that it spreads no damage that has struck since.
+
+import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
+import type { Hashes } from '../../../cluster/objects/records/volumes/volume-votes.ts';
+import type { ResyncCall } from '../../../cluster/ports/replicated-storage.ts';
+import type { VolumePaths } from './paths.ts';
+import { ownPublication } from './publication.ts';
+import { blockRange, blocksOf } from './ranges.ts';
+import type { Range } from './ranges.ts';
+import { changedBytes, requireStore } from './store.ts';
+import { changedRanges, hashCopy } from './survey.ts';
+import type { Work } from './transfer-list.ts';
+
+export interface Baseline {
+  readonly hashes: Hashes;
+  /** The blocks whose hashes were outdated when the resync began. */
+  readonly written: ReadonlySet<number>;
+  /** Records the writes from then on. */
+  readonly passMark: string;
+}
+
+const { hashBlockBytes } = volumeEngineLimits;
+
+/** Null if there was no comparison, or if its hashes or its mark are gone. */
+export async function baselineFor(paths: VolumePaths, { ranges }: ResyncCall, work: Work): Promise<Baseline | null> {
+  if (ranges.kind !== 'compared' || !(await changedBytes(paths)).has(ranges.since)) return null;
+  const { hashes, sizeBytes } = ownPublication(paths);
+  if (hashes === undefined || sizeBytes !== requireStore(paths).sizeBytes) return null;
+  const written = blocksOf(await changedRanges(paths, ranges.since, work), hashBlockBytes);
+  return { hashes, written, passMark: ranges.passMark };
+}
+
+/** The parts of `copied` that have changed on this node's disk without a write. */
+export async function damagedAmong(
+  paths: VolumePaths,
+  copied: readonly Range[],
+  { hashes, written, passMark }: Baseline,
+  work: Work,
+): Promise<Range[]> {
+  const { sizeBytes } = requireStore(paths);
+  const quiet = new Set([...blocksOf(copied, hashBlockBytes)].filter((block) => !written.has(block)));
+  const found = await hashCopy(paths, work, null, (block) => quiet.has(block));
+  const writtenSince = blocksOf(await changedRanges(paths, passMark, work), hashBlockBytes);
+  const damaged = [...quiet].filter((block) => found[block] !== hashes[block] && !writtenSince.has(block));
+  return damaged.map((block) => blockRange(block, hashBlockBytes, sizeBytes));
+}
