@@ -87,11 +87,11 @@ export async function preparePoint(
     if (error instanceof ApiError) return error.message;
     throw error;
   }
-  const isReady = await watch(scope, ({ isPreparing }) => {
-    if (isPreparing !== true) return true;
-    return computer().nowMs() > deadlineMs ? false : undefined;
+  const outcome = await watch(scope, ({ isPreparing }) => {
+    if (isPreparing !== true) return 'ready';
+    return computer().nowMs() > deadlineMs ? 'late' : undefined;
   });
-  return isReady ? null : `it took more than ${goDuration(timeoutMs)}`;
+  return outcome === 'ready' ? null : `it took more than ${goDuration(timeoutMs)}`;
 }
 
 /** Gives the point up, unless it has its full copies by now. */
