@@ -174,9 +174,9 @@ export type ResyncRanges =
   /** The same, by the hashes that the local store has published. No writer may have run since. */
   | { readonly kind: 'published' }
   /**
-   * The same, by the hashes that it published for a comparison, and what changed since that one's mark. A block that
-   * nobody wrote must have its hash before and after it is copied, or the resync fails. If it was copied, it is erased
-   * from the target, where it would vote for the damage. `passMark` must outlast the call, and `since` only its start.
+   * Where the target differs from the hashes that the local store published for a comparison, and what changed here
+   * since that comparison's mark. The resync fails if one of those blocks has changed without a write. If it has copied
+   * the damage by then, it erases that block from the target. `passMark` must outlast the call.
    */
   | { readonly kind: 'compared'; readonly since: string; readonly passMark: string };
 

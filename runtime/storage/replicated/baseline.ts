@@ -1,4 +1,4 @@
-// Holds a resync to the hashes of the comparison before it, so that it spreads no damage that has struck since.
+// Checks a resync against the hashes of the comparison before it, to find damage that has struck since.
 
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import type { Hashes } from '../../../cluster/objects/records/volumes/volume-votes.ts';
@@ -7,7 +7,7 @@ import type { VolumePaths } from './paths.ts';
 import { ownPublication } from './publication.ts';
 import { blockRange, blocksOf } from './ranges.ts';
 import type { Range } from './ranges.ts';
-import { changedBytes, requireStore } from './store.ts';
+import { drainStore, requireStore } from './store.ts';
 import { changedRanges, hashCopy } from './survey.ts';
 import type { Work } from './transfer-list.ts';
 
@@ -23,11 +23,12 @@ const { hashBlockBytes } = volumeEngineLimits;
 
 /** Null if there was no comparison, or if its hashes or its mark are gone. */
 export async function baselineFor(paths: VolumePaths, { ranges }: ResyncCall, work: Work): Promise<Baseline | null> {
-  if (ranges.kind !== 'compared' || !(await changedBytes(paths)).has(ranges.since)) return null;
+  if (ranges.kind !== 'compared') return null;
   const { hashes, sizeBytes } = ownPublication(paths);
   if (hashes === undefined || sizeBytes !== requireStore(paths).sizeBytes) return null;
-  const written = blocksOf(await changedRanges(paths, ranges.since, work), hashBlockBytes);
-  return { hashes, written, passMark: ranges.passMark };
+  // The next comparison may drop the mark at any moment.
+  const changed = await changedRanges(paths, ranges.since, work).catch(() => null);
+  return changed && { hashes, written: blocksOf(changed, hashBlockBytes), passMark: ranges.passMark };
 }
 
 /** The parts of `copied` that have changed on this node's disk without a write. */
@@ -40,7 +41,12 @@ export async function damagedAmong(
   const { sizeBytes } = requireStore(paths);
   const quiet = new Set([...blocksOf(copied, hashBlockBytes)].filter((block) => !written.has(block)));
   const found = await hashCopy(paths, work, null, (block) => quiet.has(block));
-  const writtenSince = blocksOf(await changedRanges(paths, passMark, work), hashBlockBytes);
-  const damaged = [...quiet].filter((block) => found[block] !== hashes[block] && !writtenSince.has(block));
-  return damaged.map((block) => blockRange(block, hashBlockBytes, sizeBytes));
+  async function unwritten(blocks: readonly number[]): Promise<number[]> {
+    const writtenSince = blocksOf(await changedRanges(paths, passMark, work), hashBlockBytes);
+    return blocks.filter((block) => !writtenSince.has(block));
+  }
+  const suspects = await unwritten([...quiet].filter((block) => found[block] !== hashes[block]));
+  if (suspects.length === 0) return [];
+  await drainStore(paths);
+  return (await unwritten(suspects)).map((block) => blockRange(block, hashBlockBytes, sizeBytes));
 }

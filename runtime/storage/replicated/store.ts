@@ -324,6 +324,11 @@ export function exportMark(paths: VolumePaths, mark: string): Promise<Remote> {
   });
 }
 
+/** Waits for the writes in flight, which marks record only when they end. QEMU does that before any transaction. */
+export async function drainStore(paths: VolumePaths): Promise<void> {
+  await withMonitor(daemonOf(paths), (monitor) => monitor.execute('transaction', { actions: [] }));
+}
+
 async function dropMark(monitor: Monitor, mark: string): Promise<void> {
   if ((await exportsOf(monitor)).includes(markExport(mark))) await removeExport(monitor, markExport(mark));
   if ((await bitmapsOf(monitor)).some(({ name }) => name === mark)) {

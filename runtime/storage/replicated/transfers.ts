@@ -32,16 +32,27 @@ export function resync(paths: VolumePaths, call: ResyncCall, work: Work): Promis
     if ((await findDamage()).length > 0) throw new EngineError('source', damageMessage);
     await copyRanges(paths, target, ranges, call, work);
     const damaged = await findDamage();
-    for (const { start, length } of damaged) await request(target, `write -z ${start} ${length}`, call.stallMs);
+    if (damaged.length > 0) {
+      // The damage matters more than a target that fails now.
+      await erase(target, damaged, call, work).catch(() => {});
+      throw new EngineError('source', damageMessage);
+    }
     await Promise.all([
       request(target, 'flush', call.stallMs),
       request(own, 'flush', commandTimeoutMs).catch(({ message }: Error) => {
         throw new EngineError('source', `can't flush this node's copy: ${message}`);
       }),
     ]);
-    if (damaged.length > 0) throw new EngineError('source', damageMessage);
     return { bytes: bytesIn(ranges) };
   });
+}
+
+async function erase(target: Remote, ranges: readonly Range[], { stallMs }: ResyncCall, work: Work): Promise<void> {
+  for (const { start, length } of ranges) {
+    work.signal.throwIfAborted();
+    await request(target, `write -z ${start} ${length}`, stallMs);
+  }
+  await request(target, 'flush', stallMs);
 }
 
 async function rangesToCopy(

@@ -143,6 +143,24 @@ test('without a majority a comparison overwrites nothing, and no backup is taken
   accepted(scene.call(1, 'POST', '/shoal/v1/volumes/tasks', request), 409);
 });
 
+test('damage that strikes between a comparison and its rebuild is not copied, and is repaired', () => {
+  const scene = settled(),
+    primary = primaryOf(scene);
+  const [learner] = othersOf(primary);
+  const { id } = scene.record().comparison;
+  scene.strike(power([learner], 10_000));
+  scene.pass(1_000);
+  damage(scene, learner, 0);
+  scene.until('the next comparison', () => scene.record().comparison.id !== id, 60_000);
+  while (scene.record().comparison.state !== 'done') scene.pass(1);
+  damage(scene, primary);
+  scene.until('the repair', () => coldBlocks(scene).every((value) => value === 1), 120_000);
+  scene.healthy();
+  scene.writes();
+  assert.match(scene.events(), `CopySuspect: The copy on node peer-${primary}`);
+  assert.match(scene.events(), 'changed without a write');
+});
+
 test("a copy that returns from a reboot is not overwritten with the primary's damage", () => {
   const scene = settled(),
     primary = primaryOf(scene);

@@ -36,6 +36,9 @@ export function requestComparison(record: VolumeRecord, facts: VolumeFacts): Vol
   const awaitsTieBreaker = record.copies.some((copy) => breaksTie(copy) && !wasCompared(record, copy));
   if (isFree && awaitsTieBreaker && !members.some(isDamaged)) return request('resync');
   if (isComparing(record) || members.length < 2) return record;
+  // A resync reports that its source is damaged, but not where.
+  const hasUnlocatedDamage = members.some(isDamaged) && (record.damagedBlocks ?? []).length === 0;
+  if (hasUnlocatedDamage && canOutvote(members) && comparison?.state === 'done') return request('resync');
   if (facts.wallMs >= scrubAtMs && !members.some(({ node }) => facts.isScrubbing(node))) return request('scrub');
   facts.reviewAfter(replicatedLimits.scrubCheckMs);
   return record;

@@ -8,6 +8,7 @@ import type {
   Transfer,
   VolumeRecord,
 } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { damageMessage } from '../../../../../cluster/objects/records/volumes/volume-votes.ts';
 import { backoffMs } from '../../../../core/backoff.ts';
 import { hasSoundLearner, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
@@ -17,6 +18,7 @@ export function absorbReports(record: VolumeRecord, facts: VolumeFacts): VolumeR
   const current = withoutRolledBack(withStoreRuns(withNewerData(record)));
   return withCopies(current, (copy) => {
     const failure = failureOf(current, copy);
+    if (failure?.message === damageMessage) return withFault({ ...copy, suspect: 'damaged' }, damageMessage);
     if (failure !== null) return withFault(copy, failure.message, failure.isUnreachable);
     const hasVoteFailed = copy.node === current.primary && Boolean(outcomeOfVote(current)?.failure);
     if (hasVoteFailed || transferTo(current, copy)?.outcome === 'failed')
