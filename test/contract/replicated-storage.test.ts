@@ -360,8 +360,8 @@ step('a restarted store has a new run and no marks, and hashes find its differen
 });
 
 step('a resync spreads no damage that has struck since the comparison', async () => {
-  const [a, b, c] = nodes,
-    original = readFileSync(a.file);
+  const [a, b, c] = nodes;
+  const original = readFileSync(a.file);
   const ranges = { kind: 'compared', since: 'c2', passMark: 'c2' };
   await electorate(a, [c]);
   await damage(a, sizeBytes - 100);

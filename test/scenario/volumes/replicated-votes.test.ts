@@ -144,8 +144,8 @@ test('without a majority a comparison overwrites nothing, and no backup is taken
 });
 
 test('damage that strikes between a comparison and its rebuild is not copied, and is repaired', () => {
-  const scene = settled(),
-    primary = primaryOf(scene);
+  const scene = settled();
+  const primary = primaryOf(scene);
   const [learner] = othersOf(primary);
   const { id } = scene.record().comparison;
   scene.strike(power([learner], 10_000));
