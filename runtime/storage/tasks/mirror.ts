@@ -7,10 +7,10 @@ import { link, mkdir, rmdir, unlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pack, unpack } from './copy-scripts.ts';
 import type { Meter } from './meter.ts';
-import { batchesOf, copyBatch } from './mirror/batch.ts';
+import { batchesOf, copyBatch, forAll } from './mirror/batch.ts';
 import type { ListedFile } from './mirror/batch.ts';
 import { hasReliableChangeTimes, settleFiles } from './mirror/change-times.ts';
-import { listTree, parseVersion, pathIn, TooManyFiles } from './mirror/listing.ts';
+import { listTree, parseVersion, pathIn, sizeIn, TooManyFiles } from './mirror/listing.ts';
 import type { Listing } from './mirror/listing.ts';
 import { runChecked, script } from './programs.ts';
 
@@ -66,28 +66,39 @@ export async function emptyMirror(to: string, signal: AbortSignal): Promise<void
 function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string): Mirror {
   const listingFile = join(work, 'listing');
   const archive = join(work, 'skeleton.tar');
-  /** What `to` holds: the last listing, less the files that are not copied. */
-  let held: Listing = { files: new Map(), directories: new Set(['.']), skeleton: [] };
+  /** The last listing. `to` has its directories. */
+  let held: Omit<Listing, 'files'> = { directories: new Set(['.']), skeleton: [] };
+  /** The files in `to`, each with the number of the last survey that found it up to date. */
+  const heldFiles = new Map<string, { readonly version: string; seenIn: number }>();
+  let surveys = 0;
 
-  /** Gives the copy the listing's directories, and drops its outdated files. Returns the files that it then lacks. */
-  async function adopt(listing: Listing, signal: AbortSignal): Promise<ListedFile[]> {
+  function unseenFiles(): string[] {
+    const paths: string[] = [];
+    for (const [path, { seenIn }] of heldFiles) if (seenIn !== surveys) paths.push(path);
+    return paths;
+  }
+
+  /** Lists the tree, gives the copy its directories, and drops outdated files. Returns those that the copy then lacks. */
+  async function survey(isLive: boolean, signal: AbortSignal): Promise<ListedFile[]> {
     const missing: ListedFile[] = [];
-    const outdated = held.files;
-    for (const [path, version] of listing.files) {
-      if (outdated.get(path) === version) outdated.delete(path);
+    surveys += 1;
+    const listing = await listTree(from, listingFile, isLive, signal, (path, version) => {
+      const file = heldFiles.get(path);
+      if (file?.version === version) file.seenIn = surveys;
       else missing.push({ path, version, ...parseVersion(version) });
-    }
+    });
     async function inTurn(paths: Iterable<string>, act: (path: Buffer) => Promise<unknown>): Promise<void> {
       for (const path of paths) {
         signal.throwIfAborted();
         await act(pathIn(to, path));
       }
     }
-    await inTurn(outdated.keys(), unlink);
+    const outdated = unseenFiles();
+    for (const path of outdated) heldFiles.delete(path);
+    await inTurn(outdated, unlink);
     await inTurn(without(held.directories, listing.directories).reverse(), rmdir);
     await inTurn(without(listing.directories, held.directories), (path) => mkdir(path, { mode: 0o700 }));
-    for (const { path } of missing) listing.files.delete(path);
-    held = listing;
+    held = { directories: listing.directories, skeleton: listing.skeleton };
     return missing;
   }
 
@@ -101,7 +112,7 @@ function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string
     /** A path in the copy, by version. */
     const copies = new Map<string, string>();
     if (files.some(({ links }) => links > 1))
-      for (const [path, version] of held.files) if (byVersion.delete(version)) copies.set(version, path);
+      for (const [path, { version }] of heldFiles) if (byVersion.delete(version)) copies.set(version, path);
     const distinct = [...byVersion.values()];
     meter.begin(step, bytesOf(distinct));
     let doneBytes = 0;
@@ -116,16 +127,16 @@ function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string
       const first = copies.get(version);
       if (first === undefined) continue;
       if (first !== path) await link(pathIn(to, first), pathIn(to, path));
-      held.files.set(path, version);
+      // Without the clones, each string would keep a whole chunk of its pass's listing in memory.
+      heldFiles.set(structuredClone(path), { version: structuredClone(version), seenIn: surveys });
     }
   }
 
   async function catchUp(signal: AbortSignal): Promise<void> {
     let previousMs = Infinity;
     for (let pass = 1; pass <= passesMax; pass += 1) {
-      const listing = await listTree(from, listingFile, true, signal);
+      const missing = await survey(true, signal);
       const startMs = performance.now();
-      const missing = await adopt(listing, signal);
       await copy(await settleFiles(from, missing, join(work, 'probe'), signal), 'precopying', signal);
       if (verifies) await runChecked(['sync', '-f', to], { signal });
       const tookMs = performance.now() - startMs;
@@ -137,22 +148,41 @@ function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string
   }
 
   async function finish(signal: AbortSignal): Promise<void> {
-    const missing = await adopt(await listTree(from, listingFile, false, signal), signal);
-    await copy(missing, 'copying', signal);
-    const changed = missing.find(({ path }) => !held.files.has(path));
+    const missing = await survey(false, signal);
+    await forAll([copy(missing, 'copying', signal), packSkeleton(signal)], (step) => step);
+    const changed = missing.find(({ path }) => !heldFiles.has(path));
     if (changed !== undefined)
       throw new TreeChanged(`${shown(changed.path)} changed although the claim's pods stood still; try again`);
-    await writeFile(listingFile, held.skeleton.map((path) => `${path}\0`).join(''), 'latin1');
+  }
+
+  async function packSkeleton(signal: AbortSignal): Promise<void> {
+    const names = join(work, 'skeleton');
+    await writeFile(names, held.skeleton.map((path) => `${path}\0`).join(''), 'latin1');
     const text = `${pack} -f "$1" -C "$2" --no-recursion --null --no-unquote -T "$3"`;
-    await runChecked(script(text, archive, from, listingFile), { signal });
+    await runChecked(script(text, archive, from, names), { signal });
   }
 
   async function seal(signal: AbortSignal): Promise<void> {
     await runChecked(script(`${unpack} -f "$1" -C "$2"`, archive, to), { signal });
     if (verifies) await runChecked(['tar', '--numeric-owner', '-df', archive, '-C', to], { signal });
-    requireSameEntries(held, await listTree(to, listingFile, false, signal));
+    await requireSameEntries(signal);
     await runChecked(['rm', '-r', work], { signal });
     if (verifies) await runChecked(['sync', '-f', to], { signal });
+  }
+
+  /** Checks the mirror's records against the disk. */
+  async function requireSameEntries(signal: AbortSignal): Promise<void> {
+    surveys += 1;
+    let count = 0;
+    const { skeleton } = await listTree(to, listingFile, false, signal, (path, version) => {
+      const file = heldFiles.get(path);
+      if (file !== undefined && sizeIn(file.version) === sizeIn(version)) file.seenIn = surveys;
+      count += 1;
+    });
+    const [lost] = unseenFiles();
+    if (lost !== undefined) throw new Error(`the copy of ${shown(lost)} is missing or incomplete`);
+    if (count !== heldFiles.size || skeleton.length !== held.skeleton.length)
+      throw new Error("the copy's entries differ from the volume's");
   }
 
   return { catchUp, finish, seal };
@@ -161,14 +191,3 @@ function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string
 const without = (paths: Set<string>, others: Set<string>): string[] => [...paths].filter((path) => !others.has(path));
 const bytesOf = (files: readonly ListedFile[]): number => files.reduce((sum, { bytes }) => sum + bytes, 0);
 const shown = (path: string): string => JSON.stringify(Buffer.from(path, 'latin1').toString());
-
-/** Checks the mirror's records against the disk. */
-function requireSameEntries(original: Listing, copy: Listing): void {
-  for (const [path, version] of original.files) {
-    const found = copy.files.get(path);
-    if (found === undefined || parseVersion(found).bytes !== parseVersion(version).bytes)
-      throw new Error(`the copy of ${shown(path)} is missing or incomplete`);
-  }
-  if (copy.files.size !== original.files.size || copy.skeleton.length !== original.skeleton.length)
-    throw new Error("the copy's entries differ from the volume's");
-}

@@ -92,7 +92,7 @@ async function hasListedVersion({ file, handle }: PinnedFile): Promise<boolean> 
 }
 
 /** Unlike `Promise.all`, it leaves nothing running when it rejects. */
-async function forAll<T>(items: readonly T[], act: (item: T) => Promise<void>): Promise<void> {
+export async function forAll<T>(items: readonly T[], act: (item: T) => Promise<void>): Promise<void> {
   for (const result of await Promise.allSettled(items.map(act))) if (result.status === 'rejected') throw result.reason;
 }
 

@@ -1,14 +1,14 @@
 // Lists a tree, with a version for each file. Names are bytes, which the encoding `latin1` keeps as they are.
 
-import { open } from 'node:fs/promises';
+import { open, rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { getHeapStatistics } from 'node:v8';
-import { runChecked } from '../programs.ts';
+import { runChecked, script } from '../programs.ts';
 
 /** Paths begin with `.`, and a directory comes before what it holds. */
 export interface Listing {
-  /** The version of each regular file, by path. Hard links have the same version. */
-  readonly files: Map<string, string>;
+  /** The regular files of a live tree. For a paused one it stays empty, because filling it would lengthen the pause. */
+  readonly files: Set<string>;
   readonly directories: Set<string>;
   /** All but regular files and sockets: directories, symbolic links, pipes and devices. */
   readonly skeleton: string[];
@@ -29,10 +29,29 @@ export class TooManyFiles extends Error {}
 const listingBytesMax = getHeapStatistics().heap_size_limit / 16;
 const pollMs = 5;
 
-/** A tree that `isLive` may change meanwhile, so its listing may lack entries. `file` holds the output of find. */
-export async function listTree(root: string, file: string, isLive: boolean, signal: AbortSignal): Promise<Listing> {
-  const command = ['find', root, '-fprintf', file, '%y%D %i %n %s %C@./%P\\0'];
-  const listing: Listing = { files: new Map(), directories: new Set(), skeleton: [] };
+/**
+ * Most of a pause goes into this. Half of find's time is formatting, so the usual file gets a format with fewer fields
+ * to fill. The output is appended to a new file, because ext4 writes out a truncated one when it is closed.
+ */
+const listScript = String.raw`exec find "$1" -type f -links 1 -printf 'f%D %i 1 %s %C@./%P\0' \
+  -o -printf '%y%D %i %n %s %C@./%P\0' >>"$2"`;
+
+/** Hard links have the same version. */
+type FileVisitor = (path: string, version: string) => void;
+
+/**
+ * A tree that `isLive` may change meanwhile, so its listing may lack entries. `file` holds the output of find. `visit`
+ * gets each regular file while find still runs.
+ */
+export async function listTree(
+  root: string,
+  file: string,
+  isLive: boolean,
+  signal: AbortSignal,
+  visit: FileVisitor,
+): Promise<Listing> {
+  const command = script(listScript, root, file);
+  const listing: Listing = { files: new Set(), directories: new Set(), skeleton: [] };
   let rest = '';
   let bytes = 0;
   for await (const chunk of follow(file, () => runChecked(command, { signal, tolerated: isLive ? [1] : [] }))) {
@@ -40,7 +59,7 @@ export async function listTree(root: string, file: string, isLive: boolean, sign
     if (bytes > listingBytesMax) throw new TooManyFiles('the volume has too many files');
     const records = (rest + chunk).split('\0');
     rest = records.pop() ?? '';
-    for (const record of records) add(listing, record, isLive);
+    for (const record of records) add(listing, record, isLive, visit);
   }
   if (!listing.directories.has('.')) throw new Error(`can't list the files in ${root}`);
   return listing;
@@ -48,7 +67,7 @@ export async function listTree(root: string, file: string, isLive: boolean, sign
 
 /** Yields the file's contents while `write` fills it, so that a second core shortens the pause. */
 async function* follow(file: string, write: () => Promise<unknown>): AsyncGenerator<string> {
-  const handle = await open(file, 'w+');
+  const handle = await open(file, 'wx+');
   const buffer = Buffer.alloc(2 ** 19);
   const writing = write();
   let hasEnded = false;
@@ -65,10 +84,11 @@ async function* follow(file: string, write: () => Promise<unknown>): AsyncGenera
   } finally {
     await ended;
     await handle.close();
+    await rm(file, { force: true });
   }
 }
 
-function add({ files, directories, skeleton }: Listing, record: string, isLive: boolean): void {
+function add({ files, directories, skeleton }: Listing, record: string, isLive: boolean, visit: FileVisitor): void {
   const type = record[0];
   const pathIndex = record.indexOf('/') - 1;
   const path = pathIndex + 2 === record.length ? '.' : record.slice(pathIndex);
@@ -78,8 +98,10 @@ function add({ files, directories, skeleton }: Listing, record: string, isLive: 
     if (!hasParent || files.has(path) || directories.has(path)) return;
   }
   if (type === 'd') directories.add(path);
-  if (type === 'f') files.set(path, record.slice(1, pathIndex));
-  else if (type !== 's') skeleton.push(path);
+  if (type === 'f') {
+    if (isLive) files.add(path);
+    visit(path, record.slice(1, pathIndex));
+  } else if (type !== 's') skeleton.push(path);
 }
 
 export function parseVersion(version: string): FileVersion {
@@ -88,6 +110,8 @@ export function parseVersion(version: string): FileVersion {
   const changedAtNs = BigInt(seconds + fraction.padEnd(9, '0').slice(0, 9));
   return { device, inode, links: Number(links), bytes: Number(bytes), changedAtNs };
 }
+
+export const sizeIn = (version: string): string | undefined => version.split(' ')[3];
 
 export const pathIn = (root: string, path: string): Buffer =>
   Buffer.concat([Buffer.from(`${root}/`), Buffer.from(path, 'latin1')]);
