@@ -2,6 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
+import { isPending } from '../../../cluster/objects/records/backups/restore-points.ts';
+import { pointsPath } from '../../../cluster/protocol/restore-points.ts';
 import { until } from '../../until.ts';
 import { say } from '../guestbook/stage.ts';
 import { patienceMs, served } from './measure.ts';
@@ -43,6 +45,7 @@ export const steps: Readonly<Record<string, Step>> = {
     async run({ site, importPhotos }) {
       await importPhotos();
       await site.type('shoal deploy');
+      await pointsUploaded(site);
     },
   },
   'first backup': backUp,
@@ -105,6 +108,15 @@ export const steps: Readonly<Record<string, Step>> = {
     run: ({ site }) => add(site, `you@a you@b --restore ${site.repository} --key-file ../key --resume-backups`),
   },
 };
+
+/** A large point's upload outlasts its deployment, and would count towards the next step. */
+function pointsUploaded(site: Site): Promise<unknown> {
+  async function areUploaded(): Promise<boolean> {
+    await sleep(2_000);
+    return !JSON.parse(await site.ask(`kubectl get --raw ${pointsPath}/guestbook`)).points.some(isPending);
+  }
+  return until('the upload of the restore points', areUploaded, patienceMs);
+}
 
 /** Waits until the site would survive the loss of a machine. */
 function settled(site: Site): Promise<unknown> {
