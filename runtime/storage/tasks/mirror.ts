@@ -71,6 +71,7 @@ function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string
   /** The files in `to`, each with the number of the last survey that found it up to date. */
   const heldFiles = new Map<string, { readonly version: string; seenIn: number }>();
   let surveys = 0;
+  let listedAtMs = 0;
 
   function unseenFiles(): string[] {
     const paths: string[] = [];
@@ -78,7 +79,7 @@ function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string
     return paths;
   }
 
-  /** Lists the tree, gives the copy its directories, and drops outdated files. Returns those that the copy then lacks. */
+  /** Lists the tree, gives the copy its directories, and drops outdated files. Returns what the copy then lacks. */
   async function survey(isLive: boolean, signal: AbortSignal): Promise<ListedFile[]> {
     const missing: ListedFile[] = [];
     surveys += 1;
@@ -87,6 +88,7 @@ function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string
       if (file?.version === version) file.seenIn = surveys;
       else missing.push({ path, version, ...parseVersion(version) });
     });
+    listedAtMs = performance.now();
     async function inTurn(paths: Iterable<string>, act: (path: Buffer) => Promise<unknown>): Promise<void> {
       for (const path of paths) {
         signal.throwIfAborted();
@@ -136,10 +138,9 @@ function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string
     let previousMs = Infinity;
     for (let pass = 1; pass <= passesMax; pass += 1) {
       const missing = await survey(true, signal);
-      const startMs = performance.now();
       await copy(await settleFiles(from, missing, join(work, 'probe'), signal), 'precopying', signal);
       if (verifies) await runChecked(['sync', '-f', to], { signal });
-      const tookMs = performance.now() - startMs;
+      const tookMs = performance.now() - listedAtMs;
       // The second pass may be slow only because its sync writes out the first one's copies.
       const hasStoppedGaining = pass > 2 && tookMs > 0.75 * previousMs;
       if (tookMs <= shortPassMs || hasStoppedGaining) return;
@@ -149,7 +150,11 @@ function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string
 
   async function finish(signal: AbortSignal): Promise<void> {
     const missing = await survey(false, signal);
-    await forAll([copy(missing, 'copying', signal), packSkeleton(signal)], (step) => step);
+    await forAll([copyRest(missing, signal), packSkeleton(signal)], (step) => step);
+  }
+
+  async function copyRest(missing: readonly ListedFile[], signal: AbortSignal): Promise<void> {
+    await copy(missing, 'copying', signal);
     const changed = missing.find(({ path }) => !heldFiles.has(path));
     if (changed !== undefined)
       throw new TreeChanged(`${shown(changed.path)} changed although the claim's pods stood still; try again`);
