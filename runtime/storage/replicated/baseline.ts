@@ -7,7 +7,7 @@ import type { VolumePaths } from './paths.ts';
 import { ownPublication } from './publication.ts';
 import { blockRange, blocksOf } from './ranges.ts';
 import type { Range } from './ranges.ts';
-import { drainStore, requireStore } from './store.ts';
+import { changedBytes, drainStore, requireStore } from './store.ts';
 import { changedRanges, hashCopy } from './survey.ts';
 import type { Work } from './transfer-list.ts';
 
@@ -27,7 +27,10 @@ export async function baselineFor(paths: VolumePaths, { ranges }: ResyncCall, wo
   const { hashes, sizeBytes } = ownPublication(paths);
   if (hashes === undefined || sizeBytes !== requireStore(paths).sizeBytes) return null;
   // The next comparison may drop the mark at any moment.
-  const changed = await changedRanges(paths, ranges.since, work).catch(() => null);
+  const changed = await changedRanges(paths, ranges.since, work).catch(async (error: unknown) => {
+    if ((await changedBytes(paths)).has(ranges.since)) throw error;
+    return null;
+  });
   return changed && { hashes, written: blocksOf(changed, hashBlockBytes), passMark: ranges.passMark };
 }
 

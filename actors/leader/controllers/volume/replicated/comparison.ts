@@ -85,7 +85,9 @@ function failed(record: VolumeRecord, comparison: Comparison, message: string, f
   return {
     ...withCopies(record, (copy) => (waited(copy) ? withFault(copy, `it could not be compared: ${message}`) : copy)),
     comparison: { ...comparison, state: 'failed', message },
-    ...(comparison.origin === 'scrub' && { scrubAtMs: facts.wallMs + replicatedLimits.scrubRetryMs }),
+    ...((comparison.origin === 'scrub' || record.copies.some(isDamaged)) && {
+      scrubAtMs: facts.wallMs + replicatedLimits.scrubRetryMs,
+    }),
   };
 }
 

@@ -18,7 +18,8 @@ export function absorbReports(record: VolumeRecord, facts: VolumeFacts): VolumeR
   const current = withoutRolledBack(withStoreRuns(withNewerData(record)));
   return withCopies(current, (copy) => {
     const failure = failureOf(current, copy);
-    if (failure?.message === damageMessage) return withFault({ ...copy, suspect: 'damaged' }, damageMessage);
+    if (failure?.message === damageMessage)
+      return withFault({ ...copy, suspect: copy.suspect ?? 'damaged' }, damageMessage);
     if (failure !== null) return withFault(copy, failure.message, failure.isUnreachable);
     const hasVoteFailed = copy.node === current.primary && Boolean(outcomeOfVote(current)?.failure);
     if (hasVoteFailed || transferTo(current, copy)?.outcome === 'failed')
