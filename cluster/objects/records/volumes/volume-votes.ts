@@ -39,6 +39,7 @@ function majorityOf<Value>(ballots: readonly Ballot<Value>[]): Ballot<Value> | u
 /** By the number of a block. Blocks of zeros are left out. */
 export type Hashes = Readonly<Record<number, string>>;
 
+/** The leader recognizes this text in reports, also in those of other releases, so it must not change. */
 export const damageMessage = 'data on its disk has changed without a write. Check that disk';
 
 /** The blocks in which any of the copies differ, in order. */
