@@ -95,6 +95,6 @@ async function giveUpNodes(database) {
   const refusal = await shoal('leave', only, '--yes').then(() => '', String);
   assert(refusal.includes('last good copy'), `the last copy was given up: ${refusal}`);
   await asked.kubectl('uncordon', ...others.map((peer) => peer.name));
-  await asked.kubectl('drain', only, '--ignore-daemonsets', `--timeout=${patienceMs}ms`);
+  await asked.kubectl('drain', only, '--ignore-daemonsets', '--delete-emptydir-data', `--timeout=${patienceMs}ms`);
   console.log(`${await shoal('leave', only, '--yes')}\n${await shoal('volume')}`);
 }
