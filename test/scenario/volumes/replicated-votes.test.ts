@@ -152,7 +152,8 @@ test('damage that strikes between a comparison and its rebuild is not copied, an
   scene.pass(1_000);
   damage(scene, learner, 0);
   scene.until('the next comparison', () => scene.record().comparison.id !== id, 60_000);
-  while (scene.record().comparison.state !== 'done') scene.pass(1);
+  for (let ms = 0; ms < 20_000 && scene.record().comparison.state !== 'done'; ms++) scene.pass(1);
+  assert.is(scene.record().comparison.state, 'done');
   damage(scene, primary);
   scene.until('the repair', () => coldBlocks(scene).every((value) => value === 1), 120_000);
   scene.healthy();
