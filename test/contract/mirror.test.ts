@@ -143,6 +143,15 @@ onDisk('a copy that has lost a file since its pass is not sealed', () =>
   }),
 );
 
+onDisk('a verified copy that has lost a file fails before the pause', () =>
+  withTree(async ({ to, sh, start }) => {
+    sh('echo 1 >file; mkdir folder; ln -s file link');
+    const mirror = await start();
+    rmSync(join(to, 'file'));
+    assert.match(await mirror.catchUp(signal).then(String, String), 'is missing or incomplete');
+  }),
+);
+
 onDisk('a tree on tmpfs gets no passes', () =>
   withTree(async ({ to }) => {
     const from = mkdtempSync('/dev/shm/shoal-mirror-');

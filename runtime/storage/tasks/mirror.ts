@@ -143,9 +143,11 @@ function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string
       const tookMs = performance.now() - listedAtMs;
       // The second pass may be slow only because its sync writes out the first one's copies.
       const hasStoppedGaining = pass > 2 && tookMs > 0.75 * previousMs;
-      if (tookMs <= shortPassMs || hasStoppedGaining) return;
+      if (tookMs <= shortPassMs || hasStoppedGaining) break;
       previousMs = tookMs;
     }
+    // A move seals while its pods are stopped. This finds a bad copy before that, and caches the inodes for `seal`.
+    if (verifies) await requireSameEntries(held.directories.size, signal);
   }
 
   async function finish(signal: AbortSignal): Promise<void> {
@@ -170,13 +172,13 @@ function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string
   async function seal(signal: AbortSignal): Promise<void> {
     await runChecked(script(`${unpack} -f "$1" -C "$2"`, archive, to), { signal });
     if (verifies) await runChecked(['tar', '--numeric-owner', '-df', archive, '-C', to], { signal });
-    await requireSameEntries(signal);
+    await requireSameEntries(held.skeleton.length, signal);
     await runChecked(['rm', '-r', work], { signal });
     if (verifies) await runChecked(['sync', '-f', to], { signal });
   }
 
   /** Checks the mirror's records against the disk. */
-  async function requireSameEntries(signal: AbortSignal): Promise<void> {
+  async function requireSameEntries(skeletonSize: number, signal: AbortSignal): Promise<void> {
     surveys += 1;
     let count = 0;
     const { skeleton } = await listTree(to, listingFile, false, signal, (path, version) => {
@@ -186,7 +188,7 @@ function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string
     });
     const [lost] = unseenFiles();
     if (lost !== undefined) throw new Error(`the copy of ${shown(lost)} is missing or incomplete`);
-    if (count !== heldFiles.size || skeleton.length !== held.skeleton.length)
+    if (count !== heldFiles.size || skeleton.length !== skeletonSize)
       throw new Error("the copy's entries differ from the volume's");
   }
 
