@@ -20,7 +20,7 @@ import {
 } from './site.ts';
 import type { Site } from './site.ts';
 import type { Step } from './steps.ts';
-import { lowerMinimums, moveClaims, lowerForTwoServers } from './volumes.ts';
+import { lowerMinimums, moveClaims, pacedMoves, lowerForTwoServers } from './volumes.ts';
 import { markNode } from './maintenance.ts';
 import { isWitnessNode } from '../../../cluster/objects/records/nodes/witness.ts';
 import { takesPods } from '../../../cluster/state/nodes/servers.ts';
@@ -109,7 +109,7 @@ export async function planRetirement(
   const lowering = leavesPair(facts, options) ? await lowerForTwoServers(site, options.lowerMinCopies) : [];
   return {
     steps: [
-      ...moveClaims(claimsToMove, options.move, options.moveClaims, need),
+      ...moveClaims(claimsToMove, pacedMoves(site, options.move), options.moveClaims, need),
       ...shrinkVolumes(site, shrinking, options.lowerMinCopies),
       ...(options.losesAccess === true ? [...lowering, ...removals] : [...removals, ...lowering]),
     ],

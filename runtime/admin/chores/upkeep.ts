@@ -9,7 +9,7 @@ import { isWitnessedPair } from '../../../cluster/objects/records/nodes/witness.
 import { claimsAmong, dependenciesOn, insist, nodesOf, statusOf, volumesOf, waitFor } from './site.ts';
 import type { Progress, Site } from './site.ts';
 import type { Step } from './steps.ts';
-import { missingCopy, moveClaims, restoreMinimums, lowerForTwoServers } from './volumes.ts';
+import { missingCopy, moveClaims, pacedMoves, restoreMinimums, lowerForTwoServers } from './volumes.ts';
 import { installedDns } from '../ingress/dns-installation.ts';
 import { installedIngress, takeOverDns, updateIngress } from '../ingress/update.ts';
 import { createWait } from '../ingress/wait.ts';
@@ -86,12 +86,13 @@ async function replicateClaims(
     if (isGiven === true) site.print('No claim is moved, because the cluster has too few servers.');
     return [];
   }
+  const moveNext = pacedMoves(site, move);
   const claims = await unchosenClaims(site);
-  if (claims !== null || isGiven !== true) return moveClaims(claims ?? [], move, isGiven);
+  if (claims !== null || isGiven !== true) return moveClaims(claims ?? [], moveNext, isGiven);
   async function afterUpgrade(): Promise<void> {
     const found = await unchosenClaims(site);
     if (found === null) throw new Error('--move-claims needs this release on every member; name them all');
-    for (const claim of found) await move(claim);
+    for (const claim of found) await moveNext(claim);
   }
   return [
     {

@@ -5,10 +5,14 @@ import {
   minCopiesAnnotation,
   isReplicatedVolume,
 } from '../../../cluster/objects/kinds/replicated-class.ts';
+import { isReady } from '../../../cluster/objects/conditions.ts';
+import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
+import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolume, StorageClass } from '../../../cluster/objects/kinds/storage.ts';
 import { volumeText } from '../../../cluster/state/volumes/last-copies.ts';
 import type { VolumeSummary } from '../../../cluster/state/volumes/volume-listing.ts';
-import { insist, nodesOf, volumesOf } from './site.ts';
+import { insist, nodesOf, volumesOf, waitFor } from './site.ts';
 import type { Progress, Site } from './site.ts';
 import type { Step } from './steps.ts';
 import { formerMinCopiesOf, hasExplicitMinimum, serversToRaise } from '../../../cluster/state/volumes/min-copies.ts';
@@ -41,6 +45,27 @@ export function moveClaims(
       },
     },
   ];
+}
+
+/** A pod that takes longer to start, or never will, doesn't hold up the next move. */
+const restartMsMax = 30_000;
+
+/** Makes each move wait for the pods of the one before. Its copying would slow their start, and prolong their outage. */
+export function pacedMoves(site: Site, move: (claim: string) => Promise<void>): (claim: string) => Promise<void> {
+  let previous: string | null = null;
+  return async (claim) => {
+    const moved = previous;
+    if (moved !== null) await waitFor(site, () => unreadyUser(site, moved), restartMsMax);
+    await move(claim);
+    previous = claim;
+  };
+}
+
+async function unreadyUser({ api }: Site, claim: string): Promise<string | null> {
+  const [namespace = '', name = ''] = claim.split('/');
+  const { items } = await api.list<Pod>({ apiVersion: 'v1', kind: 'Pod' }, { namespace });
+  const unready = items.find((pod) => claimNamesOf(pod).includes(name) && isActive(pod) && !isReady(pod));
+  return unready === undefined ? null : `pod ${namespace}/${unready.metadata.name} is not ready yet`;
 }
 
 /** Lets the volumes take writes with this many copies, and notes their former minimum. `names` default to all that need more. */
