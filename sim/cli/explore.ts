@@ -1,6 +1,6 @@
 // `sim explore`: searches for the faults, rollouts and loads that break a scenario or a set of manifests.
 
-import { accessSync, constants, existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
+import { accessSync, constants, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
 import { Command, Option } from 'commander';
@@ -18,6 +18,7 @@ import { html, htmlPage } from '../scenario/output/html.ts';
 import { checkPageName, junitOption, writePage } from './outputs.ts';
 import { optimizeLater, tuneForImages } from './v8-flags.ts';
 import { onFirstInterrupt } from './interrupt.ts';
+import { isFolder, projectScenario } from '../scenario/project-scenario.ts';
 
 interface ExploreFlags {
   readonly filename?: string[];
@@ -89,7 +90,8 @@ async function search(file: string | undefined, flags: ExploreFlags): Promise<vo
   const progress = createProgressLine(process.stderr);
   const onRun = (runs: number, findings: number): void => {
     const text = `${plural(runs, 'run')}, ${plural(findings, 'finding')}`;
-    progress.show(text, runs % 20 === 0 ? text : null);
+    // One run of images can take minutes.
+    progress.show(text, flags.runImages || runs % 20 === 0 ? text : null);
   };
   checkFolder(flags.out);
   const interrupt = new AbortController();
@@ -120,11 +122,10 @@ function checkSource(file: string | undefined, flags: ExploreFlags): void {
 
 async function sourceAt(path: string, { runImages }: ExploreFlags): Promise<string | ScenarioInput> {
   const { readDocuments } = await import('../scenario/file.ts');
-  const isFolder = statSync(path, { throwIfNoEntry: false })?.isDirectory();
-  if (!isFolder && !(runImages && at(readDocuments(path)[0]?.value, 'services'))) return path;
+  if (!isFolder(path) && !(runImages && at(readDocuments(path)[0]?.value, 'services'))) return path;
   if (!runImages)
     throw new BadInput(`${path} is a folder; pass --run-images to run its compose project, or -f for manifests`);
-  return { name: basename(resolve(path)), duration: '30s', nodes: [], compose: path, testTemplate: true };
+  return projectScenario(path);
 }
 
 async function report(
@@ -136,8 +137,9 @@ async function report(
   const { hasAssertions } = await import('../scenario/runner/properties.ts');
   const { missedClause, propertiesJunit, propertyLines, propertySection } =
     await import('../scenario/output/properties.ts');
-  const { explorationText } = await import('../scenario/output/exploration.ts');
-  const { table, findings, warnings } = result;
+  const { explorationText, tableOfSavedRuns } = await import('../scenario/output/exploration.ts');
+  const { findings, warnings } = result;
+  const table = tableOfSavedRuns(result);
   // A seed alone doesn't repeat a run of a search.
   const fileOf: ExampleOf = ({ failure, run }) =>
     files[findings.findIndex(({ failures }) => failures.some(({ key }) => key === failure?.key))] ??

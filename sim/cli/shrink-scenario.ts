@@ -1,7 +1,7 @@
 // `sim shrink SCENARIO` and `sim run SCENARIO --save`: reduces a failing seed to a scenario of its own.
 
 import { mkdirSync, statSync, writeFileSync } from 'node:fs';
-import { dirname, extname } from 'node:path';
+import { dirname, extname, join } from 'node:path';
 import { messageOf } from '../../sdk/environment.ts';
 import { mainFailureOf } from '../scenario/runner/failures.ts';
 import { exploreThreads } from '../scenario/explore/search.ts';
@@ -19,6 +19,7 @@ import type { ScenarioInput } from '../scenario/schema.ts';
 import { BadInput } from '../world/artefact.ts';
 import { createProgressLine } from './progress.ts';
 import { onFirstInterrupt } from './interrupt.ts';
+import { isFolder } from '../scenario/project-scenario.ts';
 
 export interface ShrinkLimits {
   readonly jobs: number;
@@ -31,7 +32,7 @@ export async function shrinkScenarioFile(
   {
     seed,
     runImages,
-    out = `${file.slice(0, -extname(file).length)}.min.yaml`,
+    out = isFolder(file) ? join(file, 'scenario.min.yaml') : `${file.slice(0, -extname(file).length)}.min.yaml`,
   }: { seed?: number; runImages?: boolean; out?: string },
   limits: ShrinkLimits,
 ): Promise<void> {

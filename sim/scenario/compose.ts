@@ -66,13 +66,22 @@ export async function loadComposeProject(field: ComposeField, request: ComposeRe
   });
   const { manifests = [], seeds = [], ingresses = [] } = groups;
   const notes = [
-    ...printed.stderr.split('\n').filter(Boolean),
+    ...notesIn(printed.stderr),
     ...ingresses.map(
       ({ object: { metadata } }) =>
         `services.${metadata.name}: no Ingress controller serves its domains here; pods reach it as ${metadata.name}.${metadata.namespace}`,
     ),
   ];
   return { manifests, seeds, notes: notes.map((note) => `compose: ${note}`) };
+}
+
+/** Compose logs with the time of day, which would make one warning a new note in every run. */
+export function notesIn(stderr: string): string[] {
+  const plain = stderr.replaceAll(
+    /^time="[^"]*" level=(\w+) msg="(.*)"$/gm,
+    (_, level: string, text: string) => `${level}: ${text.replaceAll(/\\(["\\])/g, '$1')}`,
+  );
+  return [...new Set(plain.split('\n').filter(Boolean))];
 }
 
 function invocationOf(

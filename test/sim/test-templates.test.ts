@@ -8,6 +8,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { explore, runScenario } from '../../sim/index.ts';
 import { requireSupervisor } from '../../sim/programs/linux/computer.ts';
+import { asWritten, loadScenario } from '../../sim/scenario/load.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-templates-'));
 process.env.XDG_CACHE_HOME = join(dir, 'cache');
@@ -78,6 +79,13 @@ onLinux('a restarted container has its files and its address, and sharers of a v
   assert.equal(Object.values(result.placements).sort(), ['db', 'one', 'one']);
   assert.equal(failuresOf(result), []);
   assert.match(result.warnings.join('\n'), /^no running container has commands under .*$/);
+});
+
+onLinux("a project's folder stands for a scenario without faults", async () => {
+  const { compose } = project({ client: { files: { start: idle } } });
+  const { testTemplate, durationMs, faults } = await loadScenario(compose);
+  assert.ok(testTemplate);
+  assert.equal([durationMs, faults, asWritten(compose).compose], [30_000, [], compose]);
 });
 
 onLinux('commands follow the rules of their prefixes', async () => {

@@ -1,6 +1,7 @@
 // The report of a search.
 
 import type { Exploration } from '../explore/search.ts';
+import type { PropertyTable } from '../runner/properties.ts';
 import { replayFlagOf } from '../runner/run-images.ts';
 import { effectsSection } from './explanation.ts';
 import { outputSection } from './pod-output.ts';
@@ -25,6 +26,16 @@ export function explorationText(exploration: Exploration, files: readonly string
   ]
     .map(printable)
     .join('\n');
+}
+
+/** Shrinking changes a failure's time and details. This table has those of the saved run, which the user will repeat. */
+export function tableOfSavedRuns({ table, findings }: Exploration): PropertyTable {
+  const saved = findings.flatMap(({ failures }) => failures);
+  const properties = table.properties.map((property) => {
+    const failure = saved.find(({ key }) => key === property.failure?.key);
+    return failure === undefined ? property : { ...property, failure };
+  });
+  return { ...table, properties };
 }
 
 function planLines(exploration: Exploration): string[] {

@@ -18,6 +18,9 @@ interface Entry {
 const linesShownMax = 20;
 const linesAfterFailure = 3;
 const faultsShownMax = 20;
+/** A check at the end may miss what was acknowledged just before a fault, so the last faults come with those lines. */
+const linesBeforeFault = 3;
+const faultsWithLines = 4;
 const charactersShownMax = 300;
 
 function entriesOf(result: ScenarioResult, lines: readonly OutputLine[]): Entry[] {
@@ -66,10 +69,14 @@ export function outputSection(result: ScenarioResult): string[] {
   const printed = all.filter(({ kind }) => kind === 'line' || kind === 'forbidden');
   const failed = printed.findIndex(({ kind, at }) => kind === 'forbidden' && at === failedAt);
   const end = (failed < 0 ? printed.findLastIndex(({ at }) => at <= failedAt) : failed) + 1;
-  const shown = printed.slice(Math.max(0, end - linesShownMax), end + linesAfterFailure);
-  const untilSeconds = Math.max(failedAt, shown.at(-1)?.at ?? 0);
+  const recent = printed.slice(Math.max(0, end - linesShownMax), end + linesAfterFailure);
+  const untilSeconds = Math.max(failedAt, recent.at(-1)?.at ?? 0);
   const marks = all.filter(({ kind, at }) => kind === 'fault' && at <= untilSeconds);
   const faults = marks.slice(-faultsShownMax);
+  const beforeFaults = faults
+    .slice(-faultsWithLines)
+    .flatMap((fault) => printed.filter(({ at }) => at <= fault.at).slice(-linesBeforeFault));
+  const shown = [...new Set([...recent, ...(result.passed ? [] : beforeFaults)])];
   const entries = all
     .filter((entry) => shown.includes(entry) || faults.includes(entry))
     .map((entry) =>
