@@ -2,12 +2,23 @@
 
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { startMirror } from '../../runtime/storage/tasks/mirror.ts';
+import { copyBatch } from '../../runtime/storage/tasks/mirror/batch.ts';
 import { hasReliableChangeTimes } from '../../runtime/storage/tasks/mirror/change-times.ts';
 import { whilePaused } from '../../runtime/storage/tasks/pause.ts';
 
@@ -149,6 +160,16 @@ onDisk('a verified copy that has lost a file fails before the pause', () =>
     const mirror = await start();
     rmSync(join(to, 'file'));
     assert.match(await mirror.catchUp(signal).then(String, String), 'is missing or incomplete');
+  }),
+);
+
+onDisk('a file that was listed in the middle of a write is left for the next pass', () =>
+  withTree(async ({ from, to, sh }) => {
+    sh('printf 1234 >file');
+    const { dev, ino, ctimeNs } = statSync(join(from, 'file'), { bigint: true });
+    const file = { path: './file', device: `${dev}`, inode: `${ino}`, changedAtNs: ctimeNs };
+    const copy = (bytes) => copyBatch({ from, to, work: to, verifies: true }, [{ ...file, bytes }], signal);
+    assert.equal([(await copy(2)).length, (await copy(4)).length], [0, 1]);
   }),
 );
 

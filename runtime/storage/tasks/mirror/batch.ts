@@ -88,7 +88,8 @@ async function unchanged(pinned: readonly PinnedFile[]): Promise<PinnedFile[]> {
 async function hasListedVersion({ file, handle }: PinnedFile): Promise<boolean> {
   const now = await handle.stat({ bigint: true });
   const isSameFile = now.isFile() && String(now.dev) === file.device && String(now.ino) === file.inode;
-  return isSameFile && now.ctimeNs === file.changedAtNs;
+  // A write sets the time first, so a file that was listed during one may have grown since.
+  return isSameFile && now.ctimeNs === file.changedAtNs && Number(now.size) === file.bytes;
 }
 
 /** Unlike `Promise.all`, it leaves nothing running when it rejects. */
