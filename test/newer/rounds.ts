@@ -62,7 +62,7 @@ export const rounds: Readonly<Record<string, (options: Options) => Round>> = {
       mounted: folder,
       path: folder,
       node: join(folder, 'node'),
-      tests: ['--tier', 'basic'],
+      tests: ['tidy.', 'types.', 'unit/', 'scenario/', 'e2e/process.'].flatMap((path) => ['--only', `test/${path}`]),
     };
   },
 };
