@@ -8,6 +8,7 @@ import { withImagesIf } from '../scenario/runner/run-images.ts';
 import { exactDuration } from '../scenario/values.ts';
 import { BadInput } from '../world/artefact.ts';
 import type { DebugFlags } from './debug-flags.ts';
+import { fileOrProject } from '../scenario/project-scenario.ts';
 
 interface Flags extends DebugFlags {
   readonly seed: number | undefined;
@@ -17,7 +18,7 @@ interface Flags extends DebugFlags {
 export async function debugScenarioFile(file: string, command: readonly string[], flags: Flags): Promise<void> {
   const { seed, container, copyTo, inspect, pod = '' } = flags;
   const atMs = flags.stopAt === undefined ? undefined : parseTime(flags.stopAt);
-  const scenario = await withImagesIf(flags.runImages, await loadScenario(file));
+  const scenario = await withImagesIf(flags.runImages, await loadScenario(fileOrProject(file)));
   if (inspect !== undefined) {
     console.error(`Pod ${inspect} will wait for a debugger, such as chrome://inspect, and again after each restart.`);
     const result = await runDebugged(scenario, {

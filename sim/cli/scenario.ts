@@ -27,6 +27,7 @@ import type { Remarks } from './remarks.ts';
 import { optimizeLater, tuneForImages } from './v8-flags.ts';
 import { checkTarget, shrinkAndSave } from './shrink-scenario.ts';
 import { testDefaults } from './serve.ts';
+import { fileOrProject } from '../scenario/project-scenario.ts';
 
 interface ScenarioFlags extends OutputFlags {
   readonly seed: number | undefined;
@@ -46,7 +47,7 @@ const plainProgressTicks = 10;
 const plainProgressSeeds = 20;
 
 export async function runScenarioFile(file: string, flags: ScenarioFlags): Promise<void> {
-  const scenario = await withImagesIf(flags.runImages, await loadScenario(file));
+  const scenario = await withImagesIf(flags.runImages, await loadScenario(fileOrProject(file)));
   const wantsMeasures =
     flags.output !== 'table' ||
     [

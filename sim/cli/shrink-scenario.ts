@@ -19,7 +19,7 @@ import type { ScenarioInput } from '../scenario/schema.ts';
 import { BadInput } from '../world/artefact.ts';
 import { createProgressLine } from './progress.ts';
 import { onFirstInterrupt } from './interrupt.ts';
-import { isFolder } from '../scenario/project-scenario.ts';
+import { fileOrProject, isFolder, projectScenario } from '../scenario/project-scenario.ts';
 
 export interface ShrinkLimits {
   readonly jobs: number;
@@ -37,7 +37,7 @@ export async function shrinkScenarioFile(
   limits: ShrinkLimits,
 ): Promise<void> {
   checkTarget(file, out);
-  const scenario = await withImagesIf(runImages, await loadScenario(file));
+  const scenario = await withImagesIf(runImages, await loadScenario(fileOrProject(file)));
   const result = await runTwiceIfFailing(scenario, { seed }, true);
   if (mainFailureOf(result) === undefined)
     throw new BadInput(
@@ -97,7 +97,8 @@ export async function shrinkAndSave(
     return !isCutShort;
   }
 
-  const scenario = { ...asWritten(file), name: result.name, seed: result.seed, ...recordOf(linux) };
+  const written = isFolder(file) ? projectScenario(file) : asWritten(file);
+  const scenario = { ...written, name: result.name, seed: result.seed, ...recordOf(linux) };
   const onSmaller = (smaller: ScenarioInput): void => void (faults = smaller.faults?.length ?? 0);
   const best = await shrinkScenario({ scenario, result }, { keys, jobs, run, mayRun, onSmaller }).finally(() => {
     stopListening();

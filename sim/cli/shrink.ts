@@ -16,6 +16,7 @@ import type { Job, Outcome, Worker } from '../swarm/search/worker.ts';
 import { integer, jobsOf, runImagesOption, seed, shrinkDefaults, workersOption } from './options.ts';
 import { createProgressLine, durationText } from './progress.ts';
 import { onFirstInterrupt } from './interrupt.ts';
+import { isFolder } from '../scenario/project-scenario.ts';
 
 interface ShrinkFlags {
   readonly out?: string;
@@ -31,9 +32,9 @@ const runsMost = 100_000, secondsMost = 86_400;
 export function shrinkCommand(): Command {
   return new Command('shrink')
     .description('find the smallest scenario or plan that still fails the same check')
-    .argument('<file>', 'a scenario in YAML, or a saved run or plan, that fails')
+    .argument('<file>', 'a scenario in YAML, the folder of a compose project, or a saved run or plan, that fails')
     .option('--seed <n>', "with a scenario, the seed that fails (default: the scenario's)", seed)
-    .option('--out <file>', 'where to save the smallest run (default: NAME.min.yaml or NAME.min.json)')
+    .option('--out <file>', 'where to save the smallest run (default: NAME.min.yaml, FOLDER/scenario.min.yaml or NAME.min.json)')
     .option(...runImagesOption)
     .option(...workersOption)
     .option('--runs <n>', 'stop after this many runs', integer(1, runsMost), shrinkDefaults.runs)
@@ -42,7 +43,7 @@ export function shrinkCommand(): Command {
 }
 
 async function shrinkFile(file: string, flags: ShrinkFlags, command: Command): Promise<void> {
-  if (/\.ya?ml$/i.test(file)) {
+  if (/\.ya?ml$/i.test(file) || isFolder(file)) {
     const { shrinkScenarioFile } = await import('./shrink-scenario.ts');
     return shrinkScenarioFile(file, flags, { ...flags, jobs: jobsOf(command) });
   }

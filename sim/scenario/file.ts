@@ -57,7 +57,9 @@ export function readDocuments(file: string, bytes: Uint8Array = readBytes(file))
 export function readBytes(file: string): Uint8Array {
   const { fileBytesMax } = scenarioLimits;
   try {
-    if (statSync(file).size > fileBytesMax) throw new Error(`it is larger than ${fileBytesMax / 2 ** 20} MiB`);
+    const stats = statSync(file);
+    if (stats.isDirectory()) throw new Error('it is a folder');
+    if (stats.size > fileBytesMax) throw new Error(`it is larger than ${fileBytesMax / 2 ** 20} MiB`);
     return readFileSync(file);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;

@@ -10,3 +10,5 @@ export const isFolder = (path: string): boolean => existsSync(path) && statSync(
 export function projectScenario(path: string): ScenarioInput {
   return { name: basename(resolve(path)), duration: '30s', nodes: [], compose: path, testTemplate: true };
 }
+
+export const fileOrProject = (path: string): string | ScenarioInput => (isFolder(path) ? projectScenario(path) : path);

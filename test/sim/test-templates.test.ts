@@ -8,7 +8,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { explore, runScenario } from '../../sim/index.ts';
 import { requireSupervisor } from '../../sim/programs/linux/computer.ts';
-import { asWritten, loadScenario } from '../../sim/scenario/load.ts';
+import { loadScenario } from '../../sim/scenario/load.ts';
+import { fileOrProject } from '../../sim/scenario/project-scenario.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-templates-'));
 process.env.XDG_CACHE_HOME = join(dir, 'cache');
@@ -83,9 +84,10 @@ onLinux('a restarted container has its files and its address, and sharers of a v
 
 onLinux("a project's folder stands for a scenario without faults", async () => {
   const { compose } = project({ client: { files: { start: idle } } });
-  const { testTemplate, durationMs, faults } = await loadScenario(compose);
+  const { testTemplate, durationMs, faults } = await loadScenario(fileOrProject(compose));
   assert.ok(testTemplate);
-  assert.equal([durationMs, faults, asWritten(compose).compose], [30_000, [], compose]);
+  assert.equal([durationMs, faults], [30_000, []]);
+  assert.match(await loadScenario(compose).catch(String), 'it is a folder');
 });
 
 onLinux('commands follow the rules of their prefixes', async () => {

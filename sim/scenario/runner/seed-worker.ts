@@ -5,6 +5,7 @@ import { resolveOwnImportsQuickly } from '../../world/own-imports.ts';
 import { serveJobs } from '../../world/threads.ts';
 import type { Scenario } from '../load.ts';
 import type { SeedJob } from './seeds.ts';
+import { fileOrProject } from '../project-scenario.ts';
 
 resolveOwnImportsQuickly();
 const { loadScenario } = await import('../load.ts');
@@ -15,5 +16,5 @@ const { file, isStrict, linux } = workerData as SeedJob;
 let scenario: Scenario | undefined;
 
 serveJobs(async (seed: number) =>
-  runTwiceIfFailing((scenario ??= withImages(await loadScenario(file), linux)), { seed }, isStrict),
+  runTwiceIfFailing((scenario ??= withImages(await loadScenario(fileOrProject(file)), linux)), { seed }, isStrict),
 );
