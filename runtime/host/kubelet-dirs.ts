@@ -76,8 +76,12 @@ export async function openLogDirs(options: KubeletDirOptions): Promise<LogDirs> 
     pods = await choose(options, 'podLogsDir', neededFor);
   function restore(): void {
     for (const each of neededFor(pods)) {
-      if (pods === ownKubeletDirs(dir).podLogsDir) mkdirSync(each.path, { recursive: true, mode: 0o750 });
-      else if (!ownerOf(each.path)) mark(dir, each);
+      if (pods !== ownKubeletDirs(dir).podLogsDir) {
+        if (!ownerOf(each.path)) mark(dir, each);
+      } else if (!existsSync(each.path)) {
+        // On a frozen file system, mkdir would block the event loop even if the directory exists.
+        mkdirSync(each.path, { recursive: true, mode: 0o750 });
+      }
     }
   }
   restore();
