@@ -4,6 +4,7 @@
 //     containers/POD_NAMESPACE_CONTAINER-ID.log        a link to the former
 
 import { lstatSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
+import { unlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { containerLogLimits } from '../../../cluster/limits/container-logs.ts';
 import type { ContainerFact, PodIdentity } from '../../../cluster/ports.ts';
@@ -26,6 +27,8 @@ export interface PodLogs {
   withdraw(id: string): void;
   /** Removes what is left of containers that went away unseen. Call with all that the engine has. */
   sweep(containers: readonly ContainerFact[]): void;
+  /** Waits while the links' file system is frozen, when the other calls would block the event loop. */
+  thawed(): Promise<void>;
 }
 
 const fileNameMax = 255;
@@ -60,6 +63,8 @@ export function createPodLogs(dirs: LogDirs, warn: (line: string) => void): PodL
 
   return {
     prepare,
+    // The kernel waits for the thaw before it finds that there is no such file.
+    thawed: () => unlink(join(dirs.containers, '.shoal-no-such-file')).catch(() => undefined),
     publish: (container, path) =>
       attempt(() => {
         if (path === '' || published.get(container.id)?.every(isThere)) return;

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { releaseKubeletDirs } from '../../../../runtime/admin/kubelet-dirs.ts';
+import { deferredWhileFrozen } from '../../../../runtime/engines/docker/log-links.ts';
 import { createPodLogs } from '../../../../runtime/engines/shared/pod-logs.ts';
 import { openKubeletRoot, openLogDirs } from '../../../../runtime/host/kubelet-dirs.ts';
 import { defaultSettings, writeSettings } from '../../../../runtime/peer/settings.ts';
@@ -199,6 +200,28 @@ test('deleted links, directories and marks return while the peer runs', async ()
   logs.publish(web, join(host, 'engine/web.json'));
   assert.equal(filesIn('log'), before);
   assert.is((await openLogDirs(options)).pods, defaults.podLogsDir);
+});
+
+test("Docker's links change only after a thaw, for which one call waits", async () => {
+  const options = peer('peer');
+  const thaws = [];
+  const thawed = () => new Promise((resolve) => thaws.push(resolve));
+  const logs = deferredWhileFrozen({ ...createPodLogs(await openLogDirs(options), options.log), thawed });
+  const [kept, gone] = ['a', 'b'].map((name) => ({
+    id: name,
+    name,
+    attempt: 0,
+    pod: { namespace: 'shop', name: 'web', uid: '1' },
+  }));
+  const links = () => filesIn('log/containers').filter((name) => name.endsWith('.log'));
+  logs.publish(gone, join(host, 'b.json'));
+  await thaws.pop()();
+  logs.publish(kept, join(host, 'a.json'));
+  logs.withdraw(gone.id);
+  logs.sweep([kept]);
+  assert.equal([links(), thaws.length], [['web_shop_b-b.log'], 1]);
+  await thaws.pop()();
+  assert.equal(links(), ['web_shop_a-a.log']);
 });
 
 test.run();
