@@ -7,7 +7,7 @@ import type { PodLogs } from '../shared/pod-logs.ts';
 const pendingMax = 10_000;
 
 export function deferredWhileFrozen(logs: PodLogs): PodLogs {
-  /** The latest change for each container, and the latest sweep, oldest first. */
+  /** Oldest first. A repeated call replaces the earlier one. */
   const pending = new Map<string, () => void>();
 
   function applyPending(): void {
@@ -23,8 +23,8 @@ export function deferredWhileFrozen(logs: PodLogs): PodLogs {
 
   return {
     ...logs,
-    publish: (container, path) => defer(container.id, () => logs.publish(container, path)),
-    withdraw: (id) => defer(id, () => logs.withdraw(id)),
+    publish: (container, path) => defer(`publish ${container.id}`, () => logs.publish(container, path)),
+    withdraw: (id) => defer(`withdraw ${id}`, () => logs.withdraw(id)),
     sweep: (containers) => defer('sweep', () => logs.sweep(containers)),
   };
 }
