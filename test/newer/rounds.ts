@@ -62,7 +62,7 @@ export const rounds: Readonly<Record<string, (options: Options) => Round>> = {
       mounted: folder,
       path: folder,
       node: join(folder, 'node'),
-      tests: ['tidy.', 'types.', 'unit/', 'scenario/', 'e2e/process.'].flatMap((path) => ['--only', `test/${path}`]),
+      tests: only(['test/tidy.', 'test/types.', 'test/unit/', 'test/scenario/', 'e2e/process.']),
     };
   },
 };
