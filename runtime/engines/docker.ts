@@ -50,7 +50,6 @@ import { imageRef } from './images/image-ref.ts';
 import type { PodLogs } from './shared/pod-logs.ts';
 import { weighPodOf } from './shared/pod-cgroup.ts';
 import { graceSecondsOf } from './shared/grace.ts';
-import { deferredWhileFrozen } from './docker/log-links.ts';
 
 export interface DockerOptions {
   /** The engine's socket; default: DOCKER_HOST or /var/run/docker.sock. */
@@ -92,8 +91,7 @@ export function probeReach(socketPath?: string): Promise<EngineReach | null> {
 
 export function createDockerRuntime(options: DockerOptions): DockerRuntime {
   const docker = withApiVersion(engine(options.socketPath)), messages = openMessages(docker, options.dir);
-  const { owner, hostIP, dir, network = null } = options;
-  const podLogs = options.podLogs && deferredWhileFrozen(options.podLogs);
+  const { owner, hostIP, dir, podLogs, network = null } = options;
   const disk = dockerImageDisk(docker, owner, (id) => remove(machine, id));
   const own = { store: dockerImages(docker), pulled: openPulledImages(options.dir), disk };
   const machine: Machine = {

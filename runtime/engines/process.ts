@@ -34,6 +34,7 @@ import type { RuntimeUsage } from '../../cluster/usage.ts';
 import { warnOfFallback } from './shared/log-rotation.ts';
 import type { PodLogs } from './shared/pod-logs.ts';
 import { inspectedImageText } from './images/inspected-image.ts';
+import { thawed } from '../host/thawed.ts';
 
 export interface ProcessRuntimeOptions {
   /** This runtime's own directory; made if it is not there. */
@@ -107,9 +108,10 @@ export function createProcessRuntime(options: ProcessRuntimeOptions): ProcessRun
         );
       });
     },
-    openLog: (stream, id, log, credit) => void setImmediate(() => openLog(stream, id, log, credit)),
-    logCredit: (stream, bytes) => void setImmediate(() => readers.get(stream)?.reader.credit(bytes)),
-    closeLog: (stream) => void setImmediate(() => endLog(stream)),
+    // Opening a log writes the latest output to it. The other two calls wait as well, to stay in order.
+    openLog: (stream, id, log, credit) => void engine.writable().then(() => openLog(stream, id, log, credit)),
+    logCredit: (stream, bytes) => void engine.writable().then(() => readers.get(stream)?.reader.credit(bytes)),
+    closeLog: (stream) => void engine.writable().then(() => endLog(stream)),
     openFlow: (flow, target, credit, onStart?: FlowStartListener) =>
       void setImmediate(() => flows.open(flow, target, credit, onStart)),
     flowInput: (flow, input) => void setImmediate(() => flows.input(flow, input)),
@@ -132,6 +134,10 @@ function failureOf(error: unknown): RuntimeFailure {
   return { reason: 'RuntimeUnavailable', message: `the process runtime failed: ${message}`, retry: true };
 }
 
+/** A container's start, stop and removal wait for the disk themselves, so that signals go out at once. */
+const writingCalls: ReadonlySet<RuntimeCall['call']> =
+  new Set(['create-sandbox', 'stop-sandbox', 'remove-sandbox', 'create-container', 'update-container', 'list']);
+
 /** Sandboxes and containers, and what can be done with them. */
 function createEngine(options: ProcessRuntimeOptions, deliver: (event: ContainersEvent) => void) {
   // Programs are started in directories of their own.
@@ -145,8 +151,12 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
   const groups = openControlGroups(`shoal-${recordId('sandbox', own, '', 0).slice(0, 12)}`, warn);
   const namespaces = openMountNamespaces(dir, warn);
   const tools = findTools();
+  async function writable(): Promise<void> {
+    await thawed(dir);
+    await podLogs?.ready();
+  }
   const machine: Machine = {
-    records, groups, builtins, sh: tools.sh, shim: writeShim(dir, tools), onRotationFallback: warnOfFallback(warn),
+    writable, records, groups, builtins, sh: tools.sh, shim: writeShim(dir, tools), onRotationFallback: warnOfFallback(warn),
     changed(container) {
       deliver({ type: 'container-changed', container });
       if (container.state === 'exited') ended(container.id);
@@ -161,6 +171,7 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
   let lastAddress: string | null = null;
 
   async function perform(call: RuntimeCall): Promise<Done> {
+    if (writingCalls.has(call.call)) await writable();
     switch (call.call) {
       case 'image': return { value: call.inspect ? inspectedImageText({ name: call.image }, {}, []) : imageId(call.image, builtins) };
       case 'pull': {
@@ -339,7 +350,7 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
   }
 
   return {
-    perform, placeOf, sandbox,
+    perform, writable, placeOf, sandbox,
     onEnd(tell: (container: string) => void) { ended = tell; },
     container: (id: string) => containers.get(id) ?? null,
     dirOf: (id: string) => records.containerDir(id),

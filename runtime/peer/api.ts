@@ -17,6 +17,7 @@ import { revocationsOf } from '../api/http/revocation.ts';
 import type { Clients } from '../api/http/server.ts';
 import { memberContexts, virtualIpContext } from '../api/member-contexts.ts';
 import type { Settings } from './settings.ts';
+import { thawed } from '../host/thawed.ts';
 
 export interface ApiOptions {
   readonly dir: string;
@@ -117,13 +118,20 @@ export function createApi({ dir, settings, peer, clients, trust, log, kubeletPor
     withRoom(dir, () => writeKubeconfig(join(dir, 'kubeconfig'), ca, admin, contexts(), settings.name));
   }
 
-  const contextsTimer = setInterval(() => {
+  let contextsState: 'idle' | 'waiting' | 'closed' = 'idle';
+  async function updateContexts(): Promise<void> {
     try {
-      if (JSON.stringify(contexts()) !== savedContexts) saveKubeconfig();
+      if (contextsState !== 'idle' || JSON.stringify(contexts()) === savedContexts) return;
+      contextsState = 'waiting';
+      await thawed(dir);
+      if (contextsState !== 'waiting') return;
+      contextsState = 'idle';
+      saveKubeconfig();
     } catch (error) {
       log(`warning: can't update the members in the kubeconfig: ${String(error)}`);
     }
-  }, contextsMs).unref();
+  }
+  const contextsTimer = setInterval(() => void updateContexts(), contextsMs).unref();
 
   // The clock can jump either way: a machine may start in 1970.
   const timer = setInterval(() => {
@@ -136,6 +144,7 @@ export function createApi({ dir, settings, peer, clients, trust, log, kubeletPor
     close() {
       clearInterval(timer);
       clearInterval(contextsTimer);
+      contextsState = 'closed';
       return work;
     },
   };

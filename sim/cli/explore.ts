@@ -18,7 +18,8 @@ import { html, htmlPage } from '../scenario/output/html.ts';
 import { checkPageName, junitOption, writePage } from './outputs.ts';
 import { optimizeLater, tuneForImages } from './v8-flags.ts';
 import { onFirstInterrupt } from './interrupt.ts';
-import { isFolder, projectScenario } from '../scenario/project-scenario.ts';
+import { projectScenario } from '../scenario/project-scenario.ts';
+import { isDirectory } from '../../runtime/host/ownership.ts';
 
 interface ExploreFlags {
   readonly filename?: string[];
@@ -122,7 +123,7 @@ function checkSource(file: string | undefined, flags: ExploreFlags): void {
 
 async function sourceAt(path: string, { runImages }: ExploreFlags): Promise<string | ScenarioInput> {
   const { readDocuments } = await import('../scenario/file.ts');
-  if (!isFolder(path) && !(runImages && at(readDocuments(path)[0]?.value, 'services'))) return path;
+  if (!isDirectory(path) && !(runImages && at(readDocuments(path)[0]?.value, 'services'))) return path;
   if (!runImages)
     throw new BadInput(`${path} is a folder; pass --run-images to run its compose project, or -f for manifests`);
   return projectScenario(path);

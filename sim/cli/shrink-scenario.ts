@@ -19,7 +19,8 @@ import type { ScenarioInput } from '../scenario/schema.ts';
 import { BadInput } from '../world/artefact.ts';
 import { createProgressLine } from './progress.ts';
 import { onFirstInterrupt } from './interrupt.ts';
-import { fileOrProject, isFolder, projectScenario } from '../scenario/project-scenario.ts';
+import { fileOrProject, projectScenario } from '../scenario/project-scenario.ts';
+import { isDirectory } from '../../runtime/host/ownership.ts';
 
 export interface ShrinkLimits {
   readonly jobs: number;
@@ -32,7 +33,7 @@ export async function shrinkScenarioFile(
   {
     seed,
     runImages,
-    out = isFolder(file) ? join(file, 'scenario.min.yaml') : `${file.slice(0, -extname(file).length)}.min.yaml`,
+    out = isDirectory(file) ? join(file, 'scenario.min.yaml') : `${file.slice(0, -extname(file).length)}.min.yaml`,
   }: { seed?: number; runImages?: boolean; out?: string },
   limits: ShrinkLimits,
 ): Promise<void> {
@@ -97,7 +98,7 @@ export async function shrinkAndSave(
     return !isCutShort;
   }
 
-  const written = isFolder(file) ? projectScenario(file) : asWritten(file);
+  const written = isDirectory(file) ? projectScenario(file) : asWritten(file);
   const scenario = { ...written, name: result.name, seed: result.seed, ...recordOf(linux) };
   const onSmaller = (smaller: ScenarioInput): void => void (faults = smaller.faults?.length ?? 0);
   const best = await shrinkScenario({ scenario, result }, { keys, jobs, run, mayRun, onSmaller }).finally(() => {

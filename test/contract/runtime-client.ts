@@ -14,7 +14,7 @@ import { busybox, makeBusybox } from '../docker.ts';
 
 const adapters = { docker: createDockerRuntime, containerd: createContainerdRuntime, process: createProcessRuntime };
 
-export async function withRuntime(kind, body) {
+export async function withRuntime(kind, body, options = {}) {
   const dir = mkdtempSync(join(tmpdir(), 'shoal-runtime-'));
   const pod = { namespace: 'contract', name: 'pod', uid: randomUUID() };
   const image = { docker: `shoal.test/busybox:${pod.uid}`, containerd: busybox, process: 'shoal.dev/host:1' }[kind];
@@ -29,6 +29,7 @@ export async function withRuntime(kind, body) {
     hostIP: '127.0.0.1',
     socket: daemon?.socket,
     network: null,
+    ...options,
   });
   const abort = new AbortController();
   const deadline = setTimeout(() => abort.abort(), 180_000);

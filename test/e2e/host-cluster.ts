@@ -47,7 +47,7 @@ export interface HostClusterOptions extends HostsOptions {
   /** The command to found the cluster with, such as that of an older release. */
   readonly shoal?: readonly string[];
   /** Starts the first peer in place of `shoal start`, before the others join. */
-  found?(first: HostPeer, others: readonly HostPeer[], router: Namespace): Promise<void>;
+  found?(first: HostPeer, others: readonly HostPeer[], router: Namespace, command: readonly string[]): Promise<void>;
 }
 
 /** Generous, because three engines and three peers may share one busy core. */
@@ -88,7 +88,10 @@ export async function startHostCluster(options: HostClusterOptions): Promise<Hos
     const first = peer(1);
     const images = docker ? peers.map((each) => makeBusybox(each.docker)) : [];
     const founding = [...shoal, 'start', ...flags, ...(await runtimeFlags(first))];
-    await Promise.all([...images, options.found?.(first, peers.slice(1), hosts.router) ?? first.start(founding)]);
+    await Promise.all([
+      ...images,
+      options.found?.(first, peers.slice(1), hosts.router, founding) ?? first.start(founding),
+    ]);
     const newToken = (...more: string[]): Promise<string> =>
       first.ok([...shoal, 'token', 'create', ...more, '--kubeconfig', first.kubeconfig]);
     const workers = peers.slice(peers.length - (options.workers ?? 0));

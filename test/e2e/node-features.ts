@@ -76,7 +76,11 @@ export function nodeFeatureTests(on, { runtime, image, create, waitFor }) {
       );
     }
     await peer.kubectlOk('delete', 'pod', 'talker');
-    assert.equal([existsSync(folder), lstatSync(link, { throwIfNoEntry: false })], [false, undefined]);
+    await until(
+      'the log and its link are gone',
+      () => !existsSync(folder) && !lstatSync(link, { throwIfNoEntry: false }),
+      5_000,
+    );
   });
 
   on("a plugin's only device goes to one pod, and to the next once that one is gone", async (cluster) => {

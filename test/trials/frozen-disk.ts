@@ -1,6 +1,6 @@
 // Freezes the file system of one peer's data directory while a Deployment rolls out. Every peer must name the disk
 // within 15 s, and from then on no request through a healthy node may fail. Arguments: `follower`, `leader`, or both.
-// Needs root and Docker.
+// RUNTIME=containerd uses that engine. Needs root and Docker.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PeerStatus } from '../../actors/member/status/status.ts';
@@ -24,9 +24,10 @@ const disks = new Map<string, ReturnType<typeof mountDisk>>();
 const cluster = await startHostCluster({
   lans: [0, 0, 0],
   inMemory: true,
-  found(first, others) {
+  runtime: process.env.RUNTIME,
+  found(first, others, _router, command) {
     for (const peer of [first, ...others]) disks.set(peer.name, mountDisk(peer));
-    return first.start();
+    return first.start(command);
   },
 });
 const { peers, router } = cluster;

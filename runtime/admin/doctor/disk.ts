@@ -1,8 +1,9 @@
 // Checks the file system of the data directory: free space, durability, and how long an fsync takes.
 
-import { existsSync, mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import type { StatsFs } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
+import { existingAncestor } from '../../host/existing-ancestor.ts';
 import { findingsOf } from './finding.ts';
 import type { Finding } from './finding.ts';
 
@@ -16,8 +17,7 @@ const tmpfsMagic = 0x0102_1994;
 const { ok, warn, fail } = findingsOf('disk');
 
 export function checkDisk(dir: string): Finding {
-  let existing = dir;
-  while (!existsSync(existing)) existing = dirname(existing);
+  const existing = existingAncestor(dir);
   try {
     return judgeDisk(dir, statfsSync(existing), medianSyncMs(existing));
   } catch (error) {

@@ -102,6 +102,7 @@ export class Containers {
     if (image === null) throw new Error(`No such image: ${spec.image}`);
     const dir = join(this.#sandboxes.dirOf(sandbox.labels), `${spec.name}_${spec.attempt}`);
     await mkdir(dir, { recursive: true, mode: 0o700 });
+    await this.#podLogs?.ready();
     const log = this.#podLogs?.prepare(spec) ?? join(dir, ownLog),
       logDirectory = dirname(dirname(log));
     const cgroup = sandbox.labels[label.cgroupParent] ?? '';
@@ -180,6 +181,7 @@ export class Containers {
     if (container === null) return;
     await nullIfGone(this.#cri.call('RemoveContainer', { id }));
     this.#podLogs?.withdraw(id);
+    await this.#podLogs?.ready();
     if (basename(container.logPath) !== ownLog) removeLog(container.logPath);
     await rm(dirOf(container), { recursive: true, force: true });
   }

@@ -7,6 +7,7 @@ import { limits } from '../../../cluster/limits.ts';
 import { containerLogLimits } from '../../../cluster/limits/container-logs.ts';
 import { containerdLimits } from '../../../cluster/limits/containerd.ts';
 import type { LogOptions } from '../../../cluster/ports.ts';
+import { thawed } from '../../host/thawed.ts';
 import { messageOf } from '../shared/errors.ts';
 import type { OpenLog } from '../shared/engine-port.ts';
 import { createLogReader } from '../shared/log-reader.ts';
@@ -23,7 +24,7 @@ interface ActiveLog {
   readonly path: string;
   /** containerd may still write to the older file. */
   rotating: boolean;
-  /** A call to reopen the log is under way. */
+  /** The log is being rotated or reopened. */
   reopening: boolean;
   ending: boolean;
 }
@@ -152,6 +153,9 @@ export class LogFiles {
       const file = statSync(log.path, { throwIfNoEntry: false });
       if (!log.rotating && file !== undefined) {
         if (file.size < limits.containerLogBytesMax) return;
+        log.reopening = true;
+        await thawed(dirname(log.path), this.#runtimeDir ?? dirname(log.path));
+        if (log.ending) return;
         rotateLog(log.path, this.#runtimeDir, this.#onFallback);
       }
       log.rotating = true;

@@ -33,6 +33,7 @@ import { processMark } from './process-mark.ts';
 import { removeLog } from '../shared/pod-logs.ts';
 import { after } from '../../host/clock.ts';
 import { signalNumbers } from '../../../cluster/objects/values/signals.ts';
+import { thawed } from '../../host/thawed.ts';
 
 export interface Machine {
   readonly records: Records;
@@ -42,6 +43,8 @@ export interface Machine {
   readonly shim: string;
   readonly builtins: Builtins;
   readonly onRotationFallback?: OnFallback;
+  /** Waits while the file system of the records or the logs is frozen. Await it before writing to either. */
+  readonly writable?: () => Promise<void>;
   /** A container started or exited. */
   changed(fact: ContainerFact): void;
 }
@@ -118,6 +121,7 @@ const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bi
 
 export function createProcessContainer(machine: Machine, initial: ContainerRecord): ProcessContainer {
   const { records, groups } = machine, { id } = initial, dir = records.containerDir(initial.id);
+  const writable = machine.writable ?? ((): Promise<void> => thawed(dir));
   const collector = createCollector(dir, initial.spec.tty, initial.logPath, machine.onRotationFallback);
   const listeners = new Set<() => void>(), waiting = new Set<() => void>();
   let record = initial, watcher: FSWatcher | null = null, poll: NodeJS.Timeout | null = null, soon = false;
@@ -145,7 +149,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     else if (life.state === 'exited' && !logEnded()) {
       // If a process that can't be found holds the output open, no file event tells readers that the log has ended.
       clearTimeout(drainTimer);
-      drainTimer = setTimeout(refresh, drainTimeoutMs).unref();
+      drainTimer = setTimeout(later, drainTimeoutMs).unref();
     }
     for (const wake of [...waiting, ...listeners]) wake();
   }
@@ -154,7 +158,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
   function later(): void {
     if (soon || released) return;
     soon = true;
-    setImmediate(() => {
+    void writable().then(() => {
       soon = false;
       refresh();
     });
@@ -167,7 +171,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
       watcher.on('error', unwatch);
     } catch {
       // No more watches to be had: looking often does as well.
-      poll = setInterval(refresh, pollMs).unref();
+      poll = setInterval(later, pollMs).unref();
     }
   }
 
@@ -221,6 +225,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     const command = commandLine(record.spec, machine.builtins), stopsBefore = stops;
     const located = state !== 'created' ? null
       : await unlessHung(locating ??= locate(place, command, releasing.signal).finally(() => { locating = null; }));
+    await writable();
     releasing.signal.throwIfAborted();
     if (stops !== stopsBefore) throw new RuntimeError('RuntimeUnavailable', 'the container was stopped before it started');
     try {
@@ -231,6 +236,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     if (!await until(hasBegun, startTimeoutMs)) {
       throw new RuntimeError('RunContainerError', 'the program did not start in time');
     }
+    await writable();
     refresh();
     if (record.failed !== undefined) throw new RuntimeError('RunContainerError', record.failed.message);
   }
@@ -256,6 +262,8 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
 
   /** Finds the program and plans the mounts. This is all that touches volumes, and other processes do it. */
   async function locate(place: Place, [name = '']: readonly string[], signal: AbortSignal): Promise<string | Obstacle> {
+    await writable();
+    signal.throwIfAborted();
     const cwd = workingDir(), { mounts = [] } = record.spec;
     const programs = programPaths(name, environment(record, dir, place)['PATH'] ?? '', cwd);
     // A shell that waits for a dead server costs far less than a planner that does.
@@ -313,6 +321,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
   async function prepareEntry(place: Place, command: readonly string[], signal: AbortSignal): Promise<Entry> {
     const wanted = AbortSignal.any([signal, releasing.signal]);
     const located = await unlessHung(locate(place, command, wanted));
+    await writable();
     wanted.throwIfAborted();
     return entryOrThrow(prepare(place, command, located));
   }
@@ -349,6 +358,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     const cancelKill = after(graceMs, () => signal('SIGKILL'));
     await until(hasExited, graceMs + killTimeoutMs);
     cancelKill();
+    await writable();
     refresh();
     if (hasExited()) return;
     throw new RuntimeError('RuntimeUnavailable', `the process of container ${id} can't be killed`);
@@ -371,6 +381,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     unwatch();
     // A killed process keeps its group for a moment longer.
     await until(() => groups.remove(id), killTimeoutMs);
+    await writable();
     if (record.logPath !== undefined) removeLog(record.logPath);
     records.removeContainer(id);
     released = true;

@@ -21,6 +21,7 @@ import { volumeLimits } from '../../../cluster/limits/volumes.ts';
 import { pathSegments } from '../../../cluster/objects/volumes.ts';
 import type { ContainerMount } from '../../../cluster/ports.ts';
 import { isWithin } from '../../storage/volumes/mounts.ts';
+import { existingAncestor } from '../../host/existing-ancestor.ts';
 
 export interface Bind {
   readonly source: string;
@@ -70,8 +71,6 @@ function resolveTargets(mounts: readonly ContainerMount[]): ContainerMount[] {
     .map((mount) => ({ ...mount, target: resolve(mount.target) }))
     .sort((a, b) => a.target.length - b.target.length);
 }
-
-const existingAncestor = (path: string): string => (existsSync(path) ? path : existingAncestor(dirname(path)));
 
 function createMountPoint(root: string, path: string, source: string): void {
   const segments = pathSegments(path);

@@ -4,19 +4,20 @@
 //     containers/POD_NAMESPACE_CONTAINER-ID.log        a link to the former
 
 import { lstatSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
-import { unlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { containerLogLimits } from '../../../cluster/limits/container-logs.ts';
 import type { ContainerFact, PodIdentity } from '../../../cluster/ports.ts';
 import { containerLinksLayout, podLogsLayout } from '../../host/data-layout.ts';
 import type { LogDirs } from '../../host/kubelet-dirs.ts';
 import { ownedIn, removeIfEmpty } from '../../host/ownership.ts';
+import { thawed } from '../../host/thawed.ts';
 import { messageOf } from './errors.ts';
 
 export type Run = Pick<ContainerFact, 'pod' | 'name' | 'attempt'>;
 
+/** Links change in the background and in order, so that a frozen file system doesn't hold up the peer. */
 export interface PodLogs {
-  /** Creates the folder of a new container's log, for an engine that writes where it is told. */
+  /** Creates the folder of a new container's log, for an engine that writes where it is told. Await `ready` first. */
   prepare(run: Run): string;
   /**
    * Makes the log at `path` visible to collectors. Repeating it restores deleted links. A failure is reported, and
@@ -27,14 +28,19 @@ export interface PodLogs {
   withdraw(id: string): void;
   /** Removes what is left of containers that went away unseen. Call with all that the engine has. */
   sweep(containers: readonly ContainerFact[]): void;
-  /** Waits while the links' file system is frozen, when the other calls would block the event loop. */
-  thawed(): Promise<void>;
+  /** Resolves when the file system accepts writes and no change is pending, so no late removal can hit a new log. */
+  ready(): Promise<void>;
 }
 
 const fileNameMax = 255;
+/** Later lists of the containers make up for the changes that are dropped. */
+const pendingMax = 10_000;
 
 export function createPodLogs(dirs: LogDirs, warn: (line: string) => void): PodLogs {
   const published = new Map<string, readonly string[]>();
+  /** Oldest first. A repeated call replaces the earlier one. */
+  const pending = new Map<string, () => void>();
+  let applied = Promise.resolve();
   let lastProblem = '';
 
   const pathOf = ({ pod, name, attempt }: Run): string => join(dirs.pods, podFolder(pod), name, `${attempt}.log`);
@@ -54,6 +60,28 @@ export function createPodLogs(dirs: LogDirs, warn: (line: string) => void): PodL
     }
   }
 
+  function applyPending(): void {
+    for (const change of pending.values()) attempt(change);
+    pending.clear();
+  }
+
+  function defer(key: string, change: () => void): void {
+    if (pending.size === 0) applied = thawed(dirs.pods, dirs.containers).then(applyPending);
+    pending.delete(key);
+    if (pending.size < pendingMax) pending.set(key, change);
+  }
+
+  function publish(container: Run & { readonly id: string }, path: string): void {
+    if (path === '' || published.get(container.id)?.every(isThere)) return;
+    dirs.restore?.();
+    const log = prepare(container);
+    const link = join(dirs.containers, linkName(container));
+    if (log !== path) ensureLink(path, log);
+    mkdirSync(dirs.containers, { recursive: true });
+    ensureLink(log, link);
+    published.set(container.id, [link, log]);
+  }
+
   function withdraw(id: string): void {
     const [link, log] = published.get(id) ?? [];
     if (link !== undefined) rmSync(link, { force: true });
@@ -61,35 +89,33 @@ export function createPodLogs(dirs: LogDirs, warn: (line: string) => void): PodL
     published.delete(id);
   }
 
+  function sweep(containers: readonly ContainerFact[], listedAtMs: number): void {
+    dirs.restore?.();
+    // After a long wait, even a container that is newer than the list would look like a stray.
+    if (Date.now() - listedAtMs > containerLogLimits.strayAgeMs / 2) return;
+    const ids = new Set(containers.map(({ id }) => id));
+    const links = new Set(containers.map(linkName));
+    const folders = new Set(containers.map(({ pod }) => podFolder(pod)));
+    for (const [id, [link = '']] of published) if (!ids.has(id) && isOld(link)) withdraw(id);
+    const strays = [
+      ...ownedIn(dirs.containers, containerLinksLayout).filter((path) => !links.has(basename(path))),
+      ...ownedIn(dirs.pods, podLogsLayout).filter((path) => !folders.has(basename(path))),
+    ];
+    for (const path of strays.filter(isOld)) rmSync(path, { recursive: true, force: true });
+  }
+
   return {
     prepare,
-    // The kernel waits for the thaw before it finds that there is no such file.
-    thawed: () => unlink(join(dirs.containers, '.shoal-no-such-file')).catch(() => undefined),
-    publish: (container, path) =>
-      attempt(() => {
-        if (path === '' || published.get(container.id)?.every(isThere)) return;
-        dirs.restore?.();
-        const log = prepare(container),
-          link = join(dirs.containers, linkName(container));
-        if (log !== path) ensureLink(path, log);
-        mkdirSync(dirs.containers, { recursive: true });
-        ensureLink(log, link);
-        published.set(container.id, [link, log]);
-      }),
-    withdraw: (id) => attempt(() => withdraw(id)),
-    sweep: (containers) =>
-      attempt(() => {
-        dirs.restore?.();
-        const ids = new Set(containers.map(({ id }) => id)),
-          links = new Set(containers.map(linkName));
-        const folders = new Set(containers.map(({ pod }) => podFolder(pod)));
-        for (const [id, [link = '']] of published) if (!ids.has(id) && isOld(link)) withdraw(id);
-        const strays = [
-          ...ownedIn(dirs.containers, containerLinksLayout).filter((path) => !links.has(basename(path))),
-          ...ownedIn(dirs.pods, podLogsLayout).filter((path) => !folders.has(basename(path))),
-        ];
-        for (const path of strays.filter(isOld)) rmSync(path, { recursive: true, force: true });
-      }),
+    ready() {
+      defer('ready', () => {});
+      return applied;
+    },
+    publish: (container, path) => defer(`publish ${container.id}`, () => publish(container, path)),
+    withdraw: (id) => defer(`withdraw ${id}`, () => withdraw(id)),
+    sweep(containers) {
+      const listedAtMs = Date.now();
+      defer('sweep', () => sweep(containers, listedAtMs));
+    },
   };
 }
 

@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { releaseKubeletDirs } from '../../../../runtime/admin/kubelet-dirs.ts';
-import { deferredWhileFrozen } from '../../../../runtime/engines/docker/log-links.ts';
 import { createPodLogs } from '../../../../runtime/engines/shared/pod-logs.ts';
 import { openKubeletRoot, openLogDirs } from '../../../../runtime/host/kubelet-dirs.ts';
 import { defaultSettings, writeSettings } from '../../../../runtime/peer/settings.ts';
@@ -150,19 +149,25 @@ test('logs have the names that collectors read, even with the longest names, and
   const long = container('b', 'c'.repeat(63), { namespace: 'n'.repeat(63), name: 'p'.repeat(253) });
   put('engine/web.json', 'a line\n');
   logs.publish(web, join(host, 'engine/web.json'));
+  await logs.ready();
   fs.writeFileSync(logs.prepare(long), '');
   logs.publish(long, logs.prepare(long));
+  await logs.ready();
   const link = join(dirs.containers, `web_shop_main-${web.id}.log`);
   assert.is(fs.readlinkSync(link), join(dirs.pods, `shop_web_${web.pod.uid}/main/2.log`));
   assert.is(fs.readFileSync(link, 'utf8'), 'a line\n');
   logs.sweep([]);
+  await logs.ready();
   assert.is(filesIn('log/containers').length, 3, 'a list may lack a new container');
 
   for (const folder of [dirs.pods, dirs.containers])
     for (const name of fs.readdirSync(folder)) fs.lutimesSync(join(folder, name), 1, 1);
-  createPodLogs(dirs, options.log).sweep([web]);
+  const restarted = createPodLogs(dirs, options.log);
+  restarted.sweep([web]);
+  await restarted.ready();
   assert.is(filesIn('log/containers').length, 2);
   logs.withdraw(web.id);
+  await logs.ready();
   assert.equal(
     [filesIn('log/pods'), filesIn('log/containers'), filesIn('engine'), lines],
     [['.shoal-owner'], ['.shoal-owner'], ['web.json'], []],
@@ -195,33 +200,28 @@ test('deleted links, directories and marks return while the peer runs', async ()
   const web = { id: 'a'.repeat(64), name: 'main', attempt: 0, pod: { namespace: 'shop', name: 'web', uid: '1' } };
   put('engine/web.json');
   logs.publish(web, join(host, 'engine/web.json'));
+  await logs.ready();
   const before = filesIn('log');
   fs.rmSync(join(host, 'log'), { recursive: true });
   logs.publish(web, join(host, 'engine/web.json'));
+  await logs.ready();
   assert.equal(filesIn('log'), before);
   assert.is((await openLogDirs(options)).pods, defaults.podLogsDir);
 });
 
-test("Docker's links change only after a thaw, for which one call waits", async () => {
+test('a pending removal is over before a new log takes the same path', async () => {
   const options = peer('peer');
-  const thaws = [];
-  const thawed = () => new Promise((resolve) => thaws.push(resolve));
-  const logs = deferredWhileFrozen({ ...createPodLogs(await openLogDirs(options), options.log), thawed });
-  const [kept, gone] = ['a', 'b'].map((name) => ({
-    id: name,
-    name,
-    attempt: 0,
-    pod: { namespace: 'shop', name: 'web', uid: '1' },
-  }));
-  const links = () => filesIn('log/containers').filter((name) => name.endsWith('.log'));
-  logs.publish(gone, join(host, 'b.json'));
-  await thaws.pop()();
-  logs.publish(kept, join(host, 'a.json'));
-  logs.withdraw(gone.id);
-  logs.sweep([kept]);
-  assert.equal([links(), thaws.length], [['web_shop_b-b.log'], 1]);
-  await thaws.pop()();
-  assert.equal(links(), ['web_shop_a-a.log']);
+  const logs = createPodLogs(await openLogDirs(options), options.log);
+  const run = { name: 'main', attempt: 0, pod: { namespace: 'shop', name: 'web', uid: '1' } };
+  logs.publish({ ...run, id: 'a' }, logs.prepare(run));
+  logs.withdraw('a');
+  await logs.ready();
+  const path = logs.prepare(run);
+  fs.writeFileSync(path, 'a line');
+  logs.publish({ ...run, id: 'b' }, path);
+  await logs.ready();
+  assert.equal(filesIn('log/containers'), ['.shoal-owner', 'web_shop_main-b.log']);
+  assert.is(fs.readFileSync(path, 'utf8'), 'a line');
 });
 
 test.run();

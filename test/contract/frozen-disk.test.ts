@@ -1,0 +1,91 @@
+// Each runtime keeps the event loop turning while a file system that it writes to is frozen, and catches up afterwards.
+
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { createPodLogs } from '../../runtime/engines/shared/pod-logs.ts';
+import { withRuntime } from './runtime-client.ts';
+
+async function withDisk(body) {
+  const root = mkdtempSync(join(tmpdir(), 'shoal-frozen-'));
+  const disk = join(root, 'disk');
+  mkdirSync(disk);
+  execFileSync('mkfs.ext4', ['-q', `${disk}.img`, '64M']);
+  execFileSync('mount', ['-o', 'loop', `${disk}.img`, disk]);
+  try {
+    await body(disk);
+  } finally {
+    execFileSync('umount', ['--lazy', disk]);
+    rmSync(root, { recursive: true });
+  }
+}
+
+/**
+ * Another process holds the freeze, since no timer of a blocked one could end it. It thaws the disk when thirty of its
+ * pings have been answered, or when one has not.
+ */
+async function whileFrozen(disk, begin) {
+  const script = `fsfreeze --freeze "$0"; trap 'fsfreeze --unfreeze "$0"' EXIT
+    for _ in $(seq 30); do echo; read -t 15; sleep 0.1; done`;
+  const freezer = spawn('bash', ['-ec', script, disk], { stdio: ['pipe', 'pipe', 'inherit'], detached: true });
+  freezer.stdout.pipe(freezer.stdin).on('error', () => {});
+  const begun = once(freezer.stdout, 'data').then(begin);
+  const [code] = await once(freezer, 'exit');
+  assert.is(code, 0, 'the event loop was blocked');
+  return begun;
+}
+
+const succeeds = (program, ...args) => spawnSync(program, args).status === 0;
+const canFreeze = process.getuid() === 0 && succeeds('losetup', '--find');
+const isInstalled = { process: true, docker: succeeds('docker', 'info'), containerd: succeeds('containerd', '-v') };
+
+for (const [kind, frozen] of [
+  ['docker', 'logs'],
+  ['containerd', 'logs'],
+  ['process', 'logs'],
+  ['process', 'logs and records'],
+]) {
+  const canRun = canFreeze && isInstalled[kind];
+  if (!canRun) console.log(`SKIP a frozen disk needs root, a loop device and the ${kind} runtime`);
+  (canRun ? test : test.skip)(`${kind}: containers come and go while their ${frozen} are frozen`, () =>
+    withDisk(async (disk) => {
+      const dirs = { pods: join(disk, 'pods'), containers: join(disk, 'containers') };
+      const warnings = [];
+      const podLogs = createPodLogs(dirs, (line) => warnings.push(line));
+      const command = ['sh', '-c', 'echo started; exec sleep 600'];
+
+      async function check({ call, create, log, start }) {
+        const removed = await start({ command });
+        const stopped = await start({ command });
+        const created = await create({ command });
+        await log(stopped, { follow: true }, (text) => text === 'started\n');
+        await podLogs.ready();
+        rmSync(dirs.containers, { recursive: true });
+        const [added, text] = await whileFrozen(disk, () =>
+          Promise.all([
+            start({ command }),
+            log(stopped),
+            call({ call: 'start-container', id: created }),
+            call({ call: 'stop-container', id: stopped, graceMs: 0 }),
+            call({ call: 'remove-container', id: removed }),
+            call({ call: 'list' }),
+          ]),
+        );
+        await call({ call: 'list' });
+        await podLogs.ready();
+        const linked = readdirSync(dirs.containers).map((name) => /(\w+)\.log$/.exec(name)[1]);
+        assert.equal(linked.sort(), [added, stopped, created].sort());
+        assert.equal([text, warnings], ['started\n', []]);
+      }
+
+      await withRuntime(kind, check, { podLogs, ...(frozen !== 'logs' && { dir: join(disk, 'runtime') }) });
+      await podLogs.ready();
+    }),
+  );
+}
+
+test.run();
