@@ -28,7 +28,8 @@ const kinds = {
     program: ['sh'],
     restMs: 250,
     write: (id) => `printf '%3000s\\n' ${id} >${data}/file-${id} && echo ${id}`,
-    read: ['sh', '-c', `cat ${data}/file-* | tr -d ' '`],
+    // head separates the files. One that was written during the backup may hold zeros, which cat would join to the next.
+    read: ['sh', '-c', `head -n 1 ${data}/file-* | tr -d ' '`],
   },
 };
 
