@@ -66,7 +66,7 @@ export function createProcessRuntime(options: ProcessRuntimeOptions): ProcessRun
   const engine = createEngine(options, deliver);
   const flows = createProcessFlows({
     container: engine.container, placeOf: engine.placeOf, sandbox: engine.sandbox, dirOf: engine.dirOf,
-    deliver,
+    deliver, writable: engine.writable,
   });
   engine.onEnd(flows.ended);
   const readers = new Map<string, { readonly reader: LogReader; readonly release: () => void }>();
@@ -79,6 +79,7 @@ export function createProcessRuntime(options: ProcessRuntimeOptions): ProcessRun
   }
 
   function openLog(stream: string, id: string, log: LogOptions, credit: number): void {
+    if (closed) return;
     const container = engine.container(id);
     if (container === null) return deliver({ type: 'log-end', stream, error: `no such container: ${id}` });
     container.refresh();
@@ -134,7 +135,7 @@ function failureOf(error: unknown): RuntimeFailure {
   return { reason: 'RuntimeUnavailable', message: `the process runtime failed: ${message}`, retry: true };
 }
 
-/** A container's start, stop and removal wait for the disk themselves, so that signals go out at once. */
+/** These wait for a frozen disk before they begin. Stopping or removing a container sends its signal first. */
 const writingCalls: ReadonlySet<RuntimeCall['call']> =
   new Set(['create-sandbox', 'stop-sandbox', 'remove-sandbox', 'create-container', 'update-container', 'list']);
 
@@ -168,10 +169,12 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
     containers.set(record.id, createProcessContainer(machine, record));
   }
   const prefix = podAddressPrefix(hostIP);
+  let isReleased = false;
   let lastAddress: string | null = null;
 
   async function perform(call: RuntimeCall): Promise<Done> {
     if (writingCalls.has(call.call)) await writable();
+    if (isReleased) throw new RuntimeError('RuntimeUnavailable', 'the runtime is closed');
     switch (call.call) {
       case 'image': return { value: call.inspect ? inspectedImageText({ name: call.image }, {}, []) : imageId(call.image, builtins) };
       case 'pull': {
@@ -355,6 +358,7 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
     container: (id: string) => containers.get(id) ?? null,
     dirOf: (id: string) => records.containerDir(id),
     release() {
+      isReleased = true;
       rmSync(join(dir, peerFile), { force: true });
       for (const container of containers.values()) container.release();
     },

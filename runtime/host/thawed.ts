@@ -1,4 +1,5 @@
 // Waits for a frozen file system. A synchronous write to one would block the event loop, and with it the whole peer.
+// Each asynchronous one would hold an I/O thread.
 
 import { statSync } from 'node:fs';
 import { unlink } from 'node:fs/promises';

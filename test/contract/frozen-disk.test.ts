@@ -25,16 +25,19 @@ async function withDisk(body) {
 }
 
 /**
- * Another process holds the freeze, since no timer of a blocked one could end it. It thaws the disk when thirty of its
- * pings have been answered, or when one has not.
+ * Another process holds the freeze, since no timer of a blocked one could end it. It thaws the disk after `seconds`, or
+ * when one of its pings goes unanswered.
  */
-async function whileFrozen(disk, begin) {
+async function whileFrozen(disk, seconds, begin) {
   const script = `fsfreeze --freeze "$0"; trap 'fsfreeze --unfreeze "$0"' EXIT
-    for _ in $(seq 30); do echo; read -t 15; sleep 0.1; done`;
+    for _ in $(seq ${seconds * 10}); do echo; read -t 15 || exit 99; sleep 0.1; done`;
   const freezer = spawn('bash', ['-ec', script, disk], { stdio: ['pipe', 'pipe', 'inherit'], detached: true });
   freezer.stdout.pipe(freezer.stdin).on('error', () => {});
   const begun = once(freezer.stdout, 'data').then(begin);
+  begun.catch(() => {});
   const [code] = await once(freezer, 'exit');
+  assert.ok(code === 0 || code === 99, 'fsfreeze failed');
+  await Promise.allSettled([begun]);
   assert.is(code, 0, 'the event loop was blocked');
   return begun;
 }
@@ -43,11 +46,12 @@ const succeeds = (program, ...args) => spawnSync(program, args).status === 0;
 const canFreeze = process.getuid() === 0 && succeeds('losetup', '--find');
 const isInstalled = { process: true, docker: succeeds('docker', 'info'), containerd: succeeds('containerd', '-v') };
 
-for (const [kind, frozen] of [
+for (const [kind, frozen, seconds = 3] of [
   ['docker', 'logs'],
   ['containerd', 'logs'],
   ['process', 'logs'],
-  ['process', 'logs and records'],
+  // Longer than a killed container is given to exit.
+  ['process', 'logs and records', 9],
 ]) {
   const canRun = canFreeze && isInstalled[kind];
   if (!canRun) console.log(`SKIP a frozen disk needs root, a loop device and the ${kind} runtime`);
@@ -65,7 +69,7 @@ for (const [kind, frozen] of [
         await log(stopped, { follow: true }, (text) => text === 'started\n');
         await podLogs.ready();
         rmSync(dirs.containers, { recursive: true });
-        const [added, text] = await whileFrozen(disk, () =>
+        const [added, text] = await whileFrozen(disk, seconds, () =>
           Promise.all([
             start({ command }),
             log(stopped),
@@ -87,5 +91,29 @@ for (const [kind, frozen] of [
     }),
   );
 }
+
+(canFreeze ? test : test.skip)('process: exec works while the logs are frozen, and a followed log loses nothing', () =>
+  withDisk(async (disk) => {
+    const podLogs = createPodLogs({ pods: join(disk, 'pods'), containers: join(disk, 'containers') }, console.log);
+
+    async function check({ dir, exec, log, port, start }) {
+      const signal = join(dir, 'go');
+      const script = `echo one; until [ -e ${signal} ]; do sleep 0.1; done; echo two`;
+      const talker = await start({ command: ['sh', '-c', script] });
+      const idler = await start({ command: ['sleep', '600'] });
+      const opened = Promise.withResolvers();
+      const text = log(talker, { follow: true }, (_, stream) => opened.resolve(stream));
+      const stream = await opened.promise;
+      const first = await whileFrozen(disk, 5, async () => {
+        port.logCredit(stream, 1);
+        return Promise.race([podLogs.ready().then(() => 'thawed'), exec(idler, `touch ${signal}; echo ran`)]);
+      });
+      assert.equal([first, await text], ['ran\n', 'one\ntwo\n']);
+    }
+
+    await withRuntime('process', check, { podLogs });
+    await podLogs.ready();
+  }),
+);
 
 test.run();

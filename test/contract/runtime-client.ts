@@ -51,7 +51,7 @@ export async function withRuntime(kind, body, options = {}) {
       if (error) throw new Error(error);
       if (data === undefined) break;
       text += Buffer.from(data).toString();
-      if (isEnough?.(text)) break;
+      if (isEnough?.(text, id)) break;
       grant(id, data.length);
     }
     return text;
@@ -79,6 +79,7 @@ export async function withRuntime(kind, body, options = {}) {
   try {
     await body({
       dir,
+      port,
       image,
       call,
       sandbox,

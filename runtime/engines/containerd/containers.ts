@@ -34,6 +34,7 @@ import { graceSecondsOf } from '../shared/grace.ts';
 import { runTool } from '../../host/command.ts';
 import { signalNumbers } from '../../../cluster/objects/values/signals.ts';
 import { isPodCgroup, weighPodOf } from '../shared/pod-cgroup.ts';
+import { thawed } from '../../host/thawed.ts';
 
 const messageFile = 'termination-message';
 /** The name of a log that is in its container's directory, as in earlier releases. */
@@ -101,6 +102,7 @@ export class Containers {
     if (existing !== undefined) return existing;
     if (image === null) throw new Error(`No such image: ${spec.image}`);
     const dir = join(this.#sandboxes.dirOf(sandbox.labels), `${spec.name}_${spec.attempt}`);
+    await thawed(dir);
     await mkdir(dir, { recursive: true, mode: 0o700 });
     await this.#podLogs?.ready();
     const log = this.#podLogs?.prepare(spec) ?? join(dir, ownLog),
@@ -183,6 +185,7 @@ export class Containers {
     this.#podLogs?.withdraw(id);
     await this.#podLogs?.ready();
     if (basename(container.logPath) !== ownLog) removeLog(container.logPath);
+    await thawed(dirOf(container));
     await rm(dirOf(container), { recursive: true, force: true });
   }
 

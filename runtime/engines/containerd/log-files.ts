@@ -36,6 +36,7 @@ export class LogFiles {
   /** The logs that may still grow, by container. */
   readonly #active = new Map<string, ActiveLog>();
   readonly #timer: NodeJS.Timeout;
+  #isClosed = false;
 
   constructor(cri: CriClient, runtimeDir?: string, onFallback?: OnFallback) {
     this.#cri = cri;
@@ -145,6 +146,7 @@ export class LogFiles {
   }
 
   close(): void {
+    this.#isClosed = true;
     clearInterval(this.#timer);
   }
 
@@ -155,7 +157,7 @@ export class LogFiles {
         if (file.size < limits.containerLogBytesMax) return;
         log.reopening = true;
         await thawed(dirname(log.path), this.#runtimeDir ?? dirname(log.path));
-        if (log.ending) return;
+        if (log.ending || this.#isClosed) return;
         rotateLog(log.path, this.#runtimeDir, this.#onFallback);
       }
       log.rotating = true;

@@ -20,6 +20,7 @@ import { namespaceMode, profileType, sandboxReady } from './messages.ts';
 import type { Sandbox, SandboxConfig } from './messages.ts';
 import { canCreatePodCgroups, createPodCgroup, podCgroupPath, removePodCgroup } from '../shared/pod-cgroup.ts';
 import { freeIdRange, idsPerPod, userNamespaceOf } from './user-namespaces.ts';
+import { thawed } from '../../host/thawed.ts';
 
 export interface SandboxOptions {
   /** The PeerId. Only sandboxes and containers labelled with it are seen. */
@@ -144,6 +145,7 @@ export class Sandboxes {
     const sandbox = await nullIfGone(this.get(id));
     if (sandbox === null) return;
     await nullIfGone(this.#cri.call('RemovePodSandbox', { id }));
+    await thawed(this.dirOf(sandbox.labels));
     await rm(this.dirOf(sandbox.labels), { recursive: true, force: true });
     this.#idRanges.delete(podOf(sandbox.labels).uid);
     await removePodCgroup(cgroupOf(sandbox.labels));

@@ -126,6 +126,8 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
   const listeners = new Set<() => void>(), waiting = new Set<() => void>();
   let record = initial, watcher: FSWatcher | null = null, poll: NodeJS.Timeout | null = null, soon = false;
   let last = records.life(record).state, released = false, moreAtMs = 0, stops = 0;
+  /** Time spent waiting for a frozen disk doesn't show that the output has ended. */
+  let collectedAtMs = 0;
   let drainTimer: NodeJS.Timeout | undefined;
   const releasing = new AbortController();
   /** Retries share these, so a hung volume holds one process for each container. */
@@ -136,6 +138,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     if (released || !existsSync(dir)) return;
     const life = records.life(record);
     const more = unlessDiskFull(() => collector.collect(life.state === 'exited' && life.drained));
+    collectedAtMs = Date.now();
     if (more) {
       moreAtMs = Date.now();
       later();
@@ -154,7 +157,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     for (const wake of [...waiting, ...listeners]) wake();
   }
 
-  /** Once per turn, however many events come. */
+  /** Once per wait for the disk, however many events come. */
   function later(): void {
     if (soon || released) return;
     soon = true;
@@ -223,6 +226,8 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     }
     beginWatching();
     const command = commandLine(record.spec, machine.builtins), stopsBefore = stops;
+    await writable();
+    releasing.signal.throwIfAborted();
     const located = state !== 'created' ? null
       : await unlessHung(locating ??= locate(place, command, releasing.signal).finally(() => { locating = null; }));
     await writable();
@@ -262,8 +267,6 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
 
   /** Finds the program and plans the mounts. This is all that touches volumes, and other processes do it. */
   async function locate(place: Place, [name = '']: readonly string[], signal: AbortSignal): Promise<string | Obstacle> {
-    await writable();
-    signal.throwIfAborted();
     const cwd = workingDir(), { mounts = [] } = record.spec;
     const programs = programPaths(name, environment(record, dir, place)['PATH'] ?? '', cwd);
     // A shell that waits for a dead server costs far less than a planner that does.
@@ -271,6 +274,8 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     const answer = await lookUpPaths({ awaited, cwd: onHost(cwd), programs: programs.map(onHost) }, signal);
     if (answer === 'no-cwd') return noWorkingDir(cwd);
     if (answer === 'no-program') return noProgram(name);
+    if (needsPlan(dir, mounts)) await thawed(dir);
+    signal.throwIfAborted();
     if (needsPlan(dir, mounts)) {
       const problem = await (planning ??= planMounts(dir, mounts, cwd, releasing.signal).finally(() => { planning = null; }));
       if (problem !== null) return noMounts(problem);
@@ -321,7 +326,6 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
   async function prepareEntry(place: Place, command: readonly string[], signal: AbortSignal): Promise<Entry> {
     const wanted = AbortSignal.any([signal, releasing.signal]);
     const located = await unlessHung(locate(place, command, wanted));
-    await writable();
     wanted.throwIfAborted();
     return entryOrThrow(prepare(place, command, located));
   }
@@ -349,6 +353,13 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     mark?.killAll();
   }
 
+  /** The shim can't record an exit while the disk is frozen. */
+  async function exitRecorded(): Promise<void> {
+    if (hasExited()) return;
+    await thawed(dir);
+    await until(hasExited, drainTimeoutMs);
+  }
+
   async function stop(graceMs: number): Promise<void> {
     stops += 1;
     if (hasExited()) return;
@@ -358,6 +369,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     const cancelKill = after(graceMs, () => signal('SIGKILL'));
     await until(hasExited, graceMs + killTimeoutMs);
     cancelKill();
+    await exitRecorded();
     await writable();
     refresh();
     if (hasExited()) return;
@@ -376,6 +388,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     const { shim } = records.life(record);
     signal('SIGKILL');
     await until(hasExited, killTimeoutMs);
+    await exitRecorded();
     // What still holds its output open has left its group, but the shim's helpers are of the shim's.
     if (shim !== null && !await until(() => !isAlive(shim), drainTimeoutMs)) signalGroup(shim, 'SIGKILL');
     unwatch();
@@ -399,7 +412,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     if (life.state !== 'exited') return false;
     // A long output may take longer than that to be taken, on a busy machine.
     const quietSinceMs = Math.max(life.finishedAtMs, moreAtMs);
-    return life.shim === null || collector.done() || Date.now() - quietSinceMs > drainTimeoutMs;
+    return life.shim === null || collector.done() || collectedAtMs - quietSinceMs > drainTimeoutMs;
   }
 
   const resize = createSizer(async (columns, rows) => {
@@ -442,7 +455,8 @@ function spawnProblem({ code, message }: NodeJS.ErrnoException): string {
 
 /** What its program sees: the spec's variables, over the few that every container has. */
 function environment({ spec }: ContainerRecord, dir: string, place: Place): Record<string, string> {
-  mkdirSync(join(dir, 'work'), { recursive: true, mode: 0o700 });
+  // On a frozen file system, mkdir would block even if the directory exists.
+  if (!existsSync(join(dir, 'work'))) mkdirSync(join(dir, 'work'), { recursive: true, mode: 0o700 });
   return {
     PATH: defaultPath, HOSTNAME: place.hostname, POD_IP: place.ip,
     // Many servers listen on $HOST; on an address of its own, no other pod is in the way of its ports.

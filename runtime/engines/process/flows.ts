@@ -7,7 +7,7 @@ import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import { unreachable } from '../../../cluster/assert.ts';
@@ -30,6 +30,7 @@ import { openInput } from './input.ts';
 import { createLogReader } from '../shared/log-reader.ts';
 import { findTool } from './shim.ts';
 import { inTerminal, quoted, setSize } from './terminal.ts';
+import { thawed } from '../../host/thawed.ts';
 
 export interface ProcessFlows {
   open(flow: string, target: FlowTarget, credit: number, onStart?: FlowStartListener): void;
@@ -47,6 +48,8 @@ export interface ProcessFlowsOptions {
   readonly placeOf: (container: string) => Place | null;
   readonly sandbox: (id: string) => Place | null;
   readonly dirOf: (container: string) => string;
+  /** Waits until logs can be written. */
+  readonly writable?: () => Promise<void>;
   readonly deliver: (event: ContainersEvent) => void;
 }
 
@@ -91,7 +94,17 @@ export function createProcessFlows(options: ProcessFlowsOptions): ProcessFlows {
         }, (error: unknown) => { if (!dialling.closed()) failed(error); });
         return;
       }
-      case 'attach': return started(attach(options, flow, target, credit, over));
+      case 'attach': {
+        const attaching = waiting();
+        started(attaching.flow);
+        Promise.resolve(options.writable?.()).then(() => {
+          if (attaching.closed()) return;
+          const opened = attach(options, flow, target, credit + attaching.granted(), over);
+          started(opened);
+          for (const input of attaching.inputs) opened.input(input);
+        }).catch(failed);
+        return;
+      }
       case 'exec': {
         const container = options.container(target.container), place = options.placeOf(target.container);
         if (container === null || place === null) throw new Error(`no such container: ${target.container}`);
@@ -362,7 +375,8 @@ function createScreen(path: string, guard: Guard): Screen {
     if (!closed) await setSize(device, columns, rows);
   });
   return {
-    resize(columns, rows) {
+    async resize(columns, rows) {
+      await thawed(dirname(path));
       if (closed) return;
       try {
         writeFileSync(`${path}.new`, `rows ${rows} cols ${columns}\n`);
@@ -381,7 +395,9 @@ function createScreen(path: string, guard: Guard): Screen {
       clearInterval(poll);
       look();
       if (pid > 0) guard.remove(pid);
-      for (const file of [path, `${path}.size`]) rmSync(file, { force: true });
+      void thawed(dirname(path)).then(() => {
+        for (const file of [path, `${path}.size`]) rmSync(file, { force: true });
+      });
     },
   };
 }

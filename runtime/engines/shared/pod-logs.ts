@@ -28,7 +28,7 @@ export interface PodLogs {
   withdraw(id: string): void;
   /** Removes what is left of containers that went away unseen. Call with all that the engine has. */
   sweep(containers: readonly ContainerFact[]): void;
-  /** Resolves when the file system accepts writes and no change is pending, so no late removal can hit a new log. */
+  /** Resolves when the file system accepts writes and earlier changes are done, so none of them can remove a new log. */
   ready(): Promise<void>;
 }
 
