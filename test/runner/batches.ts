@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
  * The size of a batch, by group: a folder, or `tools` for the asynchronous tests of the simulator's tools. Each process
  * must warm up V8's compilers again, so large batches save CPU time. Larger ones would leave a core idle at the end.
  */
-const filesPerBatch = { unit: 80, scenario: 40, sim: 24, tools: 24 };
+const filesPerBatch = { unit: 80, scenario: 45, sim: 24, tools: 24 };
 
 /**
  * These flags save about a sixth of a simulation's CPU time. A larger heap needs fewer garbage collections, and most

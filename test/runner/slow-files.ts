@@ -2,7 +2,7 @@
 
 import { basename } from 'node:path';
 
-/** Those that need about three seconds of CPU time or more. */
+/** Those that need about two seconds of CPU time or more. */
 const scenarios = [
   'alone-for-long',
   'any-network',
@@ -18,6 +18,7 @@ const scenarios = [
   'csi-volumes',
   'dashboard',
   'deployed-recovery',
+  'destroyed-last-copy',
   'dns-service',
   'domains',
   'early-copies',
@@ -44,6 +45,7 @@ const scenarios = [
   'lost-ends',
   'machines',
   'many-members',
+  'memory-leak',
   'moved-and-emptied',
   'namesake',
   'namespace-restore',
@@ -62,13 +64,18 @@ const scenarios = [
   'replicated-health',
   'replicated-votes',
   'resize',
+  'restore-beside-witness',
   'restore-points',
   'revocation',
+  'rogue-worker',
   'salvage-of-lost-copy',
   'self-checks',
+  'service-traffic',
   'shutdown',
   'site-outages',
   'sites',
+  'spare-images',
+  'stale-reads',
   'stand-ins',
   'supervised-agents',
   'survival',
@@ -78,6 +85,7 @@ const scenarios = [
   'volume-fencing',
   'volume-salvage',
   'volume-tasks',
+  'volumes',
   'week-mutants',
   'wiped-learner',
   'witness',
