@@ -66,7 +66,7 @@ export function createProcessRuntime(options: ProcessRuntimeOptions): ProcessRun
   const engine = createEngine(options, deliver);
   const flows = createProcessFlows({
     container: engine.container, placeOf: engine.placeOf, sandbox: engine.sandbox, dirOf: engine.dirOf,
-    deliver, writable: engine.writable,
+    deliver,
   });
   engine.onEnd(flows.ended);
   const readers = new Map<string, { readonly reader: LogReader; readonly release: () => void }>();

@@ -379,10 +379,15 @@ function restarts(run: Run): void {
     const box = await sandbox();
     const id = await create(box.id, { does: 'exit', code: 7, afterMs: 300, lines: ['good', 'bye'] });
     await start(id);
-    await harness.killPeer();
-    await harness.pass(1_000);
-    await harness.startPeer();
-    const { containers } = await listed();
+    let containers;
+    // No event reaches a dead peer, and a busy engine takes seconds to notice an exit.
+    for (const downMs of [1_000, 10_000]) {
+      await harness.killPeer();
+      await harness.pass(downMs);
+      await harness.startPeer();
+      ({ containers } = await listed());
+      if (containers[0]?.state !== 'running') break;
+    }
     assert.equal(containers.map((fact) => [fact.id, fact.state, fact.exitCode]), [[id, 'exited', 7]]);
     assert.is(await readLog(id), 'good\nbye\n');
   });

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createPodLogs } from '../../runtime/engines/shared/pod-logs.ts';
+import { needingDocker } from '../docker.ts';
 import { withRuntime } from './runtime-client.ts';
 
 async function withDisk(body) {
@@ -44,7 +45,7 @@ async function whileFrozen(disk, seconds, begin) {
 
 const succeeds = (program, ...args) => spawnSync(program, args).status === 0;
 const canFreeze = process.getuid() === 0 && succeeds('losetup', '--find');
-const isInstalled = { process: true, docker: succeeds('docker', 'info'), containerd: succeeds('containerd', '-v') };
+const inDocker = await needingDocker(test);
 
 for (const [kind, frozen, seconds = 3] of [
   ['docker', 'logs'],
@@ -53,9 +54,10 @@ for (const [kind, frozen, seconds = 3] of [
   // Longer than a killed container is given to exit.
   ['process', 'logs and records', 9],
 ]) {
-  const canRun = canFreeze && isInstalled[kind];
+  const canRun = canFreeze && (kind !== 'containerd' || succeeds('containerd', '-v'));
+  const register = kind === 'docker' ? inDocker : test;
   if (!canRun) console.log(`SKIP a frozen disk needs root, a loop device and the ${kind} runtime`);
-  (canRun ? test : test.skip)(`${kind}: containers come and go while their ${frozen} are frozen`, () =>
+  (canRun ? register : test.skip)(`${kind}: containers come and go while their ${frozen} are frozen`, () =>
     withDisk(async (disk) => {
       const dirs = { pods: join(disk, 'pods'), containers: join(disk, 'containers') };
       const warnings = [];

@@ -43,7 +43,7 @@ export interface Machine {
   readonly shim: string;
   readonly builtins: Builtins;
   readonly onRotationFallback?: OnFallback;
-  /** Waits while the file system of the records or the logs is frozen. Await it before writing to either. */
+  /** Waits while the file system of the records or the logs is frozen. */
   readonly writable?: () => Promise<void>;
   /** A container started or exited. */
   changed(fact: ContainerFact): void;
@@ -126,7 +126,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
   const listeners = new Set<() => void>(), waiting = new Set<() => void>();
   let record = initial, watcher: FSWatcher | null = null, poll: NodeJS.Timeout | null = null, soon = false;
   let last = records.life(record).state, released = false, moreAtMs = 0, stops = 0;
-  /** Time spent waiting for a frozen disk doesn't show that the output has ended. */
+  /** Only a collection can show that the output has ended, and a frozen disk delays it. */
   let collectedAtMs = 0;
   let drainTimer: NodeJS.Timeout | undefined;
   const releasing = new AbortController();
@@ -161,8 +161,11 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
   function later(): void {
     if (soon || released) return;
     soon = true;
+    const askedAtMs = Date.now();
     void writable().then(() => {
       soon = false;
+      // The shim may have waited for the same disk, and still hold output.
+      if (Date.now() - askedAtMs > drainTimeoutMs / 2) moreAtMs = Date.now();
       refresh();
     });
   }
@@ -325,6 +328,8 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
 
   async function prepareEntry(place: Place, command: readonly string[], signal: AbortSignal): Promise<Entry> {
     const wanted = AbortSignal.any([signal, releasing.signal]);
+    // An exit is reported only after the thaw, and no probe may succeed until then.
+    if (hasExited()) await writable();
     const located = await unlessHung(locate(place, command, wanted));
     wanted.throwIfAborted();
     return entryOrThrow(prepare(place, command, located));

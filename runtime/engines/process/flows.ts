@@ -48,8 +48,6 @@ export interface ProcessFlowsOptions {
   readonly placeOf: (container: string) => Place | null;
   readonly sandbox: (id: string) => Place | null;
   readonly dirOf: (container: string) => string;
-  /** Waits until logs can be written. */
-  readonly writable?: () => Promise<void>;
   readonly deliver: (event: ContainersEvent) => void;
 }
 
@@ -94,17 +92,7 @@ export function createProcessFlows(options: ProcessFlowsOptions): ProcessFlows {
         }, (error: unknown) => { if (!dialling.closed()) failed(error); });
         return;
       }
-      case 'attach': {
-        const attaching = waiting();
-        started(attaching.flow);
-        Promise.resolve(options.writable?.()).then(() => {
-          if (attaching.closed()) return;
-          const opened = attach(options, flow, target, credit + attaching.granted(), over);
-          started(opened);
-          for (const input of attaching.inputs) opened.input(input);
-        }).catch(failed);
-        return;
-      }
+      case 'attach': return started(attach(options, flow, target, credit, over));
       case 'exec': {
         const container = options.container(target.container), place = options.placeOf(target.container);
         if (container === null || place === null) throw new Error(`no such container: ${target.container}`);
@@ -153,7 +141,7 @@ export function createProcessFlows(options: ProcessFlowsOptions): ProcessFlows {
   };
 }
 
-/** What it prints from now on, and the program's own way in, if it has one. */
+/** What reaches its log from now on, and the program's own way in, if it has one. */
 function attach(
   options: ProcessFlowsOptions, flow: string,
   target: Extract<FlowTarget, { kind: 'attach' }>, credit: number, over: () => void,
@@ -161,7 +149,6 @@ function attach(
   const { deliver } = options;
   const container = options.container(target.container);
   if (container === null) throw new Error(`no such container: ${target.container}`);
-  container.refresh();
   const { stdin, stdinOnce } = container.record().spec, dir = options.dirOf(target.container);
   const input = target.stdin && stdin ? openInput(dir, stdinOnce === true) : null;
   let isAttached = true;
@@ -397,7 +384,7 @@ function createScreen(path: string, guard: Guard): Screen {
       if (pid > 0) guard.remove(pid);
       void thawed(dirname(path)).then(() => {
         for (const file of [path, `${path}.size`]) rmSync(file, { force: true });
-      });
+      }).catch(() => {}); // The files go with the container's directory at the latest.
     },
   };
 }

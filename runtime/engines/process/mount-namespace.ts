@@ -11,6 +11,7 @@ import { planInHelper } from './planner.ts';
 import { findTool } from './shim.ts';
 import { quoted } from './terminal.ts';
 import { messageOf } from '../../../cluster/error-message.ts';
+import { thawed } from '../../host/thawed.ts';
 
 export interface MountNamespaces {
   /** The mounts that a container will get, or an error if it needs one that this node can't give it. */
@@ -109,6 +110,7 @@ export async function planMounts(
   signal.throwIfAborted();
   const dir = join(containerDir, 'mounts');
   const outcome = await planInHelper({ mounts, scratch: beginPlan(dir, mounts) }, signal);
+  await thawed(dir);
   signal.throwIfAborted();
   if ('error' in outcome) return outcome.error;
   writePlan(dir, outcome.value, cwd);
