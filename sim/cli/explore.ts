@@ -18,8 +18,7 @@ import { html, htmlPage } from '../scenario/output/html.ts';
 import { checkPageName, junitOption, writePage } from './outputs.ts';
 import { optimizeLater, tuneForImages } from './v8-flags.ts';
 import { onFirstInterrupt } from './interrupt.ts';
-import { projectScenario } from '../scenario/project-scenario.ts';
-import { isDirectory } from '../../runtime/host/ownership.ts';
+import { isFolder, projectScenario } from '../scenario/project-scenario.ts';
 
 interface ExploreFlags {
   readonly filename?: string[];
@@ -123,7 +122,7 @@ function checkSource(file: string | undefined, flags: ExploreFlags): void {
 
 async function sourceAt(path: string, { runImages }: ExploreFlags): Promise<string | ScenarioInput> {
   const { readDocuments } = await import('../scenario/file.ts');
-  if (!isDirectory(path) && !(runImages && at(readDocuments(path)[0]?.value, 'services'))) return path;
+  if (!isFolder(path) && !(runImages && at(readDocuments(path)[0]?.value, 'services'))) return path;
   if (!runImages)
     throw new BadInput(`${path} is a folder; pass --run-images to run its compose project, or -f for manifests`);
   return projectScenario(path);

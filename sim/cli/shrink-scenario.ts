@@ -19,8 +19,7 @@ import type { ScenarioInput } from '../scenario/schema.ts';
 import { BadInput } from '../world/artefact.ts';
 import { createProgressLine } from './progress.ts';
 import { onFirstInterrupt } from './interrupt.ts';
-import { fileOrProject, projectScenario } from '../scenario/project-scenario.ts';
-import { isDirectory } from '../../runtime/host/ownership.ts';
+import { fileOrProject, isFolder, projectScenario } from '../scenario/project-scenario.ts';
 
 export interface ShrinkLimits {
   readonly jobs: number;
@@ -33,7 +32,7 @@ export async function shrinkScenarioFile(
   {
     seed,
     runImages,
-    out = isDirectory(file) ? join(file, 'scenario.min.yaml') : `${file.slice(0, -extname(file).length)}.min.yaml`,
+    out = isFolder(file) ? join(file, 'scenario.min.yaml') : `${file.slice(0, -extname(file).length)}.min.yaml`,
   }: { seed?: number; runImages?: boolean; out?: string },
   limits: ShrinkLimits,
 ): Promise<void> {
@@ -98,7 +97,7 @@ export async function shrinkAndSave(
     return !isCutShort;
   }
 
-  const written = isDirectory(file) ? projectScenario(file) : asWritten(file);
+  const written = isFolder(file) ? projectScenario(file) : asWritten(file);
   const scenario = { ...written, name: result.name, seed: result.seed, ...recordOf(linux) };
   const onSmaller = (smaller: ScenarioInput): void => void (faults = smaller.faults?.length ?? 0);
   const best = await shrinkScenario({ scenario, result }, { keys, jobs, run, mayRun, onSmaller }).finally(() => {

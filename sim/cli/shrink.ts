@@ -16,7 +16,7 @@ import type { Job, Outcome, Worker } from '../swarm/search/worker.ts';
 import { integer, jobsOf, runImagesOption, seed, shrinkDefaults, workersOption } from './options.ts';
 import { createProgressLine, durationText } from './progress.ts';
 import { onFirstInterrupt } from './interrupt.ts';
-import { isDirectory } from '../../runtime/host/ownership.ts';
+import { isFolder } from '../scenario/project-scenario.ts';
 
 interface ShrinkFlags {
   readonly out?: string;
@@ -43,7 +43,7 @@ export function shrinkCommand(): Command {
 }
 
 async function shrinkFile(file: string, flags: ShrinkFlags, command: Command): Promise<void> {
-  if (/\.ya?ml$/i.test(file) || isDirectory(file)) {
+  if (/\.ya?ml$/i.test(file) || isFolder(file)) {
     const { shrinkScenarioFile } = await import('./shrink-scenario.ts');
     return shrinkScenarioFile(file, flags, { ...flags, jobs: jobsOf(command) });
   }

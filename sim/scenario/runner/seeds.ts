@@ -2,9 +2,9 @@
 
 import { statSync } from 'node:fs';
 import { threadsFor } from '../../world/threads.ts';
+import { isFolder } from '../project-scenario.ts';
 import type { ScenarioResult } from './result.ts';
 import type { LinuxSetup } from './run-images.ts';
-import { isDirectory } from '../../../runtime/host/ownership.ts';
 
 export interface SeedJob {
   readonly file: string;
@@ -21,7 +21,7 @@ export async function* runSeeds(
 ): AsyncGenerator<ScenarioResult> {
   const ended = new AbortController();
   // Each thread reads the file, but a pipe can be read only once.
-  const count = statSync(job.file).isFile() || isDirectory(job.file) ? jobs : 1;
+  const count = statSync(job.file).isFile() || isFolder(job.file) ? jobs : 1;
   const threads = threadsFor(import.meta.url, 'seed-worker', count, job, (seed: number) => runHere(seed, ended.signal));
   function* seeds(): Generator<number> {
     for (let seed = first; seed <= last; seed += 1) yield seed;
