@@ -112,6 +112,8 @@ export interface Vote {
   readonly blocks: readonly number[] | null;
   /** Without a majority, the primary wins. */
   readonly isFinal: boolean;
+  /** It has been repeated with the copies that had kept failing. A leader that drops this only repeats it again. */
+  readonly isRunoff?: true;
 }
 
 export interface Copy {

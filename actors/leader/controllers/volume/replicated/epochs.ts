@@ -86,6 +86,15 @@ export const hasLateVoter = (record: VolumeRecord, plan: EpochPlan): boolean =>
     ({ node, role, fault }) => role !== 'member' && plan.members.has(node) && (fault?.count ?? 0) < 2,
   );
 
+/** Failures are forgiven only while writes work, so they may be long past. Such a copy gets one try at breaking a tie. */
+export const canHoldRunoff = (record: VolumeRecord, plan: EpochPlan): boolean =>
+  record.vote?.isRunoff !== true &&
+  allowsWrites(record, plan) &&
+  inSyncSet(record).some(({ node, role }) => role !== 'member' && plan.members.has(node));
+
+export const asRunoff = (record: VolumeRecord): VolumeRecord =>
+  record.vote ? { ...record, vote: { ...record.vote, isRunoff: true } } : record;
+
 /** `before` is the record as the review found it. */
 export function planEpoch(before: VolumeRecord, record: VolumeRecord, facts: VolumeFacts): EpochPlan {
   const usable = withoutSurplus(
@@ -198,13 +207,14 @@ export function startEpoch(record: VolumeRecord, plan: EpochPlan, facts: VolumeF
     };
   });
   const { comparison } = record;
+  const vote = plan.vote && { ...plan.vote, ...(record.vote?.isRunoff && { isRunoff: true as const }) };
   return {
     ...next,
     epoch,
     key: facts.newKey(),
     primary,
     attachment,
-    ...(facts.checksCopies && { openedEpoch: record.openedEpoch ?? 0, vote: isWritable ? plan.vote : null }),
+    ...(facts.checksCopies && { openedEpoch: record.openedEpoch ?? 0, vote: isWritable ? vote : null }),
     ...(facts.writeThrough && { offersWriteThrough: mayWriteThrough(attachment, facts) }),
     ...(facts.syncsAfterWrite && { syncsAfterWrite: true }),
     comparison: comparison?.state === 'running' ? { ...comparison, state: 'requested', results: [] } : comparison,

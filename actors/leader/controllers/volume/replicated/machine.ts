@@ -24,6 +24,8 @@ import { finishComparison, releaseTieBreakers, requestComparison, startCompariso
 import { reviewReach } from './cut-off.ts';
 import {
   allowsWrites,
+  asRunoff,
+  canHoldRunoff,
   hasLateVoter,
   isBroken,
   isImprovement,
@@ -106,6 +108,7 @@ export const volumeMachine = setup({
     allFenced: ({ context: { record } }) => writeSet(record).every(isServing),
     hasVote: ({ context: { record } }) => Boolean(record.vote),
     hasLateVoter: ({ context: { record, plan } }) => allowsWrites(record, plan) && hasLateVoter(record, plan),
+    canHoldRunoff: ({ context: { record, plan } }) => canHoldRunoff(record, plan),
     isVoteOver: ({ context: { record, absence } }) => isVoteOver(record, absence),
     isDeadlocked: ({ context: { record, absence } }) => isDeadlocked(record, absence),
     allSynced: ({ context: { record } }) => writeSet(record).every((copy) => isSynced(record, copy)),
@@ -122,6 +125,7 @@ export const volumeMachine = setup({
   actions: {
     startEpoch: assign(({ context: { record, plan, facts } }) => ({ record: startEpoch(record, plan, facts) })),
     closeVote: assign(step(closeVote)),
+    markRunoff: assign(step(asRunoff)),
     letPrimaryWin: assign(step(withFinalVote)),
     askForMarks: assign(step(withNextMark)),
     openEpoch: assign(step(openEpoch)),
@@ -149,6 +153,7 @@ export const volumeMachine = setup({
           ...interruptions,
           { guard: 'hasLateVoter', target: 'fencing', actions: 'startEpoch' },
           { guard: 'isVoteOver', target: 'syncing', actions: 'closeVote' },
+          { guard: and(['isDeadlocked', 'canHoldRunoff']), target: 'fencing', actions: ['startEpoch', 'markRunoff'] },
           { guard: 'isDeadlocked', actions: 'letPrimaryWin' },
         ],
       },

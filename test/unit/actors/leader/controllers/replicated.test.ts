@@ -248,4 +248,24 @@ test("a complaint about a copy's port ends when a store restarts or either node 
   assert.equal(faultAfter('next'), { ...fault, isUnreachable: false, message: 'it was out of reach before a restart' });
 });
 
+test('a copy that has failed before gets one try at breaking a tie, before the primary wins', () => {
+  const verdict = { outvoted: [], undecidedBytes: 64, blocks: [] };
+  const fault = { message: 'the store does not answer', count: 3, waiting: false };
+  const copies = [
+    member('a', { finding: { id: 'e3/first', verdict, failure: null } }),
+    member('b'),
+    { ...stale('c'), inSync: true, fault },
+  ].map((copy) => ({ ...copy, base: null }));
+  const vote = { blocks: null, isFinal: false };
+  const tied = { ...recordWith(...copies), phase: 'comparing', openedEpoch: 2, vote };
+  const facts = { checksCopies: true, waitedMs: 60_000 };
+  const runoff = review(tied, facts);
+  assert.equal([runoff.phase, runoff.copies[2].role, runoff.vote.isFinal], ['fencing', 'member', false]);
+
+  const failedAgain = review(runoff, { checksCopies: true, down: ['c'] });
+  assert.equal([failedAgain.epoch, failedAgain.copies[2].role], [5, 'idle']);
+  const last = review({ ...tied, vote: failedAgain.vote }, facts);
+  assert.equal([last.phase, last.vote.isFinal], ['comparing', true]);
+});
+
 test.run();
