@@ -29,4 +29,6 @@ export const pointLimits = {
    */
   pauseMsMax: 2_000,
   delayMsMax: 60_000,
+  /** An automatic rollback takes no data back from a point whose volumes were taken further apart than this. */
+  gapMsMax: 5_000,
 } as const;

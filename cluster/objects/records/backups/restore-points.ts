@@ -56,6 +56,11 @@ export interface RestorePoint extends Aging {
   readonly capturedAtMs?: number;
   /** When it failed, if that was after `capturedAtMs`. Needs feature level 9. */
   readonly lostAtMs?: number;
+  /**
+   * At most this much time lies between its volumes' instants, and 0 if they share one. Set together with
+   * `capturedAtMs`, from feature level 10. Read it with `gapMsOf`.
+   */
+  readonly gapMs?: number;
   readonly repositoryId: string | null;
   readonly parts: readonly PointPart[];
   /** The volume claims that the restore point can't include. */
@@ -94,6 +99,11 @@ export const isPending = ({ phase }: Pick<RestorePoint, 'phase'>): boolean =>
 /** Whether its instant is fixed, while a replicated volume's snapshot is still being copied. */
 export const isCopying = ({ phase, capturedAtMs }: RestorePoint): boolean =>
   phase === 'taking' && capturedAtMs !== undefined;
+
+/** How far apart its volumes' instants may be. For a point that didn't record that, it is the time that taking it took. */
+export function gapMsOf({ gapMs, parts, takenAtMs, capturedAtMs = takenAtMs }: RestorePoint): number {
+  return gapMs ?? (parts.length < 2 ? 0 : Math.max(0, capturedAtMs - takenAtMs));
+}
 
 /** The restore point's time, rounded up to a second so that passing it to --before selects this point. */
 export const timeOfPoint = ({ capturedAtMs, takenAtMs }: RestorePoint): string =>
