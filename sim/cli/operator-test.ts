@@ -52,7 +52,7 @@ export async function runOperatorTest(file: string, command: readonly string[], 
       `${scenario.locate(['traffic'])}: \`sim test\` sends no requests; use \`sim run\` or \`sim serve\``,
     );
   }
-  const program = command.length === 0 ? scenario.program : { command, env: scenario.program?.env ?? {}, dir: '.' };
+  const program = command.length === 0 ? scenario.operator : { command, env: scenario.operator?.env ?? {}, dir: '.' };
   if (program === undefined) {
     throw new BadInput(
       `name the operator after "--", as in \`sim test ${file} -- ./operator\`, or as a program in "controllers"`,

@@ -61,7 +61,7 @@ export async function runScenarioFile(file: string, flags: ScenarioFlags): Promi
       flags.trace,
       flags.runImages,
     ].some((flag) => flag !== undefined);
-  if (scenario.program !== undefined && !wantsMeasures) {
+  if (scenario.operator !== undefined && !wantsMeasures) {
     console.error('This scenario has a program, so it runs once as `shoal sim test --budget 0` would run it.');
     process.exit(
       await (await import('./operator-test.ts')).runOperatorTest(file, [], { ...testDefaults, budget: '0' }),

@@ -47,13 +47,15 @@ export function notesOnIgnored({ images, exec, bootMs }: Scenario): string[] {
 }
 
 function* inCluster(scenario: Scenario): Generator<Refusal> {
-  const { platform, standIns, traffic, controllers, program, scheduler, nodes, laterNodes = [] } = scenario;
+  const { platform, standIns, traffic, controllers, operator, scheduler, nodes, laterNodes = [] } = scenario;
   if (platform === 'kubernetes') yield [['platform'], 'the hosts run Shoal'];
   else if (standIns) yield [['standIns'], 'add the real objects to the manifests'];
   if (scenario.fileSystem === 'posix') yield [['fileSystem'], 'the hosts use ext4'];
   if (scenario.testTemplate !== undefined) yield [['testTemplate'], 'use --run-images'];
+  if (scenario.containerFiles === 'docker' && scenario.testTemplate === undefined)
+    yield [['containerFiles'], 'the hosts run Shoal, whose containers start afresh'];
   if (traffic !== undefined) yield [['traffic'], 'send requests from a pod'];
-  if (controllers.length > 0 || program !== undefined) yield [['controllers'], 'run a controller as a pod'];
+  if (controllers.length > 0 || operator !== undefined) yield [['controllers'], 'run a controller as a pod'];
   if (typeof scheduler === 'object') yield [['scheduler'], 'only the name of a built-in policy works'];
   const usual = nodeGroup.parse({});
   for (const { group, capacity } of [...nodes, ...laterNodes]) {

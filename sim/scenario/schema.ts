@@ -209,6 +209,12 @@ export const scenarioSchema = z
       .enum(['ext4', 'posix'])
       .optional()
       .describe("What programs' volumes promise in a power cut. By default what ext4 does."),
+    containerFiles: z
+      .enum(['kubernetes', 'docker'])
+      .optional()
+      .describe(
+        'With docker, a restarted container of an image keeps its files, and bind mounts have the real ones. That is the default only with "testTemplate".',
+      ),
     timings: timings.optional(),
     scheduler: schedulerSchema.optional(),
     controllers: z.array(controllerOrProgram).default([]),

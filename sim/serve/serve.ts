@@ -63,8 +63,8 @@ export async function serve(
       const size = isApiOnly ? 'without controllers or nodes' : `of ${length} ${length === 1 ? 'node' : 'nodes'}`;
       log(`Serving a simulated cluster ${size} at ${gateway.url}`);
       cluster.loop.spawn(play(cluster, scenario, log));
-      if (scenario.program !== undefined) {
-        const { exited } = startProgram(scenario.program, kubeconfig);
+      if (scenario.operator !== undefined) {
+        const { exited } = startProgram(scenario.operator, kubeconfig);
         cluster.loop.spawn(exited.then((status) => log(`The scenario's program exited with status ${status}`)));
       }
       if (command.length > 0) return await startProgram({ command, env: {}, dir: '.' }, kubeconfig).exited;

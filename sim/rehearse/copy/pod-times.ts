@@ -3,7 +3,7 @@
 import { at, numberAt, textsAt } from '../../../cluster/objects/fields.ts';
 import type { Probe } from '../../../cluster/objects/lifecycle-types.ts';
 import type { Container, PodSpec } from '../../../cluster/objects/types.ts';
-import { defaultTimesMs } from '../../scenario/runner/programs.ts';
+import { defaultTimesMs } from '../../scenario/runner/modelled-containers.ts';
 import type { ImageRule } from '../../scenario/schema.ts';
 import { patternOf } from '../../scenario/image-names.ts';
 

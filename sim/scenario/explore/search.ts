@@ -99,7 +99,7 @@ export async function explore(source: string | ScenarioInput, options: ExploreOp
     ...(platform && { platform }),
   };
   const scenario = platform === undefined ? own : await loadVariant(written);
-  if (scenario.program !== undefined) throw new BadInput('a program keeps its own clock; use `shoal sim test`');
+  if (scenario.operator !== undefined) throw new BadInput('a program keeps its own clock; use `shoal sim test`');
   const { faults: faultsMax = 1, runs: runsMax = Infinity, seed = scenario.seed, workers = 1, onRun } = options;
   for (const [name, least] of [
     ['faults', 0],

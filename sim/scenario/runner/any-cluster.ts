@@ -22,7 +22,7 @@ import type { Identity } from '../surroundings/objects.ts';
 import type { Cause } from './cause.ts';
 import type { Loop } from './loop.ts';
 import type { Undo } from './overlap.ts';
-import type { Programs } from './programs.ts';
+import type { Programs } from './modelled-containers.ts';
 import type { SymptomKind } from './result.ts';
 
 export interface AnyCluster {

@@ -28,7 +28,7 @@ export async function withImagesIf(runImages: boolean | undefined, scenario: Sce
   const rules = new Map(names.map((name) => [name, sourceRuleOf(scenario.images, name)]));
   const found = await mapImages(scenario, rules, (rule, name) => find(name, rule, scenario.baseDir));
   const images = await mapImages(scenario, found, (unpack) => unpack());
-  const isAsUnderDocker = scenario.testTemplate !== undefined;
+  const isAsUnderDocker = scenario.containerFiles === 'docker';
   return withImages(scenario, { supervisor, computer: kindOfComputer(), images, isAsUnderDocker });
 }
 

@@ -98,7 +98,7 @@ export function runTwiceIfFailing(scenario: Scenario, options: PlayOptions, isSt
 export async function runLoaded(scenario: Scenario, options: PlayOptions): Promise<ScenarioResult> {
   const { seed = scenario.seed, signal, keeps, debuggingOf } = options;
   if (!Number.isSafeInteger(seed) || seed < 0) throw new BadInput(`the seed must be a whole number, not ${seed}`);
-  if (scenario.program !== undefined) {
+  if (scenario.operator !== undefined) {
     throw new BadInput(
       `${scenario.locate(['controllers'])}: a program keeps its own clock; run it with \`shoal sim test\``,
     );

@@ -13,7 +13,7 @@ import { dependsOnAnnotation, serviceResolver } from '../surroundings/dependenci
 import { containersOf, idOf, namespaceOf, pathOf, titleOf } from '../surroundings/objects.ts';
 import { isAvailable } from './applications.ts';
 import type { Cluster } from './cluster.ts';
-import type { ProgramWait, Waits } from './programs.ts';
+import type { ProgramWait, Waits } from './modelled-containers.ts';
 
 const waitLoop = /\buntil\b|\bwhile\s+(!|\[)|wait-for|\s-wait\b/;
 const mayGiveUp = /\bbreak\b|\bexit 0|\|\| *(true|:)/;
