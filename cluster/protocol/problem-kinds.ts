@@ -440,6 +440,14 @@ export const problemKinds = {
     fix: 'Repair what the message names, such as the disk or the container engine.',
     page: 'operating/health.md',
   },
+  PathWithoutPassword: {
+    severity: 'warning',
+    headline: "A path is open despite its site's password",
+    rest: more.domains,
+    meaning: 'An Ingress without a password serves a path of a domain that has one.',
+    fix: 'Give that Ingress a password too, or delete it.',
+    page: 'reference/ingress.md',
+  },
   Paused: {
     severity: 'fault',
     headline: 'Controllers are paused',

@@ -54,6 +54,7 @@ const scenarios = [
   'own-routes',
   'owners-week',
   'preemption',
+  'project-variables',
   'quota',
   'reboots',
   'recover',

@@ -14,7 +14,10 @@ const digestOf = (image) => `sha256:${createHash('sha256').update(image).digest(
  * Answers for a computer whose compose file is that of `release`. Its Docker has no images and no volumes, and every
  * registry has every image. Throws for a call that has no stand-in.
  */
-export function answerProgram([program, ...args], { input }, { release, snapshots }) {
+export function answerProgram([program, ...args], { input, env }, { release, snapshots }) {
+  // A file that is a function runs the real Compose, except where that would ask a registry.
+  if (typeof release?.file === 'function' && args[0] === 'compose' && !args.includes('--resolve-image-digests'))
+    return release.file(args.slice(1), { input, env });
   if (program === 'docker' && args[0] === 'compose')
     return compose(args, input, release.file ?? composeFileOf(release));
   if (program === 'docker' && args[1] === 'inspect') return failure(`no such ${args[0]}`);

@@ -47,6 +47,20 @@ export function pageHostsOf(ingress: KubeObject): string[] {
   return [...ruleHosts(ingress)].filter((host) => host !== '' && !redirected.has(host));
 }
 
+/**
+ * The addresses, such as `example.com/api`, that `other` serves without a password on hosts for which `site` has one.
+ * A password belongs to an Ingress, and Traefik prefers the longer path.
+ */
+export function pathsLeftOpen(site: KubeObject, other: KubeObject): string[] {
+  if (!hasPassword(site) || hasPassword(other)) return [];
+  // A password on a single path, such as /admin, says that the rest is meant to be public.
+  const closedHosts = routesOf(site)
+    .filter(({ host, path }) => host !== '' && path.length <= 1)
+    .map(({ host }) => host);
+  const open = routesOf(other).filter(({ host }) => closedHosts.includes(host));
+  return [...new Set(open.map(({ host, path }) => `${host}${path || '/'}`))];
+}
+
 export const middlewarePrefix = 'shoal_';
 
 /**

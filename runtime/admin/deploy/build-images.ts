@@ -5,7 +5,7 @@ import type { ImageList } from '../../../cluster/protocol/image-store.ts';
 import { hostArchitecture } from '../../host/architecture.ts';
 import { planBuild, planOfCompose } from './build-platforms.ts';
 import type { Builder, BuildPlan, PlacementFacts } from './build-platforms.ts';
-import { succeed } from './compose.ts';
+import { succeed } from './succeed.ts';
 import { digestOf, hasTag, multiPlatformGuide } from './image-decisions.ts';
 import type { Shortfall } from './image-decisions.ts';
 import { imageNameOf } from './images.ts';

@@ -6,9 +6,12 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
 import { computer } from '../../client/computer.ts';
-import type { ProgramOptions, ProgramResult } from '../../host/run-program.ts';
+import type { ProgramResult } from '../../host/run-program.ts';
 import { parseConfig } from './config-text.ts';
+import { succeed } from './succeed.ts';
 import type { Project } from './translate/project.ts';
+import { envFilesOf, probeVariables } from './env-files.ts';
+import type { Values } from './translate/interpolation.ts';
 
 export interface ComposeFlags {
   readonly file?: readonly string[];
@@ -28,6 +31,12 @@ export interface Compose {
   allServices(): Promise<string[]>;
   /** The variables of the environment and of `.env`. */
   variable(name: string): Promise<string | undefined>;
+  /** The exact values of those of these variables that are set. */
+  valuesOf(names: readonly string[]): Promise<Values>;
+  /** The variables that Compose warns of, because they are unset and have no default. */
+  blankVariables(): Promise<string[]>;
+  /** The project with all profiles, before variables are filled in. It may be in the short syntax. */
+  templates(): Promise<unknown>;
   /** Runs a command of Compose on this terminal, and resolves with its exit code. */
   pass(args: readonly string[]): Promise<number>;
   /**
@@ -141,6 +150,22 @@ export async function openCompose(flags: ComposeFlags): Promise<Compose> {
     },
     allServices: async () => (await run('--profile=*', 'config', '--services')).output.split(/\s+/).filter(Boolean),
     variable,
+    async valuesOf(names) {
+      if (names.length === 0) return {};
+      const { name } = await parsed('config');
+      return probeVariables({ program, env, name, files: envFilesOf(flags, directory) }, names);
+    },
+    async blankVariables() {
+      const warnings = (await run('config')).errors.matchAll(/The \\?"(\w+)\\?" variable is not set/g);
+      return [...new Set([...warnings].map(([, name = '']) => name))];
+    },
+    async templates() {
+      const words = ['--profile=*', 'config', '--no-interpolate', '--no-normalize', '--no-path-resolution'];
+      // `parseConfig` undoes Compose's doubling of `$`, which doesn't happen here.
+      const doubled = async (...more: string[]): Promise<string> =>
+        (await run(...words, ...more)).output.replaceAll('$', '$$$$');
+      return parseConfig(await doubled(), () => doubled('--format=json'));
+    },
     async build(services, { platforms, options: buildOptions }) {
       const words = ['build', ...buildOptions, '--', ...services];
       if (platforms.length <= 1) {
@@ -193,16 +218,4 @@ async function findCompose(): Promise<readonly string[]> {
   throw new Error(
     'this needs Docker Compose 2 or later on this computer; see https://docs.docker.com/compose/install/',
   );
-}
-
-/** Far more than any project's configuration. */
-const outputCharsMax = 64 * 2 ** 20;
-
-/** Runs a program with the user's environment. Rejects with its complaint. */
-export async function succeed(command: readonly string[], options: ProgramOptions = {}): Promise<ProgramResult> {
-  const result = await computer().runProgram(command, { outputCharsMax, ...options });
-  if (result.timedOut) throw new Error('no answer in time');
-  if (result.code !== 0)
-    throw new Error(result.errors.trim() || `${command[0]} exited with ${result.code ?? 'a signal'}`);
-  return result;
 }

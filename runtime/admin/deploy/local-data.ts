@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import type { Client } from '../../../sdk/client.ts';
-import { succeed } from './compose.ts';
+import { succeed } from './succeed.ts';
 import { kinds } from './installed.ts';
 import { readLocal } from './local-files.ts';
 import { listIfAllowed } from './preflight.ts';

@@ -4,7 +4,7 @@ import { at, fieldsOf, listAt, textAt } from '../../../cluster/objects/fields.ts
 import { imageConfigOf } from '../../../cluster/objects/records/images/image-config.ts';
 import type { ImageConfig } from '../../../cluster/objects/records/images/image-config.ts';
 import { parseImageName } from '../../../cluster/objects/records/images/image-name.ts';
-import { succeed } from './compose.ts';
+import { succeed } from './succeed.ts';
 
 export interface LocalImage {
   readonly id: string;

@@ -38,17 +38,17 @@ export interface Prepared {
 }
 
 /** A translation that hasn't seen the images. */
-interface Draft extends Translation {
+export interface Draft extends Translation {
   readonly facts: ClusterFacts;
   readonly surroundings: Surroundings;
 }
 
 export async function draftOf(
   client: Client,
-  { compose, project, namespace, asVolume = () => false, recreate }: Request,
+  { compose, project, namespace, asVolume = () => false, recreate, usage }: Request,
 ): Promise<Draft> {
   const facts = await askCluster(client, namespace),
-    surroundings = { ...(await surroundingsOf(compose, project, facts)), asVolume, renews: recreate };
+    surroundings = { ...(await surroundingsOf(compose, project, facts)), asVolume, renews: recreate, usage };
   return { facts, surroundings, ...translate({ ...project, name: namespace }, { ...surroundings, isDraft: true }) };
 }
 
@@ -111,13 +111,9 @@ export async function withAnswers(
   }
 }
 
-export async function prepare(client: Client, request: Request): Promise<Prepared> {
-  const {
-    facts,
-    surroundings: seen,
-    warnings,
-    ...rest
-  } = await lookAround(client, request, await checkDraft(client, request));
+/** `draft` is the result of `checkDraft`. */
+export async function prepare(client: Client, request: Request, draft: Draft): Promise<Prepared> {
+  const { facts, surroundings: seen, warnings, ...rest } = await lookAround(client, request, draft);
   const surroundings = await withAnswers(client, request, seen);
   const project = { ...request.project, name: request.namespace },
     isReal = request.push !== undefined;

@@ -5,11 +5,13 @@ import type { Compose } from './compose.ts';
 import type { FolderKind } from './translate/context.ts';
 import type { Project } from './translate/project.ts';
 import type { Doubt } from './translate/translate.ts';
+import type { Usage } from './translate/usage.ts';
 
 export interface Request {
   readonly compose: Compose;
   readonly project: Project;
   readonly namespace: string;
+  readonly usage?: Usage;
   /** Without it, names of users aren't looked up. */
   readonly readAccounts?: (
     namespace: string,

@@ -4,7 +4,7 @@ import { at, textAt, textsAt } from '../../../cluster/objects/fields.ts';
 import { replicatedClassName } from '../../../cluster/objects/kinds/replicated-class.ts';
 import { hostsOf } from '../../../cluster/objects/network/ingress.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
-import { findIn, serviceOf } from './installed.ts';
+import { findIn, isOurs, serviceOf } from './installed.ts';
 import { folderOf, overlaps } from './nested-claims.ts';
 import { sourceAnnotation } from './translate/context.ts';
 import type { Manifest } from './translate/context.ts';
@@ -15,7 +15,13 @@ import type { Unit } from './translate/workload.ts';
 import { canGrow, claimOf, claimsIn, isShort, isStillRunning, liveOf } from './situation.ts';
 import type { Situation } from './situation.ts';
 import { stoppedReplicasOf } from './stop.ts';
-import { hasPassword, stickyAnnotation } from '../../../cluster/objects/network/site.ts';
+import { variableLines } from './variables/differences.ts';
+import {
+  hasPassword,
+  passwordAnnotation,
+  pathsLeftOpen,
+  stickyAnnotation,
+} from '../../../cluster/objects/network/site.ts';
 import { takesConnections } from '../../../cluster/state/projects/handovers.ts';
 
 export interface Step {
@@ -26,17 +32,15 @@ export interface Step {
   readonly details: readonly string[];
 }
 
-export function stepOf(
-  situation: Situation,
-  { workload, node, network }: Unit,
-  stopping: ReadonlySet<KubeObject>,
-): Step {
+export function stepOf(situation: Situation, unit: Unit, stopping: ReadonlySet<KubeObject>): Step {
+  const { workload, node, network } = unit;
   const live = liveOf(situation, workload),
     { name } = workload.metadata;
   const inContainer = situation.inContainers.filter((each) => each.workload === name && each.mayHoldData);
   const isOld = live !== undefined && workload.kind === 'Deployment' && notesOf(workload) === undefined;
   const details = [
     ...dataMountsOf(workload).flatMap((mount) => mountLines(situation, mount)),
+    ...variableLines(situation, unit),
     ...domainLines(situation, name, network),
     ...siteLines(situation, network),
     ...guestLines(workload, live),
@@ -121,11 +125,27 @@ function siteLines({ installed }: Situation, network: readonly Manifest[]): stri
   const ingress = network.find(({ kind }) => kind === 'Ingress');
   if (ingress === undefined) return [];
   const lines: string[] = [];
-  if (hasPassword(ingress)) lines.push('it asks visitors for a password');
+  if (hasPassword(ingress)) lines.push(...passwordLines(ingress, installed));
   else if (hasPassword(findIn(installed, ingress))) lines.push('it stops asking visitors for a password');
   if (network.some(({ metadata }) => metadata.annotations?.[stickyAnnotation] === 'true'))
     lines.push('its sessions are sticky, so it fails over later');
   return lines;
+}
+
+function passwordLines(site: Manifest, installed: readonly KubeObject[]): string[] {
+  const secret = site.metadata.annotations?.[passwordAnnotation];
+  const gaps = installed
+    .filter((other) => other.kind === 'Ingress' && !isOurs(other))
+    .flatMap((other) => {
+      const paths = pathsLeftOpen(site as KubeObject, other);
+      if (paths.length === 0) return [];
+      const { namespace, name } = other.metadata;
+      return [
+        `  ${paths.join(', ')} stays open to everyone, because the Ingress ${name} has no password.`,
+        `  To close it: kubectl -n ${namespace} annotate ingress ${name} ${passwordAnnotation}=${secret}`,
+      ];
+    });
+  return [`it asks visitors for a password${gaps.length > 0 ? ', but not on every path' : ''}`, ...gaps];
 }
 
 function domainLines({ installed }: Situation, name: string, network: readonly Manifest[]): string[] {

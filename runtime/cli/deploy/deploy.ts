@@ -21,6 +21,7 @@ import { withProjectLock } from '../../admin/deploy/lock.ts';
 import { checkDraft, partOf, prepare, withUnits } from '../../admin/deploy/prepare.ts';
 import type { Prepared } from '../../admin/deploy/prepare.ts';
 import { openReleases, readReleases } from '../../admin/deploy/release-store.ts';
+import { deployedUnits } from '../../admin/deploy/releases.ts';
 import type { Request } from '../../admin/deploy/request.ts';
 import { refuse } from '../../admin/deploy/request.ts';
 import { needsSeed } from '../../admin/deploy/rollout.ts';
@@ -35,6 +36,8 @@ import type { KnownConfig } from '../../admin/deploy/translate/deployed.ts';
 import { namespaceOf, objectsOf, translate } from '../../admin/deploy/translate/translate.ts';
 import type { Plan } from '../../admin/deploy/translate/translate.ts';
 import type { Unit } from '../../admin/deploy/translate/workload.ts';
+import { usageOf } from '../../admin/deploy/variables/usage.ts';
+import { vanishingValues } from '../../admin/deploy/variables/vanishing.ts';
 import { rollbackTarget } from '../../admin/deploy/way-back.ts';
 import { computer } from '../../client/computer.ts';
 import { endpointOf } from '../../client/kubeconfig.ts';
@@ -51,6 +54,7 @@ import { release } from './release.ts';
 import { addressLines, reportDomains, warn } from './report.ts';
 import { shortageWarnings } from './shortages.ts';
 import { rollBackProject } from './rollback.ts';
+import { checkVanishing } from './vanishing.ts';
 
 export interface DeployFlags extends ClientFlags, ComposeFlags, SelectionFlags {
   readonly pull?: boolean;
@@ -59,6 +63,8 @@ export interface DeployFlags extends ClientFlags, ComposeFlags, SelectionFlags {
   readonly prune?: boolean;
   readonly forceRecreate?: boolean;
   readonly yes?: boolean;
+  /** The variables whose values may vanish. */
+  readonly unset?: readonly string[];
   readonly dryRun?: boolean;
   readonly rollback?: boolean;
   readonly rollbackOnFailure?: boolean;
@@ -135,15 +141,17 @@ async function withPrepared<T>(
   const endpoint = endpointOf(flags);
   const client = projectClient(endpoint);
   const usualName = objectName(project.name);
-  const [namespace, usualNamespace] = await Promise.all([
+  const [namespace, usualNamespace, usage] = await Promise.all([
     namespaceFor(client, project.name),
     client.get(namespaceOf({ namespace: usualName })).catch(() => null),
+    usageOf(compose),
   ]);
   const isKnownToExist = namespace === usualName && usualNamespace !== null;
   const request: Request = {
     compose,
     project,
     namespace,
+    usage,
     services,
     push:
       flags.dryRun === true
@@ -170,10 +178,20 @@ async function withPrepared<T>(
     await client.apply(target);
   }
   return changeProject(endpoint, project.name, namespace, flags, async (locked, interruption) => {
-    const [prepared, store] = await Promise.all([
-      prepare(locked, request),
+    const [draft, store] = await Promise.all([
+      checkDraft(locked, request),
       openReleases(locked, namespace, project.name),
     ]);
+    const comparison = {
+      usage,
+      plan: draft.plan,
+      installed: draft.facts.installed,
+      before: deployedUnits(store.get()),
+    };
+    // `run` leaves the deployment of its own service as it is.
+    const deployed = services.filter((name) => name !== oneOff);
+    checkVanishing(vanishingValues(comparison, deployed), { isStrict: false, unset: flags.unset ?? [] });
+    const prepared = await prepare(locked, request, draft);
     return work(locked, prepared, async (plan) => {
       const newClaims = plan.claims.filter((claim) => findIn(prepared.facts.installed, claim) === undefined);
       const { risks, warnings } = await dataElsewhere(locked, newClaims, {

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
+import { hasPassword } from '../../../cluster/objects/network/site.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { behaviourOf } from '../../../sim/world/ports/containers/behaviour.ts';
 import { createCluster } from '../../week/cluster.ts';
@@ -57,7 +58,10 @@ export async function withShop(first, play, options) {
   const containersOf = (service) => [...containers.values()].filter(({ name }) => name === service);
   const ageOf = ({ startMs }) => cluster.loop.now() - startMs;
   function pageAt(url) {
-    const server = containersOf(url.split('.')[0]).findLast((each) => ageOf(each) >= programOf(each).servesAfterMs);
+    const service = url.split('@').at(-1).split('.')[0];
+    const ingress = get(cluster.state(), `networking.k8s.io/ingresses/shop/${service}`);
+    if (hasPassword(ingress ?? undefined) && !url.includes('@')) return 401;
+    const server = containersOf(service).findLast((each) => ageOf(each) >= programOf(each).servesAfterMs);
     return server === undefined ? 503 : programOf(server).page(ageOf(server));
   }
   const { visits, machines } = cluster.world;
@@ -98,7 +102,7 @@ export async function withShop(first, play, options) {
   };
   async function live() {
     await cluster.start();
-    await shop.succeeds('deploy');
+    await shop.succeeds(options?.firstLine ?? 'deploy');
     await play(shop);
   }
   await cluster.loop.drive(live(), terminal.pace).finally(() => rmSync(dir, { recursive: true }));

@@ -13,6 +13,7 @@ import {
   traefikOption,
 } from '../../../../cluster/objects/network/ingress.ts';
 import type { IngressRoute } from '../../../../cluster/objects/network/ingress.ts';
+import { hasPassword, passwordAnnotation, pathsLeftOpen } from '../../../../cluster/objects/network/site.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { matchesLabels } from '../../../../cluster/objects/selector.ts';
 import type { Labels } from '../../../../cluster/objects/selector.ts';
@@ -68,6 +69,7 @@ export function domainProblems(state: State, domains: readonly JudgedDomain[], n
       .filter(isSettled)
       .flatMap((ingress) => backendProblem(state, ingress)),
     ...usersIngresses(state).flatMap((ingress) => sharingProblem(state, ingress)),
+    ...openPathProblems(state),
   ];
 }
 
@@ -139,6 +141,22 @@ function whyEmpty(state: State, service: Service, route: IngressRoute): string |
     workloads.some((resource) => list(state, resource, metadata.namespace).some(isSelected))
     ? null
     : `the selector of the Service ${metadata.name} matches no pod`;
+}
+
+function openPathProblems(state: State): readonly Problem[] {
+  const problems = new Map<KubeObject, Problem>();
+  for (const site of servedIngresses(state).filter(hasPassword)) {
+    const neighbours = hostsOf(site).flatMap((host) => domainsIn(state).get(host)?.routes ?? []);
+    for (const other of new Set(neighbours.map(({ ingress }) => ingress))) {
+      const [path] = pathsLeftOpen(site, other);
+      if (path === undefined) continue;
+      const text =
+        `serves ${path} without the password that Ingress ${site.metadata.namespace}/${site.metadata.name} asks for on that domain. ` +
+        `Give it the annotation ${passwordAnnotation}, or delete it.`;
+      problems.set(other, problemOf(other, 'PathWithoutPassword', text));
+    }
+  }
+  return [...problems.values()];
 }
 
 function sharingProblem(state: State, ingress: KubeObject): readonly Problem[] {

@@ -9,6 +9,7 @@ import type { ObjectInput } from '../../../../sdk/client.ts';
 import type { KnownConfig } from './deployed.ts';
 import type { ComposeService, Project } from './project.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
+import type { Usage } from './usage.ts';
 import type { Original } from './copies.ts';
 
 export type Manifest = ObjectInput & { readonly metadata: { readonly name: string } } & Readonly<
@@ -28,6 +29,8 @@ export interface Surroundings {
   /** Reads a file or folder on the user's computer, if it exists. A string says why it can't be copied, and what to do. */
   read(path: string, without?: readonly string[]): readonly LocalFile[] | string;
   variable(name: string): string | undefined;
+  /** Where the file uses variables. Given only for a deployment, which records that. */
+  readonly usage?: Usage | undefined;
   /** The project's claims that exist, by name. */
   readonly claims: ReadonlyMap<string, ExistingClaim>;
   /** The project's Services that exist, by name: whether each is headless, which can't change. */

@@ -1,6 +1,7 @@
 // Translates a Compose project into Kubernetes objects. It touches neither the cluster nor the disk.
 
 import { listAt, numberAt, textAt } from '../../../../cluster/objects/fields.ts';
+import { withInputsNamed } from './inputs.ts';
 import { claimOf } from './claims.ts';
 import { managedByLabel, manager, objectName, serviceLabel } from './context.ts';
 import type { Findings, Manifest, Surroundings } from './context.ts';
@@ -76,7 +77,10 @@ export function translate(given: Project, surroundings: Surroundings): Translati
       `this is a restored copy of ${original.namespace}, so it gets none of that project's domains and ports, and only reads the nodes' folders`,
     );
   const units = withGuests(project, apart, findingsAt('services')).map((unit) =>
-      apartFrom(original, { ...unit, workload: withNotedLimits(unit.workload) }),
+      apartFrom(original, {
+        ...(surroundings.usage === undefined ? unit : withInputsNamed(unit)),
+        workload: withNotedLimits(unit.workload),
+      }),
     ),
     namespace = objectName(project.name);
   const exports = Object.values(project.volumes ?? {}).flatMap((volume) => {

@@ -2,6 +2,7 @@
 
 import { at, textAt } from '../../../../cluster/objects/fields.ts';
 import { replicatedClassName } from '../../../../cluster/objects/kinds/replicated-class.ts';
+import { inputsSecretsOf } from './inputs.ts';
 import { claimName } from './claims.ts';
 import { containerOf, drainSeconds, lifecycleOf, readinessOf, stopSignalOf } from './container.ts';
 import { hashOf, liveWorkloadOf, mayUse, metadataOf, objectName, selectorOf, unlessEmpty } from './context.ts';
@@ -45,6 +46,8 @@ export interface Unit {
   readonly monitorSeconds?: number | undefined;
   /** The node that it is tied to. */
   readonly node?: string | undefined;
+  /** By service, the Secret that records its variables, if it uses any. Release 0.9.0 recorded none. */
+  readonly inputs?: Readonly<Record<string, string>> | undefined;
 }
 
 export interface Dependency {
@@ -177,7 +180,7 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
             template,
           },
         },
-    secrets: [...objects, ...mounted.objects, ...reach.site.secrets],
+    secrets: [...objects, ...mounted.objects, ...reach.site.secrets, ...inputsSecretsOf(context)],
     network: networkObjectsOf(context, reach),
     after: Object.entries(service.depends_on ?? {})
       .filter(([name]) => name in project.services)

@@ -1,0 +1,44 @@
+// Stops a deployment that would drop a value only because the deployer lacks its variable, or warns of that.
+
+import type { Vanishing } from '../../admin/deploy/variables/vanishing.ts';
+import { warn } from './report.ts';
+
+export interface Strictness {
+  /** Every vanishing value stops the deployment. */
+  readonly isStrict: boolean;
+  /** The variables that are dropped on purpose. */
+  readonly unset: readonly string[];
+}
+
+const consequences: Record<Vanishing['effect'], (services: string) => string> = {
+  blank: (services) => `is not set here, so ${services} would get an empty value`,
+  password: (services) => `is not set here, so the site of ${services} would lose its password`,
+  default: (services) => `is not set here, so ${services} would lose that value`,
+  file: (services) => `is in no env_file here, so ${services} would lose that value`,
+};
+
+export function checkVanishing(found: readonly Vanishing[], { isStrict, unset }: Strictness): void {
+  const unintended = found.filter(({ variable }) => !unset.includes(variable));
+  const stops = ({ effect }: Vanishing): boolean => isStrict || effect === 'blank' || effect === 'password';
+  describe(unintended.filter((each) => !stops(each))).forEach(warn);
+  const stopping = unintended.filter(stops);
+  if (stopping.length === 0) return;
+  const names = [...new Set(stopping.map(({ variable }) => variable))];
+  throw new Error(
+    [
+      'nothing was changed, because values would vanish:',
+      ...describe(stopping).map((line) => `  ${line}`),
+      'Set each in your shell or env file.',
+      `To remove a value on purpose, deploy with ${names.map((name) => `--unset ${name}`).join(' ')}.`,
+    ].join('\n'),
+  );
+}
+
+function describe(found: readonly Vanishing[]): string[] {
+  const groups = Map.groupBy(found, ({ variable, effect }) => `${variable} ${effect}`);
+  return [...groups.values()].flatMap(([first, ...others]) => {
+    if (first === undefined) return [];
+    const services = [...new Set([first, ...others].map(({ service }) => service))].join(', ');
+    return `${first.variable} had a value, but ${consequences[first.effect](services)}`;
+  });
+}

@@ -1,0 +1,79 @@
+// Deployers whose environments differ: what stops a deployment, and what its plan says.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { needingCompose } from '../../e2e/compose/desk.ts';
+import { shopFile, withTeamShop } from './team-shop.ts';
+
+const withCompose = needingCompose(test);
+const variables = { SIGNING_KEY: 'first-key', DB_PASSWORD: 'hunter2', LOGIN: 'ada:sesame' };
+const without = (name) => Object.fromEntries(Object.entries(variables).filter(([each]) => each !== name));
+
+withCompose('a missing variable stops a deployment that would blank a value or open a site', () =>
+  withTeamShop({ variables }, async (shop) => {
+    shop.useVariables(without('SIGNING_KEY'));
+    for (const line of ['deploy', 'deploy --yes', 'deploy --dry-run'])
+      assert.match(await shop.fails(line), /SIGNING_KEY had a value, but is not set here, so web would get an empty/);
+    assert.is(shop.environmentOf('web').SIGNING_KEY, 'first-key');
+    await shop.succeeds('deploy db');
+
+    shop.useVariables(without('LOGIN'));
+    assert.match(await shop.fails('deploy'), /LOGIN had a value.*lose its password/);
+    shop.useVariables(without('DB_PASSWORD'));
+    const plan = await shop.succeeds('deploy --dry-run');
+    assert.match(plan, /warning: DB_PASSWORD had a value, but is not set here, so db, web would lose that value/);
+    assert.match(plan, /web restarts\n +changed variables: DATABASE\n/);
+    assert.not.match(plan, /hunter2/);
+
+    shop.useVariables(without('SIGNING_KEY'));
+    await shop.succeeds('deploy --unset SIGNING_KEY');
+    assert.is(shop.environmentOf('web').SIGNING_KEY, '');
+    assert.match(await shop.succeeds('deploy'), /web is unchanged/);
+  }),
+);
+
+withCompose('without a record of its variables, a release is judged by its values', () =>
+  withTeamShop({ variables }, async (shop) => {
+    const { units } = shop.object('core/configmaps', 'shoal-deploy.releases').data;
+    for (const name of units.match(/\w+-inputs-\w+/g))
+      await shop.send('DELETE', `/api/v1/namespaces/shop/secrets/${name}`);
+    shop.useVariables({});
+    const refusal = await shop.fails('deploy');
+    for (const text of [/SIGNING_KEY had a value/, /LOGIN had a value/, /warning: DB_PASSWORD had a value/])
+      assert.match(refusal, text);
+    shop.useVariables(variables);
+    assert.match(await shop.succeeds('deploy'), /web is unchanged/);
+  }),
+);
+
+withCompose('a variable that an env_file uses or lacks is missed too', () => {
+  const file = shopFile.replace('expose: [80]', 'expose: [80]\n    env_file: web.env');
+  const files = { 'web.env': 'MAIL=smtp://${MAIL_PASSWORD}@mail\nTHEME=dark\n' };
+  return withTeamShop({ file, files, variables: { ...variables, MAIL_PASSWORD: 'stamp' } }, async (shop) => {
+    shop.useVariables(variables);
+    shop.write('web.env', 'MAIL=smtp://${MAIL_PASSWORD}@mail\n');
+    const refusal = await shop.fails('deploy');
+    assert.match(refusal, /MAIL_PASSWORD had a value, but is not set here/);
+    assert.match(refusal, /warning: THEME had a value, but is in no env_file here/);
+  });
+});
+
+withCompose('an Ingress that leaves a path of a site with a password open is a problem, and in the plan', () =>
+  withTeamShop({ variables }, async (shop) => {
+    const ingresses = '/apis/networking.k8s.io/v1/namespaces/shop/ingresses';
+    const backend = { service: { name: 'db', port: { number: 5432 } } };
+    const rules = [{ host: 'web.example.com', http: { paths: [{ path: '/api', pathType: 'Prefix', backend }] } }];
+    await shop.send('POST', ingresses, { metadata: { name: 'paths' }, spec: { rules } });
+    const plan = await shop.succeeds('deploy');
+    assert.match(plan, /password, but not on every path\n +web.example.com\/api stays open to everyone/);
+    assert.match(shop.problem('PathWithoutPassword'), /shop\/paths serves web.example.com\/api without the password/);
+
+    const [, key, value] = /annotate ingress paths (\S+)=(\S+)/.exec(plan);
+    const patch = { metadata: { annotations: { [key]: value } } };
+    await shop.send('PATCH', `${ingresses}/paths`, patch, 'application/merge-patch+json');
+    assert.not.match(await shop.succeeds('deploy'), /stays open/);
+    assert.is(shop.problem('PathWithoutPassword'), undefined);
+  }),
+);
+
+test.run();
