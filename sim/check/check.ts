@@ -1,7 +1,7 @@
 // Answers "what does this change break?": searches the new manifests, searches the released ones for the same findings,
 // and searches again with each patch that may cure one.
 
-import { exploreThreads } from '../scenario/explore/search.ts';
+import { variantThreads } from '../scenario/examine/replayer.ts';
 import { stepsOf } from '../scenario/runner/cause.ts';
 import type { Cause } from '../scenario/runner/cause.ts';
 import { runScenario } from '../scenario/runner/run.ts';
@@ -40,7 +40,7 @@ export async function checkManifests(options: CheckOptions, only?: (plan: Plan) 
   const deadlineMs = performance.now() + budgetMs;
   const stage = {
     ...loaded,
-    threads: exploreThreads(workers, runScenario),
+    threads: variantThreads(workers, runScenario),
     hasTime: () => performance.now() < deadlineMs && !options.signal?.aborted,
   };
   const run: Search = (phase, subject, stopsAt = () => false) =>

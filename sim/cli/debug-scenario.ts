@@ -1,24 +1,22 @@
 // `sim run FILE --stop-at` and `--inspect`.
 
-import { loadScenario } from '../scenario/load.ts';
 import { scenarioText } from '../scenario/output/scenario.ts';
 import { plural } from '../scenario/output/table.ts';
 import { runDebugged, stopAndVisit } from '../scenario/runner/stop.ts';
-import { withImagesIf } from '../scenario/runner/run-images.ts';
+import { openScenario } from '../scenario/runner/open.ts';
+import type { OpenOptions } from '../scenario/runner/open.ts';
 import { exactDuration } from '../scenario/values.ts';
 import { BadInput } from '../world/artefact.ts';
 import type { DebugFlags } from './debug-flags.ts';
-import { fileOrProject } from '../scenario/project-scenario.ts';
 
-interface Flags extends DebugFlags {
+interface Flags extends DebugFlags, OpenOptions {
   readonly seed: number | undefined;
-  readonly runImages?: boolean;
 }
 
 export async function debugScenarioFile(file: string, command: readonly string[], flags: Flags): Promise<void> {
   const { seed, container, copyTo, inspect, pod = '' } = flags;
   const atMs = flags.stopAt === undefined ? undefined : parseTime(flags.stopAt);
-  const scenario = await withImagesIf(flags.runImages, await loadScenario(fileOrProject(file)));
+  const { scenario } = await openScenario(file, flags);
   if (inspect !== undefined) {
     console.error(`Pod ${inspect} will wait for a debugger, such as chrome://inspect, and again after each restart.`);
     const result = await runDebugged(scenario, {

@@ -61,10 +61,10 @@ Examples that test Shoal itself
 for (const out of [process.stdout, process.stderr]) out.on('error', () => process.exit());
 
 const rigCommands = [
-  swarmCommand, replayCommand, reportCommand, checkCommand, campaignCommand, sumCommand, mutantsCommand, scaleCommand,
+  swarmCommand, checkCommand, campaignCommand, sumCommand, mutantsCommand, scaleCommand,
 ];
 add(withGroupedHelp(runCommand()), { isDefault: true });
-for (const make of [exploreCommand, shrinkCommand, capacityCommand, ...serveCommands, keptCommand, schemaCommand, labCommand]) add(make());
+for (const make of [exploreCommand, shrinkCommand, replayCommand, reportCommand, capacityCommand, ...serveCommands, keptCommand, schemaCommand, labCommand]) add(make());
 for (const make of rigCommands) add(make().helpGroup('Commands that test Shoal itself:'));
 add(new Command('check-request').argument('<flags>')
   .action(async (flags: string) => (await import('./check-manifests.ts')).checkFromRequest(flags)), { hidden: true });

@@ -1,5 +1,6 @@
 // `sim run --real FILE`: plays a scenario on disposable hosts, with real peers and containers.
 
+import { existsSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
@@ -10,7 +11,7 @@ import { notesOnIgnored, refuseUnreal } from '../real/refusals.ts';
 import { openRigFor, removalCommand } from '../real/rig.ts';
 import type { Rig } from '../real/rig.ts';
 import { runOnRig } from '../real/run.ts';
-import type { RealRun, RealRunOptions } from '../real/run.ts';
+import type { RealRunOptions } from '../real/run.ts';
 import {
   checkPage,
   checkSaveFolder,
@@ -22,24 +23,24 @@ import {
 } from '../real/save.ts';
 import { isCounted, tallyRuns } from '../real/tally.ts';
 import type { RunVerdict } from '../real/tally.ts';
-import { loadOutputChecks, loadScenario } from '../scenario/load.ts';
-import type { Scenario } from '../scenario/load.ts';
+import { Examination } from '../scenario/examine/examination.ts';
+import { loadOutputChecks, loadWritten } from '../scenario/load.ts';
+import type { Scenario, WrittenScenario } from '../scenario/load.ts';
 import { wholeOutputLines } from '../scenario/output/pod-output.ts';
-import { missedClause, propertiesJunit } from '../scenario/output/properties.ts';
-import { reportPage, scenarioCsv } from '../scenario/output/scenario.ts';
+import { missedClause } from '../scenario/output/properties.ts';
 import { plural, printable } from '../scenario/output/table.ts';
-import { PropertyTally } from '../scenario/runner/properties.ts';
+import { fileOrProject } from '../scenario/project-scenario.ts';
 import type { PropertyTable } from '../scenario/runner/properties.ts';
 import type { ScenarioResult } from '../scenario/runner/result.ts';
 import { hasFailed } from '../scenario/runner/run.ts';
 import type { RunProgress } from '../scenario/runner/run.ts';
 import { allManifests, withSeeds } from '../scenario/runner/used-images.ts';
 import { BadInput } from '../world/artefact.ts';
-import { writePage } from './outputs.ts';
+import { conclude } from './conclude.ts';
 import type { OutputFlags } from './outputs.ts';
+import { printReport, printRun, printTrace } from './print-runs.ts';
 import { createProgressLine } from './progress.ts';
 import { countRemarks } from './remarks.ts';
-import { printReport } from './scenario.ts';
 
 interface RealFlags extends OutputFlags {
   readonly seed: number | undefined;
@@ -57,13 +58,13 @@ const stopSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const progress = createProgressLine(process.stderr);
 
 export async function runRealScenario(file: string, flags: RealFlags): Promise<void> {
-  const written = await loadScenario(file);
-  refuseUnreal(written);
-  if (!flags.privileged) refusePrivileged(allManifests(written));
+  const { scenario: loaded, written } = await loadWritten(fileOrProject(file));
+  refuseUnreal(loaded);
+  if (!flags.privileged) refusePrivileged(allManifests(loaded));
   if (flags.save !== undefined) checkSaveFolder(flags.save);
   if (flags.page !== undefined) checkPage(flags.page);
   if (flags.junit !== undefined) checkWritable(flags.junit);
-  const scenario = withoutPulls(withSeeds(written));
+  const scenario = withoutPulls(withSeeds(loaded));
   const outputChecks = await loadOutputChecks(scenario);
   const stop = new AbortController();
   const { signal } = stop;
@@ -80,7 +81,7 @@ export async function runRealScenario(file: string, flags: RealFlags): Promise<v
     ({ rig } = opened);
     const notes = [...notesOnIgnored(scenario), ...opened.notes];
     const allowsPrivileged = flags.privileged === true;
-    process.exitCode = await playAll(rig, scenario, flags, { outputChecks, notes, signal, allowsPrivileged });
+    await examineOnRig(rig, { scenario, written }, flags, { outputChecks, notes, signal, allowsPrivileged });
   } catch (error) {
     if (signal.reason instanceof Error)
       throw new BadInput(`stopped by a bug in Shoal: ${inspect(signal.reason.cause)}`);
@@ -102,27 +103,23 @@ function* plannedRuns(scenario: Scenario, flags: RealFlags): Generator<{ seed: n
     for (let run = 1; run <= runs; run += 1) yield { seed, title: `seed ${seed}${runs > 1 ? ` run ${run}` : ''}` };
 }
 
-/** Resolves to the exit code. */
-async function playAll(
+/** Real runs don't repeat, so nothing is shrunk or explained. What happened is saved instead. */
+async function examineOnRig(
   rig: Rig,
-  scenario: Scenario,
+  { scenario, written }: WrittenScenario,
   flags: RealFlags,
   options: Omit<RealRunOptions, 'seed' | 'onProgress'>,
-): Promise<number> {
+): Promise<void> {
   const verdicts: RunVerdict[] = [];
   const remarks = countRemarks();
-  const properties = new PropertyTally({ isStrict: flags.strict });
-  let isComplete = false;
-  const tally = (): ReturnType<typeof tallyRuns> =>
-    tallyRuns(verdicts, flags.requireFaults, missedClause(properties.table(isComplete)));
   let { save: folder } = flags;
-  /** The first of the most interesting runs. */
-  let shown: ScenarioResult | undefined;
   let kept: readonly string[] = [];
   const folderOf = (title: string): string => join((folder ??= newSaveFolder()), title.replaceAll(' ', '-'));
   const isKept = (result: ScenarioResult): boolean => flags.keep === true && hasFailed(result, flags.strict);
+  const tally = (table: PropertyTable): ReturnType<typeof tallyRuns> =>
+    tallyRuns(verdicts, flags.requireFaults, missedClause(table));
 
-  try {
+  async function play(examination: Examination): Promise<boolean> {
     for (const { seed, title } of plannedRuns(scenario, flags)) {
       const onProgress = progressOf(title, scenario.durationMs);
       let timeline: readonly string[] = [];
@@ -134,32 +131,35 @@ async function playAll(
         if (!isInterrupted(options.signal) || flags.save !== undefined) saveLogs(folderOf(title), timeline, rig.hosts);
         throw new BadInput(`${title}: ${messageOf(error)}`);
       });
-      const { result, unstruck } = run;
-      const verdict = { seed, unstruck, hasFailed: hasFailed(result, flags.strict), doubts: result.real?.doubts ?? [] };
-      printRun(run, flags, verdicts.length === 0);
+      const { result, lines, unstruck } = run;
+      const taken = await examination.take({ scenario: { ...written, seed }, result });
+      const verdict = { seed, unstruck, hasFailed: taken.hasFailed, doubts: result.real?.doubts ?? [] };
+      progress.end();
+      if (flags.trace) for (const line of wholeOutputLines(result, lines)) printTrace(line, flags);
+      printRun(result, flags, verdicts.length === 0);
       progress.print(`${title}: ${wordFor(verdict)}`);
-      if (verdict.hasFailed || flags.save !== undefined) saveRun(folderOf(title), run, rig.hosts);
-      if (shown === undefined || interestOf(verdict) > Math.max(...verdicts.map(interestOf))) shown = result;
       verdicts.push(verdict);
       remarks.add(result);
-      if (isCounted(verdict)) properties.add(result);
+      if (verdict.hasFailed || flags.save !== undefined) saveRun(folderOf(title), run, rig.hosts);
       if (!isKept(result)) continue;
       kept = [...(await rig.keep()), `Remove it with: ${removalCommand(rig.id)}`];
-      break;
+      return false;
     }
-    isComplete = kept.length === 0;
-  } finally {
-    progress.end();
-    if (shown !== undefined) report(shown, properties.table(isComplete), remarks.lines(), tally(), flags);
-    const overall = verdicts.length > 1 ? remarks.lines() : [];
-    if (overall.length > 0) console.error(`\nOver all runs:\n${overall.map(printable).join('\n')}`);
-    const saved = folder === undefined ? [] : [`What happened is saved in ${folder}`];
-    if (verdicts.length + saved.length > 0) console.error(['', tally().text, ...saved, ...kept].join('\n'));
+    return true;
   }
-  return tally().exitCode;
-}
 
-const interestOf = (verdict: RunVerdict): number => 2 * Number(verdict.hasFailed) + Number(isCounted(verdict));
+  const examination = new Examination(scenario, { isStrict: flags.strict, finds: 'first' });
+  const verdict = await examination.run({ play, problems: (table) => tally(table).problems });
+  progress.end();
+  printReport(verdict, flags);
+  const overall = verdicts.length > 1 ? remarks.lines() : [];
+  if (overall.length > 0) console.error(`\nOver all runs:\n${overall.map(printable).join('\n')}`);
+  const saved = folder === undefined ? [] : [`What happened is saved in ${folder}`];
+  if (verdicts.length + saved.length > 0) console.error(['', tally(verdict.table).text, ...saved, ...kept].join('\n'));
+  await conclude(verdict, { subject: scenario.name, remarks: remarks.lines() }, flags).finally(() => {
+    for (const file of [flags.page, flags.junit]) if (file !== undefined && existsSync(file)) giveToUser(file);
+  });
+}
 
 const wordFor = (verdict: RunVerdict): string =>
   `${verdict.hasFailed ? 'failed' : 'passed'}${isCounted(verdict) ? '' : ", but doesn't count"}`;
@@ -174,27 +174,4 @@ function progressOf(title: string, durationMs: number): (now: RunProgress) => vo
     progress.show(`${phase}${time}, ${plural(pods, 'pod')}`, phase === printed ? null : phase);
     printed = phase;
   };
-}
-
-function printRun({ result, lines }: RealRun, flags: RealFlags, isFirst: boolean): void {
-  progress.end();
-  const printTrace = flags.output === 'table' ? console.log : console.error;
-  if (flags.trace) printTrace(wholeOutputLines(result, lines).map(printable).join('\n'));
-  if (flags.output === 'json') console.log(JSON.stringify(result, null, (flags.seeds ?? flags.runs) ? 0 : 2));
-  if (flags.output === 'csv') process.stdout.write(scenarioCsv([result], { header: isFirst }));
-}
-
-function report(
-  shown: ScenarioResult,
-  table: PropertyTable,
-  remarks: readonly string[],
-  tally: { readonly text: string; readonly exitCode: number },
-  flags: RealFlags,
-): void {
-  printReport(shown, table, flags);
-  if (flags.page !== undefined) writePage(flags.page, reportPage(shown, table));
-  // Runs that don't count are missing from the table.
-  const failure = table.passed && tally.exitCode !== 0 ? tally.text : undefined;
-  if (flags.junit !== undefined) writePage(flags.junit, propertiesJunit(shown.name, table, remarks, { failure }));
-  for (const file of [flags.page, flags.junit]) if (file !== undefined) giveToUser(file);
 }

@@ -2,7 +2,7 @@
 // What always holds: exit code 1 if an oracle speaks, or if the same code gives the trace differs from the recording.
 
 import { Command } from 'commander';
-import { BadInput, differences, planDigest, provenance, readRecipe } from '../world/artefact.ts';
+import { differences, planDigest, provenance, readRecipe } from '../world/artefact.ts';
 import type { Artefact, Provenance } from '../world/artefact.ts';
 import type { Violation } from '../world/check/oracle.ts';
 import { ranElsewhere } from '../swarm/mutants/launch.ts';
@@ -10,14 +10,14 @@ import { optimizeLater } from './v8-flags.ts';
 
 export function replayCommand(): Command {
   return new Command('replay')
-    .description('repeat a saved run or plan, and compare it with the recorded trace')
-    .argument('<file>', 'written by `run --save`, `swarm --save-failures` or `shrink`')
+    .description('repeat a saved failure, or a saved run or plan, which is compared with its recorded trace')
+    .argument('<file>', 'written by `explore`, `run --save`, `swarm --save-failures` or `shrink`')
     .option('--trace', 'print a line per event')
     .action(replay);
 }
 
 async function replay(file: string, { trace }: { readonly trace?: boolean }): Promise<void> {
-  if (/\.ya?ml$/i.test(file)) throw new BadInput(`a scenario is replayed with \`shoal sim run ${file}\`, which takes --stop-at`);
+  if (/\.ya?ml$/i.test(file)) return (await import('./replay-scenario.ts')).replayScenario(file, trace ? { trace } : {});
   const recipe = readRecipe(file);
   if (await ranElsewhere(recipe.mutant)) return;
   const { perform } = await import('./perform.ts');

@@ -20,8 +20,8 @@ const eventsDefault = 30_000, eventsMin = 100;
 
 export function reportCommand(): Command {
   return new Command('report')
-    .description('repeat a saved run or plan, and write an HTML page for debugging it')
-    .argument('<file>', 'written by `run --save`, `swarm --save-failures` or `shrink`')
+    .description('repeat a saved failure, run or plan, and write an HTML page for debugging it')
+    .argument('<file>', 'written by `explore`, `run --save`, `swarm --save-failures` or `shrink`')
     .option('--out <page>', 'where to write the page', 'report.html')
     .option('--events <n>', 'number of most recent events to include',
       integer(eventsMin, itemsMax), eventsDefault)
@@ -31,7 +31,11 @@ export function reportCommand(): Command {
 }
 
 async function report(file: string, { out, events, until }: Flags): Promise<void> {
-  if (/\.ya?ml$/i.test(file)) throw new BadInput(`a scenario's page comes from \`shoal sim run ${file} --page ${out}\``);
+  if (/\.ya?ml$/i.test(file)) {
+    if (events !== eventsDefault || until !== undefined) throw new BadInput("--events and --until don't go with a scenario");
+    if (!/\.html?$/i.test(out)) throw new BadInput(`--out needs a name that ends in .html, not ${out}`);
+    return (await import('./replay-scenario.ts')).reportScenario(file, out);
+  }
   const recipe = readRecipe(file);
   if (await ranElsewhere(recipe.mutant)) return;
   const { record } = await import('../swarm/record.ts');

@@ -1,125 +1,90 @@
-// `sim shrink SCENARIO` and `sim run SCENARIO --save`: reduces a failing seed to a scenario of its own.
+// `sim shrink SCENARIO`: reduces a failing seed to a scenario of its own. `sim run --save` reports in the same words.
 
-import { mkdirSync, statSync, writeFileSync } from 'node:fs';
-import { dirname, extname, join } from 'node:path';
-import { messageOf } from '../../sdk/environment.ts';
-import { mainFailureOf } from '../scenario/runner/failures.ts';
-import { exploreThreads } from '../scenario/explore/search.ts';
-import { shrinkScenario } from '../scenario/explore/shrink.ts';
-import { asWritten, loadScenario, loadVariant } from '../scenario/load.ts';
+import { extname, join } from 'node:path';
+import { Examination } from '../scenario/examine/examination.ts';
+import type { Found } from '../scenario/examine/examination.ts';
+import { Replayer } from '../scenario/examine/replayer.ts';
+import type { ShrinkLimits } from '../scenario/examine/replayer.ts';
 import { effectsSection } from '../scenario/output/explanation.ts';
 import { outputSection } from '../scenario/output/pod-output.ts';
 import { plural, printable } from '../scenario/output/table.ts';
-import { faultsYaml, scenarioYaml } from '../scenario/output/yaml.ts';
+import { faultsYaml } from '../scenario/output/yaml.ts';
+import { isFolder } from '../scenario/project-scenario.ts';
+import { openScenario } from '../scenario/runner/open.ts';
+import type { OpenOptions } from '../scenario/runner/open.ts';
 import type { ScenarioResult } from '../scenario/runner/result.ts';
-import { runLoaded, runTwiceIfFailing } from '../scenario/runner/run.ts';
-import { recordOf, replayFlagOf, withImages, withImagesIf } from '../scenario/runner/run-images.ts';
-import type { LinuxSetup } from '../scenario/runner/run-images.ts';
-import type { ScenarioInput } from '../scenario/schema.ts';
+import { replayFlagOf } from '../scenario/runner/saved-failure.ts';
 import { BadInput } from '../world/artefact.ts';
-import { createProgressLine } from './progress.ts';
 import { onFirstInterrupt } from './interrupt.ts';
-import { fileOrProject, isFolder, projectScenario } from '../scenario/project-scenario.ts';
+import { createProgressLine } from './progress.ts';
+import type { ProgressLine } from './progress.ts';
+import { checkTarget, saveScenario } from './save-scenario.ts';
+import { seedRuns } from './seed-runs.ts';
 
-export interface ShrinkLimits {
-  readonly jobs: number;
-  readonly runs: number;
-  readonly seconds: number;
+interface ShrinkFlags extends OpenOptions {
+  readonly seed?: number;
+  readonly out?: string;
 }
+
+/** Without a terminal, progress is printed after every so many runs. */
+const plainProgressRuns = 10;
 
 export async function shrinkScenarioFile(
   file: string,
-  {
-    seed,
-    runImages,
-    out = isFolder(file) ? join(file, 'scenario.min.yaml') : `${file.slice(0, -extname(file).length)}.min.yaml`,
-  }: { seed?: number; runImages?: boolean; out?: string },
-  limits: ShrinkLimits,
+  flags: ShrinkFlags,
+  { jobs, runs, seconds }: ShrinkLimits & { readonly jobs: number },
 ): Promise<void> {
+  const { out = defaultTarget(file) } = flags;
   checkTarget(file, out);
-  const scenario = await withImagesIf(runImages, await loadScenario(fileOrProject(file)));
-  const result = await runTwiceIfFailing(scenario, { seed }, true);
-  if (mainFailureOf(result) === undefined)
-    throw new BadInput(
-      `${file}: seed ${result.seed} passes, so there is nothing to shrink; name a failing one with --seed`,
-    );
-  if (result.repeats === false) console.error(`Warning: ${printable(result.warnings.at(-1) ?? '')}`);
-  console.log(await shrinkAndSave(file, result, out, limits, scenario.linux));
-}
-
-/** Fails before any run. */
-export function checkTarget(file: string, out: string): void {
-  if (!/\.ya?ml$/i.test(out)) throw new BadInput(`a scenario is saved as YAML, so ${out} must end in .yaml`);
-  const idOf = (path: string): string | undefined => {
-    try {
-      const { dev, ino } = statSync(path);
-      return `${dev} ${ino}`;
-    } catch {
-      return undefined;
-    }
-  };
-  if (idOf(out) !== undefined && idOf(out) === idOf(file))
-    throw new BadInput(`${out} is the scenario itself; save under another name`);
-}
-
-/** Returns the report. It doesn't repeat `printed`, the excerpt of the pods' output that the user has just seen. */
-export async function shrinkAndSave(
-  file: string,
-  result: ScenarioResult,
-  out: string,
-  { jobs, runs: runsMax, seconds }: ShrinkLimits,
-  linux: LinuxSetup | undefined,
-  printed: readonly string[] = [],
-): Promise<string> {
-  const keys = [mainFailureOf(result)?.key ?? ''];
-  const deadlineMs = performance.now() + seconds * 1000;
+  const opened = await openScenario(file, flags);
+  const { seed = opened.scenario.seed } = flags;
   const progress = createProgressLine(process.stderr);
-  const threads = exploreThreads(
-    jobs,
-    async (scenario) => runLoaded(withImages(await loadVariant(scenario), linux), {}),
-    linux,
-  );
-  let runs = 0;
-  let faults = result.faults.length;
-  let isInterrupted = false;
-  let isCutShort = false;
-  const stopListening = onFirstInterrupt(() => void (isInterrupted = true));
-
-  function run(scenario: ScenarioInput): Promise<ScenarioResult> {
-    runs += 1;
-    const text = `shrinking seed ${result.seed}: ${plural(faults, 'fault')} left, run ${runs}`;
-    progress.show(text, runs % 10 === 0 ? text : null);
-    return threads.run(scenario);
-  }
-
-  function mayRun(): boolean {
-    isCutShort ||= isInterrupted || runs >= runsMax || performance.now() > deadlineMs;
-    return !isCutShort;
-  }
-
-  const written = isFolder(file) ? projectScenario(file) : asWritten(file);
-  const scenario = { ...written, name: result.name, seed: result.seed, ...recordOf(linux) };
-  const onSmaller = (smaller: ScenarioInput): void => void (faults = smaller.faults?.length ?? 0);
-  const best = await shrinkScenario({ scenario, result }, { keys, jobs, run, mayRun, onSmaller }).finally(() => {
-    stopListening();
-    progress.end();
-    return threads.close();
+  const interrupt = new AbortController();
+  let stopListening = (): void => {};
+  const examination = new Examination(opened.scenario, {
+    isStrict: true,
+    finds: 'first',
+    replayer: new Replayer({ linux: opened.scenario.linux, jobs, usesThisThread: true, signal: interrupt.signal }),
+    shrinks: { runs, seconds, onRun: shrinkProgress(progress) },
+    onFinding({ scenario, result, shrunk }) {
+      saveScenario(scenario, out);
+      if (shrunk !== undefined) return stopListening();
+      stopListening = onFirstInterrupt(() => interrupt.abort());
+      if (result?.repeats === false) progress.print(`Warning: ${printable(result.warnings.at(-1) ?? '')}`);
+    },
   });
-  try {
-    mkdirSync(dirname(out), { recursive: true });
-    writeFileSync(out, scenarioYaml(best.scenario, dirname(out)));
-  } catch (error) {
-    throw new BadInput(`cannot write ${out}: ${messageOf(error)}`);
-  }
-  const size = `${best.result.faults.length} of its ${plural(result.faults.length, 'fault')}`;
-  const excerpt = outputSection(best.result);
+  const source = seedRuns(opened, { seeds: [seed, seed], jobs: 1, isStrict: true, progress });
+  const { findings, shown, error } = await examination.run(source);
+  if (error !== undefined) throw error;
+  const [finding] = findings;
+  if (finding === undefined || shown === undefined)
+    throw new BadInput(`${file}: seed ${seed} passes, so there is nothing to shrink; name a failing one with --seed`);
+  console.log(shrunkText(finding, shown.result, out));
+}
+
+const defaultTarget = (file: string): string =>
+  isFolder(file) ? join(file, 'scenario.min.yaml') : `${file.slice(0, -extname(file).length)}.min.yaml`;
+
+export function shrinkProgress(progress: ProgressLine): NonNullable<ShrinkLimits['onRun']> {
+  return (runs, faultsLeft) => {
+    const text = `shrinking: ${plural(faultsLeft, 'fault')} left, run ${runs}`;
+    progress.show(text, runs % plainProgressRuns === 0 ? text : null);
+  };
+}
+
+/** `full` is the run as it was found. This doesn't repeat `printed`, the pods' output that the user has just seen. */
+export function shrunkText(finding: Found, full: ScenarioResult, out: string, printed: readonly string[] = []): string {
+  const { scenario, result = full, shrunk = { runs: 0, isCutShort: true } } = finding;
+  const size = `${result.faults.length} of its ${plural(full.faults.length, 'fault')}`;
+  const effort = `${plural(shrunk.runs, 'run')}${shrunk.isCutShort ? ', stopped early' : ''}`;
+  const excerpt = outputSection(result);
   const isNew = excerpt.length > 0 && excerpt.join('\n') !== printed.join('\n');
   return [
-    `Seed ${result.seed} still fails with ${size} (${plural(runs, 'run')}${isCutShort ? ', stopped early' : ''}):`,
-    ...faultsYaml(best.scenario).map((line) => `  ${line}`),
+    `Seed ${full.seed} still fails with ${size} (${effort}):`,
+    ...faultsYaml(scenario).map((line) => `  ${line}`),
     '',
-    ...(isNew ? [...excerpt, ...effectsSection(best.result), ''] : []),
-    `Saved ${out}. Repeat it with \`shoal sim run ${out}${replayFlagOf(scenario)}${best.result.passed ? ' --strict' : ''}\`.`,
+    ...(isNew ? [...excerpt, ...effectsSection(result), ''] : []),
+    `Saved ${out}. Repeat it with \`shoal sim run ${out}${replayFlagOf(scenario)}${result.passed ? ' --strict' : ''}\`.`,
   ]
     .map(printable)
     .join('\n');

@@ -1,5 +1,6 @@
 // Sums up several runs on real hosts, which don't repeat exactly.
 
+import type { Problem } from '../scenario/examine/verdict.ts';
 import { plural } from '../scenario/output/table.ts';
 
 export interface RunVerdict {
@@ -15,12 +16,12 @@ const namedFaultsMax = 5;
 
 export const isCounted = ({ doubts }: RunVerdict): boolean => doubts.length === 0;
 
-/** The exit code is 2 if no run counts, or if only such runs failed. `missed` tells of properties that no run hit. */
+/** `missed` tells of properties that no run hit. */
 export function tallyRuns(
   verdicts: readonly RunVerdict[],
   requiresFaults = false,
   missed?: string,
-): { text: string; exitCode: 0 | 1 | 2 } {
+): { text: string; problems: Problem[] } {
   const counted = verdicts.filter(isCounted);
   const doubtful = verdicts.filter((each) => !isCounted(each));
   const failed = counted.filter(({ hasFailed }) => hasFailed);
@@ -35,10 +36,20 @@ export function tallyRuns(
   const unstruck = neverStruck(counted.length > 0 ? counted : verdicts);
   if (unstruck.length > 0) sentences.push(describeUnstruck(unstruck));
   if (missed !== undefined) sentences.push(`Over all runs, ${missed}.`);
-  const text = sentences.join(' ');
-  if (failed.length > 0 || missed !== undefined) return { text, exitCode: 1 };
-  if (requiresFaults && unstruck.length > 0 && counted.length > 0) return { text, exitCode: 1 };
-  return { text, exitCode: counted.length === 0 || doubtful.some(({ hasFailed }) => hasFailed) ? 2 : 0 };
+  const problems = missed === undefined ? doubtsAbout(verdicts) : [];
+  if (requiresFaults && unstruck.length > 0 && counted.length > 0)
+    problems.push({ kind: 'failure', name: 'every fault strikes', message: describeUnstruck(unstruck) });
+  return { text: sentences.join(' '), problems };
+}
+
+/** The runs that don't count are missing from the table of properties. */
+function doubtsAbout(verdicts: readonly RunVerdict[]): Problem[] {
+  const name = 'the runs count';
+  if (verdicts.length > 0 && !verdicts.some(isCounted)) return [{ kind: 'error', name, message: 'no run counts' }];
+  const failed = verdicts.find((each) => each.hasFailed && !isCounted(each));
+  return failed === undefined
+    ? []
+    : [{ kind: 'error', name, message: `seed ${failed.seed} failed in a run that doesn't count` }];
 }
 
 const neverStruck = (verdicts: readonly RunVerdict[]): string[] =>

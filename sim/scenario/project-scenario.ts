@@ -1,14 +1,34 @@
-// A compose project with a test template can be named in place of a scenario.
+// A compose project can be named in place of a scenario, by its folder or by its file.
 
-import { existsSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
+import { at } from '../../cluster/objects/fields.ts';
+import { readDocuments } from './file.ts';
 import type { ScenarioInput } from './schema.ts';
 
-export const isFolder = (path: string): boolean => existsSync(path) && statSync(path).isDirectory();
+const statOf = (path: string): ReturnType<typeof statSync> => {
+  try {
+    return statSync(path);
+  } catch {
+    // Whoever reads the path next reports why that fails.
+    return undefined;
+  }
+};
 
-/** `path` is the project's folder or its compose file. The scenario has no faults. */
-export function projectScenario(path: string): ScenarioInput {
-  return { name: basename(resolve(path)), duration: '30s', nodes: [], compose: path, testTemplate: true };
+export const isFolder = (path: string): boolean => statOf(path)?.isDirectory() === true;
+
+/** False for a pipe, which can be read only once. */
+export const canBeReadAgain = (path: string): boolean => isFolder(path) || statOf(path)?.isFile() === true;
+
+function isProject(path: string): boolean {
+  if (isFolder(path)) return true;
+  if (!canBeReadAgain(path)) return false;
+  const content = readDocuments(path)[0]?.value;
+  return at(content, 'nodes') === undefined && (at(content, 'services') ?? at(content, 'include')) !== undefined;
 }
 
-export const fileOrProject = (path: string): string | ScenarioInput => (isFolder(path) ? projectScenario(path) : path);
+/** A project's scenario has no faults. */
+export function fileOrProject(path: string): string | ScenarioInput {
+  if (!isProject(path)) return path;
+  return { name: basename(resolve(path)), duration: '30s', nodes: [], compose: path, testTemplate: true };
+}

@@ -228,9 +228,15 @@ export const scenarioSchema = z
     spare: sparedTargets.optional().describe('Nodes and pods that `sim explore` never hits, such as your checker.'),
     expect: z.array(expectation).default([]),
     recorded: z
-      .strictObject({ computer: z.string(), images: z.record(z.string(), z.string()) })
+      .strictObject({
+        release: z.string().optional().describe('The release of Shoal that saved it.'),
+        violation: z.string().optional().describe('The property that failed.'),
+        isSymptom: z.boolean().optional().describe('It is a symptom, which fails a run only with --strict.'),
+        computer: z.string().optional().describe('With --run-images, the kernel and the processor.'),
+        images: z.record(z.string(), z.string()).optional().describe("With --run-images, the images' digests."),
+      })
       .optional()
-      .describe("In a failure saved with --run-images: the kind of computer, and the images' digests."),
+      .describe('In a saved failure: what was found, and with what.'),
   })
   .meta({ title: 'Shoal scenario' });
 

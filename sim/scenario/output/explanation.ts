@@ -6,7 +6,17 @@ import { faultTitle, firstFailureAt } from '../runner/result.ts';
 import type { Diagnosis, FaultEffect, ScenarioResult } from '../runner/result.ts';
 import { html, pageRules } from './html.ts';
 import type { Content, Markup } from './html.ts';
+import type { ExampleOf } from './properties.ts';
 import { plural } from './table.ts';
+
+/** What a page says of all of a command's runs, of which it shows one. */
+export interface Overall {
+  readonly word: 'Passed' | 'Failed' | 'Inconclusive' | 'Interrupted';
+  /** Those that the run doesn't show. */
+  readonly reasons: readonly string[];
+  readonly exampleOf?: ExampleOf | undefined;
+  readonly summary?: Content;
+}
 
 interface ExplainedFault {
   readonly at: number;
@@ -77,7 +87,7 @@ export function debuggerPage(
   recording: Recording,
   summary: string,
   report: Markup,
-  missed?: string,
+  { word, reasons }: Overall,
 ): string {
   const { name, passed, expectations, symptoms, diagnosis } = result;
   function jump(at: number | undefined): Content {
@@ -93,11 +103,12 @@ export function debuggerPage(
         html`<p><strong>Failed expectation:</strong> ${expected} (${actual}) ${jump(at)}</p>`,
     );
   const passWord = expectations.length === 0 && result.assertions === undefined ? 'No expectations' : 'Passed';
-  const isGood = passed && missed === undefined;
+  const isGood = word === 'Passed';
+  const overall = html`<p><strong>${word} over all runs${reasons.length === 0 ? '' : ':'}</strong> ${reasons.join('; ')}</p>`;
   const header = html`<h1>${name} <span>${summary}</span></h1>
     <div class="verdict ${isGood ? 'pass' : 'fail'}">
     ${isGood ? html`<p><strong>${passWord}</strong></p>` : failures}
-    ${missed === undefined ? '' : html`<p><strong>Failed over all seeds:</strong> ${missed}</p>`}
+    ${isGood || (reasons.length === 0 && failures.length > 0) ? '' : overall}
     ${symptoms.filter(({ kind }) => kind === 'exception').map(({ message, at }) => html`<p>${message} ${jump(at)}</p>`)}
     ${diagnosis === undefined ? '' : html`<p id="cause"><b>${diagnosisText(diagnosis)}</b> ${jump(diagnosis.at)}</p>`}
     ${passed || diagnosis?.isCause ? '' : noCauseHint(result)}</div>`;

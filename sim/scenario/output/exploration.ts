@@ -2,30 +2,66 @@
 
 import type { Exploration } from '../explore/search.ts';
 import type { PropertyTable } from '../runner/properties.ts';
-import { replayFlagOf } from '../runner/run-images.ts';
-import { effectsSection } from './explanation.ts';
+import type { ScenarioResult } from '../runner/result.ts';
+import { replayFlagOf } from '../runner/saved-failure.ts';
+import { diagnosisLines, effectsSection } from './explanation.ts';
+import { html, listSection } from './html.ts';
+import type { Content } from './html.ts';
 import { outputSection } from './pod-output.ts';
+import { missedClause } from './properties.ts';
+import type { ExampleOf } from './properties.ts';
 import { symptomSections } from './scenario.ts';
 import { plural, printable, textTable } from './table.ts';
 
 /** `files` has the saved findings. */
 export function explorationText(exploration: Exploration, files: readonly string[]): string {
-  const { findings, notes, runNotes = [], warnings, notChecked } = exploration;
   return [
-    ...findings.flatMap(({ failures, result, scenario }, i) => [
+    ...exploration.findings.flatMap(({ failures, result, scenario }, i) => [
       `Finding ${i + 1}. Repeat it with \`shoal sim run ${files[i]}${replayFlagOf(scenario)} --strict\`.`,
       ...symptomSections(failures).flat(),
-      ...(result === undefined ? [] : [...outputSection(result), ...effectsSection(result)]),
-      ...(result?.repeats === false ? result.warnings.map((warning) => `Warning: ${warning}`) : []),
+      ...(result === undefined ? [] : [...outputSection(result), ...effectsSection(result), ...diagnosisLines(result)]),
+      ...(result === undefined ? [] : warningsOfFinding(result, exploration).map((warning) => `Warning: ${warning}`)),
       '',
     ]),
+    ...closingLines(exploration),
+  ]
+    .map(printable)
+    .join('\n');
+}
+
+/** For the page, which goes on with the first finding's run, or else with the scenario as it is written. */
+export function explorationSummary(exploration: Exploration, files: readonly string[]): Content {
+  const items = exploration.findings.map(
+    ({ failures }, i) =>
+      html`<code>${files[i] ?? ''}</code>${failures.map(({ message }) => html`<pre>${message}</pre>`)}`,
+  );
+  return html`${listSection('Findings', items)}
+    ${items.length > 1 ? html`<p>The rest of this page is about the first that has a run. <code>shoal sim report FILE</code> writes the page of another.</p>` : ''}
+    <h2>The search</h2><pre>${closingLines(exploration).join('\n')}</pre>`;
+}
+
+/** A seed alone doesn't repeat a run of a search. */
+export function fileOfProperty({ findings }: Exploration, files: readonly string[]): ExampleOf {
+  return ({ failure, run }) => {
+    const index = findings.findIndex(({ failures }) => failures.some(({ key }) => key === failure?.key));
+    return files[index] ?? (run === undefined ? undefined : `run ${run}`);
+  };
+}
+
+/** Those that the search as a whole doesn't have, such as that the failure may not repeat. */
+const warningsOfFinding = (result: ScenarioResult, { warnings }: Exploration): string[] =>
+  result.warnings.filter((warning) => !warnings.includes(warning));
+
+function closingLines(exploration: Exploration): string[] {
+  const { notes, runNotes = [], warnings, notChecked, table } = exploration;
+  const missed = missedClause(table);
+  return [
     ...[...notes, ...runNotes].flatMap((note) => [`Note: ${note}.`, '']),
     ...warnings.flatMap((warning) => [`Warning: ${warning}`, '']),
     ...notChecked.flatMap(({ message }) => [`Not checked: ${message}`, '']),
     ...(exploration.isTestTemplate ? drawnPlanLines(exploration) : planLines(exploration)),
-  ]
-    .map(printable)
-    .join('\n');
+    ...(missed === undefined ? [] : [`Failed: ${missed}.`]),
+  ];
 }
 
 /** Shrinking changes a failure's time and details. This table has those of the saved run, which the user will repeat. */
@@ -39,8 +75,7 @@ export function tableOfSavedRuns({ table, findings }: Exploration): PropertyTabl
 }
 
 function planLines(exploration: Exploration): string[] {
-  const { coverage, platform, assumptions } = exploration;
-  const hasPrograms = coverage.some(({ plans }) => plans.includes('bad network'));
+  const { coverage, platform, assumptions, hasPrograms } = exploration;
   const left = coverage.reduce((sum, { tried, known }) => sum + known - tried, 0);
   const missed = coverage.reduce((sum, each) => sum + (each.missed ?? 0), 0);
   return [

@@ -52,12 +52,12 @@ export function propertySection(table: PropertyTable, exampleOf: ExampleOf = see
     ${listSection('Distinct failures', distinctFailures(table, exampleOf))}`;
 }
 
-/** One test case for each property. */
+/** One test case for each property, and then `more`. */
 export function propertiesJunit(
   suite: string,
   table: PropertyTable,
   remarks: readonly string[],
-  { exampleOf = seedOf, failure: overall }: { exampleOf?: ExampleOf; failure?: string | undefined } = {},
+  { exampleOf = seedOf, more = [] }: { exampleOf?: ExampleOf | undefined; more?: readonly TestCase[] } = {},
 ): string {
   const cases = table.properties.map((property): TestCase => {
     const { kind, verdict, place, failure } = property;
@@ -68,8 +68,7 @@ export function propertiesJunit(
     const text = [place, exampleOf(property), failure?.message].filter((line) => line !== undefined).join('\n');
     return { name, outcome: 'failure', type: verdict, message, text };
   });
-  if (overall !== undefined) cases.push({ name: 'the command succeeds', outcome: 'failure', message: overall });
-  return junitSuite(suite, cases, [...propertyLines(table, exampleOf), ...remarks].join('\n'));
+  return junitSuite(suite, [...cases, ...more], [...propertyLines(table, exampleOf), ...remarks].join('\n'));
 }
 
 /** Such as "2 properties were never hit". */

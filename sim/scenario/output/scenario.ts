@@ -6,10 +6,11 @@ import { displayName, faultTitle } from '../runner/result.ts';
 import type { ApplicationResult, ClientResult, ScenarioResult, StoryLine, Symptom } from '../runner/result.ts';
 import { csvText } from './csv.ts';
 import { debuggerPage, diagnosisLines, effectsList, effectsSection, exceptionsClause } from './explanation.ts';
+import type { Overall } from './explanation.ts';
 import { html, htmlPage, htmlTable, listSection } from './html.ts';
-import type { Markup } from './html.ts';
+import type { Content, Markup } from './html.ts';
 import { outputSection, outputTable } from './pod-output.ts';
-import { missedClause, propertyLines, propertySection } from './properties.ts';
+import { propertyLines, propertySection } from './properties.ts';
 import { chartLegend, replicaChart } from './replica-chart.ts';
 import { plural, printable, textTable } from './table.ts';
 import { clientRows, outageLines, trafficCharts } from './traffic.ts';
@@ -46,7 +47,8 @@ const clientColumns = [
 
 export const scenarioText = (result: ScenarioResult): string => reportText(result, judgeProperties([result]));
 
-export const scenarioPage = (result: ScenarioResult): string => reportPage(result, judgeProperties([result]));
+export const scenarioPage = (result: ScenarioResult): string =>
+  reportPage(result, judgeProperties([result]), { word: result.passed ? 'Passed' : 'Failed', reasons: [] });
 
 /** One run, and the properties of all runs. */
 export function reportText(result: ScenarioResult, table: PropertyTable): string {
@@ -108,7 +110,7 @@ export function scenarioCsv(results: readonly ScenarioResult[], { header = true 
   ]);
 }
 
-export function reportPage(result: ScenarioResult, table: PropertyTable): string {
+export function reportPage(result: ScenarioResult, table: PropertyTable, overall: Overall): string {
   const worstFirst = result.applications.toSorted(
     (a, b) => b.downtimeSeconds - a.downtimeSeconds || b.replicaSecondsMissing - a.replicaSecondsMissing,
   );
@@ -116,11 +118,6 @@ export function reportPage(result: ScenarioResult, table: PropertyTable): string
     passed ? html`<b class="good">Passed</b>` : html`<b class="bad">Failed</b>`;
   const { traffic } = result;
   const [doubt] = result.real?.doubts ?? [];
-  const missed = missedClause(table);
-  const judged =
-    table.properties.length === 0
-      ? 'No expectations'
-      : [verdict(result.passed && missed === undefined), missed === undefined ? '' : `: ${missed}`];
   const restartsOf = ({ namespace, kind, name }: ApplicationResult): readonly number[] =>
     traffic?.applications.find((each) => each.namespace === namespace && each.kind === kind && each.name === name)
       ?.restarts ?? [];
@@ -137,7 +134,7 @@ export function reportPage(result: ScenarioResult, table: PropertyTable): string
     )}
     <h2>Measures</h2>${htmlTable(measureRows(result))}`;
   const report = html`
-    ${propertySection(table)}
+    ${overall.summary ?? ''}${propertySection(table, overall.exampleOf)}
     ${listSection(
       'Symptoms',
       result.symptoms.map(({ message, story }) => html`<b class="bad">${message}</b>${storyList(story)}`),
@@ -165,7 +162,7 @@ export function reportPage(result: ScenarioResult, table: PropertyTable): string
     ${listSection('Faults', faultLines(result))}
     ${outputTable(result)}
     ${listSection('Controller log', logLines(result))}`;
-  if (result.recording !== undefined) return debuggerPage(result, result.recording, summary(result), report, missed);
+  if (result.recording !== undefined) return debuggerPage(result, result.recording, summary(result), report, overall);
   const explanation = [
     diagnosisLines(result).map((line) => html`<p><b>${line}</b></p>`),
     result.effects?.length ? effectsList(result) : '',
@@ -174,8 +171,13 @@ export function reportPage(result: ScenarioResult, table: PropertyTable): string
     `${result.name} · Shoal scenario`,
     html`
     <h1>${result.name}</h1>
-    <p>${doubt === undefined ? judged : html`<b class="warn">Doesn't count</b>, because ${doubt}`} · ${summary(result)}</p>${explanation}${report}`,
+    <p>${doubt === undefined ? headline(overall, table) : html`<b class="warn">Doesn't count</b>, because ${doubt}`} · ${summary(result)}</p>${explanation}${report}`,
   );
+}
+
+function headline({ word, reasons }: Overall, { properties }: PropertyTable): Content {
+  if (word === 'Passed') return properties.length === 0 ? 'No expectations' : html`<b class="good">Passed</b>`;
+  return html`<b class="bad">${word}</b>${reasons.length === 0 ? '' : `: ${reasons.join('; ')}`}`;
 }
 
 function seconds(value: number | null): string {

@@ -23,7 +23,10 @@ export const failuresOf = ({
 ];
 
 /** The first forbidden line, or else the first failed expectation, or else the first symptom. */
-export function mainFailureOf({ symptoms, expectations }: ScenarioResult): Failure | undefined {
+export function mainFailureOf({
+  symptoms,
+  expectations,
+}: Pick<ScenarioResult, 'symptoms' | 'expectations'>): Failure | undefined {
   const earliestFirst = expectations.toSorted((a, b) => (a.at ?? Number.MAX_VALUE) - (b.at ?? Number.MAX_VALUE));
   return failuresOf({ symptoms: [], expectations: earliestFirst })[0] ?? failuresOf({ symptoms, expectations: [] })[0];
 }

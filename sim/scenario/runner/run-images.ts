@@ -8,7 +8,7 @@ import type { LinuxImage } from '../../programs/images/image.ts';
 import type { LinuxSetup } from '../../programs/linux/container.ts';
 import { BadInput } from '../../world/artefact.ts';
 import type { Scenario } from '../load.ts';
-import type { ImageRule, ScenarioInput } from '../schema.ts';
+import type { ImageRule } from '../schema.ts';
 import { usedImages, withSeeds } from './used-images.ts';
 import { patternOf, sourceRuleOf } from '../image-names.ts';
 
@@ -83,28 +83,11 @@ async function find(name: string, rule: ImageRule | undefined, baseDir: string):
 export function requireFlagIfNeeded({ linux, images, recorded, testTemplate, locate }: Scenario): void {
   if (linux !== undefined) return;
   const advice = 'pass --run-images to `shoal sim run`, `explore` or `shrink`, or `runImages: true` to the library';
-  if (recorded !== undefined) throw new BadInput(`${locate(['recorded'])}: this failure needs its images; ${advice}`);
+  if (recorded?.images !== undefined)
+    throw new BadInput(`${locate(['recorded'])}: this failure needs its images; ${advice}`);
   if (testTemplate !== undefined) throw new BadInput(`${locate(['testTemplate'])}: it needs its images; ${advice}`);
   const index = images.findIndex(({ image, executable }) => (image ?? executable) !== undefined);
   if (index >= 0) throw new BadInput(`${locate(['images', index])}: this rule names Linux programs; ${advice}`);
-}
-
-/** What a saved failure depends on besides its seed. */
-export function recordOf(linux: LinuxSetup | undefined): Pick<ScenarioInput, 'recorded'> {
-  if (linux === undefined) return {};
-  const images = Object.fromEntries([...linux.images].map(([name, { digest }]) => [name, digest]));
-  return { recorded: { computer: linux.computer, images } };
-}
-
-export function replayWarnings({ linux, recorded }: Scenario): string[] {
-  if (linux === undefined || recorded === undefined) return [];
-  const differences = Object.entries(recorded.images).flatMap(([name, saved]) => {
-    const digest = linux.images.get(name)?.digest ?? saved;
-    return digest === saved ? [] : `the image ${name} was ${saved}, and now is ${digest}`;
-  });
-  if (recorded.computer !== linux.computer)
-    differences.push(`it was found with ${recorded.computer}, and this is ${linux.computer}`);
-  return differences.map((difference) => `the saved failure may not repeat: ${difference}`);
 }
 
 /** An upgrade from one such tag to the next would test nothing. */
@@ -120,6 +103,3 @@ export function sameImageWarnings({ linux, images, locate }: Scenario): string[]
       .map((names) => `${locate(['images', index])}: ${names} ran the same image; give each tag its own rule`);
   });
 }
-
-/** The flag with which a saved scenario is run, after a space. */
-export const replayFlagOf = ({ recorded }: ScenarioInput): string => (recorded === undefined ? '' : ' --run-images');

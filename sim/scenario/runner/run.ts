@@ -4,7 +4,7 @@ import { resources } from '../../../cluster/objects/objects.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { BadInput } from '../../world/artefact.ts';
 import type { OutputLine } from '../lines.ts';
-import { loadOutputChecks, loadScenario } from '../load.ts';
+import { loadOutputChecks } from '../load.ts';
 import type { Scenario, ScenarioSource } from '../load.ts';
 import { guardInspect } from './actors.ts';
 import type { Inspect } from './actors.ts';
@@ -18,6 +18,7 @@ import { gather, withDiagnosis, withRecording } from './explain/reruns.ts';
 import type { Rerun, RerunOptions } from './explain/reruns.ts';
 import { LastLines } from './last-lines.ts';
 import { enforceMemory } from './memory.ts';
+import { openScenario } from './open.ts';
 import { play } from './play.ts';
 import type { Playing } from './play.ts';
 import { runAndRepeat } from './repeat.ts';
@@ -25,7 +26,8 @@ import type { CallListener } from './repeat.ts';
 import { neverRests, watchRest } from './rest.ts';
 import { toSeconds } from './result.ts';
 import type { ScenarioResult } from './result.ts';
-import { replayWarnings, requireFlagIfNeeded, sameImageWarnings, withImagesIf } from './run-images.ts';
+import { requireFlagIfNeeded, sameImageWarnings } from './run-images.ts';
+import { replayWarnings } from './saved-failure.ts';
 import { startTraffic } from './traffic/measure.ts';
 import { patternOf } from '../image-names.ts';
 
@@ -70,7 +72,7 @@ const progressMs = 1_000;
 
 /** Resolves whether or not the expectations held; see `passed`. Rejects with `BadInput` if the scenario is wrong. */
 export async function runScenario(source: ScenarioSource, options: RunOptions = {}): Promise<ScenarioResult> {
-  const scenario = await withImagesIf(options.runImages, await loadScenario(source));
+  const { scenario } = await openScenario(source, options);
   const rerun = rerunOf(scenario, options);
   const first = await gather((more) => runTwiceIfFailing(scenario, { ...options, ...more }), {});
   const result = await withDiagnosis(first.result, rerun, first.evidence);
@@ -176,7 +178,7 @@ async function playSimulated(
   });
   await requireTrueVerdict(cluster, result.expectations);
   const warnings = [
-    ...replayWarnings(scenario),
+    ...replayWarnings(scenario, result),
     ...sameImageWarnings(scenario),
     ...result.warnings,
     ...imageWarnings(cluster, scenario),

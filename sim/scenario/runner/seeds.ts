@@ -1,13 +1,12 @@
-// Runs a scenario file for a range of seeds, on several threads.
+// Runs a scenario for a range of seeds, on several threads.
 
-import { statSync } from 'node:fs';
 import { threadsFor } from '../../world/threads.ts';
-import { isFolder } from '../project-scenario.ts';
+import { canBeReadAgain } from '../project-scenario.ts';
+import type { OpenScenario } from './open.ts';
 import type { ScenarioResult } from './result.ts';
 import type { LinuxSetup } from './run-images.ts';
 
-export interface SeedJob {
-  readonly file: string;
+export interface SeedJob extends Pick<OpenScenario, 'source' | 'overrides'> {
   readonly isStrict: boolean;
   readonly linux?: LinuxSetup | undefined;
 }
@@ -20,8 +19,8 @@ export async function* runSeeds(
   runHere: (seed: number, signal: AbortSignal) => Promise<ScenarioResult>,
 ): AsyncGenerator<ScenarioResult> {
   const ended = new AbortController();
-  // Each thread reads the file, but a pipe can be read only once.
-  const count = statSync(job.file).isFile() || isFolder(job.file) ? jobs : 1;
+  // Each thread reads the file, so that its messages can name lines.
+  const count = typeof job.source !== 'string' || canBeReadAgain(job.source) ? jobs : 1;
   const threads = threadsFor(import.meta.url, 'seed-worker', count, job, (seed: number) => runHere(seed, ended.signal));
   function* seeds(): Generator<number> {
     for (let seed = first; seed <= last; seed += 1) yield seed;

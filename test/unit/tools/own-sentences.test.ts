@@ -30,7 +30,6 @@ const adapters = [
   'runtime/storage/',
   'sim/programs/images/sources.ts',
   // These look for values, such as the names of key usages, and not in messages.
-  'sim/scenario/output/exploration.ts',
   'sim/programs/bindings/self-test.ts',
   'cluster/api/certificates/leaf.ts',
 ];

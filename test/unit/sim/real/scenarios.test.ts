@@ -14,7 +14,8 @@ import { refusePrivileged } from '../../../../sim/real/privileges.ts';
 import { notesOnIgnored, refuseUnreal } from '../../../../sim/real/refusals.ts';
 import { rigNodesOf } from '../../../../sim/real/rig.ts';
 import { checkPage, checkSaveFolder } from '../../../../sim/real/save.ts';
-import { tallyRuns } from '../../../../sim/real/tally.ts';
+import { isCounted, tallyRuns as tallyOf } from '../../../../sim/real/tally.ts';
+import { decide } from '../../../../sim/scenario/examine/verdict.ts';
 import { createTimeline } from '../../../../sim/real/timeline.ts';
 import { scenarioLimits } from '../../../../sim/scenario/limits.ts';
 import { loadScenario } from '../../../../sim/scenario/load.ts';
@@ -108,6 +109,13 @@ test("the clients' node holds no copy, and isn't a third server", async () => {
   const candidates = candidatesFor(stateOf(contents)).map(({ name }) => name);
   assert.equal([candidates, redundancyOf(volume).minCopies], [['node-1', 'node-2'], 1]);
 });
+
+/** The table has the failures of the runs that count. */
+function tallyRuns(runs, requiresFaults) {
+  const { text, problems } = tallyOf(runs, requiresFaults);
+  const properties = runs.filter((run) => run.hasFailed && isCounted(run)).map(() => ({ verdict: 'violated' }));
+  return { text, exitCode: decide({ table: { properties, passed: properties.length === 0 }, problems }).exitCode };
+}
 
 test('the verdict names the faults that struck in no run, and fails for them only on request', () => {
   const runs = [

@@ -1,4 +1,4 @@
-// A worker thread that runs the scenarios of a search.
+// A worker thread that runs variants of a scenario, for a search or for shrinking.
 
 import { workerData } from 'node:worker_threads';
 import { resolveOwnImportsQuickly } from '../../world/own-imports.ts';

@@ -1,0 +1,105 @@
+// Runs the search of `sim explore`, saves its findings as they come, and reports.
+
+import { basename } from 'node:path';
+import type { Verdict } from '../scenario/examine/examination.ts';
+import { search } from '../scenario/explore/search.ts';
+import type { Exploration, Finding } from '../scenario/explore/search.ts';
+import { inline, readInputs } from '../scenario/manifests.ts';
+import {
+  explorationSummary,
+  explorationText,
+  fileOfProperty,
+  tableOfSavedRuns,
+} from '../scenario/output/exploration.ts';
+import { propertyLines } from '../scenario/output/properties.ts';
+import { plural, printable } from '../scenario/output/table.ts';
+import { openScenario } from '../scenario/runner/open.ts';
+import type { OpenOptions } from '../scenario/runner/open.ts';
+import { hasAssertions } from '../scenario/runner/properties.ts';
+import type { ScenarioInput } from '../scenario/schema.ts';
+import { chooseNodes } from '../scenario/surroundings/nodes.ts';
+import { positiveDuration } from '../scenario/values.ts';
+import { BadInput } from '../world/artefact.ts';
+import { conclude } from './conclude.ts';
+import type { ReportFlags } from './conclude.ts';
+import { onFirstInterrupt } from './interrupt.ts';
+import { createProgressLine } from './progress.ts';
+import { checkFolder, reserveFile, saveScenario } from './save-scenario.ts';
+import { optimizeLater, tuneForImages } from './v8-flags.ts';
+
+export interface ExploreFlags extends OpenOptions, ReportFlags {
+  readonly filename?: string[];
+  readonly nodes?: number;
+  readonly faults?: number;
+  readonly budget?: string;
+  readonly runs?: number;
+  readonly seed?: number;
+  readonly workers: number;
+  readonly out: string;
+  readonly output: 'text' | 'json';
+}
+
+/** Without a terminal, progress is printed after every so many runs. */
+const plainProgressRuns = 20;
+
+export async function exploreScenario(file: string | undefined, flags: ExploreFlags): Promise<void> {
+  const budget = positiveDuration.optional().safeParse(flags.budget);
+  if (!budget.success) throw new BadInput(`--budget needs a duration such as 90s or 5m, not ${flags.budget}`);
+  checkFolder(flags.out);
+  const { source, assumptions } = file === undefined ? fromManifests(flags) : { source: file, assumptions: [] };
+  const opened = await openScenario(source, flags);
+  optimizeLater(opened.scenario.runsPrograms);
+  if (flags.runImages) tuneForImages();
+  const progress = createProgressLine(process.stderr);
+  const files: string[] = [];
+
+  function onRun(runs: number, findings: number): void {
+    const text = `${plural(runs, 'run')}, ${plural(findings, 'finding')}`;
+    // One run of images can take minutes.
+    progress.show(text, flags.runImages || runs % plainProgressRuns === 0 ? text : null);
+  }
+
+  function onFinding({ scenario, failures }: Finding, index: number): void {
+    const isNew = files[index] === undefined;
+    saveScenario(scenario, (files[index] ??= reserveFile(flags.out)));
+    if (isNew) progress.print(printable(`Saved ${files[index]}: ${failures[0]?.key}`));
+  }
+
+  const interrupt = new AbortController();
+  onFirstInterrupt(() => {
+    interrupt.abort();
+    console.error('\nFinishing the runs that have begun. Press Ctrl-C again to quit without a report.');
+  });
+  const options = { ...flags, budgetMs: budget.data, signal: interrupt.signal, onRun, onFinding };
+  const { verdict, exploration: found, replayer } = await search(opened, options).finally(progress.end);
+  const subject = file ?? flags.filename?.join(', ') ?? '';
+  if (found === undefined) return conclude(verdict, { subject, remarks: [] }, flags);
+  const exploration = { ...found, assumptions: [...assumptions, ...found.assumptions] };
+  const ofSavedRuns = { ...verdict, table: tableOfSavedRuns(exploration) };
+  print(exploration, ofSavedRuns, files, flags);
+  const exampleOf = fileOfProperty(exploration, files);
+  const summary = explorationSummary(exploration, files);
+  await conclude(ofSavedRuns, { subject, remarks: exploration.warnings, exampleOf, summary }, flags, replayer);
+}
+
+function print(exploration: Exploration, { table }: Verdict, files: readonly string[], flags: ExploreFlags): void {
+  if (flags.output === 'json') return console.log(JSON.stringify({ ...exploration, files }, null, 2));
+  // The findings have said all that a table of symptoms could.
+  const isWorthShowing = hasAssertions(table) || exploration.hasPrograms;
+  const lines = isWorthShowing ? propertyLines(table, fileOfProperty(exploration, files)) : [];
+  console.log([explorationText(exploration, files), ...(lines.length === 0 ? [] : ['', ...lines])].join('\n'));
+}
+
+function fromManifests(flags: ExploreFlags): { source: ScenarioInput; assumptions: readonly string[] } {
+  const { filename = [], nodes: count, platform } = flags;
+  const inputs = filename.map((path) => ({ path, manifests: readInputs([path], '-f') }));
+  const all = inputs.flatMap(({ manifests }) => manifests);
+  const hasNodes = all.some(({ object }) => object.kind === 'Node');
+  const { nodes, assumptions } = chooseNodes(all, count?.toString() ?? (hasNodes ? undefined : '3'), false);
+  const manifests = inputs.flatMap<string | ReturnType<typeof inline>>((each) =>
+    each.path === '-' ? each.manifests.map(inline) : each.path,
+  );
+  const name = filename.map((path) => (path === '-' ? 'standard input' : basename(path))).join(', ');
+  const length = platform === 'kubernetes' ? { duration: '10m', untilSettled: true } : { duration: '2m' };
+  return { source: { name, ...length, standIns: true, nodes, manifests }, assumptions };
+}

@@ -1,0 +1,22 @@
+// `sim replay` and `sim report` of a saved scenario: `sim run` with the flags that its failure needs.
+
+import { at } from '../../cluster/objects/fields.ts';
+import { readDocuments } from '../scenario/file.ts';
+import { runScenarioFile } from './scenario.ts';
+
+export async function replayScenario(
+  file: string,
+  flags: { readonly trace?: boolean; readonly page?: string },
+): Promise<void> {
+  const recorded = at(readDocuments(file)[0]?.value, 'recorded');
+  // Earlier releases didn't record whether the failure was a symptom.
+  const strict = at(recorded, 'violation') === undefined || at(recorded, 'isSymptom') === true;
+  const runImages = at(recorded, 'images') !== undefined;
+  await runScenarioFile(file, { ...flags, output: 'table', seed: undefined, strict, runImages });
+}
+
+/** As for a saved plan, the exit code is 0 if there is a page, whatever that says. */
+export async function reportScenario(file: string, page: string): Promise<void> {
+  await replayScenario(file, { page });
+  process.exitCode = 0;
+}

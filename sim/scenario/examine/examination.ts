@@ -1,0 +1,203 @@
+// The one path from a scenario's runs to their verdict: judge each run, and shrink and explain what is new.
+// A range of seeds, a search and real hosts differ only in their source of runs.
+
+import { messageOf } from '../../../sdk/environment.ts';
+import type { BadInput } from '../../world/artefact.ts';
+import type { Scenario } from '../load.ts';
+import { failuresOf, mainFailureOf } from '../runner/failures.ts';
+import type { Failure } from '../runner/failures.ts';
+import { PropertyTally } from '../runner/properties.ts';
+import type { PropertyTable } from '../runner/properties.ts';
+import type { ScenarioResult } from '../runner/result.ts';
+import { hasFailed } from '../runner/run.ts';
+import { withViolation } from '../runner/saved-failure.ts';
+import { templatesFolder } from '../runner/template/commands.ts';
+import type { ScenarioInput } from '../schema.ts';
+import type { Replayer, Run, ShrinkLimits, Shrunk } from './replayer.ts';
+import { decide } from './verdict.ts';
+import type { Decision, Problem } from './verdict.ts';
+
+export interface RunSource {
+  /** Hands its runs to `examination.take`, one at a time. Resolves to whether it made all that were asked for. */
+  play(examination: Examination): Promise<boolean>;
+  /** What only this source can know to be wrong. */
+  problems?(table: PropertyTable): readonly Problem[];
+}
+
+export interface ExamineOptions {
+  /** Symptoms are failures too. */
+  readonly isStrict?: boolean | undefined;
+  /** Which failures become findings: each distinct one, or only the main one of the first run that fails. */
+  readonly finds: 'each' | 'first';
+  /** Absent if runs don't repeat, and then nothing is shrunk or explained. */
+  readonly replayer?: Replayer;
+  /** Absent if findings stay as they were found. */
+  readonly shrinks?: ShrinkLimits | undefined;
+  /** The run to explain is the one that the report shows. Absent if none is. */
+  readonly explains?: { readonly run: 'found' | 'smallest'; readonly budgetMs: number };
+  /** Called as soon as there is a finding, and again once it has been shrunk. `index` is its place in the verdict. */
+  readonly onFinding?: ((finding: Found, index: number) => void) | undefined;
+  /** Tells that the user has interrupted the command. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface Found {
+  /** Those that no earlier finding has. */
+  readonly failures: readonly Failure[];
+  /** The smallest scenario known to have them all, ready to be saved. */
+  readonly scenario: ScenarioInput;
+  /** Its run. Absent if that ended early. */
+  readonly result?: ScenarioResult;
+  readonly shrunk?: Pick<Shrunk, 'runs' | 'isCutShort'>;
+}
+
+export interface Verdict extends Decision {
+  readonly table: PropertyTable;
+  readonly findings: readonly Found[];
+  readonly runs: number;
+  /** Of the runs that count. */
+  readonly failedSeeds: readonly number[];
+  /** The run for the report: the first that failed, or else the first that counts. */
+  readonly shown: Run | undefined;
+  /** What ended the command early. The caller throws it after the report. */
+  readonly error?: unknown;
+}
+
+export interface Taken {
+  /** With its explanation, if it got one. */
+  readonly result: ScenarioResult;
+  readonly hasFailed: boolean;
+  readonly isFinding: boolean;
+}
+
+/** Of the finding in which a program met a limit of the simulator. */
+const earlyEndKey = 'ends early';
+
+export class Examination {
+  readonly findings: Found[] = [];
+  readonly #scenario: Scenario;
+  readonly #options: ExamineOptions;
+  readonly #properties: PropertyTally;
+  readonly #seenKeys = new Set<string>();
+  readonly #problems: Problem[] = [];
+  readonly #failedSeeds: number[] = [];
+  #shown: { readonly run: Run; readonly rank: number } | undefined;
+  #runs = 0;
+
+  constructor(scenario: Scenario, options: ExamineOptions) {
+    this.#scenario = scenario;
+    this.#options = options;
+    this.#properties = new PropertyTally(options);
+  }
+
+  /** Never rejects, so that an error gets its report too. */
+  async run(source: RunSource): Promise<Verdict> {
+    let isComplete = false;
+    let error: unknown;
+    try {
+      isComplete = await source.play(this);
+    } catch (thrown) {
+      error = thrown;
+    }
+    await this.#options.replayer?.threads.close();
+    const table = this.#properties.table(isComplete);
+    const untested = isComplete ? this.#untested(table) : [];
+    return this.#verdict(table, [...(source.problems?.(table) ?? []), ...untested], error);
+  }
+
+  /** For a command that is about to quit in the middle of a run. */
+  verdictSoFar(): Verdict {
+    return this.#verdict(this.#properties.table(false), []);
+  }
+
+  async take(run: Run): Promise<Taken> {
+    const judged = { ...run.result, symptoms: run.symptoms ?? run.result.symptoms };
+    const isFailed = hasFailed(judged, this.#options.isStrict);
+    // A real run on a computer that was too busy says nothing about the application.
+    const counts = !judged.real?.doubts.length;
+    this.#runs += 1;
+    if (counts) this.#properties.add(judged);
+    if (counts && isFailed) this.#failedSeeds.push(judged.seed);
+    const rank = 2 * Number(isFailed) + Number(counts);
+    const isShown = rank > (this.#shown?.rank ?? -1);
+    if (isShown) this.#shown = { run, rank };
+    const failures = counts && isFailed ? this.#newFailures(judged) : [];
+    const explained = failures.length === 0 ? run : await this.#followUp(run, failures);
+    if (isShown) this.#shown = { run: explained, rank };
+    return { result: explained.result, hasFailed: isFailed, isFinding: failures.length > 0 };
+  }
+
+  /** Only the first is a finding, since one spinning program would otherwise make dozens. */
+  takeEarlyEnd(scenario: ScenarioInput, error: BadInput): void {
+    this.#runs += 1;
+    if (this.#seenKeys.has(earlyEndKey)) return;
+    this.#seenKeys.add(earlyEndKey);
+    const message = `the run ends early: ${error.message}`;
+    // A Linux program more often meets a limit of the simulator than a bug of its own.
+    const kind = this.#scenario.linux === undefined ? 'failure' : 'error';
+    this.#problems.push({ kind, name: 'every run ends', message });
+    const failures = [{ key: earlyEndKey, message, story: [] }];
+    this.#keep({ scenario: withViolation(scenario, [earlyEndKey]), failures }, this.findings.length);
+  }
+
+  #newFailures(result: ScenarioResult): Failure[] {
+    if (this.#options.finds === 'first') {
+      const main = this.findings.length === 0 ? mainFailureOf(result) : undefined;
+      return main === undefined ? [] : [main];
+    }
+    const counted = this.#options.isStrict ? result : { ...result, symptoms: [] };
+    const failures = failuresOf(counted).filter(({ key }) => !this.#seenKeys.has(key));
+    for (const { key } of failures) this.#seenKeys.add(key);
+    return failures;
+  }
+
+  /** Resolves to the run that the report shows for these failures. */
+  async #followUp(run: Run, failures: readonly Failure[]): Promise<Run> {
+    const { replayer, shrinks, explains } = this.#options;
+    const index = this.findings.length;
+    const keys = failures.map(({ key }) => key);
+    const findingOf = ({ scenario, result }: Run): Found => ({
+      scenario: withViolation(scenario, keys, result),
+      failures: result === run.result ? failures : failuresOf(result).filter(({ key }) => keys.includes(key)),
+      result,
+    });
+    this.#keep(findingOf(run), index);
+    if (replayer === undefined) return run;
+    let smallest = run;
+    if (shrinks !== undefined) {
+      const { runs, isCutShort, ...shrunk } = await replayer.shrink(run, keys, shrinks);
+      ({ smallest } = shrunk);
+      this.#keep({ ...findingOf(smallest), shrunk: { runs, isCutShort } }, index);
+    }
+    if (explains === undefined) return run;
+    if (explains.run === 'found') return replayer.explain(run, explains.budgetMs);
+    const explained = await replayer.explain(smallest, explains.budgetMs);
+    this.findings[index] = { ...(this.findings[index] as Found), result: explained.result };
+    return explained;
+  }
+
+  #keep(finding: Found, index: number): void {
+    this.findings[index] = finding;
+    this.#options.onFinding?.(finding, index);
+  }
+
+  /** The built-in checks hold for a project that does nothing, so they don't count as a test. */
+  #untested({ properties }: PropertyTable): Problem[] {
+    if (this.#scenario.testTemplate === undefined) return [];
+    if (properties.some(({ kind, reachedIn }) => reachedIn > 0 && (kind as string) !== 'check')) return [];
+    const message = `nothing was tested: no command under ${templatesFolder} ended, and no assertion was reached`;
+    return [{ kind: 'error', name: 'something is tested', message }];
+  }
+
+  #verdict(table: PropertyTable, ofSource: readonly Problem[], error?: unknown): Verdict {
+    const decision = decide({
+      table,
+      problems: [...this.#problems, ...ofSource],
+      error: error === undefined ? undefined : messageOf(error),
+      isInterrupted: this.#options.signal?.aborted === true,
+    });
+    const findings = [...this.findings];
+    const failedSeeds = [...this.#failedSeeds];
+    return { ...decision, table, findings, runs: this.#runs, failedSeeds, shown: this.#shown?.run, error };
+  }
+}

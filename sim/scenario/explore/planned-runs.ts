@@ -1,0 +1,157 @@
+// A search as a source of runs. Results are read in the order of the plans, so the number of threads doesn't affect
+// the findings.
+
+import { BadInput } from '../../world/artefact.ts';
+import type { Threads } from '../../world/threads.ts';
+import type { Examination, RunSource } from '../examine/examination.ts';
+import type { Scenario } from '../load.ts';
+import type { ScenarioResult } from '../runner/result.ts';
+import type { ScenarioInput } from '../schema.ts';
+import type { NotChecked } from '../surroundings/caveats.ts';
+import { Planner, titleOf } from './planner.ts';
+import { scenarioOf } from './plans.ts';
+import type { Plan } from './plans.ts';
+import { RemarkCollector } from './remarks.ts';
+import type { SearchRemarks } from './remarks.ts';
+
+export interface SearchSetup {
+  readonly scenario: Scenario;
+  /** The scenario as it is written, with the search's seed. */
+  readonly base: ScenarioInput;
+  readonly threads: Threads<ScenarioInput, ScenarioResult>;
+  readonly faultsMax: number | undefined;
+  readonly runsMax: number;
+  readonly budgetMs: number;
+  readonly signal: AbortSignal | undefined;
+  readonly onRun: ((runs: number, findings: number) => void) | undefined;
+}
+
+export interface SearchAccount extends SearchRemarks {
+  readonly assumptions: readonly string[];
+  readonly notChecked: readonly NotChecked[];
+  readonly coverage: readonly Coverage[];
+  readonly hasPrograms?: boolean;
+  /** Its plans are drawn at random, so `coverage` knows only those that ran. */
+  readonly isTestTemplate?: boolean;
+}
+
+interface Coverage {
+  /** The kinds of a plan's moves, such as `rollout, then kill`. */
+  readonly plans: string;
+  readonly tried: number;
+  readonly known: number;
+  /** Plans that ran, but whose fault found no pod or line to hit. They don't count as tried. */
+  readonly missed?: number;
+}
+
+/** What a search has once the scenario has run as it is written. */
+interface Begun {
+  readonly calm: ScenarioResult;
+  readonly planner: Planner;
+  readonly collector: RemarkCollector;
+}
+
+export class PlannedRuns implements RunSource {
+  readonly #setup: SearchSetup;
+  readonly #deadlineMs: number;
+  readonly #missed: Plan[] = [];
+  #begun: Begun | undefined;
+  #runs = 1;
+
+  constructor(setup: SearchSetup) {
+    this.#setup = setup;
+    this.#deadlineMs = performance.now() + setup.budgetMs;
+  }
+
+  async play(examination: Examination): Promise<boolean> {
+    const { scenario, base, threads, faultsMax, signal } = this.#setup;
+    const calm = await threads.run(base);
+    const begun = {
+      calm,
+      planner: new Planner(scenario, calm, faultsMax),
+      collector: new RemarkCollector(scenario, calm),
+    };
+    this.#begun = begun;
+    await examination.take({ scenario: base, result: calm, symptoms: begun.collector.sift(calm, []) });
+    for (const round of begun.planner.rounds()) await this.#playRound(round, begun, examination);
+    return signal?.aborted !== true;
+  }
+
+  /** Undefined if not even the first run has ended. */
+  account(): SearchAccount | undefined {
+    if (this.#begun === undefined) return undefined;
+    const { calm, planner, collector } = this.#begun;
+    const { assumptions = [], notChecked = [] } = calm;
+    const isDrawn = this.#setup.scenario.testTemplate !== undefined;
+    const tried = planner.planned.slice(0, this.#runs);
+    return {
+      assumptions,
+      notChecked,
+      ...collector.remarks(),
+      coverage: coverageOf(isDrawn ? tried : planner.planned, tried, this.#missed),
+      ...(calm.output && { hasPrograms: true }),
+      ...(isDrawn && { isTestTemplate: true }),
+    };
+  }
+
+  async #playRound(
+    round: readonly Plan[],
+    { calm, planner, collector }: Begun,
+    examination: Examination,
+  ): Promise<void> {
+    const { base, threads, runsMax, signal, onRun } = this.#setup;
+    const batch = round.slice(0, Math.max(0, runsMax - this.#runs)).map((plan) => scenarioOf(base, plan, calm));
+    const mayBegin = (): boolean => performance.now() < this.#deadlineMs && !signal?.aborted;
+    let done = 0;
+    for await (const result of calm.output ? outcomesOf(threads, batch, mayBegin) : threads.map(batch, mayBegin)) {
+      const scenario = batch[done] as ScenarioInput;
+      const plan = round[done] as Plan;
+      done += 1;
+      this.#runs += 1;
+      if (result instanceof BadInput) examination.takeEarlyEnd(scenario, result);
+      else {
+        const { isFinding } = await examination.take({ scenario, result, symptoms: collector.sift(result, plan) });
+        if (!isFinding) planner.follow(plan, result);
+        const added = (scenario.faults?.length ?? 0) - (base.faults?.length ?? 0);
+        if (added > 0 && result.faults.length < calm.faults.length + added) this.#missed.push(plan);
+      }
+      onRun?.(this.#runs, examination.findings.length);
+    }
+  }
+}
+
+/** A fault may make a program spin or outgrow its memory. That ends its run, but not the search. */
+async function* outcomesOf(
+  threads: Threads<ScenarioInput, ScenarioResult>,
+  batch: readonly ScenarioInput[],
+  mayBegin: () => boolean,
+): AsyncGenerator<ScenarioResult | BadInput> {
+  let done = 0;
+  for (;;) {
+    try {
+      for await (const result of threads.map(batch.slice(done), mayBegin)) {
+        done += 1;
+        yield result;
+      }
+      return;
+    } catch (error) {
+      if (!(error instanceof BadInput)) throw error;
+      done += 1;
+      yield error;
+    }
+  }
+}
+
+function coverageOf(known: readonly Plan[], tried: readonly Plan[], missed: readonly Plan[]): Coverage[] {
+  const ran = Map.groupBy(tried, titleOf);
+  const idle = Map.groupBy(missed, titleOf);
+  return [...Map.groupBy(known, titleOf)].map(([plans, { length }]) => {
+    const misses = idle.get(plans)?.length ?? 0;
+    return {
+      plans,
+      tried: (ran.get(plans)?.length ?? 0) - misses,
+      known: length,
+      ...(misses > 0 && { missed: misses }),
+    };
+  });
+}

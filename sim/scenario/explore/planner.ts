@@ -1,0 +1,87 @@
+// The order of a search's plans: each single change or fault first, and then a further fault at each moment when
+// those runs changed something.
+
+import { createRandom } from '../../../cluster/random.ts';
+import type { Random } from '../../../cluster/random.ts';
+import { scenarioLimits } from '../limits.ts';
+import type { Scenario } from '../load.ts';
+import type { ScenarioResult } from '../runner/result.ts';
+import { changesFor, faultsAt, firstFaults, momentsOf } from './plans.ts';
+import type { Move, Plan } from './plans.ts';
+import { aimedFaults, programFaults, programFaultsAt } from './program-plans.ts';
+import { templateMoves } from './template-plans.ts';
+
+export class Planner {
+  /** In the order in which they run. The first is the scenario as it is written. */
+  readonly planned: Plan[] = [[]];
+  readonly #scenario: Scenario;
+  readonly #calm: ScenarioResult;
+  readonly #faultsMax: number | undefined;
+  readonly #random: Random;
+  readonly #newAims: ReturnType<typeof aimedFaults>;
+  #next: Plan[] = [];
+
+  /** `calm` is the run of the scenario as it is written. */
+  constructor(scenario: Scenario, calm: ScenarioResult, faultsMax: number | undefined) {
+    this.#scenario = scenario;
+    this.#calm = calm;
+    this.#faultsMax = faultsMax;
+    this.#random = createRandom(calm.seed);
+    this.#newAims = aimedFaults(scenario, calm, this.#random);
+  }
+
+  /** Each round after the first has what `follow` has added during the one before. */
+  *rounds(): Generator<readonly Plan[]> {
+    const moves = this.#firstMoves();
+    let round = [true, false].flatMap((isFirst) =>
+      inTurns(moves.filter(({ isFirstChoice = false }) => isFirstChoice === isFirst).map((move) => [move])),
+    );
+    this.follow([], this.#calm);
+    while (round.length + this.#next.length > 0 && this.planned.length < scenarioLimits.plansMax) {
+      for (const plan of round) this.planned.push(plan);
+      yield round;
+      const ranked = this.#next.map((plan) => ({ plan, rank: this.#random.u32() }));
+      round = inTurns(ranked.sort((a, b) => a.rank - b.rank).map(({ plan }) => plan));
+      this.#next = [];
+    }
+  }
+
+  /** Plans further faults for a run that showed nothing new. */
+  follow(plan: Plan, result: ScenarioResult): void {
+    const scenario = this.#scenario;
+    if (scenario.testTemplate !== undefined || this.#next.length >= scenarioLimits.plansMax) return;
+    if (plan.filter(isFault).length >= (this.#faultsMax ?? 1)) return;
+    const lastSeconds = plan.at(-1)?.atSeconds ?? 0;
+    const timed = momentsOf(result, lastSeconds).flatMap((at) => [
+      ...programFaultsAt(at, scenario, this.#calm),
+      ...faultsAt(at, scenario, this.#calm),
+    ]);
+    for (const fault of [...this.#newAims(result, lastSeconds), ...timed]) this.#next.push([...plan, fault]);
+  }
+
+  #firstMoves(): Move[] {
+    const scenario = this.#scenario;
+    const calm = this.#calm;
+    if (scenario.testTemplate !== undefined) return templateMoves(calm, this.#random, this.#faultsMax);
+    if (this.#faultsMax === 0) return changesFor(scenario, calm);
+    return [
+      ...programFaults(scenario, calm, this.#random),
+      ...this.#newAims(calm, 0),
+      ...changesFor(scenario, calm),
+      ...firstFaults(scenario, calm),
+    ];
+  }
+}
+
+export const isFault = ({ kind }: Move): boolean =>
+  !['rollout', 'scale', 'reapply', 'load', 'new nodes and rollout'].includes(kind);
+
+export const titleOf = (plan: Plan): string => plan.map(({ kind }) => kind).join(', then ') || 'as written';
+
+/** One plan of each sort comes before the second of any, so that a short search tries every sort. */
+function inTurns(plans: readonly Plan[]): Plan[] {
+  const ranked = [...Map.groupBy(plans, titleOf).values()].flatMap((sort) =>
+    sort.map((plan, rank) => ({ plan, rank })),
+  );
+  return ranked.sort((a, b) => a.rank - b.rank).map(({ plan }) => plan);
+}

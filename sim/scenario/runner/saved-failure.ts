@@ -1,0 +1,68 @@
+// What a saved failure records besides its scenario, and what a replay says if that no longer fits.
+
+import { thisRelease } from '../../../cluster/release.ts';
+import type { LinuxSetup } from '../../programs/linux/container.ts';
+import type { Scenario } from '../load.ts';
+import type { ScenarioInput } from '../schema.ts';
+import { failuresOf, mainFailureOf } from './failures.ts';
+import type { ScenarioResult } from './result.ts';
+
+/** The only one whose failures have a record, but no release in it. */
+const releaseBeforeRecords = '0.9.0';
+
+/** What a run depends on besides its scenario. */
+export function recordOf(linux: LinuxSetup | undefined): Pick<ScenarioInput, 'recorded'> {
+  const release = thisRelease.version;
+  if (linux === undefined) return { recorded: { release } };
+  const images = Object.fromEntries([...linux.images].map(([name, { digest }]) => [name, digest]));
+  return { recorded: { release, computer: linux.computer, images } };
+}
+
+/** Records the main one of the failures with these keys. A run that ended early has no result. */
+export function withViolation(
+  scenario: ScenarioInput,
+  keys: readonly string[],
+  { symptoms, expectations }: Pick<ScenarioResult, 'symptoms' | 'expectations'> = { symptoms: [], expectations: [] },
+): ScenarioInput {
+  const failed = mainFailureOf({
+    symptoms: [],
+    expectations: expectations.filter((each) => keys.includes(each.expected)),
+  });
+  const isSymptom = failed === undefined && symptoms.length > 0;
+  const violation = failed?.key ?? keys[0];
+  return { ...scenario, recorded: { ...scenario.recorded, violation, ...(isSymptom && { isSymptom }) } };
+}
+
+/** The flag with which a saved scenario is run, after a space. */
+export const replayFlagOf = ({ recorded }: ScenarioInput): string =>
+  recorded?.images === undefined ? '' : ' --run-images';
+
+export const replayWarnings = (scenario: Scenario, result: Omit<ScenarioResult, 'trace'>): string[] => [
+  ...differencesOf(scenario).map((difference) => `the saved failure may not repeat: ${difference}`),
+  ...missingViolation(scenario, result),
+];
+
+function differencesOf({ linux, recorded }: Scenario): string[] {
+  if (linux === undefined || recorded?.images === undefined) return [];
+  const differences = Object.entries(recorded.images).flatMap(([name, saved]) => {
+    const digest = linux.images.get(name)?.digest ?? saved;
+    return digest === saved ? [] : `the image ${name} was ${saved}, and now is ${digest}`;
+  });
+  if (recorded.computer !== undefined && recorded.computer !== linux.computer)
+    differences.push(`it was found with ${recorded.computer}, and this is ${linux.computer}`);
+  return differences;
+}
+
+/** Another release draws other timings from the same seed, so a pass under it proves no fix. */
+function missingViolation({ recorded, seed }: Scenario, result: Omit<ScenarioResult, 'trace'>): string[] {
+  if (recorded === undefined || result.seed !== seed) return [];
+  const { release = releaseBeforeRecords, violation } = recorded;
+  if (release === thisRelease.version) return [];
+  const keys = failuresOf(result).map(({ key }) => key);
+  if (violation === undefined ? !result.passed : keys.includes(violation)) return [];
+  const what =
+    violation === undefined ? 'a failure here, but this run passes' : `"${violation}" here, but this run does not`;
+  return [
+    `release ${release} found ${what}; a seed runs differently in ${thisRelease.version}, so search again before you trust that`,
+  ];
+}
