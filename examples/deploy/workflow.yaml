@@ -3,6 +3,7 @@
 #
 #     shoal access grant shop-ci --namespace shop --ttl 90d --output -
 #
+# The job needs no other secret once `shoal compose env import` has stored the project's variables.
 # It never passes --yes, so a step that would put data at risk fails the job, and waits for a person.
 name: Deploy
 on:

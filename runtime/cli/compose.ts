@@ -8,6 +8,7 @@ import type { PullFlags } from './compose/images.ts';
 import { between, number, WrongCall } from './terminal/arguments.ts';
 import type { CpFlags } from './compose/cp.ts';
 import type { DataFlags } from './compose/data.ts';
+import type { ImportFlags, ListFlags } from './compose/env.ts';
 import type { ExecFlags } from './compose/exec.ts';
 import type { HistoryFlags } from './compose/history.ts';
 import type { DownFlags } from './compose/lifecycle.ts';
@@ -151,8 +152,8 @@ export function addCompose(program: Command, clientFlags: (command: Command) => 
     async (args: string[], flags: PullFlags) => (await import('./compose/images.ts')).build(args, flags),
   );
   ofCompose('config', 'print the file as Shoal reads it').action(async (args: string[], flags: PullFlags) => {
-    const { openCompose } = await import('../admin/deploy/compose.ts');
-    process.exitCode = await (await openCompose(flags)).pass(['config', ...args]);
+    const { openIfReachable } = await import('./deploy/stored-variables.ts');
+    process.exitCode = await (await openIfReachable(flags)).pass(['config', ...args]);
   });
 
   command('cp', "copy files between this computer and a service's container, whose image needs tar")
@@ -201,8 +202,28 @@ export function addCompose(program: Command, clientFlags: (command: Command) => 
         (await import('./compose/data.ts'))[run](volume, other, flags),
       );
 
+  const env = compose.command('env').description('manage the variables that the cluster stores for the project');
+  command('set', 'store variables, which every deployment then uses', env)
+    .argument('<name=value...>', 'a name alone takes its value from the standard input')
+    .action(async (words: string[], flags: ProjectFlags) => (await import('./compose/env.ts')).set(words, flags));
+  command('import', 'store the variables of an env file', env)
+    .argument('[file]', 'default: the .env that Compose reads')
+    .option('--replace', 'also replace stored values that differ')
+    .action(async (file: string | undefined, flags: ImportFlags) =>
+      (await import('./compose/env.ts')).importFile(file, flags),
+    );
+  command('ls', "list the stored variables' names", env)
+    .alias('list')
+    .option('--values', 'print them with their values, as an env file')
+    .action(async (flags: ListFlags) => (await import('./compose/env.ts')).list(flags));
+  command('rm', 'remove stored variables', env)
+    .alias('remove')
+    .argument('<names...>')
+    .action(async (names: string[], flags: ProjectFlags) => (await import('./compose/env.ts')).remove(names, flags));
+
   // Last, so that each command's help begins with its own flags.
-  for (const each of [...compose.commands, ...data.commands]) if (each !== data) clientFlags(each);
+  for (const each of [...compose.commands, ...data.commands, ...env.commands])
+    if (each !== data && each !== env) clientFlags(each);
 }
 
 function pullPolicy(text: string): boolean {

@@ -58,6 +58,10 @@ export const addDeploy = (program: Command): Command =>
       ).conflicts(['rollback', 'print']),
     )
     .option('--keep-set-aside', 'deploy although data is still set aside; it is kept, and no data is rolled back')
+    .option(
+      '--release-variables',
+      "with --rollback: use the values that the release had, instead of today's stored ones",
+    )
     .option('--point <name>', 'with --data: the restore point to use, if the release has two')
     .option('--scale <service=n>', 'run this many replicas, whatever the file says; repeatable', scaled)
     .option('--force-recreate', 'restart the services even if they have not changed')

@@ -78,6 +78,7 @@ const scenarios = [
   'spare-images',
   'stale-reads',
   'stand-ins',
+  'stored-variables',
   'supervised-agents',
   'survival',
   'unsynced-writes',

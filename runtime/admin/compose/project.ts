@@ -9,7 +9,7 @@ import { remoteCommand } from '../../client/remote-command.ts';
 import type { ContainerName } from '../../client/remote-command.ts';
 import type { ClientFlags } from '../../client/requests.ts';
 import { projectClient } from '../deploy/client.ts';
-import { openCompose, readOutline } from '../deploy/compose.ts';
+import { openCompose, readOutlineIfComplete } from '../deploy/compose.ts';
 import type { Compose, ComposeFlags } from '../deploy/compose.ts';
 import { namespaceFor } from '../deploy/history.ts';
 import { kinds, podKind, serviceOf, workloadsIn } from '../deploy/installed.ts';
@@ -17,6 +17,7 @@ import { podsOf } from '../deploy/stop.ts';
 import { objectName } from '../deploy/translate/context.ts';
 import { claimsNamedBy, guestsOf } from '../deploy/translate/deployed.ts';
 import type { Project } from '../deploy/translate/project.ts';
+import { openWithStored } from '../deploy/variables/with-stored.ts';
 import { unfinishedImportOf } from './import-marks.ts';
 import type { Program } from './programs.ts';
 
@@ -47,17 +48,25 @@ export interface LiveService {
 /** As in Compose, `-p` without `-f` names a project whatever files there are, unless `needsFile`. */
 export async function openProject(flags: ProjectFlags, needsFile = false): Promise<LiveProject> {
   const endpoint = endpointOf(flags);
-  const compose = isNamed(flags) && !needsFile ? null : await openCompose(flags);
+  const compose = isNamed(flags) && !needsFile ? null : await openWithStored(flags, () => projectClient(endpoint));
   return locate(flags, endpoint, (await compose?.read()) ?? null, compose);
 }
 
 /**
- * A faster `openProject` for commands that only look for pods. It runs Compose less often, and the result has no
- * `compose`.
+ * A faster `openProject` for commands that only look for pods. It runs Compose less often, and the result may
+ * have no `compose`.
  */
 export async function findProject(flags: ProjectFlags): Promise<LiveProject> {
   const endpoint = endpointOf(flags);
-  return locate(flags, endpoint, isNamed(flags) ? null : await readOutline(flags), null);
+  if (isNamed(flags)) return locate(flags, endpoint, null, null);
+  const outline = await readOutlineIfComplete(flags);
+  return outline === null ? openProject(flags) : locate(flags, endpoint, outline, null);
+}
+
+/** Finds the project by its name alone, so it works while the file still lacks a required variable. */
+export async function nameProject(flags: ProjectFlags): Promise<LiveProject> {
+  const projectName = flags.projectName ?? (await (await openCompose(flags)).projectName());
+  return locate({ ...flags, projectName }, endpointOf(flags), null, null);
 }
 
 const isNamed = ({ projectName, file }: ProjectFlags): boolean => projectName !== undefined && file === undefined;

@@ -5,12 +5,15 @@ import type { SpawnOptions } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
+import { textAt } from '../../../cluster/objects/fields.ts';
 import { computer } from '../../client/computer.ts';
 import type { ProgramResult } from '../../host/run-program.ts';
+import { buildInputOf } from './build-input.ts';
 import { parseConfig } from './config-text.ts';
 import { succeed } from './succeed.ts';
 import type { Project } from './translate/project.ts';
-import { envFilesOf, probeVariables } from './env-files.ts';
+import { blankVariablesIn, envFilesOf, probeVariables, withValuesOver } from './env-files.ts';
+import { interpolate, namesIn } from './translate/interpolation.ts';
 import type { Values } from './translate/interpolation.ts';
 
 export interface ComposeFlags {
@@ -23,6 +26,15 @@ export interface ComposeFlags {
 
 export interface Compose {
   readonly directory: string;
+  /** Undefined unless the cluster was asked for the project's variables. */
+  readonly stored?: {
+    /** Null if the project has never had any. */
+    readonly values: Values | null;
+    /** Those for which the user has another value, which doesn't count. */
+    readonly overridden: readonly string[];
+  };
+  /** Works even if the file lacks a required variable, and prints no warnings. */
+  projectName(): Promise<string>;
   /** `profiles`: also read the services of the profiles that are not active. */
   read(profiles?: 'all'): Promise<Project>;
   /** The sources of the bind mounts that the file spells as absolute paths. */
@@ -54,33 +66,58 @@ export interface Compose {
 /** Reads only the project's name and active services, for commands that just look for its pods. */
 export const readOutline = async (flags: ComposeFlags): Promise<Project> => (await openRunner(flags)).readActive();
 
+/** Like `readOutline`, but null if the file lacks a variable or can't be read. */
+export async function readOutlineIfComplete(flags: ComposeFlags): Promise<Project | null> {
+  const runner = await openRunner(flags);
+  const blank = await runner.blankVariables().catch(() => null);
+  return blank?.length === 0 ? runner.readActive() : null;
+}
+
+/** Variables from the cluster, which take precedence over the user's. */
+export interface Given {
+  readonly values: Values;
+  /** The project's folder. */
+  readonly directory: string;
+}
+
 interface Runner {
   readonly program: readonly string[];
-  readonly options: readonly string[];
   readonly env: NodeJS.ProcessEnv;
+  /** Calls `work` with Compose's options. They may name a file that exists only meanwhile. */
+  withOptions<T>(work: (options: readonly string[]) => Promise<T>): Promise<T>;
   run(...args: string[]): Promise<ProgramResult>;
   parsed(...args: string[]): Promise<Project>;
   /** Reads the project with its active services. Only the first call prints Compose's warnings. */
   readActive(): Promise<Project>;
+  blankVariables(): Promise<string[]>;
 }
 
-async function openRunner(flags: ComposeFlags): Promise<Runner> {
+const optionsOf = (flags: ComposeFlags): string[] => [
+  ...(flags.file ?? []).map((file) => `--file=${file}`),
+  ...(flags.envFile ?? []).map((file) => `--env-file=${file}`),
+  ...(flags.profile ?? []).map((profile) => `--profile=${profile}`),
+  ...(flags.projectName === undefined ? [] : [`--project-name=${flags.projectName}`]),
+  ...(flags.projectDirectory === undefined ? [] : [`--project-directory=${flags.projectDirectory}`]),
+];
+
+async function openRunner(flags: ComposeFlags, given?: Given): Promise<Runner> {
   const program = await findCompose();
-  const options = [
-    ...(flags.file ?? []).map((file) => `--file=${file}`),
-    ...(flags.envFile ?? []).map((file) => `--env-file=${file}`),
-    ...(flags.profile ?? []).map((profile) => `--profile=${profile}`),
-    ...(flags.projectName === undefined ? [] : [`--project-name=${flags.projectName}`]),
-    ...(flags.projectDirectory === undefined ? [] : [`--project-directory=${flags.projectDirectory}`]),
-  ];
+  // To Compose, the shell's variables count more than any file's.
+  const own = Object.entries(process.env).filter(([name]) => !Object.hasOwn(given?.values ?? {}, name));
   // Compose would resolve paths against $PWD, which may lead through a link, and Node against the real folder.
-  const env = { ...process.env, PWD: process.cwd() };
+  const env = { ...Object.fromEntries(own), PWD: process.cwd() };
+  function withOptions<T>(work: (options: readonly string[]) => Promise<T>): Promise<T> {
+    if (given === undefined) return work(optionsOf(flags));
+    return withValuesOver(envFilesOf(flags, given.directory), given.values, (envFile) =>
+      work(optionsOf({ ...flags, envFile })),
+    );
+  }
   // One command sees one state of the files.
   const answers = new Map<string, Promise<ProgramResult>>();
   function run(...args: string[]): Promise<ProgramResult> {
     const answer =
       answers.get(args.join()) ??
-      succeed([...program, ...options, ...args], { env }).catch((error: Error) => {
+      withOptions((options) => succeed([...program, ...options, ...args], { env })).catch((error: Error) => {
         throw new Error(`Compose can't read the project: ${error.message}`);
       });
     answers.set(args.join(), answer);
@@ -90,16 +127,27 @@ async function openRunner(flags: ComposeFlags): Promise<Runner> {
     const { output } = await run(...args);
     return parseConfig(output, async () => (await run(...args, '--format=json')).output);
   }
+  let hasWarned = false;
   async function readActive(): Promise<Project> {
-    if (!answers.has('config')) computer().process.stderr.write((await run('config')).errors);
+    const { errors } = await run('config');
+    if (!hasWarned) computer().process.stderr.write(errors);
+    hasWarned = true;
     return parsed('config');
   }
-  return { program, options, env, run, parsed, readActive };
+  const blankVariables = async (): Promise<string[]> => blankVariablesIn((await run('config')).errors);
+  return { program, env, withOptions, run, parsed, readActive, blankVariables };
 }
 
-export async function openCompose(flags: ComposeFlags): Promise<Compose> {
-  const { program, options, env, run, parsed, readActive } = await openRunner(flags);
+/** Without `given`, only the user's variables count. Commands use `openWithStored`, which adds the cluster's. */
+export async function openCompose(flags: ComposeFlags, given?: Given): Promise<Compose> {
+  const { program, env, withOptions, run, parsed, readActive, blankVariables } = await openRunner(flags, given);
+  function probe(names: readonly string[], folder: string, name = 'shoal'): Promise<Values> {
+    const ask = (files: readonly string[]): Promise<Values> => probeVariables({ program, env, name, files }, names);
+    const files = envFilesOf(flags, folder);
+    return given === undefined ? ask(files) : withValuesOver(files, given.values, ask);
+  }
   async function variable(name: string): Promise<string | undefined> {
+    if (given !== undefined && Object.hasOwn(given.values, name)) return given.values[name];
     if (name in process.env) return process.env[name];
     // A value may have several lines, and the variables are sorted by name.
     const entries = (await run('config', '--environment')).output
@@ -115,22 +163,56 @@ export async function openCompose(flags: ComposeFlags): Promise<Compose> {
     const [code] = await once(child, 'close');
     return (code as number | null) ?? 1;
   }
-  /** Only a file can name several platforms, so this is the project as Compose has read it, with those added. */
-  async function withPlatforms(services: readonly string[], platforms: readonly string[]): Promise<string> {
+  /** Runs `docker compose build`. `out` is the file descriptor for its standard output. */
+  async function runBuild(
+    words: readonly string[],
+    services: readonly string[],
+    platforms: readonly string[],
+    out: 1 | 2,
+  ) {
+    const withPlatform = {
+      DOCKER_DEFAULT_PLATFORM: platforms.length === 1 ? platforms[0] : undefined,
+      ...process.env,
+      ...env,
+    };
+    if (platforms.length <= 1 && given === undefined)
+      return exitCodeOf([...optionsOf(flags), ...words], { env: withPlatform, stdio: ['ignore', out, 2] });
     const active = await parsed('config');
     const profiles = services.every((name) => Object.hasOwn(active.services, name)) ? [] : ['--profile=*'];
     const project = JSON.parse((await run(...profiles, 'config', '--format=json')).output) as Project;
-    const entries = Object.entries(project.services).map(([name, service]) => {
-      // A service that the others use as a build context is built too.
-      const isFree = service.build !== undefined && service.platform === undefined;
-      return [name, isFree ? { ...service, build: { platforms, ...service.build } } : service];
-    });
-    return JSON.stringify({ ...project, services: Object.fromEntries(entries) });
+    const input = buildInputOf(project, platforms, given?.values ?? {});
+    const others = optionsOf(flags).filter((option) => !/^--(file|project-directory)=/.test(option));
+    const fromInput = [...others, '--file=-', `--project-directory=${directory}`, ...words];
+    return exitCodeOf(fromInput, { env: { ...withPlatform, ...input.env }, stdio: ['pipe', out, 2] }, input.file);
   }
-  const directory = await directoryOf(flags, variable);
+  async function templates(): Promise<unknown> {
+    const words = ['--profile=*', 'config', '--no-interpolate', '--no-normalize', '--no-path-resolution'];
+    // `parseConfig` undoes Compose's doubling of `$`, which doesn't happen here.
+    const doubled = async (...more: string[]): Promise<string> =>
+      (await run(...words, ...more)).output.replaceAll('$', '$$$$');
+    return parseConfig(await doubled(), () => doubled('--format=json'));
+  }
+  async function projectName(): Promise<string> {
+    try {
+      return (await parsed('config')).name;
+    } catch (error) {
+      const template = textAt(await templates().catch(() => Promise.reject(error)), 'name');
+      const name = interpolate(template, await probe(namesIn(template), directory));
+      if (name === '') throw error;
+      return name;
+    }
+  }
+  // A file that lacks a required variable keeps Compose from listing the others.
+  const setting = (name: string): Promise<string | undefined> =>
+    variable(name).catch(async () => (await probe([name], process.cwd()))[name]);
+  const directory = given?.directory ?? (await directoryOf(flags, setting));
   return {
-    pass: (words) => exitCodeOf([...options, ...words], { stdio: 'inherit' }),
+    pass: ([command = '', ...args]) =>
+      command === 'build'
+        ? runBuild([command, ...args], [], [], 1)
+        : withOptions((options) => exitCodeOf([...options, command, ...args], { stdio: 'inherit' })),
     directory,
+    projectName,
     async read(profiles) {
       const [project, all] = await Promise.all([
         profiles === 'all' ? parsed('--profile=*', 'config') : readActive(),
@@ -150,32 +232,11 @@ export async function openCompose(flags: ComposeFlags): Promise<Compose> {
     },
     allServices: async () => (await run('--profile=*', 'config', '--services')).output.split(/\s+/).filter(Boolean),
     variable,
-    async valuesOf(names) {
-      if (names.length === 0) return {};
-      const { name } = await parsed('config');
-      return probeVariables({ program, env, name, files: envFilesOf(flags, directory) }, names);
-    },
-    async blankVariables() {
-      const warnings = (await run('config')).errors.matchAll(/The \\?"(\w+)\\?" variable is not set/g);
-      return [...new Set([...warnings].map(([, name = '']) => name))];
-    },
-    async templates() {
-      const words = ['--profile=*', 'config', '--no-interpolate', '--no-normalize', '--no-path-resolution'];
-      // `parseConfig` undoes Compose's doubling of `$`, which doesn't happen here.
-      const doubled = async (...more: string[]): Promise<string> =>
-        (await run(...words, ...more)).output.replaceAll('$', '$$$$');
-      return parseConfig(await doubled(), () => doubled('--format=json'));
-    },
-    async build(services, { platforms, options: buildOptions }) {
-      const words = ['build', ...buildOptions, '--', ...services];
-      if (platforms.length <= 1) {
-        const withPlatform = { DOCKER_DEFAULT_PLATFORM: platforms[0], ...env };
-        return (await exitCodeOf([...options, ...words], { env: withPlatform, stdio: ['ignore', 2, 2] })) === 0;
-      }
-      const others = options.filter((option) => !/^--(file|project-directory)=/.test(option));
-      const fromInput = [...others, '--file=-', `--project-directory=${directory}`, ...words];
-      return (await exitCodeOf(fromInput, { stdio: ['pipe', 2, 2] }, await withPlatforms(services, platforms))) === 0;
-    },
+    valuesOf: async (names) => probe(names, directory, await projectName()),
+    blankVariables,
+    templates,
+    build: async (services, { platforms, options }) =>
+      (await runBuild(['build', ...options, '--', ...services], services, platforms, 2)) === 0,
     async digestOf(image) {
       const command = [...program, '--file=-', '--project-name=shoal', 'config', '--resolve-image-digests'];
       const { output } = await succeed(command, {
@@ -210,7 +271,7 @@ export async function directoryOf(flags: ComposeFlags, variable: Compose['variab
     if (defaultFiles.some((name) => existsSync(join(folder, name))) || folder === dirname(folder)) return folder;
 }
 
-async function findCompose(): Promise<readonly string[]> {
+export async function findCompose(): Promise<readonly string[]> {
   for (const program of [['docker', 'compose'], ['docker-compose']]) {
     const found = await succeed([...program, 'version', '--short']).catch(() => null);
     if (found !== null && !/^v?1\./.test(found.output)) return program;

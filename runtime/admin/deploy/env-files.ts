@@ -1,9 +1,10 @@
 // Asks Compose for the values in the shell and in env files, so that they mean exactly what they mean there.
 
-import { statSync } from 'node:fs';
-import { join } from 'node:path';
-import { devNull } from 'node:os';
+import { mkdtempSync, statSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { devNull, tmpdir } from 'node:os';
 import { at, fieldsOf } from '../../../cluster/objects/fields.ts';
+import { eraseFolder } from '../../host/ownership.ts';
 import type { ComposeFlags } from './compose.ts';
 import { succeed } from './succeed.ts';
 import { unescaped } from './translate/project.ts';
@@ -32,8 +33,53 @@ export function envFilesOf(flags: ComposeFlags, directory: string): readonly str
 }
 
 /** The values of those of these variables that are set. It works even if Compose can't read the project. */
-export const probeVariables = (probe: Probe, names: readonly string[]): Promise<Values> =>
-  environmentOf(probe, { environment: names }).then(({ values }) => values);
+export async function probeVariables(probe: Probe, names: readonly string[]): Promise<Values> {
+  if (names.length === 0) return {};
+  return (await environmentOf(probe, { environment: [...new Set(names)] })).values;
+}
+
+/** All variables of an env file. `blank` are those that its values use, and that are unset. */
+export async function readEnvFile(
+  program: readonly string[],
+  path: string,
+): Promise<{ values: Values; blank: string[] }> {
+  const probe = { program, env: process.env, name: 'shoal', files: [] };
+  const { values, warnings } = await environmentOf(probe, { env_file: [resolve(path).replaceAll('$', '$$$$')] });
+  return { values, blank: blankVariablesIn(warnings) };
+}
+
+/** The variables that Compose's warnings call unset. */
+export function blankVariablesIn(warnings: string): string[] {
+  const matches = warnings.matchAll(/The \\?"(\w+)\\?" variable is not set/g);
+  return [...new Set([...matches].map(([, name = '']) => name))];
+}
+
+/**
+ * Calls `work` with env files in which `values` take precedence over those of `files`. In a file, unlike in the
+ * environment, they don't configure Docker or any other program.
+ */
+export async function withValuesOver<T>(
+  files: readonly string[],
+  values: Values,
+  work: (files: readonly string[]) => Promise<T>,
+): Promise<T> {
+  const folder = mkdtempSync(join(tmpdir(), 'shoal-variables-'));
+  try {
+    const file = join(folder, 'stored.env');
+    writeFileSync(file, envFileText(values), { mode: 0o600 });
+    // It also comes first, so that the user's files can build values from it.
+    return await work([file, ...files, file]);
+  } finally {
+    eraseFolder(folder, [{ name: /^stored\.env$/, holds: 'file' }]);
+  }
+}
+
+const escapes: Values = { '\\': '\\\\', '"': '\\"', $: '$$', '\n': '\\n', '\r': '\\r' };
+
+export const envFileText = (values: Values): string =>
+  Object.entries(values)
+    .map(([name, value]) => `${name}="${value.replaceAll(/[\\"$\n\r]/g, (each) => escapes[each] ?? each)}"\n`)
+    .join('');
 
 async function environmentOf(
   { program, env, name, files }: Probe,

@@ -192,7 +192,7 @@ export function operationFailed(all: Releases, reason: string, migrated?: readon
 }
 
 export interface Success {
-  /** For a deployment, its units. They may differ from an equal release's in what is not an object, such as their order. */
+  /** The units that now run. They may differ from an equal release's in what is not an object, such as their order. */
   readonly units?: readonly Unit[] | undefined;
   /** Services that were taken down and are not among these are forgotten. */
   readonly inFile?: readonly string[] | undefined;

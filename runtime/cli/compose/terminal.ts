@@ -4,7 +4,9 @@ import { spawnSync } from 'node:child_process';
 import { withProjectLock } from '../../admin/deploy/lock.ts';
 import type { LiveProject } from '../../admin/compose/project.ts';
 import type { CommandEvent } from '../../admin/deploy/operation.ts';
-import { requireAllowed } from '../../admin/deploy/release-store.ts';
+import { namespaceFor } from '../../admin/deploy/history.ts';
+import { claimNamespace, requireAllowed } from '../../admin/deploy/release-store.ts';
+import { namespaceOf } from '../../admin/deploy/translate/translate.ts';
 import { computer } from '../../client/computer.ts';
 import type { Streams } from '../../client/remote-command.ts';
 
@@ -61,3 +63,19 @@ export const locked = <T>(
       return work({ ...project, client });
     },
   );
+
+/** Like `locked`, for a setting that may come before the project's first deployment. */
+export async function withOwnNamespace<T>(
+  project: LiveProject,
+  command: string,
+  work: (locked: LiveProject) => Promise<T>,
+): Promise<T> {
+  const { client, name, namespace } = project;
+  if ((await client.get(namespaceOf(project))) === null) await client.apply(namespaceOf(project));
+  return locked(project, command, 'copy', async (held) => {
+    if ((await namespaceFor(held.client, name)) !== namespace)
+      throw new Error(`another project has just taken the namespace ${namespace}; run this again`);
+    await claimNamespace(held.client, namespace, name);
+    return work(held);
+  });
+}

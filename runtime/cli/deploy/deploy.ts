@@ -36,8 +36,10 @@ import type { KnownConfig } from '../../admin/deploy/translate/deployed.ts';
 import { namespaceOf, objectsOf, translate } from '../../admin/deploy/translate/translate.ts';
 import type { Plan } from '../../admin/deploy/translate/translate.ts';
 import type { Unit } from '../../admin/deploy/translate/workload.ts';
+import { storedIn } from '../../admin/deploy/variables/stored.ts';
 import { usageOf } from '../../admin/deploy/variables/usage.ts';
 import { vanishingValues } from '../../admin/deploy/variables/vanishing.ts';
+import { openWithStored } from '../../admin/deploy/variables/with-stored.ts';
 import { rollbackTarget } from '../../admin/deploy/way-back.ts';
 import { computer } from '../../client/computer.ts';
 import { endpointOf } from '../../client/kubeconfig.ts';
@@ -54,6 +56,7 @@ import { release } from './release.ts';
 import { addressLines, reportDomains, warn } from './report.ts';
 import { shortageWarnings } from './shortages.ts';
 import { rollBackProject } from './rollback.ts';
+import { checkStored, openIfReachable } from './stored-variables.ts';
 import { checkVanishing } from './vanishing.ts';
 
 export interface DeployFlags extends ClientFlags, ComposeFlags, SelectionFlags {
@@ -71,6 +74,7 @@ export interface DeployFlags extends ClientFlags, ComposeFlags, SelectionFlags {
   readonly keepSetAside?: boolean;
   readonly to?: number;
   readonly data?: boolean;
+  readonly releaseVariables?: boolean;
   readonly point?: string;
   /** False with --no-restore-point. */
   readonly restorePoint?: boolean;
@@ -86,10 +90,12 @@ export async function deploy(flags: DeployFlags): Promise<void> {
   if (flags.nodes !== undefined && flags.print !== true) throw new WrongCall('--nodes needs --print');
   if (flags.rollback === true) return rollBack(flags);
   if (flags.data === true) throw new WrongCall('--data needs --rollback');
+  if (flags.releaseVariables === true) throw new WrongCall('--release-variables needs --rollback');
   if (flags.to !== undefined) throw new WrongCall('--to needs --rollback');
-  const compose = await openCompose(flags);
-  if (flags.nodes !== undefined) return printObjects(await objectsForNewCluster(compose, flags, flags.nodes));
-  if (flags.print === true) return print(compose, flags);
+  if (flags.nodes !== undefined)
+    return printObjects(await objectsForNewCluster(await openCompose(flags), flags, flags.nodes));
+  if (flags.print === true) return print(await openIfReachable(flags), flags);
+  const compose = await openWithStored(flags, () => clientFor(flags));
   const plan = await withPrepared(compose, flags, undefined, async (_client, prepared, releaseIt) => {
     await releaseIt(prepared.plan);
     const names = new Set(prepared.plan.units.flatMap(({ name, workload }) => [name, ...guestsOf(workload)]));
@@ -182,15 +188,13 @@ async function withPrepared<T>(
       checkDraft(locked, request),
       openReleases(locked, namespace, project.name),
     ]);
-    const comparison = {
-      usage,
-      plan: draft.plan,
-      installed: draft.facts.installed,
-      before: deployedUnits(store.get()),
-    };
+    const { installed } = draft.facts;
+    checkStored(compose, installed, project.name, flags);
+    const comparison = { usage, plan: draft.plan, installed, before: deployedUnits(store.get()) };
     // `run` leaves the deployment of its own service as it is.
     const deployed = services.filter((name) => name !== oneOff);
-    checkVanishing(vanishingValues(comparison, deployed), { isStrict: false, unset: flags.unset ?? [] });
+    const isStrict = Object.keys(storedIn(installed) ?? {}).length > 0;
+    checkVanishing(vanishingValues(comparison, deployed), { isStrict, unset: flags.unset ?? [] });
     const prepared = await prepare(locked, request, draft);
     return work(locked, prepared, async (plan) => {
       const newClaims = plan.claims.filter((claim) => findIn(prepared.facts.installed, claim) === undefined);
@@ -265,7 +269,7 @@ async function sayAddresses(flags: DeployFlags, plan: Plan): Promise<void> {
 /** Runs `shoal deploy --rollback`. It reads the compose file only if the flags don't name the project. */
 async function rollBack(flags: DeployFlags): Promise<void> {
   if (flags.services?.length) throw new WrongCall('--rollback takes the whole project back, so it takes no services');
-  const name = flags.projectName ?? (await (await openCompose(flags)).read()).name;
+  const name = flags.projectName ?? (await (await openCompose(flags)).projectName());
   const endpoint = endpointOf(flags);
   const client = projectClient(endpoint),
     namespace = await namespaceFor(client, name);

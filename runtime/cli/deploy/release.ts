@@ -168,7 +168,8 @@ export async function release(client: Client, next: NextRelease, flags: DeployFl
   await reportUpload({ client, namespace }, point);
   if (failure !== null) return fail(await symptomOf(failure, namespace, flags));
   await forgetPulledImages(client, next);
-  const own = next.rollbackTo === undefined ? { units, inFile: isForRun ? undefined : inFile } : {};
+  // A rollback may have given its release other values, which are now the ones that last worked.
+  const own = { units, inFile: isDeployment(next) ? inFile : undefined };
   const succeeded = (): Releases => operationSucceeded(store.get(), { ...own, now: timeNow() });
   if (!isForRun) {
     await resumeStopped(client, next, changes, flags);

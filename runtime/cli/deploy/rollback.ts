@@ -28,6 +28,7 @@ import { release } from './release.ts';
 import type { NextRelease, ReleaseFailure } from './release.ts';
 import { warn } from './report.ts';
 import { adviceAfterFailure } from './restore-point.ts';
+import { keepsStoredValues, notingChoice, withChosenValues } from './rollback-variables.ts';
 
 export interface Rollback {
   /** It holds the project's lock. */
@@ -47,23 +48,39 @@ export async function rollBackProject(
   { project, namespace, expected }: { project: string; namespace: string; expected: number },
   flags: DeployFlags,
 ): Promise<Plan> {
-  const store = await openReleases(client, namespace, project);
-  const { operation } = store.get();
-  const target = rollbackTarget(store.get(), namespace, flags.to);
+  const opened = await openReleases(client, namespace, project);
+  const { operation } = opened.get();
+  const target = rollbackTarget(opened.get(), namespace, flags.to);
   if (target.number !== expected)
     throw new Error(
       `nothing was changed, because another command has changed the project meanwhile, and a rollback now leads to release ${target.number} instead of ${expected}; see \`shoal compose history\``,
     );
+  const isResumed = operation?.target === target.number && operation.kind !== 'deploy';
+  const keeps = keepsStoredValues(isResumed ? operation : undefined, flags);
+  const store = notingChoice(opened, keeps);
   const rollback = { client, project, namespace, store, target };
   if (flags.to === undefined) await checkDirection(client, namespace, store.get());
-  const isResumed = operation?.target === target.number && operation.kind !== 'deploy';
   const isDataBack = isResumed && isBackAt(operation, flags.point);
-  const { log } = computer().console;
-  if (isDataBack) log('The data is already back. Only the services are left.');
+  if (isDataBack) computer().console.log('The data is already back. Only the services are left.');
   const data = flags.data === true && !isDataBack ? await planDataRollback(rollback, flags.point) : null;
-  let next = await prepareRollback(rollback, flags);
+  const prepared = await prepareRollback(rollback, flags);
   announceDirection(rollback);
+  const next = withChosenValues(prepared, { keeps, restoresData: data !== null || isDataBack });
+  return carryOut(rollback, next, { data, isResumed, isDataBack }, flags);
+}
 
+interface Course {
+  /** Null unless the data is yet to go back. */
+  readonly data: DataPlan | null;
+  readonly isResumed: boolean;
+  readonly isDataBack: boolean;
+}
+
+async function carryOut(rollback: Rollback, planned: NextRelease, course: Course, flags: DeployFlags): Promise<Plan> {
+  const { client, namespace, target } = rollback;
+  const { data, isResumed, isDataBack } = course;
+  const { log } = computer().console;
+  let next = planned;
   if (flags.dryRun === true) {
     await showPlan(rollback, next, data, flags);
     log(`${namespace} can be rolled back. Nothing was changed.`);

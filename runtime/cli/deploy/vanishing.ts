@@ -28,7 +28,10 @@ export function checkVanishing(found: readonly Vanishing[], { isStrict, unset }:
     [
       'nothing was changed, because values would vanish:',
       ...describe(stopping).map((line) => `  ${line}`),
-      'Set each in your shell or env file.',
+      'Set each in your shell or env file, or store it for everyone with `shoal compose env set NAME`.',
+      ...(stopping.some(({ effect }) => effect === 'file')
+        ? ['A stored variable reaches a service without an env_file only if `environment` lists it.']
+        : []),
       `To remove a value on purpose, deploy with ${names.map((name) => `--unset ${name}`).join(' ')}.`,
     ].join('\n'),
   );

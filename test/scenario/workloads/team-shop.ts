@@ -54,7 +54,10 @@ export async function withTeamShop({ file = shopFile, variables, files = {} }, p
     const podOf = (service) => object('apps/deployments', service).spec.template.spec;
     const secret = (name) =>
       Object.fromEntries(
-        Object.entries(object('core/secrets', name).data ?? {}).map(([key, text]) => [key, atob(text)]),
+        Object.entries(object('core/secrets', name).data ?? {}).map(([key, text]) => [
+          key,
+          Buffer.from(text, 'base64').toString(),
+        ]),
       );
     const send = (method, path, body, contentType = 'application/json') =>
       new Promise((answer, broken) =>

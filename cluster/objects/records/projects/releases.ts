@@ -77,6 +77,8 @@ export interface Operation {
   readonly stopped?: readonly string[] | undefined;
   /** The hosts that answered before it or an earlier unfinished attempt. It succeeds only once they answer again. */
   readonly workingHosts?: readonly string[] | undefined;
+  /** A rollback gives its release today's stored variables. */
+  readonly keepsStoredValues?: boolean | undefined;
   /** The command of 0.7.0 or earlier began it, and didn't record whether it is a deployment or a rollback. */
   readonly isKindUnknown?: boolean | undefined;
 }

@@ -19,6 +19,12 @@ export interface Inputs extends Pick<ServiceUsage, 'environment' | 'files' | 'pa
   readonly values: Values;
   /** The container's variables that came from an `env_file`. */
   readonly fromFiles: readonly string[];
+  /** Those of its variables that were stored. */
+  readonly stored?: readonly string[];
+  /** Those that also went into an image, a domain or a port of the project. */
+  readonly pinned?: readonly string[];
+  /** The words of its command and health check that have variables. */
+  readonly words?: readonly string[];
 }
 
 type Secret = KubeObject | Manifest;
@@ -32,12 +38,18 @@ export function inputsSecretsOf(context: ServiceContext): Manifest[] {
   if (usage === undefined || own === undefined || (own.texts.length === 0 && own.listed === undefined)) return [];
   const { environment, files, password, listed } = own;
   const names = own.texts.flatMap(namesIn);
+  const fromFiles = Object.keys(context.service.environment ?? {}).filter((name) => listed?.includes(name) === false);
+  const identities = [...usage.services.values()].flatMap(({ identity }) => identity.flatMap(namesIn));
+  const isOwn = (name: string): boolean => names.includes(name) || fromFiles.includes(name);
   const inputs: Inputs = {
     environment,
     files,
     password,
     values: Object.fromEntries(Object.entries(usage.values).filter(([name]) => names.includes(name))),
-    fromFiles: Object.keys(context.service.environment ?? {}).filter((name) => listed?.includes(name) === false),
+    fromFiles,
+    stored: usage.stored.filter(isOwn).sort(),
+    pinned: [...new Set(identities.filter(isOwn))].sort(),
+    words: [...own.command, ...own.healthcheck],
   };
   return [secretOf(context, 'inputs', { stringData: { [inputsKey]: canonicalText(inputs) } })];
 }
@@ -71,6 +83,9 @@ const isInputs = having({
   password: optional(text),
   values: textMap,
   fromFiles: listOf(text),
+  stored: optional(listOf(text)),
+  pinned: optional(listOf(text)),
+  words: optional(listOf(text)),
 });
 
 export const containerNamed = (workload: unknown, service: string): unknown =>

@@ -9,6 +9,8 @@ export interface Usage {
   readonly values: Values;
   /** Those that Compose has warned of, because they are unset and have no default. */
   readonly blank: readonly string[];
+  /** The names of the stored variables. */
+  readonly stored: readonly string[];
 }
 
 /** A service's texts that have variables, as the file spells them. */
@@ -23,6 +25,8 @@ export interface ServiceUsage {
   readonly healthcheck: readonly string[];
   /** All of them, except those that only a build sees. */
   readonly texts: readonly string[];
+  /** Its image, domains and ports, which a rollback always takes from the release. */
+  readonly identity: readonly string[];
   /** If it has an `env_file`: the variables under `environment`. The others come from the files. */
   readonly listed?: readonly string[] | undefined;
 }

@@ -12,7 +12,8 @@ export async function usageOf(compose: Compose): Promise<Usage> {
   const file = await compose.templates().catch(async () => guessTemplates(await compose.read(), blank));
   const services = servicesUsageIn(file);
   const names = [...services.values()].flatMap(({ texts }) => texts.flatMap(namesIn));
-  return { services, values: await compose.valuesOf([...new Set(names)]), blank };
+  const stored = Object.keys(compose.stored?.values ?? {});
+  return { services, values: await compose.valuesOf([...new Set(names)]), blank, stored };
 }
 
 export const servicesUsageIn = (file: unknown): Usage['services'] =>
@@ -39,6 +40,9 @@ function serviceUsage(file: unknown, service: unknown): ServiceUsage {
     command: templatesIn([rest['entrypoint'], rest['command']]),
     healthcheck: templatesIn(at(service, 'healthcheck.test')),
     texts: templatesIn([rest, environment, files, volumes]),
+    identity: templatesIn(
+      ['image', 'ports', 'expose', 'x-shoal.domain', 'x-shoal.port'].map((path) => at(service, path)),
+    ),
     listed: rest['env_file'] === undefined ? undefined : Object.keys(environment),
   };
 }

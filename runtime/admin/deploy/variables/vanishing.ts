@@ -13,6 +13,7 @@ import type { Inputs } from '../translate/inputs.ts';
 import { interpolate, namesIn, valueIn } from '../translate/interpolation.ts';
 import type { Values } from '../translate/interpolation.ts';
 import type { ServiceUsage, Usage } from '../translate/usage.ts';
+import { storedIn } from './stored.ts';
 
 export interface Vanishing {
   readonly variable: string;
@@ -46,6 +47,7 @@ interface Versions {
 
 export function vanishingValues(comparison: Comparison, services: readonly string[]): Vanishing[] {
   const { usage } = comparison;
+  const stored = storedIn(comparison.installed);
   return services.flatMap((service) => {
     const versions = versionsOf(comparison, service);
     if (versions === undefined) return [];
@@ -60,10 +62,13 @@ export function vanishingValues(comparison: Comparison, services: readonly strin
       if (forPassword.includes(variable)) return 'password';
       return usage.blank.includes(variable) ? 'blank' : 'default';
     }
+    // `env rm` is on purpose. The loss of the whole Secret is not.
+    const wasRemoved = (variable: string): boolean =>
+      stored !== null && inputs?.stored?.includes(variable) === true && valueIn(stored, variable) === undefined;
     return [
       ...[...new Set(lost)].map((variable) => ({ variable, service, effect: effectOf(variable) })),
       ...lostInFiles(versions, usage).map((each) => ({ ...each, service })),
-    ];
+    ].filter(({ variable }) => !wasRemoved(variable));
   });
 }
 

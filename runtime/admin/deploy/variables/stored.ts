@@ -1,0 +1,64 @@
+// A project's stored variables. They live in a Secret apart from its releases, so no rollback or `down -v` touches them.
+
+import type { KubeObject } from '../../../../cluster/objects/types.ts';
+import { ApiError } from '../../../../sdk/client.ts';
+import type { Client } from '../../../../sdk/client.ts';
+import { kinds } from '../installed.ts';
+import { manager } from '../translate/context.ts';
+import type { Manifest } from '../translate/context.ts';
+import { contentOf, secretNamed } from '../translate/inputs.ts';
+import { isVariableName } from '../translate/interpolation.ts';
+import type { Values } from '../translate/interpolation.ts';
+
+const secretName = `${manager}.variables`;
+const recordIn = (namespace: string): Manifest => ({ ...kinds.secret, metadata: { name: secretName, namespace } });
+
+/** Null if the project has never had any. */
+export async function readStored(client: Client, namespace: string): Promise<Values | null> {
+  const secret = await client.get<KubeObject>(recordIn(namespace));
+  return storedIn(secret === null ? [] : [secret]);
+}
+
+/** A user who may not read Secrets can't deploy, but can still look at the project. */
+export const readStoredIfAllowed = (client: Client, namespace: string): Promise<Values | null> =>
+  readStored(client, namespace).catch((error: unknown) => {
+    if (error instanceof ApiError && error.code === 403) return null;
+    throw error;
+  });
+
+/** Ignores what `env set` would refuse, because anyone who may deploy can edit the Secret with kubectl. */
+export function storedIn(installed: readonly KubeObject[]): Values | null {
+  const secret = secretNamed(installed, secretName);
+  if (secret === undefined) return null;
+  const entries = Object.entries(contentOf(secret));
+  return Object.fromEntries(entries.filter(([name, value]) => whyNotStorable(name, value) === null));
+}
+
+/** Null removes a variable. `client` must hold the project's lock. */
+export async function changeStored(
+  client: Client,
+  namespace: string,
+  changes: Readonly<Record<string, string | null>>,
+): Promise<void> {
+  const record = recordIn(namespace);
+  if ((await client.get(record)) === null) await client.apply(record);
+  const data = Object.entries(changes).map(([name, value]) => [
+    name,
+    value === null ? null : Buffer.from(value).toString('base64'),
+  ]);
+  await client.patch(record, { data: Object.fromEntries(data) });
+}
+
+/** Compose acts on some of these even in an env file, and older versions pass a file's variables on to Git and ssh. */
+const programSettings = [
+  /^(COMPOSE|DOCKER|BUILDX|BUILDKIT|LD|DYLD|XDG)_/i,
+  /^(PATH|HOME|PWD|USERPROFILE|TMPDIR|BASH_ENV|GODEBUG|SSL_CERT_(FILE|DIR)|(HTTPS?|ALL|NO)_PROXY)$/i,
+  /^(GIT_(SSH|SSL|CONFIG|EXEC|ASKPASS|PROXY|DIR|TEMPLATE|TRACE|ALLOW)|SSH_(ASKPASS|AUTH_SOCK))/i,
+];
+
+export function whyNotStorable(name: string, value: string): string | null {
+  if (!isVariableName(name)) return 'a name has only letters, digits and _, and starts with no digit';
+  if (programSettings.some((pattern) => pattern.test(name)))
+    return "it would configure programs on each deployer's computer; if a service needs it, store it under another name";
+  return value.includes('\0') ? "a value can't contain a NUL character" : null;
+}

@@ -1,0 +1,117 @@
+// `shoal compose env`: sets, imports, lists and removes the variables that the cluster stores for a project.
+
+import { isUtf8 } from 'node:buffer';
+import { readFileSync } from 'node:fs';
+import { buffer } from 'node:stream/consumers';
+import { nameProject } from '../../admin/compose/project.ts';
+import type { LiveProject, ProjectFlags } from '../../admin/compose/project.ts';
+import { findCompose, openCompose } from '../../admin/deploy/compose.ts';
+import { envFilesOf, envFileText, readEnvFile } from '../../admin/deploy/env-files.ts';
+import { valueIn } from '../../admin/deploy/translate/interpolation.ts';
+import type { Values } from '../../admin/deploy/translate/interpolation.ts';
+import { compare } from '../../admin/deploy/variables/differences.ts';
+import { changeStored, readStored, whyNotStorable } from '../../admin/deploy/variables/stored.ts';
+import { computer } from '../../client/computer.ts';
+import { warn } from '../deploy/report.ts';
+import { WrongCall } from '../terminal/arguments.ts';
+import { askSecret } from '../terminal/ask.ts';
+import { locked, withOwnNamespace } from './terminal.ts';
+
+export interface ImportFlags extends ProjectFlags {
+  readonly replace?: boolean;
+}
+
+export interface ListFlags extends ProjectFlags {
+  readonly values?: boolean;
+}
+
+export async function set(words: readonly string[], flags: ProjectFlags): Promise<void> {
+  const pairs = words.map((word) => word.split(/=(.*)/s));
+  if (pairs.length > 1 && pairs.some(([, value]) => value === undefined))
+    throw new WrongCall('expected NAME=VALUE for each variable, or a single NAME whose value is on the standard input');
+  const values = new Map<string, string>();
+  for (const [name = '', given] of pairs) {
+    const value = given ?? (whyNotStorable(name, '') === null ? await readValue(name) : '');
+    const problem = whyNotStorable(name, value);
+    if (problem !== null) throw new WrongCall(`can't store "${name}": ${problem}`);
+    values.set(name, value);
+  }
+  await store(await nameProject(flags), Object.fromEntries(values), true);
+}
+
+async function readValue(name: string): Promise<string> {
+  const { stdin } = computer().process;
+  const bytes = stdin.isTTY ? Buffer.from(await askSecret(`${name}: `)) : await buffer(stdin);
+  if (!isUtf8(bytes)) throw new Error(`the value of ${name} is not UTF-8 text; encode it, for example in base64`);
+  const value = bytes.toString().replace(/\r?\n$/, '');
+  // An empty pipe is more likely a command that has failed.
+  if (value === '') throw new WrongCall(`got no value for ${name}; to store an empty one, pass ${name}=`);
+  return value;
+}
+
+export async function importFile(file: string | undefined, flags: ImportFlags): Promise<void> {
+  const paths = file === undefined ? envFilesOf(flags, (await openCompose(flags)).directory) : [file];
+  if (paths.length === 0) throw new WrongCall('the project has no .env; name the file to import');
+  let found: Values = {};
+  for (const path of paths) found = { ...found, ...(await valuesIn(path)) };
+  const storable = Object.entries(found).filter(([name, value]) => {
+    const problem = whyNotStorable(name, value);
+    if (problem !== null) warn(`${name} is left out: ${problem}`);
+    return problem === null;
+  });
+  if (storable.length === 0) throw new Error(`${paths.join(', ')} has no variables to store`);
+  await store(await nameProject(flags), Object.fromEntries(storable), flags.replace === true);
+}
+
+async function valuesIn(path: string): Promise<Values> {
+  const bytes = readFileSync(path);
+  if (!isUtf8(bytes) || bytes.includes(0))
+    throw new Error(`${path} is not UTF-8 text, which Compose needs; save it as UTF-8`);
+  if (/\r(?!\n)/.test(bytes.toString()))
+    throw new Error(`${path} has lines that end in CR alone; save it with LF or CRLF`);
+  const { values, blank } = await readEnvFile(await findCompose(), path);
+  // The name may be a piece of a password, so it isn't printed.
+  if (blank.length > 0)
+    throw new Error(
+      `nothing was stored, because a value in ${path} uses a variable that is not set. If a $ is part of a value, put that value in single quotes`,
+    );
+  return values;
+}
+
+async function store(project: LiveProject, values: Values, mayReplace: boolean): Promise<void> {
+  const { added, changed } = await withOwnNamespace(project, 'env', async ({ client, namespace }) => {
+    const difference = compare((await readStored(client, namespace)) ?? {}, values);
+    if (difference.changed.length > 0 && !mayReplace)
+      throw new Error(
+        `nothing was stored, because ${project.name} has other values for ${difference.changed.join(', ')}; to replace them, pass --replace`,
+      );
+    await changeStored(client, namespace, values);
+    return difference;
+  });
+  const { log } = computer().console;
+  if (added.length > 0) log(`Stored for ${project.name}: ${added.join(', ')}`);
+  if (changed.length > 0) log(`Replaced for ${project.name}: ${changed.join(', ')}`);
+  log(added.length + changed.length > 0 ? nextDeployment : `${project.name} already has these values.`);
+}
+
+const nextDeployment = 'The services get this change with the next `shoal deploy`.';
+
+export async function list(flags: ListFlags): Promise<void> {
+  const { client, name, namespace } = await nameProject(flags);
+  const values = (await readStored(client, namespace)) ?? {};
+  const names = Object.keys(values).sort();
+  if (names.length === 0) return computer().console.error(`The project ${name} has no stored variables.`);
+  computer().console.log(flags.values === true ? envFileText(values).trimEnd() : names.join('\n'));
+}
+
+export async function remove(names: readonly string[], flags: ProjectFlags): Promise<void> {
+  const project = await nameProject(flags);
+  const values = (await readStored(project.client, project.namespace)) ?? {};
+  const unknown = names.filter((name) => valueIn(values, name) === undefined);
+  if (unknown.length > 0)
+    throw new Error(`nothing was removed, because ${project.name} has no stored variable ${unknown.join(', ')}`);
+  await locked(project, 'env', 'copy', ({ client, namespace }) =>
+    changeStored(client, namespace, Object.fromEntries(names.map((name) => [name, null]))),
+  );
+  computer().console.log(`Removed from ${project.name}: ${names.join(', ')}\n${nextDeployment}`);
+}

@@ -1,0 +1,45 @@
+// What commands say about a project's stored variables.
+
+import { sameContent } from '../../../cluster/canonical.ts';
+import type { KubeObject } from '../../../cluster/objects/types.ts';
+import type { Client } from '../../../sdk/client.ts';
+import { projectClient } from '../../admin/deploy/client.ts';
+import type { Compose, ComposeFlags } from '../../admin/deploy/compose.ts';
+import { storedIn } from '../../admin/deploy/variables/stored.ts';
+import { openWithStored } from '../../admin/deploy/variables/with-stored.ts';
+import { endpointOf } from '../../client/kubeconfig.ts';
+import type { ClientFlags } from '../../client/requests.ts';
+import { warn } from './report.ts';
+
+/** For commands that also work without a cluster. */
+export function openIfReachable(flags: ClientFlags & ComposeFlags): Promise<Compose> {
+  let hasCluster = false;
+  function connect(): Client {
+    const client = projectClient(endpointOf(flags));
+    hasCluster = true;
+    return client;
+  }
+  return openWithStored(flags, connect, ({ message }) => {
+    if (hasCluster) warn(`any stored variables are left out: ${message}`);
+  });
+}
+
+/** Call it under the project's lock. An env file that is named and disagrees is likely meant for another project. */
+export function checkStored(
+  { stored }: Compose,
+  installed: readonly KubeObject[],
+  project: string,
+  flags: ComposeFlags,
+): void {
+  if (stored === undefined) return;
+  if (!sameContent(stored.values, storedIn(installed)))
+    throw new Error("nothing was changed, because the project's stored variables have just changed; run this again");
+  if (stored.overridden.length === 0) return;
+  const disagreement = `${project} has stored values for ${stored.overridden.join(', ')} that differ from yours`;
+  if (flags.envFile === undefined)
+    return warn(`${disagreement}. The stored ones count; \`shoal compose env set\` changes them`);
+  throw new Error(
+    `nothing was changed, because ${disagreement}.\n` +
+      'If --env-file is meant for another project, name that with -p. To store your values, run `shoal compose env import --replace FILE`.',
+  );
+}
