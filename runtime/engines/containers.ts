@@ -9,6 +9,7 @@ import { processImages } from './images/archive.ts';
 import { createProcessRuntime } from './process.ts';
 import type { Traffic } from '../network/traffic.ts';
 import { installTiny } from './images/install.ts';
+import type { Thresholds } from '../../cluster/ports/pressure.ts';
 import type { EngineFiles } from '../storage/volumes/node-storage.ts';
 import { selectEngine } from './docker/discovery.ts';
 import type { RuntimeStorage } from '../host/pressure.ts';
@@ -40,6 +41,8 @@ export interface ContainersOptions {
   readonly images?: ClusterImages;
   /** Without it, log collectors don't find the containers' logs. */
   readonly podLogs?: PodLogs | undefined;
+  /** The node's eviction thresholds. */
+  readonly thresholds?: Thresholds | undefined;
   readonly deliver: (event: ContainersEvent) => void;
   readonly log: (line: string) => void;
 }
@@ -124,7 +127,7 @@ async function leaveEngine({ dir, endpoint, owner, log }: ContainersOptions, nam
 }
 
 async function openDockerOrProcesses(options: ContainersOptions): Promise<Containers> {
-  const { choice, owner, dir, hostIP, images, podLogs, deliver, log } = options;
+  const { choice, owner, dir, hostIP, images, podLogs, thresholds, deliver, log } = options;
   const discovery = choice === 'process' ? { problem: '--runtime process' }
     : await selectEngine(dir, options.engine !== null);
   const found = 'version' in discovery ? discovery : null, problem = 'problem' in discovery ? discovery.problem : '';
@@ -134,7 +137,7 @@ async function openDockerOrProcesses(options: ContainersOptions): Promise<Contai
       : `Docker ${engine}, in which this peer's containers run, does not answer: the node is not ready until `
         + `it does (start Docker, or use --runtime process): ${problem}`);
     const network = options.podNetwork?.openBridge(dir) ?? null, reachesPods = options.podNetwork?.reachesPods ?? true;
-    const runtime = createDockerRuntime({ owner, dir, hostIP, deliver, network, reachesPods, images, podLogs });
+    const runtime = createDockerRuntime({ owner, dir, hostIP, deliver, network, reachesPods, images, podLogs, thresholds });
     const docker = withApiVersion(dockerClient()), features = await dockerFeatures(found && docker, engine, reachesPods);
     return Object.assign(runtime, { version: `docker://${engine}`, storage: dockerStorage(docker, dir), engine, features });
   }

@@ -49,6 +49,7 @@ import { setOomGroup } from './docker/oom-group.ts';
 import { imageRef } from './images/image-ref.ts';
 import type { PodLogs } from './shared/pod-logs.ts';
 import { weighPodOf } from './shared/pod-cgroup.ts';
+import type { Thresholds } from '../../cluster/ports/pressure.ts';
 import { graceSecondsOf } from './shared/grace.ts';
 
 export interface DockerOptions {
@@ -67,6 +68,7 @@ export interface DockerOptions {
   readonly images?: ClusterImages | undefined;
   /** Without it, log collectors don't find the containers' logs. */
   readonly podLogs?: PodLogs | undefined;
+  readonly thresholds?: Thresholds | undefined;
   readonly deliver: (event: ContainersEvent) => void;
 }
 
@@ -92,7 +94,7 @@ export function probeReach(socketPath?: string): Promise<EngineReach | null> {
 export function createDockerRuntime(options: DockerOptions): DockerRuntime {
   const docker = withApiVersion(engine(options.socketPath)), messages = openMessages(docker, options.dir);
   const { owner, hostIP, dir, podLogs, network = null } = options;
-  const disk = dockerImageDisk(docker, owner, (id) => remove(machine, id));
+  const disk = dockerImageDisk(docker, owner, (id) => remove(machine, id), options.thresholds);
   const own = { store: dockerImages(docker), pulled: openPulledImages(options.dir), disk };
   const machine: Machine = {
     docker, owner, hostIP, dir, messages, network, podLogs, ...own, images: podImages(own, options.dir, options.images),

@@ -86,6 +86,7 @@ export async function openNodeHost({
       endpoint: given.runtimeEndpoint,
       images: imageStore,
       podLogs: createPodLogs(logDirs, warn),
+      thresholds: given.evictionHard,
       choice: given.runtime,
       engine: given.engine,
       dir: join(dir, 'runtime'),

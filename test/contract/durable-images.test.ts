@@ -1,6 +1,7 @@
 // Images in a real Docker and containerd after a power cut, which leaves their metadata whole and their files empty.
 
 import { globSync, mkdtempSync, readFileSync, truncateSync, utimesSync } from 'node:fs';
+import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { createHash } from 'node:crypto';
@@ -155,6 +156,39 @@ onDocker('images from before the journal stay usable, unless they prove damaged'
   await peer.bringBuiltin(sandboxImage.name);
   assert.is(contentsOf('g'), 'whole');
   assert.match(contentsOf('tiny'), 'ELF');
+  await peer.close();
+});
+
+onDocker('a check waits for room, since Docker writes the whole export to its disk', async (dir) => {
+  if (!hasClassicStore()) return;
+  const old = startPeer(dir, 'first');
+  const id = await old.fetch('n:1');
+  await old.close();
+  truncateSync(pathOf('n'));
+
+  const tight = dockerImageDisk(docker, 'us', never, { 'nodefs.available': { percent: 100 } });
+  const refusal = Promise.withResolvers();
+  const verify = () => tight.verify(id).finally(() => setImmediate(refusal.resolve));
+  assert.match(await tight.verify(id).catch(String), 'to export the image, but its disk can spare 0Mi');
+  const crowded = startPeer(dir, 'second', { verify });
+  assert.ok(crowded.isFlushed(id, 'n:1'));
+  await refusal.promise;
+  assert.is((await crowded.find('n:1')).id, id);
+  await crowded.close();
+
+  const roomy = startPeer(dir, 'second');
+  await until('the check', async () => roomy.isFlushed(id, 'n:1') && (await roomy.find('n:1')) === null);
+  await roomy.close();
+});
+
+onDocker('an image that an interrupted pull brought before the boot is ours, also without its record', async (dir) => {
+  if (hasClassicStore()) return;
+  const first = startPeer(dir, 'first');
+  await new Promise((loaded) => first.bring('o:1', 'o:1', async () => never(loaded(await load('o:1')))));
+  await first.close();
+  const ambiguousTagTimeMs = async (id) => (await engine.disk.ambiguousTagTimeMs(id)) - uptime() * 1_000;
+  const peer = startPeer(dir, 'second', { ambiguousTagTimeMs });
+  assert.is(await peer.find('o:1'), null);
   await peer.close();
 });
 

@@ -1,23 +1,26 @@
 // Docker's images as files on its disk.
 
-import { addAbortSignal } from 'node:stream';
-import type { Readable } from 'node:stream';
+import { addAbortSignal, Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { promisify } from 'node:util';
 import type Dockerode from 'dockerode';
 import { limits } from '../../../cluster/limits.ts';
+import type { Thresholds } from '../../../cluster/ports/pressure.ts';
 import { flushFileSystems } from '../../host/flush.ts';
+import { floorBytes, NoRoom } from '../../storage/room.ts';
 import type { EngineDisk } from '../images/durable-images.ts';
 import { label } from '../shared/labels.ts';
 import { imageStoreOf, usesContainerdStore } from '../shared/runtime-storage.ts';
 import type { DockerInfo } from '../shared/runtime-storage.ts';
 import { scratchLabel } from './engine-files.ts';
+import { exportWithRoom, urgentFloor } from './export-room.ts';
 import { reportsDamage } from './images.ts';
 
 export function dockerImageDisk(
   docker: Dockerode,
   owner: string,
   removeContainer: (id: string) => Promise<unknown>,
+  thresholds?: Thresholds,
 ): EngineDisk {
   return {
     async flush() {
@@ -28,16 +31,23 @@ export function dockerImageDisk(
     async verify(id) {
       // The classic store builds an export from the unpacked files, and checks each. containerd's exports the download.
       if (usesContainerdStore((await docker.info()) as DockerInfo)) return 'unknown';
-      let archive: Readable | undefined;
+      const abortSignal = AbortSignal.timeout(limits.imagePullTimeoutMs);
+      const open = async (): Promise<Readable> =>
+        addAbortSignal(abortSignal, (await docker.getImage(id).get()) as Readable);
       try {
-        archive = (await docker.getImage(id).get()) as Readable;
-        await finished(archive.resume(), { signal: AbortSignal.timeout(limits.imagePullTimeoutMs) });
+        await finished(
+          Readable.from(exportWithRoom(docker, id, (path) => floorBytes(path, thresholds), open)).resume(),
+        );
         return 'intact';
       } catch (error) {
+        if (error instanceof NoRoom) throw error;
         return reportsDamage(error) ? 'damaged' : 'unknown';
-      } finally {
-        archive?.destroy();
       }
+    },
+    async ambiguousTagTimeMs(id) {
+      if (!usesContainerdStore((await docker.info()) as DockerInfo)) return null;
+      const { Metadata } = (await docker.getImage(id).inspect()) as { Metadata?: { LastTagTime?: string } };
+      return Date.parse(Metadata?.LastTagTime ?? '') || Date.now();
     },
     async firstLayerOf(id) {
       try {
@@ -53,8 +63,10 @@ export function dockerImageDisk(
       );
       // The client's own call takes one name. It drops the last character of a path with a query.
       const request = { path: `/images/get?${names}&`, method: 'GET', isStream: true, statusCodes: { 200: true } };
-      const archive = await promisify(docker.modem.dial.bind(docker.modem))(request);
-      yield* addAbortSignal(signal, archive as Readable);
+      const dial = promisify(docker.modem.dial.bind(docker.modem));
+      yield* exportWithRoom(docker, id, urgentFloor, async () =>
+        addAbortSignal(signal, (await dial(request)) as Readable),
+      );
     },
     async release({ id }) {
       const users = (await docker.listContainers({ all: true })).filter(({ ImageID }) => ImageID === id);

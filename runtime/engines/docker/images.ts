@@ -10,6 +10,7 @@ import type { BuiltinImage } from '../images/archive.ts';
 import { DamagedImage } from '../images/damaged-image.ts';
 import { messageOf, statusOf } from '../shared/errors.ts';
 import { pullWithCredentials, serverAddress } from '../shared/host-credentials.ts';
+import { exportWithRoom, urgentFloor } from './export-room.ts';
 import { ignoring } from './idempotent.ts';
 import type { EngineImages, LocalImage } from '../images/pod-images.ts';
 import { inspectedImageText } from '../images/inspected-image.ts';
@@ -34,7 +35,8 @@ export function dockerImages(docker: Dockerode): EngineImages {
       return arrivedImageId(docker, name);
     },
     async *save(id, signal) {
-      yield* addAbortSignal(signal, (await docker.getImage(id).get()) as Readable);
+      const open = async (): Promise<Readable> => addAbortSignal(signal, (await docker.getImage(id).get()) as Readable);
+      yield* exportWithRoom(docker, id, urgentFloor, open);
     },
     list: async () =>
       (await docker.listImages({ all: true })).map(({ Id, RepoTags, RepoDigests, Size }) => ({

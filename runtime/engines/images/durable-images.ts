@@ -5,10 +5,12 @@
 // earlier boot left in the journal is suspect: unless it proves intact, it counts as absent, and the next fetch replaces it.
 
 import { rm } from 'node:fs/promises';
+import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { limits } from '../../../cluster/limits.ts';
 import { fullName, hexOfDigest, parseImageName } from '../../../cluster/objects/records/images/image-name.ts';
 import { currentBoot } from '../../host/proc.ts';
+import { NoRoom } from '../../storage/room.ts';
 import { builtinImages } from './archive.ts';
 import { DamagedImage } from './damaged-image.ts';
 import { openImageJournal } from './image-journal.ts';
@@ -25,8 +27,10 @@ type Verdict = 'intact' | 'damaged' | 'unknown';
 export interface EngineDisk extends Exporter {
   /** Writes out the file systems that hold the engine's images. */
   flush(): Promise<void>;
-  /** Compares the image's files with their checksums, if the engine can. */
+  /** Compares the image's files with their checksums, if the engine can. It may reject with `NoRoom`. */
   verify(id: string): Promise<Verdict>;
+  /** When the image got its name, if the engine gives digests to built images too, so that they look like pulled ones. */
+  ambiguousTagTimeMs?(id: string): Promise<number | null>;
   /** Its digest. Null if the image is too damaged to tell. */
   firstLayerOf(id: string): Promise<string | null>;
   /** Removes this peer's stopped containers of the image, which would keep its layers, unless others use it too. */
@@ -48,6 +52,8 @@ interface Removal {
 }
 
 const flushRetryMs = 30_000;
+/** A check that lacked room is tried again after this long. */
+const verifyRetryMs = 3_600_000;
 
 export class DurableImages {
   readonly #store: EngineImages;
@@ -63,6 +69,8 @@ export class DurableImages {
   readonly #verdicts = new Map<string, Promise<Verdict>>();
   /** The names of the suspects whose replacement has failed. */
   readonly #irreplaceable = new Set<string>();
+  /** The unverified images for whose check the disk had no room. */
+  readonly #postponed = new Set<string>();
   #recovery: Promise<void> | null = null;
   #lastFlush: Promise<unknown> = Promise.resolve();
   #nextFlush: Promise<void> | null = null;
@@ -104,7 +112,8 @@ export class DurableImages {
 
   /** Whether the image is on disk. `image` is the pod's name for it. An unverified one is checked in the background. */
   isFlushed(id: string, image: string): boolean {
-    if (this.#journal.unverified.has(id) && !this.#isVerifying) void this.#verify(id);
+    const isDue = this.#journal.unverified.has(id) && !this.#postponed.has(id);
+    if (isDue && !this.#isVerifying) void this.#verify(id);
     const names = [image, ...(this.#pulled.get(id)?.names ?? [])];
     return ![...this.#journal.arrivals].some((arrival) => names.includes(arrival.image) && isNew(arrival, id));
   }
@@ -114,7 +123,7 @@ export class DurableImages {
     await this.#recovered();
     const { arrivals, interrupted, suspects, unverified, save } = this.#journal;
     const trusted = (await this.#prune()).filter((id) => !suspects.has(id));
-    const arrival = { name, image, boot: this.#boot, before: trusted.map(shortId) };
+    const arrival = { name, image, boot: this.#boot, begunAtMs: Date.now(), before: trusted.map(shortId) };
     arrivals.add(arrival);
     // A pod doesn't wait for this write, which begins before the engine's first.
     void save();
@@ -212,11 +221,20 @@ export class DurableImages {
     const image = await this.#listed(arrival.name);
     if (image === undefined || !isNew(arrival, image.id)) return null;
     // The host's owner may have built an image of this name since.
-    const isFetched = isLoaded(arrival) || (image.repoDigests ?? []).length > 0;
+    const isFetched = isLoaded(arrival) || (await this.#isPulled(arrival, image));
     if (!isFetched && this.#pulled.get(image.id) === undefined) return null;
     const tags = image.tags.filter((tag) => isSameName(tag, arrival.name));
     if (!isBuiltin(arrival.name)) this.#pulled.add(image.id, arrival.image, tags, true);
     return image;
+  }
+
+  async #isPulled({ begunAtMs = Infinity }: Arrival, { id, repoDigests = [] }: StoredImage): Promise<boolean> {
+    if (repoDigests.length === 0) return false;
+    const taggedAtMs = (await this.#disk.ambiguousTagTimeMs?.(id)) ?? null;
+    if (taggedAtMs === null) return true;
+    // An image from this boot has met no power cut, so in doubt it is the owner's, and is merely never collected.
+    const bootedAtMs = Date.now() - uptime() * 1_000;
+    return taggedAtMs < Math.min(bootedAtMs, begunAtMs + limits.imagePullTimeoutMs);
   }
 
   /** Docker fetches an image with damaged layers without complaint, but then can't describe it. */
@@ -342,7 +360,10 @@ export class DurableImages {
   /** Callers share a check, which reads the whole image. A suspect is checked only once. */
   #verdictOn(id: string): Promise<Verdict> {
     const check = async (): Promise<Verdict> => {
-      const verdict = await this.#disk.verify(id).catch((): Verdict => 'unknown');
+      const verdict = await this.#disk.verify(id).catch((error: unknown): Verdict => {
+        if (error instanceof NoRoom) this.#postpone(id);
+        return 'unknown';
+      });
       if (verdict === 'intact' || !this.#journal.suspects.has(id)) this.#verdicts.delete(id);
       return verdict;
     };
@@ -377,8 +398,15 @@ export class DurableImages {
     const verdict = await this.#verdictOn(id);
     this.#isVerifying = false;
     if (verdict === 'damaged') this.#journal.suspects.add(id);
+    if (this.#postponed.has(id)) return;
     this.#journal.unverified.delete(id);
     await this.#journal.save();
+  }
+
+  #postpone(id: string): void {
+    if (this.#postponed.has(id)) return;
+    this.#postponed.add(id);
+    setTimeout(() => this.#postponed.delete(id), verifyRetryMs).unref();
   }
 
   #isOurs({ id, tags }: StoredImage): boolean {

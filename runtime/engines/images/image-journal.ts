@@ -11,6 +11,8 @@ export interface Arrival {
   /** The name by which a pod asked for it. */
   readonly image: string;
   readonly boot: string;
+  /** Absent in releases before 0.10.0. */
+  readonly begunAtMs?: number;
   /** The short ids of the images that the engine had before. */
   readonly before: readonly string[];
 }
