@@ -1,6 +1,7 @@
 // The systemd unit that `shoal install` writes, and where the service keeps its files.
 
 import { allocatorSettings } from '../host/allocator.ts';
+import { vpnUnits } from '../host/vpn-units.ts';
 
 export const serviceName = 'shoal.service';
 
@@ -44,6 +45,7 @@ Wants=network-online.target${engine}
 # A shutdown stops units in reverse order, so the peer can still stop its pods gracefully.
 After=network-online.target remote-fs.target time-sync.target dbus.service
 After=docker.service snap.docker.dockerd.service containerd.service podman.socket podman.service
+After=${vpnUnits()}
 RequiresMountsFor=${quoted(dir)}
 # Wait for a disk of volumes, even with nofail. If it never comes, the peer still votes, and only the claims' pods wait.
 Wants=${mountUnitOf(`${dir}/volumes`)}

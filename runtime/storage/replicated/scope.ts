@@ -15,6 +15,7 @@ import { messageOf } from '../../../cluster/error-message.ts';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import { runTool } from '../../host/command.ts';
 import { replaceFile } from '../../host/replace-file.ts';
+import { vpnUnits } from '../../host/vpn-units.ts';
 import { readText, runningDaemons } from './daemon.ts';
 import { runDirectory } from './paths.ts';
 
@@ -112,6 +113,7 @@ Description=Mounts of Shoal's replicated volumes
 Before=shoal.service docker.service containerd.service
 # systemd itself unmounts the volumes once remote-fs.target has stopped, and would wait for a stalled one.
 After=network.target network-online.target remote-fs.target
+After=${vpnUnits()}
 RequiresMountsFor=${quoted(join(dir, 'volumes'))}
 StopWhenUnneeded=yes
 IgnoreOnIsolate=yes

@@ -9,6 +9,7 @@ import { shutdownGrace } from '../../../../runtime/cli/start/host-shutdown.ts';
 import { joinTarget } from '../../../../runtime/cli/host/install.ts';
 import { dataDirectoryOf, environmentText, unitText } from '../../../../runtime/admin/service-unit.ts';
 import { atLevel, createLog } from '../../../../runtime/host/logging.ts';
+import { vpnUnits } from '../../../../runtime/host/vpn-units.ts';
 import { writeSettings } from '../../../../runtime/peer/settings.ts';
 
 test('paths stay paths in the unit, and it outwaits the grace period', () => {
@@ -23,6 +24,16 @@ test('paths stay paths in the unit, and it outwaits the grace period', () => {
   for (const dir of ['/a\nb', '/%h', '/$HOME', '/a"b']) assert.throws(() => unit(dir), /choose a path/);
   assert.is(environmentText({ DOCKER_HOST: 'unix:///d', SHOAL_TOKEN: 'secret' }), 'DOCKER_HOST="unix:///d"\n');
   assert.is(environmentText({ HTTPS_PROXY: 'p:3128', no_proxy: '.lan' }), 'HTTPS_PROXY="p:3128"\nno_proxy=".lan"\n');
+});
+
+test("a shutdown stops the peer before the host's VPNs", () => {
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-tunnels-'));
+  for (const name of ['office.conf', 'wg0.conf', 'key', 'a b.conf']) writeFileSync(join(dir, name), '');
+  const units = vpnUnits(dir);
+  rmSync(dir, { recursive: true });
+  assert.equal(units.match(/wg-quick\S+/g), ['wg-quick@wg0.service', 'wg-quick@office.service']);
+  assert.is(vpnUnits(dir), units.replace(' wg-quick@office.service', ''));
+  assert.match(unitText({ command: ['/s'], dir: '/d', shutdownGraceMs: 0 }), '\nAfter=tailscaled.service ');
 });
 
 test('install joins once, and never creates or switches a cluster by mistake', async () => {
