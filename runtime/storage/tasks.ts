@@ -10,6 +10,7 @@ import type { Thresholds } from '../../cluster/ports/pressure.ts';
 import { mainSession } from '../../cluster/ports/volume-tasks.ts';
 import type { TaskCall, TaskReply, VolumeTasksPort } from '../../cluster/ports/volume-tasks.ts';
 import { toolEnvironment } from '../host/launcher.ts';
+import { clockOffsetVariable, earlierClockOffsetMs } from './clock-steps.ts';
 import { sessionSuffix, sessionsWithScratch } from './task-scratch.ts';
 import { guardThaw } from './thaw-guard.ts';
 import type { TaskProgress } from '../../cluster/objects/records/backups/task-progress.ts';
@@ -86,6 +87,7 @@ function startSession(dir: string, id: number): Session {
     dir,
     String(id),
   ];
+  env[clockOffsetVariable] = String(earlierClockOffsetMs());
   const child = spawn('flock', command, { cwd: '/', env, detached: true });
   let pending: { pids: Pids; findPids(): Pids; done(reply: TaskReply): void } | null = null;
   let progress: TaskProgress | null = null;

@@ -145,6 +145,18 @@ onDisk('a write during the pause fails the copy', () =>
   }),
 );
 
+onDisk('a second pause keeps the passes, but copies again what the first one copied', () =>
+  withTree(async ({ sh, start, complete }) => {
+    sh('head -c 5000 /dev/urandom >idle');
+    const paused = [];
+    const mirror = await start({ begin: (step, bytes) => step === 'copying' && paused.push(bytes) });
+    sh('echo 1 >late');
+    await mirror.finish(signal);
+    await complete(mirror);
+    assert.equal(paused, [2, 2]);
+  }),
+);
+
 onDisk('a copy that has lost a file since its pass is not sealed', () =>
   withTree(async ({ to, sh, start, complete }) => {
     sh('echo 1 >file');
@@ -170,6 +182,70 @@ onDisk('a file that was listed in the middle of a write is left for the next pas
     const file = { path: './file', device: `${dev}`, inode: `${ino}`, changedAtNs: ctimeNs };
     const copy = (bytes) => copyBatch({ from, to, work: to, verifies: true }, [{ ...file, bytes }], signal);
     assert.equal([(await copy(2)).length, (await copy(4)).length], [0, 1]);
+  }),
+);
+
+const setAttribute = (name, value, path) => `python3 -c "import os; os.setxattr('${path}', '${name}', ${value})"`;
+
+onDisk('the pause reads only the directories that have changed', () =>
+  withTree(async ({ to, sh, start, complete }) => {
+    // The lengths of these names cross the point at which a record's length needs another digit.
+    sh(
+      `for n in $(seq 84 94); do mkdir $(printf %0\${n}d 0); done; mkdir -m 701 idle changed "$(printf 'odd\\377\\n=')"`,
+    );
+    sh(`ln -s nowhere idle/link; ${setAttribute('user.a', 'bytes(range(256))', 'idle')}`);
+    sh(setAttribute('user.old', "b'1'", 'changed'));
+    const mirror = await start();
+    sh(`python3 -c "import os; os.removexattr('changed', 'user.old')"`);
+    await mirror.finish(signal);
+    assert.is(sh(`tar -tf ${to}.passes/skeleton.tar | sort`).toString(), './changed/\n./idle/link\n');
+    await complete({ ...mirror, finish() {} });
+  }),
+);
+
+onDisk('empty files keep their attributes without GNU cp', () =>
+  withTree(async ({ sh, start, complete, replaceCp }) => {
+    replaceCp('exit 1');
+    sh(`mkdir a; touch a/early; ln a/early twin; ${setAttribute('user.a', "b'1'", 'twin')}`);
+    const mirror = await start();
+    sh(`touch late; ${setAttribute('user.b', "b'2'", 'late')}`);
+    await complete(mirror);
+  }),
+);
+
+onDisk('a verified copy fails if an attribute does not fit, but not if it belongs to one file system', () =>
+  withTree(async ({ sh, start, replaceCp }) => {
+    const warnOf = (text) => replaceCp(`/bin/cp "$@"; [ "$1" = --version ] || echo "cp: ${text}" >&2`);
+    sh('echo 1 >file');
+    warnOf("setting attribute 'user.stream' for '3': No space left on device");
+    assert.match(await start().then(String, String), 'no room for the extended attribute "user.stream"');
+    warnOf("setting attributes for '3': Operation not supported");
+    assert.ok(await start());
+  }),
+);
+
+onDisk('a sparse file is compared in its data and in its holes', () =>
+  withTree(async ({ to, sh, start, complete, replaceCp }) => {
+    sh('echo 1 >file; truncate -s 33333333 file; echo 2 >>file');
+    await complete(await start());
+    for (const offset of [0, 20_000_000]) {
+      const damage = `echo x | dd of=$f bs=1 seek=${offset} conv=notrunc status=none; touch -r ${to}/../from/file $f`;
+      replaceCp(`/bin/cp "$@"; [ "$1" = --version ] || for f in ${to}.passes/[0-9]*; do ${damage}; done`);
+      assert.match(await start().then(String, String), /Content mismatch|Contents differ/);
+    }
+  }),
+);
+
+onDisk('an open file is left for the pause although the clock has stepped ahead since its last write', () =>
+  withTree(async ({ from, sh, start }) => {
+    sh('echo 1 >open');
+    const descriptor = openSync(join(from, 'open'), 'r+');
+    const totals = [];
+    const { now } = Date;
+    Date.now = () => now() + 600_000;
+    await start({ begin: (_, bytes) => totals.push(bytes) }).finally(() => (Date.now = now));
+    closeSync(descriptor);
+    assert.is(Math.max(...totals), 0);
   }),
 );
 

@@ -1,10 +1,10 @@
 // A session's part of a move: it fills the new volume from the local one, mostly before the pods stop.
 
-import { replaceScript } from './copy-scripts.ts';
+import { replaceScript, runKeepingAttributes } from './copy-scripts.ts';
 import type { Meter } from './meter.ts';
 import { startMirror } from './mirror.ts';
 import type { Mirror } from './mirror.ts';
-import { diskBytesOf, runChecked, script } from './programs.ts';
+import { diskBytesOf, script } from './programs.ts';
 
 export interface LocalMove {
   /** While the pods run. */
@@ -24,7 +24,7 @@ export function createLocalMove(meter: Meter, signal: AbortSignal): LocalMove {
       begun = null;
       if (mirror === null) {
         meter.begin('copying', await diskBytesOf(from, signal));
-        await runChecked(script(replaceScript, from, to, 'auto'), { signal });
+        await runKeepingAttributes(script(replaceScript, from, to, 'auto'), signal);
       } else {
         await mirror.finish(signal);
         await mirror.seal(signal);

@@ -5,16 +5,20 @@
 
 import { link, mkdir, rmdir, unlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { pack, unpack } from './copy-scripts.ts';
+import { hasGnuCp, pack, runKeepingAttributes, unpack } from './copy-scripts.ts';
 import type { Meter } from './meter.ts';
-import { batchesOf, copyBatch, forAll } from './mirror/batch.ts';
-import type { ListedFile } from './mirror/batch.ts';
+import { batchesOf, copyBatch } from './mirror/batch.ts';
 import { hasReliableChangeTimes, settleFiles } from './mirror/change-times.ts';
 import { listTree, parseVersion, pathIn, sizeIn, TooManyFiles } from './mirror/listing.ts';
-import type { Listing } from './mirror/listing.ts';
+import type { ListedFile, Listing } from './mirror/listing.ts';
+import { createPackedDirectories } from './mirror/packed-directories.ts';
+import { forAll } from './mirror/pinned.ts';
 import { runChecked, script } from './programs.ts';
 
-/** The calls come in this order. After one has failed, the mirror is of no use. */
+/**
+ * The calls come in this order, but until `seal` they may begin anew, also after `TreeChanged`. After any other
+ * failure, the mirror is of no use.
+ */
 export interface Mirror {
   /** Copies while the tree changes, until more passes would gain little. It may be called again. */
   catchUp(signal: AbortSignal): Promise<void>;
@@ -46,7 +50,8 @@ export async function startMirror(options: MirrorOptions, signal: AbortSignal): 
   await emptyMirror(options.to, signal);
   if (!hasReliableChangeTimes(options.from)) return null;
   await mkdir(work, { mode: 0o700 });
-  const mirror = createMirror(options, work);
+  const cp = await runChecked(script(`if ${hasGnuCp}; then echo gnu; fi`), { signal });
+  const mirror = createMirror(options, work, cp === '');
   try {
     await mirror.catchUp(signal);
     return mirror;
@@ -63,13 +68,16 @@ export async function emptyMirror(to: string, signal: AbortSignal): Promise<void
   await runChecked(script('find "$1" -mindepth 1 -delete; rm -rf "$2"', to, workOf(to)), { signal });
 }
 
-function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string): Mirror {
+function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string, copiesWithTar: boolean): Mirror {
   const listingFile = join(work, 'listing');
   const archive = join(work, 'skeleton.tar');
   /** The last listing. `to` has its directories. */
-  let held: Omit<Listing, 'files'> = { directories: new Set(['.']), skeleton: [] };
+  let held: Omit<Listing, 'files'> = { directories: new Map([['.', '']]), skeleton: [] };
+  const packed = createPackedDirectories(from, work);
   /** The files in `to`, each with the number of the last survey that found it up to date. */
   const heldFiles = new Map<string, { readonly version: string; seenIn: number }>();
+  /** What the last `finish` copied. It didn't settle these files, so a later write may have left their versions alone. */
+  let unsettled: readonly ListedFile[] = [];
   let surveys = 0;
   let listedAtMs = 0;
 
@@ -82,6 +90,8 @@ function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string
   /** Lists the tree, gives the copy its directories, and drops outdated files. Returns what the copy then lacks. */
   async function survey(isLive: boolean, signal: AbortSignal): Promise<ListedFile[]> {
     const missing: ListedFile[] = [];
+    for (const { path } of unsettled) if (heldFiles.has(path)) heldFiles.set(path, { version: '', seenIn: surveys });
+    unsettled = [];
     surveys += 1;
     const listing = await listTree(from, listingFile, isLive, signal, (path, version) => {
       const file = heldFiles.get(path);
@@ -138,7 +148,12 @@ function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string
     let previousMs = Infinity;
     for (let pass = 1; pass <= passesMax; pass += 1) {
       const missing = await survey(true, signal);
-      await copy(await settleFiles(from, missing, join(work, 'probe'), signal), 'precopying', signal);
+      const outdated = [...missing, ...packed.missing(held.directories)];
+      const settled = await settleFiles(from, outdated, join(work, 'probe'), signal);
+      const files = settled.filter(({ isDirectory }) => !isDirectory);
+      const directories = settled.filter(({ isDirectory }) => isDirectory);
+      await copy(files, 'precopying', signal);
+      await packed.add(directories, signal);
       if (verifies) await runChecked(['sync', '-f', to], { signal });
       const tookMs = performance.now() - listedAtMs;
       // The second pass may be slow only because its sync writes out the first one's copies.
@@ -152,7 +167,8 @@ function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string
 
   async function finish(signal: AbortSignal): Promise<void> {
     const missing = await survey(false, signal);
-    await forAll([copyRest(missing, signal), packSkeleton(signal)], (step) => step);
+    unsettled = missing;
+    await forAll([copyRest(missing, signal), packSkeleton(missing, signal)], (step) => step);
   }
 
   async function copyRest(missing: readonly ListedFile[], signal: AbortSignal): Promise<void> {
@@ -162,16 +178,32 @@ function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string
       throw new TreeChanged(`${shown(changed.path)} changed although the claim's pods stood still; try again`);
   }
 
-  async function packSkeleton(signal: AbortSignal): Promise<void> {
+  /** tar reads the attributes of an empty file only by its path, so such a file is packed again in the pause. */
+  function emptyFiles(missing: readonly ListedFile[]): string[] {
+    const paths = missing.filter(({ bytes }) => bytes === 0).map(({ path }) => path);
+    for (const [path, { version }] of heldFiles) if (sizeIn(version) === '0') paths.push(path);
+    return paths;
+  }
+
+  async function packSkeleton(missing: readonly ListedFile[], signal: AbortSignal): Promise<void> {
     const names = join(work, 'skeleton');
-    await writeFile(names, held.skeleton.map((path) => `${path}\0`).join(''), 'latin1');
+    const unpacked = held.skeleton.filter((path) => !packed.has(held.directories.get(path)));
+    // The files come first, because unpacking one changes the time of its directory.
+    const paths = copiesWithTar ? [...emptyFiles(missing), ...unpacked] : unpacked;
+    await writeFile(names, paths.map((path) => `${path}\0`).join(''), 'latin1');
     const text = `${pack} -f "$1" -C "$2" --no-recursion --null --no-unquote -T "$3"`;
     await runChecked(script(text, archive, from, names), { signal });
   }
 
   async function seal(signal: AbortSignal): Promise<void> {
-    await runChecked(script(`${unpack} -f "$1" -C "$2"`, archive, to), { signal });
-    if (verifies) await runChecked(['tar', '--numeric-owner', '-df', archive, '-C', to], { signal });
+    // The packed directories come last, because unpacking a link changes the time of its directory.
+    const archives = [archive, await packed.writeArchive(held.directories, signal)];
+    for (const each of archives) {
+      const command = script(`${unpack} -f "$1" -C "$2"`, each, to);
+      await (verifies ? runKeepingAttributes(command, signal) : runChecked(command, { signal }));
+    }
+    if (verifies)
+      for (const each of archives) await runChecked(['tar', '--numeric-owner', '-df', each, '-C', to], { signal });
     await requireSameEntries(held.skeleton.length, signal);
     await runChecked(['rm', '-r', work], { signal });
     if (verifies) await runChecked(['sync', '-f', to], { signal });
@@ -195,6 +227,7 @@ function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string
   return { catchUp, finish, seal };
 }
 
-const without = (paths: Set<string>, others: Set<string>): string[] => [...paths].filter((path) => !others.has(path));
+const without = (paths: Listing['directories'], others: Listing['directories']): string[] =>
+  [...paths.keys()].filter((path) => !others.has(path));
 const bytesOf = (files: readonly ListedFile[]): number => files.reduce((sum, { bytes }) => sum + bytes, 0);
 const shown = (path: string): string => JSON.stringify(Buffer.from(path, 'latin1').toString());

@@ -7,16 +7,15 @@
 import { statfsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { oldestWriteStartMs } from '../../clock-steps.ts';
 import { runChecked, script } from '../programs.ts';
-import type { FileVersion } from './listing.ts';
+import type { ListedFile } from './listing.ts';
 
 /** Others, such as tmpfs, may never notice a write through a mapping. */
 const trustedFileSystems = { ext4: 0xef53, xfs: 0x58465342, btrfs: 0x9123683e };
 
 /** Several ticks of the kernel's coarse clock. */
 const tickMs = 50;
-/** One write is at most 2 GiB, so this allows for a disk that takes 7 MB/s. */
-const writeMsMax = 300_000;
 
 export const hasReliableChangeTimes = (path: string): boolean =>
   Object.values(trustedFileSystems).includes(statfsSync(path).type >>> 0);
@@ -25,23 +24,24 @@ export const hasReliableChangeTimes = (path: string): boolean =>
  * Returns those of the listed files that can be copied from now on: any write that the copy misses will give the file
  * another version. `probe` is a path for a temporary file.
  */
-export async function settleFiles<File extends FileVersion>(
+export async function settleFiles(
   root: string,
-  files: readonly File[],
+  files: readonly ListedFile[],
   probe: string,
   signal: AbortSignal,
-): Promise<File[]> {
+): Promise<ListedFile[]> {
   if (files.length === 0) return [];
   // ext4 with small inodes keeps whole seconds.
   const isCoarse = files.some(({ changedAtNs }) => changedAtNs % 1_000_000_000n === 0n);
   await sleep(tickMs + (isCoarse ? 1_000 : 0), undefined, { signal });
   const open = await inodesOpenForWriting(probe, signal);
-  const recentNs = BigInt(Date.now() - writeMsMax) * 1_000_000n;
-  const mayBeInWrite = ({ inode, changedAtNs }: File): boolean => changedAtNs > recentNs && (open?.has(inode) ?? true);
+  const recentNs = BigInt(oldestWriteStartMs()) * 1_000_000n;
+  const mayBeInWrite = ({ inode, changedAtNs, isDirectory }: ListedFile): boolean =>
+    !isDirectory && changedAtNs > recentNs && (open?.has(inode) ?? true);
   // The sync doesn't reach a file system that is mounted inside the tree.
   const device = String((await stat(root, { bigint: true })).dev);
   const settled = files.filter((file) => file.device === device && !mayBeInWrite(file));
-  if (settled.length > 0) await runChecked(['sync', '-f', root], { signal });
+  if (settled.some(({ isDirectory }) => !isDirectory)) await runChecked(['sync', '-f', root], { signal });
   return settled;
 }
 

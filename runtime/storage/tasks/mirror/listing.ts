@@ -9,7 +9,8 @@ import { runChecked, script } from '../programs.ts';
 export interface Listing {
   /** The regular files of a live tree. For a paused one it stays empty, because filling it would lengthen the pause. */
   readonly files: Set<string>;
-  readonly directories: Set<string>;
+  /** Each directory's version. */
+  readonly directories: Map<string, string>;
   /** All but regular files and sockets: directories, symbolic links, pipes and devices. */
   readonly skeleton: string[];
 }
@@ -21,6 +22,12 @@ export interface FileVersion {
   readonly bytes: number;
   /** The change time, which programs can't set. */
   readonly changedAtNs: bigint;
+}
+
+export interface ListedFile extends FileVersion {
+  readonly path: string;
+  readonly version: string;
+  readonly isDirectory?: true;
 }
 
 export class TooManyFiles extends Error {}
@@ -51,7 +58,7 @@ export async function listTree(
   visit: FileVisitor,
 ): Promise<Listing> {
   const command = script(listScript, root, file);
-  const listing: Listing = { files: new Set(), directories: new Set(), skeleton: [] };
+  const listing: Listing = { files: new Set(), directories: new Map(), skeleton: [] };
   let rest = '';
   let bytes = 0;
   for await (const chunk of follow(file, () => runChecked(command, { signal, tolerated: isLive ? [1] : [] }))) {
@@ -97,7 +104,7 @@ function add({ files, directories, skeleton }: Listing, record: string, isLive: 
     const hasParent = directories.has(path.slice(0, path.lastIndexOf('/')));
     if (!hasParent || files.has(path) || directories.has(path)) return;
   }
-  if (type === 'd') directories.add(path);
+  if (type === 'd') directories.set(path, record.slice(1, pathIndex));
   if (type === 'f') {
     if (isLive) files.add(path);
     visit(path, record.slice(1, pathIndex));
