@@ -7,6 +7,7 @@ export type {
   ApplicationResult,
   AssertionHit,
   AssertionResult,
+  CheckResult,
   ClientResult,
   ControllerResult,
   Diagnosis,

@@ -7,7 +7,7 @@ export const programLimits = {
   computeSeconds: 20,
   /** The heap of a container without a memory limit, and the buffers of any container with a lower one. */
   memoryBytes: 1024 * mebibyte,
-  /** What the Linux programs of one container may take, unless its memory limit is higher. */
+  /** What the Linux programs of one container may take, unless twice its memory limit is more. */
   linuxMemoryBytes: 2048 * mebibyte,
   /** With less available, Linux programs stop before the real OOM killer picks a victim. */
   freeMemoryBytesMin: 256 * mebibyte,

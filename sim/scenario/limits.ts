@@ -19,8 +19,14 @@ export const scenarioLimits = {
   lastCommandMs: 60_000,
   /** How long a test template may take for its set-up, for its first and last commands, and to end the others. */
   templateWaitMs: 300_000,
-  /** How long its restarted programs must have run to count as back. */
-  templateRecoveryMs: 5_000,
+  /** How long the clock waits for programs that run but aren't ready. */
+  programStartMsMax: 300_000,
+  /** How long a restarted program must have run to count as back. */
+  steadyAfterMs: 5_000,
+  /** What a program gets to recover, besides its probes' and its set-up's time. TCP retransmits at least this often. */
+  recoveryPatienceMs: 120_000,
+  /** How long a run goes on to judge that: several of the kubelet's longest back-offs. */
+  recoveryMsMax: 1_800_000,
   /** On real hosts: how long each stage of a pod's start may take, beyond the delays of its probes. */
   realStartMsMax: 90_000,
   /** On real hosts: how long the applications may take to settle, and the API to come back after the faults. */

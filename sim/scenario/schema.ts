@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { quantityValue } from '../../cluster/objects/quantity.ts';
 import { schedulerSchema } from '../world/policy/load.ts';
+import { waiversSchema } from './checks.ts';
 import { composeSchema } from './compose-schema.ts';
 import { faultRule, sparedTargets } from './faults.ts';
 import { scenarioLimits } from './limits.ts';
@@ -227,6 +228,9 @@ export const scenarioSchema = z
     faults: z.array(faultRule).default([]),
     spare: sparedTargets.optional().describe('Nodes and pods that `sim explore` never hits, such as your checker.'),
     expect: z.array(expectation).default([]),
+    waive: waiversSchema
+      .optional()
+      .describe('Built-in checks of programs to leave out, such as memory, or crashes/web for one workload.'),
     recorded: z
       .strictObject({
         release: z.string().optional().describe('The release of Shoal that saved it.'),

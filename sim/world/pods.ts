@@ -3,6 +3,7 @@
 
 import { EventEmitter } from 'node:events';
 import type { PodIdentity } from '../../cluster/ports.ts';
+import type { ProbeRequest, ProbeResult } from '../../cluster/ports/probes.ts';
 import type { SdkMessage } from './antithesis/messages.ts';
 
 export interface SimPods {
@@ -37,6 +38,12 @@ interface PodEvents {
   call: [call: ProgramCall];
   /** A program is about to die of an exception, of which this is the first line. */
   uncaught: [pod: PodIdentity, error: string];
+  /** A process of a Linux container has died of a fault signal, such as `SIGSEGV`. */
+  crash: [source: ProgramSource, process: string, signal: string];
+  /** A Linux container clearly uses more than its memory limit. */
+  excess: [source: ProgramSource, bytes: number, limitBytes: number];
+  /** A program has answered a probe or a hook, or failed to. */
+  probe: [source: ProgramSource, request: ProbeRequest, result: ProbeResult];
   /** The first pause of the pod with this uid has begun. */
   paused: [uid: string];
   /** The last pause of the pod with this uid has ended. */

@@ -49,6 +49,7 @@ function project(services, rest) {
 const run = (scenario) => runScenario(scenario, { runImages: true });
 const linesOf = ({ output }, name) =>
   output.lines.filter(({ container }) => container === name).map(({ text }) => text);
+const commandsIn = ({ properties }) => properties.filter(({ kind }) => kind !== 'check');
 const failuresOf = ({ expectations }) => expectations.filter(({ passed }) => !passed).map(({ expected }) => expected);
 
 onLinux('a restarted container has its files and its address, and sharers of a volume have one node', async () => {
@@ -112,7 +113,7 @@ onLinux('commands follow the rules of their prefixes', async () => {
     findings.flatMap(({ failures }) => failures),
     [],
   );
-  const runs = Object.fromEntries(table.properties.map(({ name, heldIn }) => [name.match(/main\/(\w+)/)[1], heldIn]));
+  const runs = Object.fromEntries(commandsIn(table).map(({ name, heldIn }) => [name.match(/main\/(\w+)/)[1], heldIn]));
   assert.equal(
     Object.keys(runs).filter((name) => runs[name] > 0),
     Object.keys(commands).slice(0, 8).sort(),
@@ -144,7 +145,7 @@ onLinux('a search fails for a late driver that never ends, and for a service tha
   const { table, warnings } = await explore(project({ db, client }), { runImages: true, runs: 3, faults: 1 });
   assert.equal(
     table.properties.map(({ verdict, name }) => `${verdict}: ${name}`),
-    ['violated: db does not come back', 'missed: main/singleton_driver_hangs exits with 0'],
+    ['violated: recovery', 'missed: main/singleton_driver_hangs exits with 0', 'passed: crashes', 'passed: exits'],
   );
   assert.match(warnings.join(), 'not JSON');
 });
@@ -185,15 +186,30 @@ onLinux(
   async () => {
     const files = { start: `mkdir /once || ${idle}; sleep 8; exit 4` };
     const client = { files: { start: `${signal}; ${idle}`, [`${main}/eventually_hangs`]: idle } };
-    const result = await run(project({ frail: { files }, hardy: { files, restart: 'always' }, client }));
+    const scenario = project({ frail: { files }, hardy: { files, restart: 'always' }, client });
+    const result = await run(scenario);
     assert.equal(
       failuresOf(result)
         .map((text) => text.replace(/^.*?: /, ''))
         .sort(),
-      ['frail exits with an error', 'main/eventually_hangs exits with 0'],
+      ['frail does not exit with an error', 'main/eventually_hangs exits with 0'],
     );
+    assert.ok(result.notes.includes('hardy exited with code 4'));
+    assert.equal(failuresOf(await run({ ...scenario, waive: ['exits', 'tests'] })), []);
   },
 );
+
+onLinux('a driver that hangs is killed before the last check, and a failing health check is a finding', async () => {
+  const web = {
+    files: { start: `mkdir /lock && touch /run/up; ${idle}` },
+    tmpfs: ['/run'],
+    healthcheck: { test: 'test -e /run/up', interval: '30s' },
+  };
+  const commands = { [`${main}/singleton_driver_hangs`]: idle, [`${main}/finally_check`]: 'exit 3' };
+  const scenario = project({ web, client: { files: { start: `${signal}; ${idle}`, ...commands } } });
+  const result = await run({ ...scenario, faults: [{ at: '1s', crash: 'pod demo/app.kubernetes.io/name=web' }] });
+  assert.equal(failuresOf(result), ['always: main/finally_check exits with 0', 'recovery: web comes back']);
+});
 
 onLinux('a project that never signals, or tests nothing, exits with 2', () => {
   const cases = [

@@ -13,7 +13,6 @@ import type { Container, ContainerPlan, Identity, KernelParts } from '../kernel/
 import type { Disks, Mount } from '../kernel/disks.ts';
 import { blocked } from '../kernel/process.ts';
 import { computeSecondsMax } from '../kernel/turns.ts';
-import { programLimits } from '../limits.ts';
 import type { Outcomes } from '../protocol/outcomes.ts';
 import { copyBindSource } from './bind-copies.ts';
 import { capabilityMask } from './capabilities.ts';
@@ -25,6 +24,7 @@ import { invocationOf } from './invocation.ts';
 import { openKeptLayer } from './kept-layer.ts';
 import type { KeptLayer } from './kept-layer.ts';
 import { launchSupervisor } from './launcher.ts';
+import { cgroupFiles, memoryOptions } from './memory-limit.ts';
 import type { ContainerCalls, SupervisorOptions, SupervisorSetup } from './messages.ts';
 import { createSharedMemory } from './shared-memory.ts';
 import type { SharedMemory } from './shared-memory.ts';
@@ -110,6 +110,8 @@ function startContainer(parts: LinuxParts, setup: LinuxSetup, plan: ContainerPla
   const commands = createCommands(kernel, process);
   const volumes = createVolumeCopies(kernel, process, files, mounts);
   const udp = datagrams.socketsOf(process, end);
+  const { pods } = kernel.world;
+  const source = { pod: spec.pod, container: spec.name, node: machine.name };
   const own: ContainerCalls = {
     giveUp,
     denied(name) {
@@ -125,6 +127,8 @@ function startContainer(parts: LinuxParts, setup: LinuxSetup, plan: ContainerPla
       needsLastTurn = true;
     },
     spins: (patienceMs) => plan.onSpin(patienceMs + spinSlackMs),
+    crashed: (name, signal) => pods.events.emit('crash', source, name, signal),
+    exceedsMemory: (bytes) => pods.events.emit('excess', source, bytes, spec.memoryLimitBytes),
     syncAll: () => disks.sync(machine),
   };
   base.start({
@@ -190,7 +194,8 @@ function mountOne(disks: Disks, { isAsUnderDocker }: LinuxSetup, plan: Container
 }
 
 function* unsimulatedFields({ pod, container: { spec } }: ContainerPlan): Generator<string> {
-  if (spec.processesOf !== undefined || spec.hostPID) yield "a shared process namespace (Compose's `init` or `pid`)";
+  const sharesProcesses = spec.processesOf !== undefined && pod.spec.containers.length > 1;
+  if (sharesProcesses || spec.hostPID) yield "a shared process namespace (Compose's `pid`)";
   if (spec.stdin || spec.tty) yield 'an open standard input or a terminal';
   if (spec.security?.privileged) yield 'privileged mode';
   if (pod.spec.volumes?.some((volume) => 'image' in volume)) yield 'the files of its image volume';
@@ -231,6 +236,9 @@ function supervisorSetup(
   const targetsOf = (some: typeof mounts): string[] => some.map(({ target }) => resolve('/', ...target)).sort();
   const options: SupervisorOptions = {
     ...rest,
+    ...memoryOptions(spec.memoryLimitBytes),
+    files: [...rest.files, ...cgroupFiles(spec.memoryLimitBytes)],
+    hasInit: Number(spec.processesOf !== undefined),
     noNewPrivileges: Number(spec.security?.noNewPrivileges === true),
     readOnlyRoot: Number(spec.security?.readOnlyRoot === true),
     readOnlyTargets: targetsOf(mounts.filter(({ isReadOnly }) => isReadOnly)),
@@ -242,7 +250,6 @@ function supervisorSetup(
     hiddenLibrary,
     uptimeMs: plan.uptimeMs(),
     computeSeconds: computeSecondsMax(),
-    memoryBytes: Math.max(spec.memoryLimitBytes, programLimits.linuxMemoryBytes),
     stallOdds,
     trace: Number(isTraced),
   };

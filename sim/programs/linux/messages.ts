@@ -34,6 +34,8 @@ export interface SupervisorOptions {
   readonly uptimeMs: number;
   readonly computeSeconds: number;
   readonly memoryBytes: number;
+  readonly memoryExcessBytes: number;
+  readonly hasInit: number;
   readonly stallOdds: number;
   readonly trace: number;
 }
@@ -49,6 +51,10 @@ export interface ContainerCalls {
   mapsFiles(): void;
   /** A thread waits in a loop without system calls. If it still does after this long, the supervisor gives up. */
   spins(patienceMs: number): void;
+  /** A process has died of a fault signal, such as `SIGSEGV`, or has exited from its handler of one. */
+  crashed(process: string, signal: string): void;
+  /** For the first time, the container uses more than `memoryExcessBytes`. */
+  exceedsMemory(bytes: number): void;
   syncAll(): void;
 }
 

@@ -95,6 +95,14 @@ static void addDevices() {
   must(symlink("/proc/self/fd/2", "/dev/stderr"), "create /dev/stderr");
 }
 
+static void addInit() {
+  static constexpr unsigned char program[] = {
+#include "init.inc"
+  };
+  ensurePath(initPath, S_IFREG | 0755);
+  writeContents(initPath, string(std::begin(program), std::end(program)));
+}
+
 static void addSys() {
   bindMount(stage + "/sys", "/sys");
   const string cpus = "/sys/devices/system/cpu/";
@@ -159,6 +167,7 @@ void enterRoot() {
   ensurePath("/proc", S_IFDIR | 0555);
   ensurePath("/tmp", S_IFDIR | 01777);
   addDevices();
+  if (setup.hasInit) addInit();
   addSys();
   for (const string &path : setup.sdkFiles) addSdkFile(path);
   if (!setup.hiddenLibrary.empty()) hideLibrary();

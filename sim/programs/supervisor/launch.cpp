@@ -99,6 +99,8 @@ static const char *confineSelf(bool isFirst) {
   // Unlike 0, a limit of 1 also keeps a dump from the computer's crash reporter.
   setLimit(RLIMIT_CORE, 1, 1);
   if (personality(ADDR_NO_RANDOMIZE) < 0) return "turn off address randomization";
+  // Whether a page is huge depends on the computer's other programs, and would change the measure of memory.
+  if (prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0) != 0) return "turn off huge pages";
   if (!dropCapabilities()) return "drop capabilities";
   if (prctl(PR_SET_TSC, PR_TSC_SIGSEGV) != 0) return "trap RDTSC";
   return installFilter() ? nullptr : "install a seccomp filter";

@@ -13,6 +13,7 @@
 #include "files/volumes.h"
 #include "instructions.h"
 #include "launch.h"
+#include "memory-limit.h"
 #include "network/tcp.h"
 #include "scheduler.h"
 #include "setup.h"
@@ -69,6 +70,7 @@ static void handleEvent(const Value &event) {
 
 static void takeTurn() {
   Nanoseconds next = runThreads();
+  measureMemory(readyThreads.empty());
   next = std::min(next, writeBackMappings());
   publishLocks();
   TcpSocket::publishUnread();
@@ -114,6 +116,7 @@ static void prepareSelf() {
   trapInstructions();
   startWatchdog();
   auto print = [](int stream, const string &data) { kernel::notify({"print", stream, kernel::bytes(data)}); };
+  if (setup.hasInit) setup.command.insert(setup.command.begin(), initPath);
   launch(setup.command, print, exitContainer);
   for (;;) takeTurn();
 }

@@ -22,6 +22,8 @@ static void readOption(const string &name, const Value &value) {
   else if (name == "uptimeMs") setup.uptime = value.number * millisecond;
   else if (name == "computeSeconds") setup.computeMax = std::min<double>(value.number * second, never);
   else if (name == "memoryBytes") setup.memoryBytesMax = value.integer();
+  else if (name == "memoryExcessBytes") setup.memoryExcessBytes = value.integer();
+  else if (name == "hasInit") setup.hasInit = value.integer();
   else if (name == "fileBytes") setup.fileBytesMax = value.integer();
   else if (name == "threadsMax") setup.threadsMax = value.integer();
   else if (name == "stallOdds") setup.stallOdds = value.integer();

@@ -38,11 +38,15 @@ struct Setup {
   /** The real CPU time that one simulated second may take. */
   Nanoseconds computeMax = 20 * second;
   long memoryBytesMax = 2L << 30;
+  /** Beyond this, the container clearly exceeds its own memory limit. It is 0 if there is no limit. */
+  long memoryExcessBytes = 0;
   long fileBytesMax = 2L << 30;
   size_t threadsMax = 1024;
   /** A thread stalls before one call in this many, or never if it is 0. */
   unsigned stallOdds = 0;
   bool forbidsNewPrivileges = false;
+  /** Whether the command runs as the child of init/init.c. */
+  bool hasInit = false;
   bool sendsTrace = false;
   /** The bounding set, as bits. This is Docker's default. */
   uint32_t capabilities = 0xa80425fb;
@@ -51,6 +55,8 @@ struct Setup {
 inline Setup setup;
 
 void readSetup(const Value &message);
+
+constexpr const char *initPath = "/dev/init";
 
 /** The computer that programs see. */
 constexpr long shownMemoryBytes = 4L << 30;

@@ -70,6 +70,11 @@ struct Process : Inherited {
   Nanoseconds startedAt = 0;
   Nanoseconds cpuTime = 0;
   Nanoseconds realCpuTime = 0;
+  /** Its CPU time when its memory was last measured. */
+  Nanoseconds measuredCpuTime = 0;
+  /** Its name when it last got a fault signal, and the one that it dies of, if any. */
+  string faultedName;
+  int crashSignal = 0;
   bool isStopped = false;
   int parentDeathSignal = 0;
   int vforkParentId = 0;
@@ -109,6 +114,12 @@ struct Wait {
 struct Thread {
   /** Where ptrace holds it: outside any call, or before or after the real kernel's part of one. */
   enum class Position { InProgram, CallEntry, CallExit };
+  /** A signal such as SIGSEGV, and where it interrupted the thread. */
+  struct Fault {
+    int signal;
+    Address stack;
+    Address instruction;
+  };
 
   int id = 0;
   pid_t realId = 0;
@@ -120,6 +131,8 @@ struct Thread {
   Nanoseconds calledAt = 0;
   Attempt attempt;
   Wait wait;
+  /** The last one. */
+  std::optional<Fault> fault;
   Nanoseconds cpuTime = 0;
   /** How often in a row it has yielded, and has been found in a waiting loop. */
   int yields = 0;

@@ -5,6 +5,7 @@
 
 #include "calls/processes.h"
 #include "calls/signals.h"
+#include "crashes.h"
 #include "instructions.h"
 #include "launch.h"
 #include "watchdog.h"
@@ -45,6 +46,7 @@ static void noteDeath(pid_t realId, int status) {
   // Each SIGKILL of the simulation sets the exit code beforehand, except those that follow the end of process 1.
   if (WIFEXITED(status)) process->exitCode = WEXITSTATUS(status);
   else if (WTERMSIG(status) != SIGKILL) process->exitCode = 128 + WTERMSIG(status);
+  if (WIFSIGNALED(status)) noteFatalSignal(*process, WTERMSIG(status));
 }
 
 /** The threads of a dying process go in any order, so nothing happens until all have gone. */

@@ -17,6 +17,8 @@ const verdicts = {
   violated: { word: 'FAIL', style: 'bad' },
   missed: { word: 'MISS', style: 'bad' },
   open: { word: 'OPEN', style: 'warn' },
+  'not judged': { word: 'SKIP', style: 'warn' },
+  waived: { word: 'SKIP', style: 'warn' },
   passed: { word: 'PASS', style: 'good' },
 };
 const header = ['Result', 'Kind', 'Runs', 'Example', 'Place', 'Property'];
@@ -64,7 +66,7 @@ export function propertiesJunit(
     const name = `${kind}: ${property.name}`;
     if (verdict === 'passed') return { name };
     const message = `${countOf(property)} (${plural(table.runs, 'run')})`;
-    if (verdict === 'open') return { name, outcome: 'skipped', message };
+    if (verdict !== 'violated' && verdict !== 'missed') return { name, outcome: 'skipped', message };
     const text = [place, exampleOf(property), failure?.message].filter((line) => line !== undefined).join('\n');
     return { name, outcome: 'failure', type: verdict, message, text };
   });
@@ -79,7 +81,7 @@ export function missedClause({ properties }: PropertyTable): string | undefined 
 }
 
 const isWorthShowing = (table: PropertyTable): boolean =>
-  hasAssertions(table) || distinctFailures(table, seedOf).length > 1;
+  hasAssertions(table) || table.properties.some(({ kind }) => kind === 'check') || distinctFailures(table, seedOf).length > 1;
 
 const titleOf = ({ runs }: PropertyTable): string => `Properties over ${plural(runs, 'run')}`;
 
@@ -90,7 +92,8 @@ function cellsOf(property: Property, exampleOf: ExampleOf): string[] {
   return [property.kind, countOf(property), exampleOf(property) ?? '-', property.place ?? '-', property.name];
 }
 
-function countOf({ violatedIn, heldIn, reachedIn }: Property): string {
+function countOf({ verdict, violatedIn, heldIn, reachedIn }: Property): string {
+  if (verdict === 'not judged' || verdict === 'waived') return verdict;
   if (violatedIn > 0) return `violated in ${violatedIn}`;
   if (heldIn > 0) return `held in ${heldIn}`;
   return reachedIn > 0 ? `only false in ${reachedIn}` : 'never reached';

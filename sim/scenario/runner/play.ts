@@ -15,6 +15,8 @@ import type { AnyCluster } from './any-cluster.ts';
 import { isReplica, unreadyApplications } from './applications.ts';
 import { applyManifests, isSkipped } from './apply.ts';
 import { recordAssertions } from './assertions.ts';
+import { startChecks } from './checks/checks.ts';
+import type { Checks } from './checks/checks.ts';
 import type { hostController } from './controllers.ts';
 import { watchCheck, watchExpectation } from './expectations.ts';
 import type { Check } from './expectations.ts';
@@ -69,7 +71,8 @@ export async function play(
   const reportExceptions = recordExceptions(cluster, causes);
   const record = recordOutput(cluster);
   const finishAssertions = recordAssertions(cluster);
-  const phases = phasesOf(cluster, scenario);
+  const checks = startChecks(cluster, scenario);
+  const phases = phasesOf(cluster, scenario, checks);
   await prepareNodes(cluster);
   await (scenario.standIns ? release(cluster, scenario, 'install') : applyManifests(cluster, scenario.manifests));
   cluster.release = scenario.manifests;
@@ -93,6 +96,7 @@ export async function play(
   options.onReady();
   const originMs = cluster.nowMs();
   const rest = models?.watchRest() ?? neverRests;
+  checks.begin(rest);
   const measured = startMeasuring(cluster, rest);
   const { explain, isDecided } = watchSymptoms(cluster, causes, reportExceptions, scenario.durationMs);
   const traffic = models?.startLoad(rest);
@@ -117,11 +121,13 @@ export async function play(
   const output = record.finish(originMs);
   options.onOutput?.(output.lines);
   const asserted = finishAssertions(originMs);
+  const { violations, ...checked } = checks.finish(originMs);
   const ofOutput = [
     ...asserted.violations,
     ...scenario.expect.flatMap((each) => judgeLines(each, output)),
     ...outputChecks.map((each) => runOutputCheck(each, output, { faults: timeline.faults, durationSeconds })),
     ...last.expectations,
+    ...violations,
   ];
   const unready = [...unreadyAtFirst, ...last.unready];
   const notes = [...projectNotes(scenario), ...output.notes, ...cluster.notes];
@@ -141,6 +147,7 @@ export async function play(
     ...ofPhases,
     expectations: [...explained.expectations, ...ofOutput],
     ...allAssertions(scenario, asserted.assertions, output),
+    ...checked,
     controllers: verdicts.map(({ result }) => result),
     warnings: [
       ...(scenario.unread ?? []),
@@ -172,14 +179,19 @@ function allAssertions(
   return assertions.length === 0 ? {} : { assertions };
 }
 
-function phasesOf(cluster: AnyCluster, scenario: Scenario): Phases {
-  if (scenario.testTemplate !== undefined) return templatePhases(cluster, scenario);
+function phasesOf(cluster: AnyCluster, scenario: Scenario, checks: Checks): Phases {
+  if (scenario.testTemplate !== undefined) return templatePhases(cluster, scenario, checks);
   return {
     async start() {
       if (!scenario.standIns || scenario.controllers.length > 0) await settle(cluster);
+      // Others may have been waiting for them, as the later pods of a StatefulSet do.
+      while (await checks.awaitPrograms()) await settle(cluster);
       return unreadyApplications(cluster, beforeFaults);
     },
-    finish: async () => ({ warnings: [] }),
+    async finish(heal) {
+      await checks.awaitRecovery(heal);
+      return { warnings: [] };
+    },
   };
 }
 

@@ -13,11 +13,14 @@ export interface PropertyTable {
 }
 
 export interface Property {
-  readonly kind: AssertionResult['kind'] | 'expectation' | 'symptom';
+  readonly kind: AssertionResult['kind'] | 'expectation' | 'symptom' | 'check';
   readonly name: string;
   /** In the source, such as `main.go:12`. */
   readonly place?: string;
-  /** What had to be hit and wasn't is `missed`, or `open` after a single run or an early end. */
+  /**
+   * What had to be hit and wasn't is `missed`, or `open` after a single run or an early end. Only a built-in check can
+   * be `not judged`, if no run has judged it, or `waived`.
+   */
   readonly verdict: (typeof worstFirst)[number];
   /** The runs in which it was true and not violated. */
   readonly heldIn: number;
@@ -47,11 +50,11 @@ interface Entry {
   readonly counts: Record<Observation['outcome'], number>;
 }
 
-type Run = Pick<ScenarioResult, 'seed' | 'assertions' | 'expectations' | 'symptoms'>;
+type Run = Pick<ScenarioResult, 'seed' | 'assertions' | 'checks' | 'expectations' | 'symptoms'>;
 
-const worstFirst = ['violated', 'missed', 'open', 'passed'] as const;
+const worstFirst = ['violated', 'missed', 'open', 'not judged', 'waived', 'passed'] as const;
 /** The most telling is last. */
-const outcomes = ['unreached', 'reached', 'held', 'violated'] as const;
+const outcomes = ['waived', 'unreached', 'reached', 'held', 'violated'] as const;
 const mustBeHit: readonly Property['kind'][] = ['always', 'sometimes', 'reachable', 'sometimesPrints'];
 
 /** Judges the results of a scenario's seeds together. A single result never fails for what it didn't hit. */
@@ -74,7 +77,7 @@ export class PropertyTally {
     this.#runs += 1;
     for (const [key, observation] of observationsOf(result, this.#isStrict)) {
       const example = { ...observation, seed: result.seed, run: this.#runs };
-      const entry = this.#entries.get(key) ?? { example, counts: { unreached: 0, reached: 0, held: 0, violated: 0 } };
+      const entry = this.#entries.get(key) ?? { example, counts: { waived: 0, unreached: 0, reached: 0, held: 0, violated: 0 } };
       entry.counts[example.outcome] += 1;
       if (outcomes.indexOf(example.outcome) > outcomes.indexOf(entry.example.outcome)) entry.example = example;
       this.#entries.set(key, entry);
@@ -88,22 +91,32 @@ export class PropertyTally {
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([, entry]) => propertyOf(entry, isComplete && this.#runs > 1))
       .sort((a, b) => worstFirst.indexOf(a.verdict) - worstFirst.indexOf(b.verdict));
-    const passed = properties.every(({ verdict }) => verdict === 'passed' || verdict === 'open');
+    const passed = properties.every(({ verdict }) => verdict !== 'violated' && verdict !== 'missed');
     return { runs: this.#runs, passed, properties };
   }
 }
 
 export const hasAssertions = ({ properties }: PropertyTable): boolean =>
-  properties.some(({ kind }) => kind !== 'expectation' && kind !== 'symptom');
+  properties.some(({ kind }) => kind !== 'expectation' && kind !== 'symptom' && kind !== 'check');
 
-function observationsOf({ assertions = [], expectations, symptoms }: Run, isStrict: boolean): Map<string, Observation> {
+function observationsOf(run: Run, isStrict: boolean): Map<string, Observation> {
+  const { assertions = [], checks = [], expectations, symptoms } = run;
   const found = new Map<string, Observation>();
+  for (const { name, outcome } of checks) {
+    const first = expectations.find(({ check }) => check === name);
+    found.set(`check: ${name}`, {
+      kind: 'check',
+      name,
+      outcome: outcome === 'not judged' ? 'unreached' : outcome,
+      ...(first && { failure: { key: first.expected, message: first.actual } }),
+    });
+  }
   for (const { firstTrue, firstFalse, ...identity } of assertions) {
     const otherwise = firstFalse === undefined ? 'unreached' : 'reached';
     found.set(assertionTitle(identity), { ...identity, outcome: firstTrue === undefined ? otherwise : 'held' });
   }
   // Violated assertions are among them.
-  for (const { expected: key, actual: message, passed } of expectations) {
+  for (const { expected: key, actual: message, passed } of expectations.filter(({ check }) => check === undefined)) {
     const known = found.get(key) ?? { kind: 'expectation', name: key, outcome: 'held' };
     found.set(key, passed ? known : { ...known, outcome: 'violated', failure: { key, message } });
   }
@@ -115,7 +128,8 @@ function observationsOf({ assertions = [], expectations, symptoms }: Run, isStri
 function propertyOf({ example, counts }: Entry, judgesMisses: boolean): Property {
   const { outcome, seed, run, ...identity } = example;
   let verdict: Property['verdict'] = 'passed';
-  if (outcome === 'violated') verdict = 'violated';
+  if (outcome === 'violated' || outcome === 'waived') verdict = outcome;
+  else if (outcome === 'unreached' && identity.kind === 'check') verdict = 'not judged';
   else if (outcome !== 'held' && mustBeHit.includes(identity.kind)) verdict = judgesMisses ? 'missed' : 'open';
   return {
     ...identity,
@@ -123,6 +137,6 @@ function propertyOf({ example, counts }: Entry, judgesMisses: boolean): Property
     heldIn: counts.held,
     violatedIn: counts.violated,
     reachedIn: counts.reached + counts.held + counts.violated,
-    ...(outcome !== 'unreached' && { seed, run }),
+    ...(outcome !== 'unreached' && outcome !== 'waived' && { seed, run }),
   };
 }

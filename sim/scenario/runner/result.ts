@@ -3,6 +3,7 @@
 import type { Recording } from '../../page/data.ts';
 import type { AssertionKind } from '../../world/antithesis/messages.ts';
 import type { PassedPoint } from '../aim.ts';
+import type { CheckName } from '../checks.ts';
 import type { FaultResult } from '../faults.ts';
 import type { OutputLine } from '../lines.ts';
 import type { Interval, Sample } from '../../../sdk/rehearsal.ts';
@@ -25,6 +26,8 @@ export interface ScenarioResult {
   readonly expectations: readonly ExpectationResult[];
   /** Those of programs, and each `sometimesPrints`. Absent if there are none. A violated one is also a failed expectation. */
   readonly assertions?: readonly AssertionResult[];
+  /** The built-in checks that apply to the run's programs. Each violation is also a failed expectation. */
+  readonly checks?: readonly CheckResult[];
   /** What went wrong by the manifests' own standards. They don't affect `passed`. */
   readonly symptoms: readonly Symptom[];
   /** The longest that any application was given to replace a pod, before it counted as stuck. */
@@ -120,6 +123,13 @@ export interface ExpectationResult {
   readonly at?: number;
   /** Only if it failed. */
   readonly story?: readonly StoryLine[];
+  /** If it is the violation of a built-in check. */
+  readonly check?: CheckName;
+}
+
+export interface CheckResult {
+  readonly name: CheckName;
+  readonly outcome: 'held' | 'violated' | 'not judged' | 'waived';
 }
 
 export interface AssertionResult {

@@ -61,9 +61,9 @@ export async function stopAndVisit(scenario: Scenario, stop: Stop): Promise<Visi
   }
 
   const options = { seed: stop.seed, signal: ended.signal, onCluster: programs.watch, onStart };
-  // The last commands would heal the faults, and mix their output with this one's.
+  // The check of recovery and the last commands would heal the faults, and those would mix their output with this one's.
   const expect = scenario.expect.filter(({ command }) => command === undefined);
-  await runLoaded({ ...scenario, expect }, options).catch((error: unknown) => {
+  await runLoaded({ ...scenario, expect, waive: ['recovery'] }, options).catch((error: unknown) => {
     if (error !== ended.signal.reason) throw error;
   });
   return visit;

@@ -11,6 +11,7 @@
 #include "../files/inodes.h"
 #include "../files/proc.h"
 #include "../files/volumes.h"
+#include "../setup.h"
 #include "../watchdog.h"
 #include "clocks.h"
 
@@ -60,6 +61,7 @@ long getSpace(Thread &thread, const Location &place, Address to) {
     space.f_blocks = bytes[0].integer() / pageBytes;
     space.f_bfree = bytes[1].integer() / pageBytes;
   }
+  if (setup.memoryExcessBytes && place.path.starts_with("/sys/fs/cgroup")) space.f_type = CGROUP2_SUPER_MAGIC;
   space.f_bavail = space.f_bfree;
   store(thread, to, space);
   return 0;

@@ -6,7 +6,9 @@
 #include <sys/resource.h>
 #include <sys/wait.h>
 
+#include "../crashes.h"
 #include "../dispatch.h"
+#include "../memory-limit.h"
 #include "futexes.h"
 #include "mappings.h"
 #include "signals.h"
@@ -34,6 +36,7 @@ void afterExec(Thread &thread) {
   entry.key() = thread.id;
   threads.insert(std::move(entry));
   process.timers.erase(process.timers.lower_bound(0), process.timers.end());
+  thread.fault.reset();
   updateCredentialsAtExec(thread);
   leaveProgram(process);
 }
@@ -51,6 +54,7 @@ static void afterProcessEnded(Process &process) {
     giveUp("was killed from outside the simulation, perhaps because this computer is out of memory");
   processes.erase(process.id);
   leaveProgram(process);
+  reportCrash(process);
   if (process.onExit) process.onExit(*process.exitCode);
   orphanChildren(process.id);
   for (const auto &[id, other] : processes) {
@@ -82,6 +86,12 @@ long exitThread(Thread &thread) {
   // Descriptors are copied through the main thread, so it goes last.
   if (thread.id == thread.process->id && thread.process->threads.size() > 1) return parked;
   thread.isExiting = true;
+  return passThrough;
+}
+
+long exitProcess(Thread &thread, int code) {
+  measureBeforeRelease(*thread.process);
+  noteExit(thread, code);
   return passThrough;
 }
 
@@ -121,12 +131,13 @@ long controlProcess(Thread &thread, int option, unsigned long value) {
     // The supervisor must stay able to read the program's memory.
     case PR_SET_DUMPABLE:
     case PR_SET_PTRACER: return 0;
+    // Huge pages stay off, so that the use of memory repeats.
+    case PR_SET_THP_DISABLE: return 0;
     case PR_GET_DUMPABLE:
     case PR_SET_NAME:
     case PR_GET_NAME:
     case PR_SET_CHILD_SUBREAPER:
     case PR_GET_CHILD_SUBREAPER:
-    case PR_SET_THP_DISABLE:
     case PR_GET_THP_DISABLE:
     case PR_SET_TIMERSLACK:
     case PR_GET_TIMERSLACK:

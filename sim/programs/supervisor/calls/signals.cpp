@@ -4,6 +4,7 @@
 #include <linux/capability.h>
 #include <sys/signalfd.h>
 
+#include "../crashes.h"
 #include "clocks.h"
 
 constexpr SignalSet ignoredByDefault =
@@ -182,11 +183,13 @@ int prepareDelivery(Thread &thread, int signal) {
   if (ptrace(PTRACE_GETSIGINFO, thread.realId, 0, &info) != 0) return signal;
   disguiseSignal(thread, info);
   ptrace(PTRACE_SETSIGINFO, thread.realId, 0, &info);
+  noteDelivery(thread, signal);
   if (thread.process->id != initId) return signal;
   // Unlike any other process 1, one that is traced would survive its faults, and could be stopped from inside.
   SignalSet fault = info.si_code > 0 ? signalBit(signal) & faultSignals : 0;
   if (fault && (fault & ignoredSignals(thread))) {
     thread.process->exitCode = 128 + signal;
+    noteFatalSignal(*thread.process, thread.fault->signal);
     killProcess(*thread.process);
   }
   return signal == SIGSTOP ? 0 : signal;

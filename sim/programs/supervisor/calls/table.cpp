@@ -7,6 +7,7 @@
 #include <sys/shm.h>
 #include <sys/socket.h>
 
+#include "../memory-limit.h"
 #include "clocks.h"
 #include "computer.h"
 #include "control.h"
@@ -172,7 +173,7 @@ constexpr std::initializer_list<CallRule> callRules = {
     HANDLE(msync, syncMapping(t, a[0], a[1], a[2])),
     HANDLE(mincore, getResidentPages(t, a[1], a[2])),
     HANDLE(futex, operateOnFutex(t, a[0], a[1], a[2], a[3], a[4], a[5])),
-    HANDLE(munmap, unmapMemory(*t.process)),
+    HANDLE(munmap, (measureBeforeRelease(*t.process, a[1]), unmapMemory(*t.process))),
     ALLOW(brk),
     ALLOW(mremap),
     ALLOW(membarrier),
@@ -213,7 +214,7 @@ constexpr std::initializer_list<CallRule> callRules = {
     HANDLE(vfork, passThrough),
     HANDLE(execve, runFile(t, locateAt(t, AT_FDCWD, a[0]))),
     HANDLE(execveat, runFile(t, locateAt(t, a[0], a[1], a[4]))),
-    HANDLE(exit_group, passThrough),
+    HANDLE(exit_group, exitProcess(t, a[0])),
     HANDLE(getppid, passThrough),
     ALLOW(getpid),
     ALLOW(gettid),

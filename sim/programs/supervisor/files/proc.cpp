@@ -34,6 +34,11 @@ constexpr std::pair<const char *, const char *> fixedProcFiles[] = {
     {"sys/vm/swappiness", "0\n"},
 };
 
+/** The JVM looks for its memory limit only if all of these are enabled. */
+constexpr const char *cgroupControllers =
+    "#subsys_name\thierarchy\tnum_cgroups\tenabled\n"
+    "cpuset\t0\t1\t1\ncpu\t0\t1\t1\ncpuacct\t0\t1\t1\nmemory\t0\t1\t1\npids\t0\t1\t1\n";
+
 vector<Mapping> mappingsOf(int processId) {
   vector<Mapping> mappings;
   for (const string &line : linesOf(contentsOf("/proc/" + to_string(processId) + "/maps"))) {
@@ -70,6 +75,7 @@ static string describeMounts(bool isDetailed) {
   for (const string &target : setup.mountTargets) {
     if (target != "/dev/shm") mounts.emplace_back(target, "ext4");
   }
+  if (setup.memoryExcessBytes) mounts.emplace_back("/sys/fs/cgroup", "cgroup2");
   string text;
   int number = 0;
   for (const auto &[target, type] : mounts) {
@@ -182,6 +188,7 @@ static string systemFile(const string &name) {
   }
   long ticks = uptime() / clockTick;
   long bootSeconds = (wallTime() - uptime()) / second;
+  if (name == "cgroups" && setup.memoryExcessBytes) return cgroupControllers;
   if (name == "cpuinfo") return describeCpu();
   if (name == "uptime") return formatted("%ld.%02ld 0.00\n", ticks / 100, ticks % 100);
   if (name == "version") return formatted("Linux version %s\n", shownKernelRelease);

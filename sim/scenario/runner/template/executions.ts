@@ -1,16 +1,20 @@
 // Runs test commands, and reports how each ends as a property.
 
 import type { AnyCluster } from '../any-cluster.ts';
+import type { CheckRecord } from '../checks/record.ts';
 import type { TestCommand } from './commands.ts';
 import type { ProgramSource } from '../../../world/pods.ts';
 
 export class Executions {
   readonly #cluster: AnyCluster;
+  readonly #record: CheckRecord;
   /** By the function that kills each. */
   readonly #running = new Map<(phrase: string) => void, TestCommand>();
 
-  constructor(cluster: AnyCluster, commands: readonly TestCommand[]) {
+  constructor(cluster: AnyCluster, commands: readonly TestCommand[], record: CheckRecord) {
     this.#cluster = cluster;
+    this.#record = record;
+    if (record.isWaived('tests')) record.apply('tests');
     for (const command of commands) this.#report(command, 'declared');
   }
 
@@ -56,6 +60,7 @@ export class Executions {
 
   /** As an "always", it also fails a search in which the command never ends. */
   #report(command: TestCommand, outcome: 'declared' | 'true' | 'false', details?: string): void {
+    if (this.#record.isWaived('tests', this.#record.subjectOf(command.pod))) return;
     this.#cluster.pods.report(sourceOf(command), {
       type: 'assertion',
       isBuiltIn: true,
@@ -68,7 +73,7 @@ export class Executions {
   }
 }
 
-export function sourceOf({ pod, container }: Pick<TestCommand, 'pod' | 'container'>): ProgramSource {
+function sourceOf({ pod, container }: Pick<TestCommand, 'pod' | 'container'>): ProgramSource {
   const { uid, name, namespace = 'default' } = pod.metadata;
   return { pod: { uid, name, namespace }, container, node: pod.spec.nodeName ?? '' };
 }

@@ -17,7 +17,7 @@ import { serviceLabel } from '../../template-layout.ts';
 import { containerOf, isRunning } from '../last-commands.ts';
 import { sparedPods } from '../strike.ts';
 import type { ScenarioResult, TemplateService, Unready } from '../result.ts';
-import { Lives } from './lives.ts';
+import type { Checks } from '../checks/checks.ts';
 
 /** What a run does before and after its timeline. */
 export interface Phases {
@@ -37,29 +37,30 @@ const podCreationMs = 1_000;
 const signalAdvice = `Call the SDK's setup_complete, or run: echo '{"antithesis_setup":{"status":"complete"}}' >> "$ANTITHESIS_OUTPUT_DIR/sdk.jsonl"`;
 
 /** Call it before the project starts. */
-export function templatePhases(cluster: AnyCluster, scenario: Scenario): Phases {
+export function templatePhases(cluster: AnyCluster, scenario: Scenario, checks: Checks): Phases {
   let finish: Phases['finish'];
   let signallerUid: string | undefined;
   cluster.pods.events.on('sdk', ({ pod, message }) => {
     if (message.type === 'setup') signallerUid ??= pod.uid;
   });
-  const lives = new Lives(cluster);
+  const { history } = checks;
 
   function giveUp(why: string): never {
-    const failed = podsOf(cluster).filter(lives.exitCodeOf);
-    const exits = failed.map((pod) => `${containerOf(pod)} has exited with ${lives.exitCodeOf(pod)}.`);
+    const failed = podsOf(cluster).filter(history.exitCodeOf);
+    const exits = failed.map((pod) => `${containerOf(pod)} has exited with ${history.exitCodeOf(pod)}.`);
     throw new BadInputAtSeed([`seed ${cluster.spec.seed}: ${why}`, ...exits].join('\n'));
   }
 
   async function start(): Promise<Unready[]> {
     // The signal may come while other services have yet to get their pods.
     await cluster.sleep(podCreationMs);
-    await waitUntil(cluster, () => signallerUid !== undefined && podsOf(cluster).every(lives.hasStarted), waitMs);
-    const late = podsOf(cluster).find((pod) => !lives.hasStarted(pod));
+    await waitUntil(cluster, () => signallerUid !== undefined && podsOf(cluster).every(history.hasStarted), waitMs);
+    const late = podsOf(cluster).find((pod) => !history.hasStarted(pod));
     if (late !== undefined) giveUp(`${containerOf(late)} had not started after ${waited}`);
     if (signallerUid === undefined)
       giveUp(`no container signalled within ${waited} that set-up is complete. ${signalAdvice}`);
-    finish = await startTemplate(cluster, scenario, lives, signallerUid);
+    await checks.awaitPrograms();
+    finish = await startTemplate(cluster, scenario, checks, signallerUid);
     return [];
   }
   return { start, finish: (heal) => finish(heal) };
@@ -68,7 +69,7 @@ export function templatePhases(cluster: AnyCluster, scenario: Scenario): Phases 
 async function startTemplate(
   cluster: AnyCluster,
   scenario: Scenario,
-  lives: Lives,
+  checks: Checks,
   signallerUid: string,
 ): Promise<Phases['finish']> {
   const random = createRandom(hash32(cluster.spec.seed, hashText('test template')));
@@ -87,7 +88,7 @@ async function startTemplate(
   const commands = allowed.filter((command) => command.template === template);
   const first = oneOf(ofKinds(commands, 'first'), random);
   const last = oneOf(ofKinds(commands, 'eventually', 'finally'), random);
-  const executions = new Executions(cluster, allowed);
+  const executions = new Executions(cluster, allowed, checks.record);
   let isOver = false;
 
   async function runAlone(command: TestCommand): Promise<boolean> {
@@ -112,21 +113,21 @@ async function startTemplate(
     isOver = true;
     if (last?.kind === 'eventually') executions.killAll();
     await healFaults(cluster, heal);
-    await waitUntil(cluster, () => pods.every(lives.isSettled) && executions.running.length === 0, waitMs);
+    await waitUntil(cluster, () => executions.running.length === 0, waitMs);
     const stuck = executions.running;
     for (const { name } of stuck) {
       cluster.notes.add(
-        `${name} still ran ${waited} after the faults, so its run had no last check; ` +
+        `${name} still ran ${waited} after the faults, so it was killed; ` +
           `to make that a finding, expect {neverPrints: ${stuckPhrase}} in a scenario`,
       );
     }
     executions.killAll(stuckPhrase);
-    lives.reportUnsettled(pods);
-    if (isPrepared && last !== undefined && stuck.length === 0) await runAlone(last);
+    await checks.awaitRecovery(heal);
+    if (isPrepared && last !== undefined) await runAlone(last);
     // Without commands, the container that signals is the one that drives the test.
     const testers = all.length > 0 ? all.map(({ pod }) => pod.metadata.uid) : [signallerUid];
     const lasting = pods.filter(
-      (pod) => lives.exitCodeOf(pod) !== 0 || isRunning(cluster, pod) || testers.includes(pod.metadata.uid),
+      (pod) => checks.history.exitCodeOf(pod) !== 0 || isRunning(cluster, pod) || testers.includes(pod.metadata.uid),
     );
     const services = servicesOf(lasting, testers, sparedPods(cluster, scenario.spare ?? []));
     for (const [node, sharers] of Map.groupBy(services, (service) => service.node)) {

@@ -1,0 +1,52 @@
+// See crashes.h.
+#include "crashes.h"
+
+#include "program-memory.h"
+#include "tracer.h"
+
+constexpr SignalSet crashSignals = signalBit(SIGSEGV) | signalBit(SIGBUS) | signalBit(SIGILL) | signalBit(SIGFPE) |
+                                   signalBit(SIGTRAP) | signalBit(SIGABRT) | signalBit(SIGSYS);
+/** The most stack that a crash handler is assumed to use. */
+constexpr Address handlerStackBytesMax = 256 << 10;
+
+void noteDelivery(Thread &thread, int signal) {
+  if (!(signalBit(signal) & crashSignals)) return;
+  // Process 1 ignores SIGABRT, so abort() goes on to cause a SIGSEGV.
+  bool isAborting = thread.process->id == initId && thread.fault && thread.fault->signal == SIGABRT;
+  auto registers = registersOf(thread);
+  thread.fault = {isAborting ? SIGABRT : signal, registers.rsp, registers.rip};
+  string name = realProcFile(thread.process->realId, "comm");
+  thread.process->faultedName = name.substr(0, name.find('\n'));
+}
+
+void noteFatalSignal(Process &process, int signal) {
+  if (signalBit(signal) & crashSignals) process.crashSignal = signal;
+}
+
+/**
+ * While a handler runs, its stack holds the interrupted registers, with RIP right after RSP. Runtimes that use faults
+ * on purpose, such as the JVM and Go, change RIP there and return, and then the frame is no longer in use.
+ */
+static bool isInHandler(const Thread &thread, const Thread::Fault &fault) {
+  Address top = thread.registers.rsp & ~(sizeof(Address) - 1);
+  Address previous = 0;
+  for (Address at = top; at < top + handlerStackBytesMax;) {
+    vector<Address> words((pageBytes - at % pageBytes) / sizeof(Address));
+    if (!tryLoad(thread, at, words.data(), words.size() * sizeof(Address))) return false;
+    for (Address word : words) {
+      if (std::exchange(previous, word) == fault.stack && word == fault.instruction) return true;
+    }
+    at += words.size() * sizeof(Address);
+  }
+  return false;
+}
+
+void noteExit(Thread &thread, int code) {
+  if (code != 0 && thread.fault && isInHandler(thread, *thread.fault))
+    noteFatalSignal(*thread.process, thread.fault->signal);
+}
+
+void reportCrash(const Process &process) {
+  if (process.crashSignal)
+    kernel::notify({"crashed", process.faultedName, string("SIG") + sigabbrev_np(process.crashSignal)});
+}

@@ -1,0 +1,87 @@
+// The checks that every simulated run of programs makes, without being asked.
+
+import { resources } from '../../../../cluster/objects/objects.ts';
+import { isReady } from '../../../../cluster/objects/conditions.ts';
+import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
+import type { Pod } from '../../../../cluster/objects/types.ts';
+import { list } from '../../../../cluster/state/query.ts';
+import { scenarioLimits } from '../../limits.ts';
+import type { Scenario } from '../../load.ts';
+import type { AnyCluster } from '../any-cluster.ts';
+import { neverRests } from '../rest.ts';
+import type { Rest } from '../rest.ts';
+import type { ExpectationResult, ScenarioResult } from '../result.ts';
+import { healFaults, waitUntil } from '../setup.ts';
+import { allowanceMs } from './health.ts';
+import { History } from './history.ts';
+import { watchJobs } from './jobs.ts';
+import { watchProcesses } from './processes.ts';
+import { CheckRecord } from './record.ts';
+import { Recovery } from './recovery.ts';
+
+export interface Checks {
+  readonly history: History;
+  readonly record: CheckRecord;
+  /** Waits for programs that are slow to start. Resolves to whether there were any, and they became ready. */
+  awaitPrograms(): Promise<boolean>;
+  /** The clock starts now. */
+  begin(rest: Rest): void;
+  /** Ends the faults with `heal`, unless one is meant to stay, and waits until recovery is judged. */
+  awaitRecovery(heal: () => void): Promise<void>;
+  /** Counts its times from `originMs`. */
+  finish(originMs: number): Pick<ScenarioResult, 'checks'> & { readonly violations: readonly ExpectationResult[] };
+}
+
+/** Call it before the applications start. */
+export function startChecks(cluster: AnyCluster, scenario: Scenario): Checks {
+  // Release 0.8.0 checked nothing, and its saved failures replay unchanged.
+  const isOn = cluster.kernel?.outcomes.followsRelease08 === false;
+  const history = new History(cluster);
+  const record = new CheckRecord(cluster, scenario);
+  const recovery = new Recovery(cluster, history, record);
+  const finishJobs = isOn ? watchJobs(cluster, history, record) : undefined;
+  let firstStartMs = Infinity;
+  let rest = neverRests;
+  if (isOn) watchProcesses(cluster, history, record);
+  history.events.once('start', ({ startMs }) => void (firstStartMs = startMs));
+
+  /** A template has signalled that it is set up, so only a health check that has yet to decide can hold it up. */
+  function isStarting(pod: Pod): boolean {
+    if (pod.spec.restartPolicy !== 'Always' || !isActive(pod) || isReady(pod)) return false;
+    if (scenario.testTemplate === undefined) return history.hasStarted(pod);
+    const isUndecided = (startMs: number): boolean => cluster.nowMs() < startMs + allowanceMs(pod);
+    return history.livesOf(pod).some(({ startMs, isOver }) => !isOver && isUndecided(startMs));
+  }
+
+  const areAllReady = (): boolean => !list<Pod>(cluster.state(), resources.pods).some(isStarting);
+
+  return {
+    history,
+    record,
+    async awaitPrograms() {
+      if (!isOn || areAllReady()) return false;
+      const leftMs = firstStartMs + scenarioLimits.setupMsMax - cluster.nowMs();
+      await waitUntil(cluster, areAllReady, Math.min(leftMs, scenarioLimits.programStartMsMax));
+      return areAllReady();
+    },
+    begin(given) {
+      rest = given;
+      if (isOn) recovery.begin(Math.max(0, cluster.nowMs() - firstStartMs));
+    },
+    async awaitRecovery(heal) {
+      if (isOn && record.isWaived('recovery')) record.apply('recovery');
+      if (!recovery.applies) return;
+      // Last commands heal even a fault that has no end.
+      if (history.endlessFaults > 0 && scenario.expect.every(({ command }) => command === undefined))
+        return record.leaveOpen('recovery', 'a fault never ends');
+      record.apply('recovery');
+      await healFaults(cluster, heal);
+      await recovery.judge(rest);
+    },
+    finish(originMs) {
+      finishJobs?.();
+      const { checks, violations } = record.finish(originMs);
+      return { violations, ...(checks.length > 0 && { checks }) };
+    },
+  };
+}
