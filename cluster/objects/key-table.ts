@@ -431,9 +431,21 @@ export const keyTable = {
     is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'In a simulated [test template](../simulating/test-templates.md): the address that it keeps.',
   },
+  'test-container-stem': {
+    is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
+    help: 'Likewise: the name that Compose gives its container, without the number.',
+  },
   'test-may-exit': {
     is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'Likewise: its compose file has it restarted, so an exit is no finding.',
+  },
+  'test-replica': {
+    is: 'label', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
+    help: 'Likewise: its number among the replicas of its service.',
+  },
+  'test-shared-aliases': {
+    is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
+    help: 'Likewise: the aliases that it shares with another service.',
   },
   'tls-acme': {
     is: 'annotation', on: ['Ingress'], setBy: 'user', value: boolean, restore: 'keep', needs: null,

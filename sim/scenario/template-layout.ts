@@ -1,9 +1,8 @@
-// Lays out a test template's compose project. Each service stays on a node of its own, with a fixed address, so that
+// Lays out a test template's compose project. Each replica stays on a node of its own, with a fixed address, so that
 // nothing but the faults comes between its programs. The cluster is run from a further node, which holds no service.
 
 import { join } from 'node:path';
-import { at, fieldsOf, listAt, textAt, withAt, withoutAt } from '../../cluster/objects/fields.ts';
-import { dnsAliasAnnotation } from '../../cluster/objects/network/service-annotations.ts';
+import { at, listAt, textAt, withAt, withoutAt } from '../../cluster/objects/fields.ts';
 import { fixedAddressAnnotation } from '../../cluster/objects/records/projects/test-template.ts';
 import { nameError } from '../../cluster/objects/values/names.ts';
 import { defaultTimings, timingSecondsMax } from '../../cluster/state/nodes/timings.ts';
@@ -12,16 +11,20 @@ import type { ComposeProject } from './compose.ts';
 import type { Manifest } from './manifests.ts';
 import { hostnameLabel, nodeGroup } from './nodes.ts';
 import type { ScenarioFile } from './schema.ts';
-import { annotationOf, templateOf } from './surroundings/objects.ts';
+import { templateOf } from './surroundings/objects.ts';
+import { containerNameOf, hostNamesOf, withDockerNames } from './template-names.ts';
+import { freeName, replicaOf, serviceOf, splitReplicas } from './template-replicas.ts';
 
 export interface TemplateLayout {
   readonly project: ComposeProject;
   readonly cluster: Pick<ScenarioFile, 'nodes' | 'workers' | 'timings'>;
 }
 
-export const serviceLabel = 'app.kubernetes.io/name';
+export { serviceLabel } from './template-replicas.ts';
 export const dockersFirstRestartMs = 100;
 const controlNode = 'shoal-control';
+/** Each node takes CPU time, so further replicas share these. */
+const nodesPerServiceMax = 9;
 /** Docker doesn't check that reservations fit. */
 const nodeSize = { cpu: 1_000, memory: '10Ti' };
 
@@ -29,14 +32,15 @@ const nodeSize = { cpu: 1_000, memory: '10Ti' };
 export const nodeAddressOf = (index: number): string => `198.18.${index}.1`;
 const serviceAddressOf = (index: number): string => `198.19.${Math.floor(index / 200)}.${(index % 200) + 2}`;
 
-const serviceOf = ({ metadata }: ObjectInput): string => metadata.labels?.[serviceLabel] ?? '';
-
 export function layOutTemplate(project: ComposeProject): TemplateLayout {
-  const objects = project.manifests.map(({ object }) => object);
+  const manifests = withDockerNames(splitReplicas(project.manifests));
+  const objects = manifests.map(({ object }) => object);
   const workloads = objects.filter((object) => templateOf(object) !== undefined);
   const nodes = nodesOf(workloads);
   const addresses = addressesOf(workloads);
-  const hostAliases = [...addresses].map(([workload, ip]) => ({ ip, hostnames: namesOf(workload, objects) }));
+  const hostAliases = [...addresses]
+    .map(([workload, ip]) => ({ ip, hostnames: hostNamesOf(workload, objects) }))
+    .filter(({ hostnames }) => hostnames.length > 0);
 
   function adapt(manifest: Manifest): Manifest {
     const { object } = manifest;
@@ -47,7 +51,8 @@ export function layOutTemplate(project: ComposeProject): TemplateLayout {
     const annotations = { ...template.metadata?.annotations, [fixedAddressAnnotation]: addresses.get(object) ?? '' };
     const spec = {
       ...template.spec,
-      nodeSelector: { [hostnameLabel]: nodes.get(serviceOf(object)) },
+      ...hostnameOf(object),
+      nodeSelector: { [hostnameLabel]: nodes.get(object) ?? nodes.get(workloadSeededBy(object, workloads) ?? object) },
       hostAliases: [...listAt(template, 'spec.hostAliases'), ...hostAliases],
       containers: template.spec.containers.map(withoutWarmUp),
     };
@@ -57,7 +62,7 @@ export function layOutTemplate(project: ComposeProject): TemplateLayout {
 
   const names = [...new Set(nodes.values())];
   return {
-    project: { ...project, manifests: project.manifests.map(adapt), seeds: project.seeds.map(adapt) },
+    project: { ...project, manifests: manifests.map(adapt), seeds: project.seeds.map(adapt) },
     cluster: {
       nodes: [controlNode, ...names].map((name) => nodeGroup.parse({ name, ...nodeSize })),
       workers: names.length,
@@ -66,17 +71,38 @@ export function layOutTemplate(project: ComposeProject): TemplateLayout {
   };
 }
 
-/** By service. Those that share a volume or the host's network get the node of the first of them. */
-function nodesOf(workloads: readonly ObjectInput[]): Map<string, string> {
-  const nodes = new Map(workloads.map((workload) => [serviceOf(workload), serviceOf(workload)]));
+/**
+ * A service's first replica has the node of the service's name, and its second one such as `db-2`. Those that share a
+ * volume or the host's network get the node of the first of them.
+ */
+function nodesOf(workloads: readonly ObjectInput[]): Map<ObjectInput, string> {
+  const taken = new Set([controlNode, ...workloads.map(serviceOf)]);
+  const nodes = new Map<ObjectInput, string>();
+  for (const [service, replicas] of Map.groupBy(workloads, serviceOf)) {
+    const count = Math.min(replicas.length, nodesPerServiceMax);
+    const names = Array.from({ length: count }, (_, i) => (i === 0 ? service : freeName(service, i + 1, taken)));
+    for (const [i, replica] of replicas.entries()) nodes.set(replica, names[i % count] ?? service);
+  }
   for (const [index, workload] of workloads.entries()) {
     for (const earlier of workloads.slice(0, index).filter((other) => belongTogether(workload, other))) {
-      const from = nodes.get(serviceOf(workload));
-      const to = nodes.get(serviceOf(earlier)) ?? '';
+      const from = nodes.get(workload);
+      const to = nodes.get(earlier) ?? '';
       for (const [each, node] of nodes) if (node === from) nodes.set(each, to);
     }
   }
   return nodes;
+}
+
+/** A Job that fills volumes runs where they are used. */
+const workloadSeededBy = (seed: ObjectInput, workloads: readonly ObjectInput[]): ObjectInput | undefined =>
+  workloads.find(({ metadata }) => `${metadata.name}-seed` === seed.metadata.name) ??
+  workloads.find((workload) => serviceOf(workload) === serviceOf(seed));
+
+/** Docker gives each replica a host name that the others can resolve. */
+function hostnameOf(workload: ObjectInput): { hostname?: string } {
+  const { hostname, hostNetwork } = templateOf(workload)?.spec ?? {};
+  const name = containerNameOf(workload);
+  return hostname === undefined && !hostNetwork && nameError(name, 'label') === null ? { hostname: name } : {};
 }
 
 /** Each node can have its own copy of what is only read. */
@@ -105,29 +131,17 @@ function usesOf(workload: ObjectInput): Use[] {
   return uses;
 }
 
-/** The replicas of a service get their addresses as pods do. */
+/** The pods of a parallel Job get their addresses as other pods do. */
 function addressesOf(workloads: readonly ObjectInput[]): Map<ObjectInput, string> {
   const addresses = new Map<ObjectInput, string>();
-  for (const [workload, second] of Map.groupBy(workloads, serviceOf).values()) {
-    if (workload === undefined || second !== undefined) continue;
+  for (const workload of workloads) {
     const { metadata, spec } = templateOf(workload) ?? {};
     const replicas = at(workload, 'spec.replicas') ?? at(workload, 'spec.parallelism') ?? 1;
     if (replicas !== 1 || spec?.hostNetwork) continue;
-    addresses.set(workload, metadata?.annotations?.[fixedAddressAnnotation] ?? serviceAddressOf(addresses.size));
+    const given = replicaOf(workload) === 1 ? metadata?.annotations?.[fixedAddressAnnotation] : undefined;
+    addresses.set(workload, given ?? serviceAddressOf(addresses.size));
   }
   return addresses;
-}
-
-/** Those that a hosts file may have, so that they work from the first moment. Cluster DNS answers the others. */
-function namesOf(workload: ObjectInput, objects: readonly ObjectInput[]): string[] {
-  return objects
-    .filter(({ kind }) => kind === 'Service')
-    .filter((service) => fieldsOf(at(service, 'spec.selector'))[serviceLabel] === serviceOf(workload))
-    .flatMap((service) => [
-      service.metadata.name ?? '',
-      ...(annotationOf(service, dnsAliasAnnotation) ?? '').split(','),
-    ])
-    .filter((name) => nameError(name, 'subdomain') === null);
 }
 
 /** That wait only serves rolling updates. */

@@ -134,6 +134,7 @@ export const keywords: Readonly<Record<string, string>> = {
     parameter sweep, scheduling simulation, scheduling framework, scheduler plugin, reproduce results`,
   'simulating/library': `SDK, client library, API client, programmatic, TypeScript, JavaScript, npm, custom controller,
     unit test`,
+  'simulating/built-in-checks': 'waive, segfault, crash, memory limit, oom, leak, recovery, health check, failed job',
   'simulating/assertions': 'antithesis, sdk, always, sometimes, property, junit, linearizability',
   'simulating/debugging': 'inspect, breakpoint, coverage, root cause, lost write, stop-at, replay, timeline',
   'simulating/track-record': 'track record, known bugs, evidence',

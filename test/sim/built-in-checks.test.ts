@@ -73,28 +73,33 @@ const run = (manifests, rest) => runScenario({ ...base, manifests, ...rest }, { 
 const outcomesOf = ({ checks = [] }) => Object.fromEntries(checks.map(({ name, outcome }) => [name, outcome]));
 const failuresOf = ({ expectations }) =>
   Object.fromEntries(
-    expectations.filter(({ passed }) => !passed).map(({ expected, actual }) => [expected, actual.replace(/^.*?, /, '')]),
+    expectations
+      .filter(({ passed }) => !passed)
+      .map(({ expected, actual }) => [expected, actual.replace(/^.*?, /, '')]),
   );
 
-onLinux('a fault signal is a finding in any process, also through a crash handler; other exits are listed', async () => {
-  const result = await run([
-    once('first', 'exec /app/victim fault'),
-    once('aborts', 'exec /app/victim abort'),
-    once('child', '/app/victim abort; true'),
-    once('reports', 'exec /app/victim report'),
-    once('recovers', 'exec /app/victim recover'),
-    once('pretends', 'exit 139'),
-  ]);
-  assert.equal(failuresOf(result), {
-    'crashes: first does not crash': 'victim died of SIGSEGV in pod first',
-    'crashes: aborts does not crash': 'victim died of SIGABRT in pod aborts',
-    'crashes: child does not crash': 'victim died of SIGABRT in pod child',
-    'crashes: reports does not crash': 'victim died of SIGSEGV in pod reports',
-  });
-  assert.equal([result.passed, result.repeats], [false, true]);
-  assert.ok(result.notes.includes('recovers exited with code 3'));
-  assert.match(scenarioText(result), /FAIL +check +violated in 1 .* crashes/);
-});
+onLinux(
+  'a fault signal is a finding in any process, also through a crash handler; other exits are listed',
+  async () => {
+    const result = await run([
+      once('first', 'exec /app/victim fault'),
+      once('aborts', 'exec /app/victim abort'),
+      once('child', '/app/victim abort; true'),
+      once('reports', 'exec /app/victim report'),
+      once('recovers', 'exec /app/victim recover'),
+      once('pretends', 'exit 139'),
+    ]);
+    assert.equal(failuresOf(result), {
+      'crashes: first does not crash': 'victim died of SIGSEGV in pod first',
+      'crashes: aborts does not crash': 'victim died of SIGABRT in pod aborts',
+      'crashes: child does not crash': 'victim died of SIGABRT in pod child',
+      'crashes: reports does not crash': 'victim died of SIGSEGV in pod reports',
+    });
+    assert.equal([result.passed, result.repeats], [false, true]);
+    assert.ok(result.notes.includes('recovers exited with code 3'));
+    assert.match(scenarioText(result), /FAIL +check +violated in 1 .* crashes/);
+  },
+);
 
 onLinux('an abort while a fault fills the disk is no finding', async () => {
   const faults = [{ at: '0s', degrade: 'pod db', by: { disk: 'full' }, for: '9s' }];
@@ -159,21 +164,24 @@ onLinux('the clock waits for a program that is slow to start', async () => {
   assert.equal([result.warnings, outcomesOf(result)], [[], { crashes: 'held', recovery: 'held' }]);
 });
 
-onLinux('a Job is judged by its final condition, unless it outlasts the run or a fault uses up its attempts', async () => {
-  const retried = job('retried', 'test $(date +%s) -gt $(($(date -d 2026-01-01 +%s) + 12))', 3);
-  const result = await run([job('fails', 'exit 5'), retried, job('long', idle), job('killed', idle)], {
-    duration: '45s',
-    faults: [crash('killed')],
-  });
-  assert.equal(Object.keys(failuresOf(result)), ['jobs: fails succeeds']);
-  assert.match(Object.values(failuresOf(result)).join(), 'the last exit code was 5');
-  assert.equal(result.notes.toSorted(), [
-    'fails exited with code 5',
-    'retried exited with code 1',
-    'the check "jobs" was not judged: a fault may have used up the attempts or the time of killed',
-    'the check "jobs" was not judged: long had not ended',
-  ]);
-});
+onLinux(
+  'a Job is judged by its final condition, unless it outlasts the run or a fault uses up its attempts',
+  async () => {
+    const retried = job('retried', 'test $(date +%s) -gt $(($(date -d 2026-01-01 +%s) + 12))', 3);
+    const result = await run([job('fails', 'exit 5'), retried, job('long', idle), job('killed', idle)], {
+      duration: '45s',
+      faults: [crash('killed')],
+    });
+    assert.equal(Object.keys(failuresOf(result)), ['jobs: fails succeeds']);
+    assert.match(Object.values(failuresOf(result)).join(), 'the last exit code was 5');
+    assert.equal(result.notes.toSorted(), [
+      'fails exited with code 5',
+      'retried exited with code 1',
+      'the check "jobs" was not judged: a fault may have used up the attempts or the time of killed',
+      'the check "jobs" was not judged: long had not ended',
+    ]);
+  },
+);
 
 onLinux('each check can be waived by name, for all workloads or for one, and 0.8.0 has none', async () => {
   const manifests = [
@@ -204,7 +212,10 @@ test('a JavaScript program is checked too, and a scenario without programs is no
 });
 
 test('an unknown waiver is refused', async () => {
-  assert.match(await loadScenario({ nodes: [{}], waive: ['crash'] }).catch(String), 'waive[0]: expected one of crashes');
+  assert.match(
+    await loadScenario({ nodes: [{}], waive: ['crash'] }).catch(String),
+    'waive[0]: expected one of crashes',
+  );
 });
 
 test.run();

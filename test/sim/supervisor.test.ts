@@ -10,14 +10,15 @@ import {
   mkdtempSync,
   readFileSync,
   rmSync,
-  statSync,
   writeFileSync,
 } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { brotliDecompressSync } from 'node:zlib';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { supervisorProgram } from '../../sim/programs/supervisor/binary.ts';
 import { runScenario } from '../../sim/index.ts';
 import { requireSupervisor } from '../../sim/programs/linux/computer.ts';
 import { launchSupervisor } from '../../sim/programs/linux/launcher.ts';
@@ -109,8 +110,8 @@ async function lastCallOf(script, options) {
   throw await stop();
 }
 
-test('it takes at most 500 KB, with its sources', () => {
-  const bytes = globSync(`${sources}/**/*.*`).reduce((sum, file) => sum + statSync(file).size, 0);
+test('its binary takes at most 500 KB', () => {
+  const bytes = brotliDecompressSync(Buffer.from(supervisorProgram, 'base64')).length;
   assert.ok(bytes <= 500_000, `${bytes} bytes`);
 });
 

@@ -77,9 +77,39 @@ onLinux('a restarted container has its files and its address, and sharers of a v
   const result = await run({ ...scenario, faults });
   const state = '10.0.0.2 grown link linked renamed same second a more b made 7:2';
   assert.equal(linesOf(result, 'db'), [`${state} 1`, `${state} 2`, `${state} 3`]);
-  assert.equal(linesOf(result, 'one'), ['10.0.0.2\tdb']);
+  assert.equal(linesOf(result, 'one'), ['10.0.0.2\tdb\tdemo-db-1']);
   assert.equal(Object.values(result.placements).sort(), ['db', 'one', 'one']);
   assert.equal(failuresOf(result), []);
+  assert.match(result.warnings.join('\n'), /^no running container has commands under .*$/);
+});
+
+onLinux('replicas have their own nodes, names and targets, aliases can be shared, and init is process 1', async () => {
+  const serves = { files: { start: 'exec nc -ll -p 80 -e hostname' }, networks: { default: { aliases: ['any'] } } };
+  const start = `sleep 3; echo $(nc demo-db-1 80) $(nc demo-db-3 80) $(nc demo-cache_a-1 80) $PPID
+    for name in db any; do nslookup -type=a $name.demo.svc.cluster.local | grep -c '^Address: 198.19'; done
+    trap 'echo stopped; exit' TERM; ${signal}; sleep 9999 & wait`;
+  const scenario = project({
+    cache_a: { ...serves, volumes: ['/data'], deploy: { replicas: 2 } },
+    client: { files: { start }, init: true, depends_on: ['db', 'cache_a'] },
+    db: { ...serves, deploy: { replicas: 3 } },
+  });
+  const faults = [
+    { at: '1s', kill: 'node db', for: '1s' },
+    { at: '1s', kill: 'pod demo/app.kubernetes.io/name=db,shoal.dev/test-replica=2' },
+    { at: '2s', shutdown: 'node client', for: '1s' },
+  ];
+  const result = await run({ ...scenario, faults, duration: '4s' });
+  assert.equal(linesOf(result, 'client').slice(0, 4), ['demo-db-1 demo-db-3 cache-a 1', '3', '5', 'stopped']);
+  assert.equal(result.services.map(({ node }) => node).sort(), [
+    'cache-a',
+    'cache-a-2',
+    'client',
+    'db',
+    'db-2',
+    'db-3',
+  ]);
+  assert.is(new Set(result.services.map(({ target }) => target)).size, 6);
+  assert.equal([failuresOf(result), result.faults.length], [[], 3]);
   assert.match(result.warnings.join('\n'), /^no running container has commands under .*$/);
 });
 

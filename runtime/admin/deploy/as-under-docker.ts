@@ -2,7 +2,12 @@
 
 import { existsSync, realpathSync } from 'node:fs';
 import { textAt, withoutAt } from '../../../cluster/objects/fields.ts';
-import { fixedAddressAnnotation, mayExitAnnotation } from '../../../cluster/objects/records/projects/test-template.ts';
+import {
+  containerStemAnnotation,
+  fixedAddressAnnotation,
+  mayExitAnnotation,
+  sharedAliasesAnnotation,
+} from '../../../cluster/objects/records/projects/test-template.ts';
 import type { ComposeService, Mount, Project } from './translate/project.ts';
 
 export function asUnderDocker(project: Project, warn: (text: string) => void): Project {
@@ -13,12 +18,43 @@ export function asUnderDocker(project: Project, warn: (text: string) => void): P
     if (second !== undefined) warn(`services.${name}.networks: only one ipv4_address works, which is ${first}`);
   }
   const networks = Object.entries(project.networks ?? {}).map(([name, each]) => [name, withoutAt(each, 'ipam')]);
-  const services = Object.entries(project.services).map(([name, service]) => [name, adapted(service)]);
+  const services = Object.entries(project.services).map(([name, service]) => [
+    name,
+    adapted(named(project, name, service)),
+  ]);
   return { ...project, services: Object.fromEntries(services), networks: Object.fromEntries(networks) };
 }
 
 const addressesOf = ({ networks = {} }: ComposeService): string[] =>
   Object.values(networks).flatMap((network) => textAt(network, 'ipv4_address') || []);
+
+/** Only one Service can have a name, so later owners of an alias are left for the simulator to add to that. */
+function named(project: Project, name: string, service: ComposeService): ComposeService {
+  const all = Object.entries(project.services);
+  const position = all.findIndex(([each]) => each === name);
+  const isShared = (alias: string, network: string): boolean =>
+    all.some(([other, { networks = {} }], index) => {
+      if (other === name || !(network in networks)) return false;
+      return other === alias || (index < position && networks[network]?.aliases?.includes(alias));
+    });
+  const networks = Object.entries(service.networks ?? {});
+  const shared = networks.flatMap(([network, own]) => own?.aliases?.filter((alias) => isShared(alias, network)) ?? []);
+  const unshared = networks.map(([network, own]) => [
+    network,
+    { ...own, aliases: own?.aliases?.filter((alias) => !shared.includes(alias)) ?? [] },
+  ]);
+  return {
+    ...service,
+    networks: Object.fromEntries(unshared),
+    annotations: {
+      ...service.annotations,
+      ...(service.container_name === undefined && {
+        [containerStemAnnotation]: `${project.name}-${name}`.toLowerCase(),
+      }),
+      ...(shared.length > 0 && { [sharedAliasesAnnotation]: shared.join().toLowerCase() }),
+    },
+  };
+}
 
 /** The simulator copies its files to the service's node, where a link on the way would lead nowhere. */
 function onNode({ source = '', ...mount }: Mount): Mount {

@@ -1,8 +1,8 @@
 // Tells the kernel, once, that the container clearly uses more than its memory limit.
 //
 // The verdict must repeat. So memory is measured only at points that the seed decides, and as the exact number of
-// anonymous pages: those of files depend on the computer's page cache, and so do those of volumes, which are copies on a
-// tmpfs. Measuring sets no timer and takes no simulated time.
+// anonymous pages: those of files depend on the computer's page cache, and so do those of volumes, which are copies on
+// a tmpfs. Measuring sets no timer and takes no simulated time.
 #pragma once
 
 #include "tasks.h"

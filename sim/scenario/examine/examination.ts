@@ -184,7 +184,7 @@ export class Examination {
   /** The built-in checks hold for a project that does nothing, so they don't count as a test. */
   #untested({ properties }: PropertyTable): Problem[] {
     if (this.#scenario.testTemplate === undefined) return [];
-    if (properties.some(({ kind, reachedIn }) => reachedIn > 0 && (kind as string) !== 'check')) return [];
+    if (properties.some(({ kind, reachedIn }) => reachedIn > 0 && kind !== 'check')) return [];
     const message = `nothing was tested: no command under ${templatesFolder} ended, and no assertion was reached`;
     return [{ kind: 'error', name: 'something is tested', message }];
   }

@@ -81,7 +81,9 @@ export function missedClause({ properties }: PropertyTable): string | undefined 
 }
 
 const isWorthShowing = (table: PropertyTable): boolean =>
-  hasAssertions(table) || table.properties.some(({ kind }) => kind === 'check') || distinctFailures(table, seedOf).length > 1;
+  hasAssertions(table) ||
+  table.properties.some(({ kind }) => kind === 'check') ||
+  distinctFailures(table, seedOf).length > 1;
 
 const titleOf = ({ runs }: PropertyTable): string => `Properties over ${plural(runs, 'run')}`;
 

@@ -77,7 +77,10 @@ export class PropertyTally {
     this.#runs += 1;
     for (const [key, observation] of observationsOf(result, this.#isStrict)) {
       const example = { ...observation, seed: result.seed, run: this.#runs };
-      const entry = this.#entries.get(key) ?? { example, counts: { waived: 0, unreached: 0, reached: 0, held: 0, violated: 0 } };
+      const entry = this.#entries.get(key) ?? {
+        example,
+        counts: { waived: 0, unreached: 0, reached: 0, held: 0, violated: 0 },
+      };
       entry.counts[example.outcome] += 1;
       if (outcomes.indexOf(example.outcome) > outcomes.indexOf(entry.example.outcome)) entry.example = example;
       this.#entries.set(key, entry);

@@ -9,3 +9,9 @@ export const fixedAddressAnnotation = shoalKey('test-address');
 
 /** With "true", the compose file has the service restarted, so its program may exit on purpose. */
 export const mayExitAnnotation = shoalKey('test-may-exit');
+
+/** Such as `shop-db`, to which Compose adds the replica's number. Absent if the service has a `container_name`. */
+export const containerStemAnnotation = shoalKey('test-container-stem');
+
+/** The aliases, separated by commas, that the service shares with one that has the Services of those names. */
+export const sharedAliasesAnnotation = shoalKey('test-shared-aliases');

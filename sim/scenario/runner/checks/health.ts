@@ -1,6 +1,9 @@
 // Tells from a pod's probes and from the lives of its programs whether it is healthy, and whether it has had its chance.
 
-import { isMarked, finishOnSuccessAnnotation } from '../../../../cluster/objects/records/projects/compose-annotations.ts';
+import {
+  isMarked,
+  finishOnSuccessAnnotation,
+} from '../../../../cluster/objects/records/projects/compose-annotations.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { scenarioLimits } from '../../limits.ts';
 import type { AnyCluster } from '../any-cluster.ts';

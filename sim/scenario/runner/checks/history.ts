@@ -94,7 +94,10 @@ export class History {
     const life: Life = {
       program,
       startMs: this.#nowMs(),
-      previous: before && { startMs: before.startMs, ...(before.exitCode !== undefined && { exitCode: before.exitCode }) },
+      previous: before && {
+        startMs: before.startMs,
+        ...(before.exitCode !== undefined && { exitCode: before.exitCode }),
+      },
       isOver: false,
       wasToldToStop: false,
       lastProbeMs: -Infinity,

@@ -5,7 +5,7 @@ import { workloadOf } from '../../../../cluster/state/applications/applications.
 import { checkNames } from '../../checks.ts';
 import type { CheckName } from '../../checks.ts';
 import type { Scenario } from '../../load.ts';
-import { serviceLabel } from '../../template-layout.ts';
+import { serviceLabel } from '../../template-replicas.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import { displayName, toExactSeconds, toSeconds } from '../result.ts';
 import type { CheckResult, ExpectationResult } from '../result.ts';
@@ -49,7 +49,9 @@ export class CheckRecord {
   }
 
   hasViolated(subject: Subject, checks: readonly CheckName[]): boolean {
-    return this.#violations.values().some((each) => each.subject.title === subject.title && checks.includes(each.check));
+    return this.#violations
+      .values()
+      .some((each) => each.subject.title === subject.title && checks.includes(each.check));
   }
 
   /** The run has something that this check applies to. */

@@ -136,7 +136,9 @@ export class Recovery {
   #hasRecovered(baseline: Baseline): boolean {
     const pods = this.#podsOf(baseline);
     const { running, healthy } = this.#wanted(baseline);
-    return pods.filter(this.#health.isRunning).length >= running && pods.filter(this.#health.isHealthy).length >= healthy;
+    return (
+      pods.filter(this.#health.isRunning).length >= running && pods.filter(this.#health.isHealthy).length >= healthy
+    );
   }
 
   #ailingPods(baseline: Baseline): Pod[] {

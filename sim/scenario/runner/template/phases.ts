@@ -13,7 +13,7 @@ import { findCommands, templatesFolder } from './commands.ts';
 import type { TestCommand } from './commands.ts';
 import { drive, ofKinds, oneOf } from './drivers.ts';
 import { Executions } from './executions.ts';
-import { serviceLabel } from '../../template-layout.ts';
+import { replicaLabel, serviceLabel } from '../../template-replicas.ts';
 import { containerOf, isRunning } from '../last-commands.ts';
 import { sparedPods } from '../strike.ts';
 import type { ScenarioResult, TemplateService, Unready } from '../result.ts';
@@ -143,11 +143,15 @@ async function startTemplate(
 
 function servicesOf(pods: readonly Pod[], testerUids: readonly string[], spared: readonly string[]): TemplateService[] {
   return pods.map(({ metadata: { uid, namespace, name, labels }, spec }) => ({
-    target: `pod ${namespace}/${serviceLabel}=${labels?.[serviceLabel]}`,
+    target: `pod ${namespace}/${selectorOf(labels)}`,
     node: spec.nodeName ?? '',
     isTester: testerUids.includes(uid),
     isSpared: spared.includes(`${namespace}/${name}`),
   }));
+}
+
+function selectorOf(labels: Pod['metadata']['labels'] = {}): string {
+  return [serviceLabel, replicaLabel].flatMap((key) => (key in labels ? `${key}=${labels[key]}` : [])).join();
 }
 
 function allowedCommands(all: readonly TestCommand[], { testTemplate, locate }: Scenario): readonly TestCommand[] {
