@@ -308,6 +308,14 @@ export function createSimHost(options: SimHostOptions): SimHost {
     return options.podAddress(new Set([...sandboxes.values()].filter(({ running }) => running).map(({ ip }) => ip)));
   }
 
+  /** A pod with a fixed address waits until the pod that it replaces has given that up. */
+  function addressFor(pod: SandboxSpec['pod']): string | null {
+    const fixed = options.fixedAddressOf?.(pod);
+    if (!fixed) return podAddress();
+    const isHeld = sandboxes.values().some((each) => each.running && each.ip === fixed && each.pod.uid !== pod.uid);
+    return isHeld ? null : fixed;
+  }
+
   function createSandbox(spec: SandboxSpec, answer: Answer): void {
     const id = `sandbox-${spec.pod.uid}-${spec.attempt}`;
     if (!sandboxes.has(id)) {
@@ -319,7 +327,7 @@ export function createSimHost(options: SimHostOptions): SimHost {
         const message = 'failed to set up the network of the sandbox';
         return answer({ failure: { reason: 'CreatePodSandboxError', message, retry: true } });
       }
-      const ip = spec.hostNetwork ? `${options.addressPrefix}.1` : options.fixedAddressOf?.(spec.pod) || podAddress();
+      const ip = spec.hostNetwork ? `${options.addressPrefix}.1` : addressFor(spec.pod);
       if (ip === null) {
         return answer({ failure: { reason: 'CreatePodSandboxError', message: 'no pod address is free', retry: true } });
       }
