@@ -113,6 +113,10 @@ export const features = {
   },
   'salvage-undo': { level: 7, help: 'Undoing the salvage of a volume from a copy that turns out to be lost.' },
   'set-aside-data': { level: 8, help: 'Keeping the data that an automatic rollback replaces.' },
+  'set-aside-volumes': {
+    level: 10,
+    help: 'Keeping the volumes that a restore replaces if no restore point has their data.',
+  },
   'site-options': { level: 7, help: "Checks of deployed sites' pages, redirects from `www`, and passwords." },
   'spare-images': { level: 6, help: 'Spare images for a failover.' },
   'state-limit': { level: 4, help: "A limit of the state that follows the members' memory." },

@@ -8,6 +8,8 @@ export const pointLimits = {
    * space.
    */
   keptRestoresMax: 2,
+  /** The most restores whose replaced volumes are set aside at once, because no restore point has their data. */
+  unsavedRestoresMax: 5,
   /** How long restore points are kept, and the old volumes that a restore has replaced. */
   ageMsMax: 14 * 24 * 3_600_000,
   /**

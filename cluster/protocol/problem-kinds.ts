@@ -677,6 +677,14 @@ export const problemKinds = {
     fix: 'Bring back a node that has a good copy. If all are lost, run `shoal volume salvage CLAIM` or restore a backup.',
     page: 'guides/replicated-volumes.md',
   },
+  VolumesSetAside: {
+    severity: 'warning',
+    headline: 'Replaced volumes of % were set aside',
+    rest: null,
+    meaning: 'A restore has replaced data that no restore point has, so the replaced volumes are kept.',
+    fix: 'Copy what you need from them, then run `shoal compose dismiss`.',
+    page: 'guides/rollbacks.md#if-the-newer-data-could-not-be-saved',
+  },
   VotersRelayed: {
     severity: 'warning',
     headline: 'Two voters depend on a relay',

@@ -14,6 +14,8 @@ export interface PointList {
   readonly restore: PointRestore | null;
   /** Missing before release 0.8.0. */
   readonly setAside?: SetAside | null;
+  /** The replaced volumes that are kept because no restore point has their data. From release 0.10.0 on. */
+  readonly volumesSetAside?: readonly string[];
   /** The claims that a running backup has yet to copy. A new point may wait for that. Missing before release 0.8.0. */
   readonly backingUp?: readonly string[];
   /** The backups, restores and moves that are in a long step. From release 0.9.0 on. */

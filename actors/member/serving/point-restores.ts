@@ -64,10 +64,19 @@ export function restorePoint(
   if (groupedTasks(state).some((task) => task.group.id === group)) return [];
 
   const earlier = tasks.flatMap((task) => get<SwapTask>(state, keyOf(volumeTasks, task)) ?? []);
+  if (record.kept.filter(({ unsaved }) => unsaved !== undefined).length >= pointLimits.unsavedRestoresMax)
+    return problem(
+      409,
+      'Conflict',
+      `the volumes that ${pointLimits.unsavedRestoresMax} earlier restores replaced are still set aside; ` +
+        `dismiss them with \`shoal compose -p ${namespace} dismiss\``,
+    );
+  const expiring = record.kept.filter(
+    ({ group: id, unsaved }) => id !== record.setAside?.group && unsaved === undefined,
+  );
   // Refuse a new restore until the leader has pruned the entries of earlier ones. Allow one entry over the limit,
   // because `kept` may also hold the latest failed restore.
-  const isUnpruned =
-    record.kept.filter((each) => each.group !== record.setAside?.group).length > pointLimits.keptRestoresMax + 1;
+  const isUnpruned = expiring.length > pointLimits.keptRestoresMax + 1;
   if (isUnpruned || earlier.some((task) => moveTargetClaim(state, task) !== null))
     return problem(429, 'TooManyRequests', 'an earlier restore is being cleaned up; try again in a moment');
   if (earlier.length > 0) return earlier.map((task) => deleteOp(volumeTasks, task));

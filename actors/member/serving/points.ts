@@ -9,7 +9,7 @@ import { pointsPath } from '../../../cluster/protocol/restore-points.ts';
 import type { PointList } from '../../../cluster/protocol/restore-points.ts';
 import { isProblem, problemResponse } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
-import { pointRecordOf, pointSummaries } from '../../../cluster/state/backups/restore-points.ts';
+import { pointRecordOf, pointSummaries, volumesSetAside } from '../../../cluster/state/backups/restore-points.ts';
 import { runningBackups } from '../../../cluster/state/backups/snapshot-order.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { may, usersWho, whoMayList } from './callers.ts';
@@ -20,7 +20,7 @@ import { abandonPoint, pointObstacle, preparePoint, takePoint } from './point-re
 import { cancelRestore, latestRestore, restorePoint } from './point-restores.ts';
 import { deciding } from './route.ts';
 import type { Route, RouteCall } from './route.ts';
-import { dismissSetAside, setAside } from './set-aside-requests.ts';
+import { dismissAll, keepUntilSaved, setAside } from './set-aside-requests.ts';
 import { allTasks, transfersOf } from '../../../cluster/state/backups/volume-tasks.ts';
 
 /** A restore replaces claims' data and restarts their pods, so the caller needs permission to do both directly. */
@@ -89,8 +89,11 @@ export const pointRoutes: readonly Route[] = [
     method: 'POST',
     path: `${pointsPath}/{namespace}/switch`,
     callers: claimOwners,
-    summary: 'Gives the claims the restored volumes.',
-    handle: planning((state, { group }) => allowSwitch(state, group)),
+    summary: 'Gives the claims the restored volumes. The replaced ones are kept until the point `undoPoint` is stored.',
+    handle: planning((state, { namespace, group }, { body }) => [
+      ...allowSwitch(state, group),
+      ...keepUntilSaved(state, namespace, body),
+    ]),
   },
   {
     method: 'POST',
@@ -118,16 +121,18 @@ export const pointRoutes: readonly Route[] = [
     path: `${pointsPath}/{namespace}/dismiss`,
     callers: claimOwners,
     summary: 'Lets the data that was set aside expire.',
-    handle: planning((state, { namespace }) => dismissSetAside(state, namespace)),
+    handle: planning((state, { namespace }) => dismissAll(state, namespace)),
   },
 ];
 
 function listPoints(state: State, namespace: string): PointList {
+  const record = pointRecordOf(state, namespace);
   return {
     points: pointSummaries(state, namespace),
     obstacle: pointObstacle(state),
     restore: latestRestore(state, namespace),
-    setAside: pointRecordOf(state, namespace)?.setAside ?? null,
+    setAside: record?.setAside ?? null,
+    volumesSetAside: record === null ? [] : volumesSetAside(state, record).map(({ metadata }) => metadata.name),
     backingUp: runningBackups(state)
       .filter((task) => task.claim.namespace === namespace && task.point === undefined && !hasFullCopy(task))
       .map(({ claim }) => claim.name),

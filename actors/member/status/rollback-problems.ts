@@ -1,5 +1,5 @@
-// Reports lost restore points, and the services that an unfinished data rollback keeps stopped. Other checks take those
-// for stopped on purpose.
+// Reports lost restore points, replaced volumes that no point has, and the services that an unfinished data rollback keeps
+// stopped. Other checks take those for stopped on purpose.
 
 import { objectKey } from '../../../cluster/ids.ts';
 import { ingresses } from '../../../cluster/objects/network/ingress.ts';
@@ -16,7 +16,7 @@ import {
   releasesRecordName,
 } from '../../../cluster/objects/records/projects/releases.ts';
 import type { Deployment, KubeObject } from '../../../cluster/objects/types.ts';
-import { pointRecordOf } from '../../../cluster/state/backups/restore-points.ts';
+import { pointRecordOf, volumesSetAside } from '../../../cluster/state/backups/restore-points.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Problem } from '../../peer/status.ts';
@@ -34,7 +34,11 @@ const advice = {
 export function rollbackProblems(state: State): Problem[] {
   const namespaces = new Set(list<PointRecord>(state, pointRecords).map(({ namespace }) => namespace));
   return [...namespaces]
-    .flatMap((namespace) => [unfinishedRollback(state, namespace), lostPoint(state, namespace)])
+    .flatMap((namespace) => [
+      unfinishedRollback(state, namespace),
+      lostPoint(state, namespace),
+      unsavedVolumes(state, namespace),
+    ])
     .filter((problem) => problem !== null);
 }
 
@@ -47,6 +51,18 @@ function lostPoint(state: State, namespace: string): Problem | null {
     `The restore point ${point.name} of ${namespace} was lost: ${point.message}. ` +
     `\`shoal deploy --rollback --data\` can't return to the data of ${timeOfPoint(point)}. Earlier points and backups are not affected.`;
   return { reason: 'RestorePointLost', subject: `namespace/${namespace}`, namespace, message };
+}
+
+function unsavedVolumes(state: State, namespace: string): Problem | null {
+  const record = pointRecordOf(state, namespace);
+  const volumes = record === null ? [] : volumesSetAside(state, record);
+  if (volumes.length === 0) return null;
+  const names = volumes.map(({ metadata, spec }) => `${metadata.name} (${spec.claimRef?.name})`);
+  const message =
+    `A restore has replaced data of ${namespace} that no restore point has, so a second rollback can't undo it. ` +
+    `The data is kept in these volumes: ${shortList(names)}. An administrator can bind one to a new claim, and copy from it. ` +
+    `\`shoal compose -p ${namespace} dismiss\` gives them up.`;
+  return { reason: 'VolumesSetAside', subject: `namespace/${namespace}`, namespace, message };
 }
 
 function unfinishedRollback(state: State, namespace: string): Problem | null {

@@ -1,6 +1,8 @@
 // A namespace's restore points, and the tasks that take or restore one.
 
 import type { Op } from '../../objects/commands.ts';
+import { volumeKey } from '../../objects/kinds/storage.ts';
+import type { PersistentVolume } from '../../objects/kinds/storage.ts';
 import { deleteOp, updateOp } from '../../objects/objects.ts';
 import { backupRecordKey } from '../../objects/records/backups/backup-record.ts';
 import type { BackupRecord } from '../../objects/records/backups/backup-record.ts';
@@ -43,6 +45,22 @@ export const pointRepository = (state: State): Repository | null =>
 /** All tasks of one restore, including finished ones. */
 export const restoreTasksOf = (state: State, { group }: KeptVolumes): GroupedTask[] =>
   allTasks(state).filter((task): task is GroupedTask => task.action === 'replace' && task.group?.id === group);
+
+/** The old volumes that a restore actually replaced, except those that an administrator has reused since. */
+export const retiredBy = (state: State, { volumes }: KeptVolumes): PersistentVolume[] =>
+  volumes.flatMap(({ name, taskUid }) => {
+    const volume = get<PersistentVolume>(state, volumeKey(name));
+    return volume?.spec.claimRef?.uid === taskUid ? [volume] : [];
+  });
+
+/** The replaced volumes that are set aside, because their undo point has failed or was never taken. */
+export function volumesSetAside(state: State, { kept, points }: PointRecord): PersistentVolume[] {
+  return kept.flatMap((restore) => {
+    if (restore.unsaved === undefined) return [];
+    const point = points.find(({ name }) => name === restore.unsaved?.undoPoint);
+    return point === undefined || point.phase === 'failed' ? retiredBy(state, restore) : [];
+  });
+}
 
 /** Whether a restore of one of the namespace's points is under way, and has yet to switch the volumes. */
 export function awaitsSwitch(state: State, namespace: string): boolean {

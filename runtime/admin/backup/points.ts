@@ -18,6 +18,8 @@ import { progressPrinter } from '../../client/progress-lines.ts';
 export interface PointScope {
   readonly client: Pick<Client, 'request'>;
   readonly namespace: string;
+  /** Runs at each poll of a long step, and ends the wait by rejecting. */
+  readonly whileWaiting?: () => Promise<void>;
 }
 
 /**
@@ -40,13 +42,14 @@ export async function listPoints(scope: PointScope): Promise<PointList> {
 /**
  * Takes a restore point, and resolves once it has a full copy of each claim. With `request.isRequired`, also waits for
  * its upload. At the timeout it gives the point up, except that `acceptsCopying` returns one whose instant is fixed.
- * The time for which a local volume is copied while its pods run doesn't count, up to a total of `totalMsMax`.
+ * With `needsOnlyInstant`, it returns such a point at once. The time for which a local volume is copied while its pods
+ * run doesn't count, up to a total of `totalMsMax`.
  */
 export async function takePoint(
   scope: PointScope,
   request: Omit<PointRequest, 'name'>,
   timeoutMs: number,
-  { acceptsCopying = false, totalMsMax = timeoutMs } = {},
+  { acceptsCopying = false, needsOnlyInstant = false, totalMsMax = timeoutMs } = {},
 ): Promise<PointSummary> {
   const name = `${stampOf(computer().wallMs())}-${computer().randomUUID().slice(0, 4)}`;
   const startMs = computer().nowMs();
@@ -56,7 +59,7 @@ export async function takePoint(
   await send(scope, 'POST', '/take', { ...request, name });
   try {
     return await watchPoint(scope, name, (point, { precopying = [] }) => {
-      if (isReady(point)) return true;
+      if (isReady(point) || (needsOnlyInstant && isCopying(point))) return true;
       const nowMs = computer().nowMs();
       if (point.parts.some(({ task }) => precopying.includes(task)))
         allowedMs = Math.max(allowedMs, Math.min(totalMsMax, allowedMs + nowMs - polledAtMs));
@@ -115,8 +118,11 @@ export function watchPoint(
 
 export interface SwitchSteps {
   print(line: string): void;
-  /** Called once the new volumes are filled, while the claims still use their old volumes. */
-  beforeSwitch(): Promise<void>;
+  /**
+   * Called once the new volumes are filled, while the claims still use their old volumes. Returns the restore point
+   * that it has taken of those. Unless that point gets stored, the cluster sets the old volumes aside.
+   */
+  beforeSwitch(): Promise<string | undefined>;
   /** Restores only these claims. */
   readonly claims?: readonly string[] | undefined;
 }
@@ -150,8 +156,8 @@ export async function switchToPoint(
   if (claims === undefined) await send(scope, 'POST', '/restore', { name });
   else await send(scope, 'POST', '/restore-only', { name, claims });
   print('Filling new volumes. If you interrupt this command, run it again to finish.');
-  if ((await reach('filled', 'switching', 'switched')) === 'filled') await beforeSwitch();
-  await send(scope, 'POST', '/switch', {});
+  const isFilled = (await reach('filled', 'switching', 'switched')) === 'filled';
+  await send(scope, 'POST', '/switch', isFilled ? { undoPoint: (await beforeSwitch()) ?? null } : {});
   await reach('switched');
   print('The volumes have switched.');
 }
@@ -191,6 +197,7 @@ function watch<T>(scope: PointScope, pick: (found: PointList) => T | undefined):
   return until<T>({ pollMs: volumeTaskLimits.pollMs }, async () => {
     const found = await send<PointList>(scope, 'GET', '');
     printProgress(found.transfers);
+    await scope.whileWaiting?.();
     return pick(found);
   });
 }

@@ -30,6 +30,7 @@ import { mayBeShuttingDown, rebootMarkOf } from '../../../cluster/objects/record
 import { LockLost } from '../../client/lock.ts';
 import { runChore } from './chore.ts';
 import type { Chore, RepeatFlags } from './chore.ts';
+import { unstoredPoint } from './restore-points.ts';
 import { commandLine } from './records.ts';
 
 export interface RebootOptions extends Dialogue, RepeatFlags {
@@ -239,9 +240,8 @@ async function takeTurn({ chore, options, run, volumes }: Round, turn: Turn): Pr
   const drains = isUp && (await nodesOf(site)).some((each) => each.metadata.name !== node && takesPods(each));
   const unmetBudget = await watchBudgets(site, await podsOn(site, node));
   await markNode(site, node, { isPending: false, isCordoned: drains, heldFromMs: heldFromMs() });
-  const work = isUp ? await waitFor(site, async () => (await runningBackup(site)) ?? unfinishedWork(site, node)) : null;
-  if (work !== null && options.allowOutage !== true)
-    throw new Error(`${work}; try again later, or pass --allow-outage to stop it.`);
+  const awaitWork = workWaiter(site, node, options);
+  if (isUp) await awaitWork();
   if (drains) {
     report('moving its pods');
     await drain(site, { node, staying: await stayingOn(site, node) });
@@ -249,9 +249,14 @@ async function takeTurn({ chore, options, run, volumes }: Round, turn: Turn): Pr
   }
   const obstacle: Obstacle = async () =>
     (await newRisk(site, turn)) ?? (await budgetObstacle(site, await podsOn(site, node))) ?? unmetBudget();
+  // Each step may take minutes, in which a Job, a backup or a deployment can start.
+  async function awaitSafety(): Promise<void> {
+    do await insist(site, obstacle);
+    while (isUp && (await awaitWork()));
+  }
   const oldKernel = options.upgrade === true ? await host.kernel() : null;
   if (options.upgrade === true) {
-    await insist(site, obstacle);
+    await awaitSafety();
     await chore.recordPatching(node);
     await chore.confirmLock();
     await host.upgrade();
@@ -259,12 +264,12 @@ async function takeTurn({ chore, options, run, volumes }: Round, turn: Turn): Pr
     if (isUp) await insist(site, () => absenceOf(site, node), options.timeoutMs);
   }
   if (options.command !== undefined) {
-    await insist(site, obstacle);
+    await awaitSafety();
     await chore.recordPatching(node);
     await chore.confirmLock();
     await host.run(options.command);
   }
-  await insist(site, obstacle);
+  await awaitSafety();
   const progress = { run, atMs: site.clock.wallMs(), boot: host.boot };
   await chore.recordReboot({ node, ...progress });
   await markNode(site, node, { progress, heldFromMs: heldFromMs() });
@@ -292,6 +297,28 @@ async function refuseOtherReboot(site: Site, node: string): Promise<void> {
   );
   if (other !== undefined)
     throw new Error(`another command is rebooting ${other.metadata.name}; try again when it has finished.`);
+}
+
+/**
+ * Returns a function that waits for the work that a reboot would destroy, and resolves with whether there was any.
+ * With --allow-outage, it gives up on work that doesn't end, and doesn't wait for the same kind again.
+ */
+function workWaiter(site: Site, node: string, { allowOutage }: RebootOptions): () => Promise<boolean> {
+  const jobsAndBackups: Obstacle = async () => (await runningBackup(site)) ?? unfinishedWork(site, node);
+  const kinds = new Set([jobsAndBackups, () => unstoredPoint(site, node)]);
+  return async () => {
+    let hasWaited = false;
+    for (const look of kinds) {
+      if ((await look()) === null) continue;
+      hasWaited = true;
+      const work = await waitFor(site, look);
+      if (work === null) continue;
+      if (allowOutage !== true) throw new Error(`${work}; try again later, or pass --allow-outage to stop it.`);
+      site.print(`warning: going on because of --allow-outage, although ${work}.`);
+      kinds.delete(look);
+    }
+    return hasWaited;
+  };
 }
 
 async function runningBackup(site: Site): Promise<string | null> {

@@ -5,6 +5,7 @@ import { nullIfMissing } from '../../../sdk/client.ts';
 import { applicationsOf, asBefore, baselineOf, BrokenApplication, shortfallOf } from './applications.ts';
 import type { Expectation, Baseline } from './applications.ts';
 import { drain, drainNotes } from './drain.ts';
+import { unstoredPoint } from './restore-points.ts';
 import { decideRetirement } from './retirement.ts';
 import type { RetirementFacts, RetirementFlags, Shrinking } from './retirement.ts';
 import {
@@ -74,6 +75,7 @@ export async function planRetirement(
       if ((await options.mayLeaveDown?.(node)) !== true)
         throw new BrokenApplication(`${unchanged(node, options)}, because ${clause(shortfall)}. See \`shoal status\`.`);
     }
+    await insist(site, () => unstoredPoint(site, node));
     await options.remove(node);
   }
 
@@ -221,6 +223,7 @@ async function drainAndRemove(
     const unplanned = staying.filter(({ subject }) => !warned.some((each) => each.subject === subject));
     if (unplanned.length > 0) await askToStop(unplanned.map(({ message, fix }) => `${message} ${fix}`).join('\n'));
     warned.push(...unplanned);
+    await insist(site, () => unstoredPoint(site, node));
     await drain(site, { node, staying }).catch((cause: Error) =>
       cause instanceof LockLost
         ? Promise.reject(cause)

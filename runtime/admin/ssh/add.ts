@@ -43,6 +43,7 @@ import {
 import { unsyncedCopies } from '../chores/volumes.ts';
 import { finishRepeated, runChore, unrecordedChore, withAdvice } from '../chores/chore.ts';
 import type { Chore, ChoreRequest, RepeatFlags } from '../chores/chore.ts';
+import { unstoredPoint } from '../chores/restore-points.ts';
 import { commandLine, recordsChores } from '../chores/records.ts';
 import type { Baseline } from '../chores/applications.ts';
 import { problemOf } from '../chores/health.ts';
@@ -203,7 +204,7 @@ async function carryOutAll(
     if (chore !== null) await awaitSafeRestart(chore, node);
     else if (backup === undefined && needsLock(options, planned)) await stopIfQuorumReturned(session);
   }
-  const steps = planned.map((each) => stepOf(session, each, roles, { beforeRestart, confirmLock: chore?.confirmLock }));
+  const steps = planned.map((each) => stepOf(session, each, roles, { beforeRestart, chore }));
   // After a move, visitors are waiting for the new virtual IP, and the first restart brings the quorum back.
   const isSplit = status?.quorum === false;
   if (early !== null) steps.splice(isSplit ? 1 : steps.length, 0, ...(await networkSteps(session, early)));
@@ -308,7 +309,7 @@ async function awaitSafeRestart({ site, refuseBroken }: Chore, node: string): Pr
 interface StepChecks {
   /** Runs before a peer that serves is restarted. */
   beforeRestart(node: string): Promise<void>;
-  readonly confirmLock: Chore['confirmLock'] | undefined;
+  readonly chore: Chore | null;
 }
 
 function stepOf(session: AddSession, { machine, wanted, plan }: Planned, roles: Roles, checks: StepChecks): Step {
@@ -318,9 +319,16 @@ function stepOf(session: AddSession, { machine, wanted, plan }: Planned, roles: 
   const lines = describePlan(survey, plan, cluster, wanted.worker, wanted.isWitness);
   if (lines.length === 0) print(`${connection.destination} is up to date, with Shoal ${survey.shoal?.version}.`);
   if (wanted.isWitness === true && plan.peer === 'join') lines.push(...priceOfWitness(node, roles.servers.length));
+  const stopsPeer = plan.peer === 'restart' && survey.isServing;
+  async function beforeChange(): Promise<void> {
+    const { chore } = checks;
+    if (chore === null) return;
+    if (stopsPeer) await insist(chore.site, () => unstoredPoint(chore.site, node));
+    await chore.confirmLock();
+  }
   async function run(): Promise<void> {
-    if (plan.peer === 'restart' && survey.isServing) await checks.beforeRestart(node);
-    await carryOut(session, machine, plan, wanted, checks.confirmLock);
+    if (stopsPeer) await checks.beforeRestart(node);
+    await carryOut(session, machine, plan, wanted, beforeChange);
   }
   return { machine: connection.destination, lines, run };
 }

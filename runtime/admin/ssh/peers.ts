@@ -15,17 +15,17 @@ export async function carryOut(
   machine: Machine,
   plan: Plan,
   options: Wanted = session.options,
-  confirmLock: () => Promise<void> = async () => undefined,
+  beforeChange: () => Promise<void> = async () => undefined,
 ): Promise<void> {
   const { cluster, timing } = session;
   const { connection, report, survey } = machine;
-  await confirmLock();
+  await beforeChange();
   await installPackages(connection, plan, report);
   if (plan.peer === 'reunite' ? await isApart(session, nodeOf(machine)) : plan.peer !== 'keep') {
     // Upgrading the Debian package restarts the peer too, so this comes first.
     if (plan.peer === 'restart' && survey.isServing) await awaitOthers(session, nodeOf(machine), plan);
     const address = plan.peer === 'join' ? await joinAddress(session, connection) : null;
-    await confirmLock();
+    await beforeChange();
     await installRelease(connection, plan, report);
     const shoal = plan.release === null ? (survey.shoal?.path ?? '') : installPaths[plan.release.format];
     const relay = (line: string): void => report(`  ${line}`);

@@ -53,7 +53,7 @@ export async function restorePoint(
       await switchToPoint(scope, point.name, {
         claims: only,
         print: computer().console.log,
-        beforeSwitch: async () => void (await takeUndoPoint(scope, claims, pointToKeep(releases))),
+        beforeSwitch: () => takeUndoPoint(scope, claims, pointToKeep(releases)),
       });
       await endRestore(scope, 'open');
     },

@@ -4,7 +4,7 @@
 import { messageOf } from '../../../cluster/error-message.ts';
 import { pointLimits } from '../../../cluster/limits/restore-points.ts';
 import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
-import { timeOfPoint } from '../../../cluster/objects/records/backups/restore-points.ts';
+import { isCopying, timeOfPoint } from '../../../cluster/objects/records/backups/restore-points.ts';
 import { humanDuration, rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { PointSummary } from '../../../cluster/protocol/restore-points.ts';
 import { takePoint } from '../../admin/backup/points.ts';
@@ -56,8 +56,8 @@ export async function confirmRestore(namespace: string, { yes }: { readonly yes?
 }
 
 /**
- * Takes a restore point of the data that a restore is about to replace. A failure causes only a warning, because the
- * replaced volumes are kept too.
+ * Takes a restore point of the data that a restore is about to replace. The services may be stopped, so it waits only
+ * until the point's instant is fixed. A failure causes only a warning, because the replaced volumes are kept too.
  */
 export async function takeUndoPoint(
   scope: PointScope,
@@ -66,12 +66,14 @@ export async function takeUndoPoint(
 ): Promise<string | undefined> {
   try {
     const request = { reason: 'rollback', claims, keep } as const;
-    const { name } = await takePoint(scope, request, pointLimits.delayMsMax, { totalMsMax: Infinity });
-    computer().console.log(`Took the restore point ${name} of the present data.`);
-    return name;
+    const options = { needsOnlyInstant: true, totalMsMax: Infinity };
+    const point = await takePoint(scope, request, pointLimits.delayMsMax, options);
+    const rest = isCopying(point) ? ' It is copied in the background.' : '';
+    computer().console.log(`Took the restore point ${point.name} of the present data.${rest}`);
+    return point.name;
   } catch (error) {
     computer().console.error(
-      `warning: only the replaced volumes will have the present data, because no restore point was taken: ${messageOf(error)}`,
+      `warning: only the replaced volumes will have the present data, because no restore point was taken: ${messageOf(error)}. See \`shoal status\``,
     );
     return undefined;
   }

@@ -2,18 +2,18 @@
 
 import { messageOf } from '../../../cluster/error-message.ts';
 import { levelSupports, neededLevel } from '../../../cluster/features.ts';
-import { setAsideAdvice, timeOfPoint } from '../../../cluster/objects/records/backups/restore-points.ts';
-import type { Node, Pod } from '../../../cluster/objects/types.ts';
+import { pointLimits } from '../../../cluster/limits/restore-points.ts';
+import { gapMsOf, setAsideAdvice, timeOfPoint } from '../../../cluster/objects/records/backups/restore-points.ts';
+import type { Node } from '../../../cluster/objects/types.ts';
 import { volumesPath } from '../../../cluster/state/volumes/volume-listing.ts';
 import type { VolumeList } from '../../../cluster/state/volumes/volume-listing.ts';
 import { ApiError } from '../../../sdk/client.ts';
 import type { PatientClient } from '../../admin/deploy/client.ts';
 import { listPoints, setAside, takePoint } from '../../admin/backup/points.ts';
 import { clusterFaultIn, decide, startedIn, startingIn, volumeFaultIn } from '../../admin/deploy/failure-policy.ts';
-import { findIn, podKind, serviceOf, workloadsIn } from '../../admin/deploy/installed.ts';
+import { findIn, serviceOf, workloadsIn } from '../../admin/deploy/installed.ts';
 import { listIfAllowed, nodeKind } from '../../admin/deploy/preflight.ts';
 import { releaseAt } from '../../admin/deploy/releases.ts';
-import type { Release } from '../../admin/deploy/releases.ts';
 import type { SiteVerdict } from '../../admin/deploy/site-checks.ts';
 import { isActive } from '../../admin/deploy/situation.ts';
 import { askCluster } from '../../admin/deploy/surroundings.ts';
@@ -29,7 +29,8 @@ import type { NextRelease, ReleaseFailure } from './release.ts';
 import { adviceAfterFailure } from './restore-point.ts';
 import { prepareRollback } from './rollback.ts';
 import type { Rollback } from './rollback.ts';
-import { describeServices, whatServes } from './serving.ts';
+import { describeServices, listPods, StillServing, watchServing } from './serving.ts';
+import type { ServingWatch } from './serving.ts';
 
 export interface FailedDeployment {
   /** It holds the project's lock. */
@@ -47,6 +48,10 @@ export interface Interruption {
   advice: string;
 }
 
+interface AutomaticRollback extends Rollback {
+  readonly serving: ServingWatch;
+}
+
 /** Returns the command's error: what failed, and then what was undone or how to go on. */
 export async function afterFailure(failed: FailedDeployment): Promise<Error> {
   const { client, next, failure, flags } = failed;
@@ -55,8 +60,8 @@ export async function afterFailure(failed: FailedDeployment): Promise<Error> {
   const advice = (): Promise<string> => adviceAfterFailure({ client, namespace }, store.get(), flags);
   const policy = policyFor(next, flags);
   if (policy === 'nothing') return new Error(`${failure.text}\n${await advice()}`);
-  async function declined(reason: string): Promise<Error> {
-    const lines = [failure.text, `Not rolled back, because ${reason}.`];
+  async function declined(reason: string, text = failure.text): Promise<Error> {
+    const lines = [text, `Not rolled back, because ${reason}.`];
     lines.push(await describeServices(failed, await listPods(failed)));
     if (failure.kind === 'stalled') lines.push('To wait longer, run this command again.');
     if (store.get().operation?.point !== undefined)
@@ -91,9 +96,11 @@ export async function afterFailure(failed: FailedDeployment): Promise<Error> {
     kind: failure.kind,
   });
   if (decision.undo === 'nothing') return declined(decision.reason);
-  const rollback = { client, project: project.name, namespace, store, target };
-  const data = decision.undo === 'data' ? await planData(failed, rollback, attempt) : null;
-  if (typeof data === 'string') return declined(`${failure.migrations.join(', ')} may have migrated data, and ${data}`);
+  const serving = watchServing(failed, { old: target, attempt });
+  const rollback = { client, project: project.name, namespace, store, target, serving, whileWaiting: serving.poll };
+  const migrated = `${failure.migrations.join(', ')} may have migrated data`;
+  const data = decision.undo === 'data' ? await planData(failed, rollback) : null;
+  if (typeof data === 'string') return declined(`${migrated}, and ${data}`);
   failed.interruption.signal.throwIfAborted();
   failed.interruption.advice = `finish the rollback with \`shoal deploy --rollback${data ? ' --data' : ''}\``;
 
@@ -102,14 +109,12 @@ export async function afterFailure(failed: FailedDeployment): Promise<Error> {
   try {
     return new Error(`${headline}\n${await undo(failed, rollback, data)}`);
   } catch (error) {
+    if (error instanceof StillServing) return declined(`${migrated}, and by now ${error.message}`, headline);
     const unreachable = `Services may be stopped. Once the cluster answers, ${failed.interruption.advice}.`;
     const wayOn = await advice().catch(() => unreachable);
     return new Error(`${headline}\nThe automatic rollback has failed too: ${messageOf(error)}\n${wayOn}`);
   }
 }
-
-const listPods = async ({ client, next }: FailedDeployment): Promise<readonly Pod[]> =>
-  (await client.list<Pod>(podKind, { namespace: next.plan.namespace })).items;
 
 /** Adds to an error that has cut the deployment short that nothing was undone. The cluster may be out of reach. */
 export function afterError(error: unknown, next: NextRelease, flags: DeployFlags): unknown {
@@ -121,7 +126,7 @@ export function afterError(error: unknown, next: NextRelease, flags: DeployFlags
 }
 
 /** The data rollback, or else why there must be none. */
-async function planData(failed: FailedDeployment, rollback: Rollback, attempt: Release): Promise<DataPlan | string> {
+async function planData(failed: FailedDeployment, rollback: Rollback): Promise<DataPlan | string> {
   if (!levelSupports(failed.next.facts.level, 'set-aside-data'))
     return `an automatic rollback of data needs ${neededLevel('set-aside-data')}`;
   const name = rollback.store.get().operation?.point;
@@ -130,16 +135,20 @@ async function planData(failed: FailedDeployment, rollback: Rollback, attempt: R
   if (earlier) return 'what an earlier automatic rollback has set aside is not dismissed yet';
   const [lacking] = points.find((each) => each.name === name)?.lacking ?? [];
   if (lacking !== undefined) return `the restore point lacks the volume ${lacking.claim}: ${lacking.reason}`;
-  const plan = await planDataRollback(rollback, name, failed.flags.timeout).catch(
-    (error: unknown) => `its restore point was not stored: ${messageOf(error).split('\n')[0]}`,
-  );
-  if (typeof plan === 'string') return plan;
-  // Ask last, because a service may have recovered while the point was being uploaded.
-  return (await whatServes(failed, { old: rollback.target, attempt }, await listPods(failed))) ?? plan;
+  let plan: DataPlan;
+  try {
+    plan = await planDataRollback(rollback, name, failed.flags.timeout);
+  } catch (error) {
+    if (error instanceof StillServing) return error.message;
+    return `its restore point was not stored: ${messageOf(error).split('\n')[0]}`;
+  }
+  const gapMs = gapMsOf(plan.point);
+  if (gapMs <= pointLimits.gapMsMax) return plan;
+  return `the volumes of its restore point were taken up to ${Math.ceil(gapMs / 1000)} s apart, so they may not agree`;
 }
 
 /** Rolls back, and says what serves now. */
-async function undo(failed: FailedDeployment, rollback: Rollback, data: DataPlan | null): Promise<string> {
+async function undo(failed: FailedDeployment, rollback: AutomaticRollback, data: DataPlan | null): Promise<string> {
   const { client, namespace, target } = rollback;
   const attempt = failed.next;
   // Going back deletes no volume, so what needs consent is only the reverse of what the deployment did.
@@ -186,7 +195,7 @@ function stateOfSites(verdicts: readonly SiteVerdict[]): string {
 }
 
 /** Sets the present data aside, and switches to the point's. Returns the line that says where the present data is. */
-async function restoreData(failed: FailedDeployment, rollback: Rollback, data: DataPlan): Promise<string> {
+async function restoreData(failed: FailedDeployment, rollback: AutomaticRollback, data: DataPlan): Promise<string> {
   const { namespace, store, target } = rollback;
   const message = `Release ${store.get().operation?.target} failed, and the data went back to that of release ${target.number}`;
   let note = '';
@@ -204,6 +213,6 @@ async function restoreData(failed: FailedDeployment, rollback: Rollback, data: D
     note = `\nWhat was written since is set aside in the restore point ${point.name}. ${setAsideAdvice(namespace, point)}`;
     return point.name;
   }
-  await rollBackData(rollback, data, savePresent);
+  await rollBackData(rollback, data, failed.flags.timeout, { beforeStop: rollback.serving.end, savePresent });
   return note;
 }

@@ -43,6 +43,14 @@ export interface DataPlan {
   readonly claims: readonly string[];
 }
 
+/** The steps that only an automatic rollback has. If one rejects, the services go on with the present data. */
+export interface AutomaticSteps {
+  /** Runs after the last long step, just before the services stop. */
+  beforeStop(): Promise<void>;
+  /** Returns a stored restore point of the data that is about to be replaced. */
+  savePresent(): Promise<string>;
+}
+
 /** A pod still terminating this long after its grace period is assumed to be on an unreachable node. */
 const stopSlackMs = 15_000;
 
@@ -124,16 +132,15 @@ function resumedBy({ store, target }: Rollback, { recorded, installed }: DataPla
 
 /**
  * Restores the data. Afterwards the services are stopped and no pod can mount the claims, until the caller deploys the
- * rollback target. An automatic rollback passes `savePresent`, which returns a restore point of the data that is about
- * to be replaced. If that fails, the services start again on that data.
+ * rollback target.
  */
 export async function rollBackData(
   rollback: Rollback,
   plan: DataPlan,
-  savePresent?: () => Promise<string>,
-  timeoutMs = Infinity,
+  timeoutMs: number,
+  automatic?: AutomaticSteps,
 ): Promise<void> {
-  const { client, namespace, store, target } = rollback;
+  const { client, store, target } = rollback;
   const { point, installed, claims } = plan;
   const before = store.get();
   const wasRestoring = before.operation?.phase === 'restoringData';
@@ -155,24 +162,25 @@ export async function rollBackData(
 
   let hasStopped = false;
   let mayGiveUp = !wasRestoring;
-  async function beforeSwitch(): Promise<void> {
-    // An automatic rollback's services don't work, and must not get the time to begin serving.
-    const obstacle = savePresent === undefined ? await preparePoint(rollback, claims, timeoutMs) : null;
+  async function beforeSwitch(): Promise<string | undefined> {
+    const obstacle = await preparePoint(rollback, claims, timeoutMs);
     if (obstacle !== null)
       warn(`the services may stop for longer, because the present data could not be copied first: ${obstacle}`);
+    await automatic?.beforeStop();
     client.extendPatience();
-    mayGiveUp &&= savePresent !== undefined;
+    mayGiveUp &&= automatic !== undefined;
     computer().console.log(
       'Stopping the services. They stay stopped until this rollback, or another deployment, has finished.',
     );
     await stopAll(client, workloads);
     hasStopped = true;
-    const undoPoint = await (savePresent?.() ?? takeUndoPoint(rollback, claims, target.points[0]?.name));
+    const undoPoint = await (automatic?.savePresent() ?? takeUndoPoint(rollback, claims, target.points[0]?.name));
     await store.save(undoPointTaken(store.get(), undoPoint));
     mayGiveUp = false;
+    return undoPoint;
   }
   try {
-    await switchToPoint({ client, namespace }, point.name, { print: computer().console.log, beforeSwitch });
+    await switchToPoint(rollback, point.name, { print: computer().console.log, beforeSwitch });
   } catch (error) {
     if (mayGiveUp) await giveUp(rollback, before, running);
     throw error;
@@ -183,7 +191,7 @@ export async function rollBackData(
   const hadRun = (workload: KubeObject): boolean => all.operation?.resumes.includes(workload.metadata.name) === true;
   const orphans = orphansIn(installed, releaseAt(all, replacedBy(all))?.units ?? [], hadRun);
   const resumes = resumedBy(rollback, plan);
-  await store.save(dataSwitched(all, { orphans, resumes, isUndoable: savePresent === undefined, now: timeNow() }));
+  await store.save(dataSwitched(all, { orphans, resumes, isUndoable: automatic === undefined, now: timeNow() }));
 }
 
 /** This command holds the lock, so a restore of a point that is still under way belongs to one that was interrupted. */

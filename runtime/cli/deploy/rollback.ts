@@ -3,6 +3,7 @@
 import type { Operation } from '../../../cluster/objects/records/projects/releases.ts';
 import type { PatientClient } from '../../admin/deploy/client.ts';
 import { listPoints } from '../../admin/backup/points.ts';
+import type { PointScope } from '../../admin/backup/points.ts';
 import { createImageReader } from '../../admin/deploy/image-configs.ts';
 import { findIn } from '../../admin/deploy/installed.ts';
 import { withoutOneOffs } from '../../admin/deploy/migrations.ts';
@@ -30,7 +31,7 @@ import { warn } from './report.ts';
 import { adviceAfterFailure } from './restore-point.ts';
 import { keepsStoredValues, notingChoice, withChosenValues } from './rollback-variables.ts';
 
-export interface Rollback {
+export interface Rollback extends PointScope {
   /** It holds the project's lock. */
   readonly client: PatientClient;
   readonly project: string;
@@ -90,7 +91,7 @@ async function carryOut(rollback: Rollback, planned: NextRelease, course: Course
   if (asks) {
     await showPlan(rollback, next, data, flags);
     await (data === null ? confirmRollback(target, flags) : confirmRestore(namespace, flags));
-    if (data !== null) await rollBackData(rollback, data, undefined, flags.timeout);
+    if (data !== null) await rollBackData(rollback, data, flags.timeout);
     next = { ...next, facts: await askCluster(client, namespace), isPlanShown: true };
   }
   // Don't ask again: the user has confirmed this plan already.

@@ -3,16 +3,58 @@
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { entrancesOf, isPublicRoute, mayServe, sitesOf, takesRequests } from '../../admin/deploy/entrances.ts';
 import { podsWithImagesOf } from '../../admin/deploy/failure-policy.ts';
-import { serviceOf } from '../../admin/deploy/installed.ts';
+import { podKind, serviceOf } from '../../admin/deploy/installed.ts';
 import type { Release } from '../../admin/deploy/releases.ts';
 import { isChecked, isWorking, visit } from '../../admin/deploy/site-checks.ts';
 import type { Unit } from '../../admin/deploy/translate/workload.ts';
+import { computer } from '../../client/computer.ts';
 import type { FailedDeployment } from './auto-rollback.ts';
 
+/** The reason for which the data stays. */
+export class StillServing extends Error {}
+
+/** Both methods reject with `StillServing`. */
+export interface ServingWatch {
+  /** Looks if a look is due. */
+  poll(): Promise<void>;
+  /** Looks for the last time, because the services are about to stop. */
+  end(): Promise<void>;
+}
+
+interface Rivals {
+  readonly old: Release;
+  readonly attempt: Release;
+}
+
+/** A site that works for less than this between two looks goes unnoticed. What it wrote is set aside with the rest. */
+const lookPauseMs = 5_000;
+
+/** Keeps looking while a data rollback uploads, fills and copies volumes. In those minutes a site may recover. */
+export function watchServing(failed: FailedDeployment, rivals: Rivals): ServingWatch {
+  let dueAtMs = -Infinity;
+  async function look(): Promise<void> {
+    const reason = await whatServes(failed, rivals, await listPods(failed));
+    if (reason !== undefined) throw new StillServing(reason);
+    dueAtMs = computer().nowMs() + lookPauseMs;
+  }
+  return {
+    async poll() {
+      if (computer().nowMs() >= dueAtMs) await look();
+    },
+    async end() {
+      await look();
+      dueAtMs = Infinity;
+    },
+  };
+}
+
+export const listPods = async ({ client, next }: FailedDeployment): Promise<readonly Pod[]> =>
+  (await client.list<Pod>(podKind, { namespace: next.plan.namespace })).items;
+
 /** Says which service of either release serves users, or has served them since the restore point. */
-export async function whatServes(
+async function whatServes(
   { client, next, failure }: FailedDeployment,
-  { old, attempt }: { old: Release; attempt: Release },
+  { old, attempt }: Rivals,
   pods: readonly Pod[],
 ): Promise<string | undefined> {
   const isReady = (unit: Unit): boolean => podsWithImagesOf(unit, pods).some(takesRequests);

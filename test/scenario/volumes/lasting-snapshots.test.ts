@@ -2,10 +2,12 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { pointLimits } from '../../../cluster/limits/restore-points.ts';
+import { volumeKey } from '../../../cluster/objects/kinds/storage.ts';
 import { volumeRecords } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
-import { allPoints } from '../../../cluster/state/backups/restore-points.ts';
+import { allPoints, pointRecordOf } from '../../../cluster/state/backups/restore-points.ts';
 import { runningBackups } from '../../../cluster/state/backups/snapshot-order.ts';
-import { list } from '../../../cluster/state/query.ts';
+import { get, list } from '../../../cluster/state/query.ts';
 import { composeFile, withShop } from '../workloads/deployed-shop.ts';
 
 const copyMs = 150_000;
@@ -51,11 +53,68 @@ test('a deployment goes on after a minute, its point outlasts a new epoch, and a
     assert.equal([phase, shop.tagsOf('db')], ['taking', '2']);
     const output = await shop.succeeds('deploy --rollback --data --yes');
     assert.match(output, 'Waiting until the restore point');
-    assert.match(output, 'only the replaced volumes will have the present data');
+    assert.match(output, 'of the present data. It is copied in the background');
     assert.equal(shop.calls.slice(0, 4), ['capture', 'finish-snapshot', 'upload', 'restore']);
     assert.is(allPoints(shop.cluster.state()).at(-1).capturedAtMs, capturedAtMs);
     assert.is(shop.problem('RestorePointLost'), undefined);
   }));
+
+const rollBack = 'deploy --rollback --data --yes';
+
+test('a data rollback starts its services while the undo point is copied, and a second one undoes it', () =>
+  withLargeVolume(async (shop) => {
+    await shop.succeeds('deploy', release(2));
+    await shop.succeeds(rollBack);
+    assert.equal([shop.point().reason, shop.point().phase, shop.tagsOf('db')], ['rollback', 'taking', '1']);
+    assert.is(shop.problem('VolumesSetAside'), undefined);
+    await shop.succeeds(rollBack);
+    assert.is(shop.tagsOf('db'), '2');
+    await shop.reaches('stored');
+    await shop.sleep(1_000);
+    assert.not.ok(pointRecordOf(shop.cluster.state(), 'shop').kept.some(({ unsaved }) => unsaved));
+  }));
+
+test('if the undo point is lost, the replaced volume outlasts later restores until it is dismissed', () =>
+  withLargeVolume(async (shop) => {
+    const { snapshots, state } = shop.cluster;
+    snapshots.copyMs = () => 1_000;
+    await shop.succeeds('deploy', release(2));
+    await shop.reaches('stored');
+    const replaced = shop.volume();
+    const policy = () => get(state(), volumeKey(replaced))?.spec.persistentVolumeReclaimPolicy;
+    snapshots.copyMs = () => copyMs;
+    await shop.succeeds(rollBack);
+    losses['its peer restarts'](shop);
+    await shop.reaches('failed');
+    await shop.sleep(10_000);
+    assert.match(shop.problem('VolumesSetAside'), `${replaced} (data)`);
+    snapshots.copyMs = () => 1_000;
+    for (let count = 0; count < pointLimits.keptRestoresMax; count++) {
+      await shop.succeeds('restore --namespace shop --before 0s --yes');
+      await shop.reaches('stored');
+    }
+    assert.is(policy(), 'Retain');
+    assert.match(await shop.succeeds('compose dismiss'), replaced);
+    await shop.sleep(2_000);
+    assert.is.not(policy(), 'Retain');
+    assert.is(shop.problem('VolumesSetAside'), undefined);
+  }));
+
+for (const line of [
+  'reboot you@peer-1 you@peer-2 you@peer-3',
+  'upgrade you@peer-1 you@peer-2 you@peer-3 --release ~/next',
+  'leave NODE',
+])
+  test(`${line.split(' ')[0]} waits for a point that is being uploaded`, () =>
+    withLargeVolume(async (shop) => {
+      const { snapshots } = shop.cluster;
+      snapshots.copyMs = () => 1_000;
+      snapshots.callMs = ({ call }) => (call === 'upload' ? 100_000 : 300);
+      await shop.succeeds('deploy', release(2));
+      const output = await shop.succeeds(`${line.replace('NODE', `${shop.holder().name} --lower-min-copies`)} --yes`);
+      assert.match(output, 'Waiting, because a restore point of shop is not stored yet');
+      assert.is(shop.point().phase, 'stored');
+    }));
 
 const losses = {
   'its store stops': (shop) => shop.holder().engine.kill('store'),

@@ -83,6 +83,38 @@ for (const [title, services] of Object.entries(dataGoesBack))
       assert.is.not(shop.volume(), volume);
     }));
 
+function callsTake(shop, durations) {
+  shop.cluster.snapshots.callMs = ({ call }) => durations[call] ?? 300;
+}
+
+for (const [tag, call] of [
+  ['recovers', 'restore'],
+  ['recovers-briefly', 'restore'],
+  ['recovers', 'precopy'],
+])
+  test(`the data stays if the site ${tag.replace('-', ' ')} during a long ${call}`, () =>
+    withShop(shopAt(1), async (shop) => {
+      const volume = shop.volume();
+      const failing = shop.fails('deploy', shopAt(tag));
+      await shop.cluster.within(60_000, () => shop.tagsOf('web') === tag);
+      callsTake(shop, { [call]: 240_000 });
+      const said = await failing;
+      assert.match(said, /Filling new volumes[^]*Not rolled back.*by now release 2 of web serves/);
+      assert.not.match(said, 'Stopping the services');
+      assert.equal([shop.volume(), shop.tagsOf('web'), shop.tagsOf('db')], [volume, tag, '1']);
+      callsTake(shop, {});
+      await shop.succeeds('deploy --rollback --data --yes');
+    }));
+
+test('an automatic rollback copies the present data before it stops the services', () =>
+  withShop(shopAt(1), async (shop) => {
+    callsTake(shop, { precopy: 100_000 });
+    const failing = shop.fails('deploy', shopAt('errs'));
+    assert.ok(await shop.cluster.within(400_000, () => shop.tagsOf('db') === ''));
+    assert.ok(await shop.cluster.within(30_000, () => shop.tagsOf('db') === '1'));
+    assert.match(await failing, 'Rolled back: release 1 serves again');
+  }));
+
 const stateless = (tag, more) => composeFile({ web: site(tag, { ...independent, ...more }) });
 
 test('a hang or a 503 fails only at the timeout, where a rollback is asked for and the site worked before', () =>

@@ -8,6 +8,7 @@ import { hasPassword } from '../../../cluster/objects/network/site.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { behaviourOf } from '../../../sim/world/ports/containers/behaviour.ts';
 import { createCluster } from '../../week/cluster.ts';
+import { writeReleases } from '../../week/ssh.ts';
 import { createTerminal } from '../../week/terminal.ts';
 
 /** `page` gives the status of its page by the container's age. Null is a hang. */
@@ -19,6 +20,8 @@ const programs = {
   errs: { page: () => 500 },
   'errs-late': { page: (ageMs) => (ageMs < 20_000 ? 200 : 500) },
   flickers: { page: (ageMs) => (ageMs > 13_000 && ageMs < 30_000 ? 200 : 500) },
+  recovers: { page: (ageMs) => (ageMs < 90_000 ? 502 : 200) },
+  'recovers-briefly': { page: (ageMs) => (ageMs > 90_000 && ageMs < 100_000 ? 200 : 502) },
   loops: { page: () => 302 },
   hangs: { page: () => null },
   unavailable: { page: () => 503 },
@@ -70,6 +73,7 @@ export async function withShop(first, play, options) {
   visits.broken.get = (host) => (pageAt(host) === null ? { error: 'timed out', wasConnected: true } : undefined);
 
   const dir = mkdtempSync(join(tmpdir(), 'shoal-shop-'));
+  writeReleases(dir);
   const terminal = createTerminal(cluster, { seed: 1, dir, look() {}, log() {} });
   async function type(expectedCode, line, file = first, faults = [], answer = undefined) {
     const { code, said } = await terminal.run(

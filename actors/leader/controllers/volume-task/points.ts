@@ -9,10 +9,13 @@ import { backupLimits } from '../../../../cluster/limits/backup.ts';
 import { pointLimits } from '../../../../cluster/limits/restore-points.ts';
 import type { Op } from '../../../../cluster/objects/commands.ts';
 import { withAt } from '../../../../cluster/objects/fields.ts';
-import { storage, volumeKey } from '../../../../cluster/objects/kinds/storage.ts';
-import type { PersistentVolume } from '../../../../cluster/objects/kinds/storage.ts';
+import { storage } from '../../../../cluster/objects/kinds/storage.ts';
 import { deleteOp, updateOp } from '../../../../cluster/objects/objects.ts';
-import { isPending, pointRecords } from '../../../../cluster/objects/records/backups/restore-points.ts';
+import {
+  isPending,
+  pointRecords,
+  withoutUnsavedMark,
+} from '../../../../cluster/objects/records/backups/restore-points.ts';
 import type {
   KeptVolumes,
   PointRecord,
@@ -26,10 +29,10 @@ import {
 } from '../../../../cluster/objects/records/backups/volume-task.ts';
 import { supports } from '../../../../cluster/state/level.ts';
 import { namespaceUidOf } from '../../../../cluster/state/projects/project-runs.ts';
-import { get } from '../../../../cluster/state/query.ts';
 import {
   endPoint,
   restoreTasksOf,
+  retiredBy,
   tasksOfPoint,
   updatePoint,
 } from '../../../../cluster/state/backups/restore-points.ts';
@@ -110,11 +113,21 @@ function prune(state: State, record: PointRecord, nowWallMs: number): readonly O
   const isUnderWay = (restore: KeptVolumes): boolean => !restoreTasksOf(state, restore).every(isFinished);
   const inUse = record.kept.filter(isUnderWay).map(({ point }) => point);
   const hasNamespace = namespaceUidOf(state, record.namespace) === record.metadata.name;
+  function needsVolumes(restore: KeptVolumes): boolean {
+    const undoPoint = record.points.find(({ name }) => name === restore.unsaved?.undoPoint);
+    if (!hasNamespace || undoPoint?.phase === 'stored') return false;
+    return isUnderWay(restore) || retiredBy(state, restore).length > 0;
+  }
+  const saved = record.kept.find((each) => each.unsaved !== undefined && !needsVolumes(each));
+  if (saved !== undefined) {
+    const unmarked = record.kept.map((each) => (each === saved ? withoutUnsavedMark(each) : each));
+    return [updateOp(pointRecords, record, { ...record, kept: unmarked })];
+  }
   const setAside = hasNamespace ? record.setAside : undefined;
   const isWanted = ({ name, takenAtMs, countedMs }: RestorePoint): boolean =>
     name === setAside?.point || (hasNamespace && isRecent(takenAtMs, countedMs));
   const points = record.points.filter((point) => isPending(point) || inUse.includes(point.name) || isWanted(point));
-  const isSetAside = ({ group }: KeptVolumes): boolean => group === setAside?.group;
+  const isSetAside = ({ group, unsaved }: KeptVolumes): boolean => group === setAside?.group || unsaved !== undefined;
   const newest = record.kept
     .filter((each) => !isSetAside(each) && retiredBy(state, each).length > 0)
     .slice(0, pointLimits.keptRestoresMax);
@@ -134,10 +147,3 @@ function prune(state: State, record: PointRecord, nowWallMs: number): readonly O
   if (points.length + kept.length === 0) return [deleteOp(pointRecords, record), ...reclaimed];
   return [updateOp(pointRecords, record, { ...record, points, kept }), ...reclaimed];
 }
-
-/** The old volumes that a restore actually replaced, except those that an administrator has reused since. */
-const retiredBy = (state: State, { volumes }: KeptVolumes): PersistentVolume[] =>
-  volumes.flatMap(({ name, taskUid }) => {
-    const volume = get<PersistentVolume>(state, volumeKey(name));
-    return volume?.spec.claimRef?.uid === taskUid ? [volume] : [];
-  });

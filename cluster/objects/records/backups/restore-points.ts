@@ -88,6 +88,11 @@ export interface KeptVolumes extends Aging {
    * volume's `claimRef` at the swap.
    */
   readonly volumes: readonly { readonly name: string; readonly taskUid: string }[];
+  /**
+   * Set while no stored restore point has these volumes' data. Neither age nor count removes them then. `undoPoint`
+   * is the point that was taken of them, if any. Needs feature level 10.
+   */
+  readonly unsaved?: { readonly undoPoint: string | null };
 }
 
 export const pointRecords = recordResource('restorepoints');
@@ -95,6 +100,11 @@ export const pointRecordKey = (namespaceUid: string): ObjectKey => objectKey(poi
 
 export const isPending = ({ phase }: Pick<RestorePoint, 'phase'>): boolean =>
   phase === 'taking' || phase === 'uploading';
+
+export function withoutUnsavedMark(kept: KeptVolumes): KeptVolumes {
+  const { unsaved: _, ...rest } = kept;
+  return rest;
+}
 
 /** Whether its instant is fixed, while a replicated volume's snapshot is still being copied. */
 export const isCopying = ({ phase, capturedAtMs }: RestorePoint): boolean =>
