@@ -94,6 +94,7 @@ export const features = {
     level: 8,
     help: "Service names that start with a digit, negative grace periods, `windowsOptions`, updates with `resourceVersion` 0, and changing a suspended Job's resources or a CSI driver's `fsGroupPolicy` and volume limit.",
   },
+  'repeated-precopies': { level: 10, help: "Starting a move's pods again while its copy is repeated." },
   'replace-first': {
     level: 5,
     help: 'Replicas that [stay until their replacement is ready](../operating/failures.md#when-the-node-returns).',

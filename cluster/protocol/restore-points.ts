@@ -38,6 +38,8 @@ export interface PointRestore {
   readonly message: string;
   /** The highest attempt count among the restore's downloads. */
   readonly attempts: number;
+  /** It stays `filling` until this pod has ended, which nothing would replace. From release 0.10.0 on. */
+  readonly awaitedPod?: string;
   /** It has failed because a disk is too full. */
   readonly lacksRoom?: boolean;
 }

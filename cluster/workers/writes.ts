@@ -419,12 +419,19 @@ function allowsPhase({ phase }: VolumeTask, old: VolumeTask): boolean {
   return ['running', 'holding', 'releasing', 'uploading'].includes(old.phase) && !leaderPhases.includes(phase);
 }
 
+/** A new attempt at a move begins its precopy again. */
+function allowsPrecopy({ precopy, attempts }: VolumeTask, old: VolumeTask): boolean {
+  if (precopy === old.precopy) return true;
+  if (old.precopy === 'wanted') return precopy === 'done';
+  return old.action === 'move' && old.precopy === 'done' && precopy === 'wanted' && attempts > old.attempts;
+}
+
 function allowsTask(task: VolumeTask, old: VolumeTask | null, { node }: Writer): boolean {
   const repository = at(task, 'repository');
   return (
     old !== null &&
     allowsPhase(task, old) &&
-    (task.precopy === old.precopy || (old.precopy === 'wanted' && task.precopy === 'done')) &&
+    allowsPrecopy(task, old) &&
     isTaskProgress(task) &&
     task.node === node &&
     (sameContent(repository, at(old, 'repository')) || (repository === null && isFinished(task)))

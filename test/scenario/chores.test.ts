@@ -27,6 +27,7 @@ import { translate } from '../../runtime/admin/deploy/translate/translate.ts';
 import { apiOver } from '../../runtime/admin/chores/transport.ts';
 import { runChore, finishRepeated } from '../../runtime/admin/chores/chore.ts';
 import { computer, runOn } from '../../runtime/client/computer.ts';
+import { ConnectionLost } from '../../runtime/admin/ssh/connection.ts';
 import { endAttempt } from '../../runtime/admin/chores/records.ts';
 import { choresIn } from '../../cluster/state/nodes/chores.ts';
 import { rfc3339 } from '../../cluster/objects/values/time.ts';
@@ -202,6 +203,22 @@ test('a killed reboot that broke an application stops the reboot of another mach
   await endAttempt(site.api, metadata.name, holder, 'cancelled');
   await reboot({ only: 1 });
   assert.equal([seen.rebooted, choresIn(scene.state())], [[3, 1], []]);
+});
+
+test('no other machine goes down while the script of a chore that lost its connection may still be running', async () => {
+  const { scene, site, seen, reboot } = stage(3, 'local');
+  const patch = (error) =>
+    fails(reboot({ only: 3, command: 'patch', run: () => Promise.reject(error) }), error.message);
+  await patch(new ConnectionLost('the connection was lost'));
+  await fails(reboot({ only: 1 }), /nothing was changed.*may still be running on peer-3.*shoal reboot you@3/);
+  await fails(
+    runChore(site, { kind: 'leave', command: 'shoal leave', nodes: ['peer-1'] }, assert.unreachable),
+    'on peer-3',
+  );
+  await patch(new Error('the command failed with exit code 1'));
+  scene.pass(1_000);
+  await reboot({ only: 1 });
+  assert.equal(seen.rebooted, [1]);
 });
 
 test('after a reboot has broken one replica, neither its repeat nor the reboot of another machine goes on', async () => {

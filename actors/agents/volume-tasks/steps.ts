@@ -24,6 +24,7 @@ import type {
 import type { ContainerFact } from '../../../cluster/ports.ts';
 import type { TaskCall } from '../../../cluster/ports/volume-tasks.ts';
 import { supports } from '../../../cluster/state/level.ts';
+import type { State } from '../../../cluster/state/state.ts';
 import { boundVolumeOf, claimOfTask, podsUsing } from '../../../cluster/state/backups/volume-tasks.ts';
 import { recordOf } from '../../../cluster/state/volumes/replicated-volumes.ts';
 import type { PeerServices } from '../../core/services.ts';
@@ -188,12 +189,22 @@ const update = (task: Task, next: Task): Op[] => [updateOp(volumeTasks, task, wi
  * that a retry can't take a snapshot after the post hooks have run. So does a restore point's backup whose instant is
  * fixed.
  */
-const claimed: Change = (task, { self }) => {
+const claimed: Change = (task, { self, state }) => {
   const isFinal =
     task.action === 'backup' && (task.hasHooks === true || (task.point !== undefined && hasLastingSnapshot(task)));
   const phase = task.phase === 'uploading' && !isFinal ? 'running' : task.phase;
-  return update(task, { ...task, phase, node: self.name, attempts: task.attempts + 1 });
+  return update(task, {
+    ...task,
+    ...(repeatsPrecopy(task, state()) && { precopy: 'wanted' }),
+    phase,
+    node: self.name,
+    attempts: task.attempts + 1,
+  });
 };
+
+/** Each attempt at a move makes its own precopy. The leader must know, or it would keep the pods stopped meanwhile. */
+const repeatsPrecopy = (task: Task, state: State): boolean =>
+  task.action === 'move' && task.precopy === 'done' && supports(state, 'repeated-precopies');
 
 export const precopied: Change = (task) => update(task, { ...task, precopy: 'done' });
 

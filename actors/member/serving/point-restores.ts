@@ -20,7 +20,12 @@ import {
   restoreTasksOf,
 } from '../../../cluster/state/backups/restore-points.ts';
 import type { State } from '../../../cluster/state/state.ts';
-import { groupedTasks, moveTargetClaim, unfinishedTask } from '../../../cluster/state/backups/volume-tasks.ts';
+import {
+  groupedTasks,
+  irreplaceablePod,
+  moveTargetClaim,
+  unfinishedTask,
+} from '../../../cluster/state/backups/volume-tasks.ts';
 import { planGroup } from './group-restores.ts';
 import { dismissSetAside } from './set-aside-requests.ts';
 
@@ -110,18 +115,21 @@ export function latestRestore(state: State, namespace: string): PointRestore | n
     const target = moveTargetClaim(state, task);
     return (target && unfinishedTask(state, 'restore', target.metadata.uid)) ?? [];
   });
+  const [awaited] = downloads.length > 0 ? [] : tasks.flatMap(({ claim }) => irreplaceablePod(state, claim) ?? []);
+  const phase = phaseOf(tasks, downloads.length > 0 || awaited !== undefined);
   return {
     point: latest.point,
-    phase: phaseOf(tasks, downloads.length > 0),
+    phase,
+    ...(phase === 'filling' && awaited !== undefined && { awaitedPod: awaited.metadata.name }),
     message: [...tasks, ...downloads].find(({ message }) => message !== '')?.message ?? '',
     attempts: Math.max(0, ...downloads.map(({ attempts }) => attempts)),
     ...(tasks.some(({ lacksRoom }) => lacksRoom) && { lacksRoom: true }),
   };
 }
 
-function phaseOf(tasks: readonly GroupedTask[], isDownloading: boolean): PointRestore['phase'] {
+function phaseOf(tasks: readonly GroupedTask[], isHeldUp: boolean): PointRestore['phase'] {
   if (tasks.some(({ phase }) => phase === 'holding')) return 'switched';
   if (tasks.some(({ phase }) => phase === 'failed')) return 'failed';
   if (tasks.some(({ group }) => group.maySwitch)) return 'switching';
-  return isDownloading ? 'filling' : 'filled';
+  return isHeldUp ? 'filling' : 'filled';
 }

@@ -4,7 +4,7 @@ import { persistentVolumeClaim as claimResource } from '../../../cluster/api/res
 import { validateMetadata } from '../../../cluster/api/write/metadata.ts';
 import { at, textAt } from '../../../cluster/objects/fields.ts';
 import { isDeleting } from '../../../cluster/objects/finalizers.ts';
-import { controllerOf, createOp, newborn } from '../../../cluster/objects/objects.ts';
+import { createOp, newborn } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
 import { compareQuantities } from '../../../cluster/objects/quantity.ts';
 import { isReplicatedVolume, replicatedProvisioner } from '../../../cluster/objects/kinds/replicated-class.ts';
@@ -38,7 +38,7 @@ import type { RestoreRequest } from '../../../cluster/state/volumes/volume-listi
 import {
   boundVolumeOf,
   moveTargetOf,
-  podsUsing,
+  irreplaceablePod,
   substituteAmong,
   unfinishedTask,
 } from '../../../cluster/state/backups/volume-tasks.ts';
@@ -83,9 +83,7 @@ function obstacleOf(state: State, claim: PersistentVolumeClaim): Problem | null 
   if (unfinishedTask(state, 'move', uid) !== null) return conflict(`${subject} is being moved or restored`);
   if (localVolumeOf(volume) === null && !isReplicatedVolume(volume))
     return conflict(`${subject} is neither local nor replicated; restore under another name with --as`);
-  const once = podsUsing(state, { namespace, name, uid }).find((pod) =>
-    ['Job', undefined].includes(controllerOf(pod)?.kind),
-  );
+  const once = irreplaceablePod(state, { namespace, name, uid });
   if (once !== undefined)
     return conflict(`pod ${once.metadata.name} uses ${subject} and would not be replaced; let it finish, or delete it`);
   return null;

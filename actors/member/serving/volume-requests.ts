@@ -33,7 +33,7 @@ import { supports } from '../../../cluster/state/level.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { recordOf, volumeHealth } from '../../../cluster/state/volumes/replicated-volumes.ts';
 import type { State } from '../../../cluster/state/state.ts';
-import { boundVolumeOf, podsUsing, unfinishedTask } from '../../../cluster/state/backups/volume-tasks.ts';
+import { boundVolumeOf, irreplaceablePod, unfinishedTask } from '../../../cluster/state/backups/volume-tasks.ts';
 import { areTags, parseRepository, unreadyNode } from './task-requests.ts';
 import { features } from '../../../cluster/features.ts';
 import { runningBackups } from '../../../cluster/state/backups/snapshot-order.ts';
@@ -159,7 +159,7 @@ function newMove(
   }
   if (usedBytes > sizeBytes)
     return conflict(`${subject} holds ${mebibytes(usedBytes)}, more than ${size}; pass a larger --size`);
-  const once = podsUsing(state, reference).find((pod) => ['Job', undefined].includes(controllerOf(pod)?.kind));
+  const once = irreplaceablePod(state, reference);
   if (once !== undefined) {
     return conflict(`pod ${once.metadata.name} uses ${subject} and would not be replaced; let it finish, or delete it`);
   }

@@ -2,7 +2,7 @@
 
 import { objectKey } from '../../ids.ts';
 import { isReadyNode } from '../../objects/conditions.ts';
-import { resources } from '../../objects/objects.ts';
+import { controllerOf, resources } from '../../objects/objects.ts';
 import { isEnded } from '../../objects/kinds/pod-state.ts';
 import { claimKey, claimNamesOf, isClaimBound, volumeKey } from '../../objects/kinds/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../objects/kinds/storage.ts';
@@ -49,6 +49,10 @@ export const boundVolumeOf = (state: State, claim: PersistentVolumeClaim | null)
 
 export const podsUsing = (state: State, { namespace, name }: ClaimReference): readonly Pod[] =>
   list<Pod>(state, resources.pods, namespace).filter((pod) => !isEnded(pod) && claimNamesOf(pod).includes(name));
+
+/** A Job's pod or a bare pod that uses the claim. Stopping it would lose its work. */
+export const irreplaceablePod = (state: State, claim: ClaimReference): Pod | undefined =>
+  podsUsing(state, claim).find((pod) => ['Job', undefined].includes(controllerOf(pod)?.kind));
 
 /** Where a move or a replace keeps its new volume until the data has been verified. Its helper pod has the same name. */
 export const moveTargetOf = ({ metadata }: SwapTask): Omit<ClaimReference, 'uid'> => ({

@@ -3,7 +3,12 @@
 import { claimKey, classNameOf, requestedSize } from '../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
 import { settingsOf } from '../../../cluster/objects/records/backups/volume-settings.ts';
-import { claimText, isFinished, restoredAnnotation } from '../../../cluster/objects/records/backups/volume-task.ts';
+import {
+  awaitedPodText,
+  claimText,
+  isFinished,
+  restoredAnnotation,
+} from '../../../cluster/objects/records/backups/volume-task.ts';
 import type { ClaimReference, ReplaceTask } from '../../../cluster/objects/records/backups/volume-task.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { volumesPath } from '../../../cluster/state/volumes/volume-listing.ts';
@@ -149,6 +154,11 @@ async function followNew(client: RawClient, { claim: reference }: StartedRestore
   print(`Restored ${claim}.`);
 }
 
+function stepOf({ phase, awaitedPod }: ReplaceTask): string {
+  if (phase !== 'preparing') return 'Stopping the pods that use the claim.';
+  return awaitedPod === undefined ? 'Filling a new volume while the pods run.' : awaitedPodText(awaitedPod);
+}
+
 async function followInPlace(client: RawClient, task: ReplaceTask, print: Print): Promise<void> {
   const { namespace, name } = moveTargetOf(task);
   const download = downloadWatch(`${namespace}/${name}`, 'pass --cancel; the claim is unchanged', print, true);
@@ -159,10 +169,7 @@ async function followInPlace(client: RawClient, task: ReplaceTask, print: Print)
       throw new Error(`${claimText(task.claim)} was not restored: ${current?.message ?? 'it was cancelled'}`);
     if (current.phase === 'done') return true;
     download(found);
-    const step =
-      current.phase === 'preparing'
-        ? 'Filling a new volume while the pods run.'
-        : 'Stopping the pods that use the claim.';
+    const step = stepOf(current as ReplaceTask);
     if (step !== shown) print(step);
     shown = step;
     return undefined;

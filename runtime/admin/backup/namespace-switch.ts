@@ -7,7 +7,7 @@ import { at, withoutAt } from '../../../cluster/objects/fields.ts';
 import { controllerOf } from '../../../cluster/objects/objects.ts';
 import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
-import { claimText } from '../../../cluster/objects/records/backups/volume-task.ts';
+import { awaitedPodText, claimText } from '../../../cluster/objects/records/backups/volume-task.ts';
 import type { GroupedTask } from '../../../cluster/objects/records/backups/volume-task.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
@@ -32,8 +32,12 @@ export async function switchClaims(
 ): Promise<void> {
   const { group, claim } = await client.json<GroupedTask>('POST', tasksPath, request);
   const { id } = group;
+  let announced: string | undefined;
   function membersIn({ tasks }: VolumeList): GroupedTask[] {
     const members = tasks.filter((task): task is GroupedTask => task.action === 'replace' && task.group?.id === id);
+    const awaited = members.find(({ awaitedPod }) => awaitedPod !== undefined)?.awaitedPod;
+    if (awaited !== undefined && awaited !== announced) print(awaitedPodText(awaited));
+    announced = awaited;
     const switched = members.filter(hasSwitched);
     if (switched.length > 0) return switched;
     const failed = members.find(({ phase }) => phase === 'failed');

@@ -5,6 +5,7 @@ import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
 import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
 import { isCopying, isPending, timeOfPoint } from '../../../cluster/objects/records/backups/restore-points.ts';
 import type { SetAside } from '../../../cluster/objects/records/backups/restore-points.ts';
+import { awaitedPodText } from '../../../cluster/objects/records/backups/volume-task.ts';
 import { goDuration } from '../../../cluster/objects/values/time.ts';
 import { pointsPath } from '../../../cluster/protocol/restore-points.ts';
 import type { PointList, PointRequest, PointRestore, PointSummary } from '../../../cluster/protocol/restore-points.ts';
@@ -118,6 +119,8 @@ export function watchPoint(
 
 export interface SwitchSteps {
   print(line: string): void;
+  /** A long step after the fill, during which the pods still run. */
+  prepare?(): Promise<void>;
   /**
    * Called once the new volumes are filled, while the claims still use their old volumes. Returns the restore point
    * that it has taken of those. Unless that point gets stored, the cluster sets the old volumes aside.
@@ -134,7 +137,7 @@ export interface SwitchSteps {
 export async function switchToPoint(
   scope: PointScope,
   name: string,
-  { print, beforeSwitch, claims }: SwitchSteps,
+  { print, prepare, beforeSwitch, claims }: SwitchSteps,
 ): Promise<void> {
   let shown = '';
   async function reach(...phases: readonly PointRestore['phase'][]): Promise<PointRestore['phase']> {
@@ -143,8 +146,10 @@ export async function switchToPoint(
       const { phase, message, attempts } = restore;
       if (phases.includes(phase) || phase === 'failed') return restore;
       if (message !== '' && attempts > downloadAttemptsMax) return restore;
-      if (message !== '' && message !== shown) print(`A download failed, and is tried again: ${message}`);
-      shown = message;
+      const retry = message && `A download failed, and is tried again: ${message}`;
+      const news = restore.awaitedPod === undefined ? retry : awaitedPodText(restore.awaitedPod);
+      if (news !== '' && news !== shown) print(news);
+      shown = news;
       return undefined;
     });
     if (phases.includes(last.phase)) return last.phase;
@@ -157,6 +162,11 @@ export async function switchToPoint(
   else await send(scope, 'POST', '/restore-only', { name, claims });
   print('Filling new volumes. If you interrupt this command, run it again to finish.');
   const isFilled = (await reach('filled', 'switching', 'switched')) === 'filled';
+  if (isFilled && prepare !== undefined) {
+    await prepare();
+    // A Job may have started meanwhile, or the node of a new volume may have been lost.
+    await reach('filled', 'switching', 'switched');
+  }
   await send(scope, 'POST', '/switch', isFilled ? { undoPoint: (await beforeSwitch()) ?? null } : {});
   await reach('switched');
   print('The volumes have switched.');

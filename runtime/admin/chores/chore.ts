@@ -15,7 +15,7 @@ import type { Lock } from '../../client/lock.ts';
 import type { WriteGuard } from '../../client/transport.ts';
 import { applicationsOf, asBefore, baselineOf, BrokenApplication, shortfallOf } from './applications.ts';
 import type { Baseline } from './applications.ts';
-import { awaitOthersGone, displaceOthers, lockChores } from './lock.ts';
+import { awaitOthersGone, displaceOthers, lockChores, refuseDuringPatch } from './lock.ts';
 import {
   bestOf,
   choreNameOf,
@@ -56,8 +56,8 @@ export interface Chore {
   refuseBroken(expect?: typeof asBefore): Promise<void>;
   /** No fence reaches a machine, so call this before each step over ssh. */
   confirmLock(): Promise<void>;
-  /** Call it before a script that outlives this command. The node's reboot ends it. */
-  recordPatching(node: string): Promise<void>;
+  /** Call it before a script that outlives this command. The node's reboot ends it, and so does `undefined`. */
+  recordPatching(node: string | undefined): Promise<void>;
   recordReboot(reboot: Reboot): Promise<void>;
   /** For a command that has lost its access to the cluster on purpose. The lock expires, and the leader tidies up. */
   detach(): void;
@@ -129,6 +129,7 @@ async function runRecorded<T>(unguarded: Site, request: ChoreRequest, work: (cho
     const { epoch } = await statusOf(site);
     const earlier = unfinished.find(({ metadata }) => metadata.name === name)?.spec;
     if (lock !== null) {
+      if (kind !== 'add' || request.restartsNodes === true) await refuseDuringPatch(site, nodes, unfinished);
       // The plan relies on the earlier attempt's cordons and minimums, so their hold must not end meanwhile.
       if (earlier !== undefined) await save({ ...earlier, epoch });
       await displaceOthers(site, name, unfinished);

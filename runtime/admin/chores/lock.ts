@@ -47,6 +47,32 @@ export async function lockChores(site: Site, kind: ChoreSpec['kind'], preempts: 
   return { ...lock, hasWaited, stopRenewing };
 }
 
+/**
+ * Refuses to take one of `nodes` down while another chore's script may be running on another machine, since a script
+ * can restart that machine's engine or peer. Only the machine knows, so a command that names it asks there instead.
+ */
+export async function refuseDuringPatch(
+  site: Site,
+  nodes: readonly string[],
+  chores: readonly ListedChore[],
+): Promise<void> {
+  const chore = chores.find((each) => {
+    const { patching } = each.spec;
+    if (patching === undefined || nodes.includes(patching) || each.isObsolete) return false;
+    return keepsMarks(each) || site.clock.wallMs() - each.sinceMs < addLimits.holdMs;
+  });
+  if (chore === undefined) return;
+  const { members, workers = [] } = await statusOf(site);
+  const peers = [...members, ...workers];
+  if (!peers.some(({ name, liveness }) => nodes.includes(name) && liveness !== 'dead')) return;
+  if (!peers.some(({ name }) => name === chore.spec.patching)) return;
+  throw new Error(
+    `nothing was changed, because an upgrade or --run command of the chore ${chore.metadata.name} may still be running on ${chore.spec.patching}. ` +
+      `Finish that chore with \`${chore.spec.command}\`, which waits for it. ` +
+      `If you know that it has ended, run \`shoal chore cancel ${chore.metadata.name}\`.`,
+  );
+}
+
 /** Ends the cordons of interrupted chores, so that they don't hold up the chore `name`. Their records stay. */
 export async function displaceOthers(site: Site, name: string, chores: readonly ListedChore[]): Promise<void> {
   for (const chore of chores.filter((each) => each.metadata.name !== name && keepsMarks(each))) {

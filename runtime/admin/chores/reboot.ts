@@ -20,7 +20,7 @@ import { drain, drainNotes, podsOn, unfinishedWork } from './drain.ts';
 import { markNode, isCordonedByChore } from './maintenance.ts';
 import { dependenciesOn, insist, nodeNamed, nodesOf, statusOf, waitFor } from './site.ts';
 import type { Obstacle, Site, Progress } from './site.ts';
-import { on, runSteps } from './steps.ts';
+import { ConnectionLost, on, runSteps } from './steps.ts';
 import type { Dialogue, Step } from './steps.ts';
 import { missingCopy, replicatedVolumesOf, unsyncedCopies } from './volumes.ts';
 import { obstacleTo, problemOf } from './health.ts';
@@ -56,6 +56,8 @@ export interface Host {
   /** The running kernel's version. */
   kernel(): Promise<string>;
   reboot(): Promise<void>;
+  /** Waits for any script that another command has left running. */
+  awaitScripts?(): Promise<void>;
   /** Null while it doesn't answer. */
   currentBoot(): Promise<string | null>;
 }
@@ -92,7 +94,7 @@ export function rebootHosts(site: Site, hosts: readonly Host[], options: RebootO
   });
 }
 
-/** Another chore may have rebooted the machine while this one waited. Its old boot would pass for a finished reboot. */
+/** Another chore may have patched or rebooted the machine while this one waited. Its old boot would pass for a finished reboot. */
 async function withCurrentBoot(site: Site, host: Host, timeoutMs: number): Promise<Host> {
   let boot: string | null = null;
   async function look(): Promise<string | null> {
@@ -100,6 +102,7 @@ async function withCurrentBoot(site: Site, host: Host, timeoutMs: number): Promi
     return boot === null ? `${host.destination} does not answer over ssh` : null;
   }
   await insist(site, look, timeoutMs);
+  await host.awaitScripts?.();
   return { ...host, boot: boot ?? host.boot };
 }
 
@@ -257,17 +260,14 @@ async function takeTurn({ chore, options, run, volumes }: Round, turn: Turn): Pr
   const oldKernel = options.upgrade === true ? await host.kernel() : null;
   if (options.upgrade === true) {
     await awaitSafety();
-    await chore.recordPatching(node);
-    await chore.confirmLock();
-    await host.upgrade();
+    await patch(chore, node, () => host.upgrade());
     // An upgrade of Docker restarts the peer.
     if (isUp) await insist(site, () => absenceOf(site, node), options.timeoutMs);
   }
-  if (options.command !== undefined) {
+  const { command } = options;
+  if (command !== undefined) {
     await awaitSafety();
-    await chore.recordPatching(node);
-    await chore.confirmLock();
-    await host.run(options.command);
+    await patch(chore, node, () => host.run(command));
   }
   await awaitSafety();
   const progress = { run, atMs: site.clock.wallMs(), boot: host.boot };
@@ -282,6 +282,18 @@ async function takeTurn({ chore, options, run, volumes }: Round, turn: Turn): Pr
   await insistOnApplications(site, everyPodAsBefore(before), before);
   await markNode(site, node, released);
   report(`${node} is back`);
+}
+
+/** Runs a script that goes on if this command dies or loses its connection. Other chores hold back meanwhile. */
+async function patch(chore: Chore, node: string, runScript: () => Promise<void>): Promise<void> {
+  await chore.recordPatching(node);
+  await chore.confirmLock();
+  try {
+    await runScript();
+  } catch (error) {
+    if (!(error instanceof ConnectionLost)) await chore.recordPatching(undefined).catch(() => undefined);
+    throw error;
+  }
 }
 
 const describeKernel = (before: string, after: string): string =>

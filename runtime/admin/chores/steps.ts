@@ -77,3 +77,6 @@ function printPlan(steps: readonly Step[], print: Dialogue['print']): void {
   }
   for (const section of sections) print(section.join('\n  - '));
 }
+
+/** The connection to a machine has ended during a step, whose script may go on. */
+export class ConnectionLost extends Error {}

@@ -12,11 +12,12 @@ import { eraseFolder } from '../../host/ownership.ts';
 import { runProgram } from '../../host/run-program.ts';
 import type { ProgramResult } from '../../host/run-program.ts';
 import type { Connection, ConnectionOptions, Streams } from '../../client/ssh.ts';
+import { ConnectionLost } from '../chores/steps.ts';
 
 export type { Connection, ConnectionOptions };
 
 /** ssh itself failed, so the script may or may not have run. */
-export class ConnectionLost extends Error {}
+export { ConnectionLost };
 
 /** A login shell may print things of its own before this line. */
 const marker = '-- shoal --';

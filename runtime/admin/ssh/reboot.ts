@@ -6,8 +6,8 @@ import type { ClusterStatus } from '../chores/health.ts';
 import { ConnectionLost } from './connection.ts';
 import { hasJoined } from './plan.ts';
 import { runUsersCommand, upgradePackages } from './provision.ts';
-import { nodeOf, openSession, refuseMixedClusters, requireSite } from './session.ts';
-import type { Machine, SessionOptions } from './session.ts';
+import { nodeOf, openSession, refuseMixedClusters, requireSite, surveyAgain } from './session.ts';
+import type { Machine, Session, SessionOptions } from './session.ts';
 import { identityScript, ownIdentity } from './survey.ts';
 import { upgradeScript } from './system-upgrade.ts';
 import { rebootHosts } from '../chores/reboot.ts';
@@ -30,7 +30,11 @@ export async function rebootMachines(
   if (options.upgrade === true) machines.forEach(requireUpgradeScript);
   const site = await requireSite(session);
   await refuseUnfitCluster(site, machines);
-  await rebootHosts(site, machines.map(hostOf), options);
+  await rebootHosts(
+    site,
+    machines.map((machine) => hostOf(session, machine)),
+    options,
+  );
   return statusOf(site);
 }
 
@@ -49,7 +53,7 @@ function requireUpgradeScript({ connection, survey }: Machine): string {
   throw new Error(`${connection.destination} has neither apt-get nor dnf; upgrade it with --run instead`);
 }
 
-function hostOf(machine: Machine): Host {
+function hostOf(session: Session, machine: Machine): Host {
   const { connection, survey, report } = machine;
   return {
     destination: connection.destination,
@@ -59,6 +63,8 @@ function hostOf(machine: Machine): Host {
     report,
     run: (command) => runUsersCommand(connection, command, report),
     upgrade: () => upgradePackages(connection, requireUpgradeScript(machine), report),
+    // A survey begins by waiting for the scripts' lock.
+    awaitScripts: () => surveyAgain(session, machine),
     kernel: () => connection.run('uname -r'),
     async reboot() {
       await connection.run('systemctl reboot').catch((error: Error) => {

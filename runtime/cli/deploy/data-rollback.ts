@@ -162,10 +162,12 @@ export async function rollBackData(
 
   let hasStopped = false;
   let mayGiveUp = !wasRestoring;
-  async function beforeSwitch(): Promise<string | undefined> {
+  async function prepare(): Promise<void> {
     const obstacle = await preparePoint(rollback, claims, timeoutMs);
     if (obstacle !== null)
       warn(`the services may stop for longer, because the present data could not be copied first: ${obstacle}`);
+  }
+  async function beforeSwitch(): Promise<string | undefined> {
     await automatic?.beforeStop();
     client.extendPatience();
     mayGiveUp &&= automatic !== undefined;
@@ -180,7 +182,7 @@ export async function rollBackData(
     return undoPoint;
   }
   try {
-    await switchToPoint(rollback, point.name, { print: computer().console.log, beforeSwitch });
+    await switchToPoint(rollback, point.name, { print: computer().console.log, prepare, beforeSwitch });
   } catch (error) {
     if (mayGiveUp) await giveUp(rollback, before, running);
     throw error;

@@ -3,7 +3,7 @@
 import { amountText } from '../../../cluster/objects/records/backups/task-progress.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
-import { claimText, isFinished } from '../../../cluster/objects/records/backups/volume-task.ts';
+import { awaitedPodText, claimText, isFinished } from '../../../cluster/objects/records/backups/volume-task.ts';
 import type { MoveTask, TaskPhase } from '../../../cluster/objects/records/backups/volume-task.ts';
 import { usedPercent } from '../../../cluster/objects/records/volumes/volume-use.ts';
 import { leftoverName } from '../../../cluster/state/volumes/leftovers.ts';
@@ -167,7 +167,8 @@ const steps: Partial<Record<TaskPhase, string>> = {
   copied: 'Switching the claim to the new volume.',
 };
 
-function stepOf({ phase, precopy }: MoveTask): string | undefined {
+function stepOf({ phase, precopy, awaitedPod }: MoveTask): string | undefined {
+  if (awaitedPod !== undefined && phase === 'preparing') return awaitedPodText(awaitedPod);
   if (precopy !== undefined && phase === 'preparing') return 'Copying and verifying the files while the pods run.';
   if (precopy !== undefined && phase === 'running') return 'Copying and verifying what has changed since.';
   return steps[phase];

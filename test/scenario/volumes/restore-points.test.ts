@@ -197,6 +197,8 @@ test('an interrupted restore can be resumed, and only the volumes replaced by th
   );
   const left = () =>
     replaced.map((some) => some.filter((volume) => get(state(), `core/persistentvolumes//${volume}`)).length);
+  assert.equal(left(), [3, 3, 3], 'no undo point was taken, so they are set aside');
+  await dismissSetAside(scope);
   until('the deletion', () => left()[0] === 0, 60_000);
   assert.equal(left(), [0, 3, 3]);
   const record = pointRecordOf(state(), 'default');

@@ -7,6 +7,7 @@ import { allTasks, moveTargetClaim } from '../../../cluster/state/backups/volume
 import { fileTools, repository, snapshot, tasks, template } from './file-tools.ts';
 import { claims, claimSpec, sets, workload } from './replicated.ts';
 import { accepted, calmPlan, createScene, isReady } from '../world.ts';
+import { isHelperPod } from '../../../sim/world/check/facts/objects.ts';
 import { transferText } from '../../../cluster/objects/records/backups/task-progress.ts';
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
 import { writeThroughOf } from '../../../cluster/objects/kinds/replicated-class.ts';
@@ -319,6 +320,19 @@ for (const [where, options] of [
     assert.is(statusOf(scene).transfers, undefined);
   });
 
+  test(`a move on ${where} starts its pod again while it repeats a precopy that a restart has lost`, () => {
+    const scene = withDatabases(options);
+    startMove(scene);
+    scene.until('the last copy', () => scene.tools.calls.includes('copy'), 60_000);
+    scene.tools.precopyMs = 60_000;
+    scene.world.crash(options.node ?? 2);
+    scene.world.start(options.node ?? 2);
+    scene.until('the pod', () => scene.pod() !== undefined && isReady(scene.pod()), 40_000);
+    assert.equal([scene.phases(), scene.tools.precopies.length], [['preparing'], 2]);
+    scene.until('the move', () => scene.phases().join() === 'done', 120_000);
+    assert.equal(scene.tools.calls, ['copy', 'copy']);
+  });
+
   test(`a move on ${where} whose precopy fails never stops its pod`, () => {
     const scene = withDatabases(options);
     const { uid } = scene.pod().metadata;
@@ -329,6 +343,41 @@ for (const [where, options] of [
     assert.equal([scene.pod().metadata.uid, isReady(scene.pod())], [uid, true]);
   });
 }
+
+function startBarePod(scene) {
+  const { spec } = workload(2, [{ name: 'data', persistentVolumeClaim: { claimName: 'data-db-0' } }]).template;
+  accepted(scene.call(1, 'POST', '/api/v1/namespaces/default/pods', { metadata: { name: 'import' }, spec }), 201);
+}
+
+for (const [action, start] of Object.entries({ move: startMove, replace: (scene) => accepted(scene.restore(), 200) }))
+  test(`a ${action} waits for a pod that has started during its copy, and that nothing would replace`, () => {
+    const scene = withDatabases();
+    const { volumeName } = scene.claim().spec;
+    const { uid } = scene.pod().metadata;
+    start(scene);
+    startBarePod(scene);
+    scene.until('the wait', () => taskOf(scene, action).awaitedPod === 'import', 60_000);
+    scene.pass(10_000);
+    const bare = scene.pods().find(({ metadata }) => metadata.name === 'import');
+    assert.equal([scene.pod().metadata.uid, isReady(scene.pod()), isReady(bare)], [uid, true, true]);
+    accepted(scene.call(1, 'DELETE', '/api/v1/namespaces/default/pods/import'), 200);
+    scene.until('the switch', () => scene.claim().spec.volumeName !== volumeName, 90_000);
+  });
+
+test("a failed move's helper pod is not removed while it may still run", () => {
+  const scene = withDatabases();
+  scene.tools.precopyMs = 300_000;
+  startMove(scene);
+  scene.until('the precopy', () => scene.tools.precopies.length > 0, 60_000);
+  const helper = () =>
+    list(scene.state(), 'core/pods', 'kube-system').find(({ metadata }) => isHelperPod(metadata.name));
+  // The node isn't ready, but goes on renewing the helper's lease.
+  scene.strike({ kind: 'runtime', peer: 2, faults: { callMsMax: 1e9 }, forMs: 200_000 });
+  scene.until('the failure', () => scene.phases().join() === 'failed', 160_000);
+  scene.pass(volumeTaskLimits.lostNodeMs + 5_000);
+  assert.ok(helper().metadata.deletionTimestamp);
+  scene.until('its removal', () => helper() === undefined, volumeTaskLimits.stuckHelperMs);
+});
 
 test('hooks wait for the precopy, also if that has to start again', () => {
   const scene = withDatabases({ annotations: hook('pre', 'exit 0') });

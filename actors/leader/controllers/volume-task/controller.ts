@@ -6,7 +6,8 @@ import { volumeTaskLimits } from '../../../../cluster/limits/volume-tasks.ts';
 import type { Change } from '../../../../cluster/objects/commands.ts';
 import { isDeleting } from '../../../../cluster/objects/finalizers.ts';
 import { deleteOp, resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { isEnded } from '../../../../cluster/objects/kinds/pod-state.ts';
+import { fenceLeaseKey } from '../../../../cluster/objects/records/nodes/fencing.ts';
+import { isEnded, isTerminating } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { storageNodes, volumeRecords } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { selectedNodeAnnotation, storage } from '../../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolumeClaim } from '../../../../cluster/objects/kinds/storage.ts';
@@ -173,12 +174,29 @@ function pinnedNode(state: State, claim: PersistentVolumeClaim): string | null {
   return isNodeReady(state, node) ? node : null;
 }
 
-const dropLostHelper = (state: State, helper: Pod, context: ReconcileContext): Reconciliation | null =>
-  ifLost(state, helper.spec.nodeName, context, () => ({ steps: separateSteps(forceDeletion(helper, context)) }));
+const dropLostHelper = (state: State, helper: Pod, context: ReconcileContext, waitMs?: number): Reconciliation | null =>
+  ifLost(
+    state,
+    helper.spec.nodeName,
+    context,
+    () => ({ steps: separateSteps(forceDeletion(helper, context)) }),
+    waitMs,
+  );
+
+/**
+ * Fencing removes a helper with a replicated volume once it has certainly stopped. Force is only for a node that goes
+ * on renewing the lease, but can't stop the pod.
+ */
+function dismissHelper(state: State, helper: Pod, context: ReconcileContext): Reconciliation {
+  if (get(state, fenceLeaseKey(helper.metadata.uid)) === null)
+    return dropLostHelper(state, helper, context) ?? removeHelperPod(helper, context);
+  if (!isTerminating(helper)) return removeHelperPod(helper, context);
+  return dropLostHelper(state, helper, context, volumeTaskLimits.stuckHelperMs) ?? nothing;
+}
 
 function clearAway(state: State, task: Task, context: ReconcileContext): Reconciliation {
   const helper = isOfClaim(task) ? helperPodOf(state, task) : null;
-  if (helper !== null) return dropLostHelper(state, helper, context) ?? removeHelperPod(helper, context);
+  if (helper !== null) return dismissHelper(state, helper, context);
   const clearing = isSwap(task) ? clearTarget(state, task, context) : null;
   if (clearing !== null) return clearing;
   // Its result is read when the upload has ended, however long that takes.

@@ -32,14 +32,15 @@ export function ifLost(
   name: string | undefined,
   { nowWallMs }: ReconcileContext,
   then: () => Reconciliation,
+  waitMs: number = volumeTaskLimits.lostNodeMs,
 ): Reconciliation | null {
   if (!name) return null;
   const node = get<Node>(state, objectKey(resources.nodes, '', name));
   if (node !== null && isReadyNode(node)) return null;
   const sinceMs = parseTime(conditionOf(node?.status?.conditions, 'Ready')?.lastTransitionTime) ?? 0;
-  const leftMs = sinceMs + volumeTaskLimits.lostNodeMs - nowWallMs;
+  const leftMs = sinceMs + waitMs - nowWallMs;
   // A time from the future was written under a wrong clock.
-  return leftMs > 0 && leftMs <= 2 * volumeTaskLimits.lostNodeMs ? { steps: [], requeueAfterMs: leftMs } : then();
+  return leftMs > 0 && leftMs <= 2 * waitMs ? { steps: [], requeueAfterMs: leftMs } : then();
 }
 
 /** Its node can't confirm that it has stopped. */

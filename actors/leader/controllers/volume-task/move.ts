@@ -28,7 +28,7 @@ import { nothing } from '../controller.ts';
 import type { ReconcileContext, Reconciliation } from '../controller.ts';
 import { separateSteps, writeOne } from '../steps.ts';
 import { createHelperPod, helperPodOf, removeHelperPod } from './helper-pod.ts';
-import { fail, swapVolumes } from './swap.ts';
+import { awaitIrreplaceablePod, fail, swapVolumes } from './swap.ts';
 import { withConfinedMark } from '../../../../cluster/api/admission/confinement.ts';
 import { supports } from '../../../../cluster/state/level.ts';
 import { writeThroughAnnotation } from '../../../../cluster/objects/kinds/replicated-class.ts';
@@ -42,6 +42,9 @@ export function advanceMove(state: State, task: MoveTask, context: ReconcileCont
   if (task.phase === 'copied')
     return helper === null ? switchOver(state, task, context) : removeHelperPod(helper, context);
   if (helper === null || !isActive(helper)) return fail(task, 'its helper pod was stopped', context);
+  // The node has lost its precopy, and is making another. The pods can run meanwhile.
+  if (task.precopy === 'wanted')
+    return writeOne(updateOp(volumeTasks, task, { ...task, phase: 'preparing', stopping: [] }));
   if (task.phase !== 'stopping') return nothing;
   const left = podsUsing(state, task.claim).filter(({ metadata }) => task.stopping.includes(metadata.uid));
   if (left.length === 0) return writeOne(updateOp(volumeTasks, task, { ...task, phase: 'running' }));
@@ -60,6 +63,8 @@ function prepare(state: State, task: MoveTask, helper: Pod | null, context: Reco
   if (isReady(helper) && task.precopy === undefined && supports(state, 'precopies'))
     return writeOne(updateOp(volumeTasks, task, { ...task, precopy: 'wanted' }));
   if (isReady(helper) || task.precopy === 'done') {
+    const waiting = awaitIrreplaceablePod(state, task, context);
+    if (waiting !== null) return waiting;
     // The claim closes with this write. A pod that starts just before it commits is missing from the list, but the
     // node refuses to copy while a container uses the claim.
     const stopping = podsUsing(state, task.claim).map(({ metadata }) => metadata.uid);

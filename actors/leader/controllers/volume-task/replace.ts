@@ -24,6 +24,7 @@ import {
 } from '../../../../cluster/objects/records/backups/volume-task.ts';
 import type { ReplaceTask } from '../../../../cluster/objects/records/backups/volume-task.ts';
 import { supports } from '../../../../cluster/state/level.ts';
+import { pointRecordOf } from '../../../../cluster/state/backups/restore-points.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import { recordOf } from '../../../../cluster/state/volumes/replicated-volumes.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -40,7 +41,7 @@ import type { ReconcileContext, Reconciliation } from '../controller.ts';
 import { separateSteps } from '../steps.ts';
 import { roomProblem } from '../volume/replicated/provisioning.ts';
 import { forceDeletion, ifLost } from './lost-node.ts';
-import { fail, swapVolumes } from './swap.ts';
+import { awaitIrreplaceablePod, fail, swapVolumes } from './swap.ts';
 
 export function advanceReplace(state: State, task: ReplaceTask, context: ReconcileContext): Reconciliation {
   if (task.phase === 'holding')
@@ -74,7 +75,10 @@ export function advanceReplace(state: State, task: ReplaceTask, context: Reconci
     );
     if (refilling !== null) return refilling;
   }
-  if (filled.length < tasks.length || task.group?.maySwitch === false) return nothing;
+  if (filled.length < tasks.length) return nothing;
+  const waiting = awaitJobs(state, tasks, context);
+  if (waiting !== null) return waiting;
+  if (task.group?.maySwitch === false) return nothing;
   if (task.phase === 'preparing')
     return splitsPod(state, tasks)
       ? failAll('the local claims of one pod were filled on different nodes; try again')
@@ -95,6 +99,20 @@ const membersOf = (state: State, task: ReplaceTask): readonly ReplaceTask[] =>
     : allTasks(state).filter(
         (each): each is ReplaceTask => each.action === 'replace' && each.group?.id === task.group?.id,
       );
+
+/**
+ * Waits for the Jobs that have started during the fill. A rollback waits for them itself before it stops the services.
+ * Once it allows the switch, a later Job must not prolong that outage.
+ */
+function awaitJobs(state: State, tasks: readonly ReplaceTask[], context: ReconcileContext): Reconciliation | null {
+  for (const task of tasks) {
+    const isPoint = pointRecordOf(state, task.claim.namespace)?.kept[0]?.group === task.group?.id;
+    if (task.phase !== 'preparing' || (isPoint && task.group?.maySwitch === true)) continue;
+    const waiting = awaitIrreplaceablePod(state, task, context);
+    if (waiting !== null) return waiting;
+  }
+  return null;
+}
 
 function obstacleOf(state: State, task: ReplaceTask): string | null {
   const { namespace, name } = task.claim;

@@ -1,6 +1,7 @@
 // The end of a move and of a restore in place: the claim gets its new volume, or that volume is deleted.
 
 import { deletion } from '../../../../cluster/api/verbs/deletion.ts';
+import { volumeTaskLimits } from '../../../../cluster/limits/volume-tasks.ts';
 import type { Op } from '../../../../cluster/objects/commands.ts';
 import { withAt } from '../../../../cluster/objects/fields.ts';
 import { createOp, deleteOp, updateOp } from '../../../../cluster/objects/objects.ts';
@@ -8,9 +9,15 @@ import { selectedNodeAnnotation, storage, volumeKey, volumeSize } from '../../..
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/kinds/storage.ts';
 import { finished, restoredAnnotation, volumeTasks } from '../../../../cluster/objects/records/backups/volume-task.ts';
 import type { SwapTask } from '../../../../cluster/objects/records/backups/volume-task.ts';
+import { parseTime } from '../../../../cluster/objects/values/time.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
-import { boundVolumeOf, claimOfTask, moveTargetClaim } from '../../../../cluster/state/backups/volume-tasks.ts';
+import {
+  boundVolumeOf,
+  claimOfTask,
+  irreplaceablePod,
+  moveTargetClaim,
+} from '../../../../cluster/state/backups/volume-tasks.ts';
 import type { Note, ReconcileContext, Reconciliation } from '../controller.ts';
 import { noteOf } from '../pod-creation.ts';
 import { writeOne } from '../steps.ts';
@@ -69,6 +76,27 @@ function swapOf(state: State, task: SwapTask, { nowWallMs }: ReconcileContext): 
       ? noteOf(claim, 'Moved', `Moved from volume ${task.source} to ${name}`)
       : noteOf(claim, 'Restored', `Restored from a backup into volume ${name}${kept}`);
   return { ops, note };
+}
+
+/**
+ * Holds the task back while a Job's pod or a bare pod uses its claim. The request was refused if there was one, but one
+ * may have started during the copy. Null if there is none.
+ */
+export function awaitIrreplaceablePod(state: State, task: SwapTask, context: ReconcileContext): Reconciliation | null {
+  const pod = irreplaceablePod(state, task.claim);
+  const { awaitedPod, ...unhindered } = task;
+  if (pod === undefined)
+    return awaitedPod === undefined ? null : writeOne(updateOp<SwapTask>(volumeTasks, task, unhindered));
+  const { name, creationTimestamp } = pod.metadata;
+  const leftMs = (parseTime(creationTimestamp) ?? 0) + volumeTaskLimits.jobWaitMsMax - context.nowWallMs;
+  if (leftMs <= 0)
+    return fail(
+      task,
+      `pod ${name} uses claim ${task.claim.name} and has not ended; let it finish, or delete it`,
+      context,
+    );
+  if (awaitedPod !== name) return writeOne(updateOp<SwapTask>(volumeTasks, task, { ...task, awaitedPod: name }));
+  return { steps: [], requeueAfterMs: leftMs };
 }
 
 /** Deletes the new volume of a task that has failed. Null once it is gone. */

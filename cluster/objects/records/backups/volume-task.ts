@@ -157,6 +157,8 @@ interface Swap extends ClaimTask {
   readonly size: string;
   /** The name of the old PersistentVolume. */
   readonly source: string;
+  /** The pod that must end before the claim's pods are stopped, because nothing would replace it. */
+  readonly awaitedPod?: string;
 }
 
 export interface MoveTask extends Swap {
@@ -285,6 +287,9 @@ export const isPathRepository = ({ location }: Pick<Repository, 'location'>): bo
 export const withoutCredentials = (text: string): string => text.replace(/\/\/[^/\s]*@/g, '//');
 
 export const claimText = ({ namespace, name }: ClaimReference): string => `${namespace}/${name}`;
+
+export const awaitedPodText = (pod: string): string =>
+  `Waiting until pod ${pod} has ended, because it uses the volume and would not be replaced.`;
 
 export const isFinished = ({ phase }: Pick<VolumeTask, 'phase'>): boolean => phase === 'done' || phase === 'failed';
 
