@@ -36,7 +36,8 @@ const runImage = (image, container, rest) =>
     { root, duration: '4s', nodes: [{ name: 'a' }], images: [image], manifests: [podOf(container)], ...rest },
     { runImages: true },
   );
-const rowsOf = ({ properties }) => properties.map(({ verdict, kind, name }) => `${verdict} ${kind}: ${name}`);
+const rowsOf = ({ properties }) =>
+  properties.filter(({ kind }) => kind !== 'check').map(({ verdict, kind, name }) => `${verdict} ${kind}: ${name}`);
 const read = (name) => readFileSync(join(root, name), 'utf8');
 
 function sim(...args) {
@@ -157,7 +158,7 @@ test('what must be hit fails several seeds in every format, but not one', async 
     'passed always: web-1 is on time',
     'passed sometimesPrints: a pod prints "started"',
   ]);
-  assert.match(read('r.xml'), /tests="5" failures="2".*name="sometimes: &#60;b&#62;late "><failure/s);
+  assert.match(read('r.xml'), /tests="6" failures="2".*name="sometimes: &#60;b&#62;late "><failure/s);
   assert.match(read('r.html'), /2 properties were never hit.*only false in 2.*&#60;b&#62;late/s);
   assert.not.match(read('r.html'), '<b>late');
 });

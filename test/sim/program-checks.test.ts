@@ -64,7 +64,7 @@ test('a fault hits the pod that printed a line, and a module sees the true times
   assert.equal(result.warnings, [
     'the fault "crash that pod" never began: no pod printed "leading" after 1 s; "printed" takes earlier lines',
   ]);
-  assert.is(result.notes, undefined);
+  assert.equal(result.notes, ['the check "recovery" was not judged: a fault never ends']);
 });
 
 test('two rules that wait for the same line both begin', async () => {
