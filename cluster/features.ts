@@ -55,6 +55,10 @@ export const features = {
     level: 6,
     help: "Reading the logs of a compose project's ended containers, and why each service last ended.",
   },
+  'kept-volumes': {
+    level: 10,
+    help: 'Keeping the volumes that `down -v` removes from a [protected project](../guides/protection.md).',
+  },
   'lan-write-through': { level: 8, help: 'Write-through for fast disks on a LAN, from the next mount of a volume on.' },
   'lasting-snapshots': {
     level: 9,

@@ -51,6 +51,7 @@ import { drainGuardController } from './controllers/volume/drain-guards.ts';
 import { ephemeralClaimController } from './controllers/volume/ephemeral.ts';
 import { volumeMatchingController } from './controllers/volume/matching.ts';
 import { createReplicatedVolumeController } from './controllers/volume/replicated/controller.ts';
+import { createKeptVolumesController } from './controllers/volume/kept-volumes.ts';
 import { persistentVolumeController } from './controllers/volume/volumes.ts';
 import { createFencingController } from './node/fencing.ts';
 import type { LeaseAges } from './node/lease-ages.ts';
@@ -138,6 +139,12 @@ export const controllers: readonly ControllerEntry[] = [
   { ...stateless(spareImageController), author: unchecked, group: 'cluster' },
   { name: 'project-runs', define: createProjectController, author: unchecked, group: 'cluster' },
   { name: 'chores', define: createChoreController, author: unchecked, group: 'cluster' },
+  {
+    name: 'kept-volumes',
+    define: createKeptVolumesController,
+    author: account('persistent-volume-binder'),
+    group: 'cluster',
+  },
   { name: 'volume-tasks', define: createVolumeTaskController, author: unchecked, group: 'cluster' },
   { ...stateless(cronJobController), author: account('cronjob-controller'), group: 'workloads' },
   { ...stateless(jobController), author: account('job-controller'), group: 'workloads' },

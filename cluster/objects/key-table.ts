@@ -255,6 +255,14 @@ export const keyTable = {
     is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
     help: 'Its address for [IPv6 visitors](../guides/ipv6.md), and the nodes that it reaches.',
   },
+  'keep-volume': {
+    is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'user', value: boolean, restore: 'drop', needs: 'kept-volumes',
+    help: 'Once it is deleted, its volume is kept for a day. A claim of the same name gets it back by naming it in `volumeName`.',
+  },
+  'kept': {
+    is: 'annotation', on: ['PersistentVolume'], setBy: 'shoal', restore: 'keep', needs: null,
+    help: 'Its claim was deleted with `keep-volume`.',
+  },
   'lans': {
     is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
     help: 'Its [networks](../guides/networking.md).',

@@ -17,7 +17,8 @@ import type { OutdatedFlags } from './compose/outdated.ts';
 import type { PsFlags } from './compose/ps.ts';
 import type { RunFlags } from './compose/run.ts';
 import type { StatsFlags } from './compose/stats.ts';
-import { addDeploy } from './deploy.ts';
+import type { UndeleteFlags } from './compose/undelete.ts';
+import { addDeploy, confirmOption } from './deploy.ts';
 
 const examples = `
 Examples, in the folder of a compose file:
@@ -128,6 +129,7 @@ export function addCompose(program: Command, clientFlags: (command: Command) => 
     .option('--build', 'build the image first')
     .option('--pull <policy>', 'with `always`, take the newest image of the tag', pullPolicy)
     .option('-y, --yes', 'agree to steps that put data at risk, as for `up`')
+    .addOption(confirmOption())
     .addOption(new Option('--quiet-pull').hideHelp())
     .action(async (service: string, words: string[], flags: RunFlags) =>
       (await import('./compose/run.ts')).run(service, words, flags),
@@ -175,7 +177,8 @@ export function addCompose(program: Command, clientFlags: (command: Command) => 
     ),
     down: ofServices('down', 'stop and remove services; their volumes stay')
       .option('-v, --volumes', "also delete the file's volumes, but no folder's and no external one")
-      .option('--remove-orphans', 'also remove the services that have left the file'),
+      .option('--remove-orphans', 'also remove the services that have left the file')
+      .addOption(confirmOption()),
   };
   for (const [name, each] of Object.entries(lifecycle)) {
     if (name !== 'start')
@@ -201,6 +204,23 @@ export function addCompose(program: Command, clientFlags: (command: Command) => 
       .action(async (volume: string | undefined, other: string | undefined, flags: DataFlags) =>
         (await import('./compose/data.ts'))[run](volume, other, flags),
       );
+
+  data.commands.find((each) => each.name() === 'import')?.addOption(confirmOption());
+  command(
+    'undelete',
+    'bring back the volumes that `down --volumes` removed from a protected project in the last day',
+    data,
+  )
+    .option('--at <time>', 'which deletion to undo, if there are several')
+    .action(async (flags: UndeleteFlags) => (await import('./compose/undelete.ts')).undelete(flags));
+
+  command(
+    'protect',
+    "require the project's name as consent before it loses a domain, a password, a service or data",
+  ).action(async (flags: ProjectFlags) => (await import('./compose/protect.ts')).protect(flags));
+  command('unprotect', "end the project's protection")
+    .option('--confirm <project>', "the project's name, instead of typing it")
+    .action(async (flags: ProjectFlags) => (await import('./compose/protect.ts')).unprotect(flags));
 
   const env = compose.command('env').description('manage the variables that the cluster stores for the project');
   command('set', 'store variables, which every deployment then uses', env)

@@ -20,6 +20,9 @@ Examples, in the folder of a compose file:
   ${command} --pull        upgrade to the newest images of its tags
   ${command} --rollback    undo the last deployment`;
 
+export const confirmOption = (): Option =>
+  new Option('--confirm <project>', 'agree that this protected project loses a domain, a password, a service or data');
+
 export const addDeploy = (program: Command): Command =>
   program
     .command('deploy')
@@ -40,6 +43,7 @@ export const addDeploy = (program: Command): Command =>
     .option('--prune', 'remove the services that have left the file; their volumes stay')
     .option('-y, --yes', 'agree to steps that leave data behind, start on an empty volume or add a second writer')
     .optionsGroup('Options:')
+    .addOption(confirmOption())
     .option(
       '-p, --project-name <name>',
       "the project, which is also its namespace (default: as in Compose, the folder's name)",

@@ -55,6 +55,7 @@ const scenarios = [
   'owners-week',
   'preemption',
   'project-variables',
+  'protected-projects',
   'quota',
   'reboots',
   'recover',

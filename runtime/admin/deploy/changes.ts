@@ -3,6 +3,7 @@
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { findIn, serviceOf, workloadsIn } from './installed.ts';
 import { supersededIn } from './leftovers.ts';
+import { lossesOf } from './losses.ts';
 import type { Manifest } from './translate/context.ts';
 import { claimsNamedBy } from './translate/deployed.ts';
 import { addressesTakenBy } from './translate/translate.ts';
@@ -16,6 +17,8 @@ export interface Changes {
   readonly steps: readonly Step[];
   /** Steps that need the user's consent. */
   readonly risks: readonly string[];
+  /** The domains, passwords and services that go. */
+  readonly losses: readonly string[];
   /** Steps that would destroy data, and so can't be taken. */
   readonly refusals: readonly string[];
   /** By a workload's name, those that must have stopped before it starts. */
@@ -75,6 +78,7 @@ export function changesOf(situation: Situation): Changes {
             `${workload} would start on the copy of ${path} that you imported, and lose what it has written there since`,
         ),
     ],
+    losses: lossesOf(situation),
     refusals: atStake.filter((each) => !hasCopy(situation, each)).map(howToSave),
     stopFirst,
     growing,

@@ -21,6 +21,17 @@ export interface Choices {
   readonly published?: Readonly<Record<string, true | undefined>>;
   /** By claim, when its folder was last imported or exported, or an edit to it was reported. */
   readonly editsSeenMs?: Readonly<Record<string, number>>;
+  /** Dropping a domain, a password, a service or data needs the project's name. */
+  readonly isProtected?: boolean | undefined;
+  /** What `down --volumes` has deleted while the project was protected, oldest first. */
+  readonly deletions?: readonly Deletion[] | undefined;
+}
+
+export interface Deletion {
+  /** In RFC 3339. */
+  readonly at: string;
+  /** Each names the volume that it had. */
+  readonly claims: readonly Manifest[];
 }
 
 const recordIn = (namespace: string): Manifest => ({
@@ -50,6 +61,8 @@ export const merged = (a: Choices, b: Choices): Choices => ({
   superseded: { ...a.superseded, ...b.superseded },
   published: { ...a.published, ...b.published },
   editsSeenMs: { ...a.editsSeenMs, ...b.editsSeenMs },
+  isProtected: b.isProtected ?? a.isProtected,
+  deletions: b.deletions ?? a.deletions,
 });
 
 /** What a pull of `TAG@DIGEST` settles. `localId` is that of the image with this tag in the user's Docker. */

@@ -88,7 +88,7 @@ export const factsWithoutCluster = (namespace: string, choice: ClassChoice): Clu
 });
 
 /** Before release 0.6.0, only the status has the level. Who may not read it goes by a route that came with 0.5.0. */
-async function askDeployFacts(client: Client, namespace: string): Promise<DeployFacts> {
+export async function askDeployFacts(client: Client, namespace: string): Promise<DeployFacts> {
   const ask = <T>(path: string): Promise<T | null> =>
     client.request<T>('GET', path).catch((error: unknown) => {
       if (error instanceof ApiError && [403, 404].includes(error.code)) return null;

@@ -29,7 +29,7 @@ import { openProject, servicesOf, unfinishedImports } from '../../admin/compose/
 import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
 import { projectVolumes } from '../../admin/compose/volumes.ts';
 import type { ProjectVolume } from '../../admin/compose/volumes.ts';
-import { remember } from '../../admin/deploy/choices.ts';
+import { readChoices, remember } from '../../admin/deploy/choices.ts';
 import { namespaceFor } from '../../admin/deploy/history.ts';
 import { claimNamespace } from '../../admin/deploy/release-store.ts';
 import { kinds, podKind } from '../../admin/deploy/installed.ts';
@@ -39,6 +39,7 @@ import { mayRun } from '../../admin/deploy/stop.ts';
 import type { Manifest } from '../../admin/deploy/translate/context.ts';
 import { claimsNamedBy, containerIn } from '../../admin/deploy/translate/deployed.ts';
 import { folderQuestion } from '../deploy/plan.ts';
+import { confirmLosses } from '../deploy/protection.ts';
 import { warn } from '../deploy/report.ts';
 import { WrongCall } from '../terminal/arguments.ts';
 import { confirmed } from '../terminal/ask.ts';
@@ -48,6 +49,7 @@ import { messageOf } from '../../../cluster/error-message.ts';
 
 export interface DataFlags extends ProjectFlags {
   readonly yes?: boolean;
+  readonly confirm?: string;
   readonly live?: boolean;
 }
 
@@ -99,13 +101,16 @@ export async function importData(
     await claimNamespace(client, namespace, held.name);
 
     // Every question comes before the first change.
+    const { isProtected = false } = await readChoices(client, namespace);
     const empty: ProjectVolume[] = [];
     for (const { volume, place } of moves.filter((each) => existing.has(each.volume.claim)))
       await inClaim(volume, async (target) => {
         const { entries = 0, usedBytes = 0 } = (await target.measure()) ?? {};
         if (entries === 0) return void empty.push(volume);
         const fromNothing = (await place.measure())?.entries === 0 ? `, and ${place.name} is empty` : '';
-        await agree(flags, `${target.name} holds ${sizeText(usedBytes)}${fromNothing}. Its files will be replaced.`);
+        const text = `${target.name} holds ${sizeText(usedBytes)}${fromNothing}. Its files will be replaced.`;
+        const losses = isProtected ? [text] : [];
+        if (!(await confirmLosses({ project: held.name, isProtected, losses }, flags))) await agree(flags, text);
       });
     for (const volume of empty) await markAs(volume);
     for (const { claim, manifest, names } of moves.map(({ volume }) => volume)) {

@@ -1,25 +1,33 @@
 // `shoal compose stop`, `start`, `restart` and `down`.
 
+import { levelSupports } from '../../../cluster/features.ts';
+import { hostsOf } from '../../../cluster/objects/network/ingress.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import { endRestore } from '../../admin/backup/points.ts';
 import { refuseContainerLosses } from '../../admin/compose/container-data.ts';
+import { keepVolumeOf } from '../../admin/compose/deleted-volumes.ts';
 import { prepareFreshFiles } from '../../admin/compose/fresh-files.ts';
 import { startServices, stopServices, withDependencies, withFollowers } from '../../admin/compose/lifecycle.ts';
 import { listOneOffs, removePod } from '../../admin/compose/one-off-pod.ts';
 import { isOwnedVolume } from '../../admin/compose/owned-volumes.ts';
 import { labelsOf, openProject, refuseUnfinishedImports, servicesOf } from '../../admin/compose/project.ts';
 import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
+import { readChoices } from '../../admin/deploy/choices.ts';
 import { isOurs, kinds, listInstalled, podKind, serviceOf } from '../../admin/deploy/installed.ts';
+import { domainLoss, serviceLoss } from '../../admin/deploy/losses.ts';
 import { checkAllowed } from '../../admin/deploy/operation.ts';
 import { openReleases } from '../../admin/deploy/release-store.ts';
 import type { ReleaseStore } from '../../admin/deploy/release-store.ts';
 import { projectRemoved } from '../../admin/deploy/releases.ts';
 import { mayRun } from '../../admin/deploy/stop.ts';
+import { askDeployFacts } from '../../admin/deploy/surroundings.ts';
 import { objectName } from '../../admin/deploy/translate/context.ts';
 import { claimsNamedBy } from '../../admin/deploy/translate/deployed.ts';
 import { computer } from '../../client/computer.ts';
 import { within } from '../../client/waiting.ts';
+import { confirmLosses } from '../deploy/protection.ts';
 import { warn } from '../deploy/report.ts';
 import { createProgress } from '../terminal/progress.ts';
 import { locked } from './terminal.ts';
@@ -33,6 +41,7 @@ export interface StopFlags extends ProjectFlags {
 export interface DownFlags extends StopFlags {
   readonly volumes?: boolean;
   readonly removeOrphans?: boolean;
+  readonly confirm?: string;
 }
 
 const done = (text: string): void => createProgress().done(text);
@@ -146,6 +155,16 @@ async function takeDown(project: LiveProject, names: readonly string[], flags: D
   const keepsSecrets = flags.volumes !== true || staying.length > 0;
   const store = await openReleases(client, namespace, project.name);
   if (flags.volumes === true) checkAllowed(store.get(), keepsSecrets ? 'replaceData' : 'remove');
+  const labels = new Set([...asked, ...services.map(({ label }) => label)]);
+  const theirs = services.flatMap(({ workloads }) => workloads.flatMap(claimsNamedBy));
+  const claims = installed.filter(
+    (each) =>
+      flags.volumes === true &&
+      each.kind === kinds.claim.kind &&
+      isOwnedVolume(each, file, labels) &&
+      (names.length === 0 || theirs.includes(each.metadata.name)),
+  );
+  const keepsVolumes = await confirmDown(project, { services, installed, claims }, flags);
 
   await halt(project, services, flags, () => undefined);
   if (!keepsSecrets) await forgetReleases(project, store);
@@ -161,17 +180,38 @@ async function takeDown(project: LiveProject, names: readonly string[], flags: D
       `Still there, but not in the file or not in an active profile: ${staying.map(({ name }) => name).join(', ')}. ` +
         'Pass --remove-orphans or --profile.',
     );
-  if (flags.volumes !== true) return;
+  if (flags.volumes === true) await deleteClaims(project, claims, staying, keepsVolumes);
+}
 
-  const labels = new Set([...asked, ...services.map(({ label }) => label)]);
-  const theirs = services.flatMap(({ workloads }) => workloads.flatMap(claimsNamedBy));
-  const claims = installed.filter(
+interface Removal {
+  readonly services: readonly LiveService[];
+  readonly installed: readonly KubeObject[];
+  readonly claims: readonly KubeObject[];
+}
+
+/** Rejects without consent. Resolves with whether the cluster is to keep the claims' volumes for a day. */
+async function confirmDown(
+  project: LiveProject,
+  { services, installed, claims }: Removal,
+  flags: DownFlags,
+): Promise<boolean> {
+  const { client, namespace, name } = project;
+  const { isProtected = false } = await readChoices(client, namespace);
+  const keepsVolumes = isProtected && levelSupports((await askDeployFacts(client, namespace)).level, 'kept-volumes');
+  const sites = installed.filter(
     (each) =>
-      each.kind === kinds.claim.kind &&
-      isOwnedVolume(each, file, labels) &&
-      (names.length === 0 || theirs.includes(each.metadata.name)),
+      each.kind === kinds.ingress.kind && isOurs(each) && services.some(({ label }) => label === serviceOf(each)),
   );
-  await deleteClaims(project, claims, staying);
+  const end = keepsVolumes ? 'but could be brought back for a day' : 'with its data';
+  // Removing services is all that a plain `down` is for, so only a protected project asks about that.
+  const losses = [
+    ...(isProtected
+      ? [...sites.flatMap(hostsOf).map(domainLoss), ...services.map((each) => serviceLoss(each.name))]
+      : []),
+    ...claims.map(({ metadata }) => `the volume ${metadata.name} would be deleted, ${end}`),
+  ];
+  await confirmLosses({ project: name, isProtected, losses }, flags);
+  return keepsVolumes;
 }
 
 /** Comes before the Secrets are deleted, so that no rollback leads to a release that lacks them. */
@@ -188,8 +228,10 @@ async function deleteClaims(
   { client, namespace }: LiveProject,
   claims: readonly KubeObject[],
   staying: readonly LiveService[],
+  keepsVolumes: boolean,
 ): Promise<void> {
   const { items: pods } = await client.list<Pod>(podKind, { namespace });
+  const at = rfc3339(computer().wallMs());
   for (const claim of claims) {
     const { name } = claim.metadata;
     const user =
@@ -199,10 +241,11 @@ async function deleteClaims(
       computer().console.error(`The volume ${name} stays, because ${user} uses it.`);
       continue;
     }
+    const isKept = keepsVolumes && (await keepVolumeOf(client, claim, at));
     await client.delete(claim);
     const isGone = async (): Promise<boolean> => (await client.get(claim)) === null;
     if (!(await within({ pollMs: 300, timeoutMs: claimGoneMsMax }, isGone)))
       throw new Error(`the volume ${name} is not deleted yet; see \`kubectl -n ${namespace} describe pvc ${name}\``);
-    done(`volume ${name}: deleted`);
+    done(`volume ${name}: deleted${isKept ? '; for a day, `shoal compose data undelete` brings it back' : ''}`);
   }
 }

@@ -66,6 +66,8 @@ export interface DeployFlags extends ClientFlags, ComposeFlags, SelectionFlags {
   readonly prune?: boolean;
   readonly forceRecreate?: boolean;
   readonly yes?: boolean;
+  /** The project's name, as consent. */
+  readonly confirm?: string;
   /** The variables whose values may vanish. */
   readonly unset?: readonly string[];
   readonly dryRun?: boolean;
@@ -100,6 +102,7 @@ export async function deploy(flags: DeployFlags): Promise<void> {
     await releaseIt(prepared.plan);
     const names = new Set(prepared.plan.units.flatMap(({ name, workload }) => [name, ...guestsOf(workload)]));
     if (flags.dryRun === true) computer().console.log(`${[...names].join(', ')} can be deployed. Nothing was changed.`);
+    else suggestProtection(prepared);
     return prepared.plan;
   });
   const [shortages] = await Promise.all([
@@ -107,6 +110,15 @@ export async function deploy(flags: DeployFlags): Promise<void> {
     sayAddresses(flags, plan),
   ]);
   shortages.forEach(warn);
+}
+
+function suggestProtection({ plan, facts }: Prepared): void {
+  const isIngress = ({ kind }: { readonly kind: string }): boolean => kind === 'Ingress';
+  const isFirstSite = objectsOf(plan).some(isIngress) && !facts.installed.some(isIngress);
+  if (isFirstSite && facts.choices.isProtected === undefined)
+    computer().console.error(
+      'If this is production, `shoal compose protect` keeps a slip from dropping its domain or data.',
+    );
 }
 
 /** Deploys what a service depends on, and what a container of it needs. The unit has a seed if its volumes may be new. */
@@ -193,7 +205,7 @@ async function withPrepared<T>(
     const comparison = { usage, plan: draft.plan, installed, before: deployedUnits(store.get()) };
     // `run` leaves the deployment of its own service as it is.
     const deployed = services.filter((name) => name !== oneOff);
-    const isStrict = Object.keys(storedIn(installed) ?? {}).length > 0;
+    const isStrict = draft.facts.choices.isProtected === true || Object.keys(storedIn(installed) ?? {}).length > 0;
     checkVanishing(vanishingValues(comparison, deployed), { isStrict, unset: flags.unset ?? [] });
     const prepared = await prepare(locked, request, draft);
     return work(locked, prepared, async (plan) => {

@@ -53,6 +53,7 @@ import { createProgress } from '../terminal/progress.ts';
 import { clearUp } from './clear-up.ts';
 import type { DeployFlags } from './deploy.ts';
 import { askConsent, printPlan } from './plan.ts';
+import { confirmLosses } from './protection.ts';
 import { failureText, warn } from './report.ts';
 import { checkPromisedRollback } from './rollback-promise.ts';
 import { judgeSites } from './sites.ts';
@@ -84,6 +85,8 @@ export interface NextRelease extends Pick<Prepared, 'plan' | 'whole' | 'facts' |
   readonly rollbackTo?: number;
   /** Services to remove although --prune isn't given, because a failed deployment has added them. */
   readonly discarded?: readonly string[] | undefined;
+  /** Learns what the plan would take away, also in a dry run. */
+  readonly onLosses?: (losses: readonly string[]) => void;
   /** Learns what the sites answer once the services are ready. */
   readonly onSitesChecked?: (verdicts: readonly SiteVerdict[]) => void;
 }
@@ -114,7 +117,7 @@ export async function release(client: Client, next: NextRelease, flags: DeployFl
   const { namespace } = plan;
   const before = store.get();
   checkAllowed(before, commandOf(next, flags));
-  const { changes, isUnchanged, isQuiet, halfFilled, needsConsent } = await showChanges(client, next, flags);
+  const { changes, isUnchanged, isQuiet, halfFilled, risks } = await showChanges(client, next, flags);
   const { migrations, updated } = migrationsOf(next);
   // A required point covers every new image, since the file may lack a `depends_on`.
   const suspects = requiresPoint(next) ? updated : migrations;
@@ -130,8 +133,8 @@ export async function release(client: Client, next: NextRelease, flags: DeployFl
       { policy, migrations, unfinished, takesPoint: plannedPoint !== null },
       flags,
     );
+  await askForPlan(next, changes.losses, risks, flags);
   if (flags.dryRun === true) return null;
-  if (needsConsent) await askConsent();
   await awaitEarlierCopies({ client, namespace }, growing, flags);
   await settleDataRollback({ client, namespace }, before);
 
@@ -187,6 +190,22 @@ export async function release(client: Client, next: NextRelease, flags: DeployFl
   if (next.rollbackTo !== undefined) computer().console.log(`Release ${next.rollbackTo} runs again.`);
   await store.save(succeeded());
   return null;
+}
+
+async function askForPlan(
+  { project, facts, isPlanShown, onLosses }: NextRelease,
+  dropped: readonly string[],
+  risks: readonly string[],
+  flags: DeployFlags,
+): Promise<void> {
+  const isProtected = facts.choices.isProtected === true;
+  const losses = isProtected ? [...dropped, ...risks] : dropped;
+  onLosses?.(losses);
+  if (flags.dryRun === true) return;
+  // A plan that was shown has its consent already, or is that of an automatic rollback.
+  const hasAgreed =
+    isPlanShown !== true && (await confirmLosses({ project: project.name, isProtected, losses }, flags));
+  if (risks.length > 0 && flags.yes !== true && !hasAgreed) await askConsent();
 }
 
 const isDeployment = ({ rollbackTo, isForRun }: NextRelease): boolean => rollbackTo === undefined && isForRun !== true;
@@ -277,7 +296,7 @@ async function showChanges(client: Client, next: NextRelease, flags: DeployFlags
   const print = isForRun ? computer().console.error : computer().console.log;
   if (!isQuiet && next.isPlanShown !== true) printPlan(project.name, plan.namespace, changes.steps, risks, print);
   refuse(changes.refusals);
-  return { changes, isUnchanged, isQuiet, halfFilled, needsConsent: risks.length > 0 && flags.yes !== true };
+  return { changes, isUnchanged, isQuiet, halfFilled, risks };
 }
 
 /**

@@ -25,6 +25,7 @@ import { confirmed } from '../terminal/ask.ts';
 import { describeDataRollback, planDataRollback, rollBackData } from './data-rollback.ts';
 import type { DataPlan } from './data-rollback.ts';
 import type { DeployFlags } from './deploy.ts';
+import { confirmLosses } from './protection.ts';
 import { release } from './release.ts';
 import type { NextRelease, ReleaseFailure } from './release.ts';
 import { warn } from './report.ts';
@@ -89,8 +90,11 @@ async function carryOut(rollback: Rollback, planned: NextRelease, course: Course
   }
   const asks = data !== null || (flags.to !== undefined && !isResumed);
   if (asks) {
-    await showPlan(rollback, next, data, flags);
-    await (data === null ? confirmRollback(target, flags) : confirmRestore(namespace, flags));
+    const losses = await showPlan(rollback, next, data, flags);
+    const isProtected = next.facts.choices.isProtected === true;
+    const stake = { project: rollback.project, isProtected, losses: isProtected ? losses : [] };
+    if (!(await confirmLosses(stake, flags)))
+      await (data === null ? confirmRollback(target, flags) : confirmRestore(namespace, flags));
     if (data !== null) await rollBackData(rollback, data, flags.timeout);
     next = { ...next, facts: await askCluster(client, namespace), isPlanShown: true };
   }
@@ -115,15 +119,18 @@ function announceDirection({ store, target }: Rollback): void {
   if (target.outcome === 'failed') warn(`release ${target.number} failed when it was deployed: ${target.failure}`);
 }
 
+/** Returns what the rollback would take away. */
 async function showPlan(
   rollback: Rollback,
   next: NextRelease,
   data: DataPlan | null,
   flags: DeployFlags,
-): Promise<void> {
-  await release(rollback.client, next, { ...flags, dryRun: true });
+): Promise<string[]> {
+  const losses = data === null ? [] : ['the services would no longer see what was written since the restore point'];
+  await release(rollback.client, { ...next, onLosses: (found) => losses.push(...found) }, { ...flags, dryRun: true });
   if (flags.to !== undefined) describeCrossing(rollback, data !== null);
   if (data !== null) computer().console.log(describeDataRollback(rollback, data));
+  return losses;
 }
 
 async function rollbackError(rollback: Rollback, { text }: ReleaseFailure, flags: DeployFlags): Promise<Error> {

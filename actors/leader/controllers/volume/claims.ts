@@ -36,6 +36,7 @@ import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../
 import { noteOf } from '../pod-creation.ts';
 import { keysOfAll, warningOf, writeOne } from '../steps.ts';
 import { bindingOps } from './binding.ts';
+import { keepVolumeOp } from './kept-volumes.ts';
 import { affectsMatching, bestVolume, mayTake, unboundVolumes } from './matching.ts';
 import { provision } from './provisioning.ts';
 import { expandReplicatedClaim } from './replicated/provisioning.ts';
@@ -79,7 +80,10 @@ function reconcile(state: State, key: string, context: ReconcileContext): Reconc
   const claim = get<PersistentVolumeClaim>(state, key as ObjectKey);
   if (claim === null) return nothing;
   if (isDeleting(claim)) {
-    return isInUse(state, claim) ? nothing : writeOne(withoutFinalizer(storage.claims, claim, claimProtection));
+    if (isInUse(state, claim)) return nothing;
+    const removal = withoutFinalizer(storage.claims, claim, claimProtection);
+    const keeping = keepVolumeOp(state, claim);
+    return keeping === null || removal === null ? writeOne(removal) : { steps: [{ ops: [keeping, removal] }] };
   }
   if (!hasFinalizer(claim, claimProtection)) {
     return writeOne(updateOp(storage.claims, claim, withFinalizer(claim, claimProtection)));

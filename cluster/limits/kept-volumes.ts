@@ -1,0 +1,8 @@
+// Limits of the volumes that the cluster keeps after their claims are deleted.
+
+export const volumeKeepingLimits = {
+  /** How long such a volume is kept. */
+  hours: 24,
+  /** The most that a namespace keeps, because no quota counts them. A further one replaces the oldest. */
+  perNamespaceMax: 40,
+} as const;

@@ -1,0 +1,44 @@
+// `shoal compose data undelete`: brings back the volumes that `down --volumes` removed from a protected project.
+
+import { claimAgain, recentDeletions, successorsOf } from '../../admin/compose/deleted-volumes.ts';
+import { nameProject } from '../../admin/compose/project.ts';
+import type { ProjectFlags } from '../../admin/compose/project.ts';
+import type { Deletion } from '../../admin/deploy/choices.ts';
+import { computer } from '../../client/computer.ts';
+import { locked } from './terminal.ts';
+
+export interface UndeleteFlags extends ProjectFlags {
+  readonly at?: string;
+}
+
+export async function undelete(flags: UndeleteFlags): Promise<void> {
+  const project = await nameProject(flags);
+  const { name, namespace } = project;
+  if ((await recentDeletions(project.client, namespace)).length === 0)
+    throw new Error(`${name} has no deleted volumes to bring back; only a protected project keeps them, for a day`);
+  await locked(project, 'data undelete', 'replaceData', async ({ client }) => {
+    const { at, claims } = choose(await recentDeletions(client, namespace), flags.at);
+    const newer = await successorsOf(client, namespace, claims);
+    if (newer.length > 0)
+      throw new Error(
+        `nothing was changed, because ${name} has newer volumes in their place: ${newer.join(', ')}.\n` +
+          `Remove those with \`shoal compose down -v\`, and then run \`shoal compose data undelete --at ${at}\`.`,
+      );
+    const gone: string[] = [];
+    for (const claim of claims) {
+      if (await claimAgain(client, namespace, claim)) computer().console.log(`volume ${claim.metadata.name}: back`);
+      else gone.push(claim.metadata.name);
+    }
+    if (gone.length > 0) throw new Error(`the cluster no longer has ${gone.join(', ')}; restore a backup instead`);
+  });
+  computer().console.log('Start the services with `shoal compose up`.');
+}
+
+function choose(deletions: readonly Deletion[], time: string | undefined): Deletion {
+  const [only, other] = deletions.filter(({ at }) => time === undefined || at === time);
+  if (only !== undefined && other === undefined) return only;
+  const choices = deletions.map(
+    ({ at, claims }) => `  --at ${at}   ${claims.map(({ metadata }) => metadata.name).join(', ')}`,
+  );
+  throw new Error(['choose the deletion to undo:', ...choices].join('\n'));
+}

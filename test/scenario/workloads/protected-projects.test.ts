@@ -1,0 +1,63 @@
+// What a protected project asks for, and how its deleted volumes come back.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { get } from '../../../cluster/state/query.ts';
+import { composeFile, withShop } from './deployed-shop.ts';
+
+const web = (options) => ({
+  image: 'shop/web:1',
+  expose: ['80'],
+  'x-shoal': { domain: 'web.example.com', ...options },
+});
+const worker = { image: 'shop/worker:1', expose: ['80'] };
+const production = composeFile({ web: web({ password: 'ada:sesame' }), worker });
+const preview = composeFile({ web: web({ domain: 'web.preview.example.com' }), worker });
+
+test("dropping a protected project's domain, password or service needs its name", () =>
+  withShop(production, async (shop) => {
+    assert.match(await shop.declines('deploy', preview), /the domain web.example.com would no longer be served/);
+    await shop.succeeds('compose protect');
+    for (const [line, file, loss] of [
+      ['deploy --yes', preview, 'the domain web.example.com would no longer be served'],
+      ['deploy', composeFile({ web: web(), worker }), 'web.example.com would no longer ask for a password'],
+      ['deploy --prune', composeFile({ web: production.services.web }), 'the service worker would be removed'],
+      ['compose down --yes', production, 'the service db would be removed'],
+      ['compose unprotect', production, 'its protection would end'],
+    ])
+      assert.match(await shop.fails(line, file), RegExp(`shop is protected, and:[^]*${loss}[^]*--confirm shop`));
+    assert.match(await shop.fails('deploy --confirm staging', preview), /this is the project shop/);
+    await shop.fails('deploy', preview, [], () => 'y');
+    assert.match(await shop.succeeds('deploy'), /web is unchanged/);
+
+    await shop.succeeds('deploy', preview, [], () => 'shop');
+    for (const line of ['deploy --rollback', 'deploy --rollback --to 1 --yes'])
+      assert.match(await shop.fails(line), /web.preview.example.com would no longer be served/);
+    await shop.succeeds('deploy --rollback --confirm shop');
+    await shop.succeeds('compose unprotect --confirm shop');
+    await shop.succeeds('deploy', preview);
+  }));
+
+test('volumes that `down -v` removes from a protected project come back, but never over newer ones', () =>
+  withShop(composeFile({}), async (shop) => {
+    const first = shop.volume();
+    await shop.succeeds('compose protect');
+    assert.match(await shop.succeeds('compose down -v --confirm shop'), /`shoal compose data undelete` brings it back/);
+    await shop.succeeds('deploy');
+    const second = shop.volume();
+    assert.is.not(second, first);
+    const [, undelete] = /newer volumes in their place: data[^]*`shoal (.*)`\.$/.exec(
+      await shop.fails('compose data undelete'),
+    );
+    await shop.fails('compose down -v');
+    await shop.succeeds('compose down -v --confirm shop');
+    assert.match(await shop.fails('compose data undelete'), /choose the deletion to undo/);
+    await shop.succeeds(undelete);
+    await shop.succeeds('deploy');
+    assert.is(shop.volume(), first);
+    const policyOf = (name) =>
+      get(shop.cluster.state(), `core/persistentvolumes//${name}`).spec.persistentVolumeReclaimPolicy;
+    assert.equal([policyOf(first), policyOf(second)], ['Delete', 'Retain']);
+  }));
+
+test.run();
