@@ -8,7 +8,7 @@ import { at, fieldsOf, listAt, textAt } from '../../../cluster/objects/fields.ts
 import type { ImageConfig } from '../../../cluster/objects/records/images/image-config.ts';
 import { inspectLocal } from '../deploy/local-images.ts';
 import { podKind } from '../deploy/installed.ts';
-import { literal } from '../deploy/translate/container.ts';
+import { literal } from '../deploy/translate/hidden-values.ts';
 import { managedByLabel, manager, runOfLabel } from '../deploy/translate/context.ts';
 import type { Manifest } from '../deploy/translate/context.ts';
 import { containersPath, notesOf } from '../deploy/translate/deployed.ts';

@@ -3,6 +3,7 @@
 import type { Client } from '../../../sdk/client.ts';
 import { remember } from './choices.ts';
 import type { Choices } from './choices.ts';
+import { withExternalsNoted } from './externals.ts';
 import type { ImageReader } from './image-configs.ts';
 import { findIn } from './installed.ts';
 import { keepingPods } from './kept-pods.ts';
@@ -126,9 +127,10 @@ export async function prepare(client: Client, request: Request, draft: Draft): P
   const translation = translate(project, settled),
     isAsked = (finding: string): boolean => concerns(request, translation.keyOf(finding));
   refuse(translation.refusals.filter(isAsked));
-  const whole = request.recreate
+  const kept = request.recreate
     ? translation.plan
     : withUnits(translation.plan, await keepingPods(client, project, settled, translation.plan, facts));
+  const whole = { ...kept, units: await withExternalsNoted(client, kept.units, facts.installed) };
   const plan = askedPart(whole, request);
   const { refusals, unchanged } = await tryPlan(client, plan, facts);
   refuse(refusals);

@@ -4,6 +4,7 @@ import { at, textAt, textsAt } from '../../../cluster/objects/fields.ts';
 import { replicatedClassName } from '../../../cluster/objects/kinds/replicated-class.ts';
 import { hostsOf } from '../../../cluster/objects/network/ingress.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
+import { changedExternals } from './externals.ts';
 import { findIn, isOurs, serviceOf } from './installed.ts';
 import { folderOf, overlaps } from './nested-claims.ts';
 import { sourceAnnotation } from './translate/context.ts';
@@ -41,6 +42,7 @@ export function stepOf(situation: Situation, unit: Unit, stopping: ReadonlySet<K
   const details = [
     ...dataMountsOf(workload).flatMap((mount) => mountLines(situation, mount)),
     ...variableLines(situation, unit),
+    ...changedExternals(workload, live).map((each) => `it gets the new content of ${each}`),
     ...domainLines(situation, name, network),
     ...siteLines(situation, network),
     ...guestLines(workload, live),

@@ -9,6 +9,7 @@ import { changesOf } from '../../admin/deploy/changes.ts';
 import type { Changes } from '../../admin/deploy/changes.ts';
 import { isNews, merged, remember } from '../../admin/deploy/choices.ts';
 import { pathsInContainers } from '../../admin/deploy/container-data.ts';
+import { changedExternals } from '../../admin/deploy/externals.ts';
 import { podsWithImagesOf, policyOf } from '../../admin/deploy/failure-policy.ts';
 import type { FailureKind, Policy } from '../../admin/deploy/failure-policy.ts';
 import { findIn, serviceOf, workloadsIn, wouldRestart } from '../../admin/deploy/installed.ts';
@@ -287,7 +288,10 @@ async function showChanges(client: Client, next: NextRelease, flags: DeployFlags
       ({ name }) => flags.forceRecreate && (!flags.services?.length || flags.services.map(objectName).includes(name)),
     )
     .map(({ workload }) => workload.metadata.name);
-  const changes = await compare(client, next, recreated, flags);
+  const outdated = plan.units
+    .filter(({ workload }) => changedExternals(workload, findIn(facts.installed, workload)).length > 0)
+    .map(({ workload }) => workload.metadata.name);
+  const changes = await compare(client, next, [...recreated, ...outdated], flags);
   const mounted = plan.units.flatMap(({ workload }) => claimsNamedBy(workload));
   const halfFilled = facts.installed.filter((each) => mounted.includes(each.metadata.name) && unfinishedImportOf(each));
   const risks = [...next.risks, ...changes.risks, ...halfFilled.flatMap((claim) => unfinishedImportOf(claim) ?? [])];

@@ -4,6 +4,7 @@ import type { Operation } from '../../../cluster/objects/records/projects/releas
 import type { PatientClient } from '../../admin/deploy/client.ts';
 import { listPoints } from '../../admin/backup/points.ts';
 import type { PointScope } from '../../admin/backup/points.ts';
+import { withExternalsNoted } from '../../admin/deploy/externals.ts';
 import { createImageReader } from '../../admin/deploy/image-configs.ts';
 import { findIn } from '../../admin/deploy/installed.ts';
 import { withoutOneOffs } from '../../admin/deploy/migrations.ts';
@@ -143,8 +144,8 @@ async function rollbackError(rollback: Rollback, { text }: ReleaseFailure, flags
  */
 export async function prepareRollback(rollback: Rollback, flags: DeployFlags): Promise<NextRelease> {
   const { client, project, namespace, store, target } = rollback;
-  const whole = { namespace, claims: [], units: target.units };
   const facts = await askCluster(client, namespace);
+  const whole = { namespace, claims: [], units: await withExternalsNoted(client, target.units, facts.installed) };
   const plan = { ...whole, units: withoutOneOffs(whole.units) };
   const checks = { isThorough: flags.to !== undefined, timeoutMs: flags.timeout, step: computer().console.error };
   refuse(await missingParts(client, plan, facts, checks));

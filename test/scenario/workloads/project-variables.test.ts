@@ -1,7 +1,9 @@
 // Deployers whose environments differ: what stops a deployment, and what its plan says.
 
+import { execFileSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { expand } from '../../../actors/agents/pod/env.ts';
 import { needingCompose } from '../../e2e/compose/desk.ts';
 import { shopFile, withTeamShop } from './team-shop.ts';
 
@@ -74,6 +76,44 @@ withCompose('an Ingress that leaves a path of a site with a password open is a p
     assert.not.match(await shop.succeeds('deploy'), /stays open/);
     assert.is(shop.problem('PathWithoutPassword'), undefined);
   }),
+);
+
+withCompose(
+  'a password in a command or health check stays in the Secret, and a changed external secret restarts its service',
+  () => {
+    const additions = `expose: [5432]
+    command: serve --port \${PORT} --login "$$(USER):$$\${DB_PASSWORD}"
+    healthcheck: {test: 'check \${DB_PASSWORD}'}`;
+    const file = shopFile.replace('expose: [5432]', additions);
+    return withTeamShop({ file, variables: { ...variables, PORT: '5432' } }, async (shop) => {
+      function running() {
+        const [{ args, readinessProbe }] = shop.podOf('db').containers;
+        const environment = { ...shop.environmentOf('db'), USER: 'expanded' };
+        const script = readinessProbe.exec.command[2];
+        const checked = execFileSync('sh', ['-c', `check() { echo $1; }; ${script}`], { env: environment }).toString();
+        return [...args.map((word) => expand(word, (name) => environment[name])), checked.trim()].join(' ');
+      }
+      assert.is(running(), 'serve --port 5432 --login $(USER):$hunter2 hunter2');
+      assert.not.match(
+        JSON.stringify([shop.podOf('db'), shop.object('core/configmaps', 'shoal-deploy.releases')]),
+        /hunter2/,
+      );
+
+      const secrets = '/api/v1/namespaces/shop/secrets';
+      await shop.send('POST', secrets, { metadata: { name: 'key' }, stringData: { key: 'old' } });
+      await shop.succeeds('compose env set DB_PASSWORD=rotated');
+      shop.write(
+        'compose.yaml',
+        `${file.replace('expose: [80]', 'expose: [80]\n    secrets: [key]')}secrets: {key: {external: true}}\n`,
+      );
+      await shop.succeeds('deploy');
+      await shop.send('PATCH', `${secrets}/key`, { stringData: { key: 'new' } }, 'application/merge-patch+json');
+      assert.match(await shop.succeeds('deploy'), /web restarts\n +it gets the new content of key/);
+      assert.match(await shop.succeeds('deploy'), /web is unchanged/);
+      await shop.succeeds('deploy --rollback');
+      assert.is(running(), 'serve --port 5432 --login $(USER):$rotated rotated');
+    });
+  },
 );
 
 test.run();

@@ -3,6 +3,7 @@
 import { lackOf, mayUse, unlessEmpty } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 import { secretOf } from './files.ts';
+import { hiddenValuesOf, literal } from './hidden-values.ts';
 import { secondsOf } from './project.ts';
 import type { Healthcheck, Resources } from './project.ts';
 import { securityContextOf } from './security.ts';
@@ -13,14 +14,12 @@ export const drainSeconds = 5;
 /** Without a health check or a port, this is how long a new pod gets before it takes over. */
 const warmUpSeconds = 5;
 
-/** Kubernetes would expand `$(NAME)` and `$$`. */
-export const literal = (word: string): string => word.replaceAll(/\$(?=[$(])/g, '$$$$');
-
 /** What the container needs both as a server and as a one-off. The variables are in a Secret, like its files. */
 export function containerOf(context: ServiceContext): { container: object; objects: readonly Manifest[] } {
   const { service } = context;
   const { entrypoint, command, deploy } = service;
-  const variables = Object.entries(service.environment ?? {}).filter(
+  const hidden = hiddenValuesOf(context);
+  const variables = Object.entries({ ...service.environment, ...hidden.variables }).filter(
     (entry): entry is [string, string] => entry[1] !== null,
   );
   const fitsSecret = ([name]: readonly [string, string]): boolean => /^[\w-][\w.-]*$/.test(name);
@@ -39,8 +38,8 @@ export function containerOf(context: ServiceContext): { container: object; objec
   };
   const container = {
     image: context.surroundings.imageOf(context.name),
-    command: unlessEmpty(words.command?.map(literal)),
-    args: unlessEmpty(words.args?.map(literal)),
+    command: unlessEmpty(words.command?.map(hidden.word)),
+    args: unlessEmpty(words.args?.map(hidden.word)),
     workingDir: service.working_dir,
     envFrom: unlessEmpty(objects.map(({ metadata: { name } }) => ({ secretRef: { name } }))),
     env: unlessEmpty(
@@ -81,7 +80,7 @@ export function readinessOf(context: ServiceContext, port: number | undefined): 
   const intervalSeconds = secondsOf(check.interval, 0) || 30,
     timeoutSeconds = secondsOf(check.timeout, 0) || 30,
     failureThreshold = check.retries || 3;
-  const command = form === 'CMD-SHELL' ? ['/bin/sh', '-c', words.join(' ')] : words;
+  const command = form === 'CMD-SHELL' ? ['/bin/sh', '-c', hiddenValuesOf(context).check ?? words.join(' ')] : words;
   return {
     probe: {
       exec: { command: command.map(literal) },

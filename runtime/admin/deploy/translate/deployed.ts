@@ -23,6 +23,8 @@ export interface Notes {
   readonly copies?: Readonly<Record<string, string>> | undefined;
   /** Set if copied files keep their original modes and owners. Up to release 0.6.0, the copies were world-readable. */
   readonly keepsModes?: true | undefined;
+  /** By name, a hash of each external secret and config. Release 0.9.0 noted none. */
+  readonly externals?: Readonly<Record<string, string>>;
   /** Those of the services that use this one's network, and so are further containers of its pod. */
   readonly guests?: Readonly<Record<string, Notes>>;
 }

@@ -10,6 +10,7 @@ import type { Manifest, ServiceContext } from './context.ts';
 import { containersPath } from './deployed.ts';
 import { secretOf } from './files.ts';
 import type { Unit } from './workload.ts';
+import { hiddenValuesOf } from './hidden-values.ts';
 import { namesIn, valueIn } from './interpolation.ts';
 import type { Values } from './interpolation.ts';
 import type { ServiceUsage } from './usage.ts';
@@ -42,7 +43,7 @@ export function inputsSecretsOf(context: ServiceContext): Manifest[] {
   const identities = [...usage.services.values()].flatMap(({ identity }) => identity.flatMap(namesIn));
   const isOwn = (name: string): boolean => names.includes(name) || fromFiles.includes(name);
   const inputs: Inputs = {
-    environment,
+    environment: { ...environment, ...hiddenValuesOf(context).templates },
     files,
     password,
     values: Object.fromEntries(Object.entries(usage.values).filter(([name]) => names.includes(name))),

@@ -4,6 +4,7 @@ import { listAt, textAt } from '../../../../cluster/objects/fields.ts';
 import { findIn } from '../installed.ts';
 import type { Situation } from '../situation.ts';
 import { containersPath } from '../translate/deployed.ts';
+import { hiddenPrefix } from '../translate/hidden-values.ts';
 import type { Unit } from '../translate/workload.ts';
 import { containerNamed, environmentOf, inputsOf } from '../translate/inputs.ts';
 import { namesIn, valueIn } from '../translate/interpolation.ts';
@@ -30,7 +31,10 @@ export function variableLines({ plan, installed, before }: Situation, unit: Unit
     const whose = service === unit.name ? '' : ` of ${service}`;
     return Object.entries({ changed, new: added, removed })
       .filter(([, names]) => names.length > 0)
-      .map(([label, names]) => `${label} variables${whose}: ${[...new Set(names)].sort().join(', ')}`);
+      .map(
+        ([label, names]) =>
+          `${label} variables${whose}: ${[...new Set(names.map((name) => name.replace(hiddenPrefix, '')))].sort().join(', ')}`,
+      );
   });
 }
 

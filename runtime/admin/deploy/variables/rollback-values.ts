@@ -6,7 +6,7 @@ import { at, fieldsOf, listAt, textAt } from '../../../../cluster/objects/fields
 import { passwordAnnotation } from '../../../../cluster/objects/network/site.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import { kinds } from '../installed.ts';
-import { literal } from '../translate/container.ts';
+import { literal } from '../translate/hidden-values.ts';
 import { hashOf, selectorOf } from '../translate/context.ts';
 import type { Manifest } from '../translate/context.ts';
 import { containersPath, volumesPath } from '../translate/deployed.ts';

@@ -6,6 +6,7 @@ import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import { workloadsIn } from '../installed.ts';
 import { objectName } from '../translate/context.ts';
 import type { Manifest } from '../translate/context.ts';
+import { hiddenPrefix } from '../translate/hidden-values.ts';
 import type { Plan } from '../translate/translate.ts';
 import type { Unit } from '../translate/workload.ts';
 import { containerNamed, environmentOf, inputsOf } from '../translate/inputs.ts';
@@ -141,7 +142,9 @@ function appearInOrder(pieces: readonly string[], text: string): boolean {
 function lostInFiles(versions: Versions, { blank, services }: Usage): Omit<Vanishing, 'service'>[] {
   const { own, inputs, oldEnvironment, environment } = versions;
   if (own.listed === undefined) return [];
-  const names = (inputs?.fromFiles ?? Object.keys(oldEnvironment)).filter((name) => !own.listed?.includes(name));
+  const names = (inputs?.fromFiles ?? Object.keys(oldEnvironment)).filter(
+    (name) => !own.listed?.includes(name) && !name.startsWith(hiddenPrefix),
+  );
   const inComposeFile = [...services.values()].flatMap(({ texts }) => texts.flatMap(namesIn));
   return names.flatMap((name): Omit<Vanishing, 'service'>[] => {
     const old = valueIn(oldEnvironment, name);
