@@ -112,6 +112,15 @@ export function addBackupCommands(program: Command, clientFlags: AddFlags, peerF
       .option('--as <name>', 'with --namespace: restore a copy under this name, with its workloads suspended')
       .option('--refresh', 'with --as: replace the data of that copy, and keep its settings and domains')
       .option(
+        '--hook <service:command>',
+        'with --refresh: then run this shell command in that service of the copy',
+        (text) => {
+          const [, service, script] = /^([\w.-]+):(.+)$/s.exec(text) ?? [];
+          if (service === undefined) throw new WrongCall("Expected a service and a command, such as 'db:/reset.sh'.");
+          return { service, script };
+        },
+      )
+      .option(
         '--only <volumes>',
         'with --before: restore only these volumes of a restore point, separated by commas',
         (text) => text.split(','),
@@ -126,6 +135,7 @@ export function addBackupCommands(program: Command, clientFlags: AddFlags, peerF
       ),
   ).action(async (file: string | undefined, flags: RestoreFlags & Partial<NamespaceRestoreFlags>, command: Command) => {
     const { namespace, dir, ...others } = flags;
+    if (flags.hook !== undefined && flags.refresh !== true) throw new WrongCall('--hook needs --refresh');
     if (namespace === undefined) {
       if ((flags.as ?? flags.kubeconfig ?? flags.context) !== undefined)
         throw new WrongCall('--as, --kubeconfig and --context need --namespace');

@@ -20,9 +20,11 @@ import { readReleases } from '../../admin/deploy/release-store.ts';
 import { pointToKeep } from '../../admin/deploy/releases.ts';
 import { namespaceOf } from '../../admin/deploy/translate/translate.ts';
 import { computer } from '../../client/computer.ts';
+import { endpointOf } from '../../client/kubeconfig.ts';
 import type { Endpoint } from '../../client/kubeconfig.ts';
 import { openClient, patient } from '../../client/requests.ts';
 import { agreed } from '../terminal/ask.ts';
+import { prepareAfterRefresh } from './after-refresh.ts';
 import type { NamespaceRestoreFlags } from './namespace-restore.ts';
 import { confirmRestore, describePoint, takeUndoPoint } from './point-restore.ts';
 import { withRestoreLock } from '../volume/restore-lock.ts';
@@ -134,10 +136,12 @@ export async function refreshCopy(
   for (const name of saved.filter((each) => !shared.includes(each)))
     computer().console.log(`  ${source}/${name} is left out, because ${target} has no such claim`);
   if (flags.yes !== true) await agreed(target, `The data of ${target} will be replaced. ${source} doesn't change. `);
+  const finish = await prepareAfterRefresh(endpointOf(flags), target, flags.hook);
   await withRestoreLock(flags, target, (locked) =>
     switchClaims(patient(locked), request, null, computer().console.log),
   );
   computer().console.log(`${target} has the data of ${source}, and keeps its own settings and domains.`);
+  await finish();
 }
 
 export const claimNames = async (client: Client, namespace: string): Promise<string[]> =>

@@ -19,12 +19,14 @@ import { awaitWorkloads } from '../../admin/backup/restored-workloads.ts';
 import { endpointOf } from '../../client/kubeconfig.ts';
 import type { Restore } from '../../admin/backup/namespace-restore.ts';
 import { projectClient } from '../../admin/deploy/client.ts';
+import type { Hook } from './after-refresh.ts';
 import { copiedFromAnnotation, refreshCopy, requireCopy, restorePoint } from './data-restore.ts';
 import { findSource } from './namespace-source.ts';
 import { withRestoreLock } from '../volume/restore-lock.ts';
 
 export interface NamespaceRestoreFlags extends ClientFlags, Partial<SourceFlags> {
   readonly refresh?: boolean;
+  readonly hook?: Hook;
   /** The claims to restore from a restore point. */
   readonly only?: readonly string[];
   readonly namespace: string;
