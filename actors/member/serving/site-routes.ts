@@ -19,7 +19,9 @@ export const siteRoutes: readonly Route[] = [
     path: `${deployFactsPath}/{namespace}`,
     callers: whoMayList('services'),
     summary: 'Returns what a deployment needs to know about the cluster, such as its feature level.',
-    handle: reading(({ core, params }) => json(deployFactsOf(core.state, params.namespace))),
+    handle: reading(({ core, params, request }) =>
+      json({ ...deployFactsOf(core.state, params.namespace), user: request.user?.name }),
+    ),
   },
   {
     method: 'GET',

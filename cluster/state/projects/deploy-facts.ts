@@ -20,6 +20,8 @@ export interface DeployFacts {
   readonly level: number;
   /** The ports that a load balancer of the namespace can't have, such as `22/TCP`, and who uses each. */
   readonly takenPorts: Readonly<Record<string, string>>;
+  /** Who is asking. Release 0.9.0 doesn't say. */
+  readonly user?: string | undefined;
 }
 
 export function deployFactsOf(state: State, namespace: string): DeployFacts {

@@ -9,6 +9,8 @@ import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { withAllProfiles } from '../deploy/compose.ts';
 import { findIn, kinds, write } from '../deploy/installed.ts';
 import { localEdits } from '../deploy/local-edits.ts';
+import { shortUserName } from '../deploy/origin.ts';
+import type { Origin } from '../deploy/origin.ts';
 import { openReleases, timeNow } from '../deploy/release-store.ts';
 import { amended, currentUnits } from '../deploy/releases.ts';
 import { askCluster, surroundingsOf } from '../deploy/surroundings.ts';
@@ -94,10 +96,15 @@ export async function prepareFreshFiles(
     );
     if (!sameContent(volumes, listAt(workload, volumesPath))) changed.push(withAt(workload, volumesPath, volumes));
   }
-  return () => applyVolumes(project, changed);
+  const origin = { user: shortUserName(facts.user) };
+  return () => applyVolumes(project, changed, origin);
 }
 
-async function applyVolumes({ client, namespace, name }: LiveProject, changed: readonly KubeObject[]): Promise<void> {
+async function applyVolumes(
+  { client, namespace, name }: LiveProject,
+  changed: readonly KubeObject[],
+  origin: Origin,
+): Promise<void> {
   if (changed.length === 0) return;
   for (const workload of changed)
     if (workload.kind === 'Job') await write(client, withAt(copyOfJob(workload), 'spec.suspend', true));
@@ -114,7 +121,7 @@ async function applyVolumes({ client, namespace, name }: LiveProject, changed: r
     });
     return findIn(changed, unit.workload) ? { ...unit, workload: withAt(unit.workload, volumesPath, volumes) } : unit;
   });
-  await store.save(amended(store.get(), units, timeNow()));
+  await store.save(amended(store.get(), units, timeNow(), origin));
 }
 
 function entriesAt(workload: unknown, target: string, objects: readonly (Manifest | KubeObject)[]): Entry[] {

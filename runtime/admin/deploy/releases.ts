@@ -12,6 +12,7 @@ import type {
   ReleaseSummary,
 } from '../../../cluster/objects/records/projects/releases.ts';
 import { hasSwitched, phaseAfter } from './operation.ts';
+import type { Origin } from './origin.ts';
 import { containersPath } from './translate/deployed.ts';
 import { runsIn } from './translate/workload.ts';
 import type { Unit } from './translate/workload.ts';
@@ -50,6 +51,7 @@ export interface Deployment {
   readonly point?: Omit<ReleasePoint, 'migrated'> | undefined;
   /** Its restore point is yet to be taken. */
   readonly awaitsPoint?: boolean | undefined;
+  readonly origin?: Origin | undefined;
   readonly now: string;
 }
 
@@ -85,7 +87,7 @@ export function deploymentBegun(all: Releases, deployment: Deployment): Releases
     } as const;
     return { ...changed(left, attempt.number, again), operation: { ...next, target: attempt.number } };
   }
-  const added = withRelease(left, units, { startedAt: deployment.now, migrations });
+  const added = withRelease(left, units, { ...deployment.origin, startedAt: deployment.now, migrations });
   return { ...added, operation: { ...next, target: added.lastNumber } };
 }
 
@@ -122,7 +124,7 @@ export function leftUnfinished(all: Releases, part: readonly Unit[]): string[] {
  * Records the services that are deployed beside an unfinished deployment, by name or for `compose run`. They become
  * part of its release, so that one rollback undoes both.
  */
-export function partBegun(all: Releases, { units: part, point, migrations, now }: Deployment): Releases {
+export function partBegun(all: Releases, { units: part, point, migrations, origin, now }: Deployment): Releases {
   const { operation } = all;
   if (operation === undefined) return all;
   const finished = operation.finished?.filter((name) => !part.some((unit) => runsIn(unit, name)));
@@ -139,7 +141,7 @@ export function partBegun(all: Releases, { units: part, point, migrations, now }
   }
   // A rollback may return to a release that has run, so a change needs a new one.
   if (isSame(attempt.units, units)) return next;
-  const added = withRelease(next, units, { startedAt: now, migrations });
+  const added = withRelease(next, units, { ...origin, startedAt: now, migrations });
   return { ...added, operation: { ...next.operation, target: added.lastNumber } };
 }
 
@@ -215,9 +217,9 @@ export function operationSucceeded(all: Releases, { units, inFile, now }: Succes
 }
 
 /** Records a change that `restart` has already made. An unfinished deployment stays what a rollback undoes. */
-export function amended(all: Releases, units: readonly Unit[], now: string): Releases {
+export function amended(all: Releases, units: readonly Unit[], now: string, origin?: Origin): Releases {
   if (all.operation !== undefined || units.length === 0) return all;
-  return operationSucceeded(deploymentBegun(all, { units, migrations: [], now }), { units, now });
+  return operationSucceeded(deploymentBegun(all, { units, migrations: [], origin, now }), { units, now });
 }
 
 /** Records a rollback of only the services, or resumes one whose data is already back. */

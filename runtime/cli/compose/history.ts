@@ -25,6 +25,8 @@ export async function history(flags: HistoryFlags): Promise<void> {
       status: statusOf(all, release),
       startedAt: release.startedAt ?? null,
       deployedAt: release.deployedAt ?? null,
+      user: release.user ?? null,
+      commit: release.commit ?? null,
       failure: release.failure ?? null,
       images: release.images,
       migrations: release.migrations,
@@ -52,10 +54,11 @@ export async function history(flags: HistoryFlags): Promise<void> {
       ...(line === 0 ? first : first.map(() => '')),
       ownPoints[line] ?? (line === 0 ? '-' : ''),
       images[line] ?? '',
+      ...(line === 0 ? [release.user ?? '-', shortCommit(release.commit ?? '-')] : ['', '']),
     ]);
   });
   const lines = [
-    table(['RELEASE', 'TIME', 'STATUS', 'MAY MIGRATE', 'POINT WHEN LEFT', 'IMAGES'], rows),
+    table(['RELEASE', 'TIME', 'STATUS', 'MAY MIGRATE', 'POINT WHEN LEFT', 'IMAGES', 'USER', 'COMMIT'], rows),
     ...releases.flatMap(({ number, failure }) => (failure === null ? [] : `Release ${number}: ${failure}`)),
     ...(all.operation === undefined ? [] : [describeOperation(all.operation)]),
     ...(rollbackTarget === null ? [] : [`\`shoal deploy --rollback\` leads to release ${rollbackTarget}.`]),
@@ -65,6 +68,8 @@ export async function history(flags: HistoryFlags): Promise<void> {
 
 /** Keeps enough of the digest to tell two builds of one tag apart. */
 const shortImage = (image: string): string => image.replace(/@sha256:([0-9a-f]{12})[0-9a-f]+$/, '@$1');
+
+const shortCommit = (commit: string): string => commit.replace(/^([0-9a-f]{8})[0-9a-f]+/, '$1');
 
 function describeOperation({ kind, phase, target }: Operation): string {
   const subjects = {

@@ -18,6 +18,7 @@ import { dataElsewhere } from '../../admin/deploy/local-data.ts';
 import { localEdits } from '../../admin/deploy/local-edits.ts';
 import { inspectLocal } from '../../admin/deploy/local-images.ts';
 import { withProjectLock } from '../../admin/deploy/lock.ts';
+import { commitIn } from '../../admin/deploy/origin.ts';
 import { checkDraft, partOf, prepare, withUnits } from '../../admin/deploy/prepare.ts';
 import type { Prepared } from '../../admin/deploy/prepare.ts';
 import { openReleases, readReleases } from '../../admin/deploy/release-store.ts';
@@ -159,10 +160,11 @@ async function withPrepared<T>(
   const endpoint = endpointOf(flags);
   const client = projectClient(endpoint);
   const usualName = objectName(project.name);
-  const [namespace, usualNamespace, usage] = await Promise.all([
+  const [namespace, usualNamespace, usage, commit] = await Promise.all([
     namespaceFor(client, project.name),
     client.get(namespaceOf({ namespace: usualName })).catch(() => null),
     usageOf(compose),
+    commitIn(compose.directory),
   ]);
   const isKnownToExist = namespace === usualName && usualNamespace !== null;
   const request: Request = {
@@ -225,7 +227,7 @@ async function withPrepared<T>(
       if (flags.dryRun !== true) (await localEdits(locked, namespace, compose.directory, workloads)).forEach(warn);
       announceVolumes(newClaims, prepared.choice);
       const inFile = (await compose.allServices()).map(objectName);
-      const next = { ...prepared, plan, store, project, inFile, risks, isForRun };
+      const next = { ...prepared, plan, store, project, inFile, risks, isForRun, commit };
       const earlier = store.get().operation;
       const failure = await release(locked, next, flags).catch((error: unknown) => {
         const hasBegun = !isForRun && store.get().operation !== earlier;

@@ -17,6 +17,7 @@ import { hasOneOff, migratingServices, orphansIn, updatedServices } from '../../
 import { monitor } from '../../admin/deploy/monitor.ts';
 import { checkAllowed } from '../../admin/deploy/operation.ts';
 import type { CommandEvent } from '../../admin/deploy/operation.ts';
+import { shortUserName } from '../../admin/deploy/origin.ts';
 import { timeNow } from '../../admin/deploy/release-store.ts';
 import type { ReleaseStore } from '../../admin/deploy/release-store.ts';
 import { createReleaseWatch } from '../../admin/deploy/release-watch.ts';
@@ -80,6 +81,8 @@ export interface NextRelease extends Pick<Prepared, 'plan' | 'whole' | 'facts' |
   readonly risks: readonly string[];
   /** It only prepares for `shoal compose run`, whose command owns the standard output. */
   readonly isForRun?: boolean;
+  /** Of the project's folder. */
+  readonly commit?: string | undefined;
   /** The user has already seen the plan. */
   readonly isPlanShown?: boolean;
   /** For a rollback, the number of the release that it returns to. */
@@ -351,13 +354,14 @@ interface Attempt {
 }
 
 function begun(
-  { plan, facts, rollbackTo }: NextRelease,
+  { plan, facts, rollbackTo, commit }: NextRelease,
   { before, units, migrations, pointName, awaitsPoint, ownsOperation }: Attempt,
 ): Releases {
   if (rollbackTo !== undefined) return rollbackBegun(before, rollbackTo);
   const orphans = orphansIn(facts.installed, currentUnits(before));
   const point = pointName === undefined ? undefined : { name: pointName, orphans };
-  const deployment = { units, migrations, point, awaitsPoint, now: timeNow() };
+  const origin = { user: shortUserName(facts.user), commit };
+  const deployment = { units, migrations, point, awaitsPoint, origin, now: timeNow() };
   return ownsOperation ? deploymentBegun(before, deployment) : partBegun(before, { ...deployment, units: plan.units });
 }
 

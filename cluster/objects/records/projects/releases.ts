@@ -26,6 +26,9 @@ export interface ReleaseSummary {
   readonly startedAt?: string | undefined;
   /** When it last became the current release. */
   readonly deployedAt?: string | undefined;
+  /** Who first deployed it, and from which Git commit, as the command reported. Unknown before release 0.10.0. */
+  readonly user?: string | undefined;
+  readonly commit?: string | undefined;
   readonly outcome: 'unfinished' | 'failed' | 'succeeded' | 'rolledBack';
   readonly failure?: string | undefined;
   readonly images: readonly { readonly service: string; readonly image: string }[];
@@ -134,6 +137,8 @@ const isReleaseList = having({
       number: count,
       startedAt: optional(text),
       deployedAt: optional(text),
+      user: optional(text),
+      commit: optional(text),
       outcome: oneOf('unfinished', 'failed', 'succeeded', 'rolledBack'),
       failure: optional(text),
       images: listOf(having({ service: text, image: text })),
