@@ -84,7 +84,7 @@ withCompose(
     const additions = `expose: [5432]
     command: serve --port \${PORT} --login "$$(USER):$$\${DB_PASSWORD}"
     healthcheck: {test: 'check \${DB_PASSWORD}'}`;
-    const file = shopFile.replace('expose: [5432]', additions);
+    const file = shopFile.replace('expose: [5432]', () => additions);
     return withTeamShop({ file, variables: { ...variables, PORT: '5432' } }, async (shop) => {
       function running() {
         const [{ args, readinessProbe }] = shop.podOf('db').containers;
