@@ -17,7 +17,6 @@ import { askDeployFacts } from '../../admin/deploy/surroundings.ts';
 import { computer } from '../../client/computer.ts';
 import type { Endpoint } from '../../client/kubeconfig.ts';
 import { within } from '../../client/waiting.ts';
-import { warn } from '../deploy/report.ts';
 
 export interface Hook {
   readonly service: string;
@@ -99,7 +98,7 @@ async function reportSites(
   const verdicts = await visitAfter(client, sites, computer(), () => undefined);
   for (const { state, text } of verdicts) {
     if (state === 'answers') computer().console.log(`${text}.`);
-    else warn(text.replace('this deployment', 'the refresh'));
+    else computer().console.error(`warning: ${text.replace('this deployment', 'the refresh')}`);
   }
   if (verdicts.every(({ state }) => state === 'answers')) return;
   const advice = hook === undefined ? " If a database now has the original's password, reset it with --hook." : '';
