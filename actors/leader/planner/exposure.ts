@@ -5,19 +5,19 @@ import type { DomainLevel } from '../../../cluster/objects/kinds/failure-domains
 import { plannerLimits } from '../../../cluster/limits/planner.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { testsOf } from '../scheduler/preemption.ts';
+import { tally } from '../scheduler/tally.ts';
 import type { NodeView } from '../scheduler/view.ts';
 import { successorOf, withDraft } from './draft.ts';
+import { keptWhile } from './kept.ts';
 import { domainsAt } from './search.ts';
 import type { Search } from './search.ts';
 import { memoryShareOf, preferenceTest } from './targets.ts';
 import type { Application, Plan } from './types.ts';
 
 export function planExposure(search: Search): Plan | null {
-  const { owners, ordered } = search.view;
-  const ready = ordered.filter((node) => node.ready).map(domainsAt);
-  const sizes = new Map(domainLevels.map((level) => [level, new Set(ready.map((domains) => domains[level])).size]));
-  for (const owner of search.inTurn([...owners.keys()])) {
-    if (!domainLevels.some((level) => isUneven(search, owner, level, sizes.get(level) ?? 0))) continue;
+  const levels = dividingLevels(search);
+  for (const owner of search.inTurn([...search.view.owners.keys()])) {
+    if (!isUneven(search, owner, levels)) continue;
     const application = search.application(owner);
     const plan = application && planFor(search, application);
     if (plan !== null) return plan;
@@ -25,22 +25,42 @@ export function planExposure(search: Search): Plan | null {
   return null;
 }
 
+interface Division {
+  readonly level: DomainLevel;
+  /** How many of the level's domains have a ready node. */
+  readonly domains: number;
+}
+
+/** Leaves out a level with no more domains than the one above, because it divides the ready nodes in the same way. */
+const dividingLevels = keptWhile(
+  (view) => view.nodesVersion,
+  ({ view }): Division[] => {
+    const ready = view.ordered.filter((node) => node.ready).map(domainsAt);
+    const all = domainLevels.map((level) => ({ level, domains: new Set(ready.map((each) => each[level])).size }));
+    return all.filter(({ domains }, at) => domains > (all[at - 1]?.domains ?? 1));
+  },
+);
+
 /**
  * A cheap check for an uneven spread, using only the view's pod counts. A well spread application needs no further
  * work.
  */
-function isUneven({ view }: Search, owner: string, level: DomainLevel, domains: number): boolean {
-  if (domains < 2) return false;
-  const counts = new Map<string, number>();
+function isUneven({ view }: Search, owner: string, levels: readonly Division[]): boolean {
+  const held: { node: NodeView; count: number }[] = [];
   let total = 0;
   for (const [name, count] of view.owners.get(owner) ?? []) {
     const node = view.nodes.get(name);
     if (node?.ready !== true) continue;
-    const domain = domainsAt(node)[level];
-    counts.set(domain, (counts.get(domain) ?? 0) + count);
+    held.push({ node, count });
     total += count;
   }
-  return counts.values().some((count) => count > Math.ceil(total / domains));
+  return levels.some(({ level, domains }) => {
+    const even = Math.ceil(total / domains);
+    if (level === 'node') return held.some(({ count }) => count > even);
+    const counts = new Map<string, number>();
+    for (const { node, count } of held) tally(counts, domainsAt(node)[level], count);
+    return counts.values().some((count) => count > even);
+  });
 }
 
 function planFor(search: Search, application: Application): Plan | null {

@@ -3,22 +3,18 @@
 import { plannerLimits } from '../../../cluster/limits/planner.ts';
 import { isVouchedFor } from '../../../cluster/objects/kinds/failure-domains.ts';
 import { isDeparting } from '../scheduler/cleared-room.ts';
+import { hasEstimates } from '../scheduler/memory.ts';
 import type { NodeView } from '../scheduler/view.ts';
 import { withDraft } from './draft.ts';
 import { exposureOf } from './exposure.ts';
+import { keptWhile } from './kept.ts';
 import { domainsAt } from './search.ts';
 import type { Search } from './search.ts';
 import { bytesBelow, memoryBytesOf, memoryShareOf, preferenceTest } from './targets.ts';
 import type { Plan } from './types.ts';
 
 export function planRelief(search: Search): Plan | null {
-  const full = search.view.ordered.filter((node) => memoryShareOf(search, node) > plannerLimits.fullShare);
-  if (full.length === 0) return null;
-  // Find the largest pod size that any node could accept, so that larger pods are skipped cheaply. A cluster may stay
-  // full for months, and this runs every round.
-  const bytesMax = search.view.ordered
-    .filter((node) => node.ready && isVouchedFor(node.node))
-    .reduce((most, node) => Math.max(most, bytesBelow(search, node, plannerLimits.roomyShare)), 0);
+  const { full, bytesMax } = surveyMemory(search);
   if (bytesMax === 0) return null;
   for (const node of search.inTurn(full)) {
     const plan = relieve(search, node, bytesMax);
@@ -26,6 +22,22 @@ export function planRelief(search: Search): Plan | null {
   }
   return null;
 }
+
+/**
+ * Finds the nearly full nodes, and the largest pod size that any node could accept, so that larger pods are skipped
+ * cheaply. A cluster may stay full for months.
+ */
+const surveyMemory = keptWhile(
+  (view) => `${view.lastVersion} ${hasEstimates(view)}`,
+  (search): { full: readonly NodeView[]; bytesMax: number } => {
+    const full = search.view.ordered.filter((node) => memoryShareOf(search, node) > plannerLimits.fullShare);
+    if (full.length === 0) return { full, bytesMax: 0 };
+    const bytesMax = search.view.ordered
+      .filter((node) => node.ready && isVouchedFor(node.node))
+      .reduce((most, node) => Math.max(most, bytesBelow(search, node, plannerLimits.roomyShare)), 0);
+    return { full, bytesMax };
+  },
+);
 
 function relieve(search: Search, from: NodeView, bytesMax: number): Plan | null {
   if (search.input.isMemorySteady?.(from.name) === false) return null;

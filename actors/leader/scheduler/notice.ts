@@ -22,7 +22,7 @@ import { defaultProfile } from './profile.ts';
 import type { Profile } from './profile.ts';
 import { drop, moveOne, moveUp, offer } from './queue.ts';
 import type { PodQueue } from './queue.ts';
-import { updateView } from './view.ts';
+import { addNodes, updateView } from './view.ts';
 import type { ClusterView } from './view.ts';
 import { isResized } from '../../../cluster/objects/kinds/requests.ts';
 import { urgencyOf } from '../node/eviction-rules.ts';
@@ -56,6 +56,10 @@ export function noticeChanges(
 ): void {
   const helped = new Set<string>();
   let nodeAdded = false;
+  // A new leader learns of all nodes in a row. Adding each alone would copy the list of nodes every time.
+  if (changes.length > 1 && changes.every((change) => isUnknownNode(view, change))) {
+    addNodes(view, [...new Map(changes.map(({ key, object }) => [key, object as Node])).values()]);
+  }
   for (const change of changes) {
     const event = applyChange(view, change);
     if (splitKey(change.key).resource === resources.pods) noticePod(view, queue, change, nowMs, profile);
@@ -101,6 +105,9 @@ function makesRoom({ type, object, previous }: Change): boolean {
   const held = before !== null && (before.spec.nodeName ?? '') !== '' && !isEnded(before);
   return held && (type === 'DELETED' || isEnded(now) || isResized(before, now));
 }
+
+const isUnknownNode = (view: ClusterView, { type, key, object }: Change): boolean =>
+  type !== 'DELETED' && splitKey(key).resource === resources.nodes && !view.nodes.has(object.metadata.name);
 
 /** Applies the change to the view, and says what it means to pods that are waiting. */
 function applyChange(view: ClusterView, change: Change): ClusterEvent | 'nodeAdded' | null {

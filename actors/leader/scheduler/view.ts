@@ -13,7 +13,6 @@ import type { Node, Pod, Taint } from '../../../cluster/objects/types.ts';
 import { splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
-import { lowerBound } from '../../../cluster/state/order.ts';
 import type { Change } from '../../../cluster/state/types.ts';
 import { canonicalText, sameContent } from '../../../cluster/canonical.ts';
 import { isEnded, isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
@@ -83,6 +82,8 @@ export interface ClusterView {
   /** By position. A node gets a version that was never used before whenever it or the pods on it change. */
   readonly versions: number[];
   lastVersion: number;
+  /** Changes whenever a Node object is added, changed or removed. */
+  nodesVersion: number;
   /** Each node's `used.pods`, by position. */
   readonly podCounts: number[];
   /** Nodes by container runtime. */
@@ -111,7 +112,7 @@ export const createView = (): ClusterView => ({
   nodes: new Map(), ordered: [], pods: new Map(), podsByNode: new Map(), nominated: new Map(),
   index: new PodIndex(), namespaces: new Map(), storage: createStorageView(), topologies: new TopologyIndex(),
   owners: new Map(), podsCounted: 0, versions: [], lastVersion: 0, podCounts: [], runtimes: new Map(), softTaints: 0,
-  memory: createMemoryView(),
+  memory: createMemoryView(), nodesVersion: 0,
 });
 
 /** Takes in one applied change. */
@@ -162,16 +163,52 @@ export function viewText(view: ClusterView): string {
 function seeNode(view: ClusterView, node: Node): void {
   const { name } = node.metadata;
   const known = view.nodes.get(name);
-  if (known === undefined || !sameTopology(known.node, node)) view.topologies.clear();
-  if (known !== undefined) {
-    countNode(view, known, -1);
-    Object.assign(known, factsOf(node));
-    countNode(view, known, 1);
-    return;
+  if (known === undefined) return addNodes(view, [node]);
+  if (!sameTopology(known.node, node)) view.topologies.clear();
+  countNode(view, known, -1);
+  Object.assign(known, factsOf(node));
+  countNode(view, known, 1);
+}
+
+/** Adds distinct nodes that the view lacks. The list of nodes is copied once, however many they are. */
+export function addNodes(view: ClusterView, nodes: readonly Node[]): void {
+  if (nodes.length === 0) return;
+  view.topologies.clear();
+  const added = nodes.toSorted((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1)).map((node) => emptyNode(view, node));
+  const { versions, podCounts } = view;
+  const ordered = view.ordered.concat(added);
+  let from = view.ordered.length - 1;
+  let to = ordered.length - 1;
+  while (versions.length < ordered.length) {
+    versions.push(0);
+    podCounts.push(0);
   }
-  const fresh = nodeView({
+  // Merge from the end, so that the nodes before the first new one stay where they are.
+  for (const fresh of added.toReversed()) {
+    for (; from >= 0 && (ordered[from] as NodeView).name > fresh.name; from--, to--) {
+      ordered[to] = ordered[from] as NodeView;
+      versions[to] = versions[from] as number;
+      podCounts[to] = podCounts[from] as number;
+    }
+    podCounts[to] = 0;
+    ordered[to--] = fresh;
+  }
+  view.ordered = ordered;
+  renumber(view, to + 1);
+  for (const fresh of added) {
+    view.nodes.set(fresh.name, fresh);
+    countNode(view, fresh, 1);
+    for (const key of view.podsByNode.get(fresh.name) ?? []) {
+      const placed = view.pods.get(key);
+      if (placed !== undefined) countOnNode(view, fresh, placed, 1);
+    }
+  }
+}
+
+function emptyNode(view: ClusterView, node: Node): NodeView {
+  return nodeView({
     [viewOfNode]: view,
-    name,
+    name: node.metadata.name,
     position: 0,
     ...factsOf(node),
     hostPorts: new Map(),
@@ -188,17 +225,6 @@ function seeNode(view: ClusterView, node: Node): void {
       others: new Map(),
     },
   });
-  view.nodes.set(name, fresh);
-  const at = lowerBound(view.ordered, (one) => one.name < name ? -1 : 1);
-  view.ordered = view.ordered.toSpliced(at, 0, fresh);
-  view.versions.splice(at, 0, 0);
-  view.podCounts.splice(at, 0, 0);
-  renumber(view, at);
-  countNode(view, fresh, 1);
-  for (const key of view.podsByNode.get(name) ?? []) {
-    const placed = view.pods.get(key);
-    if (placed !== undefined) countOnNode(view, fresh, placed, 1);
-  }
 }
 
 const nodeView = (fields: Omit<NodeView, 'pods' | 'memory'>): NodeView => Object.setPrototypeOf(fields, nodePrototype);
@@ -242,6 +268,7 @@ function renumber({ ordered }: ClusterView, from: number): void {
 
 function countNode(view: ClusterView, { node, softTaints, position }: NodeView, sign: 1 | -1): void {
   tally(view.runtimes, runtimeOf(node.status?.nodeInfo), sign);
+  view.nodesVersion += 1;
   view.softTaints += sign * softTaints.length;
   view.versions[position] = ++view.lastVersion;
 }
