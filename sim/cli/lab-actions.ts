@@ -13,13 +13,16 @@ import { jobFor } from '../lab/job.ts';
 import type { JobOptions } from '../lab/job.ts';
 import { experimentSchema } from '../lab/model/schema.ts';
 import { executeAll } from '../lab/pool.ts';
-import { describeInputs, writeReport } from '../lab/report.ts';
+import { describeInputs, inputLines, writeResults } from '../lab/report.ts';
+import { reportText } from '../lab/results/blocks.ts';
 import type { Run } from '../lab/results/compare.ts';
 import { writeDetails } from '../lab/results/details.ts';
 import { setAsideEarlier } from '../lab/results/earlier.ts';
+import { studyPage } from '../lab/results/page.ts';
 import { forgetResult, parseResult, savedResult, saveResult } from '../lab/results/store.ts';
 import { compareRankings, fullRun } from '../lab/verify/verify.ts';
 import { plural, printable } from '../scenario/output/table.ts';
+import { writePage } from './outputs.ts';
 import { bar, createProgressLine, durationText } from './progress.ts';
 
 interface Flags {
@@ -27,6 +30,7 @@ interface Flags {
   readonly out?: string;
   readonly workers: number;
   readonly fresh?: boolean;
+  readonly page?: string;
 }
 
 const interruptedStatus = 130,
@@ -51,7 +55,7 @@ async function runStudy(experiment: Study, flags: Flags): Promise<void> {
   console.log(describeInputs(experiment));
   const dir = outOf(experiment, flags);
   await executeMissing(experiment, experiment.runs, flags);
-  report(experiment, dir);
+  report(experiment, dir, flags.page);
 }
 
 export async function verify(file: string, flags: Flags & { readonly seeds: Seeds }): Promise<void> {
@@ -143,14 +147,14 @@ export async function collect(file: string, flags: Flags): Promise<void> {
     else foreign += 1;
   }
   if (foreign > 0) console.error(`Skipped ${plural(foreign, 'result')} from other inputs or another version of Shoal`);
-  report(experiment, dir);
+  report(experiment, dir, flags.page);
 }
 
 export function schema(): void {
   console.log(JSON.stringify(z.toJSONSchema(experimentSchema, { io: 'input', target: 'draft-7' }), null, 2));
 }
 
-function report(experiment: Study, dir: string): void {
+function report(experiment: Study, dir: string, page: string | undefined): void {
   const { runs } = experiment,
     results = runs.flatMap((each) => {
       const result = savedResult(dir, each);
@@ -165,5 +169,7 @@ function report(experiment: Study, dir: string): void {
   const earlier = setAsideEarlier(dir, runs);
   if (earlier !== null) console.error(`Moved the tables and plots of other inputs to ${earlier}`);
   writeDetails(runs, dir);
-  console.log(`\n${writeReport(experiment, results, dir)}\n\nTables and plots are in ${dir}`);
+  const blocks = writeResults(experiment, results, dir);
+  console.log(`\n${reportText(blocks)}\n\nTables and plots are in ${dir}`);
+  if (page !== undefined) writePage(page, studyPage(experiment, inputLines(experiment), blocks));
 }

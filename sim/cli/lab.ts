@@ -3,6 +3,7 @@
 import { availableParallelism } from 'node:os';
 import { Command, Option } from 'commander';
 import { integer, range } from './options.ts';
+import { checkPageName } from './outputs.ts';
 
 const actions = (): Promise<typeof import('./lab-actions.ts')> => import('./lab-actions.ts');
 
@@ -27,10 +28,15 @@ export function labCommand(): Command {
   const workers = new Option('--jobs, --workers <n>', 'runs at a time')
     .argParser(integer(1, 1_024))
     .default(availableParallelism(), 'all cores');
+  const page = new Option(
+    '--page <file.html>',
+    'also write a page with all tables, plots, settings and warnings',
+  ).argParser(checkPageName);
   const seeds = (text: string): unknown => (text.includes('..') ? range(text) : integer(1, 1_000)(text));
 
   command('run', 'execute the runs that have no result yet, and write tables and plots (the default)')
     .addOption(out)
+    .addOption(page)
     .addOption(workers)
     .option('--fresh', 'repeat runs that already have a result')
     .option('--nodes <n>', "with a job log: the cluster's nodes (default: from the log)", integer(1, 100_000))
@@ -65,6 +71,7 @@ export function labCommand(): Command {
     .action(async (file, flags) => (await actions()).shard(file, flags));
   command('collect', 'read the output of shards from standard input, and write tables and plots')
     .addOption(out)
+    .addOption(page)
     .action(async (file, flags) => (await actions()).collect(file, flags));
   lab
     .command('schema')

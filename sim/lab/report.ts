@@ -4,23 +4,33 @@ import { join } from 'node:path';
 import { plural, printable } from '../scenario/output/table.ts';
 import { syntheticDomainsNote } from './experiment/failures.ts';
 import type { Study } from './experiment/study.ts';
+import type { Workload } from './experiment/workload.ts';
 import type { MetricName } from './model/metrics.ts';
 import { version } from './model/version.ts';
+import { reportText } from './results/blocks.ts';
+import type { Block } from './results/blocks.ts';
 import { caseName, caseTitle, compare } from './results/compare.ts';
 import type { Comparison, RunResult } from './results/compare.ts';
+import { differingSettings } from './results/differing-settings.ts';
+import { fidelityBlocks } from './results/fidelity.ts';
+import { loggedResults } from './results/logged.ts';
 import { nodesPlot } from './results/nodes-plot.ts';
 import { outcomeWarnings } from './results/outcome-warnings.ts';
 import { comparisonPlot, curvePlot } from './results/plots.ts';
 import { confidence } from './results/statistics.ts';
 import { writeWhole } from './results/store.ts';
 import { sweepPlot, tradeoffPlot } from './results/sweep-plots.ts';
-import { outcomesCsv, taskTexts } from './results/task-tables.ts';
-import { comparisonText, csvFiles, tradeoffText } from './results/text.ts';
-import { splitsTime, timePlot, timeText } from './results/time-plot.ts';
+import { outcomesCsv, taskTables } from './results/task-tables.ts';
+import { comparisonTable, csvFiles, tradeoffTable } from './results/text.ts';
+import { splitsTime, timePlot, timeTable } from './results/time-plot.ts';
 
 /** Returns the summary for the terminal. */
-export function writeReport(experiment: Study, results: readonly RunResult[], dir: string): string {
-  const { name, source, spec, traces, notes, points } = experiment,
+export const writeReport = (experiment: Study, results: readonly RunResult[], dir: string): string =>
+  reportText(writeResults(experiment, results, dir));
+
+/** Returns the report's tables, plots and warnings. */
+export function writeResults(experiment: Study, results: readonly RunResult[], dir: string): Block[] {
+  const { name, source, spec, traces, notes } = experiment,
     comparisons = compare(results);
   const write = (file: string, text: string): void => writeWhole(join(dir, file), text);
   const record = {
@@ -37,63 +47,102 @@ export function writeReport(experiment: Study, results: readonly RunResult[], di
   write('results.json', `${JSON.stringify(record, null, 2)}\n`);
   for (const [file, text] of Object.entries(csvFiles(results, comparisons))) write(file, text);
   if (results.some(({ taskSummary }) => taskSummary)) write('outcomes.csv', outcomesCsv(results));
-  const sections: string[] = [];
-  for (const [prefix, runs] of Map.groupBy(results, caseName)) {
-    const first = runs[0] as RunResult,
-      workload = 'scenarios' in experiment ? undefined : experiment.workloads.get(first.workload);
-    const fill = workload?.fill;
-    const isLanl = !('scenarios' in experiment) && experiment.spec.failures[first.failures]?.trace?.format === 'lanl';
-    const caveats = isLanl ? [syntheticDomainsNote] : [];
-    const find = (metric: MetricName): Comparison | undefined =>
-      comparisons.find((each) => caseName(each) === prefix && each.metric === metric);
-    const shown = spec.metrics ?? (fill === undefined ? usualMetrics(runs) : [`${fill.resource}Allocated` as const]);
-    const warningsOf = (names: readonly MetricName[]): string[] =>
-      [...new Set(names.flatMap((metric) => find(metric)?.warnings ?? []))].map((warning) => `Warning: ${warning}`);
-    write(`${prefix}_curve.svg`, curvePlot(runs, [...caveats, ...warningsOf(['unavailability'])], spec.logScale));
-    const chart = nodesPlot(runs);
-    if (chart !== null) write(`${prefix}_nodes.svg`, chart);
-    sections.push(`== ${caseTitle(first)}`, ...taskTexts(runs, workload?.logged));
-    for (const metric of shown) {
-      const comparison = find(metric),
-        remarks = [...caveats, ...warningsOf([metric])];
-      sections.push(comparison === undefined ? absenceText(metric, runs) : comparisonText(comparison));
-      if (comparison === undefined) continue;
-      write(
-        `${prefix}_${metric}.svg`,
-        spec.sweep === undefined || points === undefined
-          ? comparisonPlot(comparison, runs, remarks, spec.logScale)
-          : sweepPlot(comparison, spec.sweep.setting, points, remarks, spec.logScale),
-      );
-    }
-    if (splitsTime(runs)) {
-      sections.push(timeText(runs));
-      write(`${prefix}_time.svg`, timePlot(runs, caveats));
-    }
-    const usualAxes: MetricName[] = shown.includes('needlessEvictions') ? ['needlessEvictions', 'downtime'] : [];
-    const axes = spec.sweep?.tradeoff === null ? [] : (spec.sweep?.tradeoff ?? usualAxes);
-    const [across, up] = withSharedPolicies(axes.map(find));
-    if (across !== undefined && up !== undefined && across.policies.length > 1) {
-      sections.push(tradeoffText(across, up));
-      write(
-        `${prefix}_tradeoff.svg`,
-        tradeoffPlot(across, up, points, [...caveats, ...warningsOf(axes)], spec.logScale),
-      );
-    } else if (spec.sweep?.tradeoff) {
-      sections.push(`No trade-off between ${axes.join(' and ')} applies here; name two metrics in sweep.tradeoff.`);
-    }
-    sections.push(...warningsOf([...shown, ...axes]));
-    for (const [policy, own] of Map.groupBy(runs, (run) => run.policy)) {
-      sections.push(...outcomeWarnings(own).map((warning) => printable(`Warning: policy ${policy}: ${warning}`)));
-      const { seed, warnings = [] } = own.find((run) => run.warnings !== undefined) ?? {};
-      sections.push(...warnings.map((warning) => printable(`Warning: policy ${policy}, seed ${seed}: ${warning}`)));
-    }
-  }
-  return sections.join('\n\n');
+  const blocks = [...Map.groupBy(results, caseName)].flatMap(([prefix, runs]) =>
+    caseBlocks(
+      experiment,
+      runs,
+      comparisons.filter((each) => caseName(each) === prefix),
+    ),
+  );
+  for (const block of blocks) if (block.kind === 'plot') write(block.file, block.svg);
+  return blocks;
 }
+
+function caseBlocks(experiment: Study, runs: readonly RunResult[], comparisons: readonly Comparison[]): Block[] {
+  const { spec, points } = experiment;
+  const first = runs[0] as RunResult;
+  const { fill, caveats, logged } = inputsOf(experiment, runs);
+  const plot = (name: string, svg: string): Block => ({ kind: 'plot', file: `${caseName(first)}_${name}.svg`, svg });
+  const find = (metric: MetricName): Comparison | undefined => comparisons.find((each) => each.metric === metric);
+  const warningsOf = (names: readonly MetricName[]): string[] => [
+    ...new Set(names.flatMap((metric) => find(metric)?.warnings ?? [])),
+  ];
+  const notesOn = (names: readonly MetricName[]): string[] => [
+    ...caveats,
+    ...warningsOf(names).map((warning) => `Warning: ${warning}`),
+  ];
+  const shown = spec.metrics ?? (fill === undefined ? usualMetrics(runs) : [`${fill.resource}Allocated` as const]);
+  const withWaits = logged.filter(({ taskSummary }) => taskSummary !== undefined);
+  const blocks: Block[] = [
+    { kind: 'heading', text: caseTitle(first) },
+    ...differingSettings(experiment, runs),
+    ...fidelityBlocks(runs, logged),
+    plot('curve', curvePlot([...runs, ...withWaits], notesOn(['unavailability']), spec.logScale)),
+    ...taskTables(runs, logged),
+  ];
+  for (const metric of shown) {
+    const comparison = find(metric);
+    if (comparison === undefined) {
+      blocks.push({ kind: 'remark', text: absenceText(metric, runs) });
+      continue;
+    }
+    const svg =
+      spec.sweep === undefined || points === undefined
+        ? comparisonPlot(comparison, runs, notesOn([metric]), spec.logScale, logged)
+        : sweepPlot(comparison, spec.sweep.setting, points, notesOn([metric]), spec.logScale);
+    blocks.push(comparisonTable(comparison), plot(metric, svg));
+  }
+  if (splitsTime(runs)) blocks.push(timeTable(runs), plot('time', timePlot(runs, caveats)));
+  const axes = tradeoffAxes(experiment, shown);
+  const [across, up] = withSharedPolicies(axes.map(find));
+  if (across !== undefined && up !== undefined && across.policies.length > 1) {
+    blocks.push(
+      tradeoffTable(across, up),
+      plot('tradeoff', tradeoffPlot(across, up, points, notesOn(axes), spec.logScale)),
+    );
+  } else if (spec.sweep?.tradeoff) {
+    const text = `No trade-off between ${axes.join(' and ')} applies here; name two metrics in sweep.tradeoff.`;
+    blocks.push({ kind: 'remark', text });
+  }
+  const chart = nodesPlot(runs);
+  if (chart !== null) blocks.push(plot('nodes', chart));
+  const warnings = [...warningsOf([...shown, ...axes]), ...policyWarnings(runs)];
+  return [...blocks, ...warnings.map((text): Block => ({ kind: 'warning', text }))];
+}
+
+function inputsOf(
+  experiment: Study,
+  runs: readonly RunResult[],
+): Pick<Workload, 'fill'> & { caveats: string[]; logged: RunResult[] } {
+  if ('scenarios' in experiment) return { caveats: [], logged: [] };
+  const { workload, failures } = runs[0] as RunResult;
+  return {
+    fill: experiment.workloads.get(workload)?.fill,
+    caveats: experiment.spec.failures[failures]?.trace?.format === 'lanl' ? [syntheticDomainsNote] : [],
+    logged: loggedResults(experiment, runs),
+  };
+}
+
+function tradeoffAxes({ spec: { sweep } }: Study, shown: readonly MetricName[]): readonly MetricName[] {
+  if (sweep?.tradeoff === null) return [];
+  return sweep?.tradeoff ?? (shown.includes('needlessEvictions') ? ['needlessEvictions', 'downtime'] : []);
+}
+
+const policyWarnings = (runs: readonly RunResult[]): string[] =>
+  [...Map.groupBy(runs, (run) => run.policy)].flatMap(([policy, own]) => {
+    const { seed, warnings = [] } = own.find((run) => run.warnings !== undefined) ?? {};
+    return [
+      ...outcomeWarnings(own).map((warning) => `policy ${policy}: ${warning}`),
+      ...warnings.map((warning) => `policy ${policy}, seed ${seed}: ${warning}`),
+    ];
+  });
 
 function absenceText(metric: MetricName, runs: readonly RunResult[]): string {
   if (metric === 'timeBetweenFailures' && splitsTime(runs)) {
     return `${metric} is unknown, because some run of each policy had no failure of its largest gangs. Add time.`;
+  }
+  if ((metric === 'makespan' || metric === 'utilization') && splitsTime(runs)) {
+    return `${metric} is unknown, because runs ended before their last task did. Raise the duration, and set "stopWhenDone: true".`;
   }
   const lacking = runs.filter(({ metrics }) => !(metric in metrics));
   if (lacking.length === runs.length) return `${metric} does not apply here.`;
@@ -134,16 +183,14 @@ function usualMetrics(runs: readonly RunResult[]): MetricName[] {
   return ['unavailability', 'downtime', ...(hasNeedless ? (['needlessEvictions'] as const) : []), ...extras];
 }
 
+export const describeInputs = (study: Study): string =>
+  [`${study.name}: ${plural(study.runs.length, 'run')}`, ...inputLines(study)].map(printable).join('\n');
+
 /** What was read, and what was left out. */
-export function describeInputs({ name, runs, traces, notes }: Study): string {
-  return [
-    `${name}: ${plural(runs.length, 'run')}`,
-    ...traces.flatMap(({ file, sha256, rowsUsed, leftOut }) => [
-      `Read ${plural(rowsUsed, 'row')} of ${file} (sha256 ${sha256})`,
-      ...leftOut.map(({ rows, reason }) => `  left out ${plural(rows, 'row')}: ${reason}`),
-    ]),
-    ...notes.map((note) => `Note: ${note}`),
-  ]
-    .map(printable)
-    .join('\n');
-}
+export const inputLines = ({ traces, notes }: Study): string[] => [
+  ...traces.flatMap(({ file, sha256, rowsUsed, leftOut }) => [
+    `Read ${plural(rowsUsed, 'row')} of ${file} (sha256 ${sha256})`,
+    ...leftOut.map(({ rows, reason }) => `  left out ${plural(rows, 'row')}: ${reason}`),
+  ]),
+  ...notes.map((note) => `Note: ${note}`),
+];

@@ -2,6 +2,7 @@
 
 import { dirname } from 'node:path';
 import { builtInPolicies, gpuRequestOf } from '../../actors/leader/scheduler/policies.ts';
+import type { SchedulingPolicy } from '../../cluster/objects/records/applications/scheduling-policy.ts';
 import type { Random } from '../../cluster/random.ts';
 import { loadPolicy } from '../world/policy/load.ts';
 import type { TaskPolicy } from '../world/policy/lab-policy.ts';
@@ -17,6 +18,8 @@ import { canHalt, drainsOf, drawOutages, isRandom } from './experiment/failures.
 import { partsOf } from './experiment/load.ts';
 import type { Experiment } from './experiment/load.ts';
 import { redeclare } from './experiment/declarations.ts';
+import { settingsInEffect } from './experiment/settings.ts';
+import { failuresFor } from './experiment/windows.ts';
 import { drawReplicas } from './experiment/workload.ts';
 import { randomFor } from './model/distribution.ts';
 import type { PolicySpec } from './model/schema.ts';
@@ -25,8 +28,10 @@ import type { Run, RunResult } from './results/compare.ts';
 
 /** `pause` is awaited now and then, so that the thread can do other work. */
 export async function executeRun(experiment: Experiment, run: Run, pause?: () => Promise<void>): Promise<RunResult> {
-  const { spec, nodes, workload, failures, settings, voters } = partsOf(experiment, run),
-    { seed } = run;
+  const parts = partsOf(experiment, run);
+  const { spec, nodes, workload, settings, voters } = parts;
+  const { seed } = run;
+  const failures = failuresFor(parts.failures, workload, seed);
   const { duration: durationMs, startup: startupMs, detection: detectionMs, images, concurrency } = spec;
   const { scheduler, timings, spread, preemption } = settings;
   const replicas = redeclare(drawReplicas(workload, seed, durationMs), settings);
@@ -36,21 +41,24 @@ export async function executeRun(experiment: Experiment, run: Run, pause?: () =>
   const builtIns = fgd === null ? builtInPolicies : new Map([['fgd', fgd.policy]]);
   const history = new FailureHistory();
   const {
-    policy,
+    policy: loaded,
     tasks = {},
     scoreKey,
     close,
   } = await loadPolicy(scheduler, dirname(experiment.file), builtIns, history);
+  const policy = withPlatformTies(loaded, settings);
   try {
     const { fill } = workload;
     const queue = fill === undefined ? queueFor(settings, tasks, replicas, nodes.length) : undefined;
     const hasOnlyGangs = queue !== undefined && replicas.every(({ work }) => work !== undefined);
-    const usersCodeSeesNodes = name === undefined && (policy.filter ?? policy.score ?? policy.evaluate) !== undefined;
-    const sumsOnly = hasOnlyGangs && !usersCodeSeesNodes;
+    const sumsOnly = hasOnlyGangs && !usersCodeSeesNodes(policy, settings);
+    const hasServices = fill === undefined && replicas.some(({ template }) => template.service !== null);
+    const described = { ...run, settings: settingsInEffect(parts, policy, queue, hasServices) };
     const cluster = new LabCluster(nodes, { policy, seed, spread, chooseDevices, scoreKey, sumsOnly });
-    if (fill !== undefined) return { ...run, ...runFill(cluster, replicas, fill, randomFor(seed, 'fill')) };
+    if (fill !== undefined) return { ...described, ...runFill(cluster, replicas, fill, randomFor(seed, 'fill')) };
     const timeline = new Timeline(cluster, {
       durationMs,
+      stopsWhenDone: spec.stopWhenDone,
       startupMs,
       detectionMs,
       timings,
@@ -69,13 +77,24 @@ export async function executeRun(experiment: Experiment, run: Run, pause?: () =>
     let step = steps.next();
     for (; !step.done; step = steps.next()) await pause?.();
     const measurement = step.value;
-    if (!isRandom(failures)) return { ...run, ...measurement };
+    if (!isRandom(failures)) return { ...described, ...measurement };
     const evidence = timeline.evidence();
     const halts = canHalt(failures, nodes, policy.rules, voters.length > 0) ? evidence.halts : null;
-    return { ...run, ...measurement, evidence: { ...evidence, halts } };
+    return { ...described, ...measurement, evidence: { ...evidence, halts } };
   } finally {
     close();
   }
+}
+
+function usersCodeSeesNodes({ filter, score, evaluate }: SchedulingPolicy, { scheduler }: PolicySpec): boolean {
+  const isBuiltIn = typeof scheduler === 'string' || (scheduler.module ?? scheduler.program) === undefined;
+  return !isBuiltIn && (filter ?? score ?? evaluate) !== undefined;
+}
+
+/** A module that scores no nodes leaves them to the default policy, whose ties are random on Kubernetes. */
+function withPlatformTies(policy: SchedulingPolicy, { platform }: PolicySpec): SchedulingPolicy {
+  const isDefault = (policy.score ?? policy.evaluate ?? policy.ties) === undefined;
+  return platform === 'kubernetes' && isDefault ? { ...policy, ties: 'random' } : policy;
 }
 
 /** Undefined if nothing needs the queue of gangs. Tasks then wait among the other pods. */
@@ -86,7 +105,7 @@ function queueFor(
   nodes: number,
 ): QueueOptions | undefined {
   const { queue, spares } = settings;
-  const isAskedFor = (queue ?? spares ?? policy.order ?? policy.checkpointEveryMs) !== undefined;
+  const isAskedFor = (queue ?? spares ?? policy.order ?? policy.rank ?? policy.checkpointEveryMs) !== undefined;
   if (!replicas.some(({ work }) => work && (isAskedFor || work.gang || work.limitMs))) return undefined;
   // In floating point, 2.2% of 1,500 is slightly more than 33.
   const count = typeof spares === 'string' ? Math.ceil((nodes * Number.parseFloat(spares)) / 100 - 1e-9) : spares;

@@ -44,12 +44,15 @@ test('the Standard Workload Format is read, with a count of each skipped or fill
   assert.equal(leftOut(study), { 'a part of a job, not its summary': 1, 'cancelled before it ran': 1 });
   for (const cause of ['the requested processors', 'the job ran past', 'the time limit is unknown'])
     assert.match(study.notes.join(), `In 1 row of log, ${cause}`);
-  const { traced, logged } = study.workloads.get('w');
+  const { traced } = study.workloads.get('w');
   assert.equal(
     traced.map(({ template }) => template.labels.user),
     ['7', '8', undefined],
   );
-  assert.equal([logged[0].tasks, logged[0].wait.mean], [2, 50]);
+  assert.equal(
+    traced.map(({ logged }) => logged.waitMs),
+    [5000, 95_000, undefined],
+  );
   assert.throws(() => read('swf', `${swf}5 40 0`), /log:8: expected 18 numbers/);
 });
 

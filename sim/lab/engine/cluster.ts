@@ -19,6 +19,7 @@ import type { VictimSource } from '../../../actors/leader/scheduler/preemption.t
 import { profileOf } from '../../../actors/leader/scheduler/profile.ts';
 import type { Profile } from '../../../actors/leader/scheduler/profile.ts';
 import {
+  addNodes,
   assumePod,
   countPod,
   createView,
@@ -125,7 +126,10 @@ export class LabCluster {
     this.sumsOnly = options.sumsOnly ?? false;
     this.#scores = options.scoreKey === undefined ? null : new ScoreCache(options.scoreKey);
     this.nodes = nodes;
-    for (const node of nodes) this.setReady(node, true);
+    addNodes(
+      this.#view,
+      nodes.map((node) => nodeObject(node, true)),
+    );
     for (const node of this.#view.ordered) {
       const gpu = node.allocatable.others.get(gpuResource) ?? 0;
       node.gpus = Array.from({ length: gpu / wholeGpu }, () => wholeGpu);
@@ -194,13 +198,13 @@ export class LabCluster {
   placeMany(template: Template, count: number, nowMs: number, scope: Scope): Binding[] {
     this.#scope = scope;
     const bindings: Binding[] = [];
-    const seed = hash32(this.#options.seed, this.#pods);
     const prototype = this.#prototypeOf(template);
-    for (const node of count === 0 ? [] : bestNodes(prototype, this.#view, this.#profile, seed)) {
-      // The count of pods seeds the ties, so it advances either way.
-      if (this.sumsOnly) this.#pods += 1;
-      const candidate = this.sumsOnly ? prototype : this.#newPod(template, nowMs);
-      if (bindings.push(this.#bind(candidate, node)) === count) break;
+    // A ranking covers only the scheduler's sample of a large cluster, so rank again when it is used up.
+    for (let before = -1; before < bindings.length && bindings.length < count;) {
+      before = bindings.length;
+      for (const node of bestNodes(prototype, this.#view, this.#profile, hash32(this.#options.seed, this.#pods))) {
+        if (bindings.push(this.bindOn(template, node, nowMs)) === count) break;
+      }
     }
     while (bindings.length < count) {
       const result = this.place(template, nowMs);
@@ -209,6 +213,32 @@ export class LabCluster {
     }
     this.#scope = null;
     return bindings;
+  }
+
+  /** Puts a pod of a gang on this node, without asking the filters. */
+  bindOn(template: Template, node: NodeView, nowMs: number): Binding {
+    if (!this.sumsOnly) return this.#bind(this.#newPod(template, nowMs), node);
+    // The count of pods seeds the ties, so it advances either way.
+    this.#pods += 1;
+    return this.#bind(this.#prototypeOf(template), node);
+  }
+
+  /**
+   * Each node's sum of the scores that the policy itself defines or weighs, or NaN where it rejects the node. Null if
+   * it has no such score.
+   */
+  ownScores(template: Template, nodes: readonly NodeView[], nowMs: number): number[] | null {
+    const { evaluate, scores } = this.#profile;
+    const weighed = scores.filter(({ name }) => this.policy.weights?.[name] !== undefined);
+    if ((evaluate === null && weighed.length === 0) || nodes.length === 0) return null;
+    const candidate = this.#newPod(template, nowMs);
+    const verdicts = evaluate?.(candidate, nodes, this.#view) ?? nodes.map(() => 0);
+    let totals = verdicts.map((verdict) => (typeof verdict === 'number' ? verdict : Number.NaN));
+    for (const { weight, rate } of weighed) {
+      const rates = rate(candidate, nodes, this.#view);
+      totals = totals.map((total, at) => total + weight * (rates[at] ?? 0));
+    }
+    return totals;
   }
 
   /** Removes these pods for a trial, and returns a function that puts them back. */
@@ -224,8 +254,10 @@ export class LabCluster {
   }
 
   /** The filters that apply to such a pod. Empty if one of them rejects it outright. */
-  checksFor(template: Template): readonly PreparedFilter[] {
+  checksFor(template: Template, scope: Scope | null = null): readonly PreparedFilter[] {
+    this.#scope = scope;
     const checks = prepareChecks(this.#prototypeOf(template), this.#view, this.#profile);
+    this.#scope = null;
     return 'reason' in checks ? [] : checks;
   }
 

@@ -5,6 +5,7 @@ import { plannerLimits } from '../../../cluster/limits/planner.ts';
 import { withMargin } from '../../../cluster/objects/records/memory/memory-estimates.ts';
 import { labLimits } from '../model/limits.ts';
 import type { Evidence, Measurement } from '../model/metrics.ts';
+import { hourMs, queueCurve, timeUnitFor } from '../model/queue-curve.ts';
 import type { Outage, Replica, Template } from '../model/types.ts';
 import { requested } from '../model/use.ts';
 import type { LabCluster } from './cluster.ts';
@@ -21,13 +22,15 @@ import { Pods } from './timeline/pods.ts';
 import { Queue } from './timeline/queue.ts';
 import { Repairs } from './timeline/repairs.ts';
 import { summarizeTasks, summaryMetrics } from './timeline/task-summary.ts';
+import { makespanMsOf } from './timeline/task.ts';
 import { priorityOf } from './timeline/types.ts';
 import type { Slot, TimelineOptions } from './timeline/types.ts';
 import { Usage } from './timeline/usage.ts';
 
 export type { TimelineOptions };
 
-const hourMs = 3_600_000;
+/** A run that stops when it is done uses only a part of its duration, so it pauses more often. */
+const openStepsPerPoint = 10;
 
 export class Timeline {
   readonly #cluster: LabCluster;
@@ -42,6 +45,7 @@ export class Timeline {
   readonly #sampler: NodeSampler | null;
   #clusterTime: ClusterTime | null = null;
   #withoutQuorumMs = 0;
+  #tasksToCome = 0;
 
   constructor(cluster: LabCluster, options: TimelineOptions) {
     const clock = new Clock(options.durationMs);
@@ -55,7 +59,8 @@ export class Timeline {
     this.#queue = new Queue(cluster, clock, pods);
     this.#repairs = new Repairs(cluster, clock, pods, options);
     this.#gangs = options.queue === undefined ? null : new GangQueue(cluster, clock, pods, options.queue);
-    this.#sampler = options.chartsNodes ? new NodeSampler([...pods.hosts.values()], options.durationMs) : null;
+    const chartedMs = options.stopsWhenDone ? 1000 : options.durationMs;
+    this.#sampler = options.chartsNodes ? new NodeSampler([...pods.hosts.values()], chartedMs) : null;
     if (options.history !== undefined) options.history.clock = clock;
   }
 
@@ -72,7 +77,7 @@ export class Timeline {
 
   /** Like `run`, but pauses at each point of the curve. */
   *runInSteps(replicas: readonly Replica[], outages: readonly Outage[]): Generator<void, Measurement> {
-    const { durationMs, preemption = true, briefOutageMs = 0, drains = [] } = this.#options;
+    const { durationMs, preemption = true, briefOutageMs = 0, drains = [], stopsWhenDone } = this.#options;
     const pods = this.#pods;
     const clock = this.#clock;
     const priorities = [...new Set(replicas.map(priorityOf))].sort((a, b) => a - b);
@@ -87,9 +92,7 @@ export class Timeline {
     this.#options.history?.recall(outages);
     this.#evictions.isNeedless = needlessTest(outages, briefOutageMs);
     for (const template of new Set(replicas.map((replica) => replica.template))) this.#followUse(template);
-    for (const replica of replicas) {
-      if (replica.untilMs > replica.fromMs) clock.at(replica.fromMs, () => this.#arrive(replica));
-    }
+    this.#planArrivals(replicas);
     for (const drain of drains) this.#nodes.planDrain(drain);
     this.#runUntil(0);
     pods.hasBegun = true;
@@ -99,31 +102,62 @@ export class Timeline {
 
     const [unit, unitMs] = timeUnitFor(durationMs);
     const points: [number, number][] = [];
-    for (let point = 0; point <= labLimits.curvePoints; point++) {
-      this.#runUntil(Math.round((durationMs * point) / labLimits.curvePoints));
+    const steps = labLimits.curvePoints * (stopsWhenDone ? openStepsPerPoint : 1);
+    for (let step = 0; step <= steps && !this.#stops(); step++) {
+      this.#runUntil(Math.round((durationMs * step) / steps));
       points.push([clock.nowMs / unitMs, pods.availability.missingMs / hourMs]);
       yield;
     }
 
-    const curve = { xLabel: `Time (${unit})`, yLabel: 'Replica-hours lost so far', points };
-    const nodeChart = this.#sampler?.finish(outages, drains);
-    return { ...this.#finish(priorities.length > 1), curve, ...(nodeChart && { nodeChart }) };
+    const nodeChart = this.#sampler?.finish(outages, drains, clock.nowMs);
+    const measured = this.#finish(priorities.length > 1);
+    const curve =
+      stopsWhenDone || replicas.some(({ logged }) => logged !== undefined)
+        ? this.#queueCurve()
+        : { xLabel: `Time (${unit})`, yLabel: 'Replica-hours lost so far', points };
+    return { ...measured, curve, ...(nodeChart && { nodeChart }) };
+  }
+
+  #planArrivals(replicas: readonly Replica[]): void {
+    for (const replica of replicas) {
+      if (replica.untilMs <= replica.fromMs) continue;
+      if (replica.template.service === null) this.#tasksToCome += 1;
+      this.#clock.at(replica.fromMs, () => this.#arrive(replica));
+    }
+  }
+
+  #queueCurve(): Measurement['curve'] {
+    const waits = this.#pods.tasks.map(({ arrivedMs, startedMs, endedMs }) => ({
+      fromMs: arrivedMs,
+      untilMs: startedMs ?? endedMs ?? arrivedMs,
+    }));
+    return queueCurve(waits, this.#clock.nowMs);
+  }
+
+  #stops(): boolean {
+    if (this.#options.stopsWhenDone !== true || this.#clock.nowMs === 0) return false;
+    return this.#tasksToCome + this.#pods.openTasks === 0 && this.#gangs?.isEmpty !== false;
   }
 
   #finish(hasPriorities: boolean): Omit<Measurement, 'curve'> {
     const pods = this.#pods;
+    const isCutOff = this.#options.stopsWhenDone === true && !this.#stops();
     const ofGangs = this.#finishGangs();
     pods.finish();
     const taskSummary = summarizeTasks(pods.tasks);
+    const makespanMs = this.#tasksToCome > 0 ? undefined : makespanMsOf(pods.tasks);
     const metrics = {
-      ...metricsOf(pods, this.#cluster.capacity, this.#options.durationMs),
+      ...metricsOf(pods, this.#cluster.capacity, this.#clock.nowMs),
       ...(hasPriorities && priorityMetrics(pods)),
       quorumLost: this.#withoutQuorumMs / 1000,
       ...ofGangs,
+      ...this.#clusterTime?.metrics(this.#gangs?.all ?? [], makespanMs),
       ...summaryMetrics(taskSummary),
+      ...(makespanMs !== undefined && { makespan: makespanMs / 1000 }),
     };
     addFinalRows(pods);
     const warnings = [...this.#cluster.warnings(), ...pods.rows.warnings()];
+    if (isCutOff) warnings.push('the run reached its duration before the last task ended, so it has no makespan');
     return {
       metrics,
       ...(taskSummary && { taskSummary }),
@@ -147,6 +181,7 @@ export class Timeline {
 
   #arrive(replica: Replica): void {
     const { work } = replica;
+    if (replica.template.service === null) this.#tasksToCome -= 1;
     if (this.#gangs === null || work === undefined) this.#pods.arrive(replica);
     else this.#gangs.arrive({ ...replica, work });
   }
@@ -158,7 +193,7 @@ export class Timeline {
       this.#pods.tasks.push(recordOf(gang));
     }
     addGangRows(gangs, this.#pods.rows);
-    return { ...gangMetrics(gangs), ...this.#clusterTime?.metrics(gangs) };
+    return gangMetrics(gangs);
   }
 
   /** Services go first. Gangs wait until time begins, when the nodes that start out down have failed. */
@@ -223,11 +258,6 @@ export class Timeline {
       this.#evictions.review();
       this.#schedule();
       if (this.#repairs.review()) this.#schedule();
-    } while (clock.nowMs < endMs);
+    } while (clock.nowMs < endMs && !this.#stops());
   }
-}
-
-function timeUnitFor(durationMs: number): readonly [string, number] {
-  if (durationMs > 72 * hourMs) return ['days', 24 * hourMs];
-  return durationMs > 2 * hourMs ? ['hours', hourMs] : ['minutes', 60_000];
 }

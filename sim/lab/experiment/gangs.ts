@@ -3,7 +3,7 @@
 import type { ScenarioNode } from '../../scenario/nodes.ts';
 import { printable } from '../../scenario/output/table.ts';
 import type { PolicySpec } from '../model/schema.ts';
-import { withinLabel } from '../model/types.ts';
+import { backfills, preemptsByRank, withinLabel } from '../model/types.ts';
 import type { GangShape } from '../model/types.ts';
 import { mistake } from './section.ts';
 import type { Section } from './section.ts';
@@ -55,11 +55,11 @@ export function checkQueue(policy: PolicySpec, workloads: ReadonlyMap<string, Wo
   if (field === undefined) return;
   const tasks = [...workloads.values()].flatMap((each) => (each.fill === undefined ? tasksWithWork(each) : []));
   if (tasks.length === 0) throw mistake(section, [field], 'it applies to tasks with "work", and no workload has one');
-  if (policy.queue === 'preemptive' && !policy.preemption) {
+  if (preemptsByRank(policy.queue) && !policy.preemption) {
     throw mistake(section, ['preemption'], 'a preemptive queue needs it; remove one of the two');
   }
   const unlimited = tasks.find(({ hasLimit }) => !hasLimit);
-  if (policy.queue !== 'backfill' || unlimited === undefined) return;
+  if (!backfills(policy.queue) || unlimited === undefined) return;
   const advice = 'give every task a timeLimit, and in a CSV file also a gangSize';
   throw mistake(section, ['queue'], `${printable(unlimited.name)} has no time limit to backfill by; ${advice}`);
 }

@@ -32,6 +32,7 @@ import { checkGangs, checkQueue, noteRevealedWork } from './gangs.ts';
 import { checkDomain, mistake } from './section.ts';
 import type { Section } from './section.ts';
 import { numberOf, sweptSpec } from './sweep.ts';
+import { checkWindows } from './windows.ts';
 import { loadWorkload, templatesOf } from './workload.ts';
 import type { Workload } from './workload.ts';
 
@@ -187,7 +188,14 @@ function build(
   });
   const fills = [...workloads.values()].some(({ fill }) => fill !== undefined);
   for (const [name, each] of failures) checkFailures(each, [...clusters.values()], fills, sectionAt('failures', name));
-  for (const [name, each] of workloads) checkGangs(each, [...clusters.values()], sectionAt('workloads', name));
+  for (const [name, each] of workloads) {
+    checkGangs(each, [...clusters.values()], sectionAt('workloads', name));
+    checkWindows(each, spec.seeds, sectionAt('workloads', name));
+    const hasTasks = each.tasks.length > 0 || each.traced.some(({ template }) => template.service === null);
+    if (spec.stopWhenDone && (!hasTasks || each.fill !== undefined)) {
+      throw mistake(sectionAt(), ['stopWhenDone'], `the workload ${name} has no task that ends; remove one of the two`);
+    }
+  }
   for (const [name, each] of Object.entries(spec.policies)) {
     checkQueue(each, workloads, sectionAt('policies', name));
     noteRevealedWork(each, workloads, sectionAt('policies', name));
@@ -243,6 +251,7 @@ function listRuns(spec: ExperimentSpec, axes: readonly ReadonlyMap<string, unkno
     spec.concurrency,
     spec.briefOutage,
     spec.rowsPerRun,
+    spec.stopWhenDone,
   ]);
   let cells = [{ names: [] as string[], hash: common }];
   for (const axis of axes) {

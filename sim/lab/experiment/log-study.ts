@@ -5,15 +5,17 @@ import { basename, join, relative } from 'node:path';
 import { gpuResource } from '../../../actors/leader/scheduler/policies.ts';
 import { Heap } from '../../../cluster/heap.ts';
 import { readLines, readText } from '../../scenario/csv/read.ts';
+import { plural } from '../../scenario/output/table.ts';
 import { BadInput } from '../../world/artefact.ts';
 import type { DateOrder } from '../model/csv-cells.ts';
+import { labLimits } from '../model/limits.ts';
 import { writeWhole } from '../results/store.ts';
 import { hostsOf, loggedNodes, peakUse } from '../traces/logs/cluster.ts';
-import { detectLog, logTitles } from '../traces/logs/detect.ts';
+import { detectLog, logTitles, resembledLog } from '../traces/logs/detect.ts';
 import { dateText, greatest } from '../traces/logs/job-log.ts';
 import type { JobLog, LogFiles, LoggedJob } from '../traces/logs/job-log.ts';
 import { readSacctmgr } from '../traces/logs/sacctmgr.ts';
-import { readJobLog } from './logged-jobs.ts';
+import { attemptsOf, readJobLog } from './logged-jobs.ts';
 
 export interface LogFlags {
   readonly out?: string;
@@ -40,6 +42,12 @@ interface Cluster {
   readonly notes: readonly string[];
 }
 
+const dayMs = 86_400_000;
+/** Failures and a poor queue stretch a run, so its limit is this many times the estimate of its length. */
+const durationFactor = 10;
+/** A replay's time grows with the number of nodes, and above this it takes minutes. */
+const manyNodes = 10_000;
+
 const pathAdvice = 'check the path';
 
 /** The study reads the files again, and reports on them then. */
@@ -60,16 +68,22 @@ export function writeLogStudy(file: string, flags: LogFlags): LogStudy | null {
   if (events !== undefined) readSacctmgr({ format: 'sacctmgr', file: events, origin: 0, dates }, quietly);
   const trace = (kind: string, path: string, more = ''): string =>
     `trace: {format: ${kind}, file: ${JSON.stringify(relative(out, path))}${dates ? `, dates: ${dates}` : ''}${more}}`;
-  const origin = originMs === undefined ? '' : `, origin: "${dateText(originMs)}"`;
+  // Some SWF logs count from 1970, or are cut from a longer one.
+  const firstMs = -greatest(jobs, ({ arrivedMs }) => -arrivedMs);
+  const swfOrigin = firstMs > dayMs ? Math.floor(firstMs / 1000) : 0;
+  let origin = swfOrigin === 0 ? '' : `, origin: ${swfOrigin}`;
+  if (originMs !== undefined) origin = `, origin: "${dateText(originMs)}"`;
   const cluster = namedCluster(jobs, flags, trace(format, file)) ?? uniformCluster(log, file, flags);
-  // Spreading small pods would leave no whole node for the large ones.
-  const packing =
-    new Set(jobs.map(({ cpuMilli, gpus }) => `${cpuMilli} ${gpus}`)).size > 1 ? ', scheduler: best-fit' : '';
-  const text = `duration: ${durationText(makespanMs(jobs, cluster))}
-seeds: 1  # random failures need more
+  const joining =
+    attemptsOf(jobs).length < jobs.length
+      ? '    # joinAttempts: true  # an interrupted run and its rerun become one job\n'
+      : '';
+  const text = `stopWhenDone: true
+duration: ${durationText(durationFactor * (makespanMs(jobs, cluster) - 1000 * swfOrigin))}  # at most
+seeds: 1  # random failures and windows need more
 startup: 0s
 rowsPerRun: {tasks: ${jobs.length}, gangs: 0, events: 0}
-metrics: [waitingTime, boundedSlowdown]
+metrics: [waitingTime, boundedSlowdown, makespan, utilization]
 clusters:
   logged:
     voters: external
@@ -77,15 +91,16 @@ clusters:
 workloads:
   logged:
     ${trace(format, file, origin)}
+${joining}    # windows: {jobs: ${Math.floor(jobs.length / 10) || 1}}  # each seed replays another part of the log
     # checkpoint: {every: 1h, takes: 1m}
     # requeue: true  # without it, writing checkpoints takes jobs over their limits
 failures:
   ${events === undefined ? 'none: {}' : `logged:\n    ${trace('sacctmgr', events, origin)}`}
   # random: {random: [{uptime: {exponential: 150d}, downtime: 1d}]}
 policies:
-  backfill: {queue: backfill${packing}}
-  in-order: {queue: in-order${packing}}
-  priority: {queue: priority${packing}}
+  backfill: {queue: backfill}
+  in-order: {queue: in-order}
+  priority: {queue: priority}
   # mine: {queue: backfill, scheduler: {module: mine.mts}}
 `;
   return { file: saveStudy(out, name, text), out, notes: cluster.notes };
@@ -96,9 +111,7 @@ function formatOf(file: string, flags: LogFlags): 'swf' | 'sacct' | null {
   // A pipe can be read only once, and the study would have to read the log again.
   const isFile = statSync(file).isFile();
   const text = !isFile || /\.ya?ml$/i.test(file) ? '' : readText(file, pathAdvice).text;
-  // These look like sacct's --noheader and --json. Its reader says how to export them instead.
-  const isOtherSacct = /^\d[\w+.]*\|/.test(text) || (/^\s*\{/.test(text) && text.includes('"job_id"'));
-  const format = isOtherSacct ? 'sacct' : detectLog(text);
+  const format = detectLog(text) ?? resembledLog(text);
   if (format !== null && flags.data !== undefined)
     throw new BadInput('--data is for a study; give the path of the log');
   if (format === 'sacctmgr')
@@ -149,9 +162,20 @@ function uniformCluster({ jobs, size }: JobLog, file: string, flags: LogFlags): 
       throw new BadInput(`${file} doesn't tell the cluster's size; pass --nodes`);
     const byCores = peakUse(jobs, (job) => job.pods * job.cpuMilli) / (1000 * cores);
     const byGpus = gpus === 0 ? 0 : peakUse(jobs, (job) => job.pods * job.gpus) / gpus;
-    const byJob = greatest(jobs, (job) => (job.cpuMilli > 1000 ? job.pods : 1));
+    const byJob = greatest(jobs, (job) => (job.hasNodes || job.cpuMilli > 1000 ? job.pods : 1));
     nodes = Math.ceil(Math.max(byCores, byGpus, byJob));
     notes.push(`The cluster gets as many nodes as the jobs filled at once, ${nodes}. Pass --nodes if it has more.`);
+  }
+  const coresAdvice = 'with --cores, give the cores of each real node';
+  if (nodes > labLimits.nodesMax) {
+    throw new BadInput(
+      `${file} needs ${nodes} nodes of ${plural(cores, 'core')}, and a cluster may have ${labLimits.nodesMax}; ${coresAdvice}`,
+    );
+  }
+  if (cores === 1 && flags.cores === undefined && nodes > manyNodes) {
+    notes.push(
+      `Each of the ${nodes} processors counts as a node. That is slow, and makes each fail alone; ${coresAdvice}.`,
+    );
   }
   const resources = gpus === 0 ? '' : `, resources: {${gpuResource}: ${gpus}}`;
   const line = `nodes: [{count: ${nodes}, cpu: ${cores}, pods: ${Math.max(110, cores)}${resources}}]`;
@@ -181,9 +205,8 @@ function makespanMs(jobs: readonly LoggedJob[], cluster: Cluster): number {
   return endMs + greatest(jobs, ({ runMs }) => runMs);
 }
 
-/** Adds 5%, because real nodes fragment. */
 function durationText(ms: number): string {
-  const minutes = Math.ceil((1.05 * ms) / 60_000);
+  const minutes = Math.ceil(ms / 60_000);
   if (minutes <= 120) return `${minutes}m`;
   return minutes <= 72 * 60 ? `${Math.ceil(minutes / 60)}h` : `${Math.ceil(minutes / 1440)}d`;
 }

@@ -5,7 +5,6 @@ import { BadInput } from '../../world/artefact.ts';
 import { collectManifests } from '../../scenario/manifests.ts';
 import { drawMs, randomFor, uniform } from '../model/distribution.ts';
 import { labLimits } from '../model/limits.ts';
-import type { TaskGroup } from '../model/outcomes.ts';
 import type { WorkloadSpec } from '../model/schema.ts';
 import type { Replica, Template, Work } from '../model/types.ts';
 import { readPods } from '../traces/plain/pods.ts';
@@ -13,20 +12,19 @@ import type { PodRow } from '../traces/plain/pods.ts';
 import { dlrmPods, openbPods } from '../traces/pods.ts';
 import { readDeployment } from './deployments.ts';
 import type { ReplicaGroup } from './deployments.ts';
-import { gangsOf, loggedWaits, readJobLog } from './logged-jobs.ts';
+import { gangsOf, readJobLog } from './logged-jobs.ts';
 import { rankerOf } from './priorities.ts';
 import { sampleGroups } from './sample.ts';
 import { mistake } from './section.ts';
 import type { Section } from './section.ts';
 import { templateFor } from './template.ts';
 import { loadUse } from './use.ts';
+import { tracedFor } from './windows.ts';
 
-export interface Workload extends Pick<WorkloadSpec, 'fill' | 'sample'> {
+export interface Workload extends Pick<WorkloadSpec, 'fill' | 'sample' | 'windows'> {
   readonly groups: readonly ReplicaGroup[];
   readonly traced: readonly Replica[];
   readonly tasks: readonly TaskKind[];
-  /** The waits that a job log records. */
-  readonly logged?: readonly TaskGroup[] | undefined;
 }
 
 type TaskKind = WorkloadSpec['tasks'][number] & { readonly name: string; readonly template: Template };
@@ -34,12 +32,12 @@ type TaskKind = WorkloadSpec['tasks'][number] & { readonly name: string; readonl
 const tooMany = `a workload may have at most ${labLimits.replicasMax} replicas`;
 
 export function loadWorkload(spec: WorkloadSpec, section: Section): Workload {
-  const { services, manifests, trace, fill, sample, checkpoint, requeue } = spec;
+  const { services, manifests, trace, fill, sample, windows, checkpoint, requeue } = spec;
   const objects = collectManifests(manifests, section.baseDir, (path) => section.locate(['manifests', ...path]));
   const rank = rankerOf(objects);
   const deployments = objects.flatMap((manifest) => readDeployment(manifest, section, rank) ?? []);
   const rows = trace?.format === 'csv' ? readPods(trace, section) : [];
-  const { traced: published, logged } = loadTrace(spec, section);
+  const published = loadTrace(spec, section);
   const sizes = services
     .map(({ count = 1, replicas }) => count * replicas)
     .concat([...deployments, ...rows].map(({ replicas }) => replicas));
@@ -56,7 +54,7 @@ export function loadWorkload(spec: WorkloadSpec, section: Section): Workload {
   }
   const traced = published.concat(replicasOf(timedRows, spec));
   const late = traced.filter(({ fromMs }) => fromMs >= section.durationMs).length;
-  if (fill === undefined && late > 0)
+  if ((fill ?? windows) === undefined && late > 0)
     section.note(`${late} of the ${traced.length} pods in ${trace?.file} arrive after the run ends.`);
   const tasks = spec.tasks.map((task, i): TaskKind => {
     const { name = `task-${i + 1}` } = task;
@@ -78,7 +76,7 @@ export function loadWorkload(spec: WorkloadSpec, section: Section): Workload {
     tasks: tasks.map(addUse),
     fill,
     sample,
-    logged,
+    windows,
   };
   checkWorkload(workload, spec, section);
   checkRequeue(workload, spec, section);
@@ -101,6 +99,12 @@ function checkWorkload(workload: Workload, spec: WorkloadSpec, section: Section)
   if (spec.sample !== undefined && (workload.groups.length === 0 || spec.manifests.length > 0)) {
     throw mistake(section, ['sample'], "it draws from services that have no start or end, and can't copy manifests");
   }
+  const format = spec.trace?.format;
+  if (spec.windows !== undefined && format !== 'swf' && format !== 'sacct') {
+    throw mistake(section, ['windows'], 'it needs a trace of the format swf or sacct');
+  }
+  if (spec.joinAttempts && format !== 'sacct')
+    throw mistake(section, ['joinAttempts'], 'it needs a trace of the format sacct');
   if (spec.history !== undefined && spec.use === undefined) throw mistake(section, ['history'], 'add traces of "use"');
   if (spec.checkpoint !== undefined && ![...workload.traced, ...workload.tasks].some(({ work }) => work)) {
     throw mistake(section, ['checkpoint'], 'no task has "work"');
@@ -157,18 +161,18 @@ function replicasOf(rows: readonly PodRow[], { checkpoint, requeue }: WorkloadSp
 }
 
 /** Any trace but a plain table. */
-function loadTrace(spec: WorkloadSpec, section: Section): Pick<Workload, 'traced' | 'logged'> {
+function loadTrace(spec: WorkloadSpec, section: Section): readonly Replica[] {
   const { trace, fill } = spec;
-  if (trace === undefined || trace.format === 'csv') return { traced: [] };
+  if (trace === undefined || trace.format === 'csv') return [];
   if (trace.format === 'swf' || trace.format === 'sacct') {
     const { jobs } = readJobLog(trace, section);
-    return { traced: gangsOf(jobs, spec), logged: loggedWaits(jobs, section.durationMs) };
+    return gangsOf(jobs, spec, section);
   }
   const { format, file } = trace;
   const timed = fill === undefined;
   const replicas = section.readTrace(file, format === 'openb' ? openbPods(timed) : dlrmPods(timed));
   if (format === 'dlrm') section.note('The RDMA and disk requests of the DLRM trace are not modelled.');
-  return { traced: replicas };
+  return replicas;
 }
 
 function workOf({ checkpoint, gang, timeLimit, requeue }: TaskKind, ms: number, limits: Random): Work {
@@ -179,12 +183,13 @@ function workOf({ checkpoint, gang, timeLimit, requeue }: TaskKind, ms: number, 
   return { ...work, limitMs: Math.ceil(ms * (ofWork + (ofWorkMax - ofWork) * uniform(limits))) };
 }
 
-export function drawReplicas({ groups, traced, tasks, sample }: Workload, seed: number, durationMs: number): Replica[] {
+export function drawReplicas(workload: Workload, seed: number, durationMs: number): Replica[] {
+  const { groups, tasks, sample } = workload;
   const replicas = sampleGroups(groups, sample, seed)
     .flatMap(({ template, replicas: length }) =>
       Array.from({ length }, (): Replica => ({ template, fromMs: 0, untilMs: Infinity })),
     )
-    .concat(traced);
+    .concat(tracedFor(workload, seed));
   for (const [i, task] of tasks.entries()) {
     const { name, template, every, count = Infinity, work } = task;
     const random = randomFor(seed, `tasks ${i}`);

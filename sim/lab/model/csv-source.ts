@@ -60,6 +60,7 @@ export const swfLabels = ['user', 'group', 'executable', 'queue', 'partition'] a
 export const swfSource = z.strictObject({
   format: z.literal('swf'),
   file,
+  origin: z.int().min(0).optional().describe('The submit time, in seconds, that becomes time 0.'),
   labels: z.array(z.enum(swfLabels)).optional(),
 });
 export const sacctNodesSource = z.strictObject({ format: z.literal('sacct'), file, dates });

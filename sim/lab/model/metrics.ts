@@ -53,6 +53,12 @@ export const metrics = {
   waitingTimeP50: { title: "Median of the tasks' waits", unit: 's', better: 'lower' },
   waitingTimeP95: { title: "95th percentile of the tasks' waits", unit: 's', better: 'lower' },
   waitingTimeMax: { title: 'Longest wait of a task', unit: 's', better: 'lower' },
+  makespan: { title: 'Time from the first arrival until the last task ends', unit: 's', better: 'lower' },
+  utilization: {
+    title: "The tasks' useful work, of the cluster's time within the makespan",
+    unit: '%',
+    better: 'higher',
+  },
 } as const;
 
 export type MetricName = keyof typeof metrics;
@@ -69,6 +75,8 @@ export interface Measurement {
   readonly details?: Details | undefined;
   readonly taskSummary?: TaskSummary | undefined;
   readonly nodeChart?: NodeChart | undefined;
+  /** The policy's settings in effect, with those that follow from others and from its module. */
+  readonly settings?: Readonly<Record<string, string>> | undefined;
 }
 
 export interface Evidence {
@@ -80,9 +88,11 @@ export interface Evidence {
   readonly costs: Partial<Record<MetricName, readonly [number, number]>>;
 }
 
-/** All runs of one case have the same labels and x values. */
+/** All runs of one case have the same labels and x values, unless they have `unitMs`. */
 export interface Curve {
   readonly xLabel: string;
   readonly yLabel: string;
+  /** The unit of x, for a curve that ends when its run does. */
+  readonly unitMs?: number | undefined;
   readonly points: readonly (readonly [number, number])[];
 }

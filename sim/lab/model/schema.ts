@@ -175,6 +175,18 @@ const workload = z
         sacctSource,
       ])
       .optional(),
+    joinAttempts: z.boolean().optional().describe("Replay a logged job's interrupted runs and its rerun as one job."),
+    windows: z
+      .strictObject({
+        jobs: z.int().min(1).describe('The jobs in each window.'),
+        starts: z
+          .array(count)
+          .min(1)
+          .optional()
+          .describe('How many jobs precede each window. By default, each begins where the last one ends.'),
+      })
+      .optional()
+      .describe('Seed N replays only the Nth window of the job log.'),
     use: z.array(useSource).optional().describe('Traces of what the services and tasks really use.'),
     history: duration.optional().describe('This much of those traces lies before the run, to learn from.'),
     sample: z.int().min(1).max(labLimits.replicasMax).optional().describe('Each seed draws this many applications.'),
@@ -365,6 +377,7 @@ export const experimentSchema = z.strictObject({
   policies: named(policy),
   seeds: seeds.prefault(10),
   duration: positiveDuration.prefault('1d'),
+  stopWhenDone: z.boolean().optional().describe('End each run with its last task. The duration is then only a limit.'),
   startup: duration.prefault('5s').describe('From binding a pod, or its node coming back, until it is ready.'),
   detection: duration.prefault('5s').describe('How long gossip takes to declare a silent node dead.'),
   images: z

@@ -13,6 +13,8 @@ export interface Template {
   readonly labels: Labels;
   readonly spec: PodSpec;
   readonly use?: Use;
+  /** Only for the jobs of a log: each pod of a job gets its own node, or the job gets as few nodes as fit. */
+  readonly layout?: 'apart' | 'packed';
 }
 
 export interface Service {
@@ -38,6 +40,17 @@ export interface Replica {
   readonly name?: string;
   /** The running time that a batch task needs, and its checkpoints. The task ends before `untilMs` if it completes. */
   readonly work?: Work;
+  readonly logged?: LoggedTimes;
+}
+
+/** What a log records of a job, in all its attempts. */
+export interface LoggedTimes {
+  readonly waitMs: number | undefined;
+  readonly ranMs: number;
+  /** The part of `ranMs` that a failure or a preemption undid. */
+  readonly lostMs: number;
+  /** From its arrival to the end of its last attempt. */
+  readonly spanMs: number | undefined;
 }
 
 export interface Work {
@@ -64,8 +77,15 @@ export interface GangShape {
   readonly mustFit?: boolean;
 }
 
-export const disciplines = ['priority', 'in-order', 'backfill', 'preemptive'] as const;
+export const disciplines = ['priority', 'in-order', 'backfill', 'preemptive', 'preemptive-backfill'] as const;
 export type Discipline = (typeof disciplines)[number];
+
+export const backfills = (queue: Discipline | undefined): boolean =>
+  queue === 'backfill' || queue === 'preemptive-backfill';
+
+/** Whether the queue's order includes the running tasks, so that a task preempts those that come after it. */
+export const preemptsByRank = (queue: Discipline | undefined): boolean =>
+  queue === 'preemptive' || queue === 'preemptive-backfill';
 
 export const rackLabel = 'topology.kubernetes.io/rack';
 

@@ -7,9 +7,10 @@ import { cellCodes, chartColumns, shades } from '../model/node-chart.ts';
 import type { NodeChart } from '../model/node-chart.ts';
 import { sizeClassName } from '../model/outcomes.ts';
 import { unpack } from '../model/packed.ts';
+import { lengthOf } from '../model/queue-curve.ts';
 import { caseTitle } from './compare.ts';
 import type { RunResult } from './compare.ts';
-import { svg, top, widthOf, xAxis } from './plots.ts';
+import { longestCurve, svg, top, widthOf, xAxis } from './plots.ts';
 
 const panelsMax = 8;
 const cellWidth = 3;
@@ -21,8 +22,11 @@ const sizeColours = ['#56b4e9', '#0072b2', '#009e73', '#e69f00', '#cc79a7', '#7b
 export function nodesPlot(runs: readonly RunResult[]): string | null {
   const first = runs.find(({ nodeChart }) => nodeChart !== undefined);
   if (first === undefined) return null;
-  const all = runs.flatMap(({ policy, seed, nodeChart }) =>
-    nodeChart && seed === first.seed ? { policy, ...nodeChart } : [],
+  const charted = runs.filter(({ seed }) => seed === first.seed);
+  const longest = longestCurve(charted);
+  // A run that stops when it is done fills only its share of the axis.
+  const all = charted.flatMap(({ policy, nodeChart, curve }) =>
+    nodeChart ? { policy, share: lengthOf(curve) / lengthOf(longest), ...nodeChart } : [],
   );
   const charts = all.slice(0, panelsMax);
   const left = 24 + Math.ceil(widthOf(charts.flatMap(({ nodes }) => nodes)));
@@ -41,7 +45,7 @@ export function nodesPlot(runs: readonly RunResult[]): string | null {
       );
     const part = nodes.length < clusterSize ? ` (${nodes.length} of ${clusterSize} nodes)` : '';
     return html`<text x="${left}" y="${y - 8}" font-weight="bold">${policy}${part}</text>${labels}
-      <g transform="translate(${left},${y}) scale(${cellWidth},${rowHeight})" shape-rendering="crispEdges">${stripes(chart)}</g>`;
+      <g transform="translate(${left},${y}) scale(${cellWidth * chart.share},${rowHeight})" shape-rendering="crispEdges">${stripes(chart)}</g>`;
   });
   const codes = [...new Set(charts.flatMap(({ cells }) => [...unpack(cells)]))].sort((a, b) => a - b);
   const legend = [...new Map(codes.map(styleOf).map(({ label, colour }) => [label, colour]))].map(
@@ -49,7 +53,7 @@ export function nodesPlot(runs: readonly RunResult[]): string | null {
     <rect x="${right + 24}" y="${top + 28 + lineHeight * at}" width="14" height="14" fill="${colour}"/>
     <text x="${right + 44}" y="${top + 40 + lineHeight * at}">${label}</text>`,
   );
-  const { xLabel, points } = first.curve;
+  const { xLabel, points } = longest;
   const axis = xAxis(scaleLinear([0, points.at(-1)?.[0] ?? 1], [left, right]), bottom);
   const caption = html`<text x="${(left + right) / 2}" y="${bottom + 40}" text-anchor="middle">${xLabel}</text>`;
   const notes = [`Each node's largest task at ${chartColumns} moments. An outage is drawn at least one moment wide.`];

@@ -5,11 +5,12 @@ import type { ScaleContinuousNumeric } from 'd3-scale';
 import { area, line } from 'd3-shape';
 import { html } from '../../scenario/output/html.ts';
 import type { Content, Markup } from '../../scenario/output/html.ts';
-import type { MetricName } from '../model/metrics.ts';
+import type { Curve, MetricName } from '../model/metrics.ts';
+import { lengthOf, valuesOn } from '../model/queue-curve.ts';
 import { caseTitle } from './compare.ts';
 import type { Comparison, RunResult } from './compare.ts';
 import { layersNote, layersOf, underlay } from './lines.ts';
-import { estimate } from './statistics.ts';
+import { boundedEstimate, estimate } from './statistics.ts';
 import { figure, metricTitle, verdictText } from './text.ts';
 
 export type Scale = ScaleContinuousNumeric<number, number>;
@@ -29,16 +30,22 @@ export const colourOf = (index: number): string => colours[index % colours.lengt
 export const widthOf = (texts: readonly string[]): number =>
   characterWidth * Math.max(...texts.map(({ length }) => length));
 
-/** One row for each policy: its seeds, its mean and the interval of the mean. */
+/** One row for each policy: its seeds, its mean and the interval of the mean. `logged` gets a last row, if it has the metric. */
 export function comparisonPlot(
   comparison: Comparison,
   runs: readonly RunResult[],
   notes: readonly string[],
   logScale: LogScale = [],
+  logged: readonly RunResult[] = [],
 ): string {
-  const { policies, metric } = comparison;
+  const { metric } = comparison;
   const valuesOf = (policy: string): number[] =>
-    runs.flatMap((run) => (run.policy === policy ? (run.metrics[metric] ?? []) : []));
+    [...runs, ...logged].flatMap((run) => (run.policy === policy ? (run.metrics[metric] ?? []) : []));
+  const reference = logged.find(({ metrics }) => metric in metrics)?.policy;
+  const policies = [
+    ...comparison.policies,
+    ...(reference === undefined ? [] : [{ policy: reference, ...boundedEstimate(valuesOf(reference), Infinity) }]),
+  ];
   const values = policies.flatMap(({ policy, interval }) => [...valuesOf(policy), ...(interval ?? [])]);
   const [low, high] = extent(values);
   const left = 40 + widthOf(policies.map(({ policy }) => policy)),
@@ -79,15 +86,17 @@ interface Point {
 
 /** The runs of one case: a line for each policy's mean, and a band for its interval. */
 export function curvePlot(runs: readonly RunResult[], notes: readonly string[], logScale: LogScale = []): string {
-  const first = runs[0] as RunResult,
-    { xLabel, yLabel, points: grid } = first.curve;
-  const series = [...Map.groupBy(runs, ({ policy }) => policy)].map(([policy, own]) => ({
-    policy,
-    points: grid.map(([x], at): Point => {
-      const { mean, interval } = estimate(own.map(({ curve }) => curve.points[at]?.[1] ?? 0));
+  const first = runs[0] as RunResult;
+  const longest = longestCurve(runs);
+  const { xLabel, yLabel, points: grid } = longest;
+  const series = [...Map.groupBy(runs, ({ policy }) => policy)].map(([policy, own]) => {
+    const seeds = own.map(({ curve }) => valuesOn(longest, curve));
+    const points = grid.map(([x], at): Point => {
+      const { mean, interval } = estimate(seeds.map((values) => values[at] ?? 0));
       return { x, mean, low: Math.max(0, interval?.[0] ?? mean), high: interval?.[1] ?? mean };
-    }),
-  }));
+    });
+    return { policy, points };
+  });
   const bottom = top + Math.max(320, 22 * series.length);
   const all = series.flatMap(({ points }) => points);
   const y = scaleFor(
@@ -136,6 +145,9 @@ export function curvePlot(runs: readonly RunResult[], notes: readonly string[], 
     [yAxis(y, left, right), xAxis(x, bottom), label, lines],
   );
 }
+
+export const longestCurve = (runs: readonly RunResult[]): Curve =>
+  runs.map(({ curve }) => curve).reduce((a, b) => (lengthOf(b) > lengthOf(a) ? b : a));
 
 /** A logarithmic scale puts zero at its lower end. */
 export function scaleFor(values: readonly number[], range: readonly number[], isLog: boolean): Scale {

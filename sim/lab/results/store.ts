@@ -21,7 +21,12 @@ const runResult = z.object({
   policy: z.string(),
   seed: z.number(),
   metrics: z.partialRecord(z.enum(metricNames), z.number()),
-  curve: z.object({ xLabel: z.string(), yLabel: z.string(), points: z.array(z.tuple([z.number(), z.number()])) }),
+  curve: z.object({
+    xLabel: z.string(),
+    yLabel: z.string(),
+    unitMs: z.number().optional(),
+    points: z.array(z.tuple([z.number(), z.number()])),
+  }),
   evidence: z
     .object({
       outages: z.number(),
@@ -31,6 +36,7 @@ const runResult = z.object({
     .optional(),
   taskSummary: taskSummary.optional(),
   nodeChart: nodeChart.optional(),
+  settings: z.record(z.string(), z.string()).optional(),
   warnings: z.array(z.string()).optional(),
   details: z.partialRecord(z.enum(detailTables), z.array(z.custom<Cell[]>(Array.isArray))).optional(),
 });

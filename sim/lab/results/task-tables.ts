@@ -1,34 +1,34 @@
 // The tables of the tasks' outcomes and waits, for the terminal and as outcomes.csv.
 
 import { csvText } from '../../scenario/output/csv.ts';
-import { textTable } from '../../scenario/output/table.ts';
 import { outcomes, sizeClassName } from '../model/outcomes.ts';
 import type { TaskGroup } from '../model/outcomes.ts';
+import { table } from './blocks.ts';
+import type { Table } from './blocks.ts';
 import type { RunResult } from './compare.ts';
+import { logName } from './logged.ts';
 import { meanOf } from './statistics.ts';
 import { figure, runColumns } from './text.ts';
 
 type Group = TaskGroup & { readonly policy: string };
 
 const statistics = ['mean', 'p50', 'p95', 'max'] as const;
-const logName = '(the log)';
 
-/** `runs` are those of one case. `logged` has the waits that the workload's job log records. */
-export function taskTexts(runs: readonly RunResult[], logged: readonly TaskGroup[] = []): string[] {
-  const simulated = runs.flatMap(({ policy, taskSummary }) =>
-    (taskSummary?.groups ?? []).map((group) => ({ ...group, policy })),
-  );
+const groupsOf = (runs: readonly RunResult[]): Group[] =>
+  runs.flatMap(({ policy, taskSummary }) => (taskSummary?.groups ?? []).map((group) => ({ ...group, policy })));
+
+/** `runs` are those of one case, and `logged` is what the workload's job log records. */
+export function taskTables(runs: readonly RunResult[], logged: readonly RunResult[]): Table[] {
+  const simulated = groupsOf(runs);
   if (simulated.length === 0) return [];
   const hasSeeds = runs.some(({ seed }) => seed !== runs[0]?.seed);
-  const groups = [...logged.map((group) => ({ ...group, policy: logName })), ...simulated];
+  const groups = [...groupsOf(logged), ...simulated];
   return [
-    titled(`Outcomes${hasSeeds ? ', summed over seeds' : ''}`, outcomeRows(simulated)),
-    titled(`Waits (s) and bounded slowdown over tasks${hasSeeds ? ', averaged over seeds' : ''}`, waitRows(groups)),
+    table(`Outcomes${hasSeeds ? ', summed over seeds' : ''}`, outcomeRows(simulated)),
+    table(`Waits (s) and bounded slowdown over tasks${hasSeeds ? ', averaged over seeds' : ''}`, waitRows(groups)),
   ];
 }
 
-const titled = (title: string, rows: (string | number)[][]): string =>
-  [title, ...textTable(rows).split('\n')].join('\n  ');
 const sizeName = (sizeClass: number | null): string => (sizeClass === null ? 'all' : sizeClassName(sizeClass));
 const byPolicy = (groups: readonly Group[]): [string, Group[]][] => [...Map.groupBy(groups, ({ policy }) => policy)];
 const total = (groups: readonly Group[], of: (group: Group) => number): number =>
@@ -63,7 +63,7 @@ function waitRows(groups: readonly Group[]): string[][] {
   return [['PODS', 'POLICY', 'COMPLETED', 'MEAN WAIT', 'P50', 'P95', 'MAX', 'MEAN SLOWDOWN'], ...rows];
 }
 
-function meanText(values: readonly number[]): string {
+export function meanText(values: readonly number[]): string {
   if (values.length === 0) return '-';
   const mean = meanOf(values);
   return mean < 1000 ? figure(mean) : mean.toFixed(0);

@@ -1,8 +1,10 @@
 // Comparisons as terminal tables and CSV.
 
 import { csvText } from '../../scenario/output/csv.ts';
-import { plural, textTable } from '../../scenario/output/table.ts';
+import { plural } from '../../scenario/output/table.ts';
 import { metricNames, metrics } from '../model/metrics.ts';
+import { table, tableText } from './blocks.ts';
+import type { Table } from './blocks.ts';
 import type { Comparison, Difference, RunResult } from './compare.ts';
 import type { Estimate } from './statistics.ts';
 
@@ -21,7 +23,7 @@ function estimateText({ mean, interval }: Estimate): string {
 }
 
 /** Two metrics side by side. A policy is on the front unless another is as good in both and better in one. */
-export function tradeoffText(first: Comparison, second: Comparison): string {
+export function tradeoffTable(first: Comparison, second: Comparison): Table {
   const costs = first.policies.map((_, at) =>
     [first, second].map(
       ({ metric, policies }) => (metrics[metric].better === 'lower' ? 1 : -1) * (policies[at]?.mean ?? 0),
@@ -37,7 +39,7 @@ export function tradeoffText(first: Comparison, second: Comparison): string {
     ...[first, second].map(({ metric }) => `${metrics[metric].title} (${metrics[metric].unit})`.toUpperCase()),
     'ON THE FRONT',
   ];
-  return ['Trade-off', ...textTable([header, ...rows]).split('\n')].join('\n  ');
+  return table('Trade-off', [header, ...rows]);
 }
 
 export function metricTitle({ metric }: Comparison): string {
@@ -65,7 +67,9 @@ function differenceText({ policy, baseline, better, unserved }: Difference): str
   return `${better === policy ? 'better, but' : `worse, but ${baseline}`} left out ${plural(unserved, 'task')}`;
 }
 
-export function comparisonText(comparison: Comparison): string {
+export const comparisonText = (comparison: Comparison): string => tableText(comparisonTable(comparison));
+
+export function comparisonTable(comparison: Comparison): Table {
   const { policies, differences } = comparison;
   const first = policies[0]?.policy ?? '';
   // A sweep names its variants POLICY@VALUE. Compare each variant with the first policy at the same swept value.
@@ -89,12 +93,8 @@ export function comparisonText(comparison: Comparison): string {
     ...(seeds > 1 ? ['MEAN ± 95% CI', 'MEDIAN', 'P95', 'MAX'] : ['VALUE']),
     ...(rows.length > 1 ? [`VERSUS ${isByValue ? firstName : first}`, ''] : []),
   ];
-  const table = textTable([header, ...rows]);
-  const lines = [...table.split('\n'), ...(rows.length > 1 ? [verdictText(comparison)] : [])];
-  return [
-    `${metricTitle(comparison)}; ${seeds > 1 ? `${seeds} seeds, statistics over seeds` : '1 seed'}`,
-    ...lines,
-  ].join('\n  ');
+  const title = `${metricTitle(comparison)}; ${seeds > 1 ? `${seeds} seeds, statistics over seeds` : '1 seed'}`;
+  return table(title, [header, ...rows], rows.length > 1 ? verdictText(comparison) : undefined);
 }
 
 const caseColumns = ['cluster', 'workload', 'failures'] as const;

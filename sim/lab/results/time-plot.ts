@@ -2,7 +2,8 @@
 
 import { scaleLinear } from 'd3-scale';
 import { html } from '../../scenario/output/html.ts';
-import { textTable } from '../../scenario/output/table.ts';
+import { table } from './blocks.ts';
+import type { Table } from './blocks.ts';
 import { caseTitle } from './compare.ts';
 import type { RunResult } from './compare.ts';
 import { plotWidth, svg, top, widthOf, xAxis } from './plots.ts';
@@ -34,10 +35,10 @@ const sharesOf = (runs: readonly RunResult[]): { policy: string; shares: number[
     shares: parts.map(({ metric }) => meanOf(own.map(({ metrics }) => metrics[metric] ?? 0))),
   }));
 
-export function timeText(runs: readonly RunResult[]): string {
+export function timeTable(runs: readonly RunResult[]): Table {
   const header = ['POLICY', ...parts.map(({ label }) => label.toUpperCase())];
   const rows = sharesOf(runs).map(({ policy, shares }) => [policy, ...shares.map((share) => share.toFixed(2))]);
-  return [title, ...textTable([header, ...rows]).split('\n')].join('\n  ');
+  return table(title, [header, ...rows]);
 }
 
 /** `runs` are those of one case. */

@@ -34,10 +34,12 @@ export interface LabPolicy extends SchedulingPolicy, TaskPolicy {
 
 export interface TaskPolicy {
   /**
-   * Gets the waiting tasks by priority and arrival, and returns all of them in the order in which to try them. With
-   * `queue: preemptive` it also gets the running ones, and a task preempts those that come after it.
+   * Gets the waiting tasks by priority and arrival, and returns all of them in the order in which to try them. With a
+   * preemptive queue it also gets the running ones, and a task preempts those that come after it.
    */
   readonly order?: ((queue: readonly PolicyTask[]) => readonly PolicyTask[]) | undefined;
+  /** Called once whenever a task joins the queue. Lower ranks go first, and equal ones by priority and arrival. */
+  readonly rank?: ((task: PolicyTask) => number) | undefined;
   /** Called whenever a task with checkpoints starts or restarts on these nodes. Null keeps the task's own interval. */
   readonly checkpointEveryMs?: ((task: PolicyTask, nodes: readonly string[]) => number | null) | undefined;
 }
@@ -55,7 +57,7 @@ export interface PolicyTask {
   readonly timeLimitMs: number | null;
   /** Its running time so far, in all attempts. */
   readonly ranMs: number;
-  /** Only with `queue: preemptive`, and only in `order`. */
+  /** Only with a preemptive queue, and not in `checkpointEveryMs`. */
   readonly running?: boolean;
   readonly interruptions: number;
   readonly checkpoint: { readonly everyMs: number; readonly takesMs: number; readonly restoreMs: number } | null;
@@ -69,7 +71,7 @@ export const outsideLab: LabView = { nowMs: onlyInLab, failuresOf: onlyInLab };
 
 /** Wraps the functions so that their answers are checked. `onError` hears of a failure before it is thrown on. */
 export function checkedLabFunctions(
-  { order, checkpointEveryMs, scoreKey }: LabPolicy,
+  { order, rank, checkpointEveryMs, scoreKey }: LabPolicy,
   onError: (error: unknown) => void,
 ): Pick<LabPolicy, 'scoreKey'> & { readonly tasks: TaskPolicy } {
   function guarded<T>(run: () => T): T {
@@ -80,10 +82,12 @@ export function checkedLabFunctions(
       throw error;
     }
   }
+  const checkedOrder = order && checkingOrder(order);
   return {
     scoreKey: scoreKey && ((pod) => guarded(() => checkKey(scoreKey(pod)))),
     tasks: {
-      order: order && ((queue) => guarded(() => checkOrder(new Set(queue.map(({ id }) => id)), order(queue)))),
+      order: checkedOrder && ((queue) => guarded(() => checkedOrder(queue))),
+      rank: rank && ((task) => guarded(() => checkRank(rank(task)))),
       checkpointEveryMs:
         checkpointEveryMs && ((task, nodes) => guarded(() => checkInterval(checkpointEveryMs(task, nodes)))),
     },
@@ -95,10 +99,29 @@ function checkKey(answer: unknown): string | number {
   throw new Error(`scoreKey returned ${String(answer)}; return a string or a number`);
 }
 
-function checkOrder(ids: Set<number>, answer: unknown): readonly PolicyTask[] {
-  const count = ids.size;
-  if (Array.isArray(answer) && answer.every((task) => ids.delete(task?.id)) && ids.size === 0) return answer;
-  throw new Error(`the order must be a list with each of the ${count} waiting tasks once`);
+function checkingOrder(order: NonNullable<TaskPolicy['order']>): NonNullable<TaskPolicy['order']> {
+  // By the task's id. This runs after every event, where a Set would cost more than the policy itself.
+  let isAwaited = new Uint8Array(0);
+  return (queue) => {
+    const count = queue.length;
+    for (const { id } of queue) {
+      if (id >= isAwaited.length) isAwaited = new Uint8Array(isAwaited.buffer.transfer(2 * id + 1));
+      isAwaited[id] = 1;
+    }
+    const answer: unknown = order(queue);
+    const isNew = (task: PolicyTask | undefined): boolean => {
+      if (typeof task?.id !== 'number' || isAwaited[task.id] !== 1) return false;
+      isAwaited[task.id] = 0;
+      return true;
+    };
+    if (Array.isArray(answer) && answer.length === count && answer.findIndex((task) => !isNew(task)) < 0) return answer;
+    throw new Error(`the order must be a list with each of the ${count} waiting tasks once`);
+  };
+}
+
+function checkRank(answer: unknown): number {
+  if (typeof answer === 'number' && Number.isFinite(answer)) return answer;
+  throw new Error(`rank is ${String(answer)}; return a finite number`);
 }
 
 function checkInterval(answer: unknown): number | null {

@@ -33,13 +33,16 @@ export interface SchedulerSettings extends Omit<
   readonly parameters?: Readonly<Record<string, unknown>>;
 }
 
-const questions = ['scores', 'moves', 'order', 'checkpoints'] as const;
+const questions = ['scores', 'moves', 'order', 'rank', 'checkpoints'] as const;
 
 /** The schema of a `scheduler` section that may name any of these built-in policies. */
 export function schedulerSchemaFor(names: readonly string[]): z.ZodType<SchedulerSpec, SchedulerSpec> {
   const settings = z
     .strictObject({
-      policy: z.enum(names).exactOptional().describe('A built-in policy.'),
+      policy: z
+        .enum(names)
+        .exactOptional()
+        .describe('A built-in policy. A module or a program replaces what it defines.'),
       module: z.string().min(1).exactOptional().describe('A TypeScript or JavaScript file that exports a policy.'),
       program: z.array(z.string().min(1)).min(1).exactOptional().describe('A command that speaks JSON lines.'),
       nodePods: z.boolean().exactOptional().describe("Send each node's pods to the program."),
@@ -62,8 +65,8 @@ export function schedulerSchemaFor(names: readonly string[]): z.ZodType<Schedule
       percentageOfNodesToScore: z.number().min(1).max(100).exactOptional(),
     })
     .refine(
-      ({ policy, module, program }) => [policy, module, program].filter(Boolean).length <= 1,
-      'give only one of policy, module and program',
+      ({ module, program }) => module === undefined || program === undefined,
+      'give only one of module and program',
     )
     .refine(
       ({ nodePods, program }) => nodePods === undefined || program !== undefined,
@@ -112,11 +115,12 @@ export async function loadPolicy(
     answers = ['scores'],
     ...settings
   }: SchedulerSettings = typeof spec === 'string' ? { policy: spec } : (spec ?? {});
-  const { order, checkpointEveryMs, scoreKey, ...base }: LabPolicy =
-    module === undefined ? (builtIns.get(name) ?? {}) : await importPolicy(resolve(baseDir, module), parameters, lab);
+  const own = module === undefined ? {} : await importPolicy(resolve(baseDir, module), parameters, lab);
+  const programScores = program !== undefined && answers.includes('scores');
+  const { order, rank, checkpointEveryMs, scoreKey, ...base } = overlaid(builtIns.get(name) ?? {}, own, programScores);
   const title = module ?? program?.join(' ') ?? name;
-  const asksAboutTasks = answers.some((each) => each === 'order' || each === 'checkpoints');
-  if (lab === undefined && [order, checkpointEveryMs, nodeFailures, asksAboutTasks].some(Boolean)) {
+  const asksAboutTasks = answers.some((each) => each !== 'scores' && each !== 'moves');
+  if (lab === undefined && [order, rank, checkpointEveryMs, nodeFailures, asksAboutTasks].some(Boolean)) {
     throw new BadInput(`${title}: only the lab's own model has a queue's order, checkpoints and past failures`);
   }
   const extras = { parameters, lab, nodeFailures };
@@ -127,7 +131,7 @@ export async function loadPolicy(
     failure ??= line === undefined ? message : `${message}, at line ${line}`;
     base.onError?.(message, error);
   }
-  const tasks = running === null ? { order, checkpointEveryMs } : taskPolicyOf(running, answers);
+  const tasks = running === null ? { order, rank, checkpointEveryMs } : taskPolicyOf(running, answers);
   return {
     ...checkedLabFunctions({ ...tasks, scoreKey }, (error) => onError(messageOf(error), error)),
     policy: {
@@ -145,8 +149,16 @@ export async function loadPolicy(
   };
 }
 
-const taskPolicyOf = ({ order, checkpointEveryMs }: TaskPolicy, answers: readonly string[]): TaskPolicy => ({
+/** The built-in policy with what a module defines. A score of the user's replaces the built-in one in either form. */
+function overlaid(builtIn: SchedulingPolicy, own: LabPolicy, programScores: boolean): LabPolicy {
+  const { score: _, evaluate: __, ...unscored } = builtIn;
+  const hasOwnScore = programScores || (own.score ?? own.evaluate) !== undefined;
+  return { ...(hasOwnScore ? unscored : builtIn), ...own };
+}
+
+const taskPolicyOf = ({ order, rank, checkpointEveryMs }: TaskPolicy, answers: readonly string[]): TaskPolicy => ({
   ...(answers.includes('order') && { order }),
+  ...(answers.includes('rank') && { rank }),
   ...(answers.includes('checkpoints') && { checkpointEveryMs }),
 });
 
@@ -179,10 +191,10 @@ async function importPolicy(
 
 function checkLabPolicy(value: unknown): LabPolicy {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return checkPolicy(value);
-  const { order, checkpointEveryMs, scoreKey, ...others } = value as LabPolicy;
-  for (const [field, given] of Object.entries({ order, checkpointEveryMs, scoreKey })) {
+  const { order, rank, checkpointEveryMs, scoreKey, ...others } = value as LabPolicy;
+  for (const [field, given] of Object.entries({ order, rank, checkpointEveryMs, scoreKey })) {
     if (given !== undefined && typeof given !== 'function') throw new Error(`${field} must be a function`);
   }
   if (scoreKey && !others.score) throw new Error('scoreKey needs score, which judges each node alone');
-  return { ...checkPolicy(others), order, checkpointEveryMs, scoreKey };
+  return { ...checkPolicy(others), order, rank, checkpointEveryMs, scoreKey };
 }

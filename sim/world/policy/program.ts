@@ -62,13 +62,13 @@ export function startProgram(
   }
 
   /** Returns one field of the program's reply, unvalidated. The scheduler validates it. */
-  function askFor(field: 'scores' | 'moves' | 'order' | 'checkpointEveryMs', request: object): unknown {
+  function askFor(field: 'scores' | 'moves' | 'order' | 'rank' | 'checkpointEveryMs', request: object): unknown {
     const line = ask({ ...(nodeFailures && { nowMs: lab?.nowMs() }), ...request, parameters });
     try {
       return (JSON.parse(line) as Record<string, unknown>)[field];
     } catch {
       const advice = /^\{.*\b(NaN|Infinity)\b/.test(line) ? 'JSON has only finite numbers' : 'write logs to stderr';
-      failure = `expected {"${field}": ${field === 'checkpointEveryMs' ? 'NUMBER' : '[...]'}} but read ${JSON.stringify(line.slice(0, 80))}; ${advice}`;
+      failure = `expected {"${field}": ${field === 'checkpointEveryMs' || field === 'rank' ? 'NUMBER' : '[...]'}} but read ${JSON.stringify(line.slice(0, 80))}; ${advice}`;
       throw new Error(failure);
     }
   }
@@ -103,6 +103,7 @@ export function startProgram(
       const tasks = new Map(queue.map((task) => [task.id, task]));
       return (Array.isArray(ids) ? ids.map((id) => tasks.get(id)) : ids) as PolicyTask[];
     },
+    rank: (task) => askFor('rank', { nowMs: lab?.nowMs(), task: describeTask(task) }) as number,
     checkpointEveryMs(task, names) {
       const nodes = names.map((name) => ({ name, ...failuresOn(name) }));
       return askFor('checkpointEveryMs', { nowMs: lab?.nowMs(), task: describeTask(task), nodes }) as number | null;

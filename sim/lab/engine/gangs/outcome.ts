@@ -49,7 +49,7 @@ export class ClusterTime {
   }
 
   /** End the gangs first. */
-  metrics(gangs: readonly Gang[]): Metrics {
+  metrics(gangs: readonly Gang[], makespanMs: number | undefined): Metrics {
     const { ms, idle, others, nodesDown } = this.#sums;
     const percent = (amountMs: number): number => (100 * amountMs) / (this.#cluster.capacity[this.#resource] * ms || 1);
     const spent = (part: TimePart): number =>
@@ -61,8 +61,11 @@ export class ClusterTime {
       timeRestarts: percent(spent('restarts')),
       timeWaiting: percent(spent('waiting')),
       timeIdle: percent(idle),
-      nodesDown: (100 * nodesDown) / (this.#cluster.nodes.length * ms),
+      nodesDown: (100 * nodesDown) / (this.#cluster.nodes.length * ms || 1),
       nodesDownMax: this.#nodesDownMax,
+      ...(makespanMs !== undefined && {
+        utilization: (100 * spent('useful')) / (this.#cluster.capacity[this.#resource] * makespanMs || 1),
+      }),
     };
   }
 }

@@ -1,5 +1,5 @@
 // Finds nodes for all the pods that a gang lacks, or for none. The real scheduler places them one by one, and they are
-// taken back if too few fit.
+// taken back if too few fit. The jobs of a log have their own rule, in layout.ts.
 
 import type { NodeView } from '../../../../actors/leader/scheduler/view.ts';
 import type { Template } from '../../model/types.ts';
@@ -9,6 +9,7 @@ import type { Clock } from '../timeline/clock.ts';
 import type { Pods } from '../timeline/pods.ts';
 import { priorityOf } from '../timeline/types.ts';
 import type { Gang } from './gang.ts';
+import { placeLogged } from './layout.ts';
 import { RoomCounter } from './room.ts';
 import type { Room, RoomQuery } from './room.ts';
 
@@ -63,6 +64,8 @@ export class Placer {
       within,
       domain: node === undefined ? undefined : this.#pods.host(node).node.labels[within ?? ''],
       usesSpares: state === 'damaged',
+      ...(template.layout === 'apart' &&
+        members.size > 0 && { excluded: gang.bindings.map(({ position }) => position) }),
       least: state === 'placed' ? 1 : Math.max(0, gang.podsMin - members.size),
       most: (state === 'damaged' ? gang.podsPlaced : shape.size) - members.size,
     };
@@ -186,7 +189,11 @@ export class Placer {
       podsMax === undefined
         ? isOpen
         : (node: NodeView) => node.used.pods < (podsMax.get(node.position) ?? 0) && isOpen?.(node) !== false;
-    const bindings = this.#cluster.placeMany(template, wanted, this.#clock.nowMs, { usesSpares, allows });
+    const { nowMs } = this.#clock;
+    const bindings =
+      template.layout === undefined
+        ? this.#cluster.placeMany(template, wanted, nowMs, { usesSpares, allows })
+        : placeLogged(this.#cluster, need, this.roomFor(need), wanted, nowMs);
     if (bindings.length >= need.least) return bindings;
     if (podsMax === undefined) this.fellShort = true;
     this.release(bindings);

@@ -3,6 +3,8 @@
 // one pod.
 
 import { tally } from '../../../../actors/leader/scheduler/tally.ts';
+import { memoize } from '../../../../cluster/memoize.ts';
+import { backfills } from '../../model/types.ts';
 import type { Replica, Template, Work } from '../../model/types.ts';
 import type { Binding, LabCluster } from '../cluster.ts';
 import type { Clock } from '../timeline/clock.ts';
@@ -11,6 +13,7 @@ import { priorityOf } from '../timeline/types.ts';
 import type { QueueOptions } from '../timeline/types.ts';
 import { Gang } from './gang.ts';
 import type { GangContext } from './gang.ts';
+import { QueueOrder } from './order.ts';
 import { Placer } from './placer.ts';
 import type { Need } from './placer.ts';
 import { Reservation } from './reservation.ts';
@@ -21,6 +24,8 @@ import type { Next } from './waiting.ts';
 
 /** A policy's answer may depend on the time, so it is asked again this often while a gang waits. */
 const policyRetryMs = 600_000;
+
+const packedTwin = memoize((template: Template): Template => ({ ...template, layout: 'packed' }));
 
 export class GangQueue {
   /** Every gang that has arrived. */
@@ -36,6 +41,7 @@ export class GangQueue {
   readonly #context: GangContext;
   readonly #arrivals = new Map<string, number>();
   readonly #queued = new WaitingGangs();
+  readonly #order: QueueOrder;
   readonly #damaged = new Set<Gang>();
   /** The gangs that hold nodes, including damaged ones. */
   readonly #placed = new Set<Gang>();
@@ -47,6 +53,9 @@ export class GangQueue {
   #turns = 0;
   #needsRound = false;
   #isRetrySet = false;
+  #mayHaveNewOrder = false;
+  /** With `preemptive-backfill`: the order of all gangs in this round. */
+  #ranking: readonly Gang[] | null = null;
   /** The version of the scheduler's view after the last round. */
   #versionSeen = 0;
 
@@ -55,6 +64,7 @@ export class GangQueue {
     this.#clock = clock;
     this.#options = options;
     this.#placer = new Placer(cluster, clock, pods);
+    this.#order = new QueueOrder(options, this.all);
     this.#context = {
       clock,
       pods,
@@ -72,18 +82,29 @@ export class GangQueue {
   prepare(replicas: readonly Replica[]): void {
     const counter = new RoomCounter(this.#cluster);
     for (const { template, work } of replicas) {
-      if (work?.gang?.mustFit && !this.#podsMax.has(template)) this.#podsMax.set(template, counter.total(template));
+      if (!work?.gang?.mustFit || this.#podsMax.has(template)) continue;
+      const variants = template.layout === 'apart' ? [template, packedTwin(template)] : [template];
+      for (const each of variants) this.#podsMax.set(each, counter.total(each));
     }
     if (this.#options.spares > 0) this.#sparePositions = positionsForSpares(this.#cluster, replicas);
   }
 
   arrive(replica: Replica & { readonly work: Work }): void {
-    const { name = 'task' } = replica;
+    const { name = 'task', template, work } = replica;
     tally(this.#arrivals, name, 1);
-    const gang = new Gang(this.all.length + 1, this.#arrivals.get(name) ?? 1, replica, this.#context);
+    // On a cluster with fewer nodes than the job had, its pods have to share them.
+    const lacksNodes =
+      template.layout === 'apart' && (work.gang?.size ?? 1) > (this.#podsMax.get(template) ?? Infinity);
+    const fitted = lacksNodes ? { ...replica, template: packedTwin(template) } : replica;
+    const gang = new Gang(this.all.length + 1, this.#arrivals.get(name) ?? 1, fitted, this.#context);
     this.all.push(gang);
     if (gang.podsMin > (this.#podsMax.get(gang.template) ?? Infinity)) gang.end('never-started');
     else this.#file(gang, 0);
+  }
+
+  /** Whether every gang that has arrived has ended. */
+  get isEmpty(): boolean {
+    return this.#queued.size + this.#placed.size === 0;
   }
 
   holdSpares(): void {
@@ -93,7 +114,14 @@ export class GangQueue {
   /** Returns whether anything was worth a look, in which case other pods may have been preempted. */
   schedule(): boolean {
     const { view } = this.#cluster;
-    if (!this.#needsRound && view.lastVersion === this.#versionSeen) return false;
+    const asksAgain = this.#mayHaveNewOrder;
+    this.#mayHaveNewOrder = false;
+    // A round without a cause could start a gang that the built-in queue, in the same order, would leave waiting.
+    const hasCause = this.#needsRound || view.lastVersion !== this.#versionSeen;
+    if (!hasCause && !(asksAgain && this.#order.hasChanged(this.#placed))) {
+      if (asksAgain) this.#retryLater();
+      return false;
+    }
     this.#placer.fellShort = false;
     if (this.#options.discipline === 'preemptive') this.#admitByRank();
     else this.#admitInRounds();
@@ -105,9 +133,12 @@ export class GangQueue {
 
   #file(gang: Gang, podsBefore: number): void {
     const { state } = gang;
-    this.#queued.delete(gang);
+    if (this.#queued.delete(gang)) this.#order.delete(gang);
     this.#damaged.delete(gang);
-    if (state === 'queued') this.#queued.add(gang);
+    if (state === 'queued') {
+      this.#queued.add(gang);
+      this.#order.add(gang);
+    }
     if (state === 'damaged') this.#damaged.add(gang);
     if (state === 'placed' || state === 'damaged') this.#placed.add(gang);
     else this.#placed.delete(gang);
@@ -118,6 +149,7 @@ export class GangQueue {
   #admitInRounds(): void {
     do {
       this.#needsRound = false;
+      if (this.#options.discipline === 'preemptive-backfill') this.#ranking = this.#rankAll();
       this.#repair();
       this.#admit();
     } while (this.#needsRound);
@@ -126,8 +158,7 @@ export class GangQueue {
   /** One pass suffices, because a gang's victims rank below it, and so get their turn later in the pass. */
   #admitByRank(): void {
     this.#placer.forgetRoom();
-    const isContended = this.#queued.size + this.#damaged.size > 0;
-    const ranking = isContended ? this.#ranked([...this.#placed, ...this.#queued.values()]) : [];
+    const ranking = this.#rankAll();
     const below = ranking.filter((gang) => this.#placed.has(gang)).reverse();
     for (const gang of ranking) {
       if (below.at(-1) === gang) below.pop();
@@ -140,6 +171,10 @@ export class GangQueue {
       if (need.usesSpares) this.holdSpares();
     }
     this.#needsRound = false;
+  }
+
+  #rankAll(): readonly Gang[] {
+    return this.#queued.size + this.#damaged.size > 0 ? this.#order.current(this.#placed) : [];
   }
 
   #repair(): void {
@@ -159,7 +194,7 @@ export class GangQueue {
     if (discipline === 'in-order' && blocked.length > 0) return;
     const backfill = this.#backfiller(blocked);
     this.#scan((gang) => {
-      if (discipline === 'backfill' && blocked.length > 0) return backfill(gang);
+      if (backfills(discipline) && blocked.length > 0) return backfill(gang);
       // Its victims have joined the queue, and may belong ahead of the rest.
       if (this.#start(gang)) return this.#needsRound ? 'stop' : 'any';
       if (discipline === 'in-order') return 'stop';
@@ -172,16 +207,17 @@ export class GangQueue {
   }
 
   #scan(visit: (gang: Gang) => Next): void {
-    if (this.#options.order !== undefined) {
-      for (const gang of this.#ranked(this.#queued.values())) if (visit(gang) === 'stop') return;
-      return;
-    }
-    this.#queued.scan((gang) => {
+    const visitOne = (gang: Gang): Next => {
       const next = visit(gang);
       // A policy that rejects nodes may treat alike gangs differently.
       const mustTryAll = this.#placer.fellShort || this.#cluster.policy.filter !== undefined;
       return mustTryAll && next !== 'stop' ? 'any' : next;
-    });
+    };
+    // The victims of a repair are queued again, and get their turn in the next round.
+    if (this.#ranking !== null && this.#needsRound) return;
+    const order = this.#ranking ?? (this.#order.isCustom ? this.#order.current(this.#placed) : null);
+    if (order === null) this.#queued.scan(visitOne);
+    else this.#queued.scanIn(order, visitOne);
   }
 
   /** The first of the `blocked` gangs that can ever fit gets the reservation. It is only made once it matters. */
@@ -228,25 +264,20 @@ export class GangQueue {
   }
 
   #preemptFor(gang: Gang, need: Need): Binding[] | null {
-    if (priorityOf(gang) <= this.preemptsAbove || gang.template.spec.preemptionPolicy === 'Never') return null;
-    return this.#placer.preempt(gang, need, this.#placed);
+    if (gang.template.spec.preemptionPolicy === 'Never') return null;
+    if (this.#ranking === null) {
+      return priorityOf(gang) > this.preemptsAbove ? this.#placer.preempt(gang, need, this.#placed) : null;
+    }
+    // Spare the gangs that started in this instant, or two could preempt each other for ever.
+    const below = this.#ranking
+      .slice(this.#ranking.indexOf(gang) + 1)
+      .filter((other) => this.#placed.has(other) && other.placedMs < this.#clock.nowMs);
+    return this.#placer.preemptRanked(gang, need, below.reverse());
   }
 
   #give(gang: Gang, bindings: readonly Binding[]): void {
     gang.add(bindings);
     this.#placer.forgetRoom();
-  }
-
-  #ranked(gangs: Iterable<Gang>): readonly Gang[] {
-    const sorted = [...gangs].sort(byPriority);
-    const { order, discipline } = this.#options;
-    if (order === undefined || sorted.length < 2) return sorted;
-    const tasks = sorted.map((gang) =>
-      discipline === 'preemptive'
-        ? Object.assign(gang.describe(), { running: gang.state === 'placed' })
-        : gang.describe(),
-    );
-    return order(tasks).map(({ id }) => this.all[id - 1] as Gang);
   }
 
   #checkpointEveryMs(gang: Gang): number {
@@ -261,13 +292,16 @@ export class GangQueue {
 
   #retryLater(): void {
     const { filter, score, evaluate } = this.#cluster.policy;
-    const hasRejected = this.#placer.fellShort && (score ?? evaluate) !== undefined;
-    const mayChangeItsMind = hasRejected || (filter ?? this.#options.order) !== undefined;
+    const mayAcceptNodes = (): boolean =>
+      filter !== undefined || (this.#placer.fellShort && (score ?? evaluate) !== undefined);
+    const mayChangeItsMind = mayAcceptNodes() || this.#options.order !== undefined;
     if (!mayChangeItsMind || this.#isRetrySet || this.#queued.size + this.#damaged.size === 0) return;
     this.#isRetrySet = true;
+    const hadRejected = mayAcceptNodes();
     this.#clock.after(policyRetryMs, () => {
       this.#isRetrySet = false;
-      this.#needsRound = true;
+      if (hadRejected || mayAcceptNodes()) this.#needsRound = true;
+      else this.#mayHaveNewOrder = true;
     });
   }
 }

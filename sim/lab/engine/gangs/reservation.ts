@@ -64,6 +64,7 @@ export class Reservation {
   #surelyDelays({ template, least }: Need): boolean {
     const reserved = this.#need;
     const isAlike = reserved.within === undefined && kindOf(template) === kindOf(reserved.template);
-    return isAlike && this.#room.total - least < reserved.least;
+    // A node can take a pod of each of two jobs that keep their own pods apart.
+    return isAlike && template.layout !== 'apart' && this.#room.total - least < reserved.least;
   }
 }

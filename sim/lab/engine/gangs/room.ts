@@ -20,8 +20,10 @@ export const podRequestOf = memoize((template: Template): PodRequest => requestO
 
 /** Templates of the same kind fit on the same nodes, apart from what a policy says. */
 export const kindOf = memoize((template: Template): string =>
-  JSON.stringify([requestOf(template), template.spec.nodeSelector]),
+  JSON.stringify([requestOf(template), template.spec.nodeSelector, podsPerNodeMax(template)]),
 );
+
+export const podsPerNodeMax = ({ layout }: Template): number => (layout === 'apart' ? 1 : Infinity);
 
 export interface RoomQuery {
   readonly template: Template;
@@ -30,6 +32,8 @@ export interface RoomQuery {
   /** That value, if some pods already have a node. */
   readonly domain: string | undefined;
   readonly usesSpares: boolean;
+  /** The positions of nodes that the pods must not use. */
+  readonly excluded?: readonly number[];
 }
 
 /** How a label divides the nodes. Domain 0 holds those without the label. */
@@ -59,7 +63,7 @@ export class RoomCounter {
   /** The same as the `largest` of `count`, but faster where the pods may go anywhere. */
   largest(query: RoomQuery): number {
     const { spares, policy } = this.#cluster;
-    if (query.within !== undefined || policy.filter !== undefined) return this.count(query).largest;
+    if ((query.within ?? query.excluded ?? policy.filter) !== undefined) return this.count(query).largest;
     const { counts, total } = this.#refreshed(query.template);
     let held = 0;
     for (const position of query.usesSpares ? [] : spares) held += Math.max(0, counts[position] as number);
@@ -72,12 +76,12 @@ export class RoomCounter {
   }
 
   /** The result is the caller's own, and holds until the cluster changes. */
-  count({ template, within, domain, usesSpares }: RoomQuery): Room {
+  count({ template, within, domain, usesSpares, excluded = [] }: RoomQuery): Room {
     const { view, spares } = this.#cluster;
-    const request = podRequestOf(template);
     const checks = this.#cluster.policy.filter === undefined ? [] : this.#cluster.checksFor(template);
     const counts = this.#refreshed(template).counts.slice();
     for (const position of usesSpares ? [] : spares) counts[position] = closed;
+    for (const position of excluded) counts[position] = closed;
     const { byPosition, numbers } = this.#domainsOf(within);
     const only = domain === undefined ? undefined : numbers.get(domain);
     const policyCheck = checks.find(({ filter }) => filter.name === policyPlugin)?.check;
@@ -89,7 +93,7 @@ export class RoomCounter {
       if (policyCheck?.(view.ordered[at] as NodeView).length) counts[at] = closed;
       else sums[own] = (sums[own] as number) + (counts[at] as number);
     }
-    return new Room(view, request, counts, byPosition, sums);
+    return new Room(view, template, counts, byPosition, sums);
   }
 
   #refreshed(template: Template): Counts {
@@ -125,7 +129,7 @@ export class RoomCounter {
     return (node) => {
       if (passed[node.position] !== node.node && fixed.some(({ check }) => check(node).length > 0)) return closed;
       passed[node.position] = node.node;
-      return podsFitting(request, freeOn(node));
+      return podsFitting(request, freeOn(node), podsPerNodeMax(template));
     };
   }
 
@@ -147,6 +151,7 @@ export class RoomCounter {
 export class Room {
   readonly #view: ClusterView;
   readonly #request: PodRequest;
+  readonly #podsPerNodeMax: number;
   /** Each node's count and domain by its position, and each domain's sum. */
   readonly #counts: Int32Array;
   readonly #domains: Int32Array;
@@ -154,9 +159,10 @@ export class Room {
   /** What would be free on the nodes that `suppose` has touched, by position. */
   readonly #supposed: (Free | undefined)[] = [];
 
-  constructor(view: ClusterView, request: PodRequest, counts: Int32Array, domains: Int32Array, sums: Float64Array) {
+  constructor(view: ClusterView, template: Template, counts: Int32Array, domains: Int32Array, sums: Float64Array) {
     this.#view = view;
-    this.#request = request;
+    this.#request = podRequestOf(template);
+    this.#podsPerNodeMax = podsPerNodeMax(template);
     this.#counts = counts;
     this.#domains = domains;
     this.#sums = sums;
@@ -170,6 +176,10 @@ export class Room {
 
   get total(): number {
     return this.#sums.reduce((all, sum) => all + sum, 0);
+  }
+
+  on({ position }: NodeView): number {
+    return Math.max(0, this.#counts[position] as number);
   }
 
   /** How many pods fit in the node's domain. */
@@ -213,7 +223,7 @@ export class Room {
     const losses = [0];
     while (losses.length <= pods) {
       adjust(free, request, gpu, deviceOptions(free.gpus, gpu)[0] ?? [], -1);
-      losses.push(Math.max(0, before - podsFitting(this.#request, free)));
+      losses.push(Math.max(0, before - podsFitting(this.#request, free, this.#podsPerNodeMax)));
     }
     return losses;
   }
@@ -229,7 +239,7 @@ export class Room {
       if (before === closed) continue;
       const free = (this.#supposed[position] ??= freeOn(this.#view.ordered[position] as NodeView));
       if (!fresh?.has(binding)) adjust(free, candidate.request, gpu, devices, sign);
-      const count = podsFitting(this.#request, free);
+      const count = podsFitting(this.#request, free, this.#podsPerNodeMax);
       const domain = this.#domains[position] as number;
       this.#counts[position] = count;
       this.#sums[domain] = (this.#sums[domain] as number) + count - before;
@@ -258,8 +268,8 @@ function adjust(free: Free, request: PodRequest, gpu: number, devices: readonly 
   if (gpu > 0) free.gpus = adjusted(free.gpus, devices, sign * perDevice(gpu));
 }
 
-function podsFitting(request: PodRequest, free: Free): number {
-  let count = free.pods;
+function podsFitting(request: PodRequest, free: Free, most: number): number {
+  let count = Math.min(free.pods, most);
   if (request.cpuMilli > 0) count = Math.min(count, free.cpuMilli / request.cpuMilli);
   if (request.memoryBytes > 0) count = Math.min(count, free.memoryBytes / request.memoryBytes);
   const gpu = gpuRequestOf({ request });

@@ -49,11 +49,13 @@ export class WaitingGangs {
     place.lane.setLimit(place.index, gang.work.limitMs ?? unlimited);
   }
 
-  delete(gang: Gang): void {
-    if (!this.#gangs.delete(gang)) return;
+  /** Returns whether the gang was queued. */
+  delete(gang: Gang): boolean {
+    if (!this.#gangs.delete(gang)) return false;
     const { lane, index } = present(this.#places[gang.id], 'the place of a queued gang');
     lane.setLimit(index, Infinity);
     if (lane.isEmpty) this.#occupied.delete(lane);
+    return true;
   }
 
   /** Visits the gangs in order. `visit` may start the gang that it is given, and must stop if it queues another. */
@@ -68,6 +70,23 @@ export class WaitingGangs {
         next === 'any' ? unlimited : Math.min(unlimited, next.limitMsMax),
       );
       if (following !== undefined) heads.push(following);
+    }
+  }
+
+  /** Like `scan`, and skips by the same rule, but in this order. Passes over the gangs that aren't queued. */
+  scanIn(order: readonly Gang[], visit: (gang: Gang) => Next): void {
+    const limitsMsMax = new Map<Lane, number>();
+    let open = this.#occupied.size;
+    for (const gang of order) {
+      if (gang.state !== 'queued') continue;
+      const { lane } = present(this.#places[gang.id], 'the place of a queued gang');
+      if ((gang.work.limitMs ?? unlimited) > (limitsMsMax.get(lane) ?? unlimited)) continue;
+      const next = visit(gang);
+      if (next === 'stop') return;
+      const limitMsMax = next === 'any' ? unlimited : next.limitMsMax;
+      limitsMsMax.set(lane, limitMsMax);
+      if (lane.find(0, Math.min(unlimited, limitMsMax)) === undefined) open -= 1;
+      if (open === 0) return;
     }
   }
 

@@ -11,10 +11,11 @@ import type { Host, Slot } from './types.ts';
 export class NodeSampler {
   readonly #hosts: readonly Host[];
   readonly #clusterSize: number;
-  readonly #columnMs: number;
+  #columnMs: number;
   readonly #cells: Uint8Array;
   #column = 0;
 
+  /** If the run lasts longer than `durationMs`, the columns widen. */
   constructor(hosts: readonly Host[], durationMs: number) {
     const length = Math.min(hosts.length, chartRowsMax);
     this.#hosts = Array.from({ length }, (_, row) => hosts[Math.floor((row * hosts.length) / length)] as Host);
@@ -25,7 +26,16 @@ export class NodeSampler {
 
   /** Call it before the clock advances to this time. */
   sampleUntil(ms: number): void {
-    for (; (this.#column + 0.5) * this.#columnMs < ms; this.#column += 1) {
+    while (chartColumns * this.#columnMs < ms - 1) {
+      this.#sample(chartColumns * this.#columnMs);
+      this.#stretch(2 * this.#columnMs);
+      this.#column = chartColumns / 2;
+    }
+    this.#sample(ms);
+  }
+
+  #sample(untilMs: number): void {
+    for (; (this.#column + 0.5) * this.#columnMs < untilMs && this.#column < chartColumns; this.#column += 1) {
       this.#hosts.forEach(({ slots }, row) => {
         let code: number = cellCodes.idle;
         for (const slot of slots) code = Math.max(code, codeOf(slot));
@@ -34,7 +44,19 @@ export class NodeSampler {
     }
   }
 
-  finish(outages: readonly Outage[], drains: readonly Drain[]): NodeChart {
+  /** Gives each column of the new width the sample that lies nearest to its middle. */
+  #stretch(columnMs: number): void {
+    const before = this.#cells.slice();
+    for (let column = 0; column < chartColumns; column++) {
+      const nearest = Math.min(this.#column - 1, Math.floor(((column + 0.5) * columnMs) / this.#columnMs));
+      for (let row = 0; row < before.length; row += chartColumns)
+        this.#cells[row + column] = before[row + Math.max(0, nearest)] as number;
+    }
+    this.#columnMs = columnMs;
+  }
+
+  finish(outages: readonly Outage[], drains: readonly Drain[], endMs: number): NodeChart {
+    this.#stretch(Math.max(1, endMs) / chartColumns);
     const cells = this.#cells;
     for (const cell of this.#cellsOf(drains)) if (cells[cell] === cellCodes.idle) cells[cell] = cellCodes.drained;
     for (const cell of this.#cellsOf(outages)) cells[cell] = cellCodes.down;

@@ -50,6 +50,8 @@ export class Pods {
   usage: Usage | null = null;
   /** The start time of the latest outage. Preemptions are attributed to that outage. */
   latestCause: number | null = null;
+  /** The tasks outside gangs that have arrived and not left. */
+  openTasks = 0;
   /** False during the initial placement before time 0, when services start instantly. */
   hasBegun = false;
   readonly #cluster: LabCluster;
@@ -105,6 +107,7 @@ export class Pods {
     const slot = newSlot({ name, number, template, group: this.#groupOf(template), task, gang: null });
     if (task !== null) this.tasks.push(task);
     slot.group?.slots.add(slot);
+    if (slot.group === null) this.openTasks += 1;
     this.slots.add(slot);
     this.pending.add(slot);
     this.availability.change(template.service, 1, 0);
@@ -251,6 +254,7 @@ export class Pods {
 
   #leave(slot: Slot): void {
     if (!this.slots.delete(slot)) return;
+    if (slot.group === null) this.openTasks -= 1;
     const { nowMs } = this.#clock;
     this.#record(slot, slot.task?.isDue(nowMs) ? 'completed' : 'left');
     slot.task?.end(nowMs, 'left');

@@ -94,6 +94,19 @@ export const waitsMsOf = (tasks: readonly Pick<Task, 'outcome' | 'startedMs' | '
     .filter(({ outcome, endedMs, arrivedMs }) => outcome !== 'never-started' || endedMs !== arrivedMs)
     .map(({ startedMs, endedMs, arrivedMs }) => (startedMs ?? endedMs ?? arrivedMs) - arrivedMs);
 
+/** From the first arrival to the last end. Undefined if the run ended first. */
+export function makespanMsOf(tasks: readonly Pick<Task, 'outcome' | 'endedMs' | 'arrivedMs'>[]): number | undefined {
+  let firstMs = Infinity;
+  let lastMs = -Infinity;
+  for (const { outcome, arrivedMs, endedMs } of tasks) {
+    if (outcome === 'never-started' && endedMs === arrivedMs) continue;
+    if (outcome === 'never-started' || outcome === 'running' || outcome === 'stuck') return undefined;
+    firstMs = Math.min(firstMs, arrivedMs);
+    lastMs = Math.max(lastMs, endedMs ?? arrivedMs);
+  }
+  return lastMs > firstMs ? lastMs - firstMs : undefined;
+}
+
 /** Computes the tasks' metrics. Call `end` on each task first. */
 export function taskMetrics(tasks: readonly TaskRecord[]): Measurement['metrics'] {
   if (tasks.length === 0) return {};

@@ -14,6 +14,8 @@ import type { Task } from './task.ts';
 
 export interface TimelineOptions {
   readonly durationMs: number;
+  /** End with the last task, if that is before the end of the duration. */
+  readonly stopsWhenDone?: boolean | undefined;
   readonly startupMs: number;
   readonly detectionMs: number;
   readonly timings: Timings;

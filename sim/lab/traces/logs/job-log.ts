@@ -1,6 +1,8 @@
 // What the readers of job logs share.
 
 import type { Emptiness, LineParser } from '../../../scenario/csv/read.ts';
+import { BadInput } from '../../../world/artefact.ts';
+import { labLimits } from '../../model/limits.ts';
 import type { Remarks } from '../remarks.ts';
 
 export interface LogFiles {
@@ -16,6 +18,10 @@ export interface LoggedJob {
   readonly runMs: number;
   readonly limitMs: number;
   readonly pods: number;
+  /** Whether each pod stands for one of the nodes that the job had. */
+  readonly hasNodes?: boolean;
+  /** A failure or a preemption ended this run, so its work was lost. */
+  readonly wasInterrupted?: boolean;
   /** Of each pod. */
   readonly cpuMilli: number;
   readonly gpus: number;
@@ -42,6 +48,11 @@ export function withinLimit(
   else if (runMs > limitMs) remarks.add('the job ran past its time limit, so its run time is cut to that');
   return { runMs: Math.min(runMs, limitMs ?? runMs), limitMs: limitMs ?? runMs };
 }
+
+export const tooManyJobs = (file: string): BadInput =>
+  new BadInput(
+    `${file} has more than ${labLimits.replicasMax} jobs, the most that the lab reads; cut it to a shorter period`,
+  );
 
 export const greatest = <T>(items: readonly T[], of: (item: T) => number): number =>
   items.reduce((most, item) => Math.max(most, of(item)), -Infinity);

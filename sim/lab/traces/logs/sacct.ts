@@ -6,7 +6,7 @@ import { BadInput } from '../../../world/artefact.ts';
 import type { SacctSource } from '../../model/csv-source.ts';
 import { labLimits } from '../../model/limits.ts';
 import { Remarks } from '../remarks.ts';
-import { dateText, greatest, withinLimit } from './job-log.ts';
+import { dateText, greatest, tooManyJobs, withinLimit } from './job-log.ts';
 import type { JobLog, LogFiles, LoggedJob } from './job-log.ts';
 import { countIn, dateIn, durationIn, isCutOff, parseCount, wholeValue } from './slurm-cells.ts';
 import { slurmTableAsCsv } from './slurm-table.ts';
@@ -24,6 +24,13 @@ const limitColumns = ['Timelimit', 'TimelimitRaw'];
 const needed = [idColumns, runColumns, [...nodeColumns, ...cpuColumns, ...tresColumns]];
 const optional = [...needed.flat(), ...limitColumns, 'Eligible', 'Start', 'Suspended', 'State', 'NodeList'];
 
+/** The states of a run that was stopped through no fault of the job, each with its short form. */
+const interruptedStates = [
+  ['NODE_FAIL', 'NF'],
+  ['PREEMPTED', 'PR'],
+  ['REQUEUED', 'RQ'],
+];
+
 /** A job as its row has it. `arrivedMs` is still a date, and `limitMs` may be Infinity. */
 interface JobRecord extends Omit<LoggedJob, 'limitMs'> {
   readonly limitMs: number | undefined;
@@ -36,7 +43,13 @@ export function readSacct(source: SacctSource, files: LogFiles): JobLog {
     if (/^\s*\{/.test(text) || !/\bsubmit\b/i.test(text)) throw lacking(file, 'a heading Submit');
     const rows: [JobRecord | string, number][] = [];
     const format = { columns: ['Submit', ...labels], optional, read: (row: Row) => recordOf(row, source) };
-    parseRows(file, slurmTableAsCsv(text), format, (record, line) => rows.push([record, line]));
+    const csv = slurmTableAsCsv(text, [...format.columns, ...optional], (reason, line) => rows.push([reason, line]));
+    let count = 0;
+    parseRows(file, csv, format, (record, line) => {
+      rows.push([record, line]);
+      if (typeof record !== 'string') count += 1;
+      if (count > labLimits.replicasMax) throw tooManyJobs(file);
+    });
     const fullest = fullestRecords(rows.map(([record]) => record).filter((record) => typeof record !== 'string'));
     for (const [record, line] of rows)
       keep(typeof record === 'string' || fullest.has(record) ? record : 'a repeated job', line);
@@ -44,11 +57,8 @@ export function readSacct(source: SacctSource, files: LogFiles): JobLog {
   const originMs = source.origin ?? -greatest(records, ({ arrivedMs }) => -arrivedMs);
   const longestMs = greatest(records, ({ runMs, limitMs = 0 }) => Math.max(runMs, limitMs === Infinity ? 0 : limitMs));
   const remarks = new Remarks();
-  const names = new Set<string>();
   const jobs = records.map(({ remarks: own, ...job }): LoggedJob => {
     for (const remark of own) remarks.add(remark);
-    if (names.has(job.name)) remarks.add('the job ran again, as after a requeue, and counts as a further job');
-    names.add(job.name);
     if (job.limitMs === Infinity) remarks.add("the job has no time limit of its own, so it gets the log's longest");
     const times = withinLimit(job.runMs, job.limitMs === Infinity ? longestMs : job.limitMs, remarks);
     return Object.assign(job, times, { arrivedMs: job.arrivedMs - originMs });
@@ -89,9 +99,22 @@ function recordOf(row: Row, source: SacctSource): JobRecord | string {
   if (/^(RUNNING|SUSPENDED|R|S)$/.test(row.text('State')) || row.text('End') === 'Unknown') {
     remarks.push('the job had not ended, so its run time is that so far');
   }
+  const state = row.text('State');
+  const ending = interruptedStates.find((names) => names.includes(state))?.[0];
+  if (ending !== undefined) remarks.push(`the run ended in ${ending}, so it counts as lost work of the log`);
   const labels = (source.labels ?? []).map((column) => [column, row.text(column)]).filter(([, value]) => value !== '');
   const hostlist = row.text('NodeList') || undefined;
-  return { name, ...times, ...size, limitMs: limitOf(row), labels: Object.fromEntries(labels), hostlist, remarks };
+  const wasInterrupted = ending !== undefined;
+  return {
+    name,
+    ...times,
+    ...size,
+    limitMs: limitOf(row),
+    labels: Object.fromEntries(labels),
+    hostlist,
+    wasInterrupted,
+    remarks,
+  };
 }
 
 function timesOf(
@@ -131,7 +154,7 @@ function limitOf(row: Row): number | undefined {
   return limitMs === 0 ? Infinity : limitMs;
 }
 
-function sizeOf(row: Row, remarks: string[]): Pick<LoggedJob, 'pods' | 'cpuMilli' | 'gpus'> | null {
+function sizeOf(row: Row, remarks: string[]): Pick<LoggedJob, 'pods' | 'hasNodes' | 'cpuMilli' | 'gpus'> | null {
   const nodes = countIn(row, columnOf(row, nodeColumns)) || tresIn(row, /^node$/);
   const cpus = countIn(row, columnOf(row, cpuColumns)) || tresIn(row, /^cpu$/);
   const isWhole = !isCutOff(row.text(columnOf(row, tresColumns)));
@@ -144,7 +167,12 @@ function sizeOf(row: Row, remarks: string[]): Pick<LoggedJob, 'pods' | 'cpuMilli
   if (nodes === 0) remarks.push('the nodes are unknown, so each CPU is a pod');
   if (cpus === 0) remarks.push('the CPUs are unknown, so each node counts as one core');
   if (gpus % pods !== 0) remarks.push("the GPUs don't divide among the nodes, so they are rounded up");
-  return { pods, cpuMilli: Math.floor((1000 * Math.max(cpus, pods)) / pods), gpus: Math.ceil(gpus / pods) };
+  return {
+    pods,
+    hasNodes: nodes > 0,
+    cpuMilli: Math.floor((1000 * Math.max(cpus, pods)) / pods),
+    gpus: Math.ceil(gpus / pods),
+  };
 }
 
 /** Sums the matching entries of a list of trackable resources, such as `cpu=8,gres/gpu=2,node=1`. */

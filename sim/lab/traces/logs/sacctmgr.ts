@@ -25,7 +25,7 @@ export function readSacctmgr(source: SacctmgrSource, files: LogFiles): readonly 
   };
   const events = files.readLines<NodeEvent>(
     file,
-    (text, keep) => parseRows(file, slurmTableAsCsv(text), format, keep),
+    (text, keep) => parseRows(file, slurmTableAsCsv(text, format.columns, keep), format, keep),
     'always',
   );
   remarks.report(file, files);
