@@ -53,12 +53,8 @@ export const metrics = {
   waitingTimeP50: { title: "Median of the tasks' waits", unit: 's', better: 'lower' },
   waitingTimeP95: { title: "95th percentile of the tasks' waits", unit: 's', better: 'lower' },
   waitingTimeMax: { title: 'Longest wait of a task', unit: 's', better: 'lower' },
-  makespan: { title: 'Time from the first arrival until the last task ends', unit: 's', better: 'lower' },
-  utilization: {
-    title: "The tasks' useful work, of the cluster's time within the makespan",
-    unit: '%',
-    better: 'higher',
-  },
+  makespan: { title: 'Makespan, from first arrival to last end', unit: 's', better: 'lower' },
+  utilization: { title: 'Useful work within the makespan', unit: '%', better: 'higher' },
 } as const;
 
 export type MetricName = keyof typeof metrics;
