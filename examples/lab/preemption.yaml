@@ -1,6 +1,6 @@
 # Does least attained service help when most jobs are short and a few are very long? The jobs are made up.
 #
-#   shoal lab preemption.yaml
+#   shoal lab preemption.yaml   # about 15 s of CPU time
 
 duration: 30d
 seeds: 5

@@ -1,6 +1,6 @@
 # A year of 2,048 nodes at 80% load: about 10,000 gangs of 1 to 512 nodes. The mix of gangs is made up.
 #
-#   shoal lab training.yaml
+#   shoal lab training.yaml   # about 16 s of CPU time on an idle machine
 
 duration: 365d
 seeds: 1

@@ -1,6 +1,6 @@
 # How much do placement and timings matter when whole zones fail? Needs no download.
 #
-#   shoal lab zones.yaml
+#   shoal lab zones.yaml   # about 25 s of CPU time
 
 duration: 30d
 seeds: 10

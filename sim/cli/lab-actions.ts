@@ -18,7 +18,7 @@ import { reportText } from '../lab/results/blocks.ts';
 import type { Run } from '../lab/results/compare.ts';
 import { writeDetails } from '../lab/results/details.ts';
 import { setAsideEarlier } from '../lab/results/earlier.ts';
-import { studyPage } from '../lab/results/page.ts';
+import { studyPage } from '../lab/report/page.ts';
 import { forgetResult, parseResult, savedResult, saveResult } from '../lab/results/store.ts';
 import { compareRankings, fullRun } from '../lab/verify/verify.ts';
 import { plural, printable } from '../scenario/output/table.ts';

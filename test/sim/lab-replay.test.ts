@@ -10,7 +10,7 @@ import { writeLogStudy } from '../../sim/lab/experiment/log-study.ts';
 import { queueCurve, valuesOn } from '../../sim/lab/model/queue-curve.ts';
 import { inputLines, writeResults } from '../../sim/lab/report.ts';
 import { reportText } from '../../sim/lab/results/blocks.ts';
-import { studyPage } from '../../sim/lab/results/page.ts';
+import { studyPage } from '../../sim/lab/report/page.ts';
 import { executeRun } from '../../sim/lab/run.ts';
 import { kill, load, play } from './lab-study.ts';
 

@@ -6,13 +6,13 @@ import type { TaskGroup } from '../model/outcomes.ts';
 import { table } from './blocks.ts';
 import type { Table } from './blocks.ts';
 import type { RunResult } from './compare.ts';
-import { logName } from './logged.ts';
 import { meanOf } from './statistics.ts';
 import { figure, runColumns } from './text.ts';
 
 type Group = TaskGroup & { readonly policy: string };
 
 const statistics = ['mean', 'p50', 'p95', 'max'] as const;
+export const logName = '(the log)';
 
 const groupsOf = (runs: readonly RunResult[]): Group[] =>
   runs.flatMap(({ policy, taskSummary }) => (taskSummary?.groups ?? []).map((group) => ({ ...group, policy })));

@@ -8,9 +8,8 @@ import type { Experiment } from '../experiment/load.ts';
 import { tracedFor } from '../experiment/windows.ts';
 import { queueCurve } from '../model/queue-curve.ts';
 import type { Replica } from '../model/types.ts';
-import type { RunResult } from './compare.ts';
-
-export const logName = '(the log)';
+import type { RunResult } from '../results/compare.ts';
+import { logName } from '../results/task-tables.ts';
 
 /** One result for each window that these runs of one case replay, or one for the whole log. None without a log. */
 export function loggedResults(experiment: Experiment, runs: readonly RunResult[]): RunResult[] {

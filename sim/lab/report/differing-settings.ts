@@ -2,9 +2,9 @@
 
 import { flatten } from '../experiment/settings.ts';
 import type { Study } from '../experiment/study.ts';
-import { table } from './blocks.ts';
-import type { Block } from './blocks.ts';
-import type { RunResult } from './compare.ts';
+import { table } from '../results/blocks.ts';
+import type { Block } from '../results/blocks.ts';
+import type { RunResult } from '../results/compare.ts';
 
 /** `runs` are those of one case. A sweep's policies are compared at each of its values, and shown with all of them. */
 export function differingSettings({ spec, points }: Study, runs: readonly RunResult[]): Block[] {

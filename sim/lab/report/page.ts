@@ -5,7 +5,7 @@ import type { Content } from '../../scenario/output/html.ts';
 import { plural } from '../../scenario/output/table.ts';
 import type { Study } from '../experiment/study.ts';
 import { version } from '../model/version.ts';
-import type { Block } from './blocks.ts';
+import type { Block } from '../results/blocks.ts';
 
 /** Plots bring their own white ground, so their text stays dark in a dark theme too. */
 const style = html`<style>

@@ -2,11 +2,11 @@
 
 import type { MetricName } from '../model/metrics.ts';
 import { sizeClassName } from '../model/outcomes.ts';
-import { table } from './blocks.ts';
-import type { Block } from './blocks.ts';
-import type { RunResult } from './compare.ts';
-import { meanOf } from './statistics.ts';
-import { meanText } from './task-tables.ts';
+import { table } from '../results/blocks.ts';
+import type { Block } from '../results/blocks.ts';
+import type { RunResult } from '../results/compare.ts';
+import { meanOf } from '../results/statistics.ts';
+import { meanText } from '../results/task-tables.ts';
 
 type Runs = readonly RunResult[];
 
