@@ -53,13 +53,21 @@ export function startChecks(cluster: AnyCluster, scenario: Scenario): Checks {
     return history.livesOf(pod).some(({ startMs, isOver }) => !isOver && isUndecided(startMs));
   }
 
-  const areAllReady = (): boolean => !list<Pod>(cluster.state(), resources.pods).some(isStarting);
+  /** By uid. One that is ready only for moments of a crash loop mustn't hold up the clock again and again. */
+  const awaited = new Set<string>();
+  const startingUids = (): string[] =>
+    list<Pod>(cluster.state(), resources.pods)
+      .filter(isStarting)
+      .map(({ metadata }) => metadata.uid);
+  const areAllReady = (): boolean => startingUids().length === 0;
 
   return {
     history,
     record,
     async awaitPrograms() {
-      if (!isOn || areAllReady()) return false;
+      const uids = isOn ? startingUids() : [];
+      if (uids.every((uid) => awaited.has(uid))) return false;
+      for (const uid of uids) awaited.add(uid);
       const leftMs = firstStartMs + scenarioLimits.setupMsMax - cluster.nowMs();
       await waitUntil(cluster, areAllReady, Math.min(leftMs, scenarioLimits.programStartMsMax));
       return areAllReady();
