@@ -51,6 +51,10 @@ export const features = {
   'health-check-ports': { level: 8, help: 'A Service gets its `healthCheckNodePort` in the write that asks for one.' },
   'image-store': { level: 3, help: 'The image store.' },
   ipv6: { level: 6, help: '[IPv6](../guides/ipv6.md), once an administrator turns it on.' },
+  'joint-snapshots': {
+    level: 10,
+    help: "Restore points and backups take a project's volumes [at one instant](backups.md#one-instant), or record the gap.",
+  },
   'kept-logs': {
     level: 6,
     help: "Reading the logs of a compose project's ended containers, and why each service last ended.",

@@ -86,7 +86,7 @@ const containersOf = ({ spec }: Pod): readonly unknown[] => [
   ...listAt(spec, 'initContainers'),
 ];
 
-const freezes = ({ command }: BackupHook): boolean => /\b(fsfreeze|xfs_freeze)\b/.test(command.join(' '));
+export const freezes = ({ command }: BackupHook): boolean => /\b(fsfreeze|xfs_freeze)\b/.test(command.join(' '));
 
 /** Any other path of a container may lie on the file system that also holds the peer's log. */
 function namesOnlyReplicatedMounts(pod: Pod, hook: BackupHook, isReplicated: (claim: string) => boolean): boolean {

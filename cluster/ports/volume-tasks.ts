@@ -3,7 +3,7 @@
 import type { ForeignSource, Repository, Saved, Snapshot } from '../objects/records/backups/volume-task.ts';
 import type { TaskProgress } from '../objects/records/backups/task-progress.ts';
 
-/** The default session. Only the tasks of restore points use other sessions, whose numbers are small and get reused. */
+/** The default session. Only restore points and joint snapshots use other sessions, whose numbers are small and get reused. */
 export const mainSession = 0;
 
 /** Calls within one session are made one at a time. Sessions don't survive a restart of the peer. */
@@ -22,6 +22,9 @@ export interface VolumeTasksPort {
 
 export type TaskCall =
   | PrecopyCall
+  | StageCall
+  | PauseCall
+  | ResumeCall
   | CaptureCall
   | FinishSnapshotCall
   | UploadCall
@@ -41,12 +44,39 @@ export interface PrecopyCall {
   readonly repository?: Repository | null;
 }
 
+/**
+ * Does all that can be done before a joint snapshot's pause: it catches up with a local volume, or allocates the image
+ * of a replicated one. It may be repeated.
+ */
+export interface StageCall {
+  readonly call: 'stage';
+  readonly repository: Repository;
+  readonly source: { readonly kind: 'local' | 'replicated'; readonly handle: string };
+}
+
+/** Replies once the containers have stopped. They go on at `resume`, at the session's end or at the limit. */
+export interface PauseCall {
+  readonly call: 'pause';
+  readonly containers: readonly string[];
+  readonly pauseMsMax: number;
+}
+
+/** Fails unless the session's pause has lasted until now. Replies with `pausedMs`. Without a pause, it does nothing. */
+export interface ResumeCall {
+  readonly call: 'resume';
+}
+
 /** Takes a snapshot on this node, after checking that the repository can be used. */
 export interface CaptureCall {
   readonly call: 'capture';
   readonly repository: Repository;
   /** Those of the upload, with the claim first. A local claim that has no room for a copy is sent at once. */
   readonly tags?: readonly string[];
+  /**
+   * It follows `stage`, and another session has paused the pods. It only fixes the instant, and replies with
+   * `isCopying`. After that reply or an interruption, an ordinary capture may take its place.
+   */
+  readonly isStaged?: boolean;
   readonly source:
     /** The containers are paused for the end of the copy. With a limit of 0 it is neither paused nor copied. */
     | {
@@ -103,8 +133,16 @@ export interface CopyCall {
 }
 
 export type TaskReply =
-  /** `isLive`: the capture made no full copy, so the upload reads from the volume. */
-  | { readonly ok: true; readonly saved?: Saved; readonly isLive?: boolean; readonly isCopying?: boolean }
+  | {
+      readonly ok: true;
+      readonly saved?: Saved;
+      /** The capture made no full copy, so the upload reads from the volume. */
+      readonly isLive?: boolean;
+      readonly isCopying?: boolean;
+      /** `precopy` or `stage` has found no room for a full copy. */
+      readonly lacksRoom?: boolean;
+      readonly pausedMs?: number;
+    }
   /** `isInterrupted`: the snapshot was lost while it was sent, so another must be taken. */
   | {
       readonly ok: false;

@@ -31,6 +31,8 @@ export interface BackupPlan {
   /** These two are absent before release 0.5.0. */
   readonly cluster?: ClusterIdentity;
   readonly claims?: readonly PlannedClaim[];
+  /** The cluster accepts a `JointRequest`. */
+  readonly takesJointly?: boolean;
 }
 
 export interface PlannedClaim extends UnsavedClaim {

@@ -3,6 +3,7 @@
 import { count, flag, having, listOf, oneOf, optional, orNull, text } from '../objects/values/shape.ts';
 import type { Shape } from '../objects/values/shape.ts';
 import { timeMsMax } from '../objects/values/time.ts';
+import { jointProgress } from '../objects/records/backups/volume-task.ts';
 import { progressSteps } from '../objects/records/backups/task-progress.ts';
 import { isSnapshotRoom } from '../objects/records/backups/backup-margins.ts';
 
@@ -104,6 +105,8 @@ export const isTaskProgress = having({
   isCopying: optional(flag),
   lacksRoom: optional(flag),
   lacksRestic: optional(flag),
+  reached: optional(oneOf(...jointProgress)),
+  pausedMs: optional(count),
   message: text,
   finishedAt: optional(text),
   warnings: optional(listOf(text)),

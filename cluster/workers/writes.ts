@@ -155,6 +155,8 @@ const rules = new Map([
       'warnings',
       'precopy',
       'progress',
+      'reached',
+      'pausedMs',
     ],
     allows: allowsTask,
   }),

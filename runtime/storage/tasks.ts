@@ -49,13 +49,11 @@ const program = join(import.meta.dirname, 'tasks', `main${extname(import.meta.fi
 
 export function createVolumeTasks({ dir, thresholds, pidsOf, deliver }: VolumeTasksOptions): VolumeTasksPort {
   const sessions = new Map<number, Session>();
-  // A session's end also removes what an earlier one has left.
+  // A session's end also resumes what an earlier one has paused, and removes what it has left.
   for (const id of sessionsWithScratch(dir)) startSession(dir, id).end();
   return {
     call(op, call, id = mainSession) {
-      const source = call.call === 'capture' ? call.source : null;
-      const findPids = (): Pids =>
-        source?.kind === 'local' && source.pauseMsMax > 0 ? source.containers.map(pidsOf) : [];
+      const findPids = (): Pids => containersToPause(call).map(pidsOf);
       const session = sessions.get(id) ?? startSession(dir, id);
       sessions.set(id, session);
       session.send({ call, pids: findPids(), thresholds, isInteractive: true }, findPids, (event) =>
@@ -69,6 +67,12 @@ export function createVolumeTasks({ dir, thresholds, pidsOf, deliver }: VolumeTa
     progress: (id) => sessions.get(id)?.progress() ?? null,
     guardThaw: (volumes, hooksMs) => guardThaw(dir, volumes, hooksMs),
   };
+}
+
+function containersToPause(call: TaskCall): readonly string[] {
+  if (call.call === 'pause') return call.containers;
+  if (call.call !== 'capture' || call.source.kind !== 'local') return [];
+  return call.source.pauseMsMax > 0 ? call.source.containers : [];
 }
 
 interface Session {

@@ -59,6 +59,23 @@ step('a backup has the data of its instant, although the volume is overwritten i
   assert.equal([readFileSync(join(path, 'file'), 'utf8'), snapshot.damage], ['before', undefined]);
 });
 
+step('a staged snapshot fixes its instant at the capture, and another may take its place', async () => {
+  const session = createSession(dir, signal);
+  const run = (call) => session.run({ call, pids: [] });
+  for (const call of ['stage', 'stage']) assert.equal(await run({ ...capture, call }), { ok: true });
+  assert.not.ok(await hasSnapshot());
+  await withSlowCopies(() => run({ ...capture, isStaged: true }));
+  assert.ok(await hasSnapshot());
+  await writeFile(file, 'second', { flush: true, flag: 'r+' });
+  await run(capture);
+  await run({ call: 'finish-snapshot' });
+  const { snapshot } = (await run({ call: 'upload', claim: 'default/data' })).saved;
+  const path = join(dir, 'restored');
+  await run({ call: 'restore', repository, snapshot, target: { path } });
+  await session.close();
+  assert.is(readFileSync(join(path, 'file'), 'utf8'), 'second');
+});
+
 step('the next session removes the snapshot of one that was killed', async () => {
   const program = `
     const { createSession } = await import('${import.meta.resolve('../../runtime/storage/tasks/session.ts')}');

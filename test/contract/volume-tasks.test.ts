@@ -338,6 +338,86 @@ asRoot('a local claim that leaves no room for a copy is saved as of one instant'
   }),
 );
 
+asRoot("a local claim is saved although a hook's dump takes the room for its open database", () =>
+  withNode(async ({ dir, volume, call, repository }) => {
+    // The floor of this disk is 16 MiB.
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=44m', 'tmpfs', join(dir, 'volumes')]);
+    mkdirSync(volume('old'));
+    const write = (command) => execFileSync('sh', ['-ec', command], { cwd: volume('old') });
+    write('yes | head -c 10000000 >db');
+    try {
+      assert.equal(await call({ call: 'precopy', handle: 'old', repository }), { ok: true });
+      write('yes | head -c 7000000 >dump; echo >>db');
+      const source = { kind: 'local', handle: 'old', containers: [], pauseMsMax: 60_000 };
+      assert.equal(await call({ call: 'stage', repository, source }), { ok: true, lacksRoom: true });
+      assert.equal(await call({ call: 'capture', repository, source, tags: ['default/data'] }), { ok: true });
+      assert.is((await call({ call: 'upload', claim: 'default/data' })).saved.snapshot.bytes, 17_000_001);
+    } finally {
+      execFileSync('umount', ['--lazy', join(dir, 'volumes')]);
+    }
+  }),
+);
+
+const isStopped = ({ pid }) => /\) T /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
+
+function withSleeper(body) {
+  const sleeper = spawn('sleep', ['600']);
+  const pause = { call: 'pause', containers: [String(sleeper.pid)], pauseMsMax: 600_000 };
+  return withNode((node) => body({ ...node, sleeper, pause })).finally(() => sleeper.kill('SIGKILL'));
+}
+
+needingRestic('a pause lasts until it is ended or reaches its limit, and then does not count', () =>
+  withSleeper(async ({ call, sleeper, pause }) => {
+    assert.equal([await call(pause), isStopped(sleeper)], [{ ok: true }, true]);
+    assert.equal([(await call({ call: 'resume' })).ok, isStopped(sleeper)], [true, false]);
+    // A busy machine may reach the limit before the reply.
+    const begun = await call({ ...pause, pauseMsMax: 300 });
+    await until('the limit', () => !isStopped(sleeper), 60_000);
+    assert.is((begun.ok ? await call({ call: 'resume' }) : begun).message, 'the pause reached its limit of 0.3s');
+  }),
+);
+
+needingRestic('a peer that starts resumes what a killed session has left paused', () =>
+  withSleeper(async ({ dir, sleeper, pause }) => {
+    const program = join(import.meta.dirname, '../../runtime/storage/tasks/main.ts');
+    const session = spawn(process.execPath, [program, dir, '1']);
+    session.stdin.write(`${JSON.stringify({ call: pause, pids: [[sleeper.pid]] })}\n`);
+    await once(session.stdout, 'data');
+    session.kill('SIGKILL');
+    await once(session, 'exit');
+    assert.ok(isStopped(sleeper));
+    createVolumeTasks({ dir, pidsOf: () => [], deliver() {} });
+    await until('the next session', () => !existsSync(join(dir, 'volumes/shoal-snapshot-1')), 60_000);
+    assert.not.ok(isStopped(sleeper));
+  }),
+);
+
+needingRestic('a staged snapshot has its instant, unless a capture in turn takes its place', () =>
+  withNode(async ({ volume, call, repository }) => {
+    const write = (command) => execFileSync('sh', ['-ec', command], { cwd: volume('old') });
+    const source = { kind: 'local', handle: 'old', containers: [], pauseMsMax: 60_000 };
+    const copy = volume('shoal-snapshot/old/data');
+    for (const bytes of [1, 9_000_000]) {
+      write(`head -c ${bytes} /dev/zero >large`);
+      for (const last of [{ call: 'finish-snapshot' }, { call: 'capture', repository, source }]) {
+        assert.equal(await call({ call: 'stage', repository, source }), { ok: true });
+        write('echo before >>file; touch passing');
+        const before = listing(volume('old'));
+        assert.equal(await call({ call: 'capture', repository, source, isStaged: true }), {
+          ok: true,
+          isCopying: true,
+        });
+        const copiedAtMs = statSync(join(copy, 'large')).ctimeMs;
+        write('echo after >>file; rm passing');
+        assert.equal(await call(last), { ok: true });
+        if (bytes > 1 && hasReliableChangeTimes(copy))
+          assert.is(statSync(join(copy, 'large')).ctimeMs, copiedAtMs, 'the large file was copied again');
+        assert.is(listing(copy), last.call === 'capture' ? listing(volume('old')) : before);
+      }
+    }
+  }),
+);
+
 asRoot('a local claim is saved although the disk lacks the inodes for a copy', () =>
   withNode(async ({ dir, volume, call, repository }) => {
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64m,nr_inodes=200', 'tmpfs', join(dir, 'volumes')]);

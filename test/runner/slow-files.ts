@@ -50,6 +50,7 @@ const scenarios = [
   'namesake',
   'namespace-restore',
   'notifications',
+  'one-instant',
   'operator-failover',
   'own-routes',
   'owners-week',

@@ -1,8 +1,15 @@
 // Keeps a supervised actor for each of this node's volume tasks, and lets them work one at a time. Only the tasks of
-// restore points run concurrently with the others, each in a session of its own.
+// restore points and joint snapshots run concurrently with the others, each in a session of its own.
 
 import { keyOf } from '../../../cluster/objects/objects.ts';
-import { claimText, isFinished, isOfClaim, volumeTasks } from '../../../cluster/objects/records/backups/volume-task.ts';
+import {
+  claimText,
+  isConcurrent,
+  isFinished,
+  isOfClaim,
+  isPause,
+  volumeTasks,
+} from '../../../cluster/objects/records/backups/volume-task.ts';
 import type { Task } from '../../../cluster/objects/records/backups/volume-task.ts';
 import { mainSession } from '../../../cluster/ports/volume-tasks.ts';
 import { get, list } from '../../../cluster/state/query.ts';
@@ -16,6 +23,7 @@ import type { Agent } from '../agent.ts';
 import { jobOf } from './jobs.ts';
 import { taskMachine } from './machine.ts';
 import type { Turn } from './machine.ts';
+import { pauseMachine } from './pause-machine.ts';
 import { quiesceMachine } from './quiesce-machine.ts';
 
 interface TaskActor {
@@ -36,7 +44,7 @@ export function createVolumeTaskAgent(services: PeerServices): Agent | null {
   const isTaken = (session: number): boolean => [...sessions.values()].includes(session);
 
   function sessionFor(task: Task): number {
-    if (!('point' in task)) return mainSession;
+    if (!isConcurrent(task)) return mainSession;
     let session = mainSession + 1;
     while (isTaken(session)) session += 1;
     return session;
@@ -63,10 +71,15 @@ export function createVolumeTaskAgent(services: PeerServices): Agent | null {
     const id = `volume-tasks/${task.action}-${uid.slice(0, 8)}`;
     // A restarted actor must see whether its task has begun.
     const current = get<Task>(own.state(), key) ?? task;
-    const actor =
-      current.action === 'quiesce'
-        ? startRoot(quiesceMachine, { id, clock: own.clock, input: { services: own, key, task: current } })
-        : startRoot(taskMachine, { id, clock: own.clock, input: { services: own, key, uid, turn } });
+    const { clock } = own;
+    function start(): { send(event: { type: 'review' }): void; stop(): void } {
+      if (isPause(current))
+        return startRoot(pauseMachine, { id, clock, input: { services: own, key, task: current, turn } });
+      if (current.action === 'quiesce')
+        return startRoot(quiesceMachine, { id, clock, input: { services: own, key, task: current } });
+      return startRoot(taskMachine, { id, clock, input: { services: own, key, uid, turn } });
+    }
+    const actor = start();
     return {
       review: () => actor.send({ type: 'review' }),
       stop() {

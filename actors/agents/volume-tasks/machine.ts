@@ -7,9 +7,9 @@ import { and, assertEvent, assign, fromCallback, not, raise, setup } from 'xstat
 import type { EventObject } from 'xstate';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
-import { hasLastingSnapshot, isFinished, isWithNode } from '../../../cluster/objects/records/backups/volume-task.ts';
-import type { Task } from '../../../cluster/objects/records/backups/volume-task.ts';
-import type { ContainerFact } from '../../../cluster/ports.ts';
+import { isFinished, isPastInstant, isWithNode } from '../../../cluster/objects/records/backups/volume-task.ts';
+import type { Joint, JointProgress, Task } from '../../../cluster/objects/records/backups/volume-task.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../core/services.ts';
 import { hasLostCopy, jobOf } from './jobs.ts';
@@ -17,6 +17,8 @@ import type { Job } from './jobs.ts';
 import * as steps from './steps.ts';
 import type { Attempt, Change, Step, StepEvent } from './steps.ts';
 import { reportProgress } from './progress.ts';
+import { hasNewWriter, noWriters, podsOf, withIdlePods } from './writers.ts';
+import type { Writers } from './writers.ts';
 
 /** A task's lock on a session of the `VolumeTasksPort`. Only one task uses a session at a time. */
 export interface Turn {
@@ -37,7 +39,7 @@ interface Input {
 interface Context extends Input {
   /** The task as the attempt found it, and what it works on. */
   readonly begun: Pick<Attempt, 'task' | 'job'> | null;
-  readonly containers: readonly ContainerFact[];
+  readonly writers: Writers;
   readonly mountPath: string | null;
   /** What the current state writes to the task. */
   readonly change: Change | null;
@@ -65,6 +67,16 @@ function latest(context: Context): Task | null {
 const jobNow = ({ services }: Context, task: Task | null): Job | null =>
   task && jobOf(services.state(), task, services.self.name);
 
+function jointOf(context: Context): Joint | undefined {
+  const task = latest(context);
+  return task?.action === 'backup' ? task.joint : undefined;
+}
+
+const podsNow = ({ services, begun }: Context): readonly Pod[] =>
+  begun === null ? [] : podsOf(services, steps.claimsOf(begun.task));
+
+const lacksRoom = (event: Event): boolean => event.type === 'succeeded' && event.lacksRoom === true;
+
 /** A step's late answer is dropped once its state has been left. */
 const actorOf = (step: Step) =>
   fromCallback<EventObject, Context>(({ input, sendBack }) => {
@@ -82,6 +94,7 @@ const chart = setup({
       reportProgress(input.services, input.turn.session, () => latest(input)),
     ),
     precopy: actorOf(steps.precopy),
+    stage: actorOf(steps.stage),
     capture: actorOf(steps.capture),
     finishSnapshot: actorOf(steps.finishSnapshot),
     transfer: actorOf(steps.transfer),
@@ -115,10 +128,11 @@ const chart = setup({
     isExhausted: ({ context }) => (context.begun?.task.attempts ?? 0) >= volumeTaskLimits.attemptsMax,
     isPastHooks: ({ context: { begun } }) =>
       begun?.task.action === 'backup' && begun.task.hasHooks === true && begun.task.phase === 'uploading',
-    // Whether it is too late to retake a restore point's snapshot. The deployment that requested the point may have
-    // continued since the first snapshot, and migrated the data.
-    isPastPoint: ({ context: { begun } }) =>
-      begun?.task.action === 'backup' && begun.task.point !== undefined && hasLastingSnapshot(begun.task),
+    isPastInstant: ({ context: { begun } }) => begun?.task.action === 'backup' && isPastInstant(begun.task),
+    mayStage: ({ context }) => jointOf(context)?.step === 'staging',
+    mayFix: ({ context }) => jointOf(context)?.step === 'fixing',
+    isKept: ({ context }) => jointOf(context)?.step === 'kept',
+    isInTurn: ({ context }) => jointOf(context) === undefined,
     isPoint: ({ context: { begun } }) => begun?.task.action === 'backup' && begun.task.point !== undefined,
     isCopying: ({ context }) => context.isCopying,
     mayUpload: ({ context }) => {
@@ -128,13 +142,18 @@ const chart = setup({
     pausesPods: ({ context: { begun } }) =>
       begun?.task.action === 'backup' && begun.job.kind === 'local' && begun.task.pauseMsMax > 0,
     hasNewContainer: ({ context, event }) =>
-      event.type === 'listed' && event.containers.some(({ id }) => !context.containers.some((old) => old.id === id)),
+      event.type === 'listed' && hasNewWriter(context.writers, podsNow(context), event.containers),
   },
   actions: {
     begin: assign(({ context }) => {
       const task = stored(context);
       const job = jobNow(context, task);
-      return { begun: task && job && { task, job }, containers: [], mountPath: null, restMs: volumeTaskLimits.retryMs };
+      return {
+        begun: task && job && { task, job },
+        writers: noWriters,
+        mountPath: null,
+        restMs: volumeTaskLimits.retryMs,
+      };
     }),
     // During a precopy, a move learns which pods were stopped, and an early copy becomes part of a restore point.
     refreshTask: assign(({ context }) => {
@@ -144,7 +163,11 @@ const chart = setup({
     }),
     takeTurn: ({ context }) => context.turn.take(),
     releaseTurn: ({ context }) => context.turn.release(),
-    noteContainers: assign(({ event }) => (event.type === 'listed' ? { containers: event.containers } : {})),
+    noteContainers: assign(({ context, event }) => {
+      assertEvent(event, 'listed');
+      return { writers: withIdlePods({ ...noWriters, containers: event.containers }, podsNow(context)) };
+    }),
+    noteIdlePods: assign(({ context }) => ({ writers: withIdlePods(context.writers, podsNow(context)) })),
     noteMount: assign(({ event }) => (event.type === 'mounted' ? { mountPath: event.path } : {})),
     noteSnapshot: assign({
       isLive: ({ event }) => event.type === 'succeeded' && event.isLive === true,
@@ -153,7 +176,9 @@ const chart = setup({
     noteCaptured: assign(({ context }) => ({ change: steps.captured(context.isLive, context.isCopying) })),
     noteFullCopy: assign({ change: () => steps.captured(false) }),
     noteLostPoint: assign({ change: () => steps.failed('its snapshot was lost before it was uploaded') }),
-    notePrecopied: assign({ change: () => steps.precopied }),
+    notePrecopied: assign(({ event }) => ({ change: steps.precopied(lacksRoom(event)) })),
+    noteStaged: assign(({ event }) => ({ change: steps.reached(lacksRoom(event) ? 'no-room' : 'staged') })),
+    noteReached: assign((_, progress: JointProgress) => ({ change: steps.reached(progress) })),
     noteCopied: assign({ change: () => steps.advanced('copied') }),
     noteRestored: assign({ change: () => steps.restored }),
     noteSaved: assign(({ event }) => (event.type === 'succeeded' ? { change: steps.saved(event.saved) } : {})),
@@ -201,16 +226,47 @@ const precopying = chart.createStateConfig({
     announcing: { ...writing, entry: 'notePrecopied', on: { written: 'waiting' } },
     // The session keeps the copy, while the leader has the hooks run or the pods stopped.
     waiting: {
+      id: 'precopied',
       entry: raise({ type: 'review' }),
       on: {
-        review: {
-          guard: and(['holdsMountEpoch', 'isRunning', not('awaitsOthers')]),
-          target: 'ready',
-          actions: 'refreshTask',
-        },
+        review: [
+          {
+            guard: and(['holdsMountEpoch', 'isRunning', not('awaitsOthers')]),
+            target: 'ready',
+            actions: 'refreshTask',
+          },
+          { guard: and(['holdsMountEpoch', 'mayStage']), target: '#joining', actions: 'refreshTask' },
+        ],
       },
     },
     ready: { always: [{ guard: 'isMove', target: '#moving' }, { target: '#backingUp' }] },
+  },
+});
+
+/** This volume's part of a joint snapshot. If the leader gives that up, the session keeps its copy for a turn of its own. */
+const joining = chart.createStateConfig({
+  id: 'joining',
+  initial: 'staging',
+  states: {
+    staging: { invoke: { src: 'stage', input }, on: { succeeded: { target: 'announcing', actions: 'noteStaged' } } },
+    announcing: { ...writing, on: { written: 'waiting' } },
+    waiting: {
+      entry: raise({ type: 'review' }),
+      on: {
+        review: [
+          { guard: 'isInTurn', target: '#precopied' },
+          { guard: and(['holdsMountEpoch', 'mayFix']), target: 'fixing' },
+        ],
+      },
+    },
+    fixing: { invoke: { src: 'capture', input }, on: { succeeded: 'confirming', interrupted: 'missing' } },
+    // Once this write has committed, this node has seen every change of epoch up to the instant.
+    confirming: {
+      ...writing,
+      entry: { type: 'noteReached', params: 'fixed' },
+      on: { written: [{ guard: 'holdsMountEpoch', target: '#fixed' }, { target: '#resting' }] },
+    },
+    missing: { ...writing, entry: { type: 'noteReached', params: 'missed' }, on: { written: '#precopied' } },
   },
 });
 
@@ -284,7 +340,7 @@ export const taskMachine = chart.createMachine({
   context: ({ input: given }) => ({
     ...given,
     begun: null,
-    containers: [],
+    writers: noWriters,
     mountPath: null,
     change: null,
     isLive: false,
@@ -324,7 +380,7 @@ export const taskMachine = chart.createMachine({
             { guard: 'isRestore', target: 'working.restoring' },
             { guard: 'isExhausted', target: 'reporting', actions: 'noteExhaustion' },
             { guard: 'isPastHooks', target: 'reporting', actions: 'noteLostSnapshot' },
-            { guard: 'isPastPoint', target: 'reporting', actions: 'noteLostPoint' },
+            { guard: 'isPastInstant', target: 'reporting', actions: 'noteLostPoint' },
             { guard: 'hasPrecopy', target: 'working.precopying' },
             { guard: 'isBackup', target: 'working.backingUp' },
             { guard: 'isMove', target: 'working.moving' },
@@ -334,8 +390,25 @@ export const taskMachine = chart.createMachine({
         // The work is void if the volume stops being what it was. After these states it no longer matters.
         working: {
           initial: 'backingUp',
-          on: { review: { guard: not('holdsMountEpoch'), target: '#resting' } },
-          states: { precopying, backingUp, restoring, moving },
+          on: {
+            review: [
+              { guard: not('holdsMountEpoch'), target: '#resting' },
+              { guard: 'pausesPods', actions: 'noteIdlePods' },
+            ],
+          },
+          states: { precopying, joining, backingUp, restoring, moving },
+        },
+        // The snapshot counts only if the pause has lasted on every node, which the leader finds out.
+        fixed: {
+          id: 'fixed',
+          entry: raise({ type: 'review' }),
+          on: {
+            review: [
+              { guard: 'isSuperseded', target: '#resting' },
+              { guard: 'isKept', target: 'finishingSnapshot' },
+              { guard: 'isInTurn', target: '#precopied' },
+            ],
+          },
         },
         finishingSnapshot: {
           id: 'finishingSnapshot',

@@ -58,7 +58,7 @@ const chart = setup({
     })),
     pre: step(({ services, task }, done) => runHooks(services, task, 'pre', done)),
     post: step(({ services, task }, done) => runHooks(services, task, 'post', done)),
-    sync: step(({ services, task }, done) => syncVolume(services, task, done)),
+    sync: step(({ services, task }, done) => syncVolume(services, task.volume, done)),
     thawGuard: fromCallback<EventObject, Context>(({ input: { services, task } }) => {
       const hooksMs = task.hooks.reduce((sum, { timeoutMs }) => sum + timeoutMs, 0);
       return services.host?.ports.volumeTasks?.guardThaw?.(task.freezable, hooksMs);

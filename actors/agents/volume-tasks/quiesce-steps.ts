@@ -51,7 +51,7 @@ function runHook(services: PeerServices, hook: BackupHook, done: (failure: strin
   });
 }
 
-export function syncVolume({ host }: PeerServices, { volume }: QuiesceTask, done: Done): void {
+export function syncVolume({ host }: PeerServices, volume: string | null, done: Done): void {
   if (volume === null || host?.ports.replicatedStorage === undefined) return done(fine);
   const { syncMsMax } = volumeTaskLimits;
   const op = host.expect('replicatedStorage', syncMsMax, (reply) => {

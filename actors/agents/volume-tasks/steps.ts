@@ -8,14 +8,15 @@ import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import {
   claimText,
   finished,
-  hasLastingSnapshot,
   isOfClaim,
+  isPastInstant,
   restoredAnnotation,
   volumeTasks,
   withoutProgress,
 } from '../../../cluster/objects/records/backups/volume-task.ts';
 import type {
   BackupTask,
+  JointProgress,
   Saved,
   Task,
   TaskPhase,
@@ -25,18 +26,19 @@ import type { ContainerFact } from '../../../cluster/ports.ts';
 import type { TaskCall } from '../../../cluster/ports/volume-tasks.ts';
 import { supports } from '../../../cluster/state/level.ts';
 import type { State } from '../../../cluster/state/state.ts';
-import { boundVolumeOf, claimOfTask, podsUsing } from '../../../cluster/state/backups/volume-tasks.ts';
+import { boundVolumeOf, claimOfTask } from '../../../cluster/state/backups/volume-tasks.ts';
 import { recordOf } from '../../../cluster/state/volumes/replicated-volumes.ts';
 import type { PeerServices } from '../../core/services.ts';
 import type { Job } from './jobs.ts';
+import { podsOf, runningIds } from './writers.ts';
+import type { Claims, Writers } from './writers.ts';
 
 export interface Attempt {
   readonly services: PeerServices;
   readonly task: Task;
   readonly job: Job;
   readonly session: number;
-  /** The claim's containers before the snapshot. */
-  readonly containers: readonly ContainerFact[];
+  readonly writers: Writers;
   /** Where the replicated volume that is being filled is mounted. */
   readonly mountPath: string | null;
 }
@@ -56,6 +58,8 @@ export type StepEvent =
       readonly saved?: Saved | undefined;
       readonly isLive?: boolean | undefined;
       readonly isCopying?: boolean | undefined;
+      readonly lacksRoom?: boolean | undefined;
+      readonly pausedMs?: number | undefined;
     }
   | ({ readonly type: 'failed'; readonly problem: string } & Shortages)
   /** Nothing is wrong, but the attempt has to start again. */
@@ -74,10 +78,10 @@ export function write(services: PeerServices, task: Task | null, change: Change 
 export const claim: Step = ({ services, task }, answer) => write(services, task, claimed, answer);
 
 /** Those of the claim's pods that have been started, whether or not they still run. */
-export const listContainers: Step = ({ services, task }, answer) =>
+export const listContainers = ({ services, task }: Pick<Attempt, 'services' | 'task'>, answer: Answer): void =>
   services.runtime({ call: 'list' }, (result) => {
     if (!result.ok) return answer({ type: 'failed', problem: result.failure.message });
-    const pods = isOfClaim(task) ? podsUsing(services.state(), task.claim) : [];
+    const pods = podsOf(services, claimsOf(task));
     const uids = new Set([
       ...pods.map(({ metadata }) => metadata.uid),
       ...(task.action === 'move' ? task.stopping : []),
@@ -85,6 +89,12 @@ export const listContainers: Step = ({ services, task }, answer) =>
     const containers = result.list?.containers.filter(({ pod, state }) => uids.has(pod.uid) && state !== 'created');
     answer({ type: 'listed', containers: containers ?? [] });
   });
+
+export function claimsOf(task: Task): Claims {
+  if (isOfClaim(task)) return { namespace: task.claim.namespace, names: [task.claim.name] };
+  if (task.action !== 'quiesce') return { namespace: '', names: [] };
+  return { namespace: task.namespace, names: task.pause?.claims ?? [] };
+}
 
 export const requireUnused: Step = (attempt, answer) =>
   listContainers(attempt, (event) => {
@@ -109,7 +119,15 @@ export const precopy: Step = (attempt, answer) => {
   const { task, job } = attempt;
   if (task.action === 'move') fillTarget(attempt, task, 'precopy', answer);
   else if (task.action !== 'backup') answer({ type: 'interrupted' });
+  else if (job.kind === 'replicated') stage(attempt, answer);
   else call(attempt, { call: 'precopy', handle: job.handle, repository: task.repository }, answer);
+};
+
+export const stage: Step = (attempt, answer) => {
+  const { task } = attempt;
+  const { kind, handle } = attempt.job;
+  if (task.action !== 'backup' || task.repository === null || kind === 'none') return answer({ type: 'interrupted' });
+  call(attempt, { call: 'stage', repository: task.repository, source: { kind, handle } }, answer);
 };
 
 function fillTarget(attempt: Attempt, task: MoveTask, name: 'precopy' | 'copy', answer: Answer): void {
@@ -121,16 +139,16 @@ function fillTarget(attempt: Attempt, task: MoveTask, name: 'precopy' | 'copy', 
 }
 
 export const capture: Step = (attempt, answer) => {
-  const { task, containers } = attempt;
+  const { task, writers } = attempt;
   const { kind, handle } = attempt.job;
   if (task.action !== 'backup' || task.repository === null) return answer({ type: 'interrupted' });
   const { repository, pauseMsMax, foreign } = task;
-  const running = containers.filter(({ state }) => state === 'running').map(({ id }) => id);
   const source =
     kind === 'local'
-      ? { kind, handle, containers: running, pauseMsMax, ...(foreign && { foreign }) }
+      ? { kind, handle, containers: runningIds(writers), pauseMsMax, ...(foreign && { foreign }) }
       : ({ kind: 'replicated', handle, ...(mayLast(attempt) && { isLasting: true }) } as const);
-  call(attempt, { call: 'capture', repository, source, tags: [claimText(task.claim), ...(task.tags ?? [])] }, answer);
+  const tags = [claimText(task.claim), ...(task.tags ?? [])];
+  call(attempt, { call: 'capture', repository, source, tags, ...(task.joint && { isStaged: true }) }, answer);
 };
 
 function mayLast({ services, job }: Attempt): boolean {
@@ -162,11 +180,14 @@ export const transfer: Step = (attempt, answer) => {
     call(attempt, { call: 'restore', repository, snapshot: task.snapshot, target, ...history }, answer);
 };
 
-function call({ services: { host }, session }: Attempt, request: TaskCall, answer: Answer): void {
+export function call(
+  { services: { host }, session }: Pick<Attempt, 'services' | 'session'>,
+  request: TaskCall,
+  answer: Answer,
+): void {
   host?.ports.volumeTasks?.call(
     host.expect('volumeTasks', volumeTaskLimits.stepTimeoutMs, (reply) => {
-      if (reply?.ok === true)
-        answer({ type: 'succeeded', saved: reply.saved, isLive: reply.isLive, isCopying: reply.isCopying });
+      if (reply?.ok === true) answer({ ...reply, type: 'succeeded' });
       else if (reply?.isInterrupted === true) answer({ type: 'interrupted' });
       else
         answer({
@@ -186,15 +207,15 @@ const update = (task: Task, next: Task): Op[] => [updateOp(volumeTasks, task, wi
 
 /**
  * Claims the task for this node, and normally resets `uploading` to `running`. A backup with hooks keeps its phase, so
- * that a retry can't take a snapshot after the post hooks have run. So does a restore point's backup whose instant is
- * fixed.
+ * that a retry can't take a snapshot after the post hooks have run. So does one that is past its instant. What an earlier
+ * attempt had reached in a joint snapshot went with its session.
  */
 const claimed: Change = (task, { self, state }) => {
-  const isFinal =
-    task.action === 'backup' && (task.hasHooks === true || (task.point !== undefined && hasLastingSnapshot(task)));
+  const isFinal = task.action === 'backup' && (task.hasHooks === true || isPastInstant(task));
   const phase = task.phase === 'uploading' && !isFinal ? 'running' : task.phase;
+  const { reached: _, ...fresh } = task as BackupTask;
   return update(task, {
-    ...task,
+    ...fresh,
     ...(repeatsPrecopy(task, state()) && { precopy: 'wanted' }),
     phase,
     node: self.name,
@@ -206,7 +227,19 @@ const claimed: Change = (task, { self, state }) => {
 const repeatsPrecopy = (task: Task, state: State): boolean =>
   task.action === 'move' && task.precopy === 'done' && supports(state, 'repeated-precopies');
 
-export const precopied: Change = (task) => update(task, { ...task, precopy: 'done' });
+/** The leader may have given up the joint snapshot meanwhile. */
+const withReached = (task: Task, reached: JointProgress): Task =>
+  task.action === 'backup' && task.joint !== undefined ? { ...task, reached } : task;
+
+export const precopied =
+  (lacksRoom: boolean): Change =>
+  (task) =>
+    update(task, { ...(lacksRoom ? withReached(task, 'no-room') : task), precopy: 'done' });
+
+export const reached =
+  (progress: JointProgress): Change =>
+  (task) =>
+    update(task, withReached(task, progress));
 
 export const advanced =
   (phase: TaskPhase): Change =>

@@ -37,6 +37,7 @@ import type { BackupPlan, PlannedImage, ResultReport, ScheduleChange } from '../
 import { failure, problemResponse } from '../../../cluster/protocol/status.ts';
 import { plannedClaims } from '../../../cluster/state/backups/backup-claims.ts';
 import { imageNamed, usesByPods, usesByWorkloads } from '../../../cluster/state/images/images.ts';
+import { supports } from '../../../cluster/state/level.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import { identityOf } from '../../../cluster/state/backups/restore.ts';
 import type { State } from '../../../cluster/state/state.ts';
@@ -146,7 +147,8 @@ function planOf(state: State): BackupPlan {
       nodes: image.copies.filter((node) => ready.has(node)),
     });
   }
-  return { nodes, images: [...images.values()], cluster: identityOf(state), claims: plannedClaims(state) };
+  const jointly = supports(state, 'joint-snapshots') && { takesJointly: true };
+  return { nodes, images: [...images.values()], cluster: identityOf(state), claims: plannedClaims(state), ...jointly };
 }
 
 /** Below level 4, nodes can neither check a repository nor send images. */

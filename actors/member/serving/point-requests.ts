@@ -1,5 +1,6 @@
 // Checks a request for a restore point, and turns it into one backup task for each claim.
 
+import { canJoin, joined, mayTakeJointly } from '../../../cluster/backup/joint-snapshots.ts';
 import { neededLevel } from '../../../cluster/features.ts';
 import { pointLimits } from '../../../cluster/limits/restore-points.ts';
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
@@ -7,7 +8,7 @@ import type { Op } from '../../../cluster/objects/commands.ts';
 import { isReplicatedVolume } from '../../../cluster/objects/kinds/replicated-class.ts';
 import { claimKey, claimNamesOf, localVolumeOf } from '../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
-import { createOp, newborn, updateOp } from '../../../cluster/objects/objects.ts';
+import { createOp, keyOf, newborn, updateOp } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
 import { backupRecordKey } from '../../../cluster/objects/records/backups/backup-record.ts';
 import type { BackupRecord } from '../../../cluster/objects/records/backups/backup-record.ts';
@@ -34,7 +35,8 @@ import { identityOf } from '../../../cluster/state/backups/restore.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { boundVolumeOf, podsUsing } from '../../../cluster/state/backups/volume-tasks.ts';
 import { earlyCopyFor, planEarlyCopies, takingOver } from './early-copies.ts';
-import { withQuiescing } from './quiesce-requests.ts';
+import { withQuiescing } from './task-requests.ts';
+import type { TaskPlan } from './task-requests.ts';
 import { newTask } from './volume-requests.ts';
 
 export function takePoint(
@@ -149,7 +151,6 @@ function planPoint(
   const tags = [pointTag(uid), pointOwnerTag(identityOf(state).id)];
   const fates = [...new Set(request.claims)].map((claim) => ({ claim, reason: whyUnsaved(state, namespace, claim) }));
   const tasks: BackupTask[] = [];
-  const ops: Op[] = [];
   for (const { claim } of fates.filter(({ reason }) => reason === '')) {
     const pauseMsMax = pauseFor(state, namespace, claim, request);
     const task = newTask(
@@ -163,11 +164,15 @@ function planPoint(
     const holdsUpload = pauseMsMax > 0 || !isLocal(state, namespace, claim);
     const backup = { ...(task as BackupTask), point: { holdsUpload } };
     const early = earlyCopyFor(state, backup);
-    const plan = withQuiescing(state, early ? takingOver(backup, early) : backup, birth, tasks);
-    if (isProblem(plan)) return plan;
-    tasks.push(plan.task as BackupTask);
-    ops.push(early ? updateOp(volumeTasks, early, plan.task) : createOp(volumeTasks, plan.task), ...plan.with);
+    tasks.push(early ? takingOver(backup, early) : backup);
   }
+  const isJoint = mayTakeJointly(state, tasks);
+  const plans = isJoint ? planJointly(state, tasks, request, birth) : planInTurn(state, tasks, birth);
+  if (isProblem(plans)) return plans;
+  const ops = plans.flatMap((plan) => {
+    const early = get<BackupTask>(state, keyOf(volumeTasks, plan.task));
+    return [early ? updateOp(volumeTasks, early, plan.task) : createOp(volumeTasks, plan.task), ...plan.with];
+  });
   const point: RestorePoint = {
     name: request.name,
     uid,
@@ -178,8 +183,32 @@ function planPoint(
     parts: tasks.map(({ claim, metadata }) => ({ claim: claim.name, task: metadata.name })),
     lacking: fates.filter(({ reason }) => reason !== ''),
     message: '',
+    ...(isJoint && request.reason === 'deployment' && request.isRequired !== true && { mayOmit: true }),
   };
   return { point, ops };
+}
+
+function planJointly(
+  state: State,
+  tasks: readonly BackupTask[],
+  request: PointRequest,
+  birth: () => Birth,
+): readonly TaskPlan[] | Problem {
+  const members = joined(state, tasks, wholePause(state, request), birth);
+  if (isProblem(members)) return members;
+  const unused = tasks.filter((task) => !canJoin(task));
+  return [...members, ...unused].map((task) => ({ task, with: [] }));
+}
+
+function planInTurn(state: State, tasks: readonly BackupTask[], birth: () => Birth): readonly TaskPlan[] | Problem {
+  const plans: TaskPlan[] = [];
+  for (const task of tasks) {
+    const planned = plans.map((each) => each.task as BackupTask);
+    const plan = withQuiescing(state, task, birth, planned);
+    if (isProblem(plan)) return plan;
+    plans.push(plan);
+  }
+  return plans;
 }
 
 const volumeOf = (state: State, namespace: string, claim: string): PersistentVolume | null =>
@@ -199,9 +228,14 @@ function whyUnsaved(state: State, namespace: string, name: string): string {
   return isForeign ? 'it is neither local nor replicated' : fateOf(state, claim).reason;
 }
 
+function wholePause(state: State, { isRequired }: PointRequest): number {
+  const scheduledMs = backupsOf(state)?.schedule?.pauseMsMax ?? 0;
+  return isRequired === true ? scheduledMs : Math.min(scheduledMs, pointLimits.pauseMsMax);
+}
+
 /**
- * How long this claim's snapshot may pause a pod. A pod is paused once per local claim, so the pause limit is divided
- * among its claims.
+ * How long this claim's snapshot may pause a pod if the claims are taken in turn. A pod is then paused once per local
+ * claim, so the pause limit is divided among its claims.
  */
 function pauseFor(state: State, namespace: string, name: string, { isRequired }: PointRequest): number {
   const scheduledMs = backupsOf(state)?.schedule?.pauseMsMax ?? 0;

@@ -6,7 +6,7 @@ import { isReadyNode } from '../../../cluster/objects/conditions.ts';
 import { at, textAt } from '../../../cluster/objects/fields.ts';
 import { isObject } from '../../../cluster/objects/values/json.ts';
 import type { Json } from '../../../cluster/objects/values/json.ts';
-import { resources } from '../../../cluster/objects/objects.ts';
+import { createOp, resources } from '../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
 import {
   count,
@@ -21,14 +21,25 @@ import {
   textMap,
 } from '../../../cluster/objects/values/shape.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
-import { isRepositoryVariable, newTaskFields } from '../../../cluster/objects/records/backups/volume-task.ts';
-import type { Repository, RepositoryTask, Task } from '../../../cluster/objects/records/backups/volume-task.ts';
-import { badRequest, problem } from '../../../cluster/protocol/status.ts';
+import {
+  isRepositoryVariable,
+  newTaskFields,
+  volumeTasks,
+} from '../../../cluster/objects/records/backups/volume-task.ts';
+import type {
+  BackupTask,
+  Repository,
+  RepositoryTask,
+  Task,
+} from '../../../cluster/objects/records/backups/volume-task.ts';
+import { badRequest, isProblem, problem } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
 import { supports } from '../../../cluster/state/level.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { RepositoryRequest, RestoreRequest } from '../../../cluster/state/volumes/volume-listing.ts';
+import { planQuiescing } from '../../../cluster/backup/quiescing.ts';
+import { tasksBefore } from '../../../cluster/state/backups/snapshot-order.ts';
 import { neededLevel } from '../../../cluster/features.ts';
 import type { Feature } from '../../../cluster/features.ts';
 
@@ -36,6 +47,17 @@ export interface TaskPlan {
   readonly task: Task;
   /** Written in the same command as the task. */
   readonly with: readonly Op[];
+}
+
+/** Plans a backup with its quiesce tasks. `planned` holds the other backups created in the same command. */
+export function withQuiescing(
+  state: State,
+  backup: BackupTask,
+  birth: () => Birth,
+  planned: readonly BackupTask[] = [],
+): TaskPlan | Problem {
+  const plan = planQuiescing(state, backup, birth, { before: (task) => tasksBefore(state, task, planned) });
+  return isProblem(plan) ? plan : { task: plan.task, with: plan.helpers.map((task) => createOp(volumeTasks, task)) };
 }
 
 export function newRepositoryTask(state: State, request: unknown, birth: Birth): RepositoryTask | Problem {

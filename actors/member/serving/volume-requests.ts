@@ -26,7 +26,7 @@ import type {
   MoveTask,
   VolumeTask,
 } from '../../../cluster/objects/records/backups/volume-task.ts';
-import { badRequest, problem } from '../../../cluster/protocol/status.ts';
+import { badRequest, isProblem, problem } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
 import { fateOf, readerOf } from '../../../cluster/state/backups/backup-claims.ts';
 import { supports } from '../../../cluster/state/level.ts';
@@ -34,7 +34,10 @@ import { get } from '../../../cluster/state/query.ts';
 import { recordOf, volumeHealth } from '../../../cluster/state/volumes/replicated-volumes.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { boundVolumeOf, irreplaceablePod, unfinishedTask } from '../../../cluster/state/backups/volume-tasks.ts';
-import { areTags, parseRepository, unreadyNode } from './task-requests.ts';
+import { areTags, levelProblem, parseRepository, unreadyNode } from './task-requests.ts';
+import type { TaskPlan } from './task-requests.ts';
+import { joined, mayTakeJointly } from '../../../cluster/backup/joint-snapshots.ts';
+import { pointLimits } from '../../../cluster/limits/restore-points.ts';
 import { features } from '../../../cluster/features.ts';
 import { runningBackups } from '../../../cluster/state/backups/snapshot-order.ts';
 
@@ -66,6 +69,25 @@ export function newTask(state: State, request: unknown, birth: Birth): VolumeTas
     return conflict(`claim ${text} is still being restored`);
   const subject = { claim, volume, reference: { namespace, name, uid: claim.metadata.uid } };
   return action === 'backup' ? newBackup(state, subject, request, birth) : newMove(state, subject, request, birth);
+}
+
+/** `request` should be a `JointRequest`. It leaves out the claims that can't join, whose own requests then say why. */
+export function planJointBackup(state: State, request: unknown, birth: () => Birth): readonly TaskPlan[] | Problem {
+  const backups = listAt(request, 'backups');
+  const claims = backups.map((backup) => textAt(backup, 'claim'));
+  const namespaces = new Set(claims.map((claim) => claim.split('/')[0]));
+  const isBackup = (backup: unknown): boolean => textAt(backup, 'action') === 'backup';
+  if (namespaces.size !== 1 || new Set(claims).size < claims.length || !backups.every(isBackup))
+    return badRequest('"backups" must list backups of different claims in one namespace');
+  if (claims.length > pointLimits.claimsMax)
+    return conflict(`at most ${pointLimits.claimsMax} claims share an instant`);
+  const plans = backups.map((backup) => newTask(state, backup, birth()));
+  const tasks = plans.filter((plan): plan is BackupTask => !isProblem(plan));
+  if (!mayTakeJointly(state, tasks))
+    return levelProblem(state, 'joint-snapshots') ?? plans.find(isProblem) ?? conflict('a claim is read file by file');
+  const pauseMsMax = Math.min(...tasks.map((task) => task.pauseMsMax).filter((ms) => ms > 0));
+  const members = joined(state, tasks, pauseMsMax, birth);
+  return isProblem(members) ? members : members.map((task) => ({ task, with: [] }));
 }
 
 function newBackup(

@@ -40,14 +40,13 @@ import { administrators, whoMayList } from './callers.ts';
 import { json } from './decisions.ts';
 import type { Decision } from './decisions.ts';
 import { allowSwitch, openClaims, planGroup } from './group-restores.ts';
-import { withQuiescing } from './quiesce-requests.ts';
 import { planRestore } from './restore-requests.ts';
 import { deciding, noSuchRoute } from './route.ts';
 import type { Route } from './route.ts';
-import { newRepositoryTask } from './task-requests.ts';
+import { newRepositoryTask, withQuiescing } from './task-requests.ts';
 import type { TaskPlan } from './task-requests.ts';
 import { planAcceptance, planPrune, planSalvage } from './salvage-requests.ts';
-import { newTask } from './volume-requests.ts';
+import { newTask, planJointBackup } from './volume-requests.ts';
 
 export const volumeRoutes: readonly Route[] = [
   {
@@ -163,6 +162,7 @@ function planTask(core: Core, body: unknown): TaskPlan | readonly TaskPlan[] | P
   if (state.objects.count(volumeTasks) >= volumeTaskLimits.tasksMax)
     return problem(409, 'Conflict', 'too many volume tasks are under way; try again later');
   if (action === 'restore-group') return planGroup(state, body, birth);
+  if (action === 'backup-group') return planJointBackup(state, body, birth);
   if (action === 'restore') return planRestore(state, body, birth);
   const task = (action === 'check' || action === 'images' ? newRepositoryTask : newTask)(state, body, birth());
   if (isProblem(task)) return task;

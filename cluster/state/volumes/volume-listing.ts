@@ -75,15 +75,23 @@ export type TaskSummary = Omit<BackupTask, 'repository'> | Omit<RestoreTask, 're
 /** These are not listed, only fetched by name. */
 export type RepositoryTaskSummary = Omit<RepositoryTask, 'repository'>;
 
+export interface BackupRequest {
+  readonly action: 'backup';
+  readonly claim: string;
+  readonly repository: Repository;
+  readonly pauseMsMax: number;
+  readonly tags?: readonly string[];
+}
+
+/** Backs up claims of one namespace at one instant. Is answered with one of the tasks, whose `joint` names them all. */
+export interface JointRequest {
+  readonly action: 'backup-group';
+  readonly backups: readonly BackupRequest[];
+}
+
 /** `claim` is `namespace/name`. */
 export type TaskRequest =
-  | {
-      readonly action: 'backup';
-      readonly claim: string;
-      readonly repository: Repository;
-      readonly pauseMsMax: number;
-      readonly tags?: readonly string[];
-    }
+  | BackupRequest
   | RepositoryRequest
   | RestoreRequest
   | {

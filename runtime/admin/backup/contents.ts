@@ -13,9 +13,13 @@ import type {
 import { backupPath } from '../../../cluster/protocol/backups.ts';
 import type { BackupPlan, PlannedClaim, PlannedImage } from '../../../cluster/protocol/backups.ts';
 import type { RawClient } from '../../client/requests.ts';
-import { listVolumes, runBackup, runTask } from '../../client/volume-tasks.ts';
-import type { TaskWatch } from '../../client/volume-tasks.ts';
+import { HookFailed, listVolumes, runBackup, runJointBackup, runTask } from '../../client/volume-tasks.ts';
+import type { BackupEnd, TaskWatch } from '../../client/volume-tasks.ts';
 import { findRepository, listSnapshots } from '../../storage/tasks/restic.ts';
+import type { ListedSnapshot } from '../../storage/tasks/restic.ts';
+import type { BackupRequest } from '../../../cluster/state/volumes/volume-listing.ts';
+import { gapsOf } from './gaps.ts';
+import type { Gap, TakenClaim } from './gaps.ts';
 import { prepareRepository } from './repository-checks.ts';
 import { clusterTag, volumeTag } from './tags.ts';
 import { messageOf } from '../../../cluster/error-message.ts';
@@ -39,6 +43,8 @@ export interface Contents {
   readonly hookWarnings?: readonly string[];
   /** The claims whose pause or room came near its limit. */
   readonly tight?: readonly ClaimMargins[];
+  /** For each namespace with several saved claims. From release 0.10.0 on. */
+  readonly gaps?: readonly Gap[];
 }
 
 export type StoredContents = Contents & { readonly repository: Repository };
@@ -66,7 +72,7 @@ export interface SaveOptions extends TaskWatch {
   failed?(message: string): void;
 }
 
-/** One claim at a time, so that the cluster never pauses or slows two applications at once. */
+/** One namespace at a time, so that the cluster never pauses or slows two applications at once. */
 export async function saveContents(client: RawClient, options: SaveOptions): Promise<Contents> {
   const { pauseMsMax, signal } = options;
   const plan = await fetchPlan(client);
@@ -77,6 +83,10 @@ export async function saveContents(client: RawClient, options: SaveOptions): Pro
   const failed: UnsavedClaim[] = [];
   const hookWarnings: string[] = [];
   const tight: ClaimMargins[] = [];
+  /** By claim. */
+  const taken = new Map<string, TakenClaim>();
+  /** By namespace, why its claims were saved in turn. */
+  const causes = new Map<string, string>();
   let { repository } = options;
 
   function fail(message: string): void {
@@ -85,9 +95,11 @@ export async function saveContents(client: RawClient, options: SaveOptions): Pro
     missing.push(message);
   }
 
-  async function saveClaim({ claim, volume }: PlannedClaim): Promise<void> {
-    const request = { action: 'backup', claim, repository, pauseMsMax, tags: [...tags, volumeTag(volume)] } as const;
-    const { task, flaws, warnings } = await runBackup(client, request, options);
+  function requestFor({ claim, volume }: PlannedClaim): BackupRequest {
+    return { action: 'backup', claim, repository, pauseMsMax, tags: [...tags, volumeTag(volume)] };
+  }
+
+  function record({ claim, volume }: PlannedClaim, { task, flaws, warnings, instant }: BackupEnd): void {
     hookWarnings.push(...warnings.filter((warning) => !hookWarnings.includes(warning)));
     for (const flaw of flaws) {
       missing.push(`claim ${claim} is saved, but ${flaw}`);
@@ -98,9 +110,11 @@ export async function saveContents(client: RawClient, options: SaveOptions): Pro
       snapshot = null,
       empty,
       consistency = 'point-in-time',
-      pausedMs = 0,
       room,
     } = task.saved ?? {};
+    const pausedMs = task.joint?.pausedMs ?? task.saved?.pausedMs ?? 0;
+    // A claim that has never been used has no instant.
+    if (task.saved !== undefined) taken.set(claim, { ...instant, namespace: task.claim.namespace });
     const saved = { ...task.claim, volume, snapshot, ...(empty && { empty }), consistency, pausedMs };
     repository = { ...repository, id: repositoryId };
     claims.push(saved);
@@ -137,23 +151,51 @@ export async function saveContents(client: RawClient, options: SaveOptions): Pro
       (error: Error) => fail(`can't use the repository: ${error.message}`),
     );
   }
-  async function tryClaim(planned: PlannedClaim): Promise<void> {
-    const { claim } = planned;
-    await saveClaim(planned).catch(async ({ message }: Error) => {
-      const left = options.claims === undefined ? await claimsToSave(client, await fetchPlan(client)) : wanted;
-      if (!left.some((each) => each.claim === claim)) return;
-      failed.push({ claim, reason: message });
-      fail(`can't back up claim ${claim}: ${message}`);
+  async function failClaim({ claim }: PlannedClaim, { message }: Error): Promise<void> {
+    const left = options.claims === undefined ? await claimsToSave(client, await fetchPlan(client)) : wanted;
+    if (!left.some((each) => each.claim === claim)) return;
+    failed.push({ claim, reason: message });
+    fail(`can't back up claim ${claim}: ${message}`);
+  }
+
+  /** Returns the results of the claims that have tried a joint snapshot. */
+  async function saveJointly(
+    namespace: string,
+    group: readonly PlannedClaim[],
+  ): Promise<Map<string, BackupEnd | Error>> {
+    if (group.length < 2 || plan.takesJointly !== true || pauseMsMax === 0) return new Map();
+    return runJointBackup(client, group.map(requestFor), options).catch(({ message }: Error) => {
+      causes.set(namespace, message);
+      return new Map();
     });
   }
-  for (const planned of wanted) await tryClaim(planned);
+
+  /** Saves each namespace's claims at one instant, and then in turn those for which that has failed. */
+  async function saveNamespaces(all: readonly PlannedClaim[]): Promise<void> {
+    for (const [namespace, group] of Map.groupBy(all, ({ claim }) => claim.split('/')[0] ?? '')) {
+      const results = await saveJointly(namespace, group);
+      for (const planned of group) {
+        let result = results.get(planned.claim);
+        if (result instanceof Error && !causes.has(namespace)) causes.set(namespace, result.message);
+        if (result === undefined || (result instanceof Error && !(result instanceof HookFailed)))
+          result = await runBackup(client, requestFor(planned), options).catch((error: Error) => error);
+        if (result instanceof Error) await failClaim(planned, result);
+        else record(planned, result);
+      }
+    }
+  }
+
+  await saveNamespaces(wanted);
   // After a restore in place meanwhile, some snapshots would be of the old volumes and some of the new.
+  const replaced: PlannedClaim[] = [];
   for (const planned of (await fetchPlan(client)).claims ?? []) {
     const index = claims.findIndex((each) => claimText(each) === planned.claim && each.volume !== planned.volume);
     if (index === -1 || planned.fate === 'excluded') continue;
     claims.splice(index, 1);
-    if (planned.fate === 'saved') await tryClaim(planned);
+    taken.delete(planned.claim);
+    if (planned.fate === 'saved') replaced.push(planned);
   }
+  await saveNamespaces(replaced);
   // Last, and from a new plan, because the state that follows must not name a newer image.
   const latest = await fetchPlan(client);
   await saveImages(latest.images);
@@ -171,6 +213,7 @@ export async function saveContents(client: RawClient, options: SaveOptions): Pro
     failed,
     hookWarnings,
     tight,
+    gaps: gapsOf([...taken.values()], causes),
     excluded: listed('excluded'),
     skipped: listed('skipped'),
   };
@@ -233,6 +276,15 @@ export async function fetchPlan(client: RawClient): Promise<BackupPlan> {
   return status === 200 ? (JSON.parse(body) as BackupPlan) : client.json('GET', `${backupPath}/plan`);
 }
 
+/** For a backup from before release 0.10.0, which saved one claim after the other. */
+function estimatedGaps(claims: readonly SavedClaim[], listed: readonly ListedSnapshot[]): Gap[] {
+  const taken = claims.flatMap(({ namespace, snapshot }) => {
+    const atMs = Date.parse(listed.find(({ id }) => snapshot !== null && id.startsWith(snapshot.id))?.time ?? '');
+    return Number.isNaN(atMs) ? [] : { namespace, fromMs: atMs, toMs: atMs };
+  });
+  return gapsOf(taken).map((gap) => ({ ...gap, isEstimate: true }));
+}
+
 /** What the repository still has of the contents, and the names of the rest. It doesn't read their data. */
 export async function availableContents(
   contents: Contents,
@@ -243,9 +295,9 @@ export async function availableContents(
   const listed = await listSnapshots(repository);
   const isThere = ({ snapshot }: SavedClaim | SavedImages): boolean =>
     snapshot === null || listed.some(({ id }) => id.startsWith(snapshot.id));
-  const { claims, images = [] } = contents;
+  const { claims, images = [], gaps = estimatedGaps(claims, listed) } = contents;
   return {
-    available: { ...contents, claims: claims.filter(isThere), images: images.filter(isThere) },
+    available: { ...contents, claims: claims.filter(isThere), images: images.filter(isThere), gaps },
     lost: [
       ...claims.filter((claim) => !isThere(claim)).map((claim) => `claim ${claimText(claim)}`),
       ...images.filter((group) => !isThere(group)).flatMap((group) => group.images.map(({ name }) => `image ${name}`)),

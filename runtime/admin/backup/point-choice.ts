@@ -1,8 +1,10 @@
 // Lets `--before` choose between a backup and a restore point.
 
 import { claimKey } from '../../../cluster/objects/kinds/storage.ts';
+import { gapMsOf } from '../../../cluster/objects/records/backups/restore-points.ts';
 import type { PointSummary } from '../../../cluster/protocol/restore-points.ts';
 import { get } from '../../../cluster/state/query.ts';
+import type { Gap } from './gaps.ts';
 import type { OpenedBackup } from './open.ts';
 
 /**
@@ -33,10 +35,19 @@ export function withPoint(opened: OpenedBackup, namespace: string, point: PointS
     ({ claim, snapshot = null }) =>
       ({ namespace, name: claim, uid: '', snapshot, consistency: 'point-in-time', pausedMs: 0 }) as const,
   );
+  const gap: Gap = others.some((each) => each.namespace === namespace && each.snapshot !== null)
+    ? {
+        namespace,
+        gapMs: Math.abs(point.takenAtMs - opened.backup.createdAt.getTime()),
+        cause: 'only the backup has some of them',
+        isEstimate: true,
+      }
+    : { namespace, gapMs: gapMsOf(point), cause: point.gapCause };
+  const gaps = [...(opened.contents.gaps ?? []).filter((each) => each.namespace !== namespace), gap];
   return {
     ...opened,
     title: `${opened.title} with the data of restore point ${point.name}`,
-    contents: { ...opened.contents, claims: [...others, ...saved] },
+    contents: { ...opened.contents, claims: [...others, ...saved], gaps },
     lost: opened.lost.filter((part) => !point.claims.some((claim) => part === `claim ${namespace}/${claim}`)),
   };
 }

@@ -16,6 +16,7 @@ import { identityOf } from '../../../cluster/state/backups/restore.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { volumeSummaries } from '../../../cluster/state/volumes/volume-summaries.ts';
 import { saveContents } from '../../admin/backup/contents.ts';
+import { gapLines } from '../../admin/backup/gaps.ts';
 import type { Contents } from '../../admin/backup/contents.ts';
 import { checkDestination, writeBackup } from '../../admin/backup/file.ts';
 import type { Backup, Summary } from '../../admin/backup/file.ts';
@@ -92,23 +93,23 @@ async function saveClaims(file: string, flags: SaveFlags, flawed: (message: stri
   await checkDestination(file);
   const client = openClient(flags),
     repository = repositoryAt(location, null, flags, await readKeyFile(flags.keyFile));
-  let running: Pick<TaskSummary, 'metadata'> | null = null;
+  let running: readonly Pick<TaskSummary, 'metadata'>[] = [];
   for (const signal of ['SIGINT', 'SIGTERM']) {
     computer().process.once(
       signal,
       () =>
-        void Promise.allSettled([running && client.send('DELETE', taskPath(running))]).then(() =>
+        void Promise.allSettled(running.map((task) => client.send('DELETE', taskPath(task)))).then(() =>
           computer().process.exit(1),
         ),
     );
   }
-  return saveContents(client, {
+  const contents = await saveContents(client, {
     repository,
     flawed,
     claims: flags.claim?.map((claim) => (claim.includes('/') ? claim : `default/${claim}`)),
     pauseMsMax: flags.maxPause ?? volumeTaskLimits.pauseMsDefault,
-    running: (task) => {
-      running = task;
+    running: (tasks) => {
+      running = tasks;
     },
     progressed: progressPrinter(),
     saved(claim) {
@@ -121,6 +122,8 @@ async function saveClaims(file: string, flags: SaveFlags, flawed: (message: stri
       throw new Error(`${message}. No backup was written`);
     },
   });
+  for (const line of gapLines(contents.gaps)) computer().console.log(line);
+  return contents;
 }
 
 export async function verify(file: string | undefined, flags: VerifyFlags): Promise<void> {
@@ -239,6 +242,7 @@ export function describeBackup(file: string, { createdAt, state, contents }: Bac
         claim.volume ?? '-',
       ]) ?? [],
     ),
+    ...gapLines(contents?.gaps),
     ...unsaved('These claims are not saved:', [...(contents?.failed ?? []), ...(contents?.skipped ?? [])]),
     ...unsaved('These claims are excluded on purpose:', contents?.excluded ?? []),
     ...section(

@@ -8,6 +8,7 @@ import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { PointSummary } from '../../../cluster/protocol/restore-points.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { requestFor, tasksPath } from '../../admin/backup/claim-restore.ts';
+import { gapLines } from '../../admin/backup/gaps.ts';
 import { switchClaims } from '../../admin/backup/namespace-switch.ts';
 import type { OpenedBackup } from '../../admin/backup/open.ts';
 import { endRestore, switchToPoint } from '../../admin/backup/points.ts';
@@ -135,6 +136,7 @@ export async function refreshCopy(
     );
   for (const name of saved.filter((each) => !shared.includes(each)))
     computer().console.log(`  ${source}/${name} is left out, because ${target} has no such claim`);
+  for (const line of gapLines(contents?.gaps, source)) computer().console.log(line);
   if (flags.yes !== true) await agreed(target, `The data of ${target} will be replaced. ${source} doesn't change. `);
   const finish = await prepareAfterRefresh(endpointOf(flags), target, flags.hook);
   await withRestoreLock(flags, target, (locked) =>

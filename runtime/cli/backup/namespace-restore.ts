@@ -6,6 +6,7 @@ import { resources } from '../../../cluster/objects/objects.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { identityOf } from '../../../cluster/state/backups/restore.ts';
+import { gapLines } from '../../admin/backup/gaps.ts';
 import { restoringAnnotation } from '../../admin/backup/namespace-objects.ts';
 import type { OpenedBackup, SourceFlags } from '../../admin/backup/open.ts';
 import { computer } from '../../client/computer.ts';
@@ -81,6 +82,7 @@ async function begin(opened: OpenedBackup, flags: NamespaceRestoreFlags): Promis
   computer().console.log(
     `${title}, written by cluster ${id} at ${rfc3339(backup.createdAt.getTime())}, has namespace ${source}.`,
   );
+  for (const line of gapLines(opened.contents?.gaps, source)) computer().console.log(line);
 
   const mark = `${source} of cluster ${id} at revision ${backup.state.revision}`;
   const present = await find(client, `/api/v1/namespaces/${target}`);

@@ -4,9 +4,10 @@
 import { messageOf } from '../../../cluster/error-message.ts';
 import { pointLimits } from '../../../cluster/limits/restore-points.ts';
 import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
-import { isCopying, timeOfPoint } from '../../../cluster/objects/records/backups/restore-points.ts';
+import { gapMsOf, isCopying, timeOfPoint } from '../../../cluster/objects/records/backups/restore-points.ts';
 import { humanDuration, rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { PointSummary } from '../../../cluster/protocol/restore-points.ts';
+import { gapText } from '../../admin/backup/gaps.ts';
 import { takePoint } from '../../admin/backup/points.ts';
 import type { PointScope } from '../../admin/backup/points.ts';
 import { computer } from '../../client/computer.ts';
@@ -23,12 +24,14 @@ export function describePoint(point: PointSummary, claims: readonly string[], on
   const leftOut = present.filter((claim) => !restored.includes(claim));
   const deleted = point.claims.filter((claim) => !claims.includes(claim));
   const untouched = claims.filter((claim) => !point.claims.includes(claim));
+  const gapMs = restored.length > 1 ? gapMsOf(point) : 0;
   return [
     `The restore point ${name} is ${ageOf(point)} old, from ${rfc3339(takenAtMs)}.`,
     ...restored.map((claim) => `  ${claim} goes back, without what was written since`),
     ...leftOut.map((claim) => `  ${claim} keeps its present data, because --only leaves it out`),
     ...untouched.map((claim) => `  ${claim} keeps its present data. The point lacks it, because ${whyLacking(claim)}`),
     ...deleted.map((claim) => `  ${claim} no longer exists, and is not restored`),
+    ...(gapMs === 0 ? [] : [`Its volumes ${gapText({ gapMs, cause: point.gapCause })}.`]),
     ...(message === '' ? [] : [`When it was taken: ${message}.`]),
     `The replaced volumes of the last ${pointLimits.keptRestoresMax} restores are kept, for ${humanDuration(pointLimits.ageMsMax)}.`,
   ].join('\n');

@@ -7,6 +7,7 @@ import { at } from '../../../cluster/objects/fields.ts';
 import { isCopying, isPending } from '../../../cluster/objects/records/backups/restore-points.ts';
 import type { PointSummary } from '../../../cluster/protocol/restore-points.ts';
 import type { Client } from '../../../sdk/client.ts';
+import { gapText } from '../../admin/backup/gaps.ts';
 import { abandonPoint, endRestore, listPoints, takePoint } from '../../admin/backup/points.ts';
 import type { PointScope } from '../../admin/backup/points.ts';
 import { projectClaims } from '../../admin/deploy/migrations.ts';
@@ -100,6 +101,8 @@ export async function takePlannedPoint(
   else
     planned.print(`Took the restore point ${point.name} in ${((computer().nowMs() - startMs) / 1000).toFixed(1)} s.`);
   for (const { claim, reason } of point.lacking) warn(`the restore point lacks the volume ${claim}: ${reason}`);
+  const { gapMs = 0, gapCause: cause } = point;
+  if (gapMs > 0) warn(`the restore point's volumes ${gapText({ gapMs, cause })}`);
   if (point.message !== '') warn(`the restore point: ${point.message}`);
   return point.name;
 }
@@ -119,6 +122,8 @@ async function takeOrGoOn(planned: PlannedPoint, flags: DeployFlags): Promise<Po
     await askToGoOn('Deploy with no way back for the data?', flags);
     return undefined;
   }
+  const lost = point.lacking.filter(({ isLost }) => isLost).map(({ claim }) => claim);
+  if (lost.length > 0) await askToGoOn(`A node was lost. Deploy with no way back for ${lost.join(', ')}?`, flags);
   if (!isCopying(point)) return point;
   warn(
     `the restore point is still being copied after ${timeoutMs / 1000} s. It keeps the data from before this deployment, ` +

@@ -1,6 +1,6 @@
 // Makes a full copy of a local volume as of one instant, within the room that the node's disk can spare.
 
-import { mkdirSync, statfsSync } from 'node:fs';
+import { mkdirSync, rmdirSync, statfsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { SnapshotRoom } from '../../../cluster/objects/records/backups/backup-margins.ts';
 import type { Thresholds } from '../../../cluster/ports/pressure.ts';
@@ -18,8 +18,13 @@ export interface LocalSnapshot {
   /** Measures the room, and copies what it can while the pods run. It may be called again, to catch up. */
   prepare(): Promise<SnapshotRoom>;
   hasRoom(): boolean;
-  /** Completes the copy, if it has room. Returns what `paused` returns: how long the pause took. */
-  take(paused: (work: (signal: AbortSignal) => Promise<unknown>) => Promise<number>): Promise<number>;
+  /**
+   * Reads the rest, which fixes the instant. The pods must stand still. Whether or not it succeeds, `prepare` may begin
+   * another try. After `NoRoom`, that gives the copy up.
+   */
+  fix(signal: AbortSignal): Promise<void>;
+  /** Completes the copy after `fix`, while the pods run. */
+  seal(): Promise<void>;
 }
 
 interface Options {
@@ -43,6 +48,8 @@ export function createLocalSnapshot({ from, to, floorBytes, thresholds, meter, s
   const write = { subject: 'the snapshot', path: to, neededBytes: 0, floorBytes };
   let mirror: Mirror | null = null;
   let room: SnapshotRoom = { neededBytes: 0, spareBytes: 0 };
+  /** Set by a `fix` that has left in `to` what no further pass can build on. */
+  let leftover: 'copy' | 'no-room' | null = null;
   let hasRunOutOfRoom = false;
   mkdirSync(to);
 
@@ -60,6 +67,35 @@ export function createLocalSnapshot({ from, to, floorBytes, thresholds, meter, s
     return (await hasInodes()) ? { neededBytes, spareBytes } : { neededBytes, spareBytes, lacksInodes: true };
   }
 
+  /** A hook's dump may have taken the room for the files that only the pause can copy, such as an open database. */
+  async function measureAgain(): Promise<SnapshotRoom> {
+    const neededBytes = await diskBytesOf(from, signal);
+    const copiedBytes = await diskBytesOf(to, signal);
+    return { neededBytes, spareBytes: Math.max(0, Math.floor(freeBytes(to) - floorBytes + copiedBytes)) };
+  }
+
+  async function dropCopy(): Promise<void> {
+    mirror = null;
+    leftover = null;
+    await emptyMirror(to, signal);
+    // The next copy's folders would inherit its setgid bit and its default ACL.
+    rmdirSync(to);
+    mkdirSync(to);
+  }
+
+  /**
+   * The room has gone since it was measured, as to a hook's dump or another snapshot. It seems to be back once that
+   * snapshot has given up too, so what counts is how far the copy got.
+   */
+  async function giveUp(): Promise<SnapshotRoom> {
+    const copiedBytes = await diskBytesOf(dirname(to), signal);
+    hasRunOutOfRoom = true;
+    await dropCopy();
+    room = await measure();
+    if (fits(room)) room = { ...room, spareBytes: Math.min(copiedBytes, room.neededBytes) };
+    return room;
+  }
+
   async function makePasses(bounded: AbortSignal): Promise<void> {
     if (mirror === null) mirror = await startMirror({ from, to, verifies: false, meter }, bounded);
     else await mirror.catchUp(bounded);
@@ -67,20 +103,16 @@ export function createLocalSnapshot({ from, to, floorBytes, thresholds, meter, s
 
   async function prepare(): Promise<SnapshotRoom> {
     if (hasRunOutOfRoom) return room;
-    if (mirror === null) room = await measure();
-    if (!fits(room) || room.neededBytes <= smallBytesMax) return room;
+    if (leftover === 'no-room') return giveUp();
+    if (leftover === 'copy') await dropCopy();
+    room = mirror === null ? await measure() : await measureAgain();
+    if (!fits(room)) return mirror === null ? room : giveUp();
+    if (mirror === null && room.neededBytes <= smallBytesMax) return room;
     try {
       await withRoom({ ...write, signal }, makePasses);
     } catch (error) {
       if (!(error instanceof NoRoom)) throw error;
-      // The room has gone since it was measured, as to a hook's dump or another snapshot. It seems to be back once
-      // that snapshot has given up too, so what counts is how far the copy got.
-      const copiedBytes = await diskBytesOf(dirname(to), signal);
-      hasRunOutOfRoom = true;
-      mirror = null;
-      await emptyMirror(to, signal);
-      room = await measure();
-      if (fits(room)) room = { ...room, spareBytes: Math.min(copiedBytes, room.neededBytes) };
+      return giveUp();
     }
     return room;
   }
@@ -102,10 +134,15 @@ export function createLocalSnapshot({ from, to, floorBytes, thresholds, meter, s
     to,
     prepare,
     hasRoom: () => !hasRunOutOfRoom && fits(room),
-    async take(paused) {
-      const pausedMs = await paused((limited) => withRoom({ ...write, signal: limited }, copyRest));
-      await mirror?.seal(signal);
-      return pausedMs;
+    async fix(limited) {
+      leftover = mirror === null ? 'copy' : null;
+      try {
+        await withRoom({ ...write, signal: limited }, copyRest);
+      } catch (error) {
+        if (!(error instanceof SnapshotInterrupted)) leftover = error instanceof NoRoom ? 'no-room' : 'copy';
+        throw error;
+      }
     },
+    seal: async () => mirror?.seal(signal),
   };
 }

@@ -6,11 +6,12 @@ import { statFields } from '../../host/proc.ts';
 
 const pollMs = 5;
 
-/** Runs `work` once every thread has stopped, and resumes them whatever happens. */
+/** Runs `work` once every thread has stopped, and resumes them whatever happens. `note` is told before each signal. */
 export async function whilePaused(
   pids: readonly number[],
   signal: AbortSignal,
   work: () => Promise<unknown>,
+  note: (pids: readonly number[]) => Promise<void> = async () => {},
 ): Promise<void> {
   const paused = new Set<number>();
   function resume(): void {
@@ -24,6 +25,8 @@ export async function whilePaused(
   try {
     // A process may fork before it stops, and a write that has begun finishes first.
     for (let found = pids; ;) {
+      await note(found);
+      signal.throwIfAborted();
       for (const pid of found) if (send(pid, 'SIGSTOP')) paused.add(pid);
       while (![...paused].every(hasStopped)) await sleep(pollMs, undefined, { signal });
       found = paused.size === 0 ? [] : childrenOf(paused).filter((pid) => !paused.has(pid));

@@ -63,6 +63,8 @@ export async function checkWritable(repository: Repository, signal: AbortSignal)
 
 export interface ListedSnapshot {
   readonly id: string;
+  /** When its upload began. */
+  readonly time?: string;
   readonly tags?: readonly string[];
 }
 

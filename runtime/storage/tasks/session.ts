@@ -2,6 +2,7 @@
 
 import { existsSync, mkdirSync, readdirSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { basename, isAbsolute, join } from 'node:path';
+import type { SnapshotRoom } from '../../../cluster/objects/records/backups/backup-margins.ts';
 import { emptySnapshotId } from '../../../cluster/objects/records/backups/volume-task.ts';
 import type { Repository, Saved, Snapshot } from '../../../cluster/objects/records/backups/volume-task.ts';
 import type {
@@ -10,7 +11,9 @@ import type {
   RestoreCall,
   TaskReply,
   UploadCall,
+  PauseCall,
   PrecopyCall,
+  StageCall,
 } from '../../../cluster/ports/volume-tasks.ts';
 import { mainSession } from '../../../cluster/ports/volume-tasks.ts';
 import { damageOf } from '../replicated/filesystem-check.ts';
@@ -19,9 +22,9 @@ import { requireStore } from '../replicated/store.ts';
 import type { Pids, SessionRequest } from '../tasks.ts';
 import { foreignPath } from './foreign-source.ts';
 import { saveBlobs } from './image-blobs.ts';
-import { dropLiveSnapshot, savedRangesSuffix, takeLiveSnapshot } from './live-snapshot.ts';
+import { dropLiveSnapshot, savedRangesSuffix, SnapshotInterrupted, takeLiveSnapshot } from './live-snapshot.ts';
 import type { LiveSnapshot } from './live-snapshot.ts';
-import { whilePaused } from './pause.ts';
+import { createPodPause } from './pod-pause.ts';
 import { runChecked, script, diskBytesOf } from './programs.ts';
 import {
   checkWritable,
@@ -54,6 +57,15 @@ interface Captured extends Omit<Saved, 'snapshot'> {
   readonly source: Source | { readonly sent: Snapshot | null };
 }
 
+/** Where a replicated volume's snapshot goes. */
+interface Image {
+  readonly handle: string;
+  readonly root: string;
+  readonly room: SnapshotRoom;
+  /** The disk has room for a full copy, and `ROOT.img` has taken it. */
+  readonly isAllocated: boolean;
+}
+
 /**
  * A write through a mapping, or in the same tick as the last one, leaves the change time as it is. So every file that
  * has changed since the stamp $2 gets a new one, which makes restic read it again.
@@ -71,10 +83,20 @@ const stored = (snapshot: Snapshot | null): Pick<Saved, 'snapshot' | 'empty'> =>
 const withDiskBytes = (snapshot: Snapshot, diskBytes: number): Snapshot =>
   snapshot.id === emptySnapshotId || Number.isNaN(diskBytes) ? snapshot : { ...snapshot, diskBytes };
 
+const roomReply = (hasRoom: boolean): TaskReply => (hasRoom ? { ok: true } : { ok: true, lacksRoom: true });
+
+function requireVisible(pids: Pids): void {
+  if (pids.some((each) => each.length === 0))
+    throw new Error(`this peer can't see the processes of the claim's pods; try again, or ${unpausedAdvice}`);
+}
+
 export function createSession(dir: string, signal: AbortSignal, id = mainSession, meter = createMeter()): Session {
   const scratch = scratchOf(dir, id);
   const move = createLocalMove(meter, signal);
+  const podPause = createPodPause(scratch, signal);
   let local: LocalSnapshot | null = null;
+  /** What `stage` has found for the next capture. */
+  let staged: { readonly local: SnapshotRoom } | { readonly image: Image } | null = null;
   /** The id of the repository that a precopy has opened for the next capture. */
   let checkedId: string | null = null;
   let captured: Captured | null = null;
@@ -83,9 +105,11 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
   let thresholds: SessionRequest['thresholds'];
 
   async function close(): Promise<void> {
+    podPause.recover();
     await live?.close();
     live = null;
     local = null;
+    staged = null;
     await endCopying();
     if (!existsSync(scratch)) return;
     for (const name of readdirSync(scratch).filter((each) => each.endsWith(copyingSuffix)))
@@ -108,9 +132,15 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
   }
 
   async function finishSnapshot(): Promise<void> {
+    if (local !== null) return sealLocal(local);
     if (copying === null) throw new Error('there is no snapshot to finish');
     await copyStore(copying.snapshot);
     await endCopying();
+  }
+
+  function sealLocal(snapshot: LocalSnapshot): Promise<void> {
+    local = null;
+    return snapshot.seal();
   }
 
   function copyStore(snapshot: StoreSnapshot): Promise<void> {
@@ -165,40 +195,94 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
     return local;
   }
 
-  async function precopy({ handle, path, repository }: PrecopyCall): Promise<void> {
+  /** Returns false if a snapshot has no room for its copy. */
+  async function precopy({ handle, path, repository }: PrecopyCall): Promise<boolean> {
     if (repository) checkedId = await openRepository(repository, signal);
-    if (path === undefined) await (await localSnapshot(handle)).prepare();
-    else await move.precopy(localPath(handle), path);
+    if (path !== undefined) {
+      await move.precopy(localPath(handle), path);
+      return true;
+    }
+    const snapshot = await localSnapshot(handle);
+    await snapshot.prepare();
+    return snapshot.hasRoom();
   }
 
-  async function capture(
-    { repository, source, tags = [] }: CaptureCall,
-    pids: Pids,
-    findPids: () => Promise<Pids>,
-  ): Promise<Captured> {
+  /** Returns whether the full copy has room. */
+  async function stage({ repository, source: { kind, handle } }: StageCall): Promise<boolean> {
+    checkedId ??= await openRepository(repository, signal);
+    if (kind === 'replicated') {
+      const image = await imageFor(handle);
+      staged = { image };
+      return image.isAllocated;
+    }
+    const snapshot = await localSnapshot(handle);
+    staged = { local: await snapshot.prepare() };
+    return snapshot.hasRoom();
+  }
+
+  /** Goes on with the image that `stage` has allocated, unless the volume has grown since. */
+  async function imageFor(handle: string): Promise<Image> {
+    const neededBytes = statSync(requireStore(volumePaths(dir, handle)).file).size;
+    const known = staged !== null && 'image' in staged ? staged.image : null;
+    staged = null;
+    if (known?.isAllocated === true && known.handle === handle && known.room.neededBytes === neededBytes) return known;
+    const root = await emptyScratch(handle);
+    const room = { neededBytes, spareBytes: Math.max(0, Math.floor(roomBytes())) };
+    return { handle, root, room, isAllocated: await allocate(`${root}.img`, neededBytes) };
+  }
+
+  async function capture(call: CaptureCall, pids: Pids, findPids: () => Promise<Pids>): Promise<Captured> {
+    const { repository, source } = call;
     const repositoryId = checkedId ?? (await openRepository(repository, signal));
-    checkedId = null;
+    // A staged capture may be followed by one in turn.
+    checkedId = call.isStaged === true ? repositoryId : null;
     const known = { repository, repositoryId, pausedMs: 0, consistency: 'point-in-time' } as const;
-    if (source.kind === 'local' && source.pauseMsMax === 0) {
+    if (source.kind === 'replicated') {
+      const image = await imageFor(source.handle);
+      if (call.isStaged === true && !image.isAllocated) throw new SnapshotInterrupted('its copy has no room');
+      await snapshotCopy(image, source.isLasting === true);
+      return {
+        ...known,
+        room: image.room,
+        source: { directory: join(image.root, 'data'), image: `${image.root}.img` },
+      };
+    }
+    if (source.pauseMsMax === 0) {
       const directory = source.foreign === undefined ? localPath(source.handle) : foreignPath(source.foreign);
       return { ...known, consistency: 'file-by-file', source: { directory, isLive: true } };
     }
-    if (source.kind === 'replicated') {
-      const root = await emptyScratch(source.handle);
-      const spareBytes = Math.max(0, Math.floor(roomBytes()));
-      const neededBytes = statSync(requireStore(volumePaths(dir, source.handle)).file).size;
-      const image = await snapshotCopy(source.handle, root, source.isLasting === true);
-      return { ...known, room: { neededBytes, spareBytes }, source: { directory: join(root, 'data'), image } };
-    }
+    if (call.isStaged === true) return { ...known, ...(await fixStaged()) };
+    return { ...known, ...(await captureLocal(call, source, pids, findPids)) };
+  }
 
-    if (pids.some((each) => each.length === 0))
-      throw new Error(`this peer can't see the processes of the claim's pods; try again, or ${unpausedAdvice}`);
-    const { from, to, prepare, hasRoom, take } = await localSnapshot(source.handle);
+  /** Whatever fails here, a capture in turn may still succeed, or else gives the reason. */
+  async function fixStaged(): Promise<Pick<Captured, 'room' | 'source'>> {
+    if (local === null || staged === null || !('local' in staged)) throw new Error('no snapshot has been staged');
+    await local.fix(signal).catch((error: unknown) => {
+      throw new SnapshotInterrupted(messageOf(error));
+    });
+    return { room: staged.local, source: { directory: local.to } };
+  }
+
+  async function captureLocal(
+    { repository, tags = [] }: CaptureCall,
+    source: { readonly handle: string; readonly pauseMsMax: number },
+    pids: Pids,
+    findPids: () => Promise<Pids>,
+  ): Promise<Pick<Captured, 'room' | 'pausedMs' | 'source'>> {
+    requireVisible(pids);
+    const { from, to, prepare, hasRoom, fix, seal } = await localSnapshot(source.handle);
     local = null;
-    const room = await prepare();
+    let room = await prepare();
     if (hasRoom()) {
-      const pausedMs = await take((work) => paused(findPids, source.pauseMsMax, work));
-      return { ...known, room, pausedMs, source: { directory: to } };
+      try {
+        const pausedMs = await paused(findPids, source.pauseMsMax, fix);
+        await seal();
+        return { room, pausedMs, source: { directory: to } };
+      } catch (error) {
+        if (!(error instanceof NoRoom)) throw error;
+        room = await prepare();
+      }
     }
 
     // There is no room for a copy. Most data is sent while the pods run, and only what has changed while they pause.
@@ -218,17 +302,16 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
       );
       sent = withDiskBytes(snapshot, room.neededBytes);
     });
-    return { ...known, room, pausedMs, source: { sent } };
+    return { room, pausedMs, source: { sent } };
   }
 
-  /** Returns the image. A full copy is preferred, because its upload outlasts new epochs and slows no write. */
-  async function snapshotCopy(handle: string, root: string, isLasting: boolean): Promise<string> {
-    const paths = volumePaths(dir, handle),
-      { size } = statSync(requireStore(paths).file),
-      image = `${root}.img`;
-    if (!(await allocate(image, size))) {
+  /** A full copy is preferred, because its upload outlasts new epochs and slows no write. */
+  async function snapshotCopy({ handle, root, room, isAllocated }: Image, isLasting: boolean): Promise<void> {
+    const paths = volumePaths(dir, handle);
+    const image = `${root}.img`;
+    if (!isAllocated) {
       const reserve = scratchReserve();
-      live = await takeLiveSnapshot(paths, root, size, () => freeBytes(scratch) > reserve, isLasting);
+      live = await takeLiveSnapshot(paths, root, room.neededBytes, () => freeBytes(scratch) > reserve, isLasting);
     } else if (isLasting) {
       const marker = root + copyingSuffix;
       writeFileSync(marker, '');
@@ -236,7 +319,6 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
     } else {
       await copyStore(await startSnapshot(paths, image, signal, false));
     }
-    return image;
   }
 
   /**
@@ -257,23 +339,22 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
   }
 
   /** Returns how long the pods were paused. */
-  async function paused(
+  function paused(
     findPids: () => Promise<Pids>,
     pauseMsMax: number,
     work: (bounded: AbortSignal) => Promise<unknown>,
   ): Promise<number> {
-    const pids = await findPids();
-    const limit = pids.length === 0 ? null : AbortSignal.timeout(pauseMsMax),
-      bounded = AbortSignal.any([signal, ...(limit ? [limit] : [])]);
-    const startMs = performance.now();
-    await whilePaused(pids.flat(), bounded, () => work(bounded)).catch((error: Error) => {
-      if (limit?.aborted !== true) throw error;
-      // Suggest --max-pause only in the main session. The others take restore points for `shoal deploy`, which has no
-      // such flag.
-      const advice = id === mainSession ? `; raise --max-pause, or ${unpausedAdvice}` : '';
-      throw new Error(`its files were not copied within ${pauseMsMax / 1000}s, so its pods were resumed${advice}`);
-    });
-    return pids.length === 0 ? 0 : Math.round(performance.now() - startMs);
+    // Suggest --max-pause only in the main session. The others take restore points for `shoal deploy`, which has no
+    // such flag.
+    const advice = id === mainSession ? `; raise --max-pause, or ${unpausedAdvice}` : '';
+    const overdue = `its files were not copied within ${pauseMsMax / 1000}s, so its pods were resumed${advice}`;
+    return podPause.during({ findPids, pauseMsMax, overdue }, work);
+  }
+
+  function pause({ pauseMsMax }: PauseCall, pids: Pids): Promise<void> {
+    requireVisible(pids);
+    const overdue = `the pause reached its limit of ${pauseMsMax / 1000}s`;
+    return podPause.begin({ findPids: () => Promise.resolve(pids), pauseMsMax, overdue });
   }
 
   async function upload({ claim, tags = [] }: UploadCall): Promise<Saved> {
@@ -358,12 +439,16 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
     if (call.call === 'capture') {
       captured = await capture(call, pids, findPids);
       const isLive = live !== null || captured.consistency === 'file-by-file';
-      return { ok: true, ...(isLive && { isLive }), ...(copying !== null && { isCopying: true }) };
+      const isCopying = copying !== null || call.isStaged === true;
+      return { ok: true, ...(isLive && { isLive }), ...(isCopying && { isCopying }) };
     }
+    if (call.call === 'precopy') return roomReply(await precopy(call));
+    if (call.call === 'stage') return roomReply(await stage(call));
+    if (call.call === 'resume') return { ok: true, pausedMs: await podPause.end() };
     if (call.call === 'restore') await restore(call);
+    else if (call.call === 'pause') await pause(call, pids);
     else if (call.call === 'finish-snapshot') await finishSnapshot();
     else if (call.call === 'copy') await move.complete(localPath(call.handle), call.path);
-    else if (call.call === 'precopy') await precopy(call);
     else return { ok: true, saved: await (call.call === 'upload' ? upload(call) : useRepository(call)) };
     return { ok: true };
   }

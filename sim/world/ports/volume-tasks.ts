@@ -4,7 +4,7 @@
 import { assert } from '../../../cluster/assert.ts';
 import type { ClaimReference, Repository, Snapshot } from '../../../cluster/objects/records/backups/volume-task.ts';
 import { mainSession } from '../../../cluster/ports/volume-tasks.ts';
-import type { TaskCall, TaskReply, VolumeTasksPort } from '../../../cluster/ports/volume-tasks.ts';
+import type { PauseCall, TaskCall, TaskReply, VolumeTasksPort } from '../../../cluster/ports/volume-tasks.ts';
 import { hexOf } from '../../../cluster/random.ts';
 import type { Random } from '../../../cluster/random.ts';
 import { recordOf } from '../../../cluster/state/volumes/replicated-volumes.ts';
@@ -24,9 +24,11 @@ export interface SimVolumeTasks {
   readonly written: Map<string, readonly number[]>;
   /** False if the volume's directory is missing. */
   writeLocal(storage: SimStorage, handle: string, blocks: readonly number[]): boolean;
+  /** Whether a joint snapshot has paused the container. A program in it must then write nothing. */
+  isPaused(node: string, container: string): boolean;
   /** Draws how long the full copy of a lasting snapshot takes. */
   copyMs: () => number;
-  /** Draws how long any other call takes. */
+  /** Draws how long any other call takes, except `pause` and `resume`. */
   callMs: (call: TaskCall) => number;
   /** Is told when a call begins. Returns the function to call if it succeeds. */
   witness: (work: Work) => () => void;
@@ -44,6 +46,12 @@ export interface Contents {
   readonly blocks: readonly number[];
 }
 
+interface Pause {
+  readonly machine: Host;
+  readonly life: Host['life'];
+  readonly containers: readonly string[];
+}
+
 export interface Work {
   readonly node: string;
   readonly call: TaskCall;
@@ -57,12 +65,21 @@ const callMsMax = 6_000;
 /** Long enough for a pod to restart, or for a copy to be resynced. */
 const copyMsMax = 30_000;
 const failsOneIn = 5;
+/** To signal a pod's processes, and see that they have stopped. */
+const signalMsMax = 50;
 
 /** The blocks of a local volume, which are one file in its directory. Null if the directory is missing. */
 export const readLocal = ({ files }: SimStorage, handle: string): readonly number[] | null =>
   files.has(`/volumes/${handle}`) ? JSON.parse(files.get(`/volumes/${handle}/blocks`) ?? '[]') : null;
 
+/** Without a pause, a local volume is not copied. */
+const isReadLive = (call: TaskCall): boolean =>
+  call.call === 'capture' && call.source.kind === 'local' && call.source.pauseMsMax === 0;
+
 export function createSimVolumeTasks({ hasHealed, state }: Surroundings, random: Random): SimVolumeTasks {
+  /** The pauses under way. One ends with its session, and so also with its peer. */
+  const pauses = new Set<Pause>();
+
   /** Undefined if the call writes to a mount that has been fenced. */
   function targetOf(call: TaskCall): string | null | undefined {
     if (call.call === 'precopy' && call.path !== undefined) return targetOf({ ...call, call: 'copy', path: call.path });
@@ -99,18 +116,36 @@ export function createSimVolumeTasks({ hasHealed, state }: Surroundings, random:
     let snapshot = '';
     let doneBytes = 0;
     let copying: LastingSnapshot | null = null;
+    let pause: Pause | null = null;
+    /** A staged capture may be dropped for another. */
+    let isStaged = false;
 
     function reply(op: string, event: TaskReply): void {
       later(0, () => deliver({ type: 'host', port: 'volumeTasks', op, event }));
       pending = null;
     }
 
+    function beginPause(op: string, { containers, pauseMsMax }: PauseCall): void {
+      const begun = { machine, life: machine.life, containers };
+      pause = begun;
+      pauses.add(begun);
+      if (containers.length > 0) later(pauseMsMax, () => pauses.delete(begun));
+      later(random.between(1, signalMsMax), () => pending === op && reply(op, { ok: true }));
+    }
+
+    function endPause(op: string): void {
+      const hasLasted = pause === null || pauses.delete(pause);
+      pause = null;
+      reply(op, hasLasted ? { ok: true } : { ok: false, message: 'the pause reached its limit' });
+    }
+
     function finishSnapshot(op: string, call: TaskCall): void {
       const succeeded = tasks.witness({ node, call, target: null, snapshot });
-      later(tasks.copyMs(), () => {
+      assert(copying !== null || isStaged, `${node} has no snapshot to finish`);
+      isStaged = false;
+      later(copying === null ? tasks.callMs(call) : tasks.copyMs(), () => {
         if (pending !== op) return;
-        assert(copying !== null, `${node} has no snapshot to finish`);
-        const loss = copying.loss();
+        const loss = copying?.loss() ?? null;
         if (loss !== null) return reply(op, loss);
         if (!hasHealed() && random.chance(1, failsOneIn)) return reply(op, { ok: false, message: fullTarget });
         copying = null;
@@ -124,7 +159,14 @@ export function createSimVolumeTasks({ hasHealed, state }: Surroundings, random:
         assert(pending === null, `${node} made two calls at once in one session`);
         pending = op;
         if (call.call === 'finish-snapshot') return finishSnapshot(op, call);
-        assert(copying === null, `${node} goes on with a snapshot that is not fully copied`);
+        if (call.call === 'pause') return beginPause(op, call);
+        if (call.call === 'resume') return endPause(op);
+        const isCopied = copying === null && !isStaged;
+        assert(
+          isCopied || (isStaged && call.call === 'capture'),
+          `${node} goes on with a snapshot that is not fully copied`,
+        );
+        isStaged = call.call === 'capture' && call.isStaged === true;
         if (call.call === 'capture' && call.source.kind === 'replicated' && call.source.isLasting === true)
           copying = startLastingSnapshot(machine, call.source.handle);
         if (call.call !== 'upload') snapshot = hexOf(random.u32());
@@ -152,7 +194,8 @@ export function createSimVolumeTasks({ hasHealed, state }: Surroundings, random:
           const taken = { id: snapshot, bytes: 1, root: { uid: 0, gid: 0, mode: 0o755 } };
           reply(op, {
             ok: true,
-            ...(copying !== null && { isCopying: true }),
+            ...(isReadLive(call) && { isLive: true }),
+            ...((copying !== null || isStaged) && { isCopying: true }),
             saved: { repositoryId: 'f00', snapshot: taken, consistency: 'point-in-time', pausedMs: 0 },
           });
         }
@@ -164,6 +207,9 @@ export function createSimVolumeTasks({ hasHealed, state }: Surroundings, random:
       },
       end() {
         copying = null;
+        isStaged = false;
+        if (pause !== null) pauses.delete(pause);
+        pause = null;
         if (pending !== null) reply(pending, { ok: false, message: 'it was stopped' });
       },
     };
@@ -179,9 +225,18 @@ export function createSimVolumeTasks({ hasHealed, state }: Surroundings, random:
       tasks.written.set(handle, blocks);
       return true;
     },
+    isPaused: (node, container) =>
+      [...pauses].some(
+        ({ machine, life, containers }) =>
+          machine.name === node && machine.life === life && containers.includes(container),
+      ),
     open: (process) => withSessions(() => openSession(process)),
     copyMs: () => random.between(50, hasHealed() ? callMsMax / 6 : copyMsMax),
-    callMs: () => random.between(50, hasHealed() ? callMsMax / 6 : callMsMax),
+    callMs(call) {
+      const msMax = hasHealed() ? callMsMax / 6 : callMsMax;
+      // Little is left to do after `stage`, so that a joint snapshot often fits its pause, even during the faults.
+      return random.between(50, call.call === 'capture' && call.isStaged === true ? msMax / 4 : msMax);
+    },
     witness: () => () => {},
   };
   return tasks;

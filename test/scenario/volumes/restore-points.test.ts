@@ -59,7 +59,7 @@ function shop() {
     withSessions(() => ({
       end() {},
       call(op, call) {
-        const ms = tools.takesMs(call);
+        const ms = ['pause', 'resume'].includes(call.call) ? 10 : tools.takesMs(call);
         const id = String(10_000_000 + tools.calls.length);
         tools.calls.push({ ...call, id, node, startMs: scene.nowMs(), endMs: scene.nowMs() + ms });
         const event = { ok: true, saved: { snapshot: { ...snapshot, id } }, ...tools.replyTo(call) };
@@ -104,9 +104,10 @@ function shop() {
 
 const overlap = (calls) => calls.some((a) => calls.some((b) => a !== b && a.startMs < b.endMs && b.startMs < a.endMs));
 
-test('taking a restore point snapshots all claims before uploading, and waits only for uploads that read a live volume', async () => {
+test('a restore point that is taken in turn snapshots all claims before uploading, and waits only for uploads that read a live volume', async () => {
   const { tools, take, calls, until, points } = shop();
   tools.takesMs = ({ call }) => (call === 'upload' ? 10_000 : 1_000);
+  tools.replyTo = ({ call }) => ({ lacksRoom: call === 'stage' });
   const point = await take({ claims: [...names, 'missing'] });
   assert.is(point.phase, 'uploading');
   assert.equal(point.lacking, [{ claim: 'missing', reason: "it didn't exist" }]);
@@ -119,7 +120,7 @@ test('taking a restore point snapshots all claims before uploading, and waits on
     [1_000, 1_000],
   );
 
-  tools.replyTo = ({ source }) => ({ isLive: source?.kind === 'replicated' });
+  tools.replyTo = ({ call, source }) => ({ lacksRoom: call === 'stage', isLive: source?.kind === 'replicated' });
   tools.takesMs = ({ claim }) => (claim === 'default/data' ? 10_000 : 1_000);
   assert.is((await take()).phase, 'stored');
 });
@@ -143,7 +144,7 @@ test("a restore point and a backup never snapshot a pod's volumes at the same ti
   tools.takesMs = (each) => (each.call === 'upload' && each.tags.length === 0 ? 30_000 : 2_000);
   let hooksAtOnce = 0;
   world.checker.onCommit(() => {
-    const holding = list(state(), '_shoal/volumetasks').filter(({ phase }) => phase === 'holding');
+    const holding = list(state(), '_shoal/volumetasks').filter(({ phase, pause }) => phase === 'holding' && !pause);
     hooksAtOnce = Math.max(hooksAtOnce, holding.length);
   });
   for (const claim of ['default/uploads', 'default/data']) {
@@ -155,7 +156,11 @@ test("a restore point and a backup never snapshot a pod's volumes at the same ti
     until('the backup', () => phase() === 'done', 40_000);
   }
   assert.is(hooksAtOnce, 1);
-  assert.not.ok(overlap(calls('capture').filter(({ source }) => source.kind === 'local')));
+  const [points, backups] = [true, undefined].map((kind) =>
+    calls('capture').filter(({ isStaged }) => isStaged === kind),
+  );
+  assert.equal([points.length, backups.length], [6, 2]);
+  assert.not.ok(points.some((each) => overlap([each, ...backups])));
 });
 
 test("a restore point that times out or loses a snapshot fails, and can't be restored", async () => {
@@ -361,7 +366,7 @@ test("a rollback's point of the present data takes over the copies that were mad
     const { uid } = await scene.take({ reason: 'rollback' }, 15_000);
     scene.until('the upload', () => points()[0].phase === 'stored', 60_000);
     assert.equal([calls('precopy').length, calls('capture').length], [2, 3]);
-    assert.not(overlap(calls('capture').filter(({ source }) => source.kind === 'local')), 'they pause the same pod');
+    assert.is(points()[0].gapMs, 0);
     assert.equal(
       calls('upload').map(({ tags }) => tags[0]),
       names.map(() => `shoal-point=${uid}`),

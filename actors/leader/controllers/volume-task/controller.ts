@@ -18,6 +18,7 @@ import {
   finished,
   isFinished,
   isOfClaim,
+  isPause,
   isSwap,
   taskKey,
   volumeTasks,
@@ -37,7 +38,7 @@ import { createHelperPod, helperPodOf, removeHelperPod } from './helper-pod.ts';
 import { forceDeletion, ifLost, leaveLostVolume } from './lost-node.ts';
 import { advanceMove } from './move.ts';
 import { advancePoints } from './points.ts';
-import { advanceBackup, advanceQuiesce, awaitsPrecopy } from './quiesce.ts';
+import { advanceBackup, advanceQuiesce, awaitsPrecopy, isAwaited } from './quiesce.ts';
 import { advanceReplace } from './replace.ts';
 import { clearTarget } from './swap.ts';
 
@@ -78,14 +79,22 @@ const awaited: ReadonlySet<string> = new Set([
   volumeRecords,
 ]);
 
-function affectedTasks(state: State, { key, type, object }: Change): readonly string[] {
+function affectedTasks(state: State, { key, type, object, previous }: Change): readonly string[] {
   const { resource } = splitKey(key);
+  if (resource === volumeTasks && [object, previous].some((each) => concernsJoint(state, each as Task | null)))
+    return keysOfAll(state, volumeTasks);
   // A restore in place waits for the task that fills its new volume to go or to run out of room, and for the others of its group.
   if (resource === volumeTasks)
     return type === 'DELETED' || 'group' in object || 'lacksRoom' in object
       ? keysOfAll(state, volumeTasks)
       : [key, ...partnersOf(object as Task).map(taskKey), ...waitingTasks(state)];
   return awaited.has(resource) ? keysOfAll(state, volumeTasks) : [];
+}
+
+/** All tasks of a joint snapshot wait for each other. */
+function concernsJoint(state: State, task: Task | null): boolean {
+  const backup = task?.action === 'quiesce' ? get<Task>(state, taskKey(task.backup)) : task;
+  return backup?.action === 'backup' && backup.joint !== undefined;
 }
 
 const waitingTasks = (state: State): readonly string[] =>
@@ -199,6 +208,7 @@ function clearAway(state: State, task: Task, context: ReconcileContext): Reconci
   if (helper !== null) return dismissHelper(state, helper, context);
   const clearing = isSwap(task) ? clearTarget(state, task, context) : null;
   if (clearing !== null) return clearing;
+  if (isPause(task)) return isAwaited(state, task) ? nothing : writeOne(deleteOp(volumeTasks, task));
   // Its result is read when the upload has ended, however long that takes.
   const backup = task.action === 'quiesce' ? get<Task>(state, taskKey(task.backup)) : null;
   if (backup !== null && !isFinished(backup)) return nothing;

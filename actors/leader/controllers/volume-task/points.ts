@@ -25,8 +25,11 @@ import {
   hasFullCopy,
   hasLastingSnapshot,
   isFinished,
+  isJoining,
   volumeTasks,
 } from '../../../../cluster/objects/records/backups/volume-task.ts';
+import type { BackupTask } from '../../../../cluster/objects/records/backups/volume-task.ts';
+import { isNodeReady } from '../../../../cluster/state/backups/volume-tasks.ts';
 import { supports } from '../../../../cluster/state/level.ts';
 import { namespaceUidOf } from '../../../../cluster/state/projects/project-runs.ts';
 import {
@@ -38,6 +41,7 @@ import {
 } from '../../../../cluster/state/backups/restore-points.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Reconciliation } from '../controller.ts';
+import { needsQuiet } from './quiesce.ts';
 
 /** How often the ages of restore points and replaced volumes are counted up. Both are kept for days. */
 const expiryCheckMs = 3_600_000;
@@ -73,12 +77,51 @@ function advance(state: State, record: PointRecord, point: RestorePoint, nowWall
     endPoint(state, record, { ...point, ...loss, phase: 'failed', message }, nowWallMs);
   if (backups.length < point.parts.length) return fail('it was cancelled');
   const failed = backups.find(({ phase }) => phase === 'failed');
+  if (failed !== undefined && mayOmit(state, point, failed)) return [updatePoint(record, without(point, failed))];
   if (failed !== undefined) return fail(`volume ${failed.claim.name}: ${failed.message}`);
+  if (backups.some(isJoining)) return [];
   const broken = helpers.find((helper) => helper.phase !== 'done' && helper.message !== '');
   if (broken !== undefined) return fail(broken.message);
 
   const uploading = backups.filter((task) => !isFinished(task));
   if (uploading.some(({ phase }) => phase !== 'uploading')) return [];
+  const isFixed = !uploading.some((task) => needsQuiet(state, task));
+  if (isFixed && point.gapMs === undefined && supports(state, 'joint-snapshots'))
+    return [updatePoint(record, { ...point, ...gapOf(point, backups, nowWallMs) })];
+  return finish(state, record, point, nowWallMs);
+}
+
+/** A node's loss is noticed late, so the other volumes may have been taken long ago, and needn't be given up. */
+const mayOmit = (state: State, point: RestorePoint, failed: BackupTask): boolean =>
+  point.mayOmit === true &&
+  point.capturedAtMs === undefined &&
+  point.parts.length > 1 &&
+  !isNodeReady(state, failed.node);
+
+const without = (point: RestorePoint, { claim, message }: BackupTask): RestorePoint => ({
+  ...point,
+  parts: point.parts.filter((part) => part.claim !== claim.name),
+  lacking: [...point.lacking, { claim: claim.name, reason: message, isLost: true }],
+});
+
+/** Call it when the last instant has been fixed. Nodes' clocks differ, so only the leader's counts. */
+function gapOf(
+  point: RestorePoint,
+  backups: readonly BackupTask[],
+  nowWallMs: number,
+): Pick<RestorePoint, 'gapMs' | 'gapCause'> {
+  // A claim that has never been used needs no attempt.
+  const taken = backups.filter(({ attempts }) => attempts > 0);
+  if (taken.length < 2 || taken.every(({ joint }) => joint !== undefined)) return { gapMs: 0 };
+  const { inTurn } = taken[0] ?? {};
+  const gapMs = Math.max(1, Math.abs(nowWallMs - (inTurn?.sinceMs ?? point.takenAtMs)));
+  return inTurn ? { gapMs, gapCause: inTurn.cause.slice(0, backupLimits.messageCharsMax).toWellFormed() } : { gapMs };
+}
+
+/** The steps after every volume's capture. */
+function finish(state: State, record: PointRecord, point: RestorePoint, nowWallMs: number): readonly Op[] {
+  const { backups, helpers } = tasksOfPoint(state, point);
+  const uploading = backups.filter((task) => !isFinished(task));
   // Uploads would slow the copies down. But a live snapshot must be uploaded before the deployment can go on.
   const isCopied = !uploading.some((task) => task.isCopying === true);
   const held = uploading.filter((task) => task.point?.holdsUpload === true && (isCopied || task.isLive === true));

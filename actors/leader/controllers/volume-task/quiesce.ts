@@ -6,6 +6,7 @@ import {
   finished,
   isEarlyCopy,
   isFinished,
+  isJoining,
   taskKey,
   volumeTasks,
 } from '../../../../cluster/objects/records/backups/volume-task.ts';
@@ -18,8 +19,11 @@ import { claimOfTask, isNodeReady } from '../../../../cluster/state/backups/volu
 import { nothing } from '../controller.ts';
 import type { ReconcileContext, Reconciliation } from '../controller.ts';
 import { writeOne } from '../steps.ts';
+import { advanceJoint } from './joint.ts';
 
-export function advanceBackup(state: State, task: BackupTask, { nowWallMs }: ReconcileContext): Reconciliation {
+export function advanceBackup(state: State, task: BackupTask, context: ReconcileContext): Reconciliation {
+  const { nowWallMs } = context;
+  if (task.joint !== undefined && isJoining(task)) return advanceJoint(state, task, task.joint, context);
   if (isEarlyCopy(task)) {
     if (awaitsSwitch(state, task.claim.namespace)) return nothing;
     return change(task, finished(task, 'no restore point has used its copy', nowWallMs));
@@ -33,11 +37,14 @@ export function advanceBackup(state: State, task: BackupTask, { nowWallMs }: Rec
 }
 
 export function advanceQuiesce(state: State, task: QuiesceTask, { nowWallMs }: ReconcileContext): Reconciliation {
-  const backup = get<BackupTask>(state, taskKey(task.backup));
-  const isNeeded = backup !== null && needsQuiet(state, backup);
-  if (!isNeeded && task.phase === 'holding') return change(task, { ...task, phase: 'releasing' });
+  const isNeeded = isAwaited(state, task);
+  // A pause has no post hooks, so it can end at any step.
+  const isHeld =
+    task.phase === 'holding' || (task.pause !== undefined && task.phase === 'running' && task.attempts > 0);
+  if (!isNeeded && isHeld) return change(task, { ...task, phase: 'releasing' });
   if (!isNeeded && task.attempts === 0) return change(task, finished(task, null, nowWallMs));
   if (isNodeReady(state, task.node)) return nothing;
+  if (task.pause !== undefined) return change(task, finished(task, `node ${task.node} is not ready`, nowWallMs));
   if (task.hooks.length === 0) {
     const message = `node ${task.node} is not ready, so writes that were not synced may be missing`;
     return change(task, { ...finished(task, null, nowWallMs), message });
@@ -51,6 +58,13 @@ export function advanceQuiesce(state: State, task: QuiesceTask, { nowWallMs }: R
   return task.message === '' ? change(task, { ...task, message }) : nothing;
 }
 
+/** A joint snapshot that is given up drops its quiesce tasks, although its backups may go on. */
+export function isAwaited(state: State, { metadata, backup: name }: QuiesceTask): boolean {
+  const backup = get<BackupTask>(state, taskKey(name));
+  if (backup === null || !needsQuiet(state, backup)) return false;
+  return [...(backup.quiescing ?? []), ...(backup.joint?.pauses ?? [])].includes(metadata.name);
+}
+
 /** Hooks may lock a database, so they wait until most of the volume is copied. A cancelled backup's never start. */
 export function awaitsPrecopy(state: State, task: Task): boolean {
   if (task.action !== 'quiesce') return false;
@@ -58,7 +72,8 @@ export function awaitsPrecopy(state: State, task: Task): boolean {
   return backup === null || backup.precopy === 'wanted';
 }
 
-function needsQuiet(state: State, task: BackupTask): boolean {
+/** Whether the backup's instant is still to come. */
+export function needsQuiet(state: State, task: BackupTask): boolean {
   if (task.phase !== 'uploading') return !isFinished(task);
   // Without a pause, a local claim has no snapshot: the upload reads the live files.
   return task.pauseMsMax === 0 && recordOf(state, claimOfTask(state, task)?.spec.volumeName ?? '') === null;

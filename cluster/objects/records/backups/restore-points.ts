@@ -57,14 +57,18 @@ export interface RestorePoint extends Aging {
   /** When it failed, if that was after `capturedAtMs`. Needs feature level 9. */
   readonly lostAtMs?: number;
   /**
-   * At most this much time lies between its volumes' instants, and 0 if they share one. Set together with
+   * At most this much time lies between its volumes' instants, and 0 if they share one. Set no later than
    * `capturedAtMs`, from feature level 10. Read it with `gapMsOf`.
    */
   readonly gapMs?: number;
+  /** Why its volumes were taken in turn. */
+  readonly gapCause?: string;
+  /** If a node is lost before its volume is taken, the point lacks that volume instead of failing. From level 10. */
+  readonly mayOmit?: boolean;
   readonly repositoryId: string | null;
   readonly parts: readonly PointPart[];
-  /** The volume claims that the restore point can't include. */
-  readonly lacking: readonly UnsavedClaim[];
+  /** The volume claims that the restore point can't include. `isLost` marks one that `mayOmit` has dropped. */
+  readonly lacking: readonly (UnsavedClaim & { readonly isLost?: boolean })[];
   /** Why the restore point failed, or else the warnings from its hooks. */
   readonly message: string;
 }

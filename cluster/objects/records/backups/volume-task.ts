@@ -107,7 +107,33 @@ export interface BackupTask extends ClaimTask {
   readonly hookedVolume?: string;
   /** Tells of hooks that were not run. */
   readonly warnings?: readonly string[];
+  /** Set while its snapshot is to share an instant with others. These three need feature level 10. */
+  readonly joint?: Joint;
+  /** How far the node's latest attempt has got with the joint snapshot. */
+  readonly reached?: JointProgress;
+  /** Replaces `joint` if a restore point's volumes are taken in turn after all. */
+  readonly inTurn?: { readonly sinceMs: number; readonly cause: string };
 }
+
+/**
+ * A joint snapshot takes several claims of a namespace at one instant. Each of its backups has this record, and the
+ * leader changes all of them in one command. They stay `preparing` until it is `kept`, and then are `uploading`.
+ */
+export interface Joint {
+  /** The names of the backups' tasks. */
+  readonly members: readonly string[];
+  /** For the whole pause. */
+  readonly pauseMsMax: number;
+  readonly step: 'precopying' | 'hooking' | 'staging' | 'pausing' | 'fixing' | 'resuming' | 'kept';
+  /** The names of the quiesce tasks that pause the writers, from `staging` on. */
+  readonly pauses?: readonly string[];
+  /** The longest pause on any node, once it is `kept`. */
+  readonly pausedMs?: number;
+}
+
+/** `missed`: the volume didn't stand still for long enough. */
+export const jointProgress = ['no-room', 'staged', 'fixed', 'missed'] as const;
+export type JointProgress = (typeof jointProgress)[number];
 
 /**
  * Prepares one node's pods for a backup's snapshot, from feature level 5. If it has `failed`, the snapshot must not
@@ -125,7 +151,23 @@ export interface QuiesceTask extends TaskBase {
   readonly freezable: readonly string[];
   /** The failures of optional hooks. */
   readonly warnings: readonly string[];
+  /** Set if it runs no hooks, but pauses the node's writers for a joint snapshot. Needs feature level 10. */
+  readonly pause?: Pause;
+  /** Set once such a task is `done`, which it is only if its pause lasted until the leader released it. */
+  readonly pausedMs?: number;
 }
+
+export interface Pause {
+  /** The names of the claims whose pods are paused. */
+  readonly claims: readonly string[];
+  /** The replicated volumes that are mounted on the node. They are synced before the pause, and again in it. */
+  readonly volumes: readonly string[];
+  readonly msMax: number;
+  /** The leader sets this once every node is ready. */
+  readonly isDue: boolean;
+}
+
+export type PauseTask = QuiesceTask & { readonly pause: Pause };
 
 /** A directory of the node, or the mount that a pod has under one of these names. */
 export type ForeignSource = { readonly hostPath: string } | { readonly pod: string; readonly names: readonly string[] };
@@ -208,6 +250,7 @@ export type VolumeTask = BackupTask | RestoreTask | SwapTask;
 export type Task = VolumeTask | RepositoryTask | QuiesceTask;
 
 export const isOfClaim = (task: Task): task is VolumeTask => 'claim' in task;
+export const isPause = (task: Task): task is PauseTask => task.action === 'quiesce' && task.pause !== undefined;
 export const isSwap = (task: Task): task is SwapTask => task.action === 'move' || task.action === 'replace';
 
 export const newTaskFields = (name: string, birth: Birth): TaskBase => ({
@@ -295,11 +338,23 @@ export const isFinished = ({ phase }: Pick<VolumeTask, 'phase'>): boolean => pha
 
 export const isEarlyCopy = ({ point }: BackupTask): boolean => point?.isEarly === true;
 
+/** Whether the task runs beside the node's other tasks, and not in turn with them. */
+export const isConcurrent = (task: Task): boolean =>
+  task.action === 'backup' ? (task.point ?? task.joint) !== undefined : isPause(task);
+
+/** Whether the backup's joint snapshot has yet to be kept or given up. */
+export const isJoining = (task: BackupTask): boolean => task.joint !== undefined && task.phase === 'preparing';
+
+/** Whether it is too late for another snapshot: a deployment may have gone on, or the other volumes have theirs. */
+export const isPastInstant = (task: BackupTask): boolean =>
+  (task.point ?? task.joint) !== undefined && hasLastingSnapshot(task);
+
 /** Whether the backup is uploading from a snapshot that was copied whole, and so no longer needs its volume. */
 export const hasFullCopy = (task: BackupTask): boolean => hasLastingSnapshot(task) && task.isCopying !== true;
 
 /** Whether the backup has a snapshot that outlasts a restart of the claim's pods, even if it is still being copied. */
-export const hasLastingSnapshot = ({ phase, isLive }: BackupTask): boolean => phase === 'uploading' && isLive !== true;
+export const hasLastingSnapshot = ({ phase, isLive }: Pick<BackupTask, 'phase' | 'isLive'>): boolean =>
+  phase === 'uploading' && isLive !== true;
 
 /** Whether the task's node has work in this phase. With a precopy, it also holds that copy while the leader prepares. */
 export function isWithNode({ phase, precopy }: Task): boolean {

@@ -31,7 +31,7 @@ const volumeInPath = /^\/(?:volumes|host\/replicated)\/([^/]+)/;
 
 export function auditVolumeTasks({ report, excuse, nodes, equipment, replication, plan, nowMs }: AuditContext): Audit {
   if (equipment.volumeTasks === undefined) return {};
-  const { repository, written, writeLocal } = equipment.volumeTasks;
+  const { repository, written, writeLocal, isPaused } = equipment.volumeTasks;
   const contentsOf = (volume: string): string => contentsText(written.get(volume) ?? replication.synced(volume));
   /** By task uid: the volumes that a backup's claim has had, and whether it held data when the backup was asked for. */
   const backups = new Map<string, { readonly volumes: Set<string>; readonly hadData: boolean }>();
@@ -68,15 +68,32 @@ export function auditVolumeTasks({ report, excuse, nodes, equipment, replication
     return () => wasQuiet && starts.get(volume) === before;
   }
 
-  function capture({ node, snapshot }: Work, { source, tags = [] }: CaptureCall): () => void {
+  function capture({ node, snapshot }: Work, { source, tags = [], isStaged }: CaptureCall): () => void {
     if (tags.some((tag) => pastPoints.has(tag)))
       flaws.set(snapshot, 'it was taken after the time of its restore point');
-    if (source.kind === 'replicated') {
-      if (replication.isBehind(node, source.handle)) flaws.set(snapshot, `the copy on ${node} lacked synced writes`);
-      return () => {};
-    }
+    if (source.kind === 'replicated' && replication.isBehind(node, source.handle))
+      flaws.set(snapshot, `the copy on ${node} lacked synced writes`);
+    if (isStaged === true) return watchPause(snapshot, source.handle);
+    if (source.kind === 'replicated') return () => {};
     const isQuiet = watchWriters(source.handle, source.containers);
     return () => void (isQuiet() || flaws.set(snapshot, 'a container wrote to it meanwhile'));
+  }
+
+  /** A joint snapshot needs the volume's writers paused from the start of its capture until the end. */
+  function watchPause(snapshot: string, volume: string): () => void {
+    const before = starts.get(volume);
+    function check(): void {
+      const isStill = nodes().every(({ name, host }) =>
+        host
+          .inspect()
+          .containers.every(
+            ({ id, pod, state }) => state !== 'running' || mounted.get(pod.uid) !== volume || isPaused(name, id),
+          ),
+      );
+      if (!isStill || starts.get(volume) !== before) flaws.set(snapshot, 'a container ran during its joint snapshot');
+    }
+    check();
+    return check;
   }
 
   equipment.volumeTasks.witness = (work) => {
@@ -123,9 +140,9 @@ export function auditVolumeTasks({ report, excuse, nodes, equipment, replication
     everySecond() {
       if (nowMs() >= plan.healMs) return;
       for (const node of nodes()) {
-        for (const { pod, state } of node.host.inspect().containers) {
+        for (const { id, pod, state } of node.host.inspect().containers) {
           const volume = mounted.get(pod.uid) ?? '';
-          const blocks = state === 'running' ? readLocal(node.storage, volume) : null;
+          const blocks = state === 'running' && !isPaused(node.name, id) ? readLocal(node.storage, volume) : null;
           if (blocks === null) continue;
           localWrites += 1;
           const next = Object.assign([], blocks, { [1 + (localWrites % dataBlocks.length)]: 1e6 + localWrites });

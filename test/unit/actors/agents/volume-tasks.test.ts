@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert';
 import { createVolumeTaskAgent } from '../../../../actors/agents/volume-tasks/agent.ts';
 import { volumeTaskLimits } from '../../../../cluster/limits/volume-tasks.ts';
 import { storage } from '../../../../cluster/objects/kinds/storage.ts';
-import { createOp, keyOf, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
+import { createOp, deleteOp, keyOf, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import { volumeRecords } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { taskKey, volumeTasks } from '../../../../cluster/objects/records/backups/volume-task.ts';
 import { get } from '../../../../cluster/state/query.ts';
@@ -205,6 +205,52 @@ test('a snapshot is taken again if a container started while it was being taken'
   peer.answer('capture', { ok: true }, retryMs + 20);
   peer.answer('capture');
   assert.equal([peer.calls(), progress(peer)], [['upload'], ['uploading', 2]]);
+});
+
+const job = {
+  spec: { nodeName: node, containers: [], volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }] },
+};
+const jobEnds = {
+  ended(peer) {
+    peer.containers.push({ ...container('job'), pod: { uid: 'job' }, state: 'exited' });
+    peer.put(resources.pods, 'default/job', { status: { phase: 'Succeeded' } });
+  },
+  'was deleted': ({ world }) => world.write([deleteOp(resources.pods, get(world.state, 'core/pods/default/job'))]),
+};
+
+for (const [end, happen] of Object.entries(jobEnds))
+  test(`a snapshot is taken again if a Job's pod started and ${end} meanwhile`, () => {
+    const peer = createNode('local');
+    peer.begin({ ...backup, pauseMsMax: 20_000 });
+    peer.put(resources.pods, 'default/job', job);
+    peer.run(20);
+    happen(peer);
+    peer.answer('capture', { ok: true }, retryMs + 20);
+    peer.answer('capture');
+    assert.equal([peer.calls(), progress(peer)], [['upload'], ['uploading', 2]]);
+  });
+
+const pause = { claims: ['data'], volumes: ['pv'], msMax: 2_000, isDue: true };
+const pauseTask = { action: 'quiesce', namespace: 'default', hooks: [], pause };
+
+test('a pause syncs before and after it stops the pods, and counts once it is released in time', () => {
+  const peer = createNode('replicated');
+  peer.containers.push(container('web'));
+  peer.begin(pauseTask);
+  peer.answer('resume', { ok: true }, 50);
+  assert.equal([peer.engineCalls, peer.task().phase], [['sync'], 'running']);
+  peer.answer('pause');
+  assert.equal([peer.engineCalls, peer.task().phase], [['sync', 'sync'], 'holding']);
+  peer.put(volumeTasks, 'task', { phase: 'releasing' });
+  peer.run(20);
+  peer.answer('resume', { ok: true, pausedMs: 40 });
+  assert.equal([peer.task().phase, peer.task().pausedMs], ['done', 40]);
+});
+
+test('a pause that an earlier run of the peer has begun does not count', () => {
+  const peer = createNode('replicated');
+  peer.begin({ ...pauseTask, attempts: 1, phase: 'releasing' });
+  assert.equal([peer.task().phase, peer.calls()], ['failed', []]);
 });
 
 test('a backup whose snapshot is lost again and again fails after the last attempt', () => {
