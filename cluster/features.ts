@@ -84,6 +84,7 @@ export const features = {
     level: 7,
     help: "Kubernetes' [delays for operators' pods](failure-signals.md) when a node is lost.",
   },
+  'optional-data-journal': { level: 10, help: 'A replicated claim can turn data journaling off.' },
   'path-probes': { level: 3, help: 'Probes of the paths between nodes.' },
   'pod-profiles': {
     level: 2,

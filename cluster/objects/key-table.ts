@@ -147,6 +147,10 @@ export const keyTable = {
     is: 'annotation', on: ['PersistentVolume'], setBy: 'node', restore: 'keep', needs: null,
     help: 'Whether its [files](../guides/storage.md) have been created.',
   },
+  'data-journal': {
+    is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'user', value: boolean, restore: 'keep', needs: 'optional-data-journal',
+    help: 'With `false`, the replicated volume [journals only metadata](../guides/replicated-volumes.md#data-journaling) from its next mount on.',
+  },
   'deleting-data-since': {
     is: 'annotation', on: ['PersistentVolume'], setBy: 'node', restore: 'keep', needs: null,
     help: 'When its node began to delete its files.',

@@ -212,7 +212,13 @@ export type DeviceCall =
    * daemon that syncs the file system every `writeBackMs` if anything was written. Repeating the call restarts that
    * daemon.
    */
-  | { readonly call: 'mount'; readonly grow: boolean; readonly check?: FileSystemCheck }
+  | {
+      readonly call: 'mount';
+      readonly grow: boolean;
+      readonly check?: FileSystemCheck;
+      /** Journals only metadata. That is faster, but a crash can leave zeros at the end of a file. */
+      readonly skipsDataJournal?: boolean;
+    }
   /** Turns write barriers back on: after the reply, the file system's flushes reach the stores. Needs a running writer. */
   | { readonly call: 'restore-barriers' }
   /** Writes out and flushes the file system, if one is mounted. */

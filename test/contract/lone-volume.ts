@@ -19,7 +19,7 @@ export interface LoneVolume {
   /** Starts a new writer, the daemon that sends the volume's I/O to its copies, with the next epoch number. */
   startWriter(writeThrough: boolean): Promise<void>;
   /** Starts the volume's daemons, formats and mounts its block device, and resolves to the mounted directory. */
-  attach(writeThrough: boolean): Promise<string>;
+  attach(writeThrough: boolean, mountFields?: object): Promise<string>;
   detach(): Promise<void>;
 }
 
@@ -52,11 +52,11 @@ export function loneVolume(dir: string): LoneVolume {
     must,
     status,
     startWriter,
-    async attach(writeThrough) {
+    async attach(writeThrough, mountFields) {
       await startWriter(writeThrough);
       await must('start-front', { attachment: `a${epoch}`, writeThrough });
       await must('format');
-      await must('mount', { grow: false });
+      await must('mount', { grow: false, ...mountFields });
       return (await status()).front?.path ?? '';
     },
     async detach() {

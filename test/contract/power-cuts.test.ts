@@ -96,12 +96,13 @@ const mountEntry = () =>
 
 const hasBarriers = () => !/nobarrier|barrier=0/.test(mountEntry());
 
-async function attach(node, writeThrough, { members, grow = false } = {}) {
+/** Data journaling is off by default, because it makes each commit two writes, of which the second would flush the first. */
+async function attach(node, writeThrough, { members, grow = false, skipsDataJournal = true } = {}) {
   user = node;
   await startWriter(writeThrough, members);
   await user.must('start-front', { attachment: `a${epoch}`, writeThrough });
   if (data === undefined) await user.must('format');
-  await user.must('mount', { grow });
+  await user.must('mount', { grow, skipsDataJournal });
   data = (await user.status()).front.path;
   assert.is(hasBarriers(), !writeThrough || mountEntry().startsWith('/dev/loop'));
 }
@@ -443,6 +444,16 @@ step('nor after the volume has grown, which ends a snapshot', async () => {
   await attach(a, true, { grow: true });
   assert.is(Number((await run('blockdev', ['--getsize64', mountEntry().split(' ')[0]])).stdout), sizeBytes);
   await expectNoLoss();
+});
+
+step('nor with data journaling, in either write mode', async () => {
+  for (const writeThrough of [false, true]) {
+    await detach(false);
+    await fence(writeThrough);
+    await attach(a, writeThrough, { skipsDataJournal: false });
+    assert.match(mountEntry(), 'data=journal');
+    await expectNoLoss();
+  }
 });
 
 step('nor what an earlier mount had left in the cache of the only copy', async () => {

@@ -3,9 +3,9 @@
 
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
+import { appendFile, readFile, utimes, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -54,6 +54,25 @@ async function expectKept(letter, flag) {
   await until('the file on the disk', async () => (await afterPowerCut()) === contents(letter), patienceMs);
 }
 
+/**
+ * Has ext4 commit a file's size just after an append within the file's last block. Without data journaling, the append
+ * then reads as zeros.
+ */
+async function expectPrefixAfterCommit() {
+  const path = join(data, 'upload');
+  await writeFile(path, 'first', { flush: true });
+  await appendFile(path, ' second');
+  await utimes(path, 1, 1);
+  await writeFile(join(data, 'neighbour'), 'synced', { flush: true });
+  assert.is(await afterPowerCut(), 'first second');
+}
+
+const dataMode = () => /data=(\w+)/.exec(mountEntry())?.[1];
+const mountEntry = () =>
+  readFileSync('/proc/self/mounts', 'utf8')
+    .split('\n')
+    .find((line) => line.includes(` ${dirname(data)} `));
+
 /** Resolves once the device has completed no write or flush for 2.5 times the write-back daemon's sync interval. */
 function silence() {
   const { device } = recordedFront(volume.paths);
@@ -86,6 +105,8 @@ step('an idle volume gets neither writes nor flushes', silence);
 
 step('an unsynced overwrite on an idle volume survives a power cut', () => expectKept('b', 'r+'));
 
+step('an unsynced append never comes back as zeros', expectPrefixAfterCommit);
+
 step(
   'a mount without the write-back daemon, as in 0.6.0, is reported, and another mount call starts the daemon',
   async () => {
@@ -113,6 +134,18 @@ step('a stalled volume blocks only the write-back daemon, not the peer, and deta
 step('with write-through, an unsynced file also survives a power cut', async () => {
   data = await volume.attach(true);
   await expectKept('e', 'r+');
+});
+
+step('with write-through, an unsynced append never comes back as zeros either', expectPrefixAfterCommit);
+
+step('a mount without data journaling replays the data that a crash has left in the journal', async () => {
+  assert.is(dataMode(), 'journal');
+  await writeFile(join(data, 'upload'), contents('f'), { flush: true });
+  await volume.detach();
+  data = await volume.attach(true, { skipsDataJournal: true });
+  assert.is(dataMode(), 'ordered');
+  assert.is(await readFile(join(data, 'upload'), 'utf8'), contents('f'));
+  await expectKept('g', 'r+');
 });
 
 test.run();

@@ -224,8 +224,14 @@ function deviceTasks(
     return step({ call: 'start-front', attachment: attachment.id, writeThrough, forOlderWriters: !readsLocally });
   }
   const check = { isForced: Boolean(record.damage), repair: record.repair ?? null };
-  if (record.formattedBytes > 0)
-    return step({ call: 'mount', grow: record.formattedBytes < record.sizeBytes, ...(checksWrites && { check }) });
+  if (record.formattedBytes > 0) {
+    return step({
+      call: 'mount',
+      grow: record.formattedBytes < record.sizeBytes,
+      ...(checksWrites && { check }),
+      ...(attachment.skipsDataJournal === true && { skipsDataJournal: true }),
+    });
+  }
   // No pod gets the volume before the log knows that it is formatted, so until then it holds nobody's data.
   return device.state === 'formatted'
     ? []

@@ -16,6 +16,8 @@ export const copiesAnnotation = 'shoal.dev/copies';
 export const minCopiesAnnotation = 'shoal.dev/min-copies';
 /** Likewise, but a claim may have it too, and then takes precedence. */
 export const writeThroughAnnotation = 'shoal.dev/write-through';
+/** With the value `false` on a claim, its file system journals only metadata. */
+export const dataJournalAnnotation = shoalKey('data-journal');
 
 const writeThroughSettings = ['auto', 'always', 'never'] as const;
 export type WriteThroughSetting = (typeof writeThroughSettings)[number];
@@ -59,6 +61,9 @@ const isWriteThroughSetting = (text: string | undefined): text is WriteThroughSe
 export const writeThroughOf = (claim: KubeObject | null, volume: KubeObject | null): WriteThroughSetting =>
   [claim, volume].map((each) => each?.metadata.annotations?.[writeThroughAnnotation]).find(isWriteThroughSetting) ??
   'auto';
+
+export const skipsDataJournal = (claim: KubeObject | null): boolean =>
+  claim?.metadata.annotations?.[dataJournalAnnotation] === 'false';
 
 /** Its name is also that of its record, and is safe to use as a file name. */
 export const isReplicatedVolume = ({ metadata, spec: { csi } }: PersistentVolume): boolean =>

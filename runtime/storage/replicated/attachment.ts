@@ -4,7 +4,7 @@
 
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import type { FilesystemLayout } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
-import type { DeviceCall, FileSystemCheck, FrontStatus } from '../../../cluster/ports/replicated-storage.ts';
+import type { DeviceCall, FrontStatus } from '../../../cluster/ports/replicated-storage.ts';
 import { isAlive } from '../../host/proc.ts';
 import { unescapePath, unmountWithin } from '../volumes/mounts.ts';
 import { killDaemon, readText, removeDaemon, updateRecord, withMonitor } from './daemon.ts';
@@ -103,7 +103,10 @@ async function startOrRemoveFront(paths: VolumePaths, attachment: string, mode: 
 export const format = (paths: VolumePaths, layout?: FilesystemLayout): Promise<void> =>
   formatIfBlank(requireDevice(paths).devicePath, layout);
 
-export async function mount(paths: VolumePaths, grow: boolean, check?: FileSystemCheck): Promise<void> {
+export async function mount(
+  paths: VolumePaths,
+  { grow, check, skipsDataJournal = false }: Extract<DeviceCall, { call: 'mount' }>,
+): Promise<void> {
   const front = requireDevice(paths);
   const { devicePath, attachment, phase, damage } = front;
   const where = attachmentPaths(paths, attachment);
@@ -119,7 +122,8 @@ export async function mount(paths: VolumePaths, grow: boolean, check?: FileSyste
       throw new EngineError('damaged', message);
     }
   }
-  await mountFilesystem(devicePath, where, { grow, barriers: !skipsFlushes(front) || isFuse(front) });
+  const barriers = !skipsFlushes(front) || isFuse(front);
+  await mountFilesystem(devicePath, where, { grow, barriers, journalsData: !skipsDataJournal });
   if (check?.repair) await showLostFiles(where, check.repair);
   await startWriteBack(paths, devicePath, where.mount);
   updateRecord<Front>(frontDaemon(paths), { phase: 'mounted' });

@@ -40,15 +40,26 @@ function layoutOptions(bytes: number, { inodes, journalMiB }: FilesystemLayout):
   return [...(inodes > usual ? ['-N', String(inodes)] : []), ...(journalMiB ? ['-J', `size=${journalMiB}`] : [])];
 }
 
+export interface MountOptions {
+  readonly grow: boolean;
+  readonly barriers: boolean;
+  /**
+   * Whether files' contents go through the journal. Otherwise a commit can store a file's new size before what was
+   * appended, so that the file ends in zeros after a crash. `nodelalloc` and `dioread_lock` don't prevent that, because
+   * `data=ordered` never waits for an append within a block that the file already has.
+   */
+  readonly journalsData: boolean;
+}
+
 export async function mountFilesystem(
   device: string,
   { mount, data }: AttachmentPaths,
-  { grow, barriers }: { readonly grow: boolean; readonly barriers: boolean },
+  options: MountOptions,
 ): Promise<void> {
-  await mountDevice(device, mount, barriers);
+  await mountDevice(device, mount, options);
   // Growing online is journalled, but needs CAP_SYS_RESOURCE, which some containers lack.
   if (
-    grow &&
+    options.grow &&
     !(await patientTool('resize2fs', device).then(
       () => true,
       () => false,
@@ -58,16 +69,18 @@ export async function mountFilesystem(
     // A container that has started meanwhile may have a copy of the mount. Removing the mount point unmounts that too.
     await patientTool('rmdir', mount);
     await growOffline(device);
-    await mountDevice(device, mount, barriers);
+    await mountDevice(device, mount, options);
   }
   // Pods get a directory in it. That hides lost+found, which initdb refuses, and doesn't exist while nothing is mounted.
   await patientTool(...mkdirCommand(0o777, data));
   await patientTool('sync', '-f', data);
 }
 
-async function mountDevice(device: string, mount: string, barriers: boolean): Promise<void> {
+async function mountDevice(device: string, mount: string, { barriers, journalsData }: MountOptions): Promise<void> {
+  // `journal_async_commit` would save a round trip, but with `metadata_csum` a torn commit then fails the next mount.
+  const dataMode = journalsData ? 'journal' : 'ordered';
   // _netdev has systemd unmount it before it stops the network.
-  const options = `errors=remount-ro,barrier=${Number(barriers)},_netdev,X-mount.mkdir=0700`;
+  const options = `data=${dataMode},errors=remount-ro,barrier=${Number(barriers)},_netdev,X-mount.mkdir=0700`;
   await patientTool('mount', '-t', 'ext4', '-o', options, device, mount).catch(async (error: unknown) => {
     const type = await signatureOf(device);
     throw type === 'ext4' ? error : notExt4(type);

@@ -166,7 +166,7 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
       case 'format':
         return deviceLane(() => format(paths, command.layout));
       case 'mount':
-        return deviceLane(() => mount(paths, command.grow, command.check));
+        return deviceLane(() => mount(paths, command));
       case 'restore-barriers':
         return deviceLane(() => restoreBarriers(paths));
       case 'sync':

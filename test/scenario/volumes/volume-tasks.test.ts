@@ -11,6 +11,7 @@ import { isHelperPod } from '../../../sim/world/check/facts/objects.ts';
 import { transferText } from '../../../cluster/objects/records/backups/task-progress.ts';
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
 import { writeThroughOf } from '../../../cluster/objects/kinds/replicated-class.ts';
+import { recordKey } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 
 function withDatabases({ className = 'local', replicas = 1, node = 2, workers, annotations, isPinned = true } = {}) {
   const tools = fileTools();
@@ -314,10 +315,14 @@ for (const [where, options] of [
     ]);
     const target = moveTargetClaim(scene.state(), taskOf(scene, 'move'));
     assert.is(writeThroughOf(target, null), 'never');
+    const attachment = () => get(scene.state(), recordKey(target.spec.volumeName)).attachment;
+    assert.is(attachment().skipsDataJournal, true);
     scene.until('the move', () => scene.phases().join() === 'done', 90_000);
     assert.equal([scene.tools.precopies.length, scene.tools.calls], [1, ['copy']]);
     assert.is(writeThroughOf(scene.claim(), scene.volume(target.spec.volumeName)), 'auto');
     assert.is(statusOf(scene).transfers, undefined);
+    scene.until('the pod', () => scene.pod() && isReady(scene.pod()), 60_000);
+    assert.is(attachment().skipsDataJournal, undefined);
   });
 
   test(`a move on ${where} starts its pod again while it repeats a precopy that a restart has lost`, () => {

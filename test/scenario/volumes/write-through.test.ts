@@ -1,4 +1,5 @@
-// The choice of write-through. The world's checks fail a scenario if a file system without barriers loses a write.
+// The choices of write-through and of data journaling. The world's checks fail a scenario if a file system without
+// barriers loses a write.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -62,6 +63,19 @@ test('a class overrides the measurement, and a claim the class, from the next mo
   setRoundTrip(scene, 1);
   remount(scene);
   assert.is(choiceOf(scene).enabled, true);
+});
+
+test('a claim turns data journaling off and on again, from the next mount on', () => {
+  const scene = database();
+  const isSkipped = () => scene.record().attachment.skipsDataJournal === true;
+  for (const setting of ['false', null]) {
+    const metadata = { annotations: { 'shoal.dev/data-journal': setting } };
+    accepted(scene.call(1, 'PATCH', `${claims}/data-db-0`, { metadata }), 200);
+    scene.pass(500);
+    assert.is(isSkipped(), setting === null);
+    remount(scene);
+    assert.is(isSkipped(), setting === 'false');
+  }
 });
 
 const everyCopy = ['peer-1', 'peer-2', 'peer-3'];

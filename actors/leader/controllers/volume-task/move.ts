@@ -31,7 +31,7 @@ import { createHelperPod, helperPodOf, removeHelperPod } from './helper-pod.ts';
 import { awaitIrreplaceablePod, fail, swapVolumes } from './swap.ts';
 import { withConfinedMark } from '../../../../cluster/api/admission/confinement.ts';
 import { supports } from '../../../../cluster/state/level.ts';
-import { writeThroughAnnotation } from '../../../../cluster/objects/kinds/replicated-class.ts';
+import { dataJournalAnnotation, writeThroughAnnotation } from '../../../../cluster/objects/kinds/replicated-class.ts';
 
 export function advanceMove(state: State, task: MoveTask, context: ReconcileContext): Reconciliation {
   const { refusal, nowWallMs } = context,
@@ -79,10 +79,12 @@ function newTarget(state: State, task: MoveTask, { newUid, nowWallMs }: Reconcil
   const metadata = {
     ...moveTargetOf(task),
     labels: { [taskLabel]: 'move' },
-    // The copy is synced as a whole, so syncing each write would only slow it. The moved claim doesn't inherit this.
+    // The copy is synced as a whole, so syncing or journaling each write would only slow it. The moved claim doesn't
+    // inherit this.
     annotations: {
       [selectedNodeAnnotation]: task.node ?? '',
       ...(supports(state, 'precopies') && { [writeThroughAnnotation]: 'never' }),
+      ...(supports(state, 'optional-data-journal') && { [dataJournalAnnotation]: 'false' }),
     },
   };
   const spec = {

@@ -264,6 +264,8 @@ export interface Attachment {
   readonly writeModeReason?: string;
   /** Its snapshots outlast a new epoch. Set if it began at feature level 9 or later. */
   readonly hasLastingSnapshots?: boolean;
+  /** The claim had opted out of data journaling when the attachment began. Never set below feature level 10. */
+  readonly skipsDataJournal?: boolean;
 }
 
 export interface AttachmentReport {

@@ -4,8 +4,10 @@ import { drillCommandAnnotation } from '../../../../cluster/objects/records/back
 import { compareQuantities, quantityValue } from '../../../../cluster/objects/quantity.ts';
 import {
   innerAnnotation,
+  lackOf,
   managedByLabel,
   manager,
+  mayUse,
   objectName,
   pathAnnotation,
   sourceAnnotation,
@@ -16,6 +18,7 @@ import { extensionOf } from './keys.ts';
 import { nfsExportOf, nfsSize, nfsVolumeOf } from './nfs.ts';
 import type { ComposeService, Project } from './project.ts';
 import { singleCopyAnnotation } from '../../../../cluster/objects/kinds/local-data.ts';
+import { dataJournalAnnotation } from '../../../../cluster/objects/kinds/replicated-class.ts';
 import { networkOwnerOf } from './project.ts';
 import { shoalKey } from '../../../../cluster/objects/keys.ts';
 
@@ -54,7 +57,7 @@ export function claimOf(
         'for other storage, create a PersistentVolumeClaim, and mark the volume `external: true`',
     );
   const keys = [
-    ...(share ? [] : ['size', 'class']),
+    ...(share ? [] : ['size', 'class', 'data_journal']),
     'backup',
     'drill',
     'drill_service',
@@ -93,6 +96,7 @@ export function claimOf(
         ...(declared?.pathHash && { [pathAnnotation]: declared.pathHash }),
         ...(declared?.hasInner && { [innerAnnotation]: 'true' }),
         ...(extension['backup'] === false && { 'shoal.dev/backup': 'false' }),
+        ...dataJournalAnnotations(extension['data_journal'] ?? true, surroundings, findings),
         ...(asked === 'local' && { [singleCopyAnnotation]: 'true' }),
         ...(drillService !== undefined && { [shoalKey('drill-service')]: objectName(String(drillService)) }),
         ...(drill !== '' && { [drillCommandAnnotation]: String(drill) }),
@@ -111,6 +115,20 @@ export function claimOf(
           resources: { requests: { storage: size } },
         },
   };
+}
+
+function dataJournalAnnotations(
+  given: unknown,
+  surroundings: Surroundings,
+  findings: Findings,
+): Record<string, string> {
+  const key = 'x-shoal.data_journal';
+  // An interpolated variable is always a string.
+  if (given === true || given === 'true') return {};
+  if (given !== false && given !== 'false') findings.refuse(key, 'expected true or false');
+  else if (mayUse(surroundings, 'optional-data-journal')) return { [dataJournalAnnotation]: 'false' };
+  else findings.warn(key, `ignored: ${lackOf('optional-data-journal')}`);
+  return {};
 }
 
 /**

@@ -1,4 +1,4 @@
-// Tests which storage calls a node makes for a replicated volume that is already mounted, as after an upgrade.
+// Tests which storage calls a node makes to mount a replicated volume, or for one that is already mounted.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -6,9 +6,9 @@ import { attachmentTasks } from '../../../../actors/agents/replicated/attachment
 import { emptyMemory } from '../../../../actors/agents/replicated/view.ts';
 import { newRecord } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
 
-function callsFor(writeMode, front) {
+function commandsFor(choices, front) {
   const blank = newRecord('pvc-1', { sizeBytes: 1, wantedCopies: 1, requiredCopies: 1 }, { uid: 'u', nowWallMs: 0 });
-  const attachment = { id: 'a1', node: 'here', pods: ['pod'], report: null, writeMode };
+  const attachment = { id: 'a1', node: 'here', pods: ['pod'], report: null, ...choices };
   const tasks = attachmentTasks({
     node: 'here',
     record: { ...blank, phase: 'open', epoch: 1, formattedBytes: 1, attachment },
@@ -22,8 +22,15 @@ function callsFor(writeMode, front) {
     checksWrites: true,
     readsLocally: true,
   });
-  return tasks.map(({ command }) => command.call);
+  return tasks.map(({ command }) => command);
 }
+
+const callsFor = (writeMode, front) => commandsFor({ writeMode }, front).map(({ call }) => call);
+
+test('a node journals data unless the attachment says otherwise', () => {
+  const skips = (choices) => commandsFor(choices, { path: null }).map((command) => command.skipsDataJournal);
+  assert.equal([skips({}), skips({ skipsDataJournal: true })], [[undefined], [true]]);
+});
 
 test('a mounted volume that lacks the write-back daemon gets another mount call, to start the daemon', () => {
   assert.equal(callsFor('flush', { lacksWriteBack: false }), []);

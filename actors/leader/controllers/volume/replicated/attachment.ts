@@ -56,6 +56,7 @@ function attach(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
       report: null,
       ...initialWriteMode(facts),
       ...(facts.hasLastingSnapshots && { hasLastingSnapshots: true }),
+      ...(facts.skipsDataJournal && { skipsDataJournal: true }),
     },
     // An epoch that has had no attachment has had no writer either, so it can serve this one.
     identical: record.identical && !isOpen(record),

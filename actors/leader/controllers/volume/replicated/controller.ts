@@ -18,6 +18,7 @@ import {
   copySize,
   isReplicatedVolume,
   replicatedDataFinalizer,
+  skipsDataJournal,
   writeThroughOf,
 } from '../../../../../cluster/objects/kinds/replicated-class.ts';
 import {
@@ -196,6 +197,7 @@ function factsOf(
     suffix,
     checksCopies: supports(state, 'checked-copies'),
     ...(supports(state, 'write-through') && { writeThrough: writeThroughOf(claim, volume) }),
+    skipsDataJournal: supports(state, 'optional-data-journal') && skipsDataJournal(claim),
     syncsAfterWrite: supports(state, 'sync-after-write'),
     countsDaemonTime: supports(state, 'lan-write-through'),
     hasLastingSnapshots: supports(state, 'lasting-snapshots'),

@@ -10,6 +10,8 @@ export interface VolumeFacts {
   readonly checksCopies: boolean;
   /** Unset until the cluster's feature level allows write-through. */
   readonly writeThrough?: WriteThroughSetting;
+  /** The claim has opted out of data journaling, and every node knows how to. */
+  readonly skipsDataJournal?: boolean;
   /**
    * Whether the cluster's feature level lets stores sync after each write, and lets an attachment leave write-through
    * mode.

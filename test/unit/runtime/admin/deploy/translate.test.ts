@@ -69,6 +69,23 @@ test('a stateless service updates without a gap, behind its domains and ports', 
   );
 });
 
+test('a volume can turn data journaling off, once every node knows how', () => {
+  function outcome(value, level = 10) {
+    const volumes = { db: { 'x-shoal': { data_journal: value } } };
+    const { find, refusals, warnings } = alone({ volumes: [named('db')] }, { volumes }, { level });
+    const { annotations } = find('PersistentVolumeClaim', 'db').metadata;
+    return [
+      annotations?.['shoal.dev/data-journal'],
+      [...refusals, ...warnings].filter((text) => /data_journal/.test(text)),
+    ];
+  }
+  for (const off of [false, 'false']) assert.equal(outcome(off), ['false', []]);
+  for (const on of [true, 'true', undefined]) assert.equal(outcome(on), [undefined, []]);
+  assert.match(outcome('no')[1][0], 'expected true or false');
+  assert.is(outcome(false, 9)[0], undefined);
+  assert.match(outcome(false, 9)[1][0], 'ignored');
+});
+
 test('port 80 goes through the Ingress controller if that has it', () => {
   const { find, container } = alone({ ports: [{ target: 8080, published: '80' }] }, {}, { ingressHasPort80: true });
   assert.equal(
