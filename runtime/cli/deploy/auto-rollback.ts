@@ -60,9 +60,9 @@ export async function afterFailure(failed: FailedDeployment): Promise<Error> {
   const advice = (): Promise<string> => adviceAfterFailure({ client, namespace }, store.get(), flags);
   const policy = policyFor(next, flags);
   if (policy === 'nothing') return new Error(`${failure.text}\n${await advice()}`);
-  async function declined(reason: string, text = failure.text): Promise<Error> {
-    const lines = [text, `Not rolled back, because ${reason}.`];
-    lines.push(await describeServices(failed, await listPods(failed)));
+  async function declined(reason: string, shown = failure): Promise<Error> {
+    const lines = [shown.text, `Not rolled back, because ${reason}.`];
+    lines.push(await describeServices({ ...failed, failure: shown }, await listPods(failed)));
     if (failure.kind === 'stalled') lines.push('To wait longer, run this command again.');
     if (store.get().operation?.point !== undefined)
       lines.push('If you take the data back, the services no longer see what was written since the restore point.');
@@ -104,12 +104,14 @@ export async function afterFailure(failed: FailedDeployment): Promise<Error> {
   failed.interruption.signal.throwIfAborted();
   failed.interruption.advice = `finish the rollback with \`shoal deploy --rollback${data ? ' --data' : ''}\``;
 
-  const [headline] = failure.text.split('\n');
+  const [headline = ''] = failure.text.split('\n');
   computer().console.error(`${failure.text}\nGoing back to release ${target.number}${data ? ', with its data' : ''}.`);
   try {
     return new Error(`${headline}\n${await undo(failed, rollback, data)}`);
   } catch (error) {
-    if (error instanceof StillServing) return declined(`${migrated}, and by now ${error.message}`, headline);
+    // The services that had failed may be the ones that have recovered.
+    if (error instanceof StillServing)
+      return declined(`${migrated}, and by now ${error.message}`, { ...failure, text: headline, services: [] });
     const unreachable = `Services may be stopped. Once the cluster answers, ${failed.interruption.advice}.`;
     const wayOn = await advice().catch(() => unreachable);
     return new Error(`${headline}\nThe automatic rollback has failed too: ${messageOf(error)}\n${wayOn}`);
