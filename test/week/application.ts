@@ -27,6 +27,10 @@ export function createApplication(releases) {
   const running = new Map();
   /** The pods whose program has exited because of its release, its data or its machine. */
   const crashed = new Set();
+  /** By version: when `web` first started. */
+  const firstStartMs = new Map();
+  /** The containers of Jobs that were stopped before their time. */
+  const killedJobs = [];
   const hasSite = layoutOf(releases[0]).sites > 0;
   let cluster;
   let rows;
@@ -72,7 +76,10 @@ export function createApplication(releases) {
   function status(server) {
     const container = listening(server);
     if (container === undefined) return 503;
-    const answer = answerOf(releaseOf(container.version), database(), server);
+    const release = releaseOf(container.version);
+    const ageMs = cluster.loop.now() - firstStartMs.get(container.version);
+    if (flawIn(container) === 'recovers' && ageMs < release.recoversAfterMs) return 502;
+    const answer = answerOf(release, database(), server);
     return answer === 200 && !hasDatabase() ? 500 : answer;
   }
 
@@ -94,6 +101,7 @@ export function createApplication(releases) {
   function begin(container) {
     const { program, version, key, pod } = container;
     running.set(key, container);
+    if (program === 'web' && !firstStartMs.has(version)) firstStartMs.set(version, container.sinceMs);
     if (program === 'migrate') {
       migrations.push({ schema: version, atMs: cluster.loop.now() });
       later(migrationMs, () => migrate(container));
@@ -105,18 +113,26 @@ export function createApplication(releases) {
     later(works ? fadeMs : crashMs, () => exit(container, 1));
   }
 
+  function end(key) {
+    const container = running.get(key);
+    running.delete(key);
+    if (container?.program !== 'job') return;
+    if (cluster.loop.now() - container.sinceMs < (container.version - 1) * 1_000) killedJobs.push(container);
+  }
+
   const hostOf = (number) => ({
     behaviourOf(spec) {
       const plain = behaviourOf(spec);
       if (spec.pod.namespace !== project || isHelperPod(spec.pod.name)) return plain;
       if (isHelper(spec)) return { ...plain, exitAfterMs: 10 };
+      if (spec.name === 'job') return { ...plain, exitAfterMs: programOf(spec.image).version * 1_000 };
       mounts.set(spec.pod.uid, spec.mounts?.find(({ target }) => target === '/data')?.source);
       return { ...plain, servesAfterMs: listenMsOf(programOf(spec.image)) };
     },
     observe(what, fact) {
       if (fact.pod.namespace !== project || isHelper(fact)) return;
       const key = `${number}/${fact.id}`;
-      if (what !== 'started') return void running.delete(key);
+      if (what !== 'started') return end(key);
       const place = { key, node: cluster.world.machine(number), path: mounts.get(fact.pod.uid) };
       begin({ ...fact, ...programOf(fact.image), ...place, sinceMs: cluster.loop.now() });
     },
@@ -127,6 +143,7 @@ export function createApplication(releases) {
     const takenBy = servers.filter((each) => status(each) === 200).map((each) => listening(each).version);
     for (const container of running.values()) {
       if (container.path === undefined || container.writingSinceMs !== undefined) continue;
+      if (cluster.snapshots.isPaused?.(container.node.name, container.id)) continue;
       if (container.name !== 'db') append(container, {});
       else if (takenBy.length > 0) append(container, { takenBy });
     }
@@ -198,7 +215,20 @@ export function createApplication(releases) {
   }
 
   const databaseNode = () => containersOf('db')[0]?.node.name;
-  return { hostOf, runOn, look, copies, releaseOf, databaseNode, migrations, rows: () => rows.all };
+  const problems = () => cluster.status()?.problems.map(({ reason }) => reason);
+  return {
+    hostOf,
+    runOn,
+    look,
+    data,
+    copies,
+    releaseOf,
+    databaseNode,
+    problems,
+    migrations,
+    killedJobs,
+    rows: () => rows.all,
+  };
 }
 
 const nameOf = ({ metadata }) => metadata.name;

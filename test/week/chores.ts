@@ -52,15 +52,16 @@ export function createChoreJudge(cluster, application) {
     for (const [name] of due) roles.delete(name);
     // The owner accepts that these start from an older copy.
     if (chore.verb === 'salvage') cluster.acceptCopiesOn(chore.names);
-    const { serving, data } = line.includes(' --restore ') ? backedUp : look();
+    const { serving, data, points } = line.includes(' --restore ') ? backedUp : look();
     const first = unfinished.get(line) ?? {
       ...chore,
       serving,
       lastRow: data.data?.rows.findLast(({ isSynced }) => isSynced),
       boots: machines.all.map(({ boots }) => boots),
       survived: survives(),
+      hasLostMachine: machines.all.some(({ isLost }) => isLost) || line.includes(' --restore '),
     };
-    unfinished.set(line, { ...first, due });
+    unfinished.set(line, { ...first, due, points: points.filter(({ phase }) => phase !== 'failed') });
   }
 
   /** Something else than a chore has changed the project or the machines, so a chore owes only what still serves. */
@@ -82,6 +83,7 @@ export function createChoreJudge(cluster, application) {
     for (const [name, role] of first.due) roles.set(name, role);
     judgeEffect(first);
     if (acceptsLoss(line)) return;
+    if (!record.isDisturbed && !first.hasLostMachine) judgePoints(first);
     const isSaidToStart = first.verb === 'salvage' || says(record, /^The accepted volumes have started/);
     const wanted = isSaidToStart && look().wanted.includes('db') ? ['db'] : first.serving;
     const isPrompt = !record.isDisturbed && !['move', 'salvage', 'recover'].includes(first.verb);
@@ -101,7 +103,14 @@ export function createChoreJudge(cluster, application) {
     }
     const isPaused = line.includes('--resume-backups') && cluster.status()?.backups.some((each) => each.isPaused);
     demand(!isPaused, 'chore/effect', 'the backup schedule is still paused');
-    if (verb === 'move') demand(look().data.data.node === undefined, 'chore/effect', 'the claim is still local');
+    const moved = /\/(\w+)/.exec(line)?.[1];
+    if (verb === 'move') demand(look().data[moved].node === undefined, 'chore/effect', 'the claim is still local');
+  }
+
+  function judgePoints({ line, points }) {
+    const kept = look().points.flatMap(({ name, phase }) => (phase === 'failed' ? [] : name));
+    const lost = points.find(({ name }) => !kept.includes(name));
+    demand(lost === undefined, 'chore/point', `\`${line}\` has lost the restore point ${lost?.name}`);
   }
 
   function judgeData(row) {

@@ -97,11 +97,12 @@ export function createCluster(week, hostOf) {
       }),
     );
 
+  const client = createClient({ request }, 'test');
+
   async function start() {
     machines.all.forEach(machines.startPeer);
     while (leader() === null) await sleep(100);
     await sleep(isOld ? 10_000 : 2_000);
-    const client = createClient({ request }, 'test');
     const acme = week.hasCertificates ? { email: 'you@example.com', directory: 'https://acme.test/dir' } : undefined;
     for (const object of ingressManifest({ image: 'traefik:1', isDefault: true, extraArgs: [], acme }))
       await client.apply(object);
@@ -167,6 +168,7 @@ export function createCluster(week, hostOf) {
     sleep,
     within,
     deliver,
+    client,
     start,
     killLeader,
     cutPower,

@@ -1,28 +1,31 @@
 // Draws an owner's week from a seed. A week is plain data, and any part of its steps is a week too.
 // Of the machines with its `names`, the first `peers` form the cluster. One may be the `witness`, and the cluster `isOld`
-// if it runs the previous Shoal. The week begins with the deployment of its `first` release.
+// if it runs an earlier Shoal, whose feature level may be given as `oldLevel`.
+// The week begins with the deployment of its `first` release.
 //
 // A step is `{ line, release, faults, heeds, waits }`. The owner saves the compose file of `release`, if there is one,
 // and types `shoal LINE`. If the step `heeds`, the owner then does what the last message advised, and if it `waits`,
 // leaves the project alone until every late request has arrived. `--to -2` means the third entry of the history.
 // A command with a short timeout can be given less time to end, in `endsWithinMs`.
-// A step may be an `event` instead, which events.ts describes.
+// A step may be an `event` instead, which events.ts describes. A quarter of the weeks have large data: see draw-large.ts.
 
 import { createRandom, hash32 } from '../../cluster/random.ts';
 import { repository } from './cluster.ts';
 import { episodesFor } from './draw-chores.ts';
+import { drawLargeWeek } from './draw-large.ts';
 import { project } from './shop.ts';
 
 export function drawWeek(seed) {
   const random = createRandom(hash32(seed, 0x7765));
   const pick = (items) => items[random.below(items.length)];
   const weighted = (weights) => pick(Object.entries(weights).flatMap(([key, weight]) => Array(weight).fill(key)));
+  const dice = { random, pick, weighted };
+  if (hash32(seed, 0x6c67) % 4 === 0) return drawLargeWeek(seed, dice);
   // Each week leaves some things out, because a frequent fault would otherwise hide the rare ones.
   const hasExtras = random.chance(1, 2);
   const undoes = random.chance(1, 2);
   const choosesRelease = random.chance(1, 3);
   const faultWeights = Object.fromEntries(Object.entries(faultKinds).filter(() => random.chance(2, 3)));
-  const dice = { random, pick, weighted };
   const hasChores = random.chance(1, 2);
   const shape = drawCluster(dice, hasChores);
   const layout = drawLayout(dice);

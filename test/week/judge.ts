@@ -2,10 +2,11 @@
 // never reads Shoal's own records of the project.
 
 import { createClaims } from './claims.ts';
+import { judgeAgreement, judgeUndo } from './large-data.ts';
 import { firstStory, inForce, storiesAfter, targetOf } from './model.ts';
 import { createReplacedRows } from './replaced.ts';
 import { composeFileOf, layoutOf, migrationsIn, schemaOf, serves } from './shop.ts';
-import { adviceIn, kindOf, pointsTaken, pointsUntold, pointUsed, says } from './told.ts';
+import { adviceIn, kindOf, pointsTaken, pointsUntold, pointUsed, saying, says } from './told.ts';
 import { demand, Violation } from './violation.ts';
 
 const startsWith = (rows, head) => head.every((row, index) => rows[index] === row);
@@ -82,7 +83,9 @@ export function createJudge(application) {
       demand(release.undoes === 'data', 'data/unasked', 'the data went back without its own key');
       demand(before.status !== 200, 'data/unasked', 'the data went back while the site worked');
       const isNew = (row) => !deployment.before.data.data?.rows.includes(row);
-      const orders = before.data.data.rows.filter((row) => row.takenBy?.includes(release.version) && isNew(row));
+      // Filling the new volumes may take minutes, and only then do the services stop.
+      const last = (!turn.isDisturbed && saying(turn, /^Stopping the services/)[0]?.seen) || before;
+      const orders = last.data.data.rows.filter((row) => row.takenBy?.includes(release.version) && isNew(row));
       demand(
         orders.length === 0,
         'data/unasked',
@@ -152,11 +155,10 @@ export function createJudge(application) {
     const fitting = earlier.filter((story) => [undefined, after.version].includes(targetOf(story, turn)));
     const due = [...new Set(fitting.flatMap((story) => pointsDue(story, turn)))];
     const message = `the database has ${lastOf(after.data.data?.rows ?? [])}, and not the data of ${due.join(' or ') || 'any announced point'}`;
-    demand(
-      due.some((name) => hasReturnedTo(name, after)),
-      'data/wrong-point',
-      message,
-    );
+    const used = due.findLast((name) => hasReturnedTo(name, after));
+    demand(used !== undefined, 'data/wrong-point', message);
+    judgeAgreement(turn, points.get(used).after.data, application.rows());
+    if (turn.deployment === undefined) judgeUndo(turn, application.problems);
   }
 
   /** The owner may choose a release with `--to`, and one of its points with `--point`. A repeat keeps that choice. */
@@ -173,8 +175,9 @@ export function createJudge(application) {
 
   function judgeRestore(turn) {
     const name = pointUsed(turn);
-    if (points.has(name))
-      demand(hasReturnedTo(name, turn.after), 'data/wrong-point', `the data is not that of ${name}`);
+    if (!points.has(name)) return;
+    demand(hasReturnedTo(name, turn.after), 'data/wrong-point', `the data is not that of ${name}`);
+    judgeAgreement(turn, points.get(name).after.data, application.rows());
   }
 
   /** Judges a moment between two commands. */

@@ -11,12 +11,13 @@ export const nextRelease = { ...thisRelease, version: thisRelease.version.replac
 const rebootMs = 20_000;
 
 /** `setups` are those of the world's nodes. The first `peers` machines form the cluster, and the others are empty. */
-export function createMachines(world, setups, { peers, witness, isOld }) {
+export function createMachines(world, setups, { peers, witness, isOld, oldLevel = previousRelease.maxLevel }) {
+  const firstRelease = isOld ? { ...previousRelease, maxLevel: oldLevel } : thisRelease;
   const later = (ms, work) => world.heap.at(world.heap.nowMs() + ms, work);
   const all = world.machines.map((node) => {
     const { number, name, hostIP } = node;
     const isFounder = number <= peers;
-    Object.assign(node, { rejoins: !isFounder, leaves: true, release: isOld ? previousRelease : thisRelease });
+    Object.assign(node, { rejoins: !isFounder, leaves: true, release: firstRelease });
     return {
       number,
       name,

@@ -121,6 +121,31 @@ export const mutants = {
     week: 'a claim keeps its rows when it moves to a replicated volume',
     swaps: [swap('actors/leader/controllers/volume-task/move.ts', "'running'", "'copied'", 'phase: ')],
   },
+  'one-look-before-the-fill': {
+    check: 'data/unasked',
+    week: 'a site that recovers while the new volumes fill keeps its orders',
+    swaps: [swap('runtime/cli/deploy/serving.ts', 'reason !== undefined', 'reason !== undefined && dueAtMs < 0')],
+  },
+  'gap-ignored': {
+    check: 'data/two-instants',
+    week: 'rows and photos that were taken in turn do not go back unasked',
+    swaps: [swap('runtime/cli/deploy/auto-rollback.ts', 'gapMs <= pointLimits.gapMsMax', 'true')],
+  },
+  'undo-point-needs-its-copy': {
+    check: 'data/no-undo',
+    week: 'a rollback can be undone although its volume takes long to copy',
+    swaps: [swap('runtime/cli/backup/point-restore.ts', 'true', 'false', 'needsOnlyInstant: ')],
+  },
+  'chores-ignore-points': {
+    check: 'chore/point',
+    week: 'a reboot waits for the upload of a restore point',
+    swaps: [swap('runtime/admin/chores/restore-points.ts', 'first === undefined', 'true')],
+  },
+  'jobs-only-at-the-request': {
+    check: 'chore/job',
+    week: 'a move waits for a Job that starts during its copy',
+    swaps: [swap('actors/leader/controllers/volume-task/swap.ts', 'irreplaceablePod(state, task.claim)', 'undefined')],
+  },
   'record-always-rewritten': {
     check: 'cluster/commit-rate',
     week: 'a repeated reboot does not succeed past the database that it broke',

@@ -2,6 +2,7 @@
 
 import { repository } from './cluster.ts';
 import { backup as fullBackup } from './draw-chores.ts';
+import { photos } from './draw-large.ts';
 
 const plain = { version: 1 };
 const migrated = { version: 1, migration: { schema: 1, effect: 'adds' } };
@@ -19,6 +20,13 @@ const laidOut = (layout, release) => ({ version: 1, layout, ...release });
 const replicated = laidOut({ storage: 'default' });
 /** The witness's name sorts first. */
 const witnessed = (...rest) => ({ ...week(...rest), peers: 3, names: ['b', 'c', 'a'], witness: 'a' });
+const large = (copySeconds, ...rest) => ({ ...week(...rest), copySeconds });
+const withPhotos = { ...plain, extra: photos };
+const failingWithPhotos = large(
+  { precopy: 15 },
+  withPhotos,
+  deploy({ ...withPhotos, version: 2, flaw: 'errs', undoes: 'data' }),
+);
 const lose = (choose) => ({ event: 'lose', choose });
 
 export const namedWeeks = {
@@ -157,4 +165,22 @@ export const namedWeeks = {
   'the claim of a lost server is restored onto the other server': witnessed(plain, { line: fullBackup }, lose('db'), {
     line: `${restore.line} --as copy`,
   }),
+  'a site that recovers while the new volumes fill keeps its orders': large(
+    { restore: 100 },
+    plain,
+    deploy({ version: 2, flaw: 'recovers', recoversAfterMs: 70_000, undoes: 'data' }),
+  ),
+  'rows and photos come back from one instant': failingWithPhotos,
+  'rows and photos that were taken in turn do not go back unasked': { ...failingWithPhotos, isOld: true, oldLevel: 9 },
+  'a rollback can be undone although its volume takes long to copy': {
+    ...large({ copy: 70 }, replicated, deploy({ ...replicated, version: 2 }), dataRollback),
+    peers: 2,
+  },
+  'a reboot waits for the upload of a restore point': large({ upload: 70 }, plain, deploy({ version: 2 }), {
+    line: 'reboot {all} --allow-outage --yes',
+  }),
+  'a move waits for a Job that starts during its copy': {
+    ...large({ precopy: 20 }, plain, { line: 'volume move shop/data --yes', job: { afterMs: 10_000, seconds: 60 } }),
+    peers: 2,
+  },
 };

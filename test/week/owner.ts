@@ -3,6 +3,7 @@
 import { createChoreJudge } from './chores.ts';
 import { createEvents } from './events.ts';
 import { createJudge } from './judge.ts';
+import { jobOn, judgeJobs, largeClaimOf } from './large-data.ts';
 import { layoutOf } from './shop.ts';
 import { adviceIn, hasVerdict, isAlreadyDone, isChore, kindOf, releasesIn, withoutAutomaticRollback } from './told.ts';
 import { Violation } from './violation.ts';
@@ -163,9 +164,25 @@ export function createOwner(cluster, terminal, application, log) {
     if (step.event !== 'go-away') chores.excuse();
   }
 
-  async function carryOut(step) {
+  /** Types the command, and starts the step's Job unless the command has ended by then. */
+  async function typeBesideJob(step, claim) {
+    if (step.job === undefined) return type(step);
+    const cancel = cluster.loop.after(step.job.afterMs, () => {
+      log(`# a Job of ${step.job.seconds} s starts on ${claim}`);
+      // A reboot may have taken the API away.
+      cluster.client.create(jobOn(claim, step.job)).catch((error) => log(`# it was not created: ${error.message}`));
+    });
+    const record = await type(step).finally(cancel);
+    const killed = application.killedJobs.splice(0);
+    if (!record.isDisturbed) judgeJobs(record, killed);
+    // The next restore would be refused.
+    await cluster.within(step.job.seconds * 1_000, () => !look().containers.includes('job'));
+    return record;
+  }
+
+  async function carryOut(step, week) {
     if (step.choose !== undefined) events.choose(step.choose);
-    const record = await type(step);
+    const record = await typeBesideJob(step, largeClaimOf(week));
     if (kindOf(step.line) === 'backup') chores.noteBackup(record);
     if (isChore(step.line)) {
       if (step.heeds) await repeat(record);
@@ -175,14 +192,15 @@ export function createOwner(cluster, terminal, application, log) {
     if (step.heeds) await heed(record);
   }
 
-  async function live({ first, steps }) {
+  async function live(week) {
+    const { first, steps } = week;
     await cluster.start();
     chores.start();
     const { code, after } = await type({ line: 'deploy', release: first });
     if (code !== 0 || after.status !== 200) throw new Error('the first deployment failed');
     await pause(false);
     for (const [index, step] of steps.entries()) {
-      if (step.event === undefined) await carryOut(step);
+      if (step.event === undefined) await carryOut(step, week);
       else await undergo(step, steps[index - 1]);
     }
     await pause(true);

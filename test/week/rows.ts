@@ -39,9 +39,12 @@ export function createRows(cluster) {
     const [mountPoint, handle] = /\/replicated\/([^/]+)\/[^/]+/.exec(path) ?? /\/volumes\/([^/]+)/.exec(path);
     function write(blocks, store) {
       if (blocks === null) return done(false);
-      const row = { number: all.length, handle, previous: lastIn(blocks), ...fields };
+      const row = { number: all.length, handle, previous: lastIn(blocks), atMs: cluster.loop.now(), ...fields };
       all.push(row);
-      store(row.number + firstValue, (ok) => done((row.isSynced = ok)));
+      store(row.number + firstValue, (ok) => {
+        Object.assign(row, { isSynced: ok, syncedAtMs: cluster.loop.now() });
+        done(ok);
+      });
     }
     const fileSystem = node.engine.mountedAt(mountPoint);
     const storeLocal = (value, end) => end(cluster.snapshots.writeLocal(node.storage, handle, [0, value]));

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createApplication } from './application.ts';
 import { createCluster } from './cluster.ts';
+import { slowCopiesDown } from './large-data.ts';
 import { createOwner } from './owner.ts';
 import { writeReleases } from './ssh.ts';
 import { createTerminal } from './terminal.ts';
@@ -16,6 +17,7 @@ export async function runWeek(week, onLine = () => {}) {
   const application = createApplication([week.first, ...edits.flatMap(({ release }) => release ?? [])]);
   const cluster = createCluster(week, application.hostOf);
   application.runOn(cluster);
+  slowCopiesDown(cluster, application, week);
   const dir = mkdtempSync(join(tmpdir(), 'shoal-week-'));
   writeFileSync(join(dir, 'key'), 'a key for the backups of a simulated week\n');
   writeReleases(dir);

@@ -5,7 +5,8 @@
 // `undoes` asks for an automatic rollback of the `services`, or of the `data` too. `tuning` is a variable of `db`.
 //
 // With its `flaw`, `web` `crashes`, `errs`, `hangs`, is in `maintenance`, is `slow` to start, or `fades`, which is a late
-// crash. A `sideFlaw` leaves `web` alone: the `extra` service crashes, or `admin` crashes or errs.
+// crash. Or it `recovers`, and answers 502 only until `recoversAfterMs` after its first start.
+// A `sideFlaw` leaves `web` alone: the `extra` service crashes, or `admin` crashes or errs.
 // The releases of a week share a `layout`: the number of `sites` (`web`, then `admin`), whether `web` `hasPort`, whether
 // it `isIndependent` of `db` in the file, the class of `storage`, whether it `needsPoint`, and whether it `isMonitored`.
 

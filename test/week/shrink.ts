@@ -15,7 +15,7 @@ export async function shrinkWeek(failing, check, run = runWeek) {
   }
   await keepIfFailing({ ...week, peers: 1, witness: undefined });
   week = { ...week, steps: await ddmin(week.steps, firstFailing, 1) };
-  for (const key of ['isOld', 'witness']) await keepIfFailing({ ...week, [key]: undefined });
+  for (const key of ['isOld', 'witness', 'copySeconds']) await keepIfFailing({ ...week, [key]: undefined });
   for (const key of Object.keys(week.first.layout ?? {})) await keepIfFailing(withoutInLayout(week, key));
   for (const index of week.steps.keys())
     for (const simplify of simplifications)
@@ -33,6 +33,7 @@ const simplifications = [
   (step) => ({ ...step, faults: undefined }),
   (step) => (step.faults?.length > 1 ? { ...step, faults: step.faults.slice(1) } : step),
   (step) => (step.faults?.length > 1 ? { ...step, faults: step.faults.slice(0, -1) } : step),
+  (step) => ({ ...step, job: undefined }),
   (step) => ({ ...step, heeds: undefined, waits: undefined }),
   withRelease({ undoes: undefined }),
   withRelease({ extra: undefined }),

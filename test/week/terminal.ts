@@ -75,7 +75,11 @@ export function createTerminal(cluster, { seed, dir, look, log }) {
       const before = record.said.length;
       for (const each of stripVTControlCharacters(text).trimEnd().split('\n')) {
         // Only these are judged by the state of the project at their moment.
-        record.said.push({ text: each, ...(/restore point|Going back/.test(each) && { seen: look() }) });
+        record.said.push({
+          text: each,
+          atMs: loop.now(),
+          ...(/restore point|Going back|^Stopping/.test(each) && { seen: look() }),
+        });
         if (!isQuiet) log(`  ${each}`);
       }
       const isDue = ({ printed }) =>

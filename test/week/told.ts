@@ -34,10 +34,13 @@ const matches = ({ said }, pattern) =>
     return match === null ? [] : [{ ...match.groups, seen }];
   });
 
+/** The lines that match, each with its time. */
+export const saying = ({ said }, pattern) => said.filter(({ text }) => pattern.test(text));
+
 export const says = (record, pattern) => matches(record, pattern).length > 0;
 
 /** The restore points that the command announced, each with the state of the project at that moment. */
-export const pointsTaken = (record) => matches(record, /Took the restore point (?<name>\S+)/);
+export const pointsTaken = (record) => matches(record, /(Took|Going on while) the restore point (?<name>\S+)/);
 
 /** Those that a deployment has taken, but was cut short before it could announce. `shoal backup list` shows them. */
 export function pointsUntold(turn) {
@@ -87,12 +90,12 @@ export const releasesIn = ({ said }) =>
 
 /**
  * Splits a deployment that has undone itself into the failed deployment and the rollback, which counts as a command
- * that succeeded if the release is said to run again.
+ * that succeeded if the release is said to run again. A rollback that was given up before it changed anything isn't one.
  */
 export function withoutAutomaticRollback(turn) {
   const { line, said, code } = turn;
   const index = said.findIndex(({ text }) => text.startsWith('Going back to release'));
-  if (kindOf(line) !== 'deploy' || index === -1) return [turn];
+  if (kindOf(line) !== 'deploy' || index === -1 || says(turn, /^Not rolled back/)) return [turn];
   const { text, seen } = said[index];
   const deployment = { ...turn, said: said.slice(0, index), code: 1, after: seen, isUndone: true };
   const data = text.includes('with its data') ? ` --data --point ${pointsTaken(deployment).at(-1)?.name}` : '';
