@@ -18,6 +18,7 @@ const features = () => /^Filesystem features: +(.*)/m.exec(run('dumpe2fs', '-h')
 const check = (isForced = false) => checkFilesystem({}, image, { isForced, repair: null });
 const knowsOrphanFile = /mke2fs 1\.(4[7-9]|[5-9]\d)/.test(spawnSync('mke2fs', ['-V'], { env }).stderr);
 const it = knowsOrphanFile ? test : test.skip;
+const traced = spawnSync('strace', ['true']).status === 0 ? it : test.skip;
 
 test.before.each(() => {
   writeFileSync(image, '');
@@ -52,6 +53,27 @@ it('an existing file system loses orphan_file before a mount, but never in a bac
   assert.not.ok(features().includes('orphan_file'));
   assert.is(await damageOf(image), null);
   assert.match(run('debugfs', '-R', 'ls'), 'kept');
+});
+
+traced("making and checking an image doesn't look at the host's mounts, one of which may be stalled", async () => {
+  const { PATH } = process.env;
+  const wrappers = mkdtempSync(join(dir, 'traced-'));
+  const log = join(wrappers, 'log');
+  for (const name of ['mkfs.ext4', 'e2fsck']) {
+    const wrapper = `#!/bin/sh\nPATH='${env.PATH}' exec strace -A -o ${log} -e trace=openat ${name} "$@"`;
+    writeFileSync(join(wrappers, name), wrapper, { mode: 0o755 });
+  }
+  process.env.PATH = `${wrappers}:${PATH}`;
+  try {
+    await makeFilesystem(image, sizeBytes);
+    assert.is(await damageOf(image), null);
+  } finally {
+    process.env.PATH = PATH;
+  }
+  assert.match(readFileSync(log, 'utf8'), image);
+  assert.not.match(readFileSync(log, 'utf8'), /mounts|mtab/);
+  run('debugfs', '-w', '-R', 'set_inode_field <2> links_count 9');
+  assert.match(await damageOf(image), /^Inode 2 ref count is 9/);
 });
 
 /** Runs a check under strace. Returns the writes to the image, in batches that each end with a flush. */
@@ -111,8 +133,6 @@ async function interruptAtEachWrite() {
     flushed = withWrites(flushed, batch);
   }
 }
-
-const traced = spawnSync('strace', ['true']).status === 0 ? it : test.skip;
 
 traced('a conversion may be interrupted at any write', async () => {
   formatAsEarlierReleases(`write ${import.meta.filename} kept/file`);

@@ -21,6 +21,12 @@ const cleanWithErrors = 3;
  */
 export const wholeSuperblock = 'UNIX_IO_FORCE_BOUNCE=1';
 
+/**
+ * To learn whether an image is mounted, e2fsprogs asks every mounted loop device for its file, and hangs at one whose
+ * volume is stalled. With this variable it assumes a read-only mount instead. A device that is free needs no such search.
+ */
+export const withoutMountSearch = 'EXT2FS_PRETEND_RO_MOUNT=1';
+
 /** Resolves to what is still wrong with the file system, or null if it may be mounted. */
 export async function checkFilesystem(
   paths: VolumePaths,
@@ -115,13 +121,14 @@ export const damageOf = (image: string): Promise<string | null> => e2fsck(image,
 
 /** Resolves to e2fsck's complaint, or null if it has left the file system sound. Its output can be of any length. */
 async function e2fsck(device: string, mode: '-n' | '-p' | '-y'): Promise<string | null> {
-  const script = `{ ${wholeSuperblock} e2fsck -f "$0" "$1" 2>&1; echo "exit $?"; } | tail -n 20`;
+  const variables = mode === '-n' ? withoutMountSearch : wholeSuperblock;
+  const script = `{ ${variables} e2fsck -f "$0" "$1" 2>&1; echo "exit $?"; } | tail -n 20`;
   const lines = (await patientTool('sh', '-c', script, mode, device)).split('\n');
   const code = Number(lines.pop()?.replace('exit ', ''));
   if (code < exit.uncorrected) return null;
   if (lines.some(OldToolsError.explains)) throw new OldToolsError('check');
   const isNoise = (line: string): boolean =>
-    /^(e2fsck \d|Pass \d)|WARNING: Filesystem still has|contiguous\)/.test(line);
+    /^(e2fsck \d|Pass \d)|^Warning!.* is mounted|WARNING: Filesystem still has|contiguous\)/.test(line);
   const said = lines
     .filter((line) => !isNoise(line))
     .join(' ')

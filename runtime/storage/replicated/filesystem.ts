@@ -1,10 +1,11 @@
 // The ext4 file system on a volume's device.
 
+import { stat } from 'node:fs/promises';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import type { FilesystemLayout } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { launchNow } from '../../host/launcher.ts';
 import { poll } from './daemon.ts';
-import { OldToolsError, wholeSuperblock } from './filesystem-check.ts';
+import { OldToolsError, wholeSuperblock, withoutMountSearch } from './filesystem-check.ts';
 import type { AttachmentPaths } from './paths.ts';
 import { flushPaths, mkdirCommand, patientTool, timerMsMax } from './tools.ts';
 
@@ -28,8 +29,12 @@ export async function formatIfBlank(device: string, layout?: FilesystemLayout): 
 export async function makeFilesystem(path: string, sizeBytes: number, layout?: FilesystemLayout): Promise<void> {
   const sizes = layout === undefined ? [] : layoutOptions(sizeBytes, layout);
   const format = ['-b', '4096', '-I', '256', '-m', '0', '-O', portableFeatures];
+  // Given twice, -F overrides the assumed mount.
+  const program: [string, ...string[]] = (await stat(path)).isFile()
+    ? ['env', withoutMountSearch, 'mkfs.ext4', '-F', '-F']
+    : ['mkfs.ext4'];
   const mkfs = (option: string): Promise<string> =>
-    patientTool('mkfs.ext4', '-q', ...format, ...sizes, '-E', `nodiscard,${option}`, path);
+    patientTool(...program, '-q', ...format, ...sizes, '-E', `nodiscard,${option}`, path);
   // e2fsprogs knows the first option since 1.47.
   await mkfs('assume_storage_prezeroed=1').catch(() => mkfs('lazy_journal_init=1'));
 }
