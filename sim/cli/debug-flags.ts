@@ -4,6 +4,7 @@ import { Option } from 'commander';
 import type { Command } from 'commander';
 import { BadInput } from '../world/artefact.ts';
 import { integer } from './options.ts';
+import { fieldFlags } from './scenario-flags.ts';
 
 export interface DebugFlags {
   readonly stopAt?: string;
@@ -38,7 +39,7 @@ export function asksToDebug(given: readonly string[], command: readonly string[]
     throw new BadInput(`too many arguments; to run "${command[0]}" in a pod, give --stop-at and --pod`);
   if (first === undefined) return false;
   if (given.includes('--inspect-port') && !isInspect) throw new BadInput('--inspect-port needs --inspect');
-  const allowed = ['--seed', '--run-images', ...(isInspect ? inspectFlags : stopFlags)];
+  const allowed = ['--seed', '--run-images', ...fieldFlags, ...(isInspect ? inspectFlags : stopFlags)];
   const stray = given.find((flag) => !allowed.includes(flag));
   if (stray !== undefined) throw new BadInput(`${stray} doesn't go with ${isInspect ? '--inspect' : first}`);
   if (isInspect) return true;

@@ -6,9 +6,10 @@ import { BadInput } from '../world/artefact.ts';
 import type { ExploreFlags } from './explore-scenario.ts';
 import { integer, runImagesOption, seed, workersMax } from './options.ts';
 import { checkPageName, junitOption } from './outputs.ts';
+import { withFieldFlags } from './scenario-flags.ts';
 
 export function exploreCommand(): Command {
-  return new Command('explore')
+  const command = new Command('explore')
     .description('search for the faults, rollouts and loads that break a scenario or a set of manifests')
     .argument('[scenario]', "a YAML file of nodes and manifests, or a compose project's folder or file")
     .option(
@@ -37,8 +38,8 @@ export function exploreCommand(): Command {
     .option('--out <folder>', 'where to save the findings, as scenarios', 'findings')
     .addOption(new Option('-o, --output <format>', 'how to print the result').choices(['text', 'json']).default('text'))
     .option('--page <file.html>', "also write the report as a page, with the first finding's debugger", checkPageName)
-    .addOption(junitOption())
-    .action(search);
+    .addOption(junitOption());
+  return withFieldFlags(command).action(search);
 }
 
 async function search(file: string | undefined, flags: ExploreFlags): Promise<void> {

@@ -12,6 +12,7 @@ import { draw, drawFlags, integer, jobsOf, range, runImagesOption, seed, seedTex
 import type { DrawFlags } from './options.ts';
 import { junitOption, outputFlags } from './outputs.ts';
 import type { OutputFlags } from './outputs.ts';
+import { fieldFlags, withFieldFlags } from './scenario-flags.ts';
 import { swarm } from './swarm.ts';
 import { optimizeLater } from './v8-flags.ts';
 
@@ -29,7 +30,7 @@ interface RunFlags extends DrawFlags, OutputFlags, DebugFlags {
 }
 
 const realOnlyFlags = ['--runs', '--keep', '--privileged', '--require-faults'];
-const scenarioOnlyFlags = ['--output', '--page', '--junit', '--payloads', '--strict', '--run-images', '--real', ...realOnlyFlags];
+const scenarioOnlyFlags = ['--output', '--page', '--junit', '--payloads', '--strict', '--run-images', ...fieldFlags, '--real', ...realOnlyFlags];
 const scenarioFlags = ['--seed', '--seeds', '--jobs', '--keep-going', '--save', '--trace', '--actors', ...scenarioOnlyFlags];
 
 export function runCommand(): Command {
@@ -56,7 +57,7 @@ export function runCommand(): Command {
     .option('--keep', 'with --real, stop at the first failure, and leave its cluster running')
     .option('--require-faults', 'with --real, fail if a fault struck in none of the runs')
     .option('--privileged', 'with --real, allow privileged pods, which can change this computer');
-  return withDebugFlags(command).action(dispatch);
+  return withDebugFlags(withFieldFlags(command)).action(dispatch);
 }
 
 async function dispatch(file: string | undefined, words: string[], flags: RunFlags, command: Command): Promise<void> {
@@ -77,7 +78,7 @@ async function dispatch(file: string | undefined, words: string[], flags: RunFla
   if (stray !== undefined) throw new BadInput(`a scenario takes ${scenarioFlags.join(', ')}, but not ${stray}`);
   if (given.includes('--seed') && given.includes('--seeds')) throw new BadInput('give either --seed or --seeds');
   if (flags.trace && flags.seeds) throw new BadInput('--trace shows one run; give --seed instead of --seeds');
-  const misfit = given.find((flag) => (flags.real ? ['--jobs', '--actors', '--run-images', '--payloads'] : realOnlyFlags).includes(flag));
+  const misfit = given.find((flag) => (flags.real ? ['--jobs', '--actors', '--run-images', '--payloads', ...fieldFlags] : realOnlyFlags).includes(flag));
   if (misfit !== undefined) throw new BadInput(`${misfit} ${flags.real ? "doesn't go with" : 'needs'} --real`);
   if (flags.real) {
     const { runRealScenario } = await import('./real.ts');

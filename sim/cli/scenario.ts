@@ -19,6 +19,7 @@ import { printReport, printRun, printTrace } from './print-runs.ts';
 import { createProgressLine } from './progress.ts';
 import { countRemarks } from './remarks.ts';
 import { checkTarget, saveScenario } from './save-scenario.ts';
+import { fieldFlagsText } from './scenario-flags.ts';
 import { seedRuns } from './seed-runs.ts';
 import { testDefaults } from './serve.ts';
 import { shrinkProgress, shrunkText } from './shrink-scenario.ts';
@@ -36,7 +37,7 @@ interface ScenarioFlags extends OutputFlags, ReportFlags, OpenOptions {
 }
 
 /** An operator's test has none of these. */
-const measuringFlags = ['page', 'junit', 'seed', 'seeds', 'strict', 'actors', 'save', 'trace', 'runImages'] as const;
+const measuringFlags = ['page', 'junit', 'seed', 'seeds', 'strict', 'actors', 'save', 'trace', 'runImages', 'date'] as const;
 
 export async function runScenarioFile(file: string, flags: ScenarioFlags): Promise<void> {
   const opened = await openScenario(file, flags);
@@ -142,7 +143,7 @@ function printSaved(file: string, { findings: [finding], shown, table }: Verdict
   if (shown === undefined) return;
   const { seed, faults } = shown.result;
   if (flags.save === undefined) {
-    const command = `shoal sim shrink ${file}${flags.runImages ? ' --run-images' : ''} --seed ${seed}`;
+    const command = `shoal sim shrink ${file}${flags.runImages ? ' --run-images' : ''}${fieldFlagsText(flags)} --seed ${seed}`;
     if (finding !== undefined && faults.length > 2) console.error(`\`${command}\` finds the faults that matter.`);
   } else if (finding === undefined) {
     console.error(`${table.passed ? 'Nothing' : 'No seed'} failed, so nothing was saved.`);

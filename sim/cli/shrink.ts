@@ -16,6 +16,7 @@ import type { Job, Outcome, Worker } from '../swarm/search/worker.ts';
 import { integer, jobsOf, runImagesOption, seed, shrinkDefaults, workersOption } from './options.ts';
 import { createProgressLine, durationText } from './progress.ts';
 import { onFirstInterrupt } from './interrupt.ts';
+import { fieldFlags, withFieldFlags } from './scenario-flags.ts';
 import { isFolder } from '../scenario/project-scenario.ts';
 
 interface ShrinkFlags {
@@ -30,7 +31,7 @@ interface ShrinkFlags {
 const runsMost = 100_000, secondsMost = 86_400;
 
 export function shrinkCommand(): Command {
-  return new Command('shrink')
+  return withFieldFlags(new Command('shrink'))
     .description('find the smallest scenario or plan that still fails the same check')
     .argument('<file>', 'a scenario in YAML, the folder of a compose project, or a saved run or plan, that fails')
     .option('--seed <n>', "with a scenario, the seed that fails (default: the scenario's)", seed)
@@ -49,6 +50,8 @@ async function shrinkFile(file: string, flags: ShrinkFlags, command: Command): P
   }
   if (flags.seed !== undefined) throw new BadInput('--seed goes with a scenario, whose name ends in .yaml');
   if (flags.runImages) throw new BadInput('--run-images goes with a scenario, whose name ends in .yaml');
+  const stray = command.options.find((option) => fieldFlags.includes(option.long ?? '') && command.getOptionValue(option.attributeName()) !== undefined);
+  if (stray !== undefined) throw new BadInput(`${stray.long} goes with a scenario, whose name ends in .yaml`);
   const startedMs = performance.now();
   const recipe = readRecipe(file);
   const { plan, canary, mutant, twin } = recipe;

@@ -35,13 +35,14 @@ export function refuseUnreal(scenario: Scenario): void {
 }
 
 /** For the fields that only describe what real containers do by themselves. */
-export function notesOnIgnored({ images, exec, bootMs }: Scenario): string[] {
+export function notesOnIgnored({ images, exec, bootMs, dateMs }: Scenario): string[] {
   const fields = imageModel.filter((field) => images.some((rule) => rule[field] !== undefined));
   return [
     ...(fields.length === 0
       ? []
       : [`real images behave as they do, so these fields are ignored: ${fields.join(', ')}`]),
     ...(bootMs === undefined ? [] : ['real hosts take their own time to boot, so "bootTime" is ignored']),
+    ...(dateMs === undefined ? [] : [`${noClock}, so "date" is ignored`]),
     ...(exec.length === 0 ? [] : ['commands really run, so "exec" is ignored']),
   ];
 }

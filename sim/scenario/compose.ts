@@ -20,6 +20,7 @@ import type { ImageRule } from './schema.ts';
 import { imagesIn, sourceRuleOf } from './image-names.ts';
 
 export interface ComposeProject {
+  readonly folder: string;
   readonly manifests: readonly Manifest[];
   /** Jobs that fill new volumes with their images' files. Only real images have files. */
   readonly seeds: readonly Manifest[];
@@ -72,7 +73,7 @@ export async function loadComposeProject(field: ComposeField, request: ComposeRe
         `services.${metadata.name}: no Ingress controller serves its domains here; pods reach it as ${metadata.name}.${metadata.namespace}`,
     ),
   ];
-  return { manifests, seeds, notes: notes.map((note) => `compose: ${note}`) };
+  return { folder, manifests, seeds, notes: notes.map((note) => `compose: ${note}`) };
 }
 
 /** Compose logs with the time of day, which would make one warning a new note in every run. */

@@ -13,7 +13,7 @@ import { manifestList } from './manifests.ts';
 import { firstNodeGroup } from './nodes.ts';
 import { stepSchema } from './steps.ts';
 import { trafficSchema } from './traffic.ts';
-import { count, duration, exactDuration, labelSelector, positiveDuration, quantity, share, timings } from './values.ts';
+import { count, date, duration, exactDuration, labelSelector, positiveDuration, quantity, share, timings } from './values.ts';
 import { outcomeSettings } from '../programs/protocol/outcomes.ts';
 
 const bytes = quantity.transform((text) => quantityValue(text) ?? 0).prefault(0);
@@ -178,6 +178,9 @@ export const scenarioSchema = z
       .refine((ms) => ms <= scenarioLimits.durationMsMax, 'must be at most 1d')
       .prefault('5m')
       .describe('Simulated time, counted from when the applications have started.'),
+    date: date
+      .optional()
+      .describe("When the simulation begins. By default 2026-01-01, unless the project's certificates begin later."),
     untilSettled: z
       .boolean()
       .default(false)

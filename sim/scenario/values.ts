@@ -35,6 +35,14 @@ export const durationRange = z
     return z.NEVER;
   });
 
+const notDate = 'expected a date from 1980 to 2200, such as 2027-03-01 or 2027-03-01T12:00:00Z';
+
+/** Parses to milliseconds since 1970. A day begins at midnight in UTC, and a time needs its zone. */
+export const date = z
+  .union([z.iso.date(notDate), z.iso.datetime({ offset: true, error: notDate })], notDate)
+  .transform((text) => Date.parse(text))
+  .refine((ms) => ms >= Date.UTC(1980, 0) && ms < Date.UTC(2201, 0), notDate);
+
 const notShare = 'expected a share, such as 10% or 0.1';
 
 export const share = z

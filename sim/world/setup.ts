@@ -52,13 +52,13 @@ export function withSetup(config: PeerConfig, { setup, seed }: FaultPlan, number
 }
 
 /** The cluster's authority, and the keys that sign its tokens. */
-export function keysOf(seed: number, isExpiring: boolean): readonly FoundingObject[] {
+export function keysOf(seed: number, isExpiring: boolean, epochMs: number = worldEpochMs): readonly FoundingObject[] {
   const random = createRandom(seed),
     draw = (): string => hexOf(random.u32()) + hexOf(random.u32());
   const { authorityLifetimeMs, authorityRenewalMs } = certificateLimits;
   // A new one is a day old, so that it is valid on slow clocks too.
   const ageMs = isExpiring ? authorityLifetimeMs - authorityRenewalMs / 2 : 86_400_000;
-  const { cert, key } = newAuthority('shoal-ca', draw, worldEpochMs - ageMs);
+  const { cert, key } = newAuthority('shoal-ca', draw, epochMs - ageMs);
   const secret = {
     apiVersion: 'v1',
     kind: 'Secret',
@@ -68,6 +68,6 @@ export function keysOf(seed: number, isExpiring: boolean): readonly FoundingObje
   };
   return [
     { resource: peerSecrets, object: secret },
-    { resource: tokenKeysResource, object: foundingKeys(draw, worldEpochMs) },
+    { resource: tokenKeysResource, object: foundingKeys(draw, epochMs) },
   ];
 }

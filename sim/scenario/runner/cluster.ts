@@ -90,9 +90,11 @@ export async function withCluster<T>(
     throw new BadInput('a cluster that serves real programs runs no images; remove "image" and "executable"');
   if (live !== undefined && spec.testTemplate !== undefined)
     throw new BadInput('a cluster that serves real programs runs no images; remove "testTemplate"');
+  if (live !== undefined && spec.dateMs !== undefined)
+    throw new BadInput('a cluster that serves real programs has the real date; remove "date"');
   const runsJavaScript = spec.runsPrograms && spec.images.some(({ program }) => program);
   if (runsJavaScript && !spec.isSelfTest) await (await import('./node-check.ts')).requireWorkingBindings();
-  const kernelSetup = spec.runsPrograms ? await loadKernel(spec.linux) : undefined;
+  const kernelSetup = spec.runsPrograms ? await loadKernel(spec.linux, spec.dateMs) : undefined;
   const scheduler = await loadPolicy(spec.scheduler, spec.baseDir);
   let kernel: Kernel | undefined;
   try {
@@ -133,7 +135,7 @@ function createCluster(
     isPaused: (uid) => world.pods.isPaused(uid),
     ended: (pod, container) => events.emit('containerEnded', pod, container),
   });
-  const epochMs = live?.epochMs ?? worldEpochMs;
+  const epochMs = live?.epochMs ?? spec.dateMs ?? worldEpochMs;
   const host: NodeSetup['host'] = {
     ...programs.host,
     ...live?.host,

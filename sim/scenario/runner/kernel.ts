@@ -19,15 +19,15 @@ export interface KernelSetup {
   runnerOn(node: string, cluster: () => Cluster): ProgramRunner;
 }
 
-/** All seeds share them, because making them is slow. */
-let keys: NodeSetup['founding'];
+/** All seeds of one date share them, because making them is slow. */
+let founded: { readonly dateMs: number | undefined; readonly keys: NodeSetup['founding'] } | undefined;
 
-export async function loadKernel(setup: LinuxSetup | undefined): Promise<KernelSetup> {
+export async function loadKernel(setup: LinuxSetup | undefined, dateMs?: number): Promise<KernelSetup> {
   const { createKernel } = await import('../../programs/kernel/kernel.ts');
   const linux = setup && (await loadLinux(setup));
-  keys ??= keysOf(0, false);
+  if (founded === undefined || founded.dateMs !== dateMs) founded = { dateMs, keys: keysOf(0, false, dateMs) };
   return {
-    keys,
+    keys: founded.keys,
     create({ world, state, programs, notes, spec, events }, epochMs) {
       function programOf({ image, command, args }: ContainerSpec): Program | undefined {
         if (setup?.images.has(image)) return undefined;

@@ -5,6 +5,7 @@ import { loadWritten } from '../load.ts';
 import type { Overrides, Scenario, ScenarioSource } from '../load.ts';
 import { fileOrProject } from '../project-scenario.ts';
 import type { ScenarioInput } from '../schema.ts';
+import { dateForCertificates, dateText } from './date.ts';
 import { withImagesIf } from './run-images.ts';
 import { recordOf } from './saved-failure.ts';
 
@@ -24,13 +25,27 @@ export interface OpenScenario {
 
 /** A path may name a scenario, or a compose project's folder or file. Rejects with `BadInput` if anything is wrong. */
 export async function openScenario(given: ScenarioSource, options: OpenOptions = {}): Promise<OpenScenario> {
-  const { runImages, platform } = options;
+  const { runImages } = options;
   const source = typeof given === 'string' ? fileOrProject(given) : given;
   if (source !== given && !runImages)
     throw new BadInput(`${given} is no scenario; to run it as a compose project, pass --run-images`);
-  const overrides = { ...(platform && { platform }) };
-  const loaded = await loadWritten(source, overrides);
+  const flagged = overridesIn(options);
+  const loaded = await loadWritten(source, flagged);
   const scenario = await withImagesIf(runImages, loaded.scenario);
-  const written = { ...loaded.written, name: scenario.name, ...recordOf(scenario.linux) };
-  return { scenario, written, source, overrides };
+  // It is written down even if it is the default, so that a saved failure ignores later certificates.
+  const dateMs = scenario.dateMs ?? defaultDateOf(scenario);
+  const isChosen = scenario.dateMs === undefined && dateMs !== undefined;
+  const overrides = { ...flagged, ...(isChosen && { date: dateText(dateMs) }) };
+  const written = { ...loaded.written, ...overrides, name: scenario.name, ...recordOf(scenario.linux) };
+  return { scenario: { ...scenario, dateMs }, written, source, overrides };
+}
+
+function overridesIn({ platform, date }: OpenOptions): Overrides {
+  return Object.fromEntries(Object.entries({ platform, date }).filter(([, value]) => value !== undefined));
+}
+
+/** Only Linux programs check certificates. Failures that were saved without a date had the default. */
+function defaultDateOf(scenario: Scenario): number | undefined {
+  if (scenario.linux === undefined || scenario.recorded !== undefined) return undefined;
+  return dateForCertificates(scenario);
 }

@@ -5,12 +5,13 @@ import { list } from '../../../cluster/state/query.ts';
 import { BadInput } from '../../world/artefact.ts';
 import type { OutputLine } from '../lines.ts';
 import { loadOutputChecks } from '../load.ts';
-import type { Scenario, ScenarioSource } from '../load.ts';
+import type { Overrides, Scenario, ScenarioSource } from '../load.ts';
 import { guardInspect } from './actors.ts';
 import type { Inspect } from './actors.ts';
 import { withCluster } from './cluster.ts';
 import type { Cluster, InspectedSpec } from './cluster.ts';
 import { hostController } from './controllers.ts';
+import { dateNotes } from './date.ts';
 import type { Check } from './expectations.ts';
 import { effectsOf, strikesOf } from './explain/effects.ts';
 import { watchIncidents } from './explain/incidents.ts';
@@ -34,7 +35,7 @@ import { patternOf } from '../image-names.ts';
 // Released programs import it from here.
 export { setupWarnings } from './play.ts';
 
-export interface RunOptions {
+export interface RunOptions extends Omit<Overrides, 'platform'> {
   /** Overrides the scenario's seed. */
   readonly seed?: number | undefined;
   /** Runs the containers' images, like `--run-images`. */
@@ -152,6 +153,7 @@ async function playSimulated(
   options: Omit<Playing, 'models' | 'endOutput'> & RerunOptions,
 ): Promise<ScenarioResult> {
   const incidents = watchIncidents(cluster);
+  for (const note of dateNotes(scenario)) cluster.notes.add(note);
   let originMs = 0;
   let visit: Promise<void> | undefined;
   options.onCluster?.(cluster);
