@@ -21,6 +21,7 @@ export type {
   Sample,
   ScenarioResult,
   StoryLine,
+  SuiteResult,
   Symptom,
   SymptomKind,
   TrafficResult,

@@ -41,6 +41,7 @@ Examples
   shoal sim run scenario.yaml --page outage.html            measure your applications under your faults
   shoal sim run scenario.yaml --seeds 100 --save bug.yaml   find a seed that fails, and keep the faults that matter
   sudo shoal sim run scenario.yaml --real --seeds 5         play it with real containers and true power cuts
+  shoal sim run --run-images . --exit-code-from tests       run a compose project's own tests; add --seeds 50
   shoal sim explore scenario.yaml                           search for the faults and rollouts that break it
   shoal sim capacity scenario.yaml                          find the highest load that survives those faults
   shoal sim serve scenario.yaml                             use a simulated cluster with kubectl or Helm

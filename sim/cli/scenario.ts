@@ -37,7 +37,18 @@ interface ScenarioFlags extends OutputFlags, ReportFlags, OpenOptions {
 }
 
 /** An operator's test has none of these. */
-const measuringFlags = ['page', 'junit', 'seed', 'seeds', 'strict', 'actors', 'save', 'trace', 'runImages', 'date'] as const;
+const measuringFlags = [
+  'page',
+  'junit',
+  'seed',
+  'seeds',
+  'strict',
+  'actors',
+  'save',
+  'trace',
+  'runImages',
+  'date',
+] as const;
 
 export async function runScenarioFile(file: string, flags: ScenarioFlags): Promise<void> {
   const opened = await openScenario(file, flags);

@@ -52,7 +52,8 @@ function* inCluster(scenario: Scenario): Generator<Refusal> {
   if (platform === 'kubernetes') yield [['platform'], 'the hosts run Shoal'];
   else if (standIns) yield [['standIns'], 'add the real objects to the manifests'];
   if (scenario.fileSystem === 'posix') yield [['fileSystem'], 'the hosts use ext4'];
-  if (scenario.testTemplate !== undefined) yield [['testTemplate'], 'use --run-images'];
+  if (scenario.testTemplate !== undefined)
+    yield [[scenario.suite ? 'exitCodeFrom' : 'testTemplate'], 'use --run-images'];
   if (scenario.containerFiles === 'docker' && scenario.testTemplate === undefined)
     yield [['containerFiles'], 'the hosts run Shoal, whose containers start afresh'];
   if (traffic !== undefined) yield [['traffic'], 'send requests from a pod'];

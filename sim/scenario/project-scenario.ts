@@ -27,8 +27,9 @@ function isProject(path: string): boolean {
   return at(content, 'nodes') === undefined && (at(content, 'services') ?? at(content, 'include')) !== undefined;
 }
 
-/** A project's scenario has no faults. */
-export function fileOrProject(path: string): string | ScenarioInput {
+/** A project's scenario has no faults. A suite ends its run, so there the duration is only a limit. */
+export function fileOrProject(path: string, hasSuite = false): string | ScenarioInput {
   if (!isProject(path)) return path;
-  return { name: basename(resolve(path)), duration: '30s', nodes: [], compose: path, testTemplate: true };
+  const test = hasSuite ? { duration: '15m' } : { duration: '30s', testTemplate: true as const };
+  return { name: basename(resolve(path)), nodes: [], compose: path, ...test };
 }

@@ -10,10 +10,21 @@ import { scenarioLimits } from './limits.ts';
 import type { OutputCheck } from './output-check.ts';
 import { linePattern, printingPods } from './lines.ts';
 import { manifestList } from './manifests.ts';
+import { mustPassChoices } from './must-pass.ts';
 import { firstNodeGroup } from './nodes.ts';
 import { stepSchema } from './steps.ts';
 import { trafficSchema } from './traffic.ts';
-import { count, date, duration, exactDuration, labelSelector, positiveDuration, quantity, share, timings } from './values.ts';
+import {
+  count,
+  date,
+  duration,
+  exactDuration,
+  labelSelector,
+  positiveDuration,
+  quantity,
+  share,
+  timings,
+} from './values.ts';
 import { outcomeSettings } from '../programs/protocol/outcomes.ts';
 
 const bytes = quantity.transform((text) => quantityValue(text) ?? 0).prefault(0);
@@ -194,7 +205,7 @@ export const scenarioSchema = z
       .optional()
       .describe('Supply what the manifests expect from a cluster. By default only for Kubernetes.'),
     fastForward: z.boolean().default(true).describe('Leave out most heartbeats and probes while nothing changes.'),
-    nodes: z.array(firstNodeGroup).describe('Empty only with "testTemplate".'),
+    nodes: z.array(firstNodeGroup).describe('Empty only with "testTemplate" or "exitCodeFrom".'),
     bootTime: duration.optional().describe("From the return of a node's power until it is back. By default no time."),
     workers: count.default(0).describe('So many of the nodes, the last ones, are workers.'),
     voters: z.array(z.string()).optional().describe('The nodes that vote at first. By default the first 1, 3 or 5.'),
@@ -204,6 +215,15 @@ export const scenarioSchema = z
       .union([z.literal(true), z.string().min(1)], 'expected true or the name of a template')
       .optional()
       .describe("Run that project as under Docker, with its images' test commands: of this template, or of any."),
+    exitCodeFrom: z
+      .string()
+      .min(1)
+      .optional()
+      .describe('Run that project as under Docker, with this service as the test, which must exit with 0.'),
+    mustPass: z
+      .enum(mustPassChoices)
+      .optional()
+      .describe('Which run of that service counts: one after the faults (the default), the one under them, or both.'),
     images: z.array(imageRule).default([]),
     outcomes: z
       .enum(outcomeSettings)

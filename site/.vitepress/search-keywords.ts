@@ -137,6 +137,8 @@ export const keywords: Readonly<Record<string, string>> = {
   'simulating/built-in-checks': 'waive, segfault, crash, memory limit, oom, leak, recovery, health check, failed job',
   'simulating/assertions': 'antithesis, sdk, always, sometimes, property, junit, linearizability',
   'simulating/debugging': 'inspect, breakpoint, coverage, root cause, lost write, stop-at, replay, timeline',
+  'simulating/results': 'exit code, JUnit, CI, inconclusive, saved failure, replay',
+  'simulating/test-suites': 'exit-code-from, flaky test, integration tests, pytest, docker compose up, rerun',
   'simulating/track-record': 'track record, known bugs, evidence',
   'simulating/images': `run-images, Antithesis, Shadow, Hermit, deterministic Go, Python, Java, Rust, native binary,
     executable, ptrace`,

@@ -4,6 +4,7 @@
 import { BadInput } from '../../world/artefact.ts';
 import type { Threads } from '../../world/threads.ts';
 import type { Examination, RunSource } from '../examine/examination.ts';
+import type { Problem } from '../examine/verdict.ts';
 import type { Scenario } from '../load.ts';
 import type { ScenarioResult } from '../runner/result.ts';
 import type { ScenarioInput } from '../schema.ts';
@@ -77,6 +78,17 @@ export class PlannedRuns implements RunSource {
     return signal?.aborted !== true;
   }
 
+  problems(): Problem[] {
+    const failure = this.#begun?.planner.suiteFailure;
+    const service = this.#setup.scenario.suite?.service;
+    if (failure === undefined) return [];
+    const message =
+      failure === 'without faults'
+        ? `${service} fails without any fault, so no fault was tried`
+        : `${service} can't run twice, so no fault was tried; have it clean up, or pass --must-pass under-faults`;
+    return [{ kind: 'failure', name: 'the suite is fit for a search', message }];
+  }
+
   /** Undefined if not even the first run has ended. */
   account(): SearchAccount | undefined {
     if (this.#begun === undefined) return undefined;
@@ -100,7 +112,10 @@ export class PlannedRuns implements RunSource {
     examination: Examination,
   ): Promise<void> {
     const { base, threads, runsMax, signal, onRun } = this.#setup;
-    const batch = round.slice(0, Math.max(0, runsMax - this.#runs)).map((plan) => scenarioOf(base, plan, calm));
+    const { suite, durationMs } = this.#setup.scenario;
+    // A suite ends its run early, but its limit has to stay.
+    const measures = suite === undefined ? calm : { ...calm, durationSeconds: durationMs / 1000 };
+    const batch = round.slice(0, Math.max(0, runsMax - this.#runs)).map((plan) => scenarioOf(base, plan, measures));
     const mayBegin = (): boolean => performance.now() < this.#deadlineMs && !signal?.aborted;
     let done = 0;
     for await (const result of calm.output ? outcomesOf(threads, batch, mayBegin) : threads.map(batch, mayBegin)) {
@@ -111,7 +126,7 @@ export class PlannedRuns implements RunSource {
       if (result instanceof BadInput) examination.takeEarlyEnd(scenario, result);
       else {
         const { isFinding } = await examination.take({ scenario, result, symptoms: collector.sift(result, plan) });
-        if (!isFinding) planner.follow(plan, result);
+        planner.learn(plan, result, isFinding);
         const added = (scenario.faults?.length ?? 0) - (base.faults?.length ?? 0);
         if (added > 0 && result.faults.length < calm.faults.length + added) this.#missed.push(plan);
       }

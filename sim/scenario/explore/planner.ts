@@ -5,11 +5,20 @@ import { createRandom } from '../../../cluster/random.ts';
 import type { Random } from '../../../cluster/random.ts';
 import { scenarioLimits } from '../limits.ts';
 import type { Scenario } from '../load.ts';
-import type { ScenarioResult } from '../runner/result.ts';
+import type { ScenarioResult, SuiteResult } from '../runner/result.ts';
 import { changesFor, faultsAt, firstFaults, momentsOf } from './plans.ts';
 import type { Move, Plan } from './plans.ts';
 import { aimedFaults, programFaults, programFaultsAt } from './program-plans.ts';
 import { templateMoves } from './template-plans.ts';
+
+/** A suite is judged when it runs again after the faults, which proves nothing unless it can run twice without them. */
+const suiteTwice: Move = {
+  kind: 'suite twice',
+  atSeconds: 0,
+  forSeconds: 0,
+  aftermathSeconds: 0,
+  addTo: (scenario) => ({ ...scenario, faults: [], mustPass: 'twice' }),
+};
 
 export class Planner {
   /** In the order in which they run. The first is the scenario as it is written. */
@@ -20,6 +29,7 @@ export class Planner {
   readonly #random: Random;
   readonly #newAims: ReturnType<typeof aimedFaults>;
   #next: Plan[] = [];
+  #suiteFailure: SuiteResult['fails'];
 
   /** `calm` is the run of the scenario as it is written. */
   constructor(scenario: Scenario, calm: ScenarioResult, faultsMax: number | undefined) {
@@ -28,15 +38,26 @@ export class Planner {
     this.#faultsMax = faultsMax;
     this.#random = createRandom(calm.seed);
     this.#newAims = aimedFaults(scenario, calm, this.#random);
+    this.#suiteFailure = calm.suite?.fails;
   }
 
-  /** Each round after the first has what `follow` has added during the one before. */
+  /** Set if the suite fails by itself, so that faults could show nothing. */
+  get suiteFailure(): SuiteResult['fails'] {
+    return this.#suiteFailure;
+  }
+
+  /** Each round after the first has what `learn` has added during the one before. */
   *rounds(): Generator<readonly Plan[]> {
+    if (this.#suiteFailure === undefined && this.#needsSecondRun()) {
+      this.planned.push([suiteTwice]);
+      yield [[suiteTwice]];
+    }
+    if (this.#suiteFailure !== undefined) return;
     const moves = this.#firstMoves();
     let round = [true, false].flatMap((isFirst) =>
       inTurns(moves.filter(({ isFirstChoice = false }) => isFirstChoice === isFirst).map((move) => [move])),
     );
-    this.follow([], this.#calm);
+    this.#follow([], this.#calm);
     while (round.length + this.#next.length > 0 && this.planned.length < scenarioLimits.plansMax) {
       for (const plan of round) this.planned.push(plan);
       yield round;
@@ -46,8 +67,20 @@ export class Planner {
     }
   }
 
-  /** Plans further faults for a run that showed nothing new. */
-  follow(plan: Plan, result: ScenarioResult): void {
+  /** Only a run that showed nothing new gets further faults. */
+  learn(plan: Plan, result: ScenarioResult, isFinding: boolean): void {
+    if (plan[0] === suiteTwice) this.#suiteFailure = result.suite?.fails;
+    else if (!isFinding) this.#follow(plan, result);
+  }
+
+  #needsSecondRun(): boolean {
+    const { suite, faults } = this.#scenario;
+    if (suite === undefined || suite.mustPass === 'under-faults') return false;
+    // With `twice`, a scenario without faults has just done that.
+    return faults.length > 0 || (suite.mustPass === 'after-faults' && this.#faultsMax !== 0);
+  }
+
+  #follow(plan: Plan, result: ScenarioResult): void {
     const scenario = this.#scenario;
     if (scenario.testTemplate !== undefined || this.#next.length >= scenarioLimits.plansMax) return;
     if (plan.filter(isFault).length >= (this.#faultsMax ?? 1)) return;
@@ -62,7 +95,10 @@ export class Planner {
   #firstMoves(): Move[] {
     const scenario = this.#scenario;
     const calm = this.#calm;
-    if (scenario.testTemplate !== undefined) return templateMoves(calm, this.#random, this.#faultsMax);
+    // The faults fall within the time that a suite takes.
+    const durationSeconds = calm.suite === undefined ? calm.durationSeconds : Math.max(calm.suite.seconds, 0.1);
+    if (scenario.testTemplate !== undefined)
+      return templateMoves({ ...calm, durationSeconds }, this.#random, this.#faultsMax);
     if (this.#faultsMax === 0) return changesFor(scenario, calm);
     return [
       ...programFaults(scenario, calm, this.#random),

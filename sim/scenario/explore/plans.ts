@@ -15,6 +15,7 @@ type WrittenStep = NonNullable<ScenarioInput['changes']>[number];
 export interface Move {
   readonly kind:
     | TemplateKind
+    | 'suite twice'
     | 'rollout'
     | 'scale'
     | 'reapply'

@@ -53,7 +53,9 @@ const warningsOfFinding = (result: ScenarioResult, { warnings }: Exploration): s
   result.warnings.filter((warning) => !warnings.includes(warning));
 
 function closingLines(exploration: Exploration): string[] {
-  const { notes, runNotes = [], warnings, notChecked, table } = exploration;
+  const { notes, runNotes = [], warnings, notChecked, table, verdict, findings } = exploration;
+  const told = findings.flatMap(({ failures }) => failures.map(({ message }) => message));
+  const untold = verdict.problems.filter(({ kind, message }) => kind === 'failure' && !told.includes(message));
   const missed = missedClause(table);
   return [
     ...[...notes, ...runNotes].flatMap((note) => [`Note: ${note}.`, '']),
@@ -61,6 +63,7 @@ function closingLines(exploration: Exploration): string[] {
     ...notChecked.flatMap(({ message }) => [`Not checked: ${message}`, '']),
     ...(exploration.isTestTemplate ? drawnPlanLines(exploration) : planLines(exploration)),
     ...(missed === undefined ? [] : [`Failed: ${missed}.`]),
+    ...untold.map(({ message }) => `Failed: ${message}.`),
   ];
 }
 

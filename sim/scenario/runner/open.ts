@@ -26,7 +26,7 @@ export interface OpenScenario {
 /** A path may name a scenario, or a compose project's folder or file. Rejects with `BadInput` if anything is wrong. */
 export async function openScenario(given: ScenarioSource, options: OpenOptions = {}): Promise<OpenScenario> {
   const { runImages } = options;
-  const source = typeof given === 'string' ? fileOrProject(given) : given;
+  const source = typeof given === 'string' ? fileOrProject(given, options.exitCodeFrom !== undefined) : given;
   if (source !== given && !runImages)
     throw new BadInput(`${given} is no scenario; to run it as a compose project, pass --run-images`);
   const flagged = overridesIn(options);
@@ -40,8 +40,10 @@ export async function openScenario(given: ScenarioSource, options: OpenOptions =
   return { scenario: { ...scenario, dateMs }, written, source, overrides };
 }
 
-function overridesIn({ platform, date }: OpenOptions): Overrides {
-  return Object.fromEntries(Object.entries({ platform, date }).filter(([, value]) => value !== undefined));
+function overridesIn({ platform, date, exitCodeFrom, mustPass }: OpenOptions): Overrides {
+  return Object.fromEntries(
+    Object.entries({ platform, date, exitCodeFrom, mustPass }).filter(([, value]) => value !== undefined),
+  );
 }
 
 /** Only Linux programs check certificates. Failures that were saved without a date had the default. */

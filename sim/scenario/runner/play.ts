@@ -11,6 +11,7 @@ import type { HostedController, Scenario } from '../load.ts';
 import type { NamedOutputCheck } from '../output-check.ts';
 import { templatePhases } from './template/phases.ts';
 import type { Phases } from './template/phases.ts';
+import { suitePhases } from './template/suite-phases.ts';
 import type { AnyCluster } from './any-cluster.ts';
 import { isReplica, unreadyApplications } from './applications.ts';
 import { applyManifests, isSkipped } from './apply.ts';
@@ -102,7 +103,7 @@ export async function play(
   const traffic = models?.startLoad(rest);
   // Steps and controllers may still create what the traffic names.
   if (scenario.changes.length + controllers.length === 0) traffic?.checkNames();
-  const timeline = await playTimeline(cluster, scenario, isDecided, record);
+  const timeline = await playTimeline(cluster, scenario, phases.isOver ?? isDecided, record);
   traffic?.checkNames();
   const measures = { ...measured(), ...(traffic && { traffic: traffic.result(timeline.faults) }) };
   const verdicts = controllers.map((verdict) => verdict());
@@ -180,6 +181,7 @@ function allAssertions(
 }
 
 function phasesOf(cluster: AnyCluster, scenario: Scenario, checks: Checks): Phases {
+  if (scenario.suite !== undefined) return suitePhases(cluster, scenario, scenario.suite, checks);
   if (scenario.testTemplate !== undefined) return templatePhases(cluster, scenario, checks);
   return {
     async start() {

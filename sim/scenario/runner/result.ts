@@ -67,6 +67,8 @@ export interface ScenarioResult {
   readonly programWarnings?: readonly string[];
   /** Only of a test template. */
   readonly services?: readonly TemplateService[];
+  /** Only with `exitCodeFrom`. */
+  readonly suite?: SuiteResult;
   /** Only on real hosts. */
   readonly real?: RealRunFacts;
   /** Equal hashes mean that two runs were the same, event for event. Empty on real hosts. */
@@ -91,6 +93,13 @@ export interface Diagnosis {
   readonly text: string;
   readonly at?: number;
   readonly pod?: string;
+}
+
+export interface SuiteResult {
+  /** How long its first run took. */
+  readonly seconds: number;
+  /** Only if it failed although no fault had begun. */
+  readonly fails?: 'without faults' | 'the second time';
 }
 
 export interface Unready {

@@ -28,7 +28,10 @@ function monthFor(files, objects = []) {
 test('the default stays unless a certificate begins later', () => {
   assert.is(monthFor({ 'old.pem': certificateOf(2024), 'key.pem': 'no certificate' }), '2026-01');
   assert.is(monthFor({ 'node_modules/other/a.pem': certificateOf(2028) }), '2026-01');
-  assert.is(monthFor({ 'tls/chain.crt': `\ufeff${certificateOf(2024)}${certificateOf(2028)}`.replaceAll('\n', '\r\n') }), '2028-06');
+  assert.is(
+    monthFor({ 'tls/chain.crt': `\ufeff${certificateOf(2024)}${certificateOf(2028)}`.replaceAll('\n', '\r\n') }),
+    '2028-06',
+  );
   assert.is(monthFor({}, [{ kind: 'Secret', data: { 'tls.crt': btoa(certificateOf(2029)) } }]), '2029-06');
 });
 

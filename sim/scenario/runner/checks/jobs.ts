@@ -22,7 +22,10 @@ export function watchJobs(cluster: AnyCluster, history: History, record: CheckRe
 
   history.events.on('start', ({ program: { pod } }) => {
     const uid = jobUidOf(pod);
-    if (uid !== '' && !unfinished.has(uid)) unfinished.set(uid, { subject: record.subjectOf(pod), failures: 0 });
+    if (uid === '' || unfinished.has(uid)) return;
+    const subject = record.subjectOf(pod);
+    // A Job that is waived by its name must not show in the table, either as held or as not judged.
+    if (record.isWaived('jobs') || !record.isWaived('jobs', subject)) unfinished.set(uid, { subject, failures: 0 });
   });
 
   history.events.on('failure', ({ program: { pod }, exitCode }) => {

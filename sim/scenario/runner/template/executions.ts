@@ -73,7 +73,7 @@ export class Executions {
   }
 }
 
-function sourceOf({ pod, container }: Pick<TestCommand, 'pod' | 'container'>): ProgramSource {
+export function sourceOf({ pod, container }: Pick<TestCommand, 'pod' | 'container'>): ProgramSource {
   const { uid, name, namespace = 'default' } = pod.metadata;
   return { pod: { uid, name, namespace }, container, node: pod.spec.nodeName ?? '' };
 }

@@ -23,11 +23,13 @@ import type { Checks } from '../checks/checks.ts';
 export interface Phases {
   /** Resolves once the faults may begin, to the applications that should be ready but aren't. */
   start(): Promise<Unready[]>;
+  /** With `untilSettled`: whether the timeline may end, once its faults are over. */
+  readonly isOver?: () => boolean;
   /** `heal` ends the faults. Resolves to parts of the result. */
   finish(heal: () => void): Promise<Ending>;
 }
 
-type Ending = Pick<ScenarioResult, 'warnings' | 'services'> & Partial<Pick<ScenarioResult, 'symptoms'>>;
+type Ending = Pick<ScenarioResult, 'warnings' | 'services' | 'suite'> & Partial<Pick<ScenarioResult, 'symptoms'>>;
 
 const { templateWaitMs: waitMs } = scenarioLimits;
 const waited = `${waitMs / 60_000} minutes`;
@@ -126,19 +128,31 @@ async function startTemplate(
     if (isPrepared && last !== undefined) await runAlone(last);
     // Without commands, the container that signals is the one that drives the test.
     const testers = all.length > 0 ? all.map(({ pod }) => pod.metadata.uid) : [signallerUid];
-    const lasting = pods.filter(
-      (pod) => checks.history.exitCodeOf(pod) !== 0 || isRunning(cluster, pod) || testers.includes(pod.metadata.uid),
-    );
-    const services = servicesOf(lasting, testers, sparedPods(cluster, scenario.spare ?? []));
-    for (const [node, sharers] of Map.groupBy(services, (service) => service.node)) {
-      if (sharers.some(({ isTester }) => isTester) && !sharers.every(({ isTester }) => isTester))
-        cluster.notes.add(`node ${node} gets no power cuts: its services share a writable mount with the tests`);
-    }
+    const services = templateServices(cluster, scenario, checks, pods, testers);
     // Symptoms tell how a cluster keeps applications available, which such a project doesn't ask for.
     return { services, warnings: [...warnings], symptoms: [] };
   }
 
   return finish;
+}
+
+/** What a search may strike: those of the pods that have not done their work. `testers` has uids. */
+export function templateServices(
+  cluster: AnyCluster,
+  scenario: Scenario,
+  checks: Checks,
+  pods: readonly Pod[],
+  testers: readonly string[],
+): TemplateService[] {
+  const lasting = pods.filter(
+    (pod) => checks.history.exitCodeOf(pod) !== 0 || isRunning(cluster, pod) || testers.includes(pod.metadata.uid),
+  );
+  const services = servicesOf(lasting, testers, sparedPods(cluster, scenario.spare ?? []));
+  for (const [node, sharers] of Map.groupBy(services, (service) => service.node)) {
+    if (sharers.some(({ isTester }) => isTester) && !sharers.every(({ isTester }) => isTester))
+      cluster.notes.add(`node ${node} gets no power cuts: its services share a writable mount with the tests`);
+  }
+  return services;
 }
 
 function servicesOf(pods: readonly Pod[], testerUids: readonly string[], spared: readonly string[]): TemplateService[] {
@@ -164,5 +178,5 @@ function allowedCommands(all: readonly TestCommand[], { testTemplate, locate }: 
   );
 }
 
-const podsOf = (cluster: AnyCluster): Pod[] =>
+export const podsOf = (cluster: AnyCluster): Pod[] =>
   list<Pod>(cluster.state(), resources.pods).filter(({ metadata }) => metadata.labels?.[serviceLabel] !== undefined);

@@ -1,0 +1,58 @@
+// `exitCodeFrom`: one service of a compose project is the test, as with Compose's `--exit-code-from`.
+
+import { withAt, withoutAt } from '../../cluster/objects/fields.ts';
+import type { ObjectInput } from '../../sdk/client.ts';
+import { BadInput } from '../world/artefact.ts';
+import type { ComposeProject } from './compose.ts';
+import type { MustPass } from './must-pass.ts';
+import { templateOf } from './surroundings/objects.ts';
+
+export interface Suite {
+  /** As objects spell it. It is also the name of its container. */
+  readonly service: string;
+  readonly mustPass: MustPass;
+  /** The Job that runs it. */
+  readonly job: string;
+}
+
+/** Turns the service into a Job that runs once, whatever its `restart` and `replicas` say. */
+export function withSuite(
+  project: ComposeProject,
+  given: string,
+  mustPass: MustPass,
+  place: string,
+): { project: ComposeProject; suite: Suite } {
+  const service = given.toLowerCase().replaceAll(/[^a-z0-9]/g, '-');
+  const workloads = project.manifests.filter(({ object }) => templateOf(object) !== undefined);
+  const [own, ...others] = workloads.filter(({ object }) => containersOf(object).includes(service));
+  if (own === undefined) {
+    const known = [...new Set(workloads.flatMap(({ object }) => containersOf(object)))].join(', ');
+    throw new BadInput(
+      `${place}: there is no service "${given}"; the project has ${known}. If it has a profile, set COMPOSE_PROFILES`,
+    );
+  }
+  const [sharer] = containersOf(own.object).filter((name) => name !== service);
+  if (sharer !== undefined)
+    throw new BadInput(
+      `${place}: ${given} shares its network with ${sharer}, so it can't run alone; remove "network_mode"`,
+    );
+  const manifests = project.manifests
+    .filter((each) => !others.includes(each))
+    .map((each) => (each === own ? { ...own, object: jobOf(own.object) } : each));
+  return { project: { ...project, manifests }, suite: { service, mustPass, job: own.object.metadata.name ?? '' } };
+}
+
+/** Its exit code is the whole verdict on the suite, so these built-in checks leave it alone. */
+export const waiversOf = ({ service }: Suite): string[] =>
+  ['jobs', 'exits', 'crashes'].map((name) => `${name}/${service}`);
+
+const containersOf = (workload: ObjectInput): string[] =>
+  templateOf(workload)?.spec.containers.map(({ name }) => name) ?? [];
+
+function jobOf(workload: ObjectInput): ObjectInput {
+  const { metadata, spec } = templateOf(workload) ?? {};
+  const containers = spec?.containers.map((container) => withoutAt(container, 'readinessProbe'));
+  const template = { metadata, spec: { ...spec, containers, restartPolicy: 'Never' } };
+  const job: ObjectInput = { apiVersion: 'batch/v1', kind: 'Job', metadata: workload.metadata };
+  return withAt(job, 'spec', { backoffLimit: 0, template });
+}

@@ -1,0 +1,112 @@
+// An ordinary test suite as the test of a compose project, and the date that the project sees.
+
+import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { parse } from 'yaml';
+import { explore, runScenario } from '../../sim/index.ts';
+import { requireSupervisor } from '../../sim/programs/linux/computer.ts';
+
+const dir = mkdtempSync(join(tmpdir(), 'shoal-suites-'));
+process.env.XDG_CACHE_HOME = join(dir, 'cache');
+test.after(() => rmSync(dir, { recursive: true }));
+
+const hasPrograms =
+  existsSync('/bin/busybox') &&
+  spawnSync('sh', ['-c', 'docker compose version || docker-compose version']).status === 0;
+const obstacle = hasPrograms ? await requireSupervisor().then(() => '', String) : 'BusyBox or Compose is missing';
+if (obstacle) console.log(`SKIP suites: ${obstacle}`);
+const onLinux = obstacle ? test.skip : test;
+
+const root = join(dir, 'busybox');
+if (!obstacle) {
+  mkdirSync(join(root, 'bin'), { recursive: true });
+  execFileSync(
+    'sh',
+    ['-c', 'cp /bin/busybox . && for each in sh nc cat sleep date timeout mkdir; do ln -s busybox $each; done'],
+    { cwd: join(root, 'bin') },
+  );
+}
+
+/** `store` runs `serve` for each connection. Compose would replace a single `$`. */
+function project(serve, suite, start = '') {
+  const folder = mkdtempSync(join(dir, 'project-'));
+  const shell = (script) => ({ image: 'busybox', entrypoint: ['sh', '-c', script.replaceAll('$', () => '$$')] });
+  const store = {
+    ...shell(`${start}\necho '${serve}' > /serve; exec nc -ll -p 80 -e sh /serve`),
+    healthcheck: { test: ['CMD', 'cat', '/serve'], interval: '1s' },
+  };
+  const tests = { ...shell(suite), restart: 'always', depends_on: { store: { condition: 'service_healthy' } } };
+  writeFileSync(join(folder, 'compose.yaml'), JSON.stringify({ name: 'demo', services: { store, my_tests: tests } }));
+  return { nodes: [], compose: folder, exitCodeFrom: 'my_tests', images: [{ image: root }] };
+}
+
+const asks = 'for i in 1 2 3; do [ "$(timeout 2 nc store 80)" = ok ] || exit 3; sleep 1; done';
+const run = (scenario, options) => runScenario(scenario, { runImages: true, ...options });
+const failuresOf = ({ expectations }) =>
+  expectations
+    .filter(({ passed }) => !passed)
+    .map(({ expected, actual }) => `${expected}: ${actual.split(': ').at(-1)}`);
+const exitsOf = ({ output }) => output.lines.flatMap(({ text }) => text.match(/(?<=^\[my-tests ).*(?=\])/) ?? []);
+const cut = [{ at: '0.5s', kill: 'node store', for: '4s' }];
+
+onLinux('the suite runs once without faults, and the run ends with it', async () => {
+  const result = await run(project('echo ok', asks));
+  assert.equal([result.passed, exitsOf(result)], [true, ['exits with 0']]);
+  assert.ok(result.durationSeconds < 15, `${result.durationSeconds} s`);
+});
+
+onLinux('under faults, the suite only has to pass afterwards, unless more is asked', async () => {
+  const scenario = { ...project('echo ok', asks), faults: cut };
+  const lenient = await run(scenario);
+  assert.equal([failuresOf(lenient), exitsOf(lenient)], [[], ['exits with 3', 'exits with 0']]);
+  const strict = await run(scenario, { mustPass: 'under-faults' });
+  assert.match(failuresOf(strict).join(), /^always: my-tests exits with 0 under faults: .*exit code 3/);
+});
+
+onLinux('a suite that hangs under faults is stopped, and runs again', async () => {
+  const hangs = 'sleep 1; timeout 2 nc store 80 || sleep 9999';
+  const result = await run({ ...project('echo ok', hangs), duration: '20s', faults: cut });
+  assert.equal([failuresOf(result), exitsOf(result)], [[], ['is killed as stuck', 'exits with 0']]);
+});
+
+onLinux('a search finds a store that serves no more after a restart', async () => {
+  const scenario = project('cat /word', asks, 'if mkdir /lock; then echo ok > /word; else echo locked > /word; fi');
+  const { findings, verdict } = await explore(scenario, { runImages: true, runs: 5, faults: 1 });
+  assert.is(verdict.exitCode, 1);
+  assert.match(findings[0].failures[0].message, /my-tests exits with 0 .*exit code 3, after the faults had healed/);
+  assert.is(findings[0].scenario.faults.length, 1);
+});
+
+onLinux("a suite that fails without faults, or can't run twice, ends the search", async () => {
+  const search = (scenario) => explore(scenario, { runImages: true, runs: 9 });
+  const broken = await search(project('echo no', asks));
+  assert.equal([broken.runs, broken.verdict.exitCode], [1, 1]);
+  assert.match(broken.verdict.problems[0].message, 'my-tests fails without any fault');
+  const once = await search(project('mkdir /row && echo ok', '[ "$(nc store 80)" = ok ]'));
+  assert.equal([once.runs, once.findings[0].failures[0].key], [2, 'always: my-tests can run twice']);
+  assert.match(once.verdict.problems[0].message, "my-tests can't run twice");
+});
+
+onLinux('a service that the project lacks is refused', async () => {
+  const error = await run(project('', ''), { exitCodeFrom: 'test' }).catch(String);
+  assert.match(error, 'there is no service "test"; the project has ');
+});
+
+onLinux('the flags name the suite and the date, and a saved failure keeps both', () => {
+  const [file, saved] = ['dated.yaml', 'saved.yaml'].map((name) => join(dir, name));
+  writeFileSync(file, JSON.stringify({ ...project('', 'date +%F; exit 1'), exitCodeFrom: undefined }));
+  const flags = ['--run-images', '--exit-code-from=my_tests', '--date=2031-05-06', '--jobs=1', `--save=${saved}`];
+  const { status, stdout, stderr } = spawnSync(process.execPath, ['sim/main.ts', 'run', file, ...flags], {
+    encoding: 'utf8',
+  });
+  assert.is(status, 1, stderr);
+  assert.match(stdout, '2031-05-06');
+  const { date, exitCodeFrom } = parse(readFileSync(saved, 'utf8'));
+  assert.equal([date, exitCodeFrom], ['2031-05-06', 'my_tests']);
+});
+
+test.run();
