@@ -85,8 +85,8 @@ export function addCompose(program: Command, clientFlags: (command: Command) => 
     .addOption(new Option('-o, --output <format>', 'output format').choices(['text', 'json']).default('text'))
     .action(async (flags: HistoryFlags) => (await import('./compose/history.ts')).history(flags));
 
-  command('dismiss', 'stop keeping the data that an automatic rollback has set aside').action(
-    async (flags: ProjectFlags) => (await import('./compose/dismiss.ts')).dismiss(flags),
+  command('dismiss', 'stop keeping the data that a rollback has set aside').action(async (flags: ProjectFlags) =>
+    (await import('./compose/dismiss.ts')).dismiss(flags),
   );
 
   ofServices('stats', "show each service's use of CPU and memory, its peak, and a suggested reservation")
