@@ -110,13 +110,26 @@ export const events: Readonly<Record<string, Event>> = {
   'power-cut': {
     allows: 'kill',
     async happen(guest, { type }) {
+      const data = await guest.run(
+        `findmnt -nro TARGET,SOURCE | awk '$2 ~ "^/dev/nbd[0-9]+$" { print $1 "/data"; exit }'`,
+      );
       // The new image is still in the page cache, unless Shoal has flushed it.
       await type('date >>ledger; shoal deploy --yes');
+      await guest.run(appendThenCommit(data));
       await guest.cutPower();
       await guest.powerOn();
+      const read = (): Promise<string> => guest.run(`cat ${data.replace(/attachments\/[^/]+/, 'attachments/*')}/notes`);
+      assert.equal(await until('the appended file', read, patienceMs), 'first second');
     },
   },
 };
+
+/**
+ * Has ext4 commit a log's size after an unsynced append. Without data journaling, the append would come back as zeros.
+ * The syncer is paused, because it would soon write the data.
+ */
+const appendThenCommit = (data: string): string =>
+  `cd ${data}; kill -STOP $(pidof shoal-syncer); printf first >notes; sync notes; printf ' second' >>notes; touch notes; sync .`;
 
 /** What systemd prints about processes that have outlasted their units and ignore SIGTERM. */
 const lingering = /Waiting for process.*qemu|SIGKILL to PID.*qemu/;
