@@ -19,6 +19,10 @@ export const features = {
     help: "Workers aren't told of other nodes' new pods, only of the addresses that pods give up.",
   },
   'backup-hooks': { level: 5, help: 'Backup hooks, and the sync before a snapshot.' },
+  'block-repairs': {
+    level: 10,
+    help: "Repairing [unreadable sectors](../guides/replicated-volumes.md#unreadable-sectors) of a volume's copies, and dropping a copy whose disk is slow.",
+  },
   'ca-rotation': { level: 3, help: 'Replacing the certificate authority.' },
   'checked-copies': { level: 4, help: 'Votes and scrubs among the copies of a volume, salvage and prune.' },
   chores: { level: 9, help: 'The lock and the records of [chores](../operating/chores.md#unfinished-chores).' },

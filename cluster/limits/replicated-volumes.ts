@@ -48,6 +48,8 @@ export const replicatedLimits = {
   scrubRetryMs: 3_600_000,
   /** Writes wait about a tenth of a second for each block that is repaired. A copy with more damage is resynced. */
   repairBlocksMax: 64,
+  /** How long a resync or a scan that has met unreadable sectors waits to try again. Each try reads the whole disk. */
+  unreadableRetryMs: 600_000,
   /** Progress is reported in steps of this size, each of which is a write to the log. */
   progressStepPercent: 5,
   /** The pause before a writer or a front is replaced, so that one that keeps dying can't flood the log. */
@@ -70,6 +72,8 @@ export const replicatedLimits = {
   idlePollMs: 5_000,
   /** A writer that has stalled for this long probes its stores, which get as long again to answer. */
   stallMs: 2_000,
+  /** A store that then takes this long for a flush is slow. It is dropped if enough others are not. */
+  slowFlushMs: 5_000,
   /** A writer that stalls for this long is replaced, even if its stores answer the probes. */
   writerStallMsMax: 30_000,
   /** Writes that have waited for this long are reported. Dropping a dead copy usually takes less. */
@@ -88,8 +92,10 @@ export const replicatedLimits = {
   resyncStallMs: 10_000,
   /** For calls to the engine that move no data. Reserving a large file is the slowest. */
   callTimeoutMs: 120_000,
-  /** For calls that last as long as there is data to move, or as writes wait. */
+  /** For calls that last as long as writes wait. */
   longCallTimeoutMs: 86_400_000,
+  /** In effect none. A scrub of a large volume takes days, and the engine fails a transfer that makes no progress. */
+  transferTimeoutMs: 3_650 * 86_400_000,
   /** A failed call is repeated after this, doubled each time. */
   retryMsMin: 250,
   retryMsMax: 10_000,

@@ -52,6 +52,8 @@ export const volumeEngineLimits = {
   blocksPerThreadMin: 64,
   /** A vote decides each part of this size by itself. It is the block of the file system. */
   voteBlockBytes: 4_096,
+  /** A copy with this many unreadable parts, 4 MiB in all, fails as a whole. A disk may take seconds for each. */
+  unreadablePartsMax: 1_024,
   /** A copy that is outvoted in more blocks than this takes no part in the vote. Writes would wait half a minute. */
   outvotedBlocksMax: 256,
   /** What votes have overwritten is kept for this many of them. */

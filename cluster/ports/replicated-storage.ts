@@ -96,18 +96,30 @@ export type StoreCall =
   /** Stops this copy's store, if it runs, and deletes the copy. The only call that deletes data. */
   | { readonly call: 'delete-copy'; readonly copy: string };
 
-/** These may take long. `serve`, `close-store` and `delete-copy` on the same node abort them, and they then fail as `aborted`. */
+/**
+ * These take as long as they need, and fail when they stop making progress. `serve`, `close-store` and `delete-copy` on
+ * the same node abort them, and they then fail as `aborted`.
+ */
 export type TransferCall =
   | PublishCall
   | ResyncCall
   | CompareCall
   | VoteCall
+  /** Reads the whole copy, replies with its `unreadable` blocks, and clears `hasReadError`. `serve` doesn't abort it. */
+  | { readonly call: 'scan' }
   /** Succeeds if a store's port greets a new connection within `timeoutMs`, whatever it serves. */
   | { readonly call: 'greet'; readonly node: string; readonly address: StoreAddress; readonly timeoutMs: number }
   /** Replies with the longest `roundTripUs` among the stores that answer within `timeoutMs`, or 0 if none does. */
   | { readonly call: 'time-round-trip'; readonly addresses: readonly StoreAddress[]; readonly timeoutMs: number }
-  /** Succeeds if the store answers a read within `timeoutMs`. Needs no local store. */
-  | { readonly call: 'probe'; readonly target: StoreTarget; readonly key: string; readonly timeoutMs: number };
+  /** Succeeds if the store answers a request within `timeoutMs`. Needs no local store. */
+  | {
+      readonly call: 'probe';
+      readonly target: StoreTarget;
+      readonly key: string;
+      readonly timeoutMs: number;
+      /** Unset for a read that a flush may follow. */
+      readonly request?: 'read' | 'flush';
+    };
 
 /** Offers other nodes a description of the copy, next to the current export. Aborts and replaces the previous one. */
 export interface PublishCall {
@@ -117,6 +129,10 @@ export interface PublishCall {
   /** Offers hashes of the whole copy. */
   readonly hashes: boolean;
   readonly bytesPerSecond?: number;
+  /** Hashes only these. */
+  readonly blocks?: readonly number[];
+  /** Offers the parts that can't be read, instead of failing, unless there are too many. */
+  readonly listsUnreadable?: boolean;
 }
 
 export interface Electorate {
@@ -147,6 +163,13 @@ export interface VoteCall extends Electorate, Vote {
   readonly call: 'vote';
   readonly since: string | null;
   readonly stallMs: number;
+  /** Set if the voters have published the parts that they can't read. Those are rewritten, and read back. */
+  readonly repairs?: {
+    /** The nodes whose copies may lack writes that were not yet flushed. */
+    readonly restarted: readonly string[];
+    /** The parts of these blocks that no voter can read become zeros. */
+    readonly zeroed: readonly number[];
+  };
 }
 
 /**
@@ -162,6 +185,21 @@ export interface ResyncCall {
   /** Null for no limit. */
   readonly bytesPerSecond: number | null;
   readonly stallMs: number;
+  /** Without it, an unreadable part fails the local copy as a whole. */
+  readonly ifUnreadable?: UnreadableRules;
+}
+
+/**
+ * What a resync does about a part that the local copy can't read. The first rule that applies settles it. If none does,
+ * the resync fails as `unreadable`. Either way, the reply lists the `unreadable` blocks.
+ */
+export interface UnreadableRules {
+  /** The target keeps the part if it can read it, and neither store has tracked a write to it since this local mark. */
+  readonly currentSince: string | null;
+  /** The target is in sync, and keeps the parts of these blocks, which a vote could not repair. */
+  readonly kept: readonly number[];
+  /** The target gets zeros for the parts of these blocks. */
+  readonly zeroed: readonly number[];
 }
 
 export type ResyncRanges =
@@ -277,6 +315,8 @@ export interface StoreStatus {
   readonly tick: Tick;
   /** The node has another address by now. */
   readonly hasMoved: boolean;
+  /** The store has failed a read since the last `scan`. A writer gets no error for that, and repeats the read for ever. */
+  readonly hasReadError?: boolean;
   /** Of the transfers that have been running for a while. */
   readonly progress: readonly Progress[];
 }
@@ -331,6 +371,10 @@ export interface StorageResult {
   readonly files?: readonly CopyFile[];
   readonly use?: VolumeUse;
   readonly bytes?: number;
+  /** Blocks of the local copy. */
+  readonly unreadable?: readonly number[];
+  /** From a resync: how many unreadable blocks of the target it has rewritten, and read back. */
+  readonly rewrittenBlocks?: number;
   readonly verdict?: Verdict;
   readonly results?: readonly ComparisonResult[];
   readonly cleanEpoch?: number;
@@ -341,7 +385,9 @@ export interface StorageFailure {
   /** Shown to users, so it never holds a key. */
   readonly message: string;
   /** `source`: a transfer could not read the local copy. */
-  readonly reason?: 'missing' | 'busy' | 'source' | 'aborted' | 'damaged';
+  readonly reason?: 'missing' | 'busy' | 'source' | 'aborted' | 'damaged' | 'unreadable';
+  /** With the reason `unreadable`: the blocks of the local copy. */
+  readonly unreadable?: readonly number[];
   /** The node whose store has failed a vote or a comparison. */
   readonly node?: string;
 }

@@ -645,6 +645,14 @@ export const problemKinds = {
     fix: 'Wait if a copy is catching up. Otherwise bring its node back, or add a node with room.',
     page: 'guides/replicated-volumes.md',
   },
+  VolumeDiskRepaired: {
+    severity: 'warning',
+    headline: 'A disk of % had unreadable sectors',
+    rest: more.volumes,
+    meaning: "Shoal has rewritten sectors of a replicated volume's copy that its disk could not read.",
+    fix: 'Check that disk, and replace it if this recurs. A comparison that finds no more ends the warning.',
+    page: 'guides/replicated-volumes.md',
+  },
   VolumeNearlyFull: {
     severity: 'warning',
     headline: 'The claim % is nearly full',

@@ -47,6 +47,7 @@ export function addVolumeCommands(program: Command, clientFlags: AddFlags): void
     );
   withClaim(volume.command('repair'), '<claim>')
     .description('repair the damaged file system of a replicated claim, and keep a copy of it as it was')
+    .option('--accept-loss', 'instead, replace the sectors that no copy can read with zeros, and keep the rest')
     .option('-y, --yes', 'do not ask for confirmation')
     .action(async (claim: string, flags: RepairFlags) =>
       (await import('./volume/volume-repair.ts')).repair(claim, flags),

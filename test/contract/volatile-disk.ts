@@ -1,11 +1,14 @@
 // A disk that really loses its cache in a power cut: ext4 on a loop device, on QEMU's FUSE export, on an NBD server
-// in this process. Killing a process can't show a missing flush, because the kernel keeps what it wrote.
+// in this process. Killing a process can't show a missing flush, because the kernel keeps what it wrote. Its sectors
+// can also become unreadable.
 //
 // This process answers the disk's requests, so it must never wait for the disk synchronously.
 
 import { execFile, spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { closeSync, ftruncateSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { promisify } from 'node:util';
 import { mountImageScript } from '../../runtime/storage/loop-mount.ts';
@@ -26,9 +29,16 @@ export async function mountVolatileDisk(
 ) {
   const cached = new Map<number, Buffer>();
   const durable = new Map<number, Buffer>();
+  const unreadable = new Set<number>();
 
-  /** QEMU's FUSE export sends one request at a time. */
-  function perform(command: number, offset: number, length: number, payload: Buffer, reply: (data?: Buffer) => void) {
+  /** QEMU's FUSE export sends one request at a time. A reply of null is an I/O error. */
+  function perform(
+    command: number,
+    offset: number,
+    length: number,
+    payload: Buffer,
+    reply: (data?: Buffer | null) => void,
+  ) {
     if (command === commands.flush) {
       return void setTimeout(() => {
         for (const [block, data] of cached) durable.set(block, data);
@@ -40,7 +50,9 @@ export async function mountVolatileDisk(
     const first = (offset - skip) / blockBytes;
     const blocks = Array.from({ length: Math.ceil((skip + length) / blockBytes) }, (_, at) => first + at);
     const data = Buffer.concat(blocks.map((at) => cached.get(at) ?? durable.get(at) ?? Buffer.alloc(blockBytes)));
-    if (command === commands.read) return reply(data.subarray(skip, skip + length));
+    if (command === commands.read)
+      return reply(blocks.some((block) => unreadable.has(block)) ? null : data.subarray(skip, skip + length));
+    for (const block of blocks) unreadable.delete(block);
     payload.copy(data, skip);
     blocks.forEach((block, at) => cached.set(block, data.subarray(at * blockBytes, (at + 1) * blockBytes)));
     reply();
@@ -61,8 +73,10 @@ export async function mountVolatileDisk(
           const end = headerBytes + (command === commands.write ? length : 0);
           if (received.length < end) return;
           const success = [Buffer.from('6744669800000000', 'hex'), received.subarray(8, 16)];
+          const failure = [Buffer.from('6744669800000005', 'hex'), received.subarray(8, 16)];
+          const partsOf = (data?: Buffer): Buffer[] => (data ? [...success, data] : success);
           perform(command, Number(received.readBigUInt64BE(16)), length, received.subarray(headerBytes, end), (data) =>
-            socket.write(Buffer.concat(data ? [...success, data] : success)),
+            socket.write(Buffer.concat(data === null ? failure : partsOf(data))),
           );
           received = received.subarray(end);
         }
@@ -95,6 +109,15 @@ export async function mountVolatileDisk(
         for (const [block, data] of left) writeSync(file, data, 0, blockBytes, block * blockBytes);
         closeSync(file);
       };
+    },
+    /** Destroys the 4 KiB at this offset of a file. Reads of them fail until they are written. */
+    async spoil(file: string, offset: number): Promise<void> {
+      const marker = randomBytes(blockBytes);
+      const handle = await open(file, 'r+');
+      await handle.write(marker, 0, blockBytes, offset);
+      await handle.sync().finally(() => handle.close());
+      for (const [block] of [...durable].filter(([, data]) => data.equals(marker))) unreadable.add(block);
+      for (const each of [file, path]) await run('dd', [`if=${each}`, 'iflag=nocache', 'count=0']);
     },
     async close(): Promise<void> {
       await run('umount', ['--lazy', point, path]).finally(() => daemon.kill('SIGKILL'));

@@ -63,6 +63,7 @@ const scenarios = [
   'recover-command',
   'replacing-a-voter',
   'replicated-claims',
+  'replicated-disks',
   'replicated-faults',
   'replicated-health',
   'replicated-votes',

@@ -111,7 +111,7 @@ export function withObservations(view: View): Memory {
 }
 
 const withWriterFault = (known: Memory['writer'], node: string, failure: CopyFailure): Memory['writer'] =>
-  known.faults.some((fault) => fault.node === node)
+  known.faults.some((fault) => fault.node === node && fault.isSlow !== true)
     ? known
     : { ...known, faults: [...known.faults, { node, ...failure }] };
 
@@ -150,7 +150,13 @@ function writerTasks(
     now.writer.epoch === epoch ? { ...now, writer: change(now.writer) } : now;
   const probe = (target: StoreTarget): Task => ({
     key: `probe ${target.node} ${epoch}`,
-    command: { call: 'probe', target, key, timeoutMs: replicatedLimits.stallMs },
+    command: {
+      call: 'probe',
+      target,
+      key,
+      timeoutMs: replicatedLimits.stallMs,
+      ...(record.repairsBlocks && { request: 'read' }),
+    },
     intervalMs: replicatedLimits.activePollMs,
     done: (now, reply) =>
       reply.ok

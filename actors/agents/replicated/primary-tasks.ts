@@ -8,6 +8,7 @@ import {
   hashRun,
   isOpen,
   isServing,
+  needsBallots,
   passMark,
   runOf,
   voteId,
@@ -21,7 +22,14 @@ import type {
   VolumeRecord,
 } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { addressText } from '../../../cluster/objects/records/volumes/volume-reach.ts';
-import type { Electorate, ResyncRanges, StorageReply, StoreTarget } from '../../../cluster/ports/replicated-storage.ts';
+import type {
+  Electorate,
+  ResyncCall,
+  ResyncRanges,
+  StorageReply,
+  StoreTarget,
+  VoteCall,
+} from '../../../cluster/ports/replicated-storage.ts';
 import { isPrepared } from './store-tasks.ts';
 import { copyHere, haveHashed, targetOf } from './view.ts';
 import type { Memory, Task, View } from './view.ts';
@@ -71,7 +79,23 @@ function resyncTasks(
   // While writes wait, the resync competes with nothing.
   const bytesPerSecond = isOpen(record) ? rebuildBytesPerSecond * (session.pass > 0 ? laterPassSpeedup : 1) : null;
   const ranges: ResyncRanges = ownHashes === null ? rangesOf(record, memory, copy, session) : { kind: 'published' };
-  return [{ key, done, command: { call: 'resync', target, key: record.key, ranges, bytesPerSecond, stallMs } }];
+  const rules = unreadableRules(record, copy, session);
+  return [
+    { key, done, command: { call: 'resync', target, key: record.key, ranges, bytesPerSecond, stallMs, ...rules } },
+  ];
+}
+
+function unreadableRules(record: VolumeRecord, copy: Copy, { resync }: Session): Pick<ResyncCall, 'ifUnreadable'> {
+  if (record.repairsBlocks !== true) return {};
+  const checkpoint = typeof resync === 'number' ? resync : copy.agreed?.since;
+  const mark = checkpoint === undefined ? null : checkpointMark(checkpoint);
+  return {
+    ifUnreadable: {
+      currentSince: resync === 'caughtUp' ? copy.caughtUp : mark,
+      kept: copy.inSync && record.unrepaired?.voters.includes(copy.id) ? record.unrepaired.blocks : [],
+      zeroed: copy.inSync ? [] : (record.acceptedLoss ?? []),
+    },
+  };
 }
 
 function rangesOf(record: VolumeRecord, { hashed }: Memory, copy: Copy, session: Session): ResyncRanges {
@@ -84,7 +108,12 @@ function rangesOf(record: VolumeRecord, { hashed }: Memory, copy: Copy, session:
 }
 
 function transferOf({ node, address, export: name }: StoreTarget, reply: StorageReply): Transfer {
-  if (reply.ok) return { node, export: name, outcome: 'synced', bytes: reply.bytes ?? 0 };
+  const about = { node, export: name, ...(reply.unreadable && { unreadable: reply.unreadable }) };
+  if (reply.ok) {
+    const { bytes = 0, rewrittenBlocks } = reply;
+    return { ...about, outcome: 'synced', bytes, ...(rewrittenBlocks !== undefined && { rewrittenBlocks }) };
+  }
+  if (reply.reason === 'unreadable') return { ...about, outcome: 'failed', blame: null, message: reply.message };
   const blame = reply.reason === 'source' ? 'source' : 'target';
   const message =
     blame === 'source' ? reply.message : `can't resync it at TCP ${addressText(address)}: ${reply.message}`;
@@ -130,20 +159,23 @@ function voteTasks({ node, memory }: View, record: VolumeRecord, own: Copy): rea
   if (id === null || !record.vote || electorate === null || memory.finding?.id === id) return [];
   if (!haveHashed(record, voters(record))) return [];
   const since = own.base === null ? null : checkpointMark(own.base);
-  return [
-    {
-      key: 'vote',
-      command: { call: 'vote', ...electorate, ...record.vote, since, stallMs: replicatedLimits.resyncStallMs },
-      done: (now, reply) => ({ ...now, finding: findingOf(id, node, reply) }),
-    },
-  ];
+  const restarted = record.copies.filter((copy) => copy.restarted).map((copy) => copy.node);
+  const command: VoteCall = {
+    call: 'vote',
+    ...electorate,
+    ...record.vote,
+    since,
+    stallMs: replicatedLimits.resyncStallMs,
+    ...(record.repairsBlocks && { repairs: { restarted, zeroed: record.acceptedLoss ?? [] } }),
+  };
+  return [{ key: 'vote', command, done: (now, reply) => ({ ...now, finding: findingOf(id, node, reply) }) }];
 }
 
-/** Null if the primary is alone, or a store has just stopped. */
+/** Null if there is nothing to decide, or a store has just stopped. */
 function electorateOf(record: VolumeRecord, own: Copy): Electorate | null {
   const others = voters(record).filter((copy) => copy !== own);
   const targets = others.flatMap((copy) => targetOf(copy) ?? []);
-  if (targets.length === 0 || targets.length < others.length) return null;
+  if (!needsBallots(record) || targets.length < others.length) return null;
   const abstaining = record.copies.filter(({ suspect }) => suspect === 'copied').map(({ node }) => node);
   return { node: own.node, targets, abstaining, key: record.key };
 }

@@ -2,9 +2,10 @@
 
 import { writeSet } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { VolumeRecord } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { hasBadSectors } from '../../../cluster/objects/records/volumes/unreadable-blocks.ts';
 import type { WriterStatus } from '../../../cluster/ports/replicated-storage.ts';
 
-/** The node's own copy, or else the primary, or else any other. A suspect copy is read only if all are suspect. */
+/** The node's own copy, or else the primary, or else any other. One that is suspect or has bad sectors comes last. */
 export function readerOf(record: VolumeRecord, node: string): string | null {
   const sound = soundNodes(record);
   const preferred = sound.find((each) => each === node) ?? sound.find((each) => each === record.primary);
@@ -20,5 +21,5 @@ export function hasBetterReader(record: VolumeRecord, node: string, { reader }: 
 
 const soundNodes = (record: VolumeRecord): string[] =>
   writeSet(record)
-    .filter(({ suspect }) => !suspect)
+    .filter((copy) => !copy.suspect && !hasBadSectors(copy))
     .map(({ node }) => node);

@@ -16,6 +16,7 @@ import type {
   Progress,
   VolumeRecord,
 } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { lostBlocks } from '../../../cluster/objects/records/volumes/unreadable-blocks.ts';
 import { isPrepared, neededMarks } from './store-tasks.ts';
 import { attachmentHere } from './view.ts';
 import type { Memory, View } from './view.ts';
@@ -47,7 +48,7 @@ export function withoutOutdated(memory: Memory, record: VolumeRecord | null): Me
 
 function copyReport(view: View, record: VolumeRecord, copy: Copy): CopyReport | null {
   const {
-    memory: { problem, hashed, transfers, compared, finding },
+    memory: { problem, hashed, transfers, compared, finding, scan },
     status,
   } = view;
   const store = status.store?.copy === copy.id ? status.store : null;
@@ -89,6 +90,8 @@ function copyReport(view: View, record: VolumeRecord, copy: Copy): CopyReport | 
     compared,
     ...(isChecked(record) && { finding, progress }),
     ...silentField(view, record, copy.report?.silent),
+    ...(record.repairsBlocks && store?.hasReadError && { hasReadError: true }),
+    ...(scan?.copy === copy.id && { scan: { id: scan.id, unreadable: scan.unreadable } }),
   };
 }
 
@@ -105,9 +108,12 @@ function attachmentReport(view: View, record: VolumeRecord): AttachmentReport {
     status.writer?.epoch !== epoch &&
     state !== 'released' &&
     state !== 'failed';
-  const isStuck =
-    writer.failedFlushes >= replicatedLimits.checkpointAttemptsMax ||
-    (status.writer?.epoch === epoch && status.writer.stalledMs >= replicatedLimits.writerStallMsMax);
+  // A read of a lost block would stall the next writer too.
+  const hasStalled =
+    status.writer?.epoch === epoch &&
+    status.writer.stalledMs >= replicatedLimits.writerStallMsMax &&
+    !awaitsLostBlock(record);
+  const isStuck = writer.failedFlushes >= replicatedLimits.checkpointAttemptsMax || hasStalled;
   const isSlow =
     record.attachment?.writeMode === 'flush' &&
     status.writer?.epoch === epoch &&
@@ -131,6 +137,9 @@ function attachmentReport(view: View, record: VolumeRecord): AttachmentReport {
     ...(isChecked(record) && state === 'released' && cleanEpoch !== undefined && { cleanEpoch }),
   };
 }
+
+const awaitsLostBlock = (record: VolumeRecord): boolean =>
+  lostBlocks(record).length > 0 && record.copies.some(({ report }) => report?.hasReadError);
 
 /** Each change is a write to the log, so the amount changes only with the rounded percentage. */
 function inSteps({ reportsAmounts }: View, { report }: Copy, { target, percent: exact, amount }: Progress): Progress {

@@ -8,7 +8,8 @@ import { backoffMs } from '../../core/backoff.ts';
 import { attachmentTasks, withObservations } from './attachment-tasks.ts';
 import { primaryTasks } from './primary-tasks.ts';
 import { withoutOutdated, withOwnReports } from './reports.ts';
-import { storeTasks } from './store-tasks.ts';
+import { flushProbeTasks, withSlowCopies } from './slow-copies.ts';
+import { scanTasks, storeTasks } from './store-tasks.ts';
 import { attachmentHere, involves } from './view.ts';
 import type { Memory, Task, View } from './view.ts';
 import { withWriteObservations, writeCheckTasks } from './write-checks.ts';
@@ -33,9 +34,17 @@ export interface Decision {
 export function review(agenda: Agenda, seen: Omit<View, 'memory'>): Decision | null {
   const { node, record, nowMs } = seen;
   const observed = withObservations({ ...seen, memory: withoutOutdated(agenda.memory, record) });
-  const memory = withWriteObservations({ ...seen, memory: observed });
+  const checked = withWriteObservations({ ...seen, memory: observed });
+  const memory = withSlowCopies({ ...seen, memory: checked });
   const view = { ...seen, memory };
-  const tasks = [...storeTasks(view), ...primaryTasks(view), ...attachmentTasks(view), ...writeCheckTasks(view)];
+  const tasks = [
+    ...storeTasks(view),
+    ...scanTasks(view),
+    ...primaryTasks(view),
+    ...attachmentTasks(view),
+    ...writeCheckTasks(view),
+    ...flushProbeTasks(view),
+  ];
   if (tasks.length === 0 && agenda.running.length === 0 && !involves(record, node)) return null;
 
   const pauses = Object.fromEntries(

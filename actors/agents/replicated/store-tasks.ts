@@ -68,6 +68,35 @@ export function storeTasks(view: View): readonly Task[] {
   return [...markTasks(view, record, copy), ...publishTasks(view, record, copy)];
 }
 
+/** A store that fails a read doesn't say where, so its node reads the whole copy. A new epoch doesn't interrupt that. */
+export function scanTasks(view: View): readonly Task[] {
+  const { record, status, nowMs } = view;
+  const copy = copyHere(view);
+  const { store } = status;
+  if (record?.repairsBlocks !== true || store?.hasReadError !== true || store.copy !== copy?.id) return [];
+  if (nowMs < (view.memory.scanAgainMs ?? 0) && !mayFindMore(view.memory, copy)) return [];
+  const id = `${store.run}/${Math.floor(nowMs)}`;
+  return [
+    {
+      key: 'scan',
+      command: { call: 'scan' },
+      // A copy that fails its scan stays in use, since it may be the last. Its `hasReadError` stays too.
+      done: (memory, reply) => ({
+        ...memory,
+        scanAgainMs: nowMs + replicatedLimits.unreadableRetryMs,
+        scan: reply.ok ? { id, copy: copy.id, unreadable: reply.unreadable ?? [] } : undefined,
+      }),
+    },
+  ];
+}
+
+/** A pod that waits for a lost block keeps reading it, which must not keep the whole disk busy with scans. */
+function mayFindMore({ scan }: Memory, copy: Copy): boolean {
+  if (scan === undefined) return false;
+  if (scan.copy !== copy.id) return true;
+  return copy.lastScan === scan.id && !scan.unreadable.some((block) => copy.unreadable?.includes(block));
+}
+
 /** Whether the copy is ready for what its session is about. */
 export function isPrepared({ status: { store }, memory }: View, { run, session }: Copy): boolean {
   if (session === null || store?.run !== run || store.export !== session.export) return false;
@@ -113,6 +142,7 @@ export function neededMarks(record: VolumeRecord): readonly string[] {
     mark,
     checkpoint,
     ...copies.flatMap(({ base }) => base ?? []),
+    ...copies.flatMap(({ agreed }) => agreed?.since ?? []),
     ...(comparison?.state === 'running' ? [comparison.since] : []),
     ...copies.flatMap((copy) => comparisonBefore(record, copy)?.since ?? []),
   ];
@@ -127,9 +157,10 @@ function publishTasks(view: View, record: VolumeRecord, copy: Copy): readonly Ta
   const { session } = copy,
     run = hashRun(record, copy);
   if (session === null) return [];
+  const since = typeof session.resync === 'number' ? checkpointMark(session.resync) : null;
+  const tolerance = record.repairsBlocks && { listsUnreadable: true };
   if (!isPrepared(view, copy)) {
-    const since = typeof session.resync === 'number' ? checkpointMark(session.resync) : null;
-    const command = { call: 'publish', since, hashes: since === null } as const;
+    const command = { call: 'publish', since, hashes: since === null, ...tolerance } as const;
     return [reported(`publish ${session.export}`, session.export, command, { published: session.export })];
   }
   if (run === null || view.memory.hashed === run) return [];
@@ -138,6 +169,9 @@ function publishTasks(view: View, record: VolumeRecord, copy: Copy): readonly Ta
     call: 'publish',
     hashes: true,
     since: comparison && checkpointMark(comparison.since),
+    ...tolerance,
+    // This replaces the ranges that the copy has published for the resync after the vote, so it repeats them.
+    ...(record.phase === 'comparing' && record.vote?.blocks && { blocks: record.vote.blocks, since }),
     ...(comparison?.origin === 'scrub' && { bytesPerSecond: replicatedLimits.scrubBytesPerSecond }),
   };
   return [reported(`hash ${run}`, session.export, command, { hashed: run })];

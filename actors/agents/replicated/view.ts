@@ -1,12 +1,20 @@
 // What a node knows about one replicated volume: its record, what the engine runs, and what the agent remembers.
 
-import { copyOn, hashRun, isOpen, voteId, voters } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
+import {
+  copyOn,
+  hashRun,
+  isOpen,
+  needsBallots,
+  voteId,
+  voters,
+} from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type {
   Attachment,
   AttachmentReport,
   Copy,
   CopyReport,
   Finding,
+  Scan,
   Transfer,
   VolumeRecord,
 } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
@@ -50,6 +58,11 @@ export interface Memory {
   readonly transfers: readonly Transfer[];
   readonly compared: CopyReport['compared'];
   readonly finding: Finding | null;
+  /** The last scan, unless it has failed. */
+  readonly scan?: (Scan & { readonly copy: string }) | undefined;
+  readonly scanAgainMs?: number;
+  /** By node, how its store has answered flushes during the writer's present stall. */
+  readonly flushSpeeds?: Readonly<Record<string, 'quick' | 'slow'>>;
   /** The latest epoch for which a writer may have been started. An epoch never gets a second one. */
   readonly writerEpoch: number;
   readonly writer: Pick<AttachmentReport, 'epoch' | 'faults' | 'flushed'> & { readonly failedFlushes: number };
@@ -178,6 +191,6 @@ function inheritedFinding(record: VolumeRecord, node: string): Finding | null {
   const id = voteId(record),
     reported = copyOn(record, node)?.report?.finding ?? null;
   if (id === null || record.primary !== node || reported?.id === id) return reported;
-  const mayHaveBegun = voters(record).length > 1 && haveHashed(record, voters(record));
+  const mayHaveBegun = needsBallots(record) && haveHashed(record, voters(record));
   return mayHaveBegun ? { id, verdict: null, failure: { node: null, message: 'the peer restarted' } } : null;
 }

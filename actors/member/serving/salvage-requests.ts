@@ -1,4 +1,5 @@
-// Decides requests to start a volume from a copy that an administrator picks, and to delete leftover files.
+// Decides requests to start a volume from a copy that an administrator picks, to give up unreadable sectors, and to
+// delete leftover files.
 
 import { objectKey } from '../../../cluster/ids.ts';
 import { epochOf } from '../../../cluster/log/recover.ts';
@@ -15,6 +16,7 @@ import {
 } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Copy, VolumeRecord } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { setAside } from '../../../cluster/objects/records/volumes/volume-salvage.ts';
+import { blocksToGiveUp } from '../../../cluster/objects/records/volumes/unreadable-blocks.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { badRequest, isProblem, problem } from '../../../cluster/protocol/status.ts';
@@ -75,12 +77,20 @@ export function planSalvage(state: State, request: unknown, birth: () => Birth):
 }
 
 function objectionToSalvage(state: State, record: VolumeRecord, source: Source): string | null {
-  const { health, goodCopies, requiredCopies, copies } = volumeHealth(state, record);
+  const { health, goodCopies, requiredCopies, copies, lostBlocks } = volumeHealth(state, record);
   const { attachment } = record;
   const good = copies.find((copy) => copy.state === 'InSync');
   const isResyncing = record.copies.some(({ id, inSync, role }) => id === source.id && !inSync && role !== 'idle');
   if (isResyncing && good !== undefined)
     return `the copy on ${source.node} is being resynced, and is incomplete; the one on ${good.node} is in sync`;
+  // Between two attempts at its resync, a copy may be half written, or still empty.
+  const isStale = record.copies.some(({ id, inSync }) => id === source.id && !inSync);
+  if (isStale && good !== undefined && lostBlocks === undefined)
+    return `the copy on ${source.node} is out of date, and may be incomplete; the one on ${good.node} is in sync`;
+  const isBlank = record.copies.some(({ id, inSync, lastMark }) => id === source.id && !inSync && lastMark === 0);
+  const working = copies.find((copy) => ['InSync', 'Suspect', 'Comparing'].includes(copy.state));
+  if (isBlank && working !== undefined)
+    return `the copy on ${source.node} has never been complete; the one on ${working.node} is in sync`;
   if (attachment === null) return null;
   if (['Healthy', 'Degraded'].includes(health))
     return 'the volume works and is mounted; stop its pods before you salvage it';
@@ -131,6 +141,22 @@ export function planAcceptance(state: State, request: unknown, birth: () => Birt
     return conflict(`the copy on ${node} is not known to be the best one; pick one with \`shoal volume salvage\``);
   if (!isNodeReady(state, node)) return problem(429, 'TooManyRequests', `node ${node} is not ready`);
   return planSalvage(state, { volume, node, id: copyOn(record, node)?.id }, birth);
+}
+
+/** The request names the blocks, so that the owner gives up only those that they were shown. */
+export function planLossAcceptance(state: State, request: unknown): Plan | Problem {
+  const volume = textAt(request, 'volume');
+  const record = recordOf(state, volume);
+  if (record === null || record.phase === 'deleted')
+    return problem(404, 'NotFound', `there is no replicated volume "${volume}"`);
+  const blocks = listAt(request, 'blocks');
+  if (blocks.length === 0) return badRequest('"blocks" must list some of the volume\'s "lostBlocks"');
+  const acceptedLoss = blocksToGiveUp(record).filter((block) => blocks.includes(block));
+  if (!blocks.every((block) => acceptedLoss.includes(block as number)))
+    return conflict(
+      'not all of these blocks are lost, or a copy that may have them is catching up; see `shoal status`',
+    );
+  return { ops: [updateOp(volumeRecords, record, { ...record, acceptedLoss })], answer: {} };
 }
 
 /** The record of a volume whose only copy is `source`. */

@@ -45,7 +45,7 @@ import { deciding, noSuchRoute } from './route.ts';
 import type { Route } from './route.ts';
 import { newRepositoryTask, withQuiescing } from './task-requests.ts';
 import type { TaskPlan } from './task-requests.ts';
-import { planAcceptance, planPrune, planSalvage } from './salvage-requests.ts';
+import { planAcceptance, planLossAcceptance, planPrune, planSalvage } from './salvage-requests.ts';
 import { newTask, planJointBackup } from './volume-requests.ts';
 
 export const volumeRoutes: readonly Route[] = [
@@ -129,6 +129,14 @@ export const volumeRoutes: readonly Route[] = [
     callers: administrators,
     summary: 'Repairs the damaged file system of `volume`.',
     handle: deciding((_, { core, body }) => repair(core, textAt(body, 'volume'))),
+  },
+  {
+    method: 'POST',
+    path: `${volumesPath}/accept-loss`,
+    callers: administrators,
+    summary:
+      'Replaces with zeros the sectors that no copy of `volume` can read, in those of its `lostBlocks` that `blocks` lists.',
+    handle: deciding((_, { core, body }) => carryOut(core, planLossAcceptance, body)),
   },
 ];
 

@@ -5,7 +5,13 @@ import { isReadyNode } from '../../objects/conditions.ts';
 import { resources } from '../../objects/objects.ts';
 import { isRestarting } from '../../objects/records/applications/outages.ts';
 import { isReplicatedVolume, replicatedProvisioner } from '../../objects/kinds/replicated-class.ts';
-import { copyOn, hashRun, recordKey, volumeRecords } from '../../objects/records/volumes/replicated-volume.ts';
+import {
+  copyOn,
+  hashRun,
+  recordKey,
+  volumeRecords,
+  writeSet,
+} from '../../objects/records/volumes/replicated-volume.ts';
 import type {
   CopyFailure,
   Progress,
@@ -17,6 +23,7 @@ import { claimKey, claimNamesOf, classKey, classNameOf, volumeKey } from '../../
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../objects/kinds/storage.ts';
 import type { Node, Pod } from '../../objects/types.ts';
 import { addressText, isSilentTo, silentPortsText } from '../../objects/records/volumes/volume-reach.ts';
+import { blocksToGiveUp, hasBadSectors } from '../../objects/records/volumes/unreadable-blocks.ts';
 import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
 import { isPortUnreachable } from '../../protocol/old-peers.ts';
@@ -61,6 +68,10 @@ export interface VolumeHealth {
   readonly writeThrough?: { readonly enabled: boolean; readonly reason: string };
   readonly copies: readonly CopyHealth[];
   readonly comparison: Comparison | null;
+  /** The blocks with sectors that no current copy can read. `shoal volume repair --accept-loss` gives those up. */
+  readonly lostBlocks?: readonly number[];
+  /** The owner has done so, and the zeros have yet to be written. */
+  readonly isAcceptingLoss?: boolean;
   /** What happened to its data that its owner should know. */
   readonly notice?: string;
   /**
@@ -91,6 +102,8 @@ export interface CopyHealth {
   readonly message: string;
   /** Set if its port could not be reached. */
   readonly isUnreachable?: boolean;
+  /** How many unreadable blocks have been rewritten since a scrub last found none. */
+  readonly rewrittenBlocks?: number;
   /** How far it is with being read for a comparison, or with being resynced. */
   readonly progress?: { readonly of: 'comparison' | 'resync' } & Omit<Progress, 'target'>;
 }
@@ -126,7 +139,7 @@ export function volumeHealth(state: State, record: VolumeRecord): VolumeHealth {
       ? 'Unavailable'
       : working < requiredCopies
         ? 'Blocked'
-        : goodCopies < wantedCopies
+        : goodCopies < wantedCopies || record.copies.some(hasBadSectors)
           ? 'Degraded'
           : 'Healthy';
   const trouble = troubleOf(state, record);
@@ -145,9 +158,18 @@ export function volumeHealth(state: State, record: VolumeRecord): VolumeHealth {
     ...writeThroughField(record),
     copies,
     comparison,
+    ...lossField(record),
     ...(record.overruled && { notice: record.overruled }),
     ...(record.beforeSalvage && { isSalvaging: true }),
     ...(record.salvageFailure !== undefined && { salvageFailure: record.salvageFailure }),
+  };
+}
+
+function lossField(record: VolumeRecord): Pick<VolumeHealth, 'lostBlocks' | 'isAcceptingLoss'> {
+  const lostBlocks = blocksToGiveUp(record);
+  return {
+    ...(lostBlocks.length > 0 && { lostBlocks }),
+    ...(Boolean(record.acceptedLoss?.length) && { isAcceptingLoss: true }),
   };
 }
 
@@ -202,6 +224,7 @@ function copyHealth(state: State, record: VolumeRecord, copy: Copy): CopyHealth 
     state: found,
     current: inSync,
     message,
+    ...(Boolean(copy.rewrittenBlocks) && { rewrittenBlocks: copy.rewrittenBlocks }),
   });
   const failing = (found: CopyHealth['state'], failure: CopyFailure | null): CopyHealth => ({
     ...is(found, failure?.message),
@@ -213,7 +236,7 @@ function copyHealth(state: State, record: VolumeRecord, copy: Copy): CopyHealth 
   if (report === null) return is('Creating');
   if (report.problem !== null) return is(report.problem.missing ? 'Missing' : 'Failed', report.problem.message);
   if (record.unconfirmed) return is(record.unconfirmed.kept.includes(name) ? 'Unconfirmed' : 'Stale');
-  if (fault?.waiting === true) return failing('Failed', fault);
+  if (fault?.waiting === true) return failing(fault.lacksSource ? 'Stale' : 'Failed', fault);
   const user = record.attachment?.node;
   if (user !== undefined && report.store && isSilentTo(record, user, copy) && isUp(state, user))
     return failing('Failed', {
@@ -222,7 +245,11 @@ function copyHealth(state: State, record: VolumeRecord, copy: Copy): CopyHealth 
     });
   if (inSync && role === 'member') {
     if (record.vote?.blocks === null) return is('Comparing');
-    return suspect ? is('Suspect', suspicions[suspect]) : is('InSync');
+    if (suspect) return is('Suspect', suspicions[suspect]);
+    if (!hasBadSectors(copy)) return is('InSync');
+    // A backup may still read the best copy that there is.
+    const hasBetter = writeSet(record).some((other) => other.inSync && !hasBadSectors(other));
+    return is(hasBetter ? 'Suspect' : 'InSync', 'its disk has unreadable sectors');
   }
   return failing(role === 'idle' ? 'Stale' : 'Resyncing', fault);
 }

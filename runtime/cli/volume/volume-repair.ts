@@ -1,4 +1,5 @@
-// `shoal volume repair` has e2fsck make the repairs that may lose files, and keeps the volume as it was.
+// `shoal volume repair` has e2fsck make the repairs that may lose files, and keeps the volume as it was. With
+// `--accept-loss`, it gives up the sectors that no copy can read.
 
 import { leftoverName } from '../../../cluster/state/volumes/leftovers.ts';
 import { volumesPath } from '../../../cluster/state/volumes/volume-listing.ts';
@@ -11,11 +12,15 @@ import { volumeOf } from './volume.ts';
 export interface RepairFlags extends ClientFlags {
   readonly namespace: string;
   readonly yes?: boolean;
+  readonly acceptLoss?: boolean;
 }
 
 export async function repair(given: string, flags: RepairFlags): Promise<void> {
+  if (flags.acceptLoss === true) return acceptLoss(given, flags);
   const client = openClient(flags);
-  const { name, claim, health, cause, attachedTo } = volumeOf(await listVolumes(client), given, flags);
+  const { name, claim, health, cause, attachedTo, lostBlocks } = volumeOf(await listVolumes(client), given, flags);
+  if (lostBlocks !== undefined)
+    throw new Error(`${given} has sectors that no copy can read; to replace them with zeros, pass --accept-loss`);
   if (health !== 'Damaged') throw new Error(`${given} is ${health}, and only a Damaged volume can be repaired`);
   if (attachedTo === null) throw new Error(`${given} is repaired on the node of its pod; start a pod that uses it`);
   console.log(
@@ -40,4 +45,22 @@ export async function repair(given: string, flags: RepairFlags): Promise<void> {
       `  To go back, stop its pods and run: shoal volume salvage ${claim ?? name} --from ${saved}\n` +
       `  To free the room: shoal volume prune ${saved}`,
   );
+}
+
+async function acceptLoss(given: string, flags: RepairFlags): Promise<void> {
+  const client = openClient(flags);
+  const { name, lostBlocks: blocks, copies } = volumeOf(await listVolumes(client), given, flags);
+  if (blocks === undefined) throw new Error(`${given} has no sectors that are known to be lost; see \`shoal volume\``);
+  const places = blocks.length === 1 ? 'one place' : `${blocks.length} places`;
+  console.log(`${given} has unreadable sectors in ${places}. They will hold zeros, so the files in them stay damaged.`);
+  const stale = copies.filter(({ current }) => !current).map(({ node }) => node);
+  if (stale.length > 0)
+    console.log(
+      `What ${stale.join(' and ')} may still have of them is overwritten too, unless it is known to be current.`,
+    );
+  if (flags.yes !== true) await agreed(given);
+  await client.json('POST', `${volumesPath}/accept-loss`, { volume: name, blocks });
+  console.log('Replacing them. This goes on if you interrupt the command.');
+  await watchVolumes(client, (found) => (volumeOf(found, name, flags).isAcceptingLoss === true ? undefined : true));
+  console.log(`Replaced the lost sectors of ${given}. Check its data, and replace the disk.`);
 }

@@ -152,7 +152,12 @@ export async function compare(claim: string, flags: CompareFlags): Promise<void>
       : table(['COPY', `COMPARED WITH ${primary}`, 'SKIPPED (WRITTEN MEANWHILE)'], rows),
   );
   if (comparison.results.every(({ differingBytes }) => differingBytes === 0)) return;
-  const { outvoted = [], undecidedBytes = 0 } = comparison.verdict ?? {};
+  const { outvoted = [], undecidedBytes = 0, unreadable } = comparison.verdict ?? {};
+  if (unreadable !== undefined)
+    throw new Error(
+      `there are unreadable sectors on ${Object.keys(unreadable).join(' and ')}, which Shoal now rewrites from ` +
+        'another copy if it can; check the disk, and see `shoal status`',
+    );
   throw new Error(
     outvoted.length > 0 && undecidedBytes === 0
       ? `the copies differ: the others outvote that on ${outvoted.join(' and ')}, which is being repaired; check its disk`

@@ -20,6 +20,16 @@ import { readOnlyFile } from './survey.ts';
 import type { Work } from './transfer-list.ts';
 import { tool } from './tools.ts';
 
+/** The pieces before this one have been copied. */
+export class UnreadablePiece extends EngineError {
+  readonly piece: Range;
+
+  constructor(piece: Range, cause: string) {
+    super('source', `can't read this node's copy: ${cause}`);
+    this.piece = piece;
+  }
+}
+
 /** A node's name may be too long for the path of a socket. */
 const daemonOf = ({ run }: VolumePaths, node: string): string =>
   join(run, `copier-${createHash('sha256').update(node).digest('hex').slice(0, 8)}`);
@@ -105,7 +115,7 @@ async function copyPiece(monitor: Monitor, { start, length }: Range, source: obj
   if (error !== undefined) {
     // The job doesn't say which end has failed.
     await tool('qemu-io', '-r', '-c', `read ${start} ${length}`, `json:${JSON.stringify(source)}`).catch(() => {
-      throw new EngineError('source', `can't read this node's copy: ${error}`);
+      throw new UnreadablePiece({ start, length }, error);
     });
     throw new Error(`can't write to the other copy: ${error}`);
   }

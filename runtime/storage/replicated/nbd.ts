@@ -28,8 +28,13 @@ export const imageArguments = (remote: Remote, options: object = {}): string[] =
 ];
 
 /** Runs one command of qemu-io, such as `flush`. */
-export async function request(remote: Remote, command: string, timeoutMs: number): Promise<void> {
-  await toolWithin(timeoutMs, 'qemu-io', '-c', command, ...imageArguments(remote));
+export async function request(
+  remote: Remote,
+  command: string,
+  timeoutMs: number,
+  flags: readonly string[] = [],
+): Promise<void> {
+  await toolWithin(timeoutMs, 'qemu-io', ...flags, '-c', command, ...imageArguments(remote));
 }
 
 export async function readRange(

@@ -15,6 +15,8 @@ export interface Publication {
   readonly sizeBytes: number;
   readonly ranges?: readonly Range[];
   readonly hashes?: Hashes;
+  /** Found while hashing. */
+  readonly unreadable?: readonly Range[];
 }
 
 const sectorBytes = 512;

@@ -38,3 +38,24 @@ export const blockRange = (block: number, blockBytes: number, sizeBytes: number)
 });
 
 export const bytesIn = (ranges: readonly Range[]): number => ranges.reduce((sum, { length }) => sum + length, 0);
+
+export const overlaps = (a: Range, b: Range): boolean => a.start < b.start + b.length && b.start < a.start + a.length;
+
+/** What is left of `ranges` outside of `holes`. */
+export function without(ranges: readonly Range[], holes: readonly Range[]): Range[] {
+  const sorted = merged(holes, 0);
+  return ranges.flatMap((range) => {
+    const end = range.start + range.length;
+    const left: Range[] = [];
+    let { start } = range;
+    for (const hole of sorted.filter((each) => overlaps(each, range))) {
+      if (hole.start > start) left.push({ start, length: hole.start - start });
+      start = hole.start + hole.length;
+    }
+    return start < end ? [...left, { start, length: end - start }] : left;
+  });
+}
+
+/** What `ranges` have in common with `others`. */
+export const within = (ranges: readonly Range[], others: readonly Range[]): Range[] =>
+  without(ranges, without(ranges, others));

@@ -4,6 +4,7 @@
 // Callers make one change at a time. A change that the peer's death interrupts is completed by repeating it.
 
 import { randomBytes } from 'node:crypto';
+import { truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import type { Tick } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
@@ -21,6 +22,7 @@ import {
   removeDaemon,
   startDaemon,
   storageDaemon,
+  tailOf,
   updateRecord,
   withMonitor,
 } from './daemon.ts';
@@ -131,6 +133,15 @@ export async function openStore(
   });
   updateRecord<Store>(daemon, { isStarted: true });
 }
+
+/**
+ * QEMU's NBD server doesn't answer a read that its disk has failed. It logs this text and closes the connection, so a
+ * writer connects again and repeats the read.
+ */
+export const hasReadError = (paths: VolumePaths): boolean =>
+  tailOf(`${daemonOf(paths)}.log`).includes('reading from file failed');
+
+export const forgetReadErrors = (paths: VolumePaths): void => truncateSync(`${daemonOf(paths)}.log`);
 
 export const closeStore = (paths: VolumePaths): Promise<void> => removeDaemon(daemonOf(paths));
 

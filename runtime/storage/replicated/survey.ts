@@ -3,14 +3,16 @@
 import { createHash } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { extname, join } from 'node:path';
+import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
+import { unreadableHash } from '../../../cluster/objects/records/volumes/volume-votes.ts';
 import type { Hashes } from '../../../cluster/objects/records/volumes/volume-votes.ts';
 import { EngineError } from './failure.ts';
 import type { HasherOptions } from './hasher-main.ts';
 import { linesOf } from './lines.ts';
 import { imageArguments } from './nbd.ts';
 import type { VolumePaths } from './paths.ts';
-import { blockRange, blocksOf, merged } from './ranges.ts';
+import { blockRange, blocksOf, bytesIn, merged } from './ranges.ts';
 import type { Range } from './ranges.ts';
 import { changedBytes, exportMark, requireStore } from './store.ts';
 import type { Store } from './store.ts';
@@ -22,7 +24,8 @@ interface Extent extends Range {
   readonly zero: boolean;
 }
 
-const { hashBlockBytes, hashersMax, hashThreadsMax, blocksPerThreadMin } = volumeEngineLimits;
+const { hashBlockBytes, voteBlockBytes, unreadablePartsMax, hashersMax, hashThreadsMax, blocksPerThreadMin } =
+  volumeEngineLimits;
 const hasher = join(import.meta.dirname, `hasher-main${extname(import.meta.filename)}`);
 const hashDigits = 32;
 
@@ -34,40 +37,79 @@ export async function changedRanges(paths: VolumePaths, mark: string, { signal }
   return mapImage(image, sizeBytes, ({ data }) => !data, signal);
 }
 
+export interface HashOptions {
+  /** By default there is no limit. */
+  readonly bytesPerSecond?: number | undefined;
+  /** By default, all. */
+  readonly blocks?: Iterable<number> | undefined;
+  /** Otherwise one unreadable part is a failure. */
+  readonly listsUnreadable?: boolean | undefined;
+}
+
+export interface Hashed {
+  readonly hashes: Hashes;
+  readonly unreadable: readonly Range[];
+}
+
 /** Reads only what was ever written, so an empty copy takes no time. */
-export async function hashCopy(
-  paths: VolumePaths,
-  work: Work,
-  bytesPerSecond: number | null = null,
-  isWanted: (block: number) => boolean = () => true,
-): Promise<Hashes> {
-  const store = requireStore(paths),
-    { file, isDirect, sizeBytes } = store;
-  const hashes: Record<number, string> = {};
+export async function hashCopy(paths: VolumePaths, work: Work, options: HashOptions): Promise<Hashed> {
+  const store = requireStore(paths);
+  const wanted = options.blocks === undefined ? null : new Set(options.blocks);
   await takeTurn();
   try {
     const image = [`json:${JSON.stringify(readOnlyFile(store))}`];
-    const allocated = await mapImage(image, sizeBytes, ({ zero }) => !zero, work.signal);
-    const blocks = [...blocksOf(allocated, hashBlockBytes)].filter(isWanted);
-    if (blocks.length === 0) return hashes;
-    const threads = bytesPerSecond === null ? threadsFor(blocks.length) : 1;
-    const options: HasherOptions = { file, threads, isDirect, sizeBytes, blockBytes: hashBlockBytes, bytesPerSecond };
-    const command = [process.execPath, '--no-warnings', hasher, JSON.stringify(options)];
-    let done = 0;
-    for await (const line of linesOf(command, work.signal, JSON.stringify(blocks))) {
-      const block = Number(line.split(' ')[1]),
-        hash = line.slice(0, hashDigits);
-      if (hash !== hashOfZeros(blockRange(block, hashBlockBytes, sizeBytes).length)) hashes[block] = hash;
-      done += 1;
-      work.advance(done * hashBlockBytes, blocks.length * hashBlockBytes);
-    }
-    if (done !== blocks.length) throw new Error(`only ${done} of ${blocks.length} blocks were hashed`);
-    return hashes;
+    const allocated = await mapImage(image, store.sizeBytes, ({ zero }) => !zero, work.signal);
+    const blocks = [...blocksOf(allocated, hashBlockBytes)].filter((block) => wanted?.has(block) ?? true);
+    return blocks.length === 0 ? { hashes: {}, unreadable: [] } : await runHasher(store, blocks, work, options);
   } catch (error) {
-    throw new EngineError('source', `can't read ${file}: ${messageOf(error)}`);
+    throw new EngineError('source', `can't read ${store.file}: ${messageOf(error)}`);
   } finally {
     endTurn();
   }
+}
+
+async function runHasher(
+  { file, isDirect, sizeBytes }: Store,
+  blocks: readonly number[],
+  work: Work,
+  { bytesPerSecond, listsUnreadable }: HashOptions,
+): Promise<Hashed> {
+  const options: HasherOptions = {
+    file,
+    isDirect,
+    sizeBytes,
+    blockBytes: hashBlockBytes,
+    partBytes: voteBlockBytes,
+    threads: bytesPerSecond === undefined ? threadsFor(blocks.length) : 1,
+    bytesPerSecond: bytesPerSecond ?? null,
+  };
+  const command = [process.execPath, '--no-warnings', hasher, JSON.stringify(options)];
+  const hashes: Record<number, string> = {};
+  const parts: Range[] = [];
+  let done = 0;
+  for await (const line of linesOf(command, work.signal, JSON.stringify(blocks))) {
+    const [word = '', number] = line.split(' ');
+    if (word === 'part') {
+      if (listsUnreadable !== true) throw new Error(`the disk fails to read it at byte ${number}`);
+      parts.push({ start: Number(number), length: voteBlockBytes });
+      assertRepairable(parts);
+      continue;
+    }
+    const block = Number(number);
+    const hash = word === 'none' ? unreadableHash : word.slice(0, hashDigits);
+    if (hash !== hashOfZeros(blockRange(block, hashBlockBytes, sizeBytes).length)) hashes[block] = hash;
+    done += 1;
+    work.advance(done * hashBlockBytes, blocks.length * hashBlockBytes);
+  }
+  if (done !== blocks.length) throw new Error(`only ${done} of ${blocks.length} blocks were hashed`);
+  return { hashes, unreadable: merged(parts, 0) };
+}
+
+/** A disk that fails this much of a copy is dying, and is not worth a repair. */
+export function assertRepairable(unreadable: readonly Range[]): void {
+  const hasTooManyParts = bytesIn(unreadable) >= unreadablePartsMax * voteBlockBytes;
+  if (hasTooManyParts || blocksOf(unreadable, hashBlockBytes).size > replicatedLimits.repairBlocksMax)
+    throw new EngineError('source', 'its disk has too many unreadable sectors to repair');
 }
 
 /** One core hashes more slowly than an SSD reads. */

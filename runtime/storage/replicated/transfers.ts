@@ -3,22 +3,28 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
-import { damageMessage, differingBlocks } from '../../../cluster/objects/records/volumes/volume-votes.ts';
+import {
+  damageMessage,
+  differingBlocks,
+  stillUnreadableMessage,
+} from '../../../cluster/objects/records/volumes/volume-votes.ts';
 import type { ResyncCall, StorageResult, TransferCall } from '../../../cluster/ports/replicated-storage.ts';
 import { baselineFor, damagedAmong } from './baseline.ts';
 import type { Baseline } from './baseline.ts';
-import { copyRanges } from './copier.ts';
 import { EngineError } from './failure.ts';
 import { request, withKey } from './nbd.ts';
 import type { Remote } from './nbd.ts';
 import type { VolumePaths } from './paths.ts';
 import { fetchPublication, ownPublication, partOf } from './publication.ts';
 import type { Publication } from './publication.ts';
-import { blockRange, bytesIn, merged } from './ranges.ts';
+import { blockRange, blocksOf, bytesIn, merged } from './ranges.ts';
 import type { Range } from './ranges.ts';
 import { requireStore, servedExport } from './store.ts';
 import { changedRanges, hashCopy } from './survey.ts';
+import type { Hashed } from './survey.ts';
 import type { Work } from './transfer-list.ts';
+import { copyReadable } from './unreadable-source.ts';
+import type { ResyncPlan } from './unreadable-source.ts';
 
 const { gapBytes, hashBlockBytes, commandTimeoutMs } = volumeEngineLimits;
 
@@ -27,10 +33,11 @@ export function resync(paths: VolumePaths, call: ResyncCall, work: Work): Promis
     const target = { ...call.target, keys },
       own = servedExport(paths);
     const baseline = await baselineFor(paths, call, work);
-    const ranges = await rangesToCopy(paths, target, call, work, baseline);
+    const plan = await planResync(paths, target, call, work, baseline);
+    const { ranges, unreadableOnTarget } = plan;
     const findDamage = async (): Promise<Range[]> => (baseline ? damagedAmong(paths, ranges, baseline, work) : []);
     if ((await findDamage()).length > 0) throw new EngineError('source', damageMessage);
-    await copyRanges(paths, target, ranges, call, work);
+    const unreadable = await copyReadable(paths, target, plan, call, work);
     const damaged = await findDamage();
     if (damaged.length > 0) {
       // The damage matters more than a target that fails now.
@@ -43,7 +50,12 @@ export function resync(paths: VolumePaths, call: ResyncCall, work: Work): Promis
         throw new EngineError('source', `can't flush this node's copy: ${message}`);
       }),
     ]);
-    return { bytes: bytesIn(ranges) };
+    await readBack(target, unreadableOnTarget, call);
+    return {
+      bytes: bytesIn(ranges),
+      ...(unreadable.length > 0 && { unreadable: [...blocksOf(unreadable, hashBlockBytes)] }),
+      ...(unreadableOnTarget.length > 0 && { rewrittenBlocks: blocksOf(unreadableOnTarget, hashBlockBytes).size }),
+    };
   });
 }
 
@@ -55,37 +67,53 @@ async function erase(target: Remote, ranges: readonly Range[], { stallMs }: Resy
   await request(target, 'flush', stallMs);
 }
 
-async function rangesToCopy(
-  paths: VolumePaths,
-  target: Remote,
-  { ranges, stallMs }: ResyncCall,
-  work: Work,
-  baseline: Baseline | null,
-): Promise<Range[]> {
-  const { sizeBytes } = requireStore(paths);
-  const fetched = (): Promise<Publication> => fetchPublication(target, sizeBytes, stallMs);
-  if (ranges.kind !== 'ours' && ranges.kind !== 'both') {
-    const theirs = partOf(await fetched(), 'hashes');
-    const published = ranges.kind === 'published' ? partOf(ownPublication(paths), 'hashes') : baseline?.hashes;
-    const differing = differingBlocks([published ?? (await hashCopy(paths, work)), theirs]);
-    const blocks = [...differing, ...(baseline?.written ?? [])];
-    return merged(
-      blocks.map((block) => blockRange(block, hashBlockBytes, sizeBytes)),
-      0,
-    );
+async function readBack(target: Remote, ranges: readonly Range[], { stallMs }: ResyncCall): Promise<void> {
+  for (const { start, length } of ranges) {
+    await request(target, `read ${start} ${length}`, stallMs).catch(({ message }: Error) => {
+      throw new Error(`${stillUnreadableMessage}: ${message}`);
+    });
   }
-  const both = await Promise.all([
-    changedRanges(paths, ranges.since, work),
-    ranges.kind === 'both' ? fetched().then((publication) => partOf(publication, 'ranges')) : [],
-  ]);
-  return merged(both.flat(), gapBytes);
 }
 
+async function planResync(
+  paths: VolumePaths,
+  target: Remote,
+  { ranges, stallMs, ifUnreadable }: ResyncCall,
+  work: Work,
+  baseline: Baseline | null,
+): Promise<ResyncPlan> {
+  const { sizeBytes } = requireStore(paths);
+  const fetched = (): Promise<Publication> => fetchPublication(target, sizeBytes, stallMs);
+  if (ranges.kind === 'ours' || ranges.kind === 'both') {
+    const [changed, changedOnTarget] = await Promise.all([
+      changedRanges(paths, ranges.since, work),
+      ranges.kind === 'both' ? fetched().then((publication) => partOf(publication, 'ranges')) : [],
+    ]);
+    const both = merged([...changed, ...changedOnTarget], gapBytes);
+    return { ranges: both, unreadable: [], changedOnTarget, unreadableOnTarget: [] };
+  }
+  const theirs = await fetched();
+  async function ownHashes(): Promise<Hashed> {
+    // A repair may have followed the comparison, so what that could not read is tried again.
+    if (baseline !== null) return { hashes: baseline.hashes, unreadable: [] };
+    if (ranges.kind !== 'published') return hashCopy(paths, work, { listsUnreadable: ifUnreadable !== undefined });
+    const own = ownPublication(paths);
+    return { hashes: partOf(own, 'hashes'), unreadable: own.unreadable ?? [] };
+  }
+  const theirHashes = partOf(theirs, 'hashes');
+  const { hashes, unreadable } = await ownHashes();
+  const blocks = [...differingBlocks([hashes, theirHashes]), ...(baseline?.written ?? [])];
+  const differing = blocks.map((block) => blockRange(block, hashBlockBytes, sizeBytes));
+  return { ranges: merged(differing, 0), unreadable, changedOnTarget: [], unreadableOnTarget: theirs.unreadable ?? [] };
+}
+
+/** qemu-io flushes what it has opened for writing, so a probe that only reads must say so. */
 export function probe(
   paths: VolumePaths,
-  { target, key, timeoutMs }: Extract<TransferCall, { call: 'probe' }>,
+  { target, key, timeoutMs, request: kind }: Extract<TransferCall, { call: 'probe' }>,
 ): Promise<void> {
-  return withKey(paths, key, (keys) => request({ ...target, keys }, 'read 0 4096', timeoutMs));
+  const command = kind === 'flush' ? 'flush' : 'read 0 4096';
+  return withKey(paths, key, (keys) => request({ ...target, keys }, command, timeoutMs, kind === 'read' ? ['-r'] : []));
 }
 
 /** An NBD server speaks first, before TLS, so this needs no key. */

@@ -20,11 +20,14 @@ import { longestRoundTripUs } from './latency.ts';
 import { copyFile, namesIn } from './paths.ts';
 import type { VolumePaths } from './paths.ts';
 import { writePublication } from './publication.ts';
+import { unreadableAmong } from '../../../cluster/objects/records/volumes/volume-votes.ts';
 import { completedWrites, createStallMeter } from './stall.ts';
 import {
   addMark,
   changedBytes,
   closeStore,
+  forgetReadErrors,
+  hasReadError,
   openStore,
   removeMarks,
   requireStore,
@@ -64,6 +67,8 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
     deviceLane = createLane(),
     tickLane = createLane();
   const transfers = createTransferList();
+  /** A scan has nothing to do with an export, so it outlasts `serve`. */
+  const scans = createTransferList();
   const storeStatus = createStoreWatch(paths, host, transfers.progress),
     writerStatus = createWriterWatch(paths, (epoch) =>
       ticking?.epoch === epoch ? performance.now() - ticking.sinceMs : 0,
@@ -76,11 +81,23 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
     await removeCopiers(paths);
   }
 
-  async function publish({ since, hashes, bytesPerSecond }: PublishCall, work: Work): Promise<void> {
+  async function stopStore(): Promise<void> {
+    scans.abort();
+    await endTransfers();
+    await closeStore(paths);
+  }
+
+  async function scan(work: Work): Promise<StorageResult> {
+    const { hashes } = await hashCopy(paths, work, { listsUnreadable: true });
+    forgetReadErrors(paths);
+    return { unreadable: unreadableAmong(hashes) };
+  }
+
+  async function publish({ since, hashes, ...options }: PublishCall, work: Work): Promise<void> {
     const { export: name } = await storeLane(async () => servedExport(paths));
     const { sizeBytes } = requireStore(paths);
     const found = {
-      ...(hashes && { hashes: await hashCopy(paths, work, bytesPerSecond) }),
+      ...(hashes && (await hashCopy(paths, work, options))),
       ...(since !== null && { ranges: await changedRanges(paths, since, work) }),
     };
     await storeLane(() => {
@@ -126,11 +143,10 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
       case 'unmark':
         return storeLane(() => removeMarks(paths, command.marks));
       case 'close-store':
-        return storeLane(() => endTransfers().then(() => closeStore(paths)));
+        return storeLane(stopStore);
       case 'delete-copy':
         return storeLane(async () => {
-          if ((runningStore(paths)?.copy ?? command.copy) === command.copy)
-            await endTransfers().then(() => closeStore(paths));
+          if ((runningStore(paths)?.copy ?? command.copy) === command.copy) await stopStore();
           await deleteCopy(paths.home, copyFile(paths, command.copy));
         });
       case 'publish':
@@ -141,6 +157,8 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
         return transfers.run('compare', null, (work) => compare(paths, command, work));
       case 'vote':
         return transfers.run('vote', null, (work) => vote(paths, command, work));
+      case 'scan':
+        return scans.run('scan', null, scan);
       case 'probe':
         return probe(paths, command);
       case 'greet':
@@ -202,7 +220,10 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
         calls -= 1;
       });
     },
-    close: transfers.abort,
+    close() {
+      transfers.abort();
+      scans.abort();
+    },
     removeIfUnused() {
       if (calls > 0 || namesIn(paths.run).some((name) => name.endsWith('.json'))) return false;
       rmSync(paths.run, { recursive: true, force: true });
@@ -261,6 +282,7 @@ function createStoreWatch(
       lastSerial,
       tick: store.tick ?? noTick,
       hasMoved: address.host !== host(),
+      ...(hasReadError(paths) && { hasReadError: true }),
       progress: progress(),
       export: store.export,
       ...(writeThroughProblem && { writeThroughProblem }),

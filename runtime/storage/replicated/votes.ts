@@ -1,25 +1,30 @@
 // Compares the copies of a volume by their published hashes, and holds votes on the blocks in which they differ.
 
-import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
-import { decideBlock, differingBlocks, judgeSurvey } from '../../../cluster/objects/records/volumes/volume-votes.ts';
-import type { Ballot, Hashes } from '../../../cluster/objects/records/volumes/volume-votes.ts';
+import {
+  decideBlock,
+  differingBlocks,
+  judgeSurvey,
+  verdictOf,
+} from '../../../cluster/objects/records/volumes/volume-votes.ts';
+import type { Ballot, BlockOutcome, Hashes } from '../../../cluster/objects/records/volumes/volume-votes.ts';
 import type { CompareCall, Electorate, StorageResult, VoteCall } from '../../../cluster/ports/replicated-storage.ts';
-import { saveBlock, savedDirectory } from './copy-file.ts';
-import { EngineError } from './failure.ts';
-import { readRange, request, withKey } from './nbd.ts';
+import { voteOnBlock } from './block-vote.ts';
+import type { BlockRules } from './block-vote.ts';
+import { savedDirectory } from './copy-file.ts';
+import { attributeErrorsTo, EngineError } from './failure.ts';
+import { request, withKey } from './nbd.ts';
 import type { Remote } from './nbd.ts';
 import type { VolumePaths } from './paths.ts';
 import { fetchPublication, ownPublication, partOf } from './publication.ts';
 import type { Publication } from './publication.ts';
-import { blockRange, blocksOf, cut } from './ranges.ts';
-import type { Range } from './ranges.ts';
+import { blockRange, blocksOf } from './ranges.ts';
 import { requireStore, servedExport } from './store.ts';
 import { changedRanges } from './survey.ts';
 import type { Work } from './transfer-list.ts';
 
-const { hashBlockBytes, voteBlockBytes, outvotedBlocksMax, commandTimeoutMs } = volumeEngineLimits;
+const { hashBlockBytes, outvotedBlocksMax, commandTimeoutMs } = volumeEngineLimits;
 
 /** Its value is how to reach the copy. This node's comes first. */
 type Voter = Ballot<Remote>;
@@ -49,45 +54,31 @@ export function compare(paths: VolumePaths, call: CompareCall, work: Work): Prom
 export function vote(paths: VolumePaths, call: VoteCall, work: Work): Promise<StorageResult> {
   return withKey(paths, call.key, async (keys) => {
     const { sizeBytes, file, export: epoch } = requireStore(paths);
-    const voters = votersOf(paths, call, keys);
-    const blocks = call.blocks ?? contestedBlocks((await publicationsOf(paths, voters)).map(withHashes));
-    const recent = call.since === null || blocks.length === 0 ? [] : await changedRanges(paths, call.since, work);
-    const outvoted = new Set<string>();
-    const scratch = (name: string): string => join(keys, `block-${name}`);
-    let undecidedBytes = 0,
-      savedIn: string | null = null;
-    for (const [index, block] of blocks.entries()) {
+    const remotes = votersOf(paths, call, keys);
+    const published = call.blocks === null || call.repairs ? await publicationsOf(paths, remotes) : [];
+    const blocks = call.blocks ?? contestedBlocks(published.map(withHashes));
+    const voters = remotes.map((voter, at) => ({
+      ...voter,
+      hasRestarted: call.repairs?.restarted.includes(voter.node) === true,
+      unreadable: published[at]?.value.unreadable ?? [],
+    }));
+    const rules: BlockRules = {
+      recent: call.since === null || blocks.length === 0 ? [] : await changedRanges(paths, call.since, work),
+      recentOnOthers: published.flatMap(({ value }) => value.ranges ?? []),
+      savedIn: join(savedDirectory(file), epoch ?? ''),
+      scratch: join(keys, 'block'),
+    };
+    const outcomes: BlockOutcome[] = [];
+    for (const block of blocks) {
       work.signal.throwIfAborted();
       const range = blockRange(block, hashBlockBytes, sizeBytes);
-      const held = await Promise.all(
-        voters.map(async (voter, at) => {
-          await attributeErrorsTo(voter.node, readRange(voter.value, range, scratch(`${at}`), call.stallMs));
-          return { ...voter, value: await readFile(scratch(`${at}`)) };
-        }),
-      );
-      const count = countVotes(held, range, recent, call.isFinal);
-      undecidedBytes += count.undecidedBytes;
-      for (const node of count.outvoted) outvoted.add(node);
-      for (const [at, { node, value: remote }] of voters.entries()) {
-        const wanted = count.contents[at];
-        if (wanted === undefined || held[at]?.value.equals(wanted)) continue;
-        if (call.blocks !== null || (call.isFinal && count.undecidedBytes > 0)) {
-          savedIn = join(savedDirectory(file), epoch ?? '');
-          await saveBlock(scratch(`${at}`), join(savedIn, `${node}-at-${range.start}`));
-        }
-        await writeFile(scratch('wanted'), wanted);
-        work.signal.throwIfAborted();
-        await attributeErrorsTo(
-          node,
-          request(remote, `write -s ${scratch('wanted')} ${range.start} ${range.length}`, call.stallMs),
-        );
-      }
-      work.advance((index + 1) * hashBlockBytes, blocks.length * hashBlockBytes);
+      outcomes.push(await voteOnBlock(voters, { block, range }, call, rules, work.signal));
+      work.advance(outcomes.length * hashBlockBytes, blocks.length * hashBlockBytes);
     }
     await Promise.all(
       voters.map(({ node, value }) => attributeErrorsTo(node, request(value, 'flush', commandTimeoutMs))),
     );
-    return { verdict: { outvoted: [...outvoted].sort(), undecidedBytes, blocks: [], savedIn } };
+    return { verdict: verdictOf(outcomes, rules.savedIn) };
   });
 }
 
@@ -104,34 +95,6 @@ function contestedBlocks(members: readonly Ballot<Hashes>[]): number[] {
   const [node, count] = [...defeats].find(([, each]) => each > outvotedBlocksMax) ?? [];
   if (node !== undefined) throw new EngineError(null, `it differs from the other copies in ${count} blocks`, node);
   return blocks;
-}
-
-/** Decides each part of a block by itself: one part may be damaged on one copy while another was being written. */
-function countVotes(
-  held: readonly Ballot<Buffer>[],
-  block: Range,
-  recent: readonly Range[],
-  isFinal: boolean,
-): { readonly contents: readonly Buffer[]; readonly outvoted: ReadonlySet<string>; readonly undecidedBytes: number } {
-  const overlaps = (a: Range, b: Range): boolean => a.start < b.start + b.length && b.start < a.start + a.length;
-  const recentHere = recent.filter((range) => overlaps(range, block));
-  const contents = held.map(({ value }) => Buffer.from(value));
-  const outvoted = new Set<string>();
-  let undecidedBytes = 0;
-  for (const part of cut(block, voteBlockBytes)) {
-    const offset = part.start - block.start;
-    const parts = held.map(({ value }) => value.subarray(offset, offset + part.length));
-    const ballots = held.map((ballot, at) => ({ ...ballot, value: parts.find((each) => parts[at]?.equals(each)) }));
-    const isRecent = recentHere.some((range) => overlaps(range, part));
-    const { winner, isUndecided } = decideBlock(ballots, { isRecent, isFinal });
-    if (isUndecided) undecidedBytes += part.length;
-    for (const [at, { node, value }] of ballots.entries()) {
-      if (winner?.value === undefined || value === winner.value) continue;
-      contents[at]?.set(winner.value, offset);
-      if (!isUndecided && !isRecent) outvoted.add(node);
-    }
-  }
-  return { contents, outvoted, undecidedBytes };
 }
 
 function votersOf(paths: VolumePaths, { node, targets, abstaining }: Electorate, keys: string): Voter[] {
@@ -156,8 +119,3 @@ const withHashes = (ballot: Ballot<Publication>): Ballot<Hashes> => ({
   ...ballot,
   value: partOf(ballot.value, 'hashes'),
 });
-
-const attributeErrorsTo = <Result>(node: string, work: Promise<Result>): Promise<Result> =>
-  work.catch(({ message }: Error) => {
-    throw new EngineError(null, message, node);
-  });

@@ -102,7 +102,9 @@ const requests = [
   'POST volumes/tasks {}',
   'GET volumes/tasks/missing',
   'DELETE volumes/tasks/missing',
-  ...['switch', 'open', 'salvage', 'accept', 'prune', 'compare', 'repair'].map((step) => `POST volumes/${step} {}`),
+  ...['switch', 'open', 'salvage', 'accept', 'prune', 'compare', 'repair', 'accept-loss'].map(
+    (step) => `POST volumes/${step} {}`,
+  ),
   'GET missing',
   'POST status',
   'GET leave',

@@ -1,4 +1,4 @@
-// `shoal volume salvage` and `prune`, run against a simulated cluster through a plain HTTP server.
+// `shoal volume salvage`, `prune` and `repair`, run against a simulated cluster through a plain HTTP server.
 
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -10,7 +10,9 @@ import { mock } from 'node:test';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { prune, salvage } from '../../../runtime/cli/volume/volume-salvage.ts';
-import { list } from '../../../runtime/cli/volume/volume.ts';
+import { repair } from '../../../runtime/cli/volume/volume-repair.ts';
+import { compare, list } from '../../../runtime/cli/volume/volume.ts';
+import { badSector, coldBlock } from '../../../sim/world/ports/replicated/store.ts';
 import { claims, database, sets, workload } from './replicated.ts';
 import { accepted } from '../world.ts';
 import { beforeAll } from '../../before-all.ts';
@@ -95,6 +97,21 @@ test('`shoal volume salvage` fails if the salvaged copy turns out to be missing'
   const output = await outputOf(() => salvage('data-db-0', { ...flags, from: 'peer-3' }));
   assert.match(output, 'error: the salvage was undone, because the copy on node peer-3 is missing');
   assert.not.match(output, 'Salvaged');
+});
+
+test('`shoal volume repair --accept-loss` gives up a sector that no copy can read', async () => {
+  scene = database();
+  scene.healthy();
+  const acceptLoss = () => repair('data-db-0', { ...flags, acceptLoss: true });
+  assert.match(await outputOf(acceptLoss), 'error: data-db-0 has no sectors that are known to be lost');
+  const files = scene.world.machines.flatMap(({ engine }) => [...engine.files.values()]);
+  for (const { blocks, durable } of files) blocks[coldBlock] = durable[coldBlock] = badSector;
+  assert.match(await outputOf(() => compare('data-db-0', flags)), 'error: there are unreadable sectors on peer-');
+  scene.until('the failed repair', () => scene.record().unrepaired, 20_000);
+  assert.match(await outputOf(() => repair('data-db-0', flags)), 'to replace them with zeros, pass --accept-loss');
+  assert.match(await outputOf(acceptLoss), 'Replaced the lost sectors of data-db-0.');
+  assert.ok(files.every(({ durable }) => durable[coldBlock] === 0));
+  scene.healthy();
 });
 
 test.run();

@@ -4,26 +4,14 @@ import { replicatedLimits } from '../../../../cluster/limits/replicated-volumes.
 import type { StorageCall, StorageReply } from '../../../../cluster/ports/replicated-storage.ts';
 import type { PeerServices } from '../../../core/services.ts';
 
-const longCalls: readonly StorageCall['call'][] = [
-  'publish',
-  'resync',
-  'compare',
-  'vote',
-  'tick',
-  'start-front',
-  'format',
-  'mount',
-  'flush',
-  'detach',
-];
+const transfers: readonly StorageCall['call'][] = ['publish', 'resync', 'compare', 'vote', 'scan'];
+const longCalls: readonly StorageCall['call'][] = ['tick', 'start-front', 'format', 'mount', 'flush', 'detach'];
 
 export function callEngine(
   { host }: PeerServices,
   call: StorageCall,
   done: (reply: StorageReply) => void,
-  timeoutMs: number = longCalls.includes(call.call)
-    ? replicatedLimits.longCallTimeoutMs
-    : replicatedLimits.callTimeoutMs,
+  timeoutMs: number = timeoutMsOf(call),
 ): void {
   if (host?.ports.replicatedStorage === undefined)
     return done({ ok: false, message: 'this peer has no engine for replicated volumes' });
@@ -35,4 +23,9 @@ export function callEngine(
     ),
   );
   host.ports.replicatedStorage.call(op, call);
+}
+
+function timeoutMsOf({ call }: StorageCall): number {
+  if (transfers.includes(call)) return replicatedLimits.transferTimeoutMs;
+  return longCalls.includes(call) ? replicatedLimits.longCallTimeoutMs : replicatedLimits.callTimeoutMs;
 }

@@ -43,6 +43,7 @@ export function volumeProblems(state: State): Problem[] {
           message: volume.type === 'local' ? describeLocal(volume) : describe(state, volume),
         })),
     ),
+    ...repairedDisks(volumes),
     ...allTasks(state)
       .filter((task) => task.action === 'restore' && !isFinished(task) && !isPartOfGroup(state, task))
       .map((task): Problem => ({
@@ -55,10 +56,23 @@ export function volumeProblems(state: State): Problem[] {
   ];
 }
 
+function repairedDisks(volumes: readonly VolumeHealth[]): Problem[] {
+  return volumes.flatMap((volume) => {
+    const nodes = volume.copies.filter(({ rewrittenBlocks }) => rewrittenBlocks).map(({ node }) => node);
+    if (nodes.length === 0) return [];
+    const message =
+      `The ${volumeText(volume)} had unreadable sectors on ${nodes.join(' and ')}, which have been rewritten. ` +
+      `The disk may be failing: check it, for example with \`smartctl -a\`. ` +
+      `This warning ends when \`shoal volume compare ${volume.claim ?? volume.name}\` or the weekly comparison finds no more.`;
+    return [{ reason: 'VolumeDiskRepaired' as const, subject: volumeText(volume).replace(' ', '/'), message }];
+  });
+}
+
 /** Its owner accepted fewer copies when the cluster shrank, and every node has a good one. */
-function isShrunkOnPurpose(state: State, { name, health, goodCopies }: VolumeHealth): boolean {
+function isShrunkOnPurpose(state: State, { name, health, goodCopies, lostBlocks }: VolumeHealth): boolean {
   return (
     health === 'Degraded' &&
+    lostBlocks === undefined &&
     get(state, volumeKey(name))?.metadata.annotations?.[formerMinCopiesAnnotation] !== undefined &&
     goodCopies >= list(state, resources.nodes).length
   );
@@ -155,6 +169,7 @@ function describe(state: State, volume: VolumeHealth): string {
     ...(cause === '' ? [] : [sentence(cause.charAt(0).toUpperCase() + cause.slice(1))]),
     ...causes,
     ...exposure(volume),
+    ...lossAdvice(volume),
     ...(copies.some(({ isUnreachable }) => isUnreachable) ? [portAdvice] : []),
     ...(hasNoGoodCopy ? salvageAdvice(state, volume) : []),
     // Don't advise freeing space if there is no good copy: it wouldn't help, and a prune would delete what a salvage
@@ -177,6 +192,17 @@ function exposure({ health, copies, goodCopies, wantedCopies }: VolumeHealth): r
   return goodCopies === 0 && only.state === 'Offline'
     ? [`It waits for ${only.node}, which alone has its latest writes.`]
     : [];
+}
+
+function lossAdvice({ name, claim, copies, lostBlocks }: VolumeHealth): readonly string[] {
+  if (lostBlocks === undefined) return [];
+  const nodes = copies.filter(({ current }) => current).map(({ node }) => node);
+  const absent = copies.filter(({ state }) => state === 'Offline').map(({ node }) => node);
+  return [
+    `Some of its sectors can't be read on ${nodes.join(' or ')}, and no other copy is known to have their latest contents.`,
+    ...(absent.length > 0 ? [`First bring back ${absent.join(' and ')}, which may have them.`] : []),
+    `Restore a backup, or replace them with zeros and keep the rest: \`shoal volume repair ${claim ?? name} --accept-loss\`.`,
+  ];
 }
 
 /** Suggests a salvage command. It lists all leftover files, because the newest may not have the latest writes. */

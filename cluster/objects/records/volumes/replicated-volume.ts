@@ -66,6 +66,12 @@ export interface VolumeRecord extends KubeObject {
   readonly vote?: Vote | null;
   /** The blocks in which the last comparison found `damaged` copies to differ. */
   readonly damagedBlocks?: readonly number[];
+  /** An unreadable sector fails its block, and not its copy. Set from feature level 10, for which these wait too. */
+  readonly repairsBlocks?: true;
+  /** The unreadable blocks that the last vote could not repair, and the ids of the copies that took part in it. */
+  readonly unrepaired?: { readonly blocks: readonly number[]; readonly voters: readonly string[] } | null;
+  /** The owner has agreed that zeros replace the parts of these blocks that no current copy can read. */
+  readonly acceptedLoss?: readonly number[];
   /** When the next scrub is due, by the wall clock. */
   readonly scrubAtMs?: number;
   /** Tells of the last vote that the primary won without a majority, until the next scrub. */
@@ -114,6 +120,8 @@ export interface Vote {
   readonly isFinal: boolean;
   /** It has been repeated with the copies that had kept failing. A leader that drops this only repeats it again. */
   readonly isRunoff?: true;
+  /** It decides only the parts of `blocks` that a copy can't read. */
+  readonly onlyUnreadable?: true;
 }
 
 export interface Copy {
@@ -132,6 +140,18 @@ export interface Copy {
   readonly restarted: boolean;
   /** The last checkpoint in which this run took part. */
   readonly base: number | null;
+  /**
+   * Unlike `base`, this outlasts a restart of its store. The copy has every synced write from before the mark `since`,
+   * unless its disk has gone back to before the mark `base`. So even while it is stale, it is current wherever the
+   * primary has tracked no write since.
+   */
+  readonly agreed?: { readonly since: number; readonly base: number } | null;
+  /** The blocks in which its disk has unreadable sectors. */
+  readonly unreadable?: readonly number[];
+  /** The last `scan` of its reports that `unreadable` includes. */
+  readonly lastScan?: string;
+  /** How many unreadable blocks have been rewritten since a scrub last found none. */
+  readonly rewrittenBlocks?: number;
   /** The last mark that it was asked to take. */
   readonly lastMark: number;
   /** It differs from the primary only in what has changed there since this mark of the primary's store. */
@@ -212,6 +232,14 @@ export interface CopyReport {
   readonly finding?: Finding | null;
   readonly progress?: readonly Progress[];
   readonly silent?: SilentStores;
+  /** Its store has failed a read, and the node is scanning the copy for the cause. */
+  readonly hasReadError?: true;
+  readonly scan?: Scan;
+}
+
+export interface Scan {
+  readonly id: string;
+  readonly unreadable: readonly number[];
 }
 
 /** The runs of the stores whose ports don't answer the reporting node. Only reported while `needsGreetings` holds. */
@@ -232,11 +260,20 @@ export interface Verdict {
   readonly blocks: readonly number[];
   /** From a vote: the directory on the primary's node that has what was overwritten. */
   readonly savedIn: string | null;
+  /** By node, the blocks that its copy can't read. A vote lists those that it could not repair. */
+  readonly unreadable?: Readonly<Record<string, readonly number[]>>;
+  /** From a vote: by node, how many blocks had unreadable parts rewritten. */
+  readonly rewritten?: Readonly<Record<string, number>>;
 }
 
-export type Transfer = { readonly node: string; readonly export: string } & (
-  | { readonly outcome: 'synced'; readonly bytes: number }
-  /** `blame` is null if the transfer was only interrupted. */
+export type Transfer = {
+  readonly node: string;
+  readonly export: string;
+  /** The blocks that the primary could not read. */
+  readonly unreadable?: readonly number[];
+} & (
+  | { readonly outcome: 'synced'; readonly bytes: number; readonly rewrittenBlocks?: number }
+  /** `blame` is null if the transfer was only interrupted, or has failed for `unreadable`. */
   | (CopyFailure & { readonly outcome: 'failed'; readonly blame: 'source' | 'target' | null })
 );
 
@@ -244,6 +281,10 @@ export interface CopyFailure {
   readonly message: string;
   /** Set if the copy's port could not be reached. */
   readonly isUnreachable?: boolean;
+  /** It works, but holds up the writes. */
+  readonly isSlow?: true;
+  /** The copy is not at fault: it needs a block that the primary can't read. */
+  readonly lacksSource?: true;
 }
 
 /** One mount of the file system. It outlives epochs, and its node need not hold a copy. */
@@ -402,6 +443,10 @@ export const isOpen = ({ phase }: VolumeRecord): boolean => phase === 'open' || 
 export const isChecked = ({ openedEpoch }: VolumeRecord): boolean => openedEpoch !== undefined;
 export const voters = (record: VolumeRecord): readonly Copy[] => writeSet(record).filter(({ inSync }) => inSync);
 
+/** A lone voter has nothing to decide, except to replace what its owner has given up. */
+export const needsBallots = (record: VolumeRecord): boolean =>
+  voters(record).length > 1 || record.vote?.onlyUnreadable === true;
+
 /** Whether the copy's store has been fenced for its current session, and is ready for it. */
 export const isServing = ({ session, run, report }: Copy): boolean =>
   session !== null && report?.serving === session.export && report.store?.run === run;
@@ -440,8 +485,11 @@ export const voteId = ({ phase, epoch, vote }: VolumeRecord): string | null =>
 export function hashRun(record: VolumeRecord, copy: Copy): string | null {
   const { phase, epoch, vote, copies } = record;
   if (copy.role !== 'member') return null;
-  if (phase === 'comparing')
-    return vote?.blocks === null && copy.inSync && voters(record).length > 1 ? `e${epoch}` : null;
+  if (phase === 'comparing') {
+    // For a repair, each voter finds out which parts of the listed blocks it can't read.
+    const isAsked = vote?.blocks === null || record.repairsBlocks === true;
+    return isAsked && copy.inSync && needsBallots(record) ? `e${epoch}` : null;
+  }
   // While writes wait for a learner, the primary hashes its copy at the same time.
   if (phase === 'blocked') return copies.some(({ session }) => session?.resync === 'hashes') ? `e${epoch}` : null;
   return comparisonRun(record);

@@ -9,6 +9,10 @@ export interface Ballot<Value> {
   readonly value: Value;
   /** A copy that was made from a suspect one would only repeat that one's vote. */
   readonly abstains: boolean;
+  /** The copy can't read this block, so `value` means nothing. */
+  readonly isUnreadable?: boolean;
+  /** Its store has restarted under the mounted file system, so it may lack writes that were not yet flushed. */
+  readonly hasRestarted?: boolean;
 }
 
 export interface VoteRules {
@@ -18,16 +22,61 @@ export interface VoteRules {
   readonly isFinal: boolean;
 }
 
-/** The primary's ballot comes first. Without a `winner`, every copy keeps what it has. */
-export function decideBlock<Value>(
-  ballots: readonly Ballot<Value>[],
-  { isRecent, isFinal }: VoteRules,
-): { readonly winner: Ballot<Value> | undefined; readonly isUndecided: boolean } {
+export interface Decision<Value> {
+  /** Without one, every copy keeps what it has. */
+  readonly winner: Ballot<Value> | undefined;
+  readonly isUndecided: boolean;
+  /** `everywhere`: no copy can read the block. `recent-write`: only copies that may lack its last write can. */
+  readonly unreadable?: 'everywhere' | 'recent-write';
+}
+
+export const unreadableSourceMessage =
+  "this node's copy has unreadable sectors, and the other may be out of date there";
+export const stillUnreadableMessage = "its disk can't read back the sectors that were just rewritten";
+export const lostWriteMessage = "its disk can't read a recent write, which the other copies may have lost";
+
+/** The primary's ballot comes first. If it can't read the block, the next copy that can takes its place. */
+export function decideBlock<Value>(all: readonly Ballot<Value>[], { isRecent, isFinal }: VoteRules): Decision<Value> {
+  const ballots = all.filter(({ isUnreadable }) => isUnreadable !== true);
   const [primary] = ballots;
-  if (isRecent || ballots.every(({ value }) => value === primary?.value))
-    return { winner: primary, isUndecided: false };
+  if (primary === undefined) return { winner: undefined, isUndecided: false, unreadable: 'everywhere' };
+  if (isRecent && primary !== all[0]) {
+    const winner = ballots.find(({ hasRestarted }) => hasRestarted !== true);
+    return { winner, isUndecided: false, ...(winner === undefined && { unreadable: 'recent-write' }) };
+  }
+  if (isRecent || ballots.every(({ value }) => value === primary.value)) return { winner: primary, isUndecided: false };
   const winner = majorityOf(ballots);
   return { winner: winner ?? (isFinal ? primary : undefined), isUndecided: winner === undefined };
+}
+
+/** What a vote has done about one block. The lists hold nodes. */
+export interface BlockOutcome {
+  readonly block: number;
+  readonly outvoted: readonly string[];
+  readonly undecidedBytes: number;
+  /** What was overwritten has been saved. */
+  readonly isSaved: boolean;
+  /** Their copies had unreadable parts, which have been rewritten. */
+  readonly rewritten: readonly string[];
+  /** Their copies still have some. */
+  readonly unreadable: readonly string[];
+}
+
+export function verdictOf(outcomes: readonly BlockOutcome[], savedIn: string): Verdict {
+  const rewritten: Record<string, number> = {};
+  const unreadable: Record<string, number[]> = {};
+  for (const outcome of outcomes) {
+    for (const node of outcome.rewritten) rewritten[node] = (rewritten[node] ?? 0) + 1;
+    for (const node of outcome.unreadable) (unreadable[node] ??= []).push(outcome.block);
+  }
+  return {
+    outvoted: [...new Set(outcomes.flatMap(({ outvoted }) => outvoted))].sort(),
+    undecidedBytes: outcomes.reduce((sum, { undecidedBytes }) => sum + undecidedBytes, 0),
+    blocks: [],
+    savedIn: outcomes.some(({ isSaved }) => isSaved) ? savedIn : null,
+    ...(Object.keys(rewritten).length > 0 && { rewritten }),
+    ...(Object.keys(unreadable).length > 0 && { unreadable }),
+  };
 }
 
 function majorityOf<Value>(ballots: readonly Ballot<Value>[]): Ballot<Value> | undefined {
@@ -39,16 +88,26 @@ function majorityOf<Value>(ballots: readonly Ballot<Value>[]): Ballot<Value> | u
 /** By the number of a block. Blocks of zeros are left out. */
 export type Hashes = Readonly<Record<number, string>>;
 
+/** Takes the place of the hash of a block that has an unreadable part. Release 0.9.0 would mistake it for a hash. */
+export const unreadableHash = 'unreadable';
+
+export const unreadableAmong = (hashes: Hashes): number[] =>
+  Object.keys(hashes)
+    .map(Number)
+    .filter((block) => hashes[block] === unreadableHash);
+
 /** The leader recognizes this text in reports, also in those of other releases, so it must not change. */
 export const damageMessage = 'data on its disk has changed without a write. Check that disk';
 
-/** The blocks in which any of the copies differ, in order. */
+/** The blocks in which any of the copies differ, in order. An unreadable block equals no other. */
 export function differingBlocks(copies: readonly Hashes[]): number[] {
   const written = new Set(copies.flatMap((hashes) => Object.keys(hashes).map(Number)));
   return [...written]
-    .filter((block) => copies.some((hashes) => hashes[block] !== copies[0]?.[block]))
+    .filter((block) => copies.some((hashes) => differ(hashes[block], copies[0]?.[block])))
     .sort((a, b) => a - b);
 }
+
+const differ = (a: string | undefined, b: string | undefined): boolean => a !== b || a === unreadableHash;
 
 export interface Survey {
   /** The primary comes first. */
@@ -68,26 +127,39 @@ export function judgeSurvey({ members, witnesses, skipped, bytesIn }: Survey): {
   const differing = differingBlocks(members.map(({ value }) => value)).filter((block) => !skipped.has(block));
   const outvoted = new Set<string>();
   const undecided: number[] = [];
+  const contested: number[] = [];
   for (const block of differing) {
-    const ballots = members.map((member) => ({ ...member, value: member.value[block] }));
+    const ballots = members
+      .map((member) => ({ ...member, value: member.value[block] }))
+      .filter(({ value }) => value !== unreadableHash);
+    if (ballots.every(({ value }) => value === ballots[0]?.value)) continue;
+    contested.push(block);
     // A new copy is all zeros, which says nothing about the block.
-    const heard = witnesses.map((hashes) => ({ node: '', value: hashes[block], abstains: !(block in hashes) }));
+    const heard = witnesses.map(({ [block]: value }) => ({
+      node: '',
+      value,
+      abstains: value === undefined || value === unreadableHash,
+    }));
     const winner = majorityOf(ballots) ?? majorityOf([...ballots, ...heard]);
     if (winner === undefined) undecided.push(block);
     else for (const { node, value } of ballots) if (value !== winner.value) outvoted.add(node);
   }
   const [primary, ...others] = members;
   const skippedBytes = sizeOf([...skipped]);
+  const unreadable = members
+    .map(({ node, value }) => [node, unreadableAmong(value)] as const)
+    .filter(([, blocks]) => blocks.length > 0);
   return {
     verdict: {
       outvoted: [...outvoted].sort(),
       undecidedBytes: sizeOf(undecided),
-      blocks: differing.slice(0, replicatedLimits.repairBlocksMax + 1),
+      blocks: contested.slice(0, replicatedLimits.repairBlocksMax + 1),
       savedIn: null,
+      ...(unreadable.length > 0 && { unreadable: Object.fromEntries(unreadable) }),
     },
     results: others.map(({ node, value }) => ({
       node,
-      differingBytes: sizeOf(differing.filter((block) => value[block] !== primary?.value[block])),
+      differingBytes: sizeOf(differing.filter((block) => differ(value[block], primary?.value[block]))),
       skippedBytes,
     })),
   };

@@ -5,14 +5,15 @@ import type { Tick } from '../../../../cluster/objects/records/volumes/replicate
 import type { StoreTarget, WriterStatus } from '../../../../cluster/ports/replicated-storage.ts';
 import { sendRequest } from './network.ts';
 import type { StorageFabric, StorageHost } from './network.ts';
-import { flushFile, writeBlock } from './store.ts';
+import { badSector, coldBlock, flushFile, writeBlock } from './store.ts';
 import type { Store } from './store.ts';
 
 export type DiskRequest =
   | { readonly type: 'write'; readonly block: number; readonly value: number }
   | { readonly type: 'flush' }
   | { readonly type: 'tick'; readonly tick: Tick }
-  | { readonly type: 'read' };
+  /** Programs leave the cold blocks alone, so a bad sector there holds up only a read of the `whole` volume. */
+  | { readonly type: 'read'; readonly whole?: boolean };
 
 /** A read gives all blocks. Null is an I/O error. */
 export type DiskAnswer = readonly number[] | null;
@@ -72,6 +73,7 @@ export function startWriter(
         writeThrough,
         isDurable: request.type === 'write' ? writeThrough : request.type !== 'read',
         isWanted: () => isAlive,
+        isDropped: (store) => request.type === 'read' && failsRead(store, request.whole === true),
         perform: (store) => perform(store, request, writeThrough),
         done(result) {
           if (failedNodes.size > 0) return;
@@ -132,6 +134,13 @@ export function startWriter(
       drains.clear();
     },
   };
+}
+
+/** Like QEMU, a store only logs that its disk has failed a read. */
+function failsRead(store: Store, isWhole: boolean): boolean {
+  const fails = store.file.blocks.some((value, block) => value === badSector && (isWhole || block < coldBlock));
+  store.hasReadError ||= fails;
+  return fails;
 }
 
 function perform(store: Store, request: DiskRequest, writeThrough: boolean): readonly number[] {

@@ -127,6 +127,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
       case 'resync':
       case 'compare':
       case 'vote':
+      case 'scan':
       case 'probe':
       case 'greet':
         return transfer({ fabric, host: engine, volume: call.volume, reply }, call);
@@ -169,7 +170,8 @@ export function createSimEngine(options: EngineOptions): SimEngine {
               lastSerial: store.file.lastSerial,
               tick: store.tick,
               hasMoved: store.host !== options.hostIP(),
-              progress: [],
+              progress: store.survey ? [{ target: null, percent: store.survey.percent }] : [],
+              ...(store.hasReadError === true && { hasReadError: true }),
               ...(store.writeThroughProblem && { writeThroughProblem: store.writeThroughProblem }),
             },
       writer: writer === undefined ? null : { ...writer.status(), syncsNeedlessly: front?.syncingWriter === writer },
@@ -214,6 +216,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
         offersWriteThrough,
         writeThroughProblem: isRefused ? "QEMU can't sync each write" : null,
         published: null,
+        survey: null,
         tick: store.file.tick,
       });
     } else if (call.call === 'unmark') {
@@ -336,6 +339,8 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     statusOf,
     hostIP: options.hostIP,
     faults: { 'bad-disk': 0, 'slow-disk': 0, paused: 0, isolated: 0 },
+    hashMs: 0,
+    hasRoomToSave: () => freeBytes() >= blockBytes,
     isInstalled: true,
     use: { usedBytes: 2 ** 20, availableBytes: 2 ** 29, inodesUsed: 12, inodesFree: 65_524 },
     diskBytes: 2 ** 44,
@@ -367,7 +372,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
       for (const { front, pods } of devices.values()) if (front.path === path) pods.add(pod);
     },
     mountedAt: (path) => [...devices.values()].find(({ front }) => front.path === path)?.fileSystem,
-    read: (volume, done) => devices.get(volume)?.front.submit({ type: 'read' }, done),
+    read: (volume, done) => devices.get(volume)?.front.submit({ type: 'read', whole: true }, done),
     kill(part, only) {
       for (const volume of engine.volumes().filter((each) => each === (only ?? each))) {
         if (part === 'store') stores.delete(volume);

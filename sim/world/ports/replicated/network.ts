@@ -9,6 +9,10 @@ export interface StorageHost {
   readonly name: string;
   readonly stores: Map<string, Store>;
   hostIP(): string;
+  /** How long it takes to read the whole of a copy at full speed. */
+  hashMs: number;
+  /** Whether its disk has room for the blocks that a vote saves. */
+  hasRoomToSave(): boolean;
   /** The faults in force, by how many there are of each. */
   readonly faults: Record<'bad-disk' | 'slow-disk' | 'paused' | 'isolated', number>;
 }
@@ -22,8 +26,8 @@ export interface StorageFabric {
   passes(from: string, to: string): boolean;
   /** By volume: the damage to its file system, and whether `e2fsck -p` would mend it. */
   readonly damaged: Map<string, 'slightly' | 'badly'>;
-  /** Hears of each block that a resync or a vote is about to overwrite. */
-  overwrites(volume: string, file: CopyFile, block: number, value: number): void;
+  /** Hears of each block that a resync or a vote is about to overwrite. `isSaved`: its contents have been kept. */
+  overwrites(volume: string, file: CopyFile, block: number, value: number, isSaved?: boolean): void;
 }
 
 export interface StoreRequest<T> {
@@ -37,6 +41,8 @@ export interface StoreRequest<T> {
   readonly writeThrough?: boolean;
   /** False once the sender has died or given up. */
   isWanted(): boolean;
+  /** The store closes the connection instead of answering, so the sender tries again. */
+  isDropped?(store: Store): boolean;
   /** Runs at the store. */
   perform(store: Store): T;
   done(result: T | 'error'): void;
@@ -64,6 +70,7 @@ export function sendRequest<T>(fabric: StorageFabric, request: StoreRequest<T>):
       store.key === key &&
       (store.offersWriteThrough || request.writeThrough !== true);
     if (host === undefined || !isServed || !isReachable(fabric, from, host)) return fabric.later(retryMs, arrive);
+    if (request.isDropped?.(store) === true) return fabric.later(retryMs, arrive);
     const result = host.faults['bad-disk'] > 0 ? 'error' : request.perform(store);
     const isSlow = (): boolean => request.isDurable === true && host.faults['slow-disk'] > 0;
     const doneAtMs = isSlow() ? fabric.nowMs() + slowMs : 0;
@@ -88,7 +95,11 @@ export interface TransferContext {
 /** One request of a transfer, which fails if it gets an error or no answer. */
 export function ask<T>(
   { fabric, host, volume, reply }: TransferContext,
-  { target, key }: { readonly target: StoreTarget; readonly key: string },
+  {
+    target,
+    key,
+    isDurable = false,
+  }: { readonly target: StoreTarget; readonly key: string; readonly isDurable?: boolean },
   timeoutMs: number,
   isAlive: () => boolean,
   perform: (store: Store) => T,
@@ -105,6 +116,7 @@ export function ask<T>(
     volume,
     target,
     key,
+    isDurable,
     perform,
     isWanted: () => isOpen && isAlive(),
     done(result) {

@@ -2,6 +2,7 @@
 // filled it. Writes are volatile until they are flushed, and marks live only as long as their store.
 
 import type { Tick } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { unreadableHash } from '../../../../cluster/objects/records/volumes/volume-votes.ts';
 import type { Hashes } from '../../../../cluster/objects/records/volumes/volume-votes.ts';
 import type { Random } from '../../../../cluster/random.ts';
 
@@ -17,6 +18,9 @@ export const dataBlocks: readonly number[] = allBlocks.slice(1, coldBlock);
 export const contentsText = (blocks: readonly number[]): string => dataBlocks.map((at) => blocks[at] ?? 0).join();
 /** Damage is negative, and no two cases are alike. */
 export const isDamage = (value: number | undefined): boolean => (value ?? 0) < 0;
+
+/** The damage of a bad sector. A read of the block fails until it is written again. */
+export const badSector = -1e9;
 
 export interface CopyFile {
   /** What a read returns. */
@@ -44,6 +48,9 @@ export interface Store {
   readonly host: string;
   /** The file's tick at the store's start or last fence. */
   tick: Tick;
+  hasReadError?: boolean;
+  /** The hashing that the next publication waits for. */
+  survey?: { percent: number } | null;
   published: { readonly changed?: readonly number[]; readonly hashes?: Hashes } | null;
 }
 
@@ -56,8 +63,14 @@ export const newCopyFile = (sizeBytes: number): CopyFile => ({
   isRolledBack: false,
 });
 
-export const hashesOf = ({ blocks }: CopyFile): Hashes =>
-  Object.fromEntries(blocks.flatMap((value, block) => (value === 0 ? [] : [[block, String(value)]])));
+export function hashesOf({ blocks }: CopyFile, only?: readonly number[]): Hashes {
+  const hashes: Record<number, string> = {};
+  for (const [block, value] of blocks.entries()) {
+    if (value !== 0 && (only?.includes(block) ?? true))
+      hashes[block] = value === badSector ? unreadableHash : String(value);
+  }
+  return hashes;
+}
 
 export function writeBlock({ file, marks }: Store, block: number, value: number): void {
   file.blocks[block] = value;

@@ -1,11 +1,19 @@
 // The simulated comparison and vote. They decide as the real ones do, and send one request at a time, so that faults
 // can interrupt them.
 
-import { decideBlock, differingBlocks, judgeSurvey } from '../../../../cluster/objects/records/volumes/volume-votes.ts';
+import {
+  decideBlock,
+  differingBlocks,
+  judgeSurvey,
+  lostWriteMessage,
+  unreadableHash,
+  verdictOf,
+} from '../../../../cluster/objects/records/volumes/volume-votes.ts';
+import type { Ballot, BlockOutcome } from '../../../../cluster/objects/records/volumes/volume-votes.ts';
 import type { CompareCall, Electorate, StoreTarget, VoteCall } from '../../../../cluster/ports/replicated-storage.ts';
 import { ask } from './network.ts';
 import type { TransferContext } from './network.ts';
-import { blockBytes, flushFile, writeBlock } from './store.ts';
+import { badSector, blockBytes, flushFile, writeBlock } from './store.ts';
 import type { Store } from './store.ts';
 
 const stallMs = 10_000;
@@ -55,42 +63,72 @@ export function compare(context: TransferContext, own: Store, call: CompareCall,
 }
 
 export function vote(context: TransferContext, own: Store, call: VoteCall, recent: readonly number[]): void {
-  const { fabric, volume, reply } = context;
+  const { fabric, host, volume, reply } = context;
   const round = roundsOf(context, own, call, call.targets);
-  const outvoted = new Set<string>();
-  let undecidedBytes = 0;
+  const outcomes: BlockOutcome[] = [];
+  let published: readonly Store['published'][] = [];
 
-  function finish(): void {
-    const savedIn = call.blocks !== null || call.isFinal ? `/saved/${own.export}` : null;
-    reply({ ok: true, verdict: { outvoted: [...outvoted].sort(), undecidedBytes, blocks: [], savedIn } });
+  const ballotsOn = (block: number, values: readonly number[]): Ballot<number>[] =>
+    [call.node, ...call.targets.map(({ node }) => node)].map((node, at) => ({
+      node,
+      value: values[at] ?? 0,
+      abstains: call.abstaining.includes(node),
+      isUnreadable: published[at]?.hashes?.[block] === unreadableHash,
+      hasRestarted: call.repairs?.restarted.includes(node) === true,
+    }));
+
+  function count(block: number, ballots: readonly Ballot<number>[], next: () => void): void {
+    const surprise = ballots.find(({ value, isUnreadable }) => value === badSector && !isUnreadable);
+    if (surprise !== undefined) return reply({ ok: false, node: surprise.node, message: 'input/output error' });
+    const bad = ballots.filter(({ isUnreadable }) => isUnreadable).map(({ node }) => node);
+    if (call.onlyUnreadable === true && bad.length === 0) return next();
+    const isRecent =
+      recent.includes(block) || (bad.length > 0 && published.some((each) => each?.changed?.includes(block)));
+    const { winner, isUndecided, unreadable } = decideBlock(ballots, { isRecent, isFinal: call.isFinal });
+    if (unreadable === 'recent-write') return reply({ ok: false, node: call.node, message: lostWriteMessage });
+    const contents = unreadable === 'everywhere' && call.repairs?.zeroed.includes(block) ? 0 : winner?.value;
+    const losers = ballots
+      .filter(({ value, isUnreadable }) => contents !== undefined && !isUnreadable && value !== contents)
+      .map(({ node }) => node);
+    const isSaved = losers.length > 0 && (call.blocks !== null || isUndecided);
+    if (isSaved && !host.hasRoomToSave()) return reply({ ok: false, message: 'no space left on device' });
+    outcomes.push({
+      block,
+      isSaved,
+      outvoted: isUndecided || isRecent ? [] : losers,
+      undecidedBytes: isUndecided ? blockBytes : 0,
+      rewritten: contents === undefined ? [] : bad,
+      unreadable: contents === undefined ? bad : [],
+    });
+    round((store) => {
+      if (contents === undefined || store.file.blocks[block] === contents) return;
+      fabric.overwrites(volume, store.file, block, contents, isSaved);
+      writeBlock(store, block, contents);
+    }, next);
   }
 
   function decide([block, ...rest]: readonly number[]): void {
-    if (block === undefined) return round(({ file }) => flushFile(file), finish);
+    if (block === undefined) {
+      const verdict = verdictOf(outcomes, `/saved/${own.export}`);
+      return round(
+        ({ file }) => flushFile(file),
+        () => reply({ ok: true, verdict }),
+      );
+    }
     round(
-      ({ file }, node) => ({ node, value: file.blocks[block] ?? 0, abstains: call.abstaining.includes(node) }),
-      (ballots) => {
-        const isRecent = recent.includes(block);
-        const { winner, isUndecided } = decideBlock(ballots, { isRecent, isFinal: call.isFinal });
-        if (isUndecided) undecidedBytes += blockBytes;
-        const mend = (store: Store, node: string): void => {
-          if (winner === undefined || store.file.blocks[block] === winner.value) return;
-          if (!isUndecided && !isRecent) outvoted.add(node);
-          fabric.overwrites(volume, store.file, block, winner.value);
-          writeBlock(store, block, winner.value);
-        };
-        round(mend, () => decide(rest));
-      },
+      ({ file }) => file.blocks[block] ?? 0,
+      (values) => count(block, ballotsOn(block, values), () => decide(rest)),
     );
   }
 
-  if (call.blocks !== null) return decide(call.blocks);
+  if (call.blocks !== null && call.repairs === undefined) return decide(call.blocks);
   round(
-    ({ published }) => published,
+    (store) => store.published,
     (found) => {
-      const hashes = found.flatMap((published) => (published?.hashes === undefined ? [] : [published.hashes]));
+      published = found;
+      const hashes = found.flatMap((each) => (each?.hashes === undefined ? [] : [each.hashes]));
       if (hashes.length < found.length) reply(unpublished);
-      else decide(differingBlocks(hashes));
+      else decide(call.blocks ?? differingBlocks(hashes));
     },
   );
 }

@@ -22,6 +22,7 @@ import type {
 import { withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
 import { withFault } from './reports.ts';
+import { blocksToRewrite, withoutAgreement, withUnreadableCompared } from './unreadable.ts';
 
 export function requestComparison(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   if (!facts.checksCopies) facts.reviewAfter(replicatedLimits.provisionRetryMs);
@@ -73,7 +74,7 @@ export function finishComparison(record: VolumeRecord, facts: VolumeFacts): Volu
   const verdict = finding?.id === comparisonRun(record) ? finding.verdict : null;
   if (!verdict) return { ...record, comparison: { ...comparison, state: 'done', results } };
   return {
-    ...withVerdict(record, verdict),
+    ...withVerdict(withUnreadableCompared(record, comparison, verdict), verdict),
     comparison: { ...comparison, state: 'done', results, verdict },
     scrubAtMs: facts.wallMs + replicatedLimits.scrubIntervalMs,
     ...(comparison.origin !== 'resync' && { overruled: null }),
@@ -102,20 +103,23 @@ function withVerdict(record: VolumeRecord, { outvoted, undecidedBytes, blocks }:
     if (undecidedBytes === 0 && !outvoted.includes(copy.node)) return { ...copy, suspect: null };
     // Writes would wait too long for a repair, so the copy is resynced in the background instead.
     if (isWidespread && hasSoundMember)
-      return { ...copy, suspect: 'damaged', inSync: false, session: null, base: null };
+      return { ...withoutAgreement(copy), suspect: 'damaged', inSync: false, session: null, base: null };
     if (copy.suspect === 'copied') return copy;
     return { ...copy, suspect: mayBeRepaired ? 'damaged' : 'disputed' };
   });
   return { ...next, damagedBlocks: mayBeRepaired ? blocks : [] };
 }
 
-/** Lets a learner be overwritten once it has had its say, and the primary is the best source. */
+/**
+ * Lets a learner be overwritten once it has had its say, and the primary is the best source. That resync may erase
+ * blocks of the learner, which is then no earlier state of the volume.
+ */
 export function releaseTieBreakers(record: VolumeRecord): VolumeRecord {
   const members = writeSet(record);
-  if (hasBetterSource(record)) return record;
+  if (hasBetterSource(record) || blocksToRewrite(record, members).length > 0) return record;
   return withCopies(record, (copy) =>
     copy.session?.isWitness === true && (wasCompared(record, copy) || members.some(isDamaged))
-      ? { ...copy, session: { ...copy.session, isWitness: false } }
+      ? { ...withoutAgreement(copy), session: { ...copy.session, isWitness: false } }
       : copy,
   );
 }

@@ -201,6 +201,7 @@ function factsOf(
     syncsAfterWrite: supports(state, 'sync-after-write'),
     countsDaemonTime: supports(state, 'lan-write-through'),
     hasLastingSnapshots: supports(state, 'lasting-snapshots'),
+    repairsBlocks: supports(state, 'block-repairs'),
     isCopyingPoint: () => isCopyingPoint(state, claim),
     wallMs: nowWallMs,
     redundancy:

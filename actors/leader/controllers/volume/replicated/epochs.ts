@@ -5,6 +5,7 @@
 
 import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
 import {
+  copyOn,
   hasMark,
   inSyncSet,
   isChecked,
@@ -17,10 +18,12 @@ import type {
   VolumeRecord,
   Vote,
 } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { unionOf } from '../../../../../cluster/objects/records/volumes/unreadable-blocks.ts';
 import { canRepair, hasBetterSource } from './comparison.ts';
 import { isCutFrom } from './cut-off.ts';
-import { hasSoundLearner, isUsable, rankedBy, withCopies } from './facts.ts';
+import { failuresOf, hasSounderLearner, isUsable, rankedBy, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
+import { agreeingAt, blocksToRewrite, blocksToZero } from './unreadable.ts';
 import { isUnverified } from './votes.ts';
 import { hasOlderStores, mayWriteThrough } from './write-mode.ts';
 import { crowdingOf } from './spread.ts';
@@ -112,8 +115,8 @@ export function planEpoch(before: VolumeRecord, record: VolumeRecord, facts: Vol
       primary,
     }));
   // If the others keep failing, the primary may be the one that is cut off, so each gets its turn.
-  const isStuck =
-    !isOpen(record) && !hasSoundLearner(record) && inSyncSet(record).some(({ fault }) => (fault?.count ?? 0) >= 2);
+  const mostFailures = Math.max(0, ...inSyncSet(record).map(failuresOf));
+  const isStuck = !isOpen(record) && mostFailures >= 2 && !hasSounderLearner(record, mostFailures);
   const failures = record.copies.reduce((sum, { fault }) => sum + (fault?.count ?? 0), 0);
   const turn = plans[Math.floor(failures / 2) % plans.length]?.primary;
   const [best] = rankedBy(plans, ({ primary, members, vote }) => [
@@ -150,11 +153,14 @@ function planWith(
     for (const { node } of inSync) members.set(node, 'none');
     return { primary, members, vote: { blocks: null, isFinal: false } };
   }
-  const repairs = canRepair(
-    record,
-    inSync.filter(({ node }) => members.has(node)),
-  );
-  return { primary, members, vote: repairs ? { blocks: record.damagedBlocks ?? [], isFinal: false } : null };
+  const voters = inSync.filter(({ node }) => members.has(node));
+  return { primary, members, vote: repairAmong(record, voters, blocksToZero(record, usable)) };
+}
+
+function repairAmong(record: VolumeRecord, voters: readonly Copy[], zeroed: readonly number[]): Vote | null {
+  const unreadable = unionOf(blocksToRewrite(record, voters), zeroed);
+  if (canRepair(record, voters)) return { blocks: unionOf(record.damagedBlocks ?? [], unreadable), isFinal: false };
+  return unreadable.length === 0 ? null : { blocks: unreadable, isFinal: false, onlyUnreadable: true };
 }
 
 /** How the copy can be made equal to the primary while writes wait; null if it has to learn in the background first. */
@@ -227,14 +233,28 @@ export function withNextMark(record: VolumeRecord): VolumeRecord {
 }
 
 /** The members agree outside what they have tracked since the latest mark. */
-export const withCheckpoint = (record: VolumeRecord): VolumeRecord => ({
-  ...withCopies(record, (copy) => (copy.role === 'member' ? { ...copy, base: record.mark } : copy)),
-  checkpoint: record.mark,
-});
+export function withCheckpoint(record: VolumeRecord): VolumeRecord {
+  const { mark, repairsBlocks } = record;
+  const next = withCopies(record, (copy) =>
+    copy.role === 'member' ? { ...(repairsBlocks ? agreeingAt(copy, mark) : copy), base: mark } : copy,
+  );
+  return { ...next, checkpoint: mark };
+}
+
+/**
+ * A primary that has restarted has lost the marks of the copies that this epoch leaves behind. But those still have
+ * every synced write, and no file system relies on any other, so the epoch's own mark can take their place.
+ */
+function withAgreementsRenewed(record: VolumeRecord): VolumeRecord {
+  if (copyOn(record, record.primary)?.base !== null) return record;
+  return withCopies(record, (copy) =>
+    copy.inSync && copy.agreed ? { ...copy, agreed: { ...copy.agreed, since: record.mark } } : copy,
+  );
+}
 
 /** The only step that adds to the in-sync set, and the one that lets a writer run. */
 export function openEpoch(record: VolumeRecord): VolumeRecord {
-  const next = withCopies(withCheckpoint(record), (copy) =>
+  const next = withCopies(withCheckpoint(withAgreementsRenewed(record)), (copy) =>
     copy.role === 'member' ? { ...copy, inSync: true, restarted: false, caughtUp: null } : { ...copy, inSync: false },
   );
   return {

@@ -6,6 +6,7 @@ import type { VolumeRecord } from '../../../../../cluster/objects/records/volume
 import type { PersistentVolume } from '../../../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject } from '../../../../../cluster/objects/types.ts';
 import { silentPortsText } from '../../../../../cluster/objects/records/volumes/volume-reach.ts';
+import { unreadableOn } from '../../../../../cluster/objects/records/volumes/unreadable-blocks.ts';
 import { suspicions, unconfirmedText } from '../../../../../cluster/state/volumes/replicated-volumes.ts';
 import type { Note } from '../../controller.ts';
 import { noteOf } from '../../pod-creation.ts';
@@ -28,6 +29,7 @@ export function changeNotes(subject: KubeObject, before: VolumeRecord, after: Vo
     ...mountNotes(subject, before, after),
     ...copyNotes(subject, before, after),
     ...suspicionNotes(subject, before, after),
+    ...sectorNotes(subject, before, after),
     ...(overruled && overruled !== before.overruled ? [warningOf(subject, 'CopyOverruled', overruled)] : []),
   ];
 }
@@ -51,6 +53,16 @@ function suspicionNotes(subject: KubeObject, before: VolumeRecord, after: Volume
       return warningOf(subject, 'CopySuspect', `The copy on node ${node} is suspect: ${suspicions[suspect]}`);
     if (verdict?.outvoted.includes(node) !== true) return [];
     return noteOf(subject, 'CopyRepaired', `The copy on node ${node} was made equal to the others${saved}`);
+  });
+}
+
+function sectorNotes(subject: KubeObject, before: VolumeRecord, after: VolumeRecord): readonly Note[] {
+  return after.copies.flatMap((copy): Note | readonly Note[] => {
+    const old = copyOn(before, copy.node);
+    if (unreadableOn(copy).length > unreadableOn(old).length)
+      return warningOf(subject, 'CopyUnreadable', `The copy on node ${copy.node} has unreadable sectors`);
+    if ((copy.rewrittenBlocks ?? 0) <= (old?.rewrittenBlocks ?? 0)) return [];
+    return noteOf(subject, 'CopyRepaired', `Unreadable sectors of the copy on node ${copy.node} were rewritten`);
   });
 }
 

@@ -21,6 +21,8 @@ export interface VolumeFacts {
   readonly countsDaemonTime?: boolean;
   /** Whether the cluster's feature level lets snapshots outlast an epoch. */
   readonly hasLastingSnapshots?: boolean;
+  /** Whether the cluster's feature level lets single blocks be unreadable, and be repaired. */
+  readonly repairsBlocks?: boolean;
   /** Whether a restore point's snapshot of it is still being copied. Growing would lose that for good. */
   isCopyingPoint?(): boolean;
   readonly wallMs: number;
@@ -93,9 +95,11 @@ export const isUsable = ({ node, run, report, fault }: Copy, facts: VolumeFacts)
   report.problem === null &&
   fault?.waiting !== true;
 
-/** Whether a copy that has not failed is being resynced. Retrying one that has would interrupt that. */
-export const hasSoundLearner = ({ copies }: VolumeRecord): boolean =>
-  copies.some(({ role, session, fault }) => role === 'learner' && session !== null && fault === null);
+/** Whether a copy with fewer failures than these is being resynced. Retrying a worse one would interrupt that. */
+export const hasSounderLearner = ({ copies }: VolumeRecord, failures: number): boolean =>
+  copies.some((copy) => copy.role === 'learner' && copy.session !== null && failuresOf(copy) < failures);
+
+export const failuresOf = ({ fault }: Copy): number => fault?.count ?? 0;
 
 export const withCopies = (record: VolumeRecord, change: (copy: Copy) => Copy): VolumeRecord => ({
   ...record,

@@ -10,10 +10,12 @@ import {
   writeSet,
 } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Copy, Session, VolumeRecord } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { hasBadSectors } from '../../../../../cluster/objects/records/volumes/unreadable-blocks.ts';
 import { sharedCheckpoint } from './epochs.ts';
-import { isUsable, withCopies } from './facts.ts';
+import { failuresOf, isUsable, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
 import { transferTo } from './reports.ts';
+import { afterFullResync } from './unreadable.ts';
 
 /** Takes in the passes that have finished. */
 export function advanceLearners(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
@@ -31,7 +33,7 @@ export function advanceLearners(record: VolumeRecord, facts: VolumeFacts): Volum
       !isOpen(record);
     isNamed ||= !isReady;
     return {
-      ...copy,
+      ...(copy.session.resync === 'hashes' ? afterFullResync(copy, transfer.rewrittenBlocks) : copy),
       ...(isChecked(record) && { suspect: suspicionAfter(record, copy) }),
       caughtUp: passMark(copy.session),
       session: isReady ? null : sessionOf(record, copy, serial, 'caughtUp', pass),
@@ -59,13 +61,19 @@ export function startLearners(record: VolumeRecord, facts: VolumeFacts): VolumeR
   if (starting.length === 0) return record;
   const next = withCopies(record, (copy) => {
     if (!starting.includes(copy)) return copy;
-    const resync = copy.caughtUp === null ? (sharedCheckpoint(primary, copy) ?? 'hashes') : 'caughtUp';
+    const resync = firstResync(primary, copy);
     // Otherwise a damaged block of the primary would reach the learner, and outvote the good one.
     const breaksTie = isChecked(record) && resync === 'hashes' && writeSet(record).length > 1;
     const session = { ...sessionOf(record, copy, serial, resync, 0), ...(breaksTie && { isWitness: true }) };
     return { ...copy, role: 'learner', session };
   });
   return { ...next, serial };
+}
+
+function firstResync(primary: Copy, copy: Copy): Session['resync'] {
+  // A copy whose repair keeps failing must prove that it can read all of its blocks before it holds up writes again.
+  if (hasBadSectors(copy) && failuresOf(copy) >= 2) return 'hashes';
+  return copy.caughtUp === null ? (sharedCheckpoint(primary, copy) ?? 'hashes') : 'caughtUp';
 }
 
 /** The position tells apart the sessions that one review starts. */

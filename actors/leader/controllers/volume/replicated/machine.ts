@@ -42,6 +42,7 @@ import { advanceLearners, startLearners } from './learners.ts';
 import { retire, reviewPlacement } from './placement.ts';
 import { withRecoveries } from './recovery.ts';
 import { absorbReports, transferTo, withFault } from './reports.ts';
+import { withoutSettledBlocks, withRepairsAllowed } from './unreadable.ts';
 import { absenceOf, closeVote, isDeadlocked, isVoteOver, withFinalVote } from './votes.ts';
 import type { Absence } from './votes.ts';
 import { reviewWriteMode } from './write-mode.ts';
@@ -51,10 +52,12 @@ export function reviewVolume(before: VolumeRecord, facts: VolumeFacts): VolumeRe
   if (before.phase === 'deleted') return withoutDeparted(before, facts);
   const steps = [
     withRecoveries,
+    withRepairsAllowed,
     absorbReports,
     withTimeouts,
     finishComparison,
     advanceLearners,
+    withoutSettledBlocks,
     withDamage,
     reviewReach,
     reviewAttachment,

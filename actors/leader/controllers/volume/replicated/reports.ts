@@ -10,20 +10,25 @@ import type {
 } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { damageMessage } from '../../../../../cluster/objects/records/volumes/volume-votes.ts';
 import { backoffMs } from '../../../../core/backoff.ts';
-import { hasSoundLearner, withCopies } from './facts.ts';
+import { hasSounderLearner, isUsable, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
+import { mayHaveSource, withoutAgreement, withoutSource, withUnreadableFound } from './unreadable.ts';
 import { outcomeOfVote, withoutRolledBack } from './votes.ts';
 
 export function absorbReports(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
-  const current = withoutRolledBack(withStoreRuns(withNewerData(record)));
+  const transfers = record.copies.flatMap((copy) => transferTo(record, copy) ?? []);
+  const current = withoutRolledBack(withStoreRuns(withNewerData(withUnreadableFound(record, transfers))));
   return withCopies(current, (copy) => {
-    const failure = failureOf(current, copy);
+    const failure = failureOf(current, copy, facts);
     if (failure?.message === damageMessage)
       return withFault({ ...copy, suspect: copy.suspect ?? 'damaged' }, damageMessage);
     if (failure !== null) return withFault(copy, failure.message, failure.isUnreachable);
     const hasVoteFailed = copy.node === current.primary && Boolean(outcomeOfVote(current)?.failure);
-    if (hasVoteFailed || transferTo(current, copy)?.outcome === 'failed')
-      return { ...copy, session: null, role: copy.role === 'member' ? 'member' : 'idle' };
+    const transfer = transferTo(current, copy);
+    if (hasVoteFailed || transfer?.outcome === 'failed') {
+      const stopped: Copy = { ...copy, session: null, role: copy.role === 'member' ? 'member' : 'idle' };
+      return transfer?.unreadable !== undefined && !copy.inSync ? withoutSource(current, stopped) : stopped;
+    }
     return withFaultAged(current, isComplaintMoot(current, copy, facts) ? withoutComplaint(copy) : copy, facts);
   });
 }
@@ -80,8 +85,9 @@ function withStoreRun(record: VolumeRecord, copy: Copy): Copy {
   // It took a later mark than it remembers, so its disk has been rolled back.
   const isRolledBack =
     store.lastMark < record.checkpoint && record.copies.some((other) => other !== copy && other.inSync);
+  const hasLostAgreement = isRolledBack && copy.inSync;
   return {
-    ...copy,
+    ...(hasLostAgreement || store.lastMark < (copy.agreed?.base ?? 0) ? withoutAgreement(copy) : copy),
     run: store.run,
     inSync: copy.inSync && !isRolledBack,
     restarted: !record.identical && record.attachment !== null,
@@ -105,7 +111,7 @@ function withNewerData(record: VolumeRecord): VolumeRecord {
   const mark = markOf(newest);
   return {
     ...withCopies(record, (copy) => ({
-      ...copy,
+      ...withoutAgreement(copy),
       inSync: copy === newest,
       base: null,
       caughtUp: null,
@@ -119,13 +125,13 @@ function withNewerData(record: VolumeRecord): VolumeRecord {
   };
 }
 
-function failureOf(record: VolumeRecord, copy: Copy): CopyFailure | null {
+function failureOf(record: VolumeRecord, copy: Copy, facts: VolumeFacts): CopyFailure | null {
   if (copy.session === null) return null;
   if (copy.report?.problem) return copy.report.problem;
   const seen = record.attachment?.report;
   const byWriter =
     seen?.epoch === record.epoch && copy.role === 'member' && seen.faults.find(({ node }) => node === copy.node);
-  if (byWriter) return byWriter;
+  if (byWriter && (byWriter.isSlow !== true || hasEnoughQuickCopies(record, facts))) return byWriter;
   const inVote = outcomeOfVote(record)?.failure;
   if (inVote?.node === copy.node) return inVote;
   const blame = copy.node === record.primary ? 'source' : 'target';
@@ -133,6 +139,13 @@ function failureOf(record: VolumeRecord, copy: Copy): CopyFailure | null {
     .map((each) => transferTo(record, each))
     .find((each) => each?.outcome === 'failed' && each.blame === blame);
   return failed?.outcome === 'failed' ? failed : null;
+}
+
+/** Slow writes are better than none. */
+function hasEnoughQuickCopies(record: VolumeRecord, facts: VolumeFacts): boolean {
+  const blamed = record.attachment?.report?.faults.map(({ node }) => node) ?? [];
+  const quick = writeSet(record).filter((copy) => isUsable(copy, facts) && !blamed.includes(copy.node));
+  return quick.length >= record.requiredCopies;
 }
 
 function withFaultAged(record: VolumeRecord, copy: Copy, facts: VolumeFacts): Copy {
@@ -145,7 +158,9 @@ function withFaultAged(record: VolumeRecord, copy: Copy, facts: VolumeFacts): Co
       facts.hasWaited(`${id} works`, replicatedLimits.forgiveAfterMs);
     return isForgiven ? { ...copy, fault: null } : copy;
   }
-  if (fault.count >= replicatedLimits.faultsMax && hasSoundLearner(record)) return copy;
+  if (fault.lacksSource === true)
+    return mayHaveSource(record, copy, facts) ? { ...copy, fault: { ...fault, waiting: false } } : copy;
+  if (fault.count >= replicatedLimits.faultsMax && hasSounderLearner(record, fault.count)) return copy;
   const limitMs = isOpen(record) ? replicatedLimits.faultBackoffMsMax : replicatedLimits.blockedBackoffMsMax;
   const waitMs = backoffMs(fault.count, replicatedLimits.faultBackoffMsMin, limitMs);
   return facts.hasWaited(`${id} failed ${fault.count}`, waitMs)

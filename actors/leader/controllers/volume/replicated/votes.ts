@@ -2,10 +2,17 @@
 // majority. The primary holds the vote itself, block by block, while the epoch is `comparing`.
 
 import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
-import { copyOn, inSyncSet, voteId, voters } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
+import {
+  copyOn,
+  inSyncSet,
+  needsBallots,
+  voteId,
+  voters,
+} from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Copy, Finding, VolumeRecord } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { isUsable, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
+import { withoutAgreement, withUnreadableVoted } from './unreadable.ts';
 
 /** Its store has restarted since a writer could last run, so its disk may have been rolled back meanwhile. */
 export const isUnverified = (record: VolumeRecord, { inSync, base }: Copy): boolean =>
@@ -23,7 +30,7 @@ export function withoutRolledBack(record: VolumeRecord): VolumeRecord {
   const newest = Math.max(0, ...inSyncSet(record).map(ticksOf));
   return withCopies(record, (copy) => {
     const isBehind = isUnverified(record, copy) && Boolean(copy.report?.store) && ticksOf(copy) < newest - 1;
-    return isBehind ? { ...copy, inSync: false, session: null } : copy;
+    return isBehind ? { ...withoutAgreement(copy), inSync: false, session: null } : copy;
   });
 }
 
@@ -49,7 +56,7 @@ export function isVoteOver(record: VolumeRecord, absence: Absence): boolean {
   const { vote } = record;
   const primary = copyOn(record, record.primary);
   const isUnchecked = primary !== undefined && isUnverified(record, primary);
-  if (voters(record).length < 2) return !isUnchecked || absence === 'none' || absence === 'long';
+  if (!needsBallots(record)) return !isUnchecked || absence === 'none' || absence === 'long';
   const verdict = outcomeOfVote(record)?.verdict;
   if (!vote || !verdict) return false;
   if (vote.blocks !== null) return true;
@@ -70,9 +77,12 @@ export const withFinalVote = (record: VolumeRecord): VolumeRecord => ({
   vote: { blocks: null, isFinal: true },
 });
 
-export function closeVote(record: VolumeRecord): VolumeRecord {
-  const verdict = outcomeOfVote(record)?.verdict;
-  if (!verdict) return { ...record, vote: null };
+export function closeVote(given: VolumeRecord): VolumeRecord {
+  const verdict = outcomeOfVote(given)?.verdict;
+  if (!verdict) return { ...given, vote: null };
+  const record = withUnreadableVoted(given, verdict);
+  // Such a vote has not looked at what made any copy suspect.
+  if (record.vote?.onlyUnreadable === true) return { ...record, vote: null };
   const { undecidedBytes, savedIn } = verdict;
   const isFinal = record.vote?.isFinal === true;
   const voted = voters(record);
