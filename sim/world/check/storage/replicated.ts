@@ -391,7 +391,7 @@ export function createReplicationCheck(
       const voters = filesAtHand(file, circumstancesOf(volume));
       const seconder = voters.find((other) => other.file !== file && isGood(other.file));
       const damaged = voters.filter((other) => isDamage(other.file.blocks[block]));
-      if (seconder === undefined || damaged.length > 1) return;
+      if (seconder === undefined || damaged.length > 1) return excuse('damage-without-majority');
       if (block !== coldBlock && ledgerOf(volume).rewritten.has(block)) return excuse('damage-among-recent-writes');
       report(
         'good-copies-win',

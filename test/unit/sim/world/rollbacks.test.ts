@@ -79,6 +79,7 @@ function afterDamage({ key, waitedMs = 60_000, reachableMs = 0, behind = '' }) {
     filesOf: () => files,
     reachableMs: () => reachableMs,
     nowMs: () => waitedMs,
+    excuse: (name) => verdicts.push(name),
   });
   check.overwrites('v', files[1].file, coldBlock, -1);
   return verdicts;
@@ -94,7 +95,7 @@ for (const [what, options, isWrong] of [
   ['is absent from a rebuild', { waitedMs: 1_000, behind: 'b' }, false],
 ]) {
   test(`damage ${isWrong ? 'must not' : 'may'} spread if a second good copy ${what}`, () =>
-    assert.equal(afterDamage(options), isWrong ? ['good-copies-win'] : []));
+    assert.equal(afterDamage(options), [isWrong ? 'good-copies-win' : 'damage-without-majority']));
 }
 
 test('a crash puts only its own node out of reach', () => {

@@ -1,0 +1,46 @@
+// Deliberate bugs that the dense test must find: the swarm's, and some that only this test reaches.
+
+import type { Mutant } from '../../sim/swarm/mutants/mutant.ts';
+import { volumeMutants } from '../../sim/swarm/mutants/volumes.ts';
+
+const leader = 'actors/leader/controllers/volume/replicated';
+const agent = 'actors/agents/replicated';
+
+export const denseMutants: readonly Pick<Mutant, 'name' | 'edits'>[] = [
+  ...volumeMutants,
+  {
+    name: 'stale-copy-is-trusted',
+    edits: [
+      {
+        file: `${agent}/primary-tasks.ts`,
+        find: "currentSince: resync === 'caughtUp' ? copy.caughtUp : mark,",
+        replace: 'currentSince: checkpointMark(record.checkpoint),',
+      },
+    ],
+  },
+  {
+    name: 'zeros-unasked',
+    edits: [
+      {
+        file: `${agent}/primary-tasks.ts`,
+        find: 'zeroed: copy.inSync ? [] : (record.acceptedLoss ?? []),',
+        replace: 'zeroed: [...Array(16).keys()],',
+      },
+    ],
+  },
+  {
+    name: 'failed-repair-is-repeated',
+    edits: [{ file: `${leader}/unreadable.ts`, find: 'copies.length > 1 && !(hasSameVoters', replace: '!(false' }],
+  },
+  {
+    name: 'slow-copy-stays',
+    edits: [{ file: `${agent}/slow-copies.ts`, find: 'return hasSpare &&', replace: 'return false &&' }],
+  },
+  {
+    name: 'stale-copy-is-salvaged',
+    edits: [
+      { file: 'actors/member/serving/salvage-requests.ts', find: 'if (isStale &&', replace: 'if (false &&' },
+      { file: 'actors/member/serving/salvage-requests.ts', find: 'if (isBlank &&', replace: 'if (false &&' },
+    ],
+  },
+];

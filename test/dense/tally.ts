@@ -1,0 +1,49 @@
+// The checks of the dense test, the exceptions to them, and how often runs have met each.
+
+export const checks = {
+  'synced-writes-survive': 'the pod and its snapshots read no older data than was synced or read, and no zeros instead',
+  'last-version-survives': 'Shoal never silently destroys the last good version of a block',
+  'good-copies-win': 'rot overwrites no good copy while a good one takes writes',
+  'copies-are-equal': 'an epoch opens on copies that differ only by damage',
+  'writes-resume': 'writes resume while enough good disks are left',
+  'copies-heal': 'after the faults, every copy is in sync, has the requested size, and can read all of its blocks',
+  'losses-are-quiet': 'a block that no copy can give causes no epochs while the owner decides',
+  'salvage-has-data': 'a copy without a file system is not salvaged beside a good one',
+} as const;
+
+/** Those marked with * are for lack of stored hashes. */
+export const exceptions = {
+  'rot-was-read': 'reads are not checked, so the pod or a snapshot read a rotten block',
+  'rot-copied-unchecked': '* a resync took rot from a primary that had no second copy to be compared with',
+  'rot-copied-despite-comparison': '* rot reached a copy after the comparison, or after one that had no majority',
+  'rot-among-recent-writes': "the primary's recent writes win unchecked",
+  'rot-won-vote': '* copies that had taken rot from each other outvoted a good one',
+  'saved-by-vote': 'the good block lost a vote, and was saved',
+  'rot-stays-disputed': '* the copies differ without a majority, and say so',
+  'good-copy-deleted': '* a stale copy was deleted while every current one held rot',
+  'loss-accepted': 'the owner gave up a block that no disk held any more',
+  'loss-accepted-despite-stale-copy': '* the owner gave up a block that a stale copy held, which Shoal could not prove',
+  'unsynced-write-undone': 'a bad sector was rewritten with the last synced write, after a later one had been read',
+  'rolled-back-copy-alone': 'an epoch opened on rolled-back disks while the others were away',
+  'salvaged-stale-copy': 'after a recovery, the owner had only a stale copy to start from',
+  'last-current-copy-away': 'the only current copy was on the node whose fault never ends',
+} as const;
+
+export type Check = keyof typeof checks;
+export type Exception = keyof typeof exceptions;
+
+export interface Tally {
+  /** How often each check has had something to judge. */
+  readonly judged: Partial<Record<Check, number>>;
+  readonly excepted: Partial<Record<Exception, number>>;
+  /** Epochs, votes and the like. */
+  readonly work: Record<string, number>;
+}
+
+export const newTally = (): Tally => ({ judged: {}, excepted: {}, work: {} });
+
+export function count<Name extends string>(counts: Partial<Record<Name, number>>, name: Name): void {
+  counts[name] = (counts[name] ?? 0) + 1;
+}
+
+export const idleChecks = ({ judged }: Tally): string[] => Object.keys(checks).filter((check) => !(check in judged));

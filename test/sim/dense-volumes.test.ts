@@ -1,0 +1,36 @@
+// A few seeds of the dense test of replicated volumes, and proof that its checks can fail.
+
+import { spawnSync } from 'node:child_process';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { patchedSources } from '../../sim/swarm/mutants/mutant.ts';
+import { denseMutants } from '../dense/mutants.ts';
+
+const dense = (flags: string) =>
+  spawnSync(process.execPath, ['--max-semi-space-size=64', 'test/dense/main.ts', ...flags.split(' ')], {
+    encoding: 'utf8',
+  });
+
+test('every shape passes every theme, and every check has something to judge', () => {
+  const { status, stdout, stderr } = dense('--seeds 2..4');
+  assert.is(status, 0, stdout + stderr);
+  assert.not.match(stdout, 'had nothing to judge');
+});
+
+test('every mutant still fits the sources', () => {
+  for (const mutant of denseMutants) assert.not.throws(() => patchedSources(mutant), mutant.name);
+});
+
+for (const [mutant, flags, check] of [
+  ['survivors-not-resynced', '--shape three --theme wipe', 'copies-are-equal'],
+  ['stale-copy-is-trusted', '--shape witness --theme sector', 'synced-writes-survive'],
+  ['zeros-unasked', '--shape witness --theme sector', '(synced-writes-survive|last-version-survives)'],
+  ['slow-copy-stays', '--shape three --theme lasting', 'writes-resume'],
+]) {
+  test(`the mutant ${mutant} is caught`, () => {
+    const { stdout, stderr } = dense(`--mutant ${mutant} --seeds 1..60 ${flags}`);
+    assert.match(stdout + stderr, new RegExp(`^FAILED .*: ${check}: `));
+  });
+}
+
+test.run();
