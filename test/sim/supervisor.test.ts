@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { cpSync, existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -14,6 +14,7 @@ import { runScenario } from '../../sim/index.ts';
 import { requireSupervisor } from '../../sim/programs/linux/computer.ts';
 import { launchSupervisor } from '../../sim/programs/linux/launcher.ts';
 import { sides } from '../../sim/programs/protocol/mailbox.ts';
+import { outcomesOf } from '../../sim/programs/protocol/outcomes.ts';
 import { beforeAll } from '../before-all.ts';
 import { until } from '../until.ts';
 
@@ -126,8 +127,21 @@ testWith(['cppcheck', 'clang-format-14'])('its sources are formatted, and the li
 
 onLinux("calls give Linux's answers, on a volume and in the root", async () => {
   const { lines, warnings } = await run(['python3 /app/calls.py', 'cd /tmp; python3 /app/calls.py']);
-  assert.equal([lines, warnings], [['19 cases', '19 cases'], []]);
+  assert.equal([lines, warnings], [['21 cases', '21 cases'], []]);
 });
+
+testWith(['python3', 'ip'], process.getuid?.() === 0 ? '' : 'the comparison with Linux needs root')(
+  'Linux itself gives the answers that those cases expect',
+  () => {
+    // Every user must be able to reach the folder. The network has no uplink.
+    const folder = mkdtempSync(join(tmpdir(), 'shoal-calls-'));
+    const script = 'chmod 755 .; ip link set lo up; ip route add default dev lo; /usr/bin/python3 "$0" 2>&1';
+    const command = ['--net', '--ipc', 'sh', '-ec', script, resolve('test/sim/supervisor/calls.py')];
+    const { stdout } = spawnSync('unshare', command, { cwd: folder, encoding: 'utf8' });
+    rmSync(folder, { recursive: true });
+    assert.is(stdout, '21 cases\n');
+  },
+);
 
 onLinux('bad pointers and lengths fail only the call', async () => {
   assert.match((await run(['cd /tmp; /app/awkward arguments'])).lines.join(), /^\d{3,} faults$/);
@@ -155,6 +169,32 @@ else: print('kept up')`);
   assert.equal((await run([script])).lines, ['overtaken']);
   assert.equal((await run([script], { outcomes: 'calm' })).lines, ['kept up']);
 });
+
+onLinux('stalls take at most half of the time, however many calls a program makes', async () => {
+  const script = python(`
+start = time.monotonic()
+for _ in range(20000): os.getuid()
+print(time.monotonic() - start)`);
+  // The calls themselves take 40 ms, and this seed would stall for 3 s.
+  const seed = [1, 3, 5, 7, 9].find((each) => outcomesOf(each).stallOdds === 100);
+  const seconds = Number((await run([script], {}, seed)).lines[0]);
+  assert.ok(seconds > 0.2 && seconds < 1.3, `${seconds} s`);
+});
+
+onLinux(
+  'the clock hurries for a loop that computes between its readings, but not for one that only reads',
+  async () => {
+    const script = python(`
+def rounds(work):
+  time.sleep(0.01)
+  count, end = 0, time.monotonic() + 0.1
+  while time.monotonic() < end: count += 1; work()
+  return count
+print(rounds(lambda: sum(range(2000))) < 300, rounds(int) > 10000)`);
+    const [first, second] = [await run([script], { outcomes: 'calm' }), await run([script], { outcomes: 'calm' })];
+    assert.equal([first.lines, first.trace], [['True True'], second.trace]);
+  },
+);
 
 onLinux('a crash loses no write, and a power cut only those that were not synced', async () => {
   const writes = python(`
@@ -247,6 +287,22 @@ time.sleep(2); pages[2:3] = b't'; pages.close(); time.sleep(99)`);
   assert.equal(lines, ['new', 'Xet']);
 });
 
+onLinux("two containers share a database in SQLite's WAL mode, and lose no update", async () => {
+  const counts = python(`
+import sqlite3
+database = sqlite3.connect('db', isolation_level=None)
+for _ in range(100): database.execute('update counter set n = n + 1'); time.sleep(0.002)
+time.sleep(3)
+print(*database.execute('select n from counter').fetchone(), *database.execute('pragma integrity_check').fetchone())`);
+  const creates = python(`
+import sqlite3
+sqlite3.connect('new').executescript('pragma journal_mode=wal; create table counter as select 0 as n').connection.close()`);
+  const { lines } = await run([`${creates}; mv new db; ${counts}`, `until [ -e db ]; do sleep 0.05; done; ${counts}`], {
+    duration: '15s',
+  });
+  assert.equal(lines, ['200 ok', '200 ok']);
+});
+
 onLinux('an endless loop ends a run in its last second too, but a loop that is released does not', async () => {
   const outcomeOf = (script) => run([script], { duration: '1s' }).then(({ passed }) => passed, String);
   assert.match(await outcomeOf('sleep 0.7; /app/awkward spin'), 'computes for ever');
@@ -326,6 +382,25 @@ except TimeoutError: print(round(time.time() - start))`);
     faults: [{ at: '2s', isolate: 'pod server' }],
   });
   assert.equal(lines, ['2', '4']);
+});
+
+onLinux('data stops flowing while only its acknowledgements are cut off, and none is lost', async () => {
+  const sends = python(`
+time.sleep(1); s = socket.create_connection(('server', 80))
+for _ in range(60): s.send(b'.'); time.sleep(0.1)`);
+  const hears = python(`
+s = socket.create_server(('', 80)).accept()[0]; times = []
+while data := s.recv(99): times += [time.monotonic()] * len(data)
+print(len(times), max(b - a for a, b in zip(times, times[1:])) > 2.5)`);
+  const metadata = { name: 'server', labels: { app: 'server' } };
+  const spec = { selector: metadata.labels, ports: [{ port: 80 }] };
+  const service = { apiVersion: 'v1', kind: 'Service', metadata, spec };
+  const { lines } = await run([], {
+    duration: '14s',
+    manifests: [...scenarioOf([sends]).manifests, { ...scenarioOf([hears]).manifests[0], metadata }, service],
+    faults: [{ at: '3s', isolate: 'pod server', direction: 'out', for: '3s' }],
+  });
+  assert.equal(lines, ['60 True']);
 });
 
 onLinux('a program that outgrows a limit ends the run', async () => {

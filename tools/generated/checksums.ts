@@ -34,9 +34,14 @@ export function checksumsOf(generator: string): Record<string, string> {
   return Object.fromEntries(files.map((file) => [file, createHash('sha256').update(textOf(file)).digest('hex')]));
 }
 
-/** The versions of what `build.sh` runs. */
-export function installedCompilers(): string {
-  const programs = ['gcc', 'ld', 'aarch64-linux-gnu-gcc', 'aarch64-linux-gnu-ld'];
+/** What each generator's `build.sh` runs. `ldd` stands for the C library, whose headers the supervisor includes. */
+export const compilersOf: Readonly<Record<string, readonly string[]>> = {
+  programs: ['gcc', 'ld', 'aarch64-linux-gnu-gcc', 'aarch64-linux-gnu-ld'],
+  supervisor: ['gcc', 'g++', 'ld', 'ldd'],
+};
+
+export function installedCompilers(generator: string = 'programs'): string {
+  const programs = compilersOf[generator] ?? [];
   const versionOf = (program: string): string =>
     spawnSync(program, ['--version'], { encoding: 'utf8' }).stdout?.split('\n')[0] ?? `no ${program}`;
   return [process.arch, ...programs.map(versionOf)].join('; ');

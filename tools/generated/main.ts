@@ -3,7 +3,7 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { checksumsOf, generators, installedCompilers, readRecord, recordFile } from './checksums.ts';
+import { checksumsOf, compilersOf, generators, installedCompilers, readRecord, recordFile } from './checksums.ts';
 
 process.chdir(join(import.meta.dirname, '..', '..'));
 
@@ -12,5 +12,5 @@ if (!Object.hasOwn(generators, name)) {
   console.error(`no generator is named "${name}"; there are: ${Object.keys(generators).join(', ')}`);
   process.exit(2);
 }
-const generation = { ...(name === 'programs' && { compilers: installedCompilers() }), sha256: checksumsOf(name) };
+const generation = { ...(name in compilersOf && { compilers: installedCompilers(name) }), sha256: checksumsOf(name) };
 writeFileSync(recordFile, `${JSON.stringify({ ...readRecord(), [name]: generation }, null, 2)}\n`);

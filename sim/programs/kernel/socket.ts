@@ -36,8 +36,11 @@ interface Segment {
   bytes: number;
 }
 
+const firstResendMs = 200;
 /** Fifteen resends take a quarter of an hour. */
-const resendPausesMs = Array.from({ length: 15 }, (_, count) => Math.min(120_000, 200 * 2 ** count));
+const resendPausesMs = Array.from({ length: 15 }, (_, count) => Math.min(120_000, firstResendMs * 2 ** count));
+/** Linux sends this many segments before it needs an acknowledgement, and only until its first resend. */
+const unacknowledgedMax = 10;
 /** As libuv sets them. */
 const keepAliveProbes = 10;
 const keepAlivePauseSeconds = 1;
@@ -78,6 +81,8 @@ export class Socket {
   readonly #receiver: Receiver;
   readonly #outbox: Segment[] = [];
   #hasSentEnd = false;
+  /** The segments that have arrived while the way back was cut, and the time of the first. */
+  #unacknowledged: { count: number; readonly sinceMs: number } | undefined;
   #timeoutMs = Infinity;
   #keepAlive: SimTask | undefined;
   #awaitsRoom: ((error: string | null) => void) | undefined;
@@ -222,6 +227,7 @@ export class Socket {
     if (this.#failsToReach(peer) || (isRefused && peer.#failsToReach(this)))
       return this.#resend(segment, peer, resends);
     if (isRefused) return this.#resetBy(peer);
+    if (!this.#fitsIntoWindow(segment, peer)) return this.#resend(segment, peer, resends);
     this.#outbox.shift();
     const [next] = this.#outbox;
     // Pieces keep a distance, so that the program reads them one by one.
@@ -231,6 +237,21 @@ export class Socket {
     else if (content === 'EOF') peer.#receiver.ended(content);
     else peer.abort(content);
     if (segment.bytes > 0 && !next?.bytes && !peer.end.isKubelet) this.end.onDelivered?.();
+  }
+
+  /** Counts the segment if it fits. A cut of only the way back stops the acknowledgements, and soon the sender. */
+  #fitsIntoWindow({ content }: Segment, peer: Socket): boolean {
+    const kernel = this.#kernel;
+    if (content === 'ECONNRESET' || kernel.outcomes.followsRelease08) return true;
+    if (!pathBetween(kernel, peer.end, this.end).isCut) {
+      this.#unacknowledged = undefined;
+      return true;
+    }
+    this.#unacknowledged ??= { count: 0, sinceMs: kernel.nowMs() };
+    const { count, sinceMs } = this.#unacknowledged;
+    if (count >= unacknowledgedMax || kernel.nowMs() - sinceMs >= firstResendMs) return false;
+    this.#unacknowledged.count += 1;
+    return true;
   }
 
   #resend(segment: Segment, peer: Socket, resends: number): void {

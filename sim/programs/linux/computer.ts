@@ -9,7 +9,9 @@ import { imageOfOneFile } from '../images/sources.ts';
 import { supervisorProgram } from '../supervisor/binary.ts';
 
 const checkMsMax = 60_000;
-const inContainer = 'In a container, start that with --privileged';
+const inContainer =
+  'A container needs `--security-opt seccomp=unconfined --security-opt systempaths=unconfined`, ' +
+  'and where AppArmor is on, `--security-opt apparmor=unconfined`';
 
 /** By the first word of the supervisor's answer. */
 const remedies: Readonly<Record<string, string>> = {
@@ -19,6 +21,7 @@ const remedies: Readonly<Record<string, string>> = {
   mounts:
     'It needs Linux 5.12 or later, and mounts in a user namespace. On Ubuntu, run ' +
     `\`sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0\`. ${inContainer}`,
+  proc: `It needs to mount /proc, which Linux refuses while parts of that are masked. ${inContainer}`,
   ptrace: `It needs ptrace. Run \`sudo sysctl kernel.yama.ptrace_scope=1\`, and don't trace Shoal itself. ${inContainer}`,
 };
 const startRemedy =

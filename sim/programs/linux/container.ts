@@ -57,7 +57,11 @@ const spinSlackMs = 100;
 /** Returns a function that starts one container. */
 export function linuxContainers(parts: KernelParts, setup: LinuxSetup): (plan: ContainerPlan) => Container {
   const { kernel, network, disks } = parts;
-  const all = { ...parts, datagrams: createDatagrams(kernel, network), sharedMemory: createSharedMemory(disks) };
+  const all = {
+    ...parts,
+    datagrams: createDatagrams(kernel, network, setup.isAsUnderDocker === true),
+    sharedMemory: createSharedMemory(disks),
+  };
   network.serveOnNodes(dnsPort, (node, client) => acceptDnsConnection(kernel, node, client.ip));
   return (plan) => startContainer(all, setup, plan);
 }
@@ -109,7 +113,7 @@ function startContainer(parts: LinuxParts, setup: LinuxSetup, plan: ContainerPla
   const { process, files, end, system } = base;
   const commands = createCommands(kernel, process);
   const volumes = createVolumeCopies(kernel, process, files, mounts);
-  const udp = datagrams.socketsOf(process, end);
+  const udp = datagrams.socketsOf(process, end, (text) => plan.report('note', text));
   const { pods } = kernel.world;
   const source = { pod: spec.pod, container: spec.name, node: machine.name };
   const own: ContainerCalls = {

@@ -15,7 +15,11 @@ import type { DatagramCalls } from './messages.ts';
 
 export interface Datagrams {
   listens(ip: string): boolean;
-  socketsOf(process: Process, end: Endpoint): { calls: DatagramCalls; close(id: number): void; closeAll(): void };
+  socketsOf(
+    process: Process,
+    end: Endpoint,
+    note: (text: string) => void,
+  ): { calls: DatagramCalls; close(id: number): void; closeAll(): void };
 }
 
 interface DatagramSocket extends Address {
@@ -34,9 +38,20 @@ const loopbackMs = 0.05;
 
 const keyOf = ({ ip, port }: Address): string => `${ip}:${port}`;
 
-export function createDatagrams(kernel: KernelWorld, network: Network): Datagrams {
+/** A multicast address, or that of a broadcast. */
+function isGroup(ip: string): boolean {
+  const firstByte = Number.parseInt(ip, 10);
+  return (firstByte >= 224 && firstByte < 240) || ip === '255.255.255.255';
+}
+
+/**
+ * With `isOneBridge`, datagrams for a group reach every pod, as in a Docker network. In a cluster they stay on the
+ * node, because the pod network routes between nodes.
+ */
+export function createDatagrams(kernel: KernelWorld, network: Network, isOneBridge: boolean): Datagrams {
   const route = createRouter(kernel, 'UDP');
   const ports = new PortTable<DatagramSocket>();
+  const allSockets = new Set<DatagramSocket>();
 
   function travel(from: Endpoint, to: Endpoint, arrive: () => void): void {
     if (from.ip === to.ip) kernel.after(loopbackMs, arrive);
@@ -53,6 +68,20 @@ export function createDatagrams(kernel: KernelWorld, network: Network): Datagram
 
   function refuse(socket: DatagramSocket): void {
     if (hasRoom(socket)) socket.process.post(['ended', socket.id, 'ECONNREFUSED']);
+  }
+
+  /** Each supervisor knows which groups its programs have joined. */
+  function sendToGroup(sender: DatagramSocket, group: Address, data: Uint8Array, loopsBack: boolean): void {
+    const from = sender.end;
+    for (const receiver of allSockets) {
+      const to = receiver.end;
+      const isReached = to.ip === from.ip ? loopsBack : isOneBridge || to.machine === from.machine;
+      if (!isReached || ports.find(to.ip, group) !== receiver) continue;
+      travel(from, to, () => {
+        if (!isAllowed(from, to, group.port, 'UDP') || !hasRoom(receiver)) return;
+        receiver.process.post(['datagram', receiver.id, from.ip, sender.port, data, group.ip]);
+      });
+    }
   }
 
   function send(sender: DatagramSocket, wanted: Address, data: Uint8Array): void {
@@ -81,20 +110,27 @@ export function createDatagrams(kernel: KernelWorld, network: Network): Datagram
 
   return {
     listens: (ip) => ports.hasAny(ip),
-    socketsOf(process, end) {
+    socketsOf(process, end, note) {
       const sockets = new Map<number, { readonly socket: DatagramSocket; close(): void }>();
       function close(id: number): void {
-        sockets.get(id)?.close();
+        const bound = sockets.get(id);
+        if (bound === undefined) return;
+        bound.close();
+        allSockets.delete(bound.socket);
         sockets.delete(id);
       }
       const calls: DatagramCalls = {
         bindDatagrams(id, ip, port) {
           const socket = { id, ip, port, process, end, choice: end.random.u32(), flows: new Map() };
           sockets.set(id, { socket, close: ports.bind(end.ip, socket, socket).close });
+          allSockets.add(socket);
         },
-        sendDatagram(id, ip, port, data) {
+        sendDatagram(id, ip, port, data, loopsBack) {
           const socket = sockets.get(id)?.socket;
-          if (socket !== undefined) send(socket, { ip, port }, data);
+          if (socket === undefined) return;
+          if (!isGroup(ip)) return send(socket, { ip, port }, data);
+          if (!isOneBridge) note('sends multicast or broadcast datagrams, which in a cluster reach only its own node');
+          sendToGroup(socket, { ip, port }, data, Boolean(loopsBack));
         },
       };
       return { calls, close, closeAll: () => sockets.keys().forEach(close) };

@@ -83,5 +83,6 @@ export interface KeptLayerCalls {
 
 export interface DatagramCalls {
   bindDatagrams(socket: number, ip: string, port: number): void;
-  sendDatagram(socket: number, ip: string, port: number, data: Uint8Array): void;
+  /** `loopsBack` says whether a datagram for a group reaches the sender's own pod too. */
+  sendDatagram(socket: number, ip: string, port: number, data: Uint8Array, loopsBack: number): void;
 }

@@ -6,6 +6,7 @@
 #include <sys/un.h>
 
 #include "calls/locks.h"
+#include "files/inodes.h"
 #include "tracer.h"
 
 /** With the smallest send buffer, this much unread data keeps a socket from being writable. */
@@ -96,12 +97,15 @@ void VirtualFile::takeOver(Descriptor &descriptor) {
   int smallest = 0;
   setsockopt(descriptor.copy, SOL_SOCKET, SO_SNDBUF, &smallest, sizeof smallest);
   ownEnd = connectToSupervisor(descriptor.copy);
+  device = descriptor.status.st_dev;
   inode = descriptor.status.st_ino;
   virtualFiles[inode] = this;
   connectedFiles[inode] = descriptor.file;
   epoll_event event{EPOLLHUP, {.u64 = inode}};
   must(epoll_ctl(virtualFileClosures(), EPOLL_CTL_ADD, ownEnd, &event), "watch a socket");
 }
+
+ino_t VirtualFile::shownInode() const { return inode ? shownInodeNumber({device, inode}) : 0; }
 
 void VirtualFile::installAt(Thread &thread, int fd) {
   bool closesOnExec = runCall(thread, SYS_fcntl, {fd, F_GETFD}) & FD_CLOEXEC;

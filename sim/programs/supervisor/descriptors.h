@@ -51,10 +51,14 @@ class VirtualFile : public std::enable_shared_from_this<VirtualFile> {
   void hangUp();
 
  protected:
+  /** As /proc shows it. 0 until the program has a descriptor. */
+  ino_t shownInode() const;
+
   bool isWritable = true;
 
  private:
   Fd ownEnd;
+  dev_t device = 0;
   ino_t inode = 0;
 };
 

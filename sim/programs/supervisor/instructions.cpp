@@ -36,6 +36,26 @@ struct CpuidAnswer {
 constexpr std::array<CpuidAnswer, 4> shownCaches{
     {{0x121, 0x1c0003f, 63}, {0x122, 0x1c0003f, 63}, {0x143, 0x3c0003f, 1023}, {0x163, 0x3c0003f, 8191}}};
 
+/** The same caches, in the older format that is a list of codes. */
+constexpr CpuidAnswer shownCacheDescriptors{0x7d302c01, 0xe4};
+
+/** What a program asks CPUID for. */
+enum CpuidLeaf : unsigned {
+  featuresLeaf = 1,
+  cacheDescriptorsLeaf = 2,
+  cachesLeaf = 4,
+  powerManagementLeaf = 6,
+  extendedFeaturesLeaf = 7,
+  topologyLeaf = 0xb,
+  addressTranslationLeaf = 0x18,
+  coreTypeLeaf = 0x1a,
+  newerTopologyLeaf = 0x1f,
+  amdCoreIdLeaf = 0x8000001e,
+  amdTopologyLeaf = 0x80000026,
+};
+/** The features' EBX has the number of the current core in its top byte. */
+constexpr unsigned coreNumberBits = 0xff000000;
+
 /** This CPU, without what tells its cores apart, and without random numbers and transactions. */
 static CpuidAnswer askCpu(unsigned leaf, unsigned subleaf) {
   CpuidAnswer answer;
@@ -43,23 +63,23 @@ static CpuidAnswer askCpu(unsigned leaf, unsigned subleaf) {
   __cpuid_count(leaf, subleaf, answer.eax, answer.ebx, answer.ecx, answer.edx);
   syscall(SYS_arch_prctl, ARCH_SET_CPUID, 0);
   switch (leaf) {
-    case 1:
-      answer.ebx &= 0xffffff;
+    case featuresLeaf:
+      answer.ebx &= ~coreNumberBits;
       answer.ecx &= ~bit_RDRND;
       break;
-    case 2: return {0x7d302c01, 0xe4};
-    case 4: return subleaf < shownCaches.size() ? shownCaches[subleaf] : CpuidAnswer{};
-    case 7:
+    case cacheDescriptorsLeaf: return shownCacheDescriptors;
+    case cachesLeaf: return subleaf < shownCaches.size() ? shownCaches[subleaf] : CpuidAnswer{};
+    case extendedFeaturesLeaf:
       answer.ebx &= ~(bit_RDSEED | bit_RTM | bit_HLE);
       answer.ecx &= ~(bit_RDPID | bit_WAITPKG);
       break;
-    case 0xb:
-    case 0x1f: answer.edx = 0; break;
-    case 6:
-    case 0x18:
-    case 0x1a:
-    case 0x8000001e:
-    case 0x80000026: return {};
+    case topologyLeaf:
+    case newerTopologyLeaf: answer.edx = 0; break;
+    case powerManagementLeaf:
+    case addressTranslationLeaf:
+    case coreTypeLeaf:
+    case amdCoreIdLeaf:
+    case amdTopologyLeaf: return {};
   }
   return answer;
 }

@@ -1,4 +1,8 @@
 // The link to the simulated kernel: the protocol of ../protocol/, in frames on standard input.
+//
+// Each exchange costs two context switches, so a message that needs no answer is a notice, and waits for the next call.
+// Work that takes simulated time, such as a sync or a connect, is a request: the notice carries a number, and a later
+// turn begins with the event `done` for it. Every answer also brings the kernel's clocks.
 #pragma once
 
 #include "base.h"

@@ -87,9 +87,11 @@ static bool dropCapabilities() {
   return prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0;
 }
 
+constexpr char mountingProc[] = "mount /proc";
+
 /** In the new child. Returns what it could not do, if anything. */
 static const char *confineSelf(bool isFirst) {
-  if (isFirst && !mountProc()) return "mount /proc";
+  if (isFirst && !mountProc()) return mountingProc;
   if (chdir(setup.workingFolder.c_str()) != 0 && chdir("/") != 0) return "enter the working directory";
   if (setsid() < 0 || close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC) != 0) return "detach a process";
   umask(Inherited().creationMask);
@@ -127,6 +129,7 @@ static void reportLaunchFailure(int failures, const vector<string> &command, con
   LaunchFailure failure{};
   if (read(failures, &failure, sizeof failure) != sizeof failure) return;
   errno = failure.error;
+  if (kernel::checkedFeature && failure.action == mountingProc) kernel::checkedFeature = "proc";
   if (failure.action) must(-1, failure.action);
   print(STDERR_FILENO, formatted("exec %s: %s\n", command.empty() ? "" : command[0].c_str(), strerror(failure.error)));
 }

@@ -1,5 +1,17 @@
 // Runs one container of Linux programs for the simulated kernel. See docs/internals/supervisor.md.
 // With --check, it only finds out whether this computer allows that.
+//
+// The supervisor and the simulated kernel take turns, and so only one container of the whole simulation runs at a time.
+// A turn goes like this:
+//
+//   1. The kernel answers the last `wait` with the simulated time and the events since: data on a socket, a finished
+//      sync, a signal, or another container's changes to a volume.
+//   2. The supervisor applies those events, which may wake threads.
+//   3. It runs threads until all are parked, or until they are a millisecond ahead of the kernel (scheduler.h).
+//   4. It hands over what other containers may see, such as locks and stores to mapped files.
+//   5. It calls `wait` with the time of its next timer. The kernel then runs the rest of the world.
+//
+// Whatever a program can observe follows from the seed and from these events. That is why a run repeats.
 
 #include <glob.h>
 #include <sched.h>

@@ -6,15 +6,19 @@
 #include "descriptors.h"
 #include "dispatch.h"
 #include "setup.h"
+#include "timed-loops.h"
 #include "trace.h"
 
 constexpr Nanoseconds callTime = 2 * microsecond;
+/** How far threads may run ahead of the kernel's clock before the turn ends. It bounds how late they see an event. */
 constexpr Nanoseconds leadMax = millisecond;
 /** A thread that could go on gives way at one call in this many. */
 constexpr int switchOdds = 16;
 /** While threads are ready, descriptors are polled only once in this many switches. */
 constexpr int switchesPerPoll = 8;
 constexpr int stallDoublings = 6;
+/** A container that has been quiet may stall for this long in a row. */
+constexpr Nanoseconds stallCreditMax = 500 * millisecond;
 
 /** Returns false if the thread is parked. */
 static bool serveCall(Thread &thread) {
@@ -29,6 +33,7 @@ static bool serveCall(Thread &thread) {
   traceCall(thread, result);
   if (result != passThrough) setResult(thread, result);
   if (thread.registers.orig_rax != SYS_sched_yield) thread.yields = 0;
+  noteCallInTimedLoop(thread);
   thread.wait = {};
   makeUnready(thread);
   if (result == passThrough || (urgentThreads.empty() && !thread.process->isStopped)) return true;
@@ -38,16 +43,33 @@ static bool serveCall(Thread &thread) {
 }
 
 /**
+ * Stalls are drawn per call, so without a bound a start with a million calls would take minutes. The container earns
+ * credit for half of the time that passes. A stall needs some credit but may overdraw it, so long ones stay as likely.
+ */
+static bool spendStallCredit(Nanoseconds length) {
+  static Nanoseconds credit = stallCreditMax;
+  static Nanoseconds earnedUntil;
+  Nanoseconds elapsed = now() - std::exchange(earnedUntil, now());
+  credit = std::min(stallCreditMax, credit + elapsed / 2);
+  if (credit <= 0) return false;
+  credit -= length;
+  return true;
+}
+
+/**
  * Linux may take the CPU from a thread for long enough that others finish whole transactions. As in outcomes.ts, a
  * stall takes 1 to 64 ms, and each doubling is equally likely. A signal ends it early.
  */
 static bool maybeStall(Thread &thread) {
   if (setup.stallOdds == 0 || scheduleRandom.next() % setup.stallOdds != 0) return false;
   Nanoseconds shortest = millisecond << scheduleRandom.next() % stallDoublings;
-  thread.wait.until = now() + shortest + scheduleRandom.next() % shortest;
+  Nanoseconds length = shortest + scheduleRandom.next() % shortest;
+  if (!spendStallCredit(length)) return false;
+  thread.wait.until = now() + length;
   return true;
 }
 
+/** Runs the thread from call to call, until it parks, stalls or is drawn to give way. */
 static void runThread(Thread &thread) {
   makeUnready(thread);
   thread.wait = {};
@@ -82,6 +104,7 @@ static Nanoseconds wakeSleepers() {
   return next;
 }
 
+/** Virtual files show their readiness on real sockets, so one poll covers them and the real pipes alike. */
 static void wakeByDescriptors() {
   vector<pollfd> polled{{virtualFileClosures(), POLLIN, 0}};
   vector<Thread *> owners{nullptr};

@@ -111,6 +111,14 @@ struct Wait {
   bool isForOtherProcess = false;
 };
 
+/** See timed-loops.h. */
+struct TimedLoop {
+  Nanoseconds endsAt = 0;
+  /** How often the thread has yielded for its readings of the clock, since its last timed loop. */
+  unsigned long yields = 0;
+  bool isSampleDue = false;
+};
+
 struct Thread {
   /** Where ptrace holds it: outside any call, or before or after the real kernel's part of one. */
   enum class Position { InProgram, CallEntry, CallExit };
@@ -137,6 +145,7 @@ struct Thread {
   /** How often in a row it has yielded, and has been found in a waiting loop. */
   int yields = 0;
   int spins = 0;
+  TimedLoop timedLoop;
   bool mayHaveSignal = true;
   bool isReady = false;
   bool awaitsVfork = false;

@@ -8,6 +8,7 @@
 #include "crashes.h"
 #include "instructions.h"
 #include "launch.h"
+#include "timed-loops.h"
 #include "watchdog.h"
 
 constexpr int syscallStop = SIGTRAP | 0x80;
@@ -135,6 +136,7 @@ static Thread &adoptChild(const Thread &creator) {
 bool runToNextCall(Thread &thread) {
   thread.position = Thread::Position::InProgram;
   clockPage->readings = 0;
+  resumeTimedLoop(thread);
   noteProgress();
   for (int signal = 0;;) {
     int status = step(thread, PTRACE_CONT, std::exchange(signal, 0));

@@ -1,4 +1,8 @@
 // Drives threads with ptrace. At most one of them runs, so whatever the real kernel does happens in a fixed order.
+//
+// A seccomp filter lets harmless calls through, and stops a thread at the entry of any other. The supervisor then has
+// three choices. It can let the call go on, skip it and set its result, or have the thread make other real calls in its
+// place (`runCall`). The last way opens files and sockets in the program's own table of descriptors.
 #pragma once
 
 #include <sys/ptrace.h>

@@ -1,4 +1,8 @@
 // Looks at the container ten times a real second. Nothing that a program can see may depend on when it does.
+//
+// It enforces the limits on real CPU time and memory, which end the whole run. It also interrupts a thread that has
+// made no call for a while, in case that waits in a loop for another thread. `parkIfSpinning` then leaves such a loop
+// at one fixed instruction, so that the moment of the interrupt doesn't show.
 #pragma once
 
 #include "tasks.h"

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Checks system calls from inside a container, as root in an empty folder. Every case also passes on Linux itself."""
+"""Checks system calls from inside a container, as root in an empty folder. The test runs every case on Linux itself too."""
 
 import ctypes, errno, fcntl, mmap, os, select, signal, socket, struct, threading, time, traceback
 
@@ -261,6 +261,45 @@ def proc_describes_the_process():
     assert f'PPid:\t{os.getppid()}\n' in open('/proc/self/status').read()
     assert open(f'/dev/fd/{create("file", b"data")}').read() == 'data'
     assert '[stack]' in open('/proc/self/maps').read()
+
+
+@case
+def proc_lists_the_sockets():
+    def rows(table, port):
+        lines = [line.split() for line in open('/proc/net/' + table)][1:]
+        return sorted((row[1][:-5], row[3], int(row[9])) for row in lines if row[1].endswith(f':{port:04X}'))
+
+    inode = lambda link: os.fstat(link.fileno()).st_ino
+    server = socket.create_server(('', 0))
+    port = server.getsockname()[1]
+    client = socket.create_connection(('127.0.0.1', port))
+    accepted = server.accept()[0]
+    six = socket.create_server(('::1', port), family=socket.AF_INET6)
+    datagrams = socket.socket(type=socket.SOCK_DGRAM)
+    datagrams.bind(('127.0.0.1', port))
+    assert rows('tcp', port) == [('00000000', '0A', inode(server)), ('0100007F', '01', inode(accepted))]
+    assert rows('tcp6', port) == [('0' * 24 + '01000000', '0A', inode(six))]
+    assert rows('udp', port) == [('0100007F', '07', inode(datagrams))]
+    server.close()
+    assert [state for _, state, _ in rows('tcp', port)] == ['01'] and client
+
+
+@case
+def a_group_reaches_all_its_members():
+    def member():
+        link = socket.socket(type=socket.SOCK_DGRAM)
+        link.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        link.bind(('', 9000))
+        link.setsockopt(socket.SOL_IP, socket.IP_ADD_MEMBERSHIP, socket.inet_aton('239.1.1.1') + bytes(4))
+        return link
+
+    members = [member(), member()]
+    sender = socket.socket(type=socket.SOCK_DGRAM)
+    assert error_of(sender.sendto, b'refused', ('255.255.255.255', 9000)) == 'EACCES'
+    sender.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)
+    for text, address in (b'unheard', '239.2.2.2'), (b'group', '239.1.1.1'), (b'all', '255.255.255.255'):
+        sender.sendto(text, (address, 9000))
+    assert [[link.recv(9), link.recv(9)] for link in members] == [[b'group', b'all']] * 2
 
 
 for each in cases:

@@ -50,6 +50,7 @@ withCompilers('the embedded programs are what their C sources compile to', () =>
     execFileSync('sh', [join(dir, 'runtime/engines/images/build.sh')]);
     for (const file of [
       'runtime/engines/images/tiny.ts',
+      'runtime/engines/images/mover.ts',
       'runtime/engines/shared/exchange.ts',
       'runtime/storage/replicated/syncer.ts',
     ]) {

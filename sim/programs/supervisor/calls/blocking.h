@@ -1,4 +1,15 @@
 // No call may block in the real kernel. Its handler parks the thread instead, and runs again when that is woken.
+//
+// A call that blocked for real would hang the simulation, since no other thread runs meanwhile. So a handler such as
+// that of `read` tries the call without waiting. If it would have to wait, the handler notes the reason in
+// `thread.wait` and returns `parked`. The thread stays where ptrace has stopped it, inside its call.
+//
+// Being woken promises nothing: another thread may have taken the data first. The handler therefore starts from the top
+// each time, and may park again. What it must remember between tries, such as its deadline or the bytes that it has
+// already sent, goes into `thread.attempt`, which lasts as long as the call.
+//
+// Signals need no code of their own here. If one is due, parking returns the code with which Linux marks an interrupted
+// call, and the real kernel then runs the signal's handler and either restarts the call or fails it with EINTR.
 #pragma once
 
 #include "../descriptors.h"

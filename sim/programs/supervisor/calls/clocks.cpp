@@ -6,6 +6,8 @@
 #include <sys/times.h>
 #include <sys/timex.h>
 
+#include "../timed-loops.h"
+
 /** A thread that does nothing but yield waits longer each time. */
 constexpr Nanoseconds yieldPauseStep = 10 * microsecond;
 constexpr int yieldStepsMax = 100;
@@ -123,7 +125,7 @@ long sleepOnClock(Thread &thread, clockid_t clock, int flags, Address time, Addr
 long yieldCpu(Thread &thread) {
   if (thread.attempt.retries > 0) return 0;
   thread.yields = std::min(thread.yields + 1, yieldStepsMax);
-  Nanoseconds pause = thread.yields * yieldPauseStep;
+  Nanoseconds pause = std::max(thread.yields * yieldPauseStep, pauseOfTimedLoop(thread));
   spendCpu(thread, pause);
   thread.wait.until = now() + pause;
   return parked;

@@ -1,4 +1,7 @@
 // File locks are real. On a shared volume, the supervisor takes the locks of other containers on its own copy.
+//
+// A program's attempt then conflicts with them in the real kernel, as it would on one computer. Locks are published at
+// the end of a turn, and taken before the next container's turn begins, so no two containers hold the same one.
 #pragma once
 
 #include "blocking.h"

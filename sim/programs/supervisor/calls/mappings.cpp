@@ -100,8 +100,33 @@ static std::set<long> handlesMappedForWriting() {
   return handles;
 }
 
-bool isMappedForWriting(const VolumeFile &file) {
-  return mappedFiles.contains(file.handle) && handlesMappedForWriting().contains(file.handle);
+bool isWatchedForStores(const VolumeFile &file) { return mappedFiles.contains(file.handle); }
+
+/**
+ * Containers take turns, and each hands over its stores to a shared file when its turn ends. So no page has changed on
+ * both sides, and programs see one memory, as SQLite's WAL index needs.
+ */
+void mergeMappedPages(const VolumeFile &file, long from, long size) {
+  static const size_t zeroPage = hashPage("");
+  PageHashes &hashes = mappedFiles.at(file.handle);
+  Fd copy = file.openCopy();
+  orFail(ftruncate(copy, size));
+  hashes.erase(hashes.lower_bound(size), hashes.end());
+  for (long offset = from - from % pageBytes; offset < size; offset += chunkBytes) {
+    Value chunk = kernel::call({"readUnlessZero", file.handle, chunkBytes, offset});
+    bool onlyZerosFollow = chunk.tag == Value::Bytes && chunk.text.empty();
+    if (onlyZerosFollow && hashes.lower_bound(offset) == hashes.end()) return;
+    string &data = chunk.text;
+    data.resize(std::min<long>(chunkBytes, size - offset));
+    for (size_t at = 0; at < data.size(); at += pageBytes) {
+      string page = data.substr(at, pageBytes);
+      size_t hash = hashPage(page);
+      auto known = hashes.find(offset + at);
+      if (hash == (known == hashes.end() ? zeroPage : known->second)) continue;
+      orFail(pwrite(copy, page.data(), page.size(), offset + at));
+      hashes[offset + at] = hash;
+    }
+  }
 }
 
 static void releaseUnmappedFiles() {

@@ -15,7 +15,10 @@ void recheckSharing();
 /** This range of the simulated file has been changed in another way. */
 void forgetMappedPages(const VolumeFile &file, long start, long end);
 void truncateMappedPages(const VolumeFile &file, long size);
-bool isMappedForWriting(const VolumeFile &file);
+/** Whether its pages are compared. That includes a file that has only just been unmapped. */
+bool isWatchedForStores(const VolumeFile &file);
+/** Takes over another container's changes from this offset on, and keeps the program's own stores to other pages. */
+void mergeMappedPages(const VolumeFile &file, long from, long size);
 
 long mapMemory(Thread &thread, int protection, int flags, int fd);
 /** Also when its program ends. */

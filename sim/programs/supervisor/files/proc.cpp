@@ -144,7 +144,7 @@ static string describeStatus(int id, const string &real) {
 }
 
 static string processFile(int id, const string &name, const string &path) {
-  for (const char *harmless : {"cmdline", "comm", "environ", "limits", "children", "net/dev", "net/tcp", "net/udp"}) {
+  for (const char *harmless : {"cmdline", "comm", "environ", "limits", "children", "net/dev"}) {
     if (name == harmless) return contentsOf(path);
   }
   if (name == "stat") return describeStat(id, contentsOf(path));
@@ -159,6 +159,10 @@ static string processFile(int id, const string &name, const string &path) {
   if (name == "uid_map" || name == "gid_map") return "0 0 4294967295\n";
   if (name == "io")
     return "rchar: 0\nwchar: 0\nsyscr: 0\nsyscw: 0\nread_bytes: 0\nwrite_bytes: 0\ncancelled_write_bytes: 0\n";
+  if (name == "net/tcp") return describeSockets(AF_INET, SOCK_STREAM);
+  if (name == "net/tcp6") return describeSockets(AF_INET6, SOCK_STREAM);
+  if (name == "net/udp") return describeSockets(AF_INET, SOCK_DGRAM);
+  if (name == "net/udp6") return describeSockets(AF_INET6, SOCK_DGRAM);
   if (name == "net/route") return describeRoutes();
   fail(ENOENT);
 }

@@ -15,8 +15,28 @@ struct VolumeMount {
   std::map<long, VolumeFile *> bySimulatedInode{};
 };
 
-/** The fields of the kernel's FileStatus. */
-enum StatusField { statusMode, statusSize, statusInode, statusLinks, statusModifiedMs, statusUid, statusGid };
+/** The kernel's FileStatus, decoded. */
+struct SimulatedStatus {
+  mode_t mode = 0;
+  long size = 0;
+  long inode = 0;
+  Nanoseconds modifiedAt = 0;
+  uid_t uid = 0;
+  gid_t gid = 0;
+};
+
+/** `file` is a path or a handle. A file without an owner belongs to the container's user. */
+static SimulatedStatus statSimulated(Word file, bool followsLinks = false) {
+  enum Field { mode, size, inode, links, modifiedMs, uid, gid };
+  Value fields = kernel::call({"stat", file, followsLinks});
+  auto idOr = [](const Value &id, unsigned usual) { return id.tag == Value::Number ? unsigned(id.integer()) : usual; };
+  return {.mode = mode_t(fields[mode].integer()),
+          .size = fields[size].integer(),
+          .inode = fields[inode].integer(),
+          .modifiedAt = kernel::toFileTime(fields[modifiedMs].number),
+          .uid = idOr(fields[uid], setup.uid),
+          .gid = idOr(fields[gid], setup.gid)};
+}
 
 static std::deque<VolumeMount> volumeMounts;
 static std::map<long, VolumeFile> filesByHandle;
@@ -105,32 +125,32 @@ static void copyData(const VolumeFile &file, long from, long size) {
   }
 }
 
-static void copyAttributes(const VolumeFile &file, const Value &status) {
+static void copyAttributes(const VolumeFile &file, const SimulatedStatus &status) {
   Inode &inode = inodeOf(file.status);
-  inode.modifiedAt = kernel::toFileTime(status[statusModifiedMs].number);
-  inode.uid = status[statusUid].tag == Value::Number ? status[statusUid].integer() : setup.uid;
-  inode.gid = status[statusGid].tag == Value::Number ? status[statusGid].integer() : setup.gid;
-  if (!S_ISLNK(file.status.st_mode)) orFail(chmod(copyPath(file).c_str(), status[statusMode].integer() & ALLPERMS));
+  inode.modifiedAt = status.modifiedAt;
+  inode.uid = status.uid;
+  inode.gid = status.gid;
+  if (!S_ISLNK(file.status.st_mode)) orFail(chmod(copyPath(file).c_str(), status.mode & ALLPERMS));
 }
 
-static VolumeFile &createCopy(VolumeMount &mount, const string &inner, const Value &status) {
+static VolumeFile &createCopy(VolumeMount &mount, const string &inner, const SimulatedStatus &status) {
   string path = mount.copyPath + inner;
-  mode_t mode = status[statusMode].integer();
+  mode_t mode = status.mode;
   long handle = openSimulated(mount, mount.target + inner, mode);
   if (S_ISLNK(mode)) orFail(symlink(kernel::call({"readLink", mount.target + inner}).text.c_str(), path.c_str()));
   else if (access(path.c_str(), F_OK) != 0)
     orFail(S_ISDIR(mode) ? mkdir(path.c_str(), mode) : mknod(path.c_str(), mode, 0));
-  return addVolumeFile(mount, handle, status[statusInode].integer(), locate(path, false).required().status);
+  return addVolumeFile(mount, handle, status.inode, locate(path, false).required().status);
 }
 
 /** The status of each entry, by name. */
-static std::map<string, Value> listSimulated(const VolumeFile &folder) {
+static std::map<string, SimulatedStatus> listSimulated(const VolumeFile &folder) {
   string path = simulatedPath(folder);
-  std::map<string, Value> entries;
+  std::map<string, SimulatedStatus> entries;
   for (;;) {
     Value page = kernel::call({"list", path, entries.size()});
     if (page.list.empty()) return entries;
-    for (const Value &entry : page.list) entries[entry[0].text] = kernel::call({"stat", path + "/" + entry[0].text, 0});
+    for (const Value &entry : page.list) entries[entry[0].text] = statSimulated(path + "/" + entry[0].text);
   }
 }
 
@@ -157,10 +177,11 @@ class Refresh {
     }
   }
 
-  void update(VolumeFile &file, const Value &status, long from) {
+  void update(VolumeFile &file, const SimulatedStatus &status, long from) {
     copyAttributes(file, status);
-    if (S_ISREG(file.status.st_mode)) copyData(file, from, status[statusSize].integer());
-    if (S_ISDIR(file.status.st_mode)) updateEntries(file);
+    if (isWatchedForStores(file)) mergeMappedPages(file, from, status.size);
+    else if (S_ISREG(file.status.st_mode)) copyData(file, from, status.size);
+    else if (S_ISDIR(file.status.st_mode)) updateEntries(file);
   }
 
   void updateEntries(VolumeFile &folder) {
@@ -168,7 +189,7 @@ class Refresh {
     for (const auto &[name, status] : wanted) {
       auto present = folder.entries.find(name);
       if (present != folder.entries.end()) {
-        if (present->second->simulatedInode == status[statusInode].integer()) continue;
+        if (present->second->simulatedInode == status.inode) continue;
         moveCopy({&folder, name}, folder, "..replaced-" + to_string(++lastHandle));
       }
       addEntry(folder, name, status);
@@ -179,8 +200,8 @@ class Refresh {
   }
 
  private:
-  void addEntry(VolumeFile &folder, const string &name, const Value &status) {
-    auto known = folder.mount->bySimulatedInode.find(status[statusInode].integer());
+  void addEntry(VolumeFile &folder, const string &name, const SimulatedStatus &status) {
+    auto known = folder.mount->bySimulatedInode.find(status.inode);
     if (known == folder.mount->bySimulatedInode.end()) {
       VolumeFile &file = createCopy(*folder.mount, pathInMount(folder) + "/" + name, status);
       addName(folder, name, file);
@@ -200,7 +221,7 @@ string copyVolume(const string &target) {
   volumeMounts.push_back({target, to_string(volumeMounts.size()), firstVolumeDevice + volumeMounts.size()});
   VolumeMount &mount = volumeMounts.back();
   try {
-    Value status = kernel::call({"stat", target, 1});
+    SimulatedStatus status = statSimulated(target, true);
     Refresh().update(createCopy(mount, "", status), status, 0);
   } catch (const CallError &error) {
     if (error.code != EIO) throw;
@@ -213,24 +234,27 @@ string copyVolume(const string &target) {
 
 void copyRootVolume() {
   static VolumeMount root{"", "/.", 1};
-  Value status = kernel::call({"stat", "/", 1});
+  SimulatedStatus status = statSimulated("/", true);
   Refresh().update(createCopy(root, "", status), status, 0);
 }
 
+/** What another container has done to a file or folder. */
+struct VolumeChange {
+  long handle;
+  /** The first that may differ. */
+  double firstOffset;
+};
+
 /** Returns false if the file isn't where the copy has it, or if the volume has failed. */
-static bool applyChange(Refresh &refresh, const Value &change) {
-  VolumeFile *file = volumeFileByHandle(change[0].integer());
+static bool applyChange(Refresh &refresh, const VolumeChange &change) {
+  VolumeFile *file = volumeFileByHandle(change.handle);
   if (!file) return true;
   try {
     bool isFolder = S_ISDIR(file->status.st_mode);
-    Value status = isFolder ? kernel::call({"stat", simulatedPath(*file), 1}) : kernel::call({"stat", file->handle, 0});
-    if (status[statusInode].integer() != file->simulatedInode && !file->names.empty()) return false;
-    if (change[1].number < status[statusSize].number && isMappedForWriting(*file)) {
-      giveUp("has mapped " + simulatedPath(*file) +
-             " for writing while another container changes it, which isn't simulated");
-    }
+    SimulatedStatus status = isFolder ? statSimulated(simulatedPath(*file), true) : statSimulated(file->handle);
+    if (status.inode != file->simulatedInode && !file->names.empty()) return false;
     touchAttributes(file->status);
-    refresh.update(*file, status, std::clamp(change[1].number, 0.0, status[statusSize].number));
+    refresh.update(*file, status, std::clamp<double>(change.firstOffset, 0, status.size));
     return true;
   } catch (CallError) {
     return false;
@@ -239,15 +263,16 @@ static bool applyChange(Refresh &refresh, const Value &change) {
 
 void refreshVolumes(const vector<Value> &changes) {
   Refresh refresh;
-  vector<Value> left = changes;
+  vector<VolumeChange> left;
+  for (const Value &change : changes) left.push_back({change[0].integer(), change[1].number});
   // A folder that was moved can be listed only after its new parent.
-  while (std::erase_if(left, [&](const Value &change) { return applyChange(refresh, change); }) > 0) continue;
+  while (std::erase_if(left, [&](const VolumeChange &change) { return applyChange(refresh, change); }) > 0) continue;
 }
 
 // From the copy to the simulated volume.
 
 static void addSimulatedFile(VolumeFile &folder, const Location &place, long handle) {
-  long simulatedInode = kernel::call({"stat", simulatedPath(folder) + "/" + place.name(), 0})[statusInode].integer();
+  long simulatedInode = statSimulated(simulatedPath(folder) + "/" + place.name()).inode;
   addName(folder, place.name(), addVolumeFile(*folder.mount, handle, simulatedInode, place.status));
 }
 

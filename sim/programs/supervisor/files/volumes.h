@@ -1,5 +1,18 @@
 // Programs use a real copy of each volume, so reads, locks and mmap need no code. Each of their changes is repeated on
 // the simulated volume, which decides what a power cut leaves. Changes by other containers are copied back.
+//
+// So each volume exists twice:
+//
+//   - The simulated volume, in the kernel, is the truth. It knows which changes are synced, can fail or fill up, and
+//     outlives the container.
+//   - The copy, on the supervisor's tmpfs, plays the page cache. It is made when the container starts, and is lost with
+//     it. After a power cut, the next copy has only what the simulated volume has kept.
+//
+// A `VolumeFile` ties a file of the copy to its simulated twin, which the supervisor keeps open under a handle. Changes
+// therefore find the right twin after a rename. If the simulated volume refuses a change, the copy is put back.
+//
+// Containers that share a volume each have their own copy. The kernel collects what one of them changes, and tells the
+// others at the start of their next turn, before any of their threads runs (`refreshVolumes`).
 #pragma once
 
 #include "paths.h"

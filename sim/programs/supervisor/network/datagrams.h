@@ -34,9 +34,15 @@ class UdpSocket : public DatagramSocket {
   string ownAddress() const override;
   void onClosed() override;
   bool hears(Endpoint source) const override { return peer.port == 0 ? Socket::hears(source) : peer == source; }
+  bool hearsGroup(in_addr_t group, Endpoint source) const override;
   void onEvent(const Value &event) override;
+  void setOption(int level, int name, const string &value) override;
 
  private:
   void ensureBound();
-  string packetInfo(Endpoint source) const;
+  string packetInfo(Endpoint source, in_addr_t group) const;
+  void changeMembership(in_addr_t group, bool joins);
+
+  /** The multicast groups that it has joined. */
+  std::set<in_addr_t> groups;
 };

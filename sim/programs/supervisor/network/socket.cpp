@@ -22,7 +22,7 @@ constexpr DefaultOption defaultOptions[] = {
     {SOL_SOCKET, SO_RCVLOWAT, 1},    {SOL_IP, IP_TTL, 64},
     {SOL_IP, IP_MTU, 1500},          {SOL_TCP, TCP_MAXSEG, 1448},
     {SOL_TCP, TCP_KEEPIDLE, 7200},   {SOL_TCP, TCP_KEEPINTVL, 75},
-    {SOL_TCP, TCP_KEEPCNT, 9},
+    {SOL_TCP, TCP_KEEPCNT, 9},       {SOL_IP, IP_MULTICAST_LOOP, 1},
 };
 
 static std::map<long, Socket *> socketsById;
@@ -53,6 +53,12 @@ static bool deliverToOne(vector<Socket *> candidates, Endpoint source, const Val
   return !candidates.empty();
 }
 
+static void deliverToMembers(const vector<Socket *> &candidates, in_addr_t group, Endpoint source, const Value &event) {
+  for (Socket *each : candidates) {
+    if (each->hearsGroup(group, source)) each->onEvent(event);
+  }
+}
+
 void handleSocketEvent(const Value &event) {
   long id = event[1].integer();
   if (event[0].text == "accepted") {
@@ -62,7 +68,10 @@ void handleSocketEvent(const Value &event) {
     return;
   }
   if (event[0].text == "datagram") {
-    deliverToOne(udpPorts.socketsOf(id), Endpoint::from(event[2], event[3]), event);
+    Endpoint source = Endpoint::from(event[2], event[3]);
+    const string &group = event[5].text;
+    if (group.empty()) deliverToOne(udpPorts.socketsOf(id), source, event);
+    else deliverToMembers(udpPorts.socketsOf(id), inet_addr(group.c_str()), source, event);
     return;
   }
   for (Socket *refused : udpPorts.socketsOf(id)) refused->onEvent(event);
@@ -70,6 +79,41 @@ void handleSocketEvent(const Value &event) {
   if (found == socketsById.end()) return;
   auto keptAlive = found->second->shared_from_this();
   found->second->onEvent(event);
+}
+
+int Socket::shownState() const { return peer.port == 0 ? TCP_CLOSE : TCP_ESTABLISHED; }
+
+/** /proc prints an address as the 32-bit words that it consists of in memory. */
+static string inProcFormat(const string &address) {
+  if (address.size() == sizeof(sockaddr_in)) {
+    auto four = fromBytes<sockaddr_in>(address);
+    return formatted("%08X:%04X", four.sin_addr.s_addr, ntohs(four.sin_port));
+  }
+  auto six = fromBytes<sockaddr_in6>(address);
+  string text;
+  for (uint32_t word : six.sin6_addr.s6_addr32) text += formatted("%08X", word);
+  return text + formatted(":%04X", ntohs(six.sin6_port));
+}
+
+string Socket::describeIn(int family, int kind) const {
+  if (family != domain || kind != type || own.port == 0) return "";
+  if (isStream() && shownState() == TCP_CLOSE) return "";
+  Endpoint local = peer.port == 0 ? own : ownEndFor(peer);
+  // The fields that stay 0 are the send queue, the timers and the owner.
+  return formatted("%s %s %02X 00000000:%08zX 00:00000000 00000000     0        0 %lu 1 0000000000000000 0 0 0 0 0",
+                   inProcFormat(encode(local)).c_str(), inProcFormat(encode(peer)).c_str(), shownState(),
+                   readableBytes(), shownInode());
+}
+
+string describeSockets(int family, int kind) {
+  reapVirtualFiles();
+  string text = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n";
+  int number = 0;
+  for (const auto &[id, socket] : socketsById) {
+    string line = socket->describeIn(family, kind);
+    if (!line.empty()) text += formatted("%4d: %s\n", number++, line.c_str());
+  }
+  return text;
 }
 
 Endpoint Socket::decode(const string &address, int errorForIpv6) const {

@@ -37,6 +37,8 @@ class Socket : public VirtualFile {
   virtual size_t readableBytes() const = 0;
   /** Whether it takes a connection or a datagram that has come to its port from there. */
   virtual bool hears(Endpoint source) const { return own.ip == INADDR_ANY || own.isLoopback() == source.isLoopback(); }
+  /** Whether it takes a datagram that was sent to this multicast group, or as a broadcast. */
+  virtual bool hearsGroup(in_addr_t /* group */, Endpoint /* source */) const { return false; }
   virtual void onEvent(const Value &) {}
   virtual string ownAddress() const { return encode(own); }
   /** Fails with ENOTCONN. */
@@ -44,6 +46,8 @@ class Socket : public VirtualFile {
   virtual string getOption(int level, int name);
   virtual void setOption(int level, int name, const string &value);
   bool isStream() const override { return type == SOCK_STREAM; }
+  /** Its line in the table of this family and type, after the number. Empty if it belongs in another, or in none. */
+  string describeIn(int family, int kind) const;
 
  protected:
   /** An IPv6 address that the container lacks fails with the given error. */
@@ -56,6 +60,8 @@ class Socket : public VirtualFile {
   /** Its own end, as the other one sees it. */
   Endpoint ownEndFor(Endpoint other) const;
   virtual bool isListening() const { return false; }
+  /** A state of TCP, with which Linux describes UDP sockets too. */
+  virtual int shownState() const;
   bool isPortTaken(Endpoint wanted) const;
   int freePort() const;
 
@@ -69,5 +75,7 @@ class Socket : public VirtualFile {
   std::map<std::pair<int, int>, string> options;
 };
 
+/** The text of /proc/net/tcp and its kin, from which netstat and ss list the container's sockets. */
+string describeSockets(int family, int kind);
 long newSocketId();
 void handleSocketEvent(const Value &event);

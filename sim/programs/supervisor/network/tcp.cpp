@@ -252,8 +252,13 @@ string TcpSocket::getOption(int level, int name) {
   if (level != SOL_TCP || name != TCP_INFO) return Socket::getOption(level, name);
   // Only its first field, the state, is filled in.
   string info(sizeof(tcp_info), 0);
-  info[0] = isListening() ? TCP_LISTEN : TCP_CLOSE;
-  if (state == State::Connecting) info[0] = TCP_SYN_SENT;
-  if (state == State::Open) info[0] = hasInputEnded ? TCP_CLOSE_WAIT : TCP_ESTABLISHED;
+  info[0] = shownState();
   return info;
+}
+
+int TcpSocket::shownState() const {
+  if (state == State::Listening) return TCP_LISTEN;
+  if (state == State::Connecting) return TCP_SYN_SENT;
+  if (state == State::Open) return hasInputEnded ? TCP_CLOSE_WAIT : TCP_ESTABLISHED;
+  return TCP_CLOSE;
 }

@@ -35,6 +35,7 @@ class TcpSocket : public Socket {
   enum class State { New, Listening, Connecting, Open, Closed };
 
   bool isListening() const override { return state == State::Listening; }
+  int shownState() const override;
   void enqueue(const Value &event);
   void stopListening();
   void leaveNetwork(bool isReset);

@@ -1,0 +1,28 @@
+// The supervisor's binary in the repository is what its sources compile to.
+
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { brotliDecompressSync } from 'node:zlib';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { supervisorProgram } from '../../sim/programs/supervisor/binary.ts';
+import { installedCompilers, readRecord } from '../../tools/generated/checksums.ts';
+
+const hasSameCompilers = installedCompilers('supervisor') === readRecord().supervisor.compilers;
+if (!hasSameCompilers)
+  console.log('SKIP the supervisor was built by other compilers, so only its checksums are compared');
+
+(hasSameCompilers ? test : test.skip)('a fresh build of the supervisor equals the stored one', () => {
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-supervisor-'));
+  try {
+    execFileSync('sh', ['sim/programs/supervisor/build.sh', join(dir, 'fresh'), '-Os', '-fwhole-program', '-s']);
+    const stored = brotliDecompressSync(Buffer.from(supervisorProgram, 'base64'));
+    assert.ok(stored.equals(readFileSync(join(dir, 'fresh'))), 'it differs; run `npm run supervisor`');
+  } finally {
+    rmSync(dir, { recursive: true });
+  }
+});
+
+test.run();
