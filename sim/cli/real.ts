@@ -24,6 +24,7 @@ import {
 import { isCounted, tallyRuns } from '../real/tally.ts';
 import type { RunVerdict } from '../real/tally.ts';
 import { Examination } from '../scenario/examine/examination.ts';
+import { asInterrupted } from '../scenario/examine/verdict.ts';
 import { loadOutputChecks, loadWritten } from '../scenario/load.ts';
 import type { Scenario, WrittenScenario } from '../scenario/load.ts';
 import { wholeOutputLines } from '../scenario/output/pod-output.ts';
@@ -86,7 +87,7 @@ export async function runRealScenario(file: string, flags: RealFlags): Promise<v
     if (signal.reason instanceof Error)
       throw new BadInput(`stopped by a bug in Shoal: ${inspect(signal.reason.cause)}`);
     if (!signal.aborted) throw error instanceof BadInput ? error : new BadInput(messageOf(error));
-    process.exitCode = 128 + constants.signals[signal.reason as NodeJS.Signals];
+    process.exitCode = exitCodeOf(signal);
   } finally {
     if (isInterrupted(signal)) progress.print('Interrupted; removing the hosts.');
     await Promise.resolve(rig?.close()).finally(() => process.off('uncaughtException', onStrayError));
@@ -96,6 +97,8 @@ export async function runRealScenario(file: string, flags: RealFlags): Promise<v
 
 /** By the user, and not by an error. */
 const isInterrupted = ({ reason }: AbortSignal): boolean => typeof reason === 'string';
+
+const exitCodeOf = ({ reason }: AbortSignal): number => 128 + constants.signals[reason as NodeJS.Signals];
 
 function* plannedRuns(scenario: Scenario, flags: RealFlags): Generator<{ seed: number; title: string }> {
   const { seed: only = scenario.seed, seeds: [first, last] = [only, only], runs = 1 } = flags;
@@ -132,15 +135,16 @@ async function examineOnRig(
         throw new BadInput(`${title}: ${messageOf(error)}`);
       });
       const { result, lines, unstruck } = run;
-      const taken = await examination.take({ scenario: { ...written, seed }, result });
-      const verdict = { seed, unstruck, hasFailed: taken.hasFailed, doubts: result.real?.doubts ?? [] };
+      const verdict = { seed, unstruck, hasFailed: hasFailed(result, flags.strict), doubts: result.real?.doubts ?? [] };
       progress.end();
       if (flags.trace) for (const line of wholeOutputLines(result, lines)) printTrace(line, flags);
       printRun(result, flags, verdicts.length === 0);
       progress.print(`${title}: ${wordFor(verdict)}`);
+      // The run can't be repeated, so it is saved before anything else can go wrong.
+      if (verdict.hasFailed || flags.save !== undefined) saveRun(folderOf(title), run, rig.hosts);
       verdicts.push(verdict);
       remarks.add(result);
-      if (verdict.hasFailed || flags.save !== undefined) saveRun(folderOf(title), run, rig.hosts);
+      await examination.take({ scenario: { ...written, seed }, result });
       if (!isKept(result)) continue;
       kept = [...(await rig.keep()), `Remove it with: ${removalCommand(rig.id)}`];
       return false;
@@ -149,7 +153,9 @@ async function examineOnRig(
   }
 
   const examination = new Examination(scenario, { isStrict: flags.strict, finds: 'first' });
-  const verdict = await examination.run({ play, problems: (table) => tally(table).problems });
+  const examined = await examination.run({ play, problems: (table) => tally(table).problems });
+  const wasStopped = examined.error !== undefined && isInterrupted(options.signal);
+  const verdict = wasStopped ? { ...examined, ...asInterrupted(examined, exitCodeOf(options.signal)) } : examined;
   progress.end();
   printReport(verdict, flags);
   const overall = verdicts.length > 1 ? remarks.lines() : [];

@@ -75,6 +75,7 @@ async function examineSeeds(file: string, opened: OpenScenario, flags: ScenarioF
   const remarks = countRemarks();
   let exceptions = 0;
   let isShrinking = false;
+  let isSaved = false;
   const presentation = (): Presentation => ({ subject: scenario.name, remarks: remarks.lines() });
 
   const replayer = new Replayer({ linux: scenario.linux, jobs, usesThisThread: true, signal });
@@ -87,6 +88,7 @@ async function examineSeeds(file: string, opened: OpenScenario, flags: ScenarioF
     onFinding(finding) {
       isShrinking = save !== undefined && finding.shrunk === undefined;
       if (save !== undefined) saveScenario(finding.scenario, save);
+      isSaved = save !== undefined;
       const failed = `seed ${finding.scenario.seed} failed`;
       if (isShrinking) progress.print(`${failed}, and is saved as ${save}; shrinking it`);
       else progress.show(`${failed}; looking for the cause`, null);
@@ -139,7 +141,7 @@ async function examineSeeds(file: string, opened: OpenScenario, flags: ScenarioF
   stopListening();
   printReport(verdict, flags);
   if (flags.seeds !== undefined && verdict.runs > 0) printTally(verdict, `${plural(verdict.runs, 'seed')} run`);
-  printSaved(file, verdict, flags);
+  if (verdict.error === undefined || isSaved) printSaved(file, verdict, flags);
   await conclude(verdict, presentation(), flags, replayer);
 }
 

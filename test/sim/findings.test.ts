@@ -77,6 +77,15 @@ test('a run that ends early has printed its trace by then, and fails in JUnit', 
   assert.match(read('r.xml'), /errors="1".*has computed for 2 s/s);
 });
 
+test("a failure that can't be written is not said to be saved", () => {
+  const scenario = { duration: '1s', nodes: [{}], expect: [{ module: 'fails.mjs' }] };
+  writeFileSync(join(root, 'fails.mjs'), 'export default () => false;');
+  writeFileSync(join(root, 'fails.yaml'), JSON.stringify(scenario));
+  const { status, stderr } = sim('run', 'fails.yaml', '--save=fails.mjs/bug.yaml');
+  assert.match(stderr, 'cannot write fails.mjs/bug.yaml');
+  assert.equal([status, /saved/i.test(stderr)], [2, false]);
+});
+
 test('a compose file stands for its project', async () => {
   const file = join(root, 'compose.yaml');
   writeFileSync(file, 'services: {web: {image: web}}');

@@ -75,7 +75,7 @@ onLinux('a suite that hangs under faults is stopped, and runs again', async () =
 
 onLinux('a search finds a store that serves no more after a restart', async () => {
   const scenario = project('cat /word', asks, 'if mkdir /lock; then echo ok > /word; else echo locked > /word; fi');
-  const { findings, verdict } = await explore(scenario, { runImages: true, runs: 5, faults: 1 });
+  const { findings, verdict } = await explore(scenario, { runImages: true, runs: 5, faults: 1, explainMs: 0 });
   assert.is(verdict.exitCode, 1);
   assert.match(findings[0].failures[0].message, /my-tests exits with 0 .*exit code 3, after the faults had healed/);
   assert.is(findings[0].scenario.faults.length, 1);

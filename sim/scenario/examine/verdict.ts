@@ -30,13 +30,23 @@ export interface Facts {
 /** A shell reports Ctrl-C as 130, so a script doesn't take an unfinished search for a clean one. */
 const exitCodes = { passed: 0, failed: 1, inconclusive: 2, interrupted: 130 } as const;
 
+const finishes = 'the command finishes';
+const interruption = 'it was interrupted';
+
 /** Unless it has passed, the table has a violated or missed property, or there is a problem. */
 export function decide(facts: Facts): Decision {
   const outcome = outcomeOf(facts);
-  const ending = outcome === 'interrupted' ? 'it was interrupted' : facts.error;
+  const ending = outcome === 'interrupted' ? interruption : facts.error;
   const problems = [...facts.problems];
-  if (ending !== undefined) problems.push({ kind: 'error', name: 'the command finishes', message: ending });
+  if (ending !== undefined) problems.push({ kind: 'error', name: finishes, message: ending });
   return { outcome, exitCode: exitCodes[outcome], problems };
+}
+
+/** For a command whose exit code names the signal that stopped it, even after a failure. */
+export function asInterrupted({ problems }: Decision, exitCode: number): Decision {
+  const others = problems.filter(({ name }) => name !== finishes);
+  const ending = { kind: 'error', name: finishes, message: interruption } as const;
+  return { outcome: 'interrupted', exitCode, problems: [...others, ending] };
 }
 
 function outcomeOf({ table, problems, error, isInterrupted }: Facts): Outcome {

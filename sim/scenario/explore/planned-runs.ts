@@ -81,7 +81,7 @@ export class PlannedRuns implements RunSource {
   problems(): Problem[] {
     const failure = this.#begun?.planner.suiteFailure;
     const service = this.#setup.scenario.suite?.service;
-    if (failure === undefined) return [];
+    if (failure === undefined) return this.#untriedFaults();
     const message =
       failure === 'without faults'
         ? `${service} fails without any fault, so no fault was tried`
@@ -104,6 +104,19 @@ export class PlannedRuns implements RunSource {
       ...(calm.output && { hasPrograms: true }),
       ...(isDrawn && { isTestTemplate: true }),
     };
+  }
+
+  /** A slow suite can spend the whole budget on its runs without faults, and that must not pass as a search. */
+  #untriedFaults(): Problem[] {
+    const { scenario, signal } = this.#setup;
+    if (this.#begun === undefined || scenario.suite === undefined || signal?.aborted) return [];
+    const { calm, planner } = this.#begun;
+    const firstWithFaults = planner.planned.findIndex((plan) =>
+      plan.some(({ kind }) => kind !== 'suite twice' && kind !== 'no faults'),
+    );
+    if (calm.faults.length > 0 || firstWithFaults < this.#runs) return [];
+    const message = 'the search ended before it had tried any fault; raise --budget or --runs';
+    return [{ kind: 'error', name: 'a fault is tried', message }];
   }
 
   async #playRound(

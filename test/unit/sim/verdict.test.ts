@@ -4,6 +4,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { thisRelease } from '../../../cluster/release.ts';
 import { Examination } from '../../../sim/scenario/examine/examination.ts';
+import { asInterrupted } from '../../../sim/scenario/examine/verdict.ts';
+import { PlannedRuns } from '../../../sim/scenario/explore/planned-runs.ts';
 import { verdictJunit, verdictPage } from '../../../sim/scenario/output/verdict.ts';
 import { replayWarnings } from '../../../sim/scenario/runner/saved-failure.ts';
 import { BadInput } from '../../../sim/world/artefact.ts';
@@ -63,6 +65,27 @@ for (const [title, exitCode, items, options] of cases) {
     );
   });
 }
+
+test('a signal that stops real runs is no error of theirs, and keeps their failure', async () => {
+  const examined = await examine([resultOf(1, false), throws]);
+  const verdict = { ...examined, ...asInterrupted(examined, 143) };
+  const presentation = { subject: 'shop', remarks: [] };
+  assert.equal([verdict.exitCode, verdict.problems.map(({ message }) => message)], [143, ['it was interrupted']]);
+  assert.match(verdictJunit(verdict, presentation), /failures="1" errors="1"/);
+  assert.match(verdictPage(verdict, presentation, verdict.shown.result), '>Interrupted</b>');
+});
+
+test("a suite's search that ends before its first fault is inconclusive", async () => {
+  const suite = { service: 'tests', mustPass: 'after-faults' };
+  const scenario = { suite, testTemplate: true, faults: [], durationMs: 60_000 };
+  const result = resultOf(1, true, { suite: { seconds: 3 }, services: [{ target: 'pod db', node: 'db' }] });
+  const threads = { run: async () => result, map: (batch) => batch.map(() => result) };
+  async function outcomeOf(runsMax, faultsMax) {
+    const source = new PlannedRuns({ scenario, base: {}, threads, faultsMax, runsMax, budgetMs: Infinity });
+    return (await new Examination(scenario, { finds: 'each' }).run(source)).problems.map(({ name }) => name).join();
+  }
+  assert.equal([await outcomeOf(2), await outcomeOf(3), await outcomeOf(2, 0)], ['a fault is tried', '', '']);
+});
 
 test('a finding is handed over before the next run, with its violation', async () => {
   const saved = [];
