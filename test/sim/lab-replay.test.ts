@@ -173,7 +173,7 @@ test('rank orders the queue, and an order that depends on the time is asked agai
 
 test('preemptive-backfill lets a job steal a node after a failure, and otherwise backfills', async () => {
   const stealing = moduleOf(
-    '{ order: (tasks) => tasks.toSorted((a, b) => b.interruptions * b.pods - a.interruptions * a.pods || b.running - a.running) }',
+    '{ order: (tasks) => tasks.toSorted((a, b) => b.failures * b.pods - a.failures * a.pods || b.running - a.running) }',
   );
   const policy = { queue: 'preemptive-backfill', scheduler: { module: stealing } };
   const jobs = [
@@ -186,6 +186,29 @@ test('preemptive-backfill lets a job steal a node after a failure, and otherwise
   assert.equal(startsOf(calm), [0, 1000, 1100, 0]);
   const { tasks } = await play(replay('swf', jobs, { policy, detection: '0s', faults: [kill('node node-1', '1h')] }));
   assert.equal([tasks[0].completed, tasks[3].interruptions], [1100, 1]);
+  const full = [8, 4, 4].map((size) => ({ run: 1000, size }));
+  const struck = await play(replay('swf', full, { policy, detection: '0s', faults: [kill('node node-1', '1h')] }));
+  assert.equal(
+    struck.tasks.map(({ interruptions }) => interruptions),
+    [1, 0, 1],
+  );
+});
+
+test("a program ranks tasks, and gets a task's failures only if the study asks", async () => {
+  const script = saved(
+    'rank.cjs',
+    `require('readline').createInterface({ input: process.stdin }).on('line', (line) => {
+      const { task } = JSON.parse(line);
+      console.log(JSON.stringify({ rank: task.failures === 0 ? -task.timeLimitMs : task.timeLimitMs }));
+    });`,
+  );
+  const jobs = [200, 300, 100].map((run) => ({ run, size: 16 }));
+  const under = async (more) => {
+    const scheduler = { program: [process.execPath, script], answers: ['rank'], ...more };
+    return startsOf(await play(replay('swf', jobs, { policy: { queue: 'in-order', scheduler } })));
+  };
+  assert.equal(await under({}), [100, 300, 0]);
+  assert.equal(await under({ nodeFailures: true }), [300, 0, 500]);
 });
 
 test('a run that stops when done measures its makespan, and one that is cut off has none', async () => {

@@ -59,7 +59,9 @@ export interface PolicyTask {
   readonly ranMs: number;
   /** Only with a preemptive queue, and not in `checkpointEveryMs`. */
   readonly running?: boolean;
+  /** The attempts that a failure or a preemption ended, and those that a failure ended. */
   readonly interruptions: number;
+  readonly failures: number;
   readonly checkpoint: { readonly everyMs: number; readonly takesMs: number; readonly restoreMs: number } | null;
 }
 

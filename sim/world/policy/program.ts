@@ -74,6 +74,11 @@ export function startProgram(
   }
 
   const failuresOn = (name: string): object => (nodeFailures ? { failures: lab?.failuresOf(name) } : {});
+  const describeTask = (task: PolicyTask): object => ({
+    ...task,
+    request: describeRequest(task.request),
+    failures: nodeFailures ? task.failures : undefined,
+  });
   const extrasOf = (node: PolicyNode): object => ({
     ...(withPods && { pods: node.pods.map(describePlacedPod) }),
     ...failuresOn(node.name),
@@ -131,8 +136,6 @@ function describePod(described: PolicyPod | PolicyPlacedPod): object {
 
 const describeRequest = (request: PolicyPod['request']): object =>
   describeResources({ ...request, pods: 1, others: new Map(request.others) });
-
-const describeTask = (task: PolicyTask): object => ({ ...task, request: describeRequest(task.request) });
 
 const describeReplica = (replica: PolicyReplica): object => ({ ...replica, request: describeRequest(replica.request) });
 

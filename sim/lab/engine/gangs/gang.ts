@@ -105,7 +105,7 @@ export class Gang implements SlotOwner {
 
   /** What a policy may know. The work is left out, because a real scheduler doesn't know it. */
   describe(): PolicyTask {
-    const { id, name, template, arrivedMs, interruptions } = this;
+    const { id, name, template, arrivedMs, interruptions, failures } = this;
     const { checkpoint, limitMs = null } = this.work;
     return {
       id,
@@ -119,6 +119,7 @@ export class Gang implements SlotOwner {
       timeLimitMs: limitMs,
       ranMs: this.progress.ranMs + Math.max(0, this.#context.clock.nowMs - (this.#attempt?.workFromMs ?? Infinity)),
       interruptions,
+      failures,
       checkpoint: checkpoint
         ? { everyMs: checkpoint.every, takesMs: checkpoint.takes, restoreMs: checkpoint.restore }
         : null,
