@@ -51,6 +51,10 @@ export async function successorsOf(client: Client, namespace: string, claims: re
 /** False if the cluster no longer has the volume. */
 export async function claimAgain(client: Client, namespace: string, saved: Manifest): Promise<boolean> {
   const claim = { ...saved, ...kinds.claim, metadata: { ...saved.metadata, namespace } };
+  // After an interrupted `down`, the old claim may still be bound, and about to go.
+  const isSettled = async (): Promise<boolean> => textAt(await client.get(claim), 'metadata.deletionTimestamp') === '';
+  if (!(await within({ pollMs: 300, timeoutMs: bindMsMax }, isSettled)))
+    throw new Error(`the volume ${claim.metadata.name} is still being deleted; run this again once it is gone`);
   if ((await client.get(claim)) === null) await client.create(claim);
   const isBound = async (): Promise<boolean> => textAt(await client.get(claim), 'status.phase') === 'Bound';
   if (!(await within({ pollMs: 300, timeoutMs: bindMsMax }, isBound))) {

@@ -60,4 +60,23 @@ test('volumes that `down -v` removes from a protected project come back, but nev
     assert.equal([policyOf(first), policyOf(second)], ['Delete', 'Retain']);
   }));
 
+test('a volume whose deletion has not finished is not called back', () =>
+  withShop(composeFile({}), async (shop) => {
+    const first = shop.volume();
+    const path = '/api/v1/namespaces/shop/persistentvolumeclaims/data';
+    const contentType = 'application/merge-patch+json';
+    const holdWith = (finalizers) =>
+      new Promise((answer, broken) => {
+        const body = JSON.stringify({ metadata: { finalizers } });
+        shop.cluster.deliver(1, { method: 'PATCH', path, contentType, body }, { answer, broken });
+      });
+    await shop.succeeds('compose protect');
+    await holdWith(['kubernetes.io/pvc-protection', 'example.com/hold']);
+    assert.match(await shop.fails('compose down -v --confirm shop'), /data is not deleted yet/);
+    assert.match(await shop.fails('compose data undelete'), /data is still being deleted/);
+    await holdWith([]);
+    await shop.succeeds('compose data undelete');
+    assert.is(shop.volume(), first);
+  }));
+
 test.run();
