@@ -11,13 +11,15 @@ import { findIn, kinds, write } from '../deploy/installed.ts';
 import { localEdits } from '../deploy/local-edits.ts';
 import { shortUserName } from '../deploy/origin.ts';
 import type { Origin } from '../deploy/origin.ts';
-import { openReleases, timeNow } from '../deploy/release-store.ts';
-import { amended, currentUnits } from '../deploy/releases.ts';
+import { openReleases, readReleases, timeNow } from '../deploy/release-store.ts';
+import { amended, currentUnits, deployedUnits } from '../deploy/releases.ts';
 import { askCluster, surroundingsOf } from '../deploy/surroundings.ts';
 import { hashOf, liveWorkloadOf, selectorOf } from '../deploy/translate/context.ts';
 import type { Manifest } from '../deploy/translate/context.ts';
 import { containerIn, copyMountsOf, notesOf, viewsOf, volumesPath } from '../deploy/translate/deployed.ts';
 import { translate } from '../deploy/translate/translate.ts';
+import { usageOf } from '../deploy/variables/usage.ts';
+import { missedInFile } from '../deploy/variables/vanishing.ts';
 import { copyOfJob } from './lifecycle.ts';
 import type { LiveProject, LiveService } from './project.ts';
 
@@ -49,6 +51,8 @@ export async function prepareFreshFiles(
   );
   const wanted = plan.units.flatMap(({ workload }) => viewsOf(workload)),
     secrets = plan.units.flatMap((unit) => unit.secrets);
+  const [usage, releases] = await Promise.all([usageOf(compose), readReleases(client, namespace)]);
+  const deployed = { usage, installed: facts.installed, before: deployedUnits(releases) };
 
   /** The pod's volume of files, built as a deployment builds it, so that the next one finds nothing to change. */
   async function freshVolume(live: KubeObject, volume: unknown): Promise<unknown> {
@@ -59,9 +63,11 @@ export async function prepareFreshFiles(
       const target = textAt(mount, 'mountPath'),
         [before, now] = [live, next].map((each) => notesOf(each)?.copies?.[target]);
       const fresh = (before ?? now) === now ? entriesAt(next, target, secrets) : [];
-      const problem = refusals.find(
+      const refusal = refusals.find(
         (text) => before !== undefined && text.includes(`${resolve(compose?.directory ?? '', before)} `),
       );
+      const [missed] = missedInFile(deployed, textAt(containerIn(live), 'name'), target);
+      const problem = missed === undefined ? refusal : `${missed} is not set here`;
       const isFresh = fresh.length > 0 && problem === undefined;
       if (!isFresh)
         warn(

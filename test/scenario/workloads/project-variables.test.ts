@@ -57,6 +57,35 @@ withCompose('a variable that an env_file uses or lacks is missed too', () => {
     const refusal = await shop.fails('deploy');
     assert.match(refusal, /MAIL_PASSWORD had a value, but is not set here/);
     assert.match(refusal, /warning: THEME had a value, but is in no env_file here/);
+
+    shop.write('web.env', 'MAIL=smtp://${MAIL_PASSWORD}@mail\nWORKERS=10\n');
+    await shop.succeeds('deploy --unset MAIL_PASSWORD');
+    shop.write('web.env', 'MAIL=smtp://${MAIL_PASSWORD}@mail\nWORKERS=1\n');
+    await shop.succeeds('deploy --dry-run');
+  });
+});
+
+withCompose("a restart doesn't blank a config, and a rollback renews a command that is one string", () => {
+  const additions = `expose: [5432]
+    configs: [settings]
+    command: serve --workers \${WORKERS} --pool="\${POOL} each" --tries \${TRIES} --depth 3`;
+  const file = `${shopFile.replace('expose: [5432]', () => additions)}configs: {settings: {content: 'key=\${SIGNING_KEY}'}}\n`;
+  return withTeamShop({ file, variables: { ...variables, WORKERS: '2', POOL: '5', TRIES: '3' } }, async (shop) => {
+    const settings = () =>
+      Object.values(shop.secret(shop.podOf('db').volumes.find((each) => each.secret).secret.secretName));
+    shop.useVariables(without('SIGNING_KEY'));
+    assert.match(
+      await shop.succeeds('compose restart db'),
+      /db keeps its old copy of \/settings: SIGNING_KEY is not set/,
+    );
+    assert.equal(settings(), ['key=first-key']);
+
+    shop.useVariables(variables);
+    await shop.succeeds('compose env set WORKERS=8 POOL=9 TRIES=7');
+    await shop.succeeds('deploy');
+    await shop.succeeds('deploy --rollback');
+    const args = ['serve', '--workers', '8', '--pool=9 each', '--tries', '3', '--depth', '3'];
+    assert.equal(shop.podOf('db').containers[0].args, args);
   });
 });
 
@@ -112,6 +141,26 @@ withCompose(
       assert.match(await shop.succeeds('deploy'), /web is unchanged/);
       await shop.succeeds('deploy --rollback');
       assert.is(running(), 'serve --port 5432 --login $(USER):$rotated rotated');
+    });
+  },
+);
+
+withCompose(
+  'a service that shows a value openly, as under 0.9.0, stays running, and a rollback renews the value',
+  () => {
+    const fileWith = (password) =>
+      shopFile.replace(
+        'expose: [5432]',
+        `$&\n    command: serve ${password}\n    healthcheck: {test: 'check ${password}'}`,
+      );
+    return withTeamShop({ file: fileWith('hunter2'), variables }, async (shop) => {
+      shop.write('compose.yaml', fileWith('${DB_PASSWORD}'));
+      assert.match(await shop.succeeds('deploy'), /--force-recreate hides it[^]*db is unchanged/);
+      await shop.succeeds('compose env set DB_PASSWORD=rotated');
+      await shop.succeeds('deploy');
+      await shop.succeeds('deploy --rollback');
+      const [{ args, readinessProbe }] = shop.podOf('db').containers;
+      assert.equal([...args, readinessProbe.exec.command[2]], ['serve', 'rotated', 'check rotated']);
     });
   },
 );

@@ -20,6 +20,8 @@ export interface Inputs extends Pick<ServiceUsage, 'environment' | 'files' | 'pa
   readonly values: Values;
   /** The container's variables that came from an `env_file`. */
   readonly fromFiles: readonly string[];
+  /** If it has an `env_file`: the project's variables that were unset, which that file may use. */
+  readonly blank?: readonly string[] | undefined;
   /** Those of its variables that were stored. */
   readonly stored?: readonly string[];
   /** Those that also went into an image, a domain or a port of the project. */
@@ -48,6 +50,7 @@ export function inputsSecretsOf(context: ServiceContext): Manifest[] {
     password,
     values: Object.fromEntries(Object.entries(usage.values).filter(([name]) => names.includes(name))),
     fromFiles,
+    ...(listed !== undefined && { blank: usage.blank.toSorted() }),
     stored: usage.stored.filter(isOwn).sort(),
     pinned: [...new Set(identities.filter(isOwn))].sort(),
     words: [...own.command, ...own.healthcheck],
@@ -84,6 +87,7 @@ const isInputs = having({
   password: optional(text),
   values: textMap,
   fromFiles: listOf(text),
+  blank: optional(listOf(text)),
   stored: optional(listOf(text)),
   pinned: optional(listOf(text)),
   words: optional(listOf(text)),

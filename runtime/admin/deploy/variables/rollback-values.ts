@@ -91,16 +91,32 @@ function renewContainer(subject: Subject): Unit {
     secrets.push({ ...kinds.secret, metadata, immutable: true, ...content } as Manifest);
     replacements.set(oldName, name);
   }
-  const words = new Map(
-    (inputs.words ?? []).map((each) => [literal(interpolate(each, inputs.values)), literal(interpolate(each, values))]),
-  );
   // Secrets are named after their content, so no other text equals such a name.
   const text = JSON.stringify({ ...unit, secrets: [] }, (key, value: unknown) => {
-    if ((key === 'command' || key === 'args') && Array.isArray(value))
-      return value.map((word) => words.get(word) ?? word);
+    if ((key === 'command' || key === 'args') && Array.isArray(value)) return refilledWords(subject, value);
     return typeof value === 'string' ? (replacements.get(value) ?? value) : value;
   });
   return { ...(JSON.parse(text) as Unit), secrets };
+}
+
+/** The words of a command or health check, for the values that they show openly. */
+function refilledWords({ inputs, values }: Subject, words: readonly string[]): string[] {
+  const templates = (inputs.words ?? []).flatMap((text) => [...new Set([text, ...shellWordsOf(text)])]);
+  return words.map((word) => {
+    const sources = templates.filter((each) => literal(interpolate(each, inputs.values)) === word);
+    const [renewed, other] = new Set(sources.map((each) => literal(interpolate(each, values))));
+    // A word may equal a variable's value by chance.
+    const isCertain = other === undefined && words.filter((each) => each === word).length <= sources.length;
+    return isCertain ? (renewed ?? word) : word;
+  });
+}
+
+/** The words with variables of a command that the file gives as one string, which Compose splits as a shell would. */
+function shellWordsOf(text: string): string[] {
+  const words = text.match(/(?:\$\{[^}]*\}|"[^"]*"|'[^']*'|\S)+/g) ?? [];
+  return words
+    .map((word) => word.replaceAll(/"([^"]*)"|'([^']*)'/g, '$1$2'))
+    .filter((word) => namesIn(word).length > 0);
 }
 
 /** A Secret's name, and its new content. Null if it stays. */

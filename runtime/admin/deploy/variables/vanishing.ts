@@ -58,7 +58,7 @@ export function vanishingValues(comparison: Comparison, services: readonly strin
     const lost =
       inputs === undefined
         ? [...forPassword, ...guessLost(versions, unset, usage)]
-        : lostSince(inputs, own, unset, usage);
+        : lostSince(inputs, own.texts, unset, usage);
     function effectOf(variable: string): Vanishing['effect'] {
       if (forPassword.includes(variable)) return 'password';
       return usage.blank.includes(variable) ? 'blank' : 'default';
@@ -71,6 +71,21 @@ export function vanishingValues(comparison: Comparison, services: readonly strin
       ...lostInFiles(versions, usage).map((each) => ({ ...each, service })),
     ].filter(({ variable }) => !wasRemoved(variable));
   });
+}
+
+/** The variables that this deployer lacks for the secret or config at `target`. `label` is the service's. */
+export function missedInFile(
+  { usage, installed, before }: Omit<Comparison, 'plan'>,
+  label: string,
+  target: string,
+): string[] {
+  const own = [...usage.services].find(([name]) => objectName(name) === label)?.[1];
+  const template = valueIn(own?.files ?? {}, target) ?? '';
+  const unset = namesIn(template).filter((name) => valueIn(usage.values, name) === undefined);
+  const inputs = inputsOf(before, label, installed);
+  return inputs === undefined
+    ? unset.filter((name) => usage.blank.includes(name))
+    : lostSince(inputs, [template], unset, usage);
 }
 
 function versionsOf({ usage, plan, installed, before }: Comparison, service: string): Versions | undefined {
@@ -96,7 +111,7 @@ function versionsOf({ usage, plan, installed, before }: Comparison, service: str
 }
 
 /** A variable whose value was the file's default isn't missed. */
-const lostSince = (inputs: Inputs, { texts }: ServiceUsage, unset: readonly string[], { values }: Usage): string[] =>
+const lostSince = (inputs: Inputs, texts: readonly string[], unset: readonly string[], { values }: Usage): string[] =>
   unset.filter((name) => {
     const old = valueIn(inputs.values, name);
     if (!old) return false;
@@ -139,13 +154,14 @@ function appearInOrder(pieces: readonly string[], text: string): boolean {
 }
 
 /** An `env_file` may be missing, lack a line, or itself use a variable that is unset. */
-function lostInFiles(versions: Versions, { blank, services }: Usage): Omit<Vanishing, 'service'>[] {
+function lostInFiles(versions: Versions, usage: Usage): Omit<Vanishing, 'service'>[] {
   const { own, inputs, oldEnvironment, environment } = versions;
   if (own.listed === undefined) return [];
+  const blank = usage.blank.filter((name) => inputs?.blank?.includes(name) !== true);
   const names = (inputs?.fromFiles ?? Object.keys(oldEnvironment)).filter(
     (name) => !own.listed?.includes(name) && !name.startsWith(hiddenPrefix),
   );
-  const inComposeFile = [...services.values()].flatMap(({ texts }) => texts.flatMap(namesIn));
+  const inComposeFile = [...usage.services.values()].flatMap(({ texts }) => texts.flatMap(namesIn));
   return names.flatMap((name): Omit<Vanishing, 'service'>[] => {
     const old = valueIn(oldEnvironment, name);
     const next = valueIn(environment, name);

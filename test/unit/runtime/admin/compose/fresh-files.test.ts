@@ -21,7 +21,13 @@ test('a restart copies an edited private file exactly as a deployment would', as
     services: { app: { secrets: [{ source: 'key', uid: '33' }] } },
     secrets: { key: { file: path } },
   };
-  const compose = { directory, allServices: async () => ['app'] };
+  const compose = {
+    directory,
+    allServices: async () => ['app'],
+    blankVariables: async () => [],
+    templates: async () => file,
+    valuesOf: async () => ({}),
+  };
   const installed = [];
   const written = [];
   const client = {
