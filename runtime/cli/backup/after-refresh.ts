@@ -5,6 +5,7 @@ import { messageOf } from '../../../cluster/error-message.ts';
 import { levelSupports } from '../../../cluster/features.ts';
 import { isReady } from '../../../cluster/objects/conditions.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
+import { withDependencies } from '../../admin/compose/lifecycle.ts';
 import { outputOf } from '../../admin/compose/programs.ts';
 import { isRunning, podProgram, servicesOf } from '../../admin/compose/project.ts';
 import type { LiveProject } from '../../admin/compose/project.ts';
@@ -60,7 +61,7 @@ export async function prepareAfterRefresh(
     .filter(({ workloads, pods }) => workloads.some(isActive) && pods.some(isReady))
     .map(({ label }) => label);
   return async () => {
-    if (hook !== undefined) await runHook(project, hook);
+    if (hook !== undefined) await runHook(project, hook, serving);
     if (sites.length === 0) return;
     await awaitReady(project, serving);
     await reportSites(project, sites, hook);
@@ -76,8 +77,10 @@ async function awaitReady(project: LiveProject, names: readonly string[]): Promi
   await within({ pollMs: 1_000, timeoutMs: readyMsMax }, areReady);
 }
 
-async function runHook(project: LiveProject, { service, script }: Hook): Promise<void> {
-  await awaitReady(project, [service]);
+/** `serving` are the services that were ready before. A hook in an application usually needs its database. */
+async function runHook(project: LiveProject, { service, script }: Hook, serving: readonly string[]): Promise<void> {
+  const needed = await withDependencies(project, await servicesOf(project, [service]));
+  await awaitReady(project, [service, ...serving.filter((name) => needed.some(({ label }) => label === name))]);
   const pod = (await podsOf(project, service)).find(isRunning);
   try {
     if (pod === undefined) throw new Error('the service has not started again');
