@@ -63,6 +63,15 @@ withCompose('the commands work on a restored copy, and leave the original alone'
   await compose.ok('-p', 'old', 'up', '-d');
   assert.is(await seenBy('old'), '2 saved');
   assert.not.match(await host.kubectl('-n', 'old', 'get', 'services'), 'LoadBalancer');
+
+  const refresh = (hook) => restore('--as', 'old', '--refresh', '--yes', '--hook', hook);
+  await compose.ok('-p', 'old', 'exec', '-T', 'app', 'sh', '-c', 'echo own >/data/row');
+  assert.match(await refresh('nothing:true').catch(String), 'no such service: nothing');
+  assert.is(await seenBy('old'), '2 own');
+  const failure = await refresh('app:echo hooked >>/data/row; echo complaint >&2; exit 3').catch(String);
+  assert.match(failure, 'the data is refreshed, but the hook in app has failed: complaint');
+  assert.is(await seenBy('old'), '2 saved hooked');
+
   await compose.ok('-p', 'old', 'down', '--volumes', '--yes');
   assert.is(await original(), before);
   assert.is(await seenBy('shop'), '2 later');
