@@ -17,6 +17,8 @@ export const volumeTaskLimits = {
   stepTimeoutMs: 24 * 24 * 3_600_000,
   /** To open or create a repository. Left alone, restic retries an unreachable one for 15 minutes. */
   openTimeoutMs: 40_000,
+  /** How long the main session waits for ended sessions to delete their copies, before it measures the room. */
+  cleanupMsMax: 120_000,
   /** Pause before a write to the task, or a question to the engine, is repeated. */
   retryMs: 1_000,
   /** Pause before a failed restore is tried again. It never gives up, because its pods can't start without it. */

@@ -13,6 +13,8 @@ export interface VolumeTasksPort {
   end(session?: number): void;
   /** How far the session's pending call has got. Null if that isn't known. */
   progress?(session: number): TaskProgress | null;
+  /** Whether the session's pending call has yet to pause anything. */
+  isBeforePause?(session: number): boolean;
   /**
    * Thaws the file systems of these replicated volumes when the result is called, when the peer dies, or when hooks
    * of this length and the longest hold have passed. It belongs to no session.

@@ -106,9 +106,6 @@ export interface Instant {
   readonly joint?: string | undefined;
 }
 
-/** A pre hook has failed, or the pods didn't stay quiet until the snapshot. */
-export class HookFailed extends Error {}
-
 /** Like `runTask`, but also waits for the post hooks, after a failure too, so that the next claim's hooks follow them. */
 export async function runBackup(client: RawClient, request: BackupRequest, watch: TaskWatch): Promise<BackupEnd> {
   watch.signal?.throwIfAborted();
@@ -174,7 +171,7 @@ async function followBackup(
     await client.send('DELETE', path).catch(() => null);
   }
   const failed = helpers.find(({ phase }) => phase === 'failed');
-  if (failed !== undefined) throw new HookFailed(failed.message);
+  if (failed !== undefined) throw new Error(failed.message);
   if (result.status === 'rejected') throw result.reason;
   return {
     task: result.value,

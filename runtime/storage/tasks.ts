@@ -4,6 +4,7 @@
 import { spawn } from 'node:child_process';
 import { extname, join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { volumeTaskLimits } from '../../cluster/limits/volume-tasks.ts';
 import type { HostEvent } from '../../cluster/ports.ts';
 import type { Thresholds } from '../../cluster/ports/pressure.ts';
@@ -49,22 +50,40 @@ const program = join(import.meta.dirname, 'tasks', `main${extname(import.meta.fi
 
 export function createVolumeTasks({ dir, thresholds, pidsOf, deliver }: VolumeTasksOptions): VolumeTasksPort {
   const sessions = new Map<number, Session>();
+  /** The sessions that may still be deleting their copies. */
+  const ending = new Set<Session>();
+
+  function end(session: Session): void {
+    ending.add(session);
+    session.end();
+    void session.closed.then(() => ending.delete(session));
+  }
+
+  /** The main session takes the claims in turn after a joint snapshot, and needs the room that its copies had. */
+  function start(id: number): Session {
+    if (id !== mainSession || ending.size === 0) return startSession(dir, id);
+    const cleanedUp = Promise.all([...ending].map(({ closed }) => closed));
+    return startSession(dir, id, Promise.race([cleanedUp, sleep(volumeTaskLimits.cleanupMsMax, null, { ref: false })]));
+  }
+
   // A session's end also resumes what an earlier one has paused, and removes what it has left.
-  for (const id of sessionsWithScratch(dir)) startSession(dir, id).end();
+  for (const id of sessionsWithScratch(dir)) end(startSession(dir, id));
   return {
     call(op, call, id = mainSession) {
       const findPids = (): Pids => containersToPause(call).map(pidsOf);
-      const session = sessions.get(id) ?? startSession(dir, id);
+      const session = sessions.get(id) ?? start(id);
       sessions.set(id, session);
       session.send({ call, pids: findPids(), thresholds, isInteractive: true }, findPids, (event) =>
         deliver({ type: 'host', port: 'volumeTasks', op, event }),
       );
     },
     end(id = mainSession) {
-      sessions.get(id)?.end();
+      const session = sessions.get(id);
+      if (session !== undefined) end(session);
       sessions.delete(id);
     },
     progress: (id) => sessions.get(id)?.progress() ?? null,
+    isBeforePause: (id) => sessions.get(id)?.isBeforePause() ?? false,
     guardThaw: (volumes, hooksMs) => guardThaw(dir, volumes, hooksMs),
   };
 }
@@ -78,10 +97,14 @@ function containersToPause(call: TaskCall): readonly string[] {
 interface Session {
   send(request: SessionRequest, findPids: () => Pids, done: (reply: TaskReply) => void): void;
   progress(): TaskProgress | null;
+  isBeforePause(): boolean;
   end(): void;
+  /** Resolves when its process has exited. */
+  readonly closed: Promise<void>;
 }
 
-function startSession(dir: string, id: number): Session {
+/** Requests are held back until `ready`. */
+function startSession(dir: string, id: number, ready: Promise<unknown> = Promise.resolve()): Session {
   const { NODE_OPTIONS: _options, ...env } = toolEnvironment();
   const command = [
     join(dir, 'runtime', `volume-tasks${sessionSuffix(id)}.lock`),
@@ -96,6 +119,7 @@ function startSession(dir: string, id: number): Session {
   let pending: { pids: Pids; findPids(): Pids; done(reply: TaskReply): void } | null = null;
   let progress: TaskProgress | null = null;
   let hasWorked = false;
+  let hasAskedForPids = false;
   let errors = '',
     failure: string | null = null;
 
@@ -118,6 +142,11 @@ function startSession(dir: string, id: number): Session {
 
   const write = (input: SessionInput): void => void child.stdin.write(`${JSON.stringify(input)}\n`);
 
+  function tellPids(): void {
+    hasAskedForPids = true;
+    write({ pids: currentPids() });
+  }
+
   child.stdin.on('error', () => {});
   child.stderr.on('data', (chunk: Buffer) => {
     errors = (errors + chunk.toString()).slice(-volumeTaskLimits.messageCharsMax);
@@ -125,7 +154,7 @@ function startSession(dir: string, id: number): Session {
   createInterface({ input: child.stdout }).on('line', (line) => {
     const output = JSON.parse(line) as SessionOutput;
     if ('progress' in output) progress = output.progress;
-    else if ('wantsPids' in output) write({ pids: currentPids() });
+    else if ('wantsPids' in output) tellPids();
     else reply(output);
   });
   child.on('error', () => {
@@ -144,11 +173,14 @@ function startSession(dir: string, id: number): Session {
     send(request, findPids, done) {
       pending = { pids: request.pids, findPids, done };
       hasWorked = true;
-      if (failure === null) write(request);
+      hasAskedForPids = false;
+      if (failure === null) void ready.then(() => write(request));
       else setImmediate(reply, { ok: false, message: failure });
     },
     progress: () => progress,
+    isBeforePause: () => pending !== null && !hasAskedForPids,
     end: () => void child.stdin.end(),
+    closed: new Promise((resolve) => child.on('close', () => resolve())),
   };
 }
 

@@ -25,7 +25,7 @@ import { foreignPath } from '../../runtime/storage/tasks/foreign-source.ts';
 import { runChecked, script } from '../../runtime/storage/tasks/programs.ts';
 import { saveSnapshot } from '../../runtime/storage/tasks/restic.ts';
 import { until } from '../e2e/cluster.ts';
-import { whilePaused } from '../../runtime/storage/tasks/pause.ts';
+import { childrenOf, whilePaused } from '../../runtime/storage/tasks/pause.ts';
 import { hasReliableChangeTimes } from '../../runtime/storage/tasks/mirror/change-times.ts';
 import { createLocalSnapshot } from '../../runtime/storage/tasks/local-snapshot.ts';
 import { createMeter } from '../../runtime/storage/tasks/meter.ts';
@@ -389,6 +389,32 @@ needingRestic('a peer that starts resumes what a killed session has left paused'
     createVolumeTasks({ dir, pidsOf: () => [], deliver() {} });
     await until('the next session', () => !existsSync(join(dir, 'volumes/shoal-snapshot-1')), 60_000);
     assert.not.ok(isStopped(sleeper));
+  }),
+);
+
+needingRestic('the main session begins once the ended sessions have deleted their copies', () =>
+  withNode(async ({ dir, volume, call, port }) => {
+    const precopy = { call: 'precopy', handle: 'old' };
+    assert.ok((await call(precopy, 1)).ok);
+    const isFlock = (child) => readFileSync(`/proc/${child}/cmdline`, 'utf8').includes(join(dir, 'runtime'));
+    const [pid] = childrenOf(new Set(childrenOf(new Set([process.pid])).filter(isFlock)));
+    process.kill(pid, 'SIGSTOP');
+    port.end(1);
+    setTimeout(() => process.kill(pid, 'SIGCONT'), 2_000);
+    assert.ok((await call(precopy)).ok);
+    assert.not.ok(existsSync(volume('shoal-snapshot-1')));
+  }),
+);
+
+needingRestic('a capture tells whether its pause is still to come', () =>
+  withSleeper(async ({ call, port, repository, pause: { containers } }) => {
+    const source = { kind: 'local', handle: 'old', containers, pauseMsMax: 60_000 };
+    const capturing = call({ call: 'capture', repository, source });
+    assert.ok(port.isBeforePause(0));
+    const answersInPause = new Set();
+    const timer = setInterval(() => isStopped({ pid: containers[0] }) && answersInPause.add(port.isBeforePause(0)), 1);
+    assert.ok((await capturing.finally(() => clearInterval(timer))).ok);
+    assert.not.ok(answersInPause.has(true) || port.isBeforePause(0));
   }),
 );
 

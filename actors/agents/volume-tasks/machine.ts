@@ -7,8 +7,13 @@ import { and, assertEvent, assign, fromCallback, not, raise, setup } from 'xstat
 import type { EventObject } from 'xstate';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
-import { isFinished, isPastInstant, isWithNode } from '../../../cluster/objects/records/backups/volume-task.ts';
-import type { Joint, JointProgress, Task } from '../../../cluster/objects/records/backups/volume-task.ts';
+import {
+  isFinished,
+  isPastInstant,
+  isWithNode,
+  taskKey,
+} from '../../../cluster/objects/records/backups/volume-task.ts';
+import type { BackupTask, Joint, JointProgress, Task } from '../../../cluster/objects/records/backups/volume-task.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../core/services.ts';
@@ -17,7 +22,7 @@ import type { Job } from './jobs.ts';
 import * as steps from './steps.ts';
 import type { Attempt, Change, Step, StepEvent } from './steps.ts';
 import { reportProgress } from './progress.ts';
-import { hasNewWriter, noWriters, podsOf, withIdlePods } from './writers.ts';
+import { hasNewWriter, noWriters, podsOf, withIdlePods, withoutEndedPods } from './writers.ts';
 import type { Writers } from './writers.ts';
 
 /** A task's lock on a session of the `VolumeTasksPort`. Only one task uses a session at a time. */
@@ -70,6 +75,15 @@ const jobNow = ({ services }: Context, task: Task | null): Job | null =>
 function jointOf(context: Context): Joint | undefined {
   const task = latest(context);
   return task?.action === 'backup' ? task.joint : undefined;
+}
+
+/** A node uploads a backup's claims one at a time, because each restic holds the repository's index in memory. */
+function awaitsEarlierUpload({ services }: Context, { metadata, node, joint }: BackupTask): boolean {
+  const earlier = joint?.members.slice(0, joint.members.indexOf(metadata.name)) ?? [];
+  return earlier.some((name) => {
+    const other = get<Task>(services.state(), taskKey(name));
+    return other?.node === node && !isFinished(other);
+  });
 }
 
 const podsNow = ({ services, begun }: Context): readonly Pod[] =>
@@ -137,7 +151,8 @@ const chart = setup({
     isCopying: ({ context }) => context.isCopying,
     mayUpload: ({ context }) => {
       const task = stored(context);
-      return task?.action !== 'backup' || task.point?.holdsUpload !== true;
+      if (task?.action !== 'backup') return true;
+      return task.point === undefined ? !awaitsEarlierUpload(context, task) : !task.point.holdsUpload;
     },
     pausesPods: ({ context: { begun } }) =>
       begun?.task.action === 'backup' && begun.job.kind === 'local' && begun.task.pauseMsMax > 0,
@@ -167,7 +182,12 @@ const chart = setup({
       assertEvent(event, 'listed');
       return { writers: withIdlePods({ ...noWriters, containers: event.containers }, podsNow(context)) };
     }),
-    noteIdlePods: assign(({ context }) => ({ writers: withIdlePods(context.writers, podsNow(context)) })),
+    noteIdlePods: assign(({ context }) => {
+      const pods = podsNow(context);
+      const writers = withIdlePods(context.writers, pods);
+      const isBeforePause = context.services.host?.ports.volumeTasks?.isBeforePause?.(context.turn.session());
+      return { writers: isBeforePause === true ? withoutEndedPods(writers, pods) : writers };
+    }),
     noteMount: assign(({ event }) => (event.type === 'mounted' ? { mountPath: event.path } : {})),
     noteSnapshot: assign({
       isLive: ({ event }) => event.type === 'succeeded' && event.isLive === true,

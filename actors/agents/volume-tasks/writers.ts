@@ -19,9 +19,11 @@ export interface Writers {
   readonly containers: readonly ContainerFact[];
   /** The uids of the pods that could have started a container, but ran none. */
   readonly idlePods: readonly string[];
+  /** The uids of the pods that had ended before the pause began. */
+  readonly endedPods: readonly string[];
 }
 
-export const noWriters: Writers = { containers: [], idlePods: [] };
+export const noWriters: Writers = { containers: [], idlePods: [], endedPods: [] };
 
 /** Includes the pods that have ended, because a Job may start and end within one snapshot. */
 export const podsOf = ({ state, self }: PeerServices, { namespace, names }: Claims): readonly Pod[] =>
@@ -42,8 +44,16 @@ export function withIdlePods(writers: Writers, pods: readonly Pod[]): Writers {
   return added.length === 0 ? writers : { ...writers, idlePods: [...writers.idlePods, ...added] };
 }
 
+/** Call it only before the pause. That may come hours after the listing, so a frequent Job would void every try. */
+export function withoutEndedPods(writers: Writers, pods: readonly Pod[]): Writers {
+  const endedPods = pods.filter(isEnded).map(({ metadata }) => metadata.uid);
+  const isLive = (uid: string): boolean => !endedPods.includes(uid);
+  return { ...writers, idlePods: writers.idlePods.filter(isLive), endedPods };
+}
+
 /** Whether a container may have started since `before`, given the pods and their containers now. */
 export function hasNewWriter(before: Writers, pods: readonly Pod[], containers: readonly ContainerFact[]): boolean {
-  if (containers.some(({ id }) => !before.containers.some((old) => old.id === id))) return true;
+  const suspects = containers.filter(({ pod }) => !before.endedPods.includes(pod.uid));
+  if (suspects.some(({ id }) => !before.containers.some((old) => old.id === id))) return true;
   return before.idlePods.some((uid) => !pods.some((pod) => pod.metadata.uid === uid && !isEnded(pod)));
 }

@@ -36,7 +36,7 @@ import type { State } from '../../../cluster/state/state.ts';
 import { boundVolumeOf, irreplaceablePod, unfinishedTask } from '../../../cluster/state/backups/volume-tasks.ts';
 import { areTags, levelProblem, parseRepository, unreadyNode } from './task-requests.ts';
 import type { TaskPlan } from './task-requests.ts';
-import { joined, mayTakeJointly } from '../../../cluster/backup/joint-snapshots.ts';
+import { canJoin, joined, jointObstacle, mayTakeJointly, planHooks } from '../../../cluster/backup/joint-snapshots.ts';
 import { pointLimits } from '../../../cluster/limits/restore-points.ts';
 import { features } from '../../../cluster/features.ts';
 import { runningBackups } from '../../../cluster/state/backups/snapshot-order.ts';
@@ -85,6 +85,10 @@ export function planJointBackup(state: State, request: unknown, birth: () => Bir
   const tasks = plans.filter((plan): plan is BackupTask => !isProblem(plan));
   if (!mayTakeJointly(state, tasks))
     return levelProblem(state, 'joint-snapshots') ?? plans.find(isProblem) ?? conflict('a claim is read file by file');
+  // The leader would find this only after the precopies, which a backup then has to make again.
+  const hooks = planHooks(state, tasks.filter(canJoin), birth);
+  const obstacle = isProblem(hooks) ? null : jointObstacle(state, hooks);
+  if (obstacle !== null) return conflict(obstacle);
   const pauseMsMax = Math.min(...tasks.map((task) => task.pauseMsMax).filter((ms) => ms > 0));
   const members = joined(state, tasks, pauseMsMax, birth);
   return isProblem(members) ? members : members.map((task) => ({ task, with: [] }));

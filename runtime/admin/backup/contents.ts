@@ -13,7 +13,7 @@ import type {
 import { backupPath } from '../../../cluster/protocol/backups.ts';
 import type { BackupPlan, PlannedClaim, PlannedImage } from '../../../cluster/protocol/backups.ts';
 import type { RawClient } from '../../client/requests.ts';
-import { HookFailed, listVolumes, runBackup, runJointBackup, runTask } from '../../client/volume-tasks.ts';
+import { listVolumes, runBackup, runJointBackup, runTask } from '../../client/volume-tasks.ts';
 import type { BackupEnd, TaskWatch } from '../../client/volume-tasks.ts';
 import { findRepository, listSnapshots } from '../../storage/tasks/restic.ts';
 import type { ListedSnapshot } from '../../storage/tasks/restic.ts';
@@ -177,7 +177,8 @@ export async function saveContents(client: RawClient, options: SaveOptions): Pro
       for (const planned of group) {
         let result = results.get(planned.claim);
         if (result instanceof Error && !causes.has(namespace)) causes.set(namespace, result.message);
-        if (result === undefined || (result instanceof Error && !(result instanceof HookFailed)))
+        // Even a hook may have failed only because the others ran beside it.
+        if (result === undefined || result instanceof Error)
           result = await runBackup(client, requestFor(planned), options).catch((error: Error) => error);
         if (result instanceof Error) await failClaim(planned, result);
         else record(planned, result);

@@ -239,7 +239,8 @@ test("one pod's lock never waits for another's dump", async () => {
   const hooks = shop.watchHooks();
   shop.takesMs = ({ call, claim }) => (call === 'capture' && claim === 'rows' ? 6_000 : undefined);
   assert.match(shop.point().gapCause, /the hooks of pod web-.* may hold a lock/);
-  assert.match((await shop.backup()).gaps[0].cause, 'may hold a lock');
+  assert.match((await shop.backup()).gaps[0].cause, /^the hooks of pod web-.* may hold a lock/);
+  assert.is(shop.count('precopy'), 4, 'the backup copies each volume once');
   assert.equal([hooks.held.size, shop.count('pause')], [4, 0]);
   assert.ok(hooks.longestLockMs > 0 && hooks.longestLockMs < 1_000);
 });
@@ -286,6 +287,40 @@ test('a backup whose snapshot is lost after the pause takes that claim again, an
   const { claims: saved, gaps } = await shop.backup();
   assert.ok(shop.surplus(saved) < 0 && gaps[0].gapMs >= -40 * shop.surplus(saved));
   assert.match(gaps[0].cause, 'its snapshot was lost');
+});
+
+test("a point's gap grows if a live snapshot is lost and taken again", () => {
+  const shop = openShop();
+  shop.takesMs = ({ call }) => (call === 'upload' ? 20_000 : undefined);
+  shop.replyTo = ({ call, node }) => {
+    if (node !== 'peer-3') return {};
+    if (call === 'upload') return shop.count('capture') === 2 ? { ok: false, isInterrupted: true } : {};
+    return { lacksRoom: call === 'precopy', isLive: call === 'capture' };
+  };
+  const { phase, parts, gapMs } = shop.point();
+  assert.is(phase, 'stored');
+  assert.ok(shop.surplus(parts) < -400 && gapMs >= -40 * shop.surplus(parts), `a gap of ${gapMs} ms`);
+});
+
+test("a node uploads a backup's claims one at a time", async () => {
+  const shop = openShop({ more: { index: 'local' } });
+  const startsMs = [];
+  shop.takesMs = ({ call }) => (call === 'upload' ? 5_000 : undefined);
+  shop.onCall = ({ call, node }) => call === 'upload' && node === 'peer-3' && startsMs.push(shop.scene.nowMs());
+  assert.equal((await shop.backup()).gaps, [{ namespace: 'default', gapMs: 0 }]);
+  assert.ok(startsMs[1] - startsMs[0] >= 5_000);
+});
+
+test('a backup whose hook fails in the joint snapshot runs it again in turn', async () => {
+  const shop = openShop({ annotations: { db: { 'pre.hook.backup.shoal.dev/command': '["sleep", "10"]' } } });
+  const { scene } = shop;
+  scene.world.heap.at(scene.nowMs() + 4_000, () => scene.strike({ kind: 'crash', peers: [3], forMs: 100 }));
+  const { claims: saved, gaps } = await shop.backup();
+  assert.equal(
+    saved.map(({ name }) => name),
+    ['photos', 'rows'],
+  );
+  assert.match(gaps[0].cause, 'hook');
 });
 
 test.run();

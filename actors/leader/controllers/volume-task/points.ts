@@ -84,7 +84,9 @@ function advance(state: State, record: PointRecord, point: RestorePoint, nowWall
   if (broken !== undefined) return fail(broken.message);
 
   const uploading = backups.filter((task) => !isFinished(task));
-  if (uploading.some(({ phase }) => phase !== 'uploading')) return [];
+  // A live snapshot that is lost is taken again, which widens the gap.
+  if (uploading.some(({ phase }) => phase !== 'uploading'))
+    return point.gapMs === undefined ? [] : [updatePoint(record, withoutGap(point))];
   const isFixed = !uploading.some((task) => needsQuiet(state, task));
   if (isFixed && point.gapMs === undefined && supports(state, 'joint-snapshots'))
     return [updatePoint(record, { ...point, ...gapOf(point, backups, nowWallMs) })];
@@ -103,6 +105,11 @@ const without = (point: RestorePoint, { claim, message }: BackupTask): RestorePo
   parts: point.parts.filter((part) => part.claim !== claim.name),
   lacking: [...point.lacking, { claim: claim.name, reason: message, isLost: true }],
 });
+
+function withoutGap(point: RestorePoint): RestorePoint {
+  const { gapMs: _gapMs, gapCause: _gapCause, ...rest } = point;
+  return rest;
+}
 
 /** Call it when the last instant has been fixed. Nodes' clocks differ, so only the leader's counts. */
 function gapOf(

@@ -41,7 +41,11 @@ function createNode(kind) {
   const containers = [];
   const later = (op, reply) => world.services.clock.setTimeout(() => replies[op](reply), 1);
   const ports = {
-    volumeTasks: { call: (op, call) => pending.push({ op, ...call }), end: () => pending.splice(0) },
+    volumeTasks: {
+      call: (op, call) => pending.push({ op, ...call }),
+      end: () => pending.splice(0),
+      isBeforePause: () => peer.isBeforePause,
+    },
     replicatedStorage: {
       call(op, { call }) {
         engineCalls.push(call);
@@ -91,6 +95,7 @@ function createNode(kind) {
   const peer = {
     /** While this is false, the agent is not told of changes to the state. */
     hearsChanges: true,
+    isBeforePause: false,
     world,
     put,
     bind,
@@ -228,6 +233,21 @@ for (const [end, happen] of Object.entries(jobEnds))
     peer.answer('capture', { ok: true }, retryMs + 20);
     peer.answer('capture');
     assert.equal([peer.calls(), progress(peer)], [['upload'], ['uploading', 2]]);
+  });
+
+for (const [when, attempts] of Object.entries({ before: 1, during: 2 }))
+  test(`a Job that starts in a long capture and ends ${when} its pause makes it take ${attempts} in all`, () => {
+    const peer = createNode('local');
+    peer.isBeforePause = true;
+    peer.begin({ ...backup, pauseMsMax: 20_000 });
+    peer.put(resources.pods, 'default/job', job);
+    peer.run(20);
+    peer.isBeforePause = when === 'before';
+    jobEnds.ended(peer);
+    peer.run(20);
+    peer.isBeforePause = false;
+    peer.answer('capture', { ok: true }, retryMs + 20);
+    assert.equal([peer.calls(), peer.task().attempts], [[attempts === 1 ? 'upload' : 'capture'], attempts]);
   });
 
 const pause = { claims: ['data'], volumes: ['pv'], msMax: 2_000, isDue: true };
