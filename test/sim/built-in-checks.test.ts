@@ -65,6 +65,12 @@ function server(name, script) {
   const container = shell(script, { readinessProbe, volumeMounts: [{ name: 'data', mountPath: '/data' }] });
   return pod(name, container, { volumes: [{ name: 'data', emptyDir: {} }] });
 }
+const deployment = ({ metadata: { name, labels }, spec }, replicas) => ({
+  apiVersion: 'apps/v1',
+  kind: 'Deployment',
+  metadata: { name },
+  spec: { replicas, selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+});
 const serve = `touch /tmp/up; ${idle}`;
 const crash = (name) => ({ at: '2s', crash: `pod app=${name}`, aim: 'none' });
 
@@ -108,6 +114,18 @@ onLinux('an abort while a fault fills the disk is no finding', async () => {
   assert.equal(result.notes, ['in db, victim died of SIGABRT while a fault made its disk fail']);
 });
 
+onLinux('nor is an abort just after the fault has ended, if a write has failed', async () => {
+  const faults = [{ at: '0s', degrade: 'pod app=db', by: { disk: 'full' }, for: '3s' }];
+  const writer = (name, seconds) => {
+    const script = `touch /tmp/up; while echo x > /data/$((n+=1)); do sleep 1; done; sleep ${seconds}; /app/victim abort; ${idle}`;
+    const { metadata, ...rest } = server(name, script);
+    return { ...rest, metadata: { ...metadata, labels: { app: 'db' } } };
+  };
+  const result = await run([writer('soon', 4), writer('late', 8)], { faults, duration: '12s' });
+  assert.equal(Object.keys(failuresOf(result)), ['crashes: late does not crash']);
+  assert.equal(result.notes, ['in soon, victim died of SIGABRT while a fault made its disk fail']);
+});
+
 onLinux('programs see their memory limit, and a clear excess is a finding that repeats', async () => {
   const limited = (name, script) => once(name, script, { resources: { limits: { memory: '32Mi' } } });
   const result = await run([
@@ -141,6 +159,46 @@ onLinux('the run goes on until what was healthy is healthy again, through back-o
     'recovery: hangs comes back': 'pod hangs still failed its health check: command exited with 1',
     'recovery: loops comes back': 'pod loops kept exiting with code 7',
   });
+});
+
+onLinux('a program that exits until its old lease has run out gets its whole patience', async () => {
+  const script = `mkdir /data/lock || test $(date +%s) -gt $(($(stat -c %Y /data/lock) + 110)) || exit 1; ${serve}`;
+  const result = await run([server('web', script)], { faults: [crash('web')] });
+  assert.equal([failuresOf(result), outcomesOf(result).recovery], [{}, 'held']);
+});
+
+onLinux("lines that are printed during recovery don't count for the scenario's expectations", async () => {
+  const web = server('web', `mkdir /data/lock || { sleep 5; echo back; }; ${serve}`);
+  const result = await run([web], { faults: [crash('web')], expect: [{ prints: 'back' }, { neverPrints: 'back' }] });
+  assert.equal(
+    result.expectations.map(({ passed }) => passed),
+    [false, true],
+  );
+  assert.ok(result.output.lines.some(({ text }) => text === 'back'));
+});
+
+onLinux('recovery is not judged once a change has scaled another application to 0', async () => {
+  const web = server('web', `touch /tmp/up; sleep 15; rm /tmp/up; ${idle}`);
+  const changes = [{ at: '1s', patch: [deployment(server('db', serve), 0)] }];
+  const result = await run([web, deployment(server('db', serve), 1)], { changes, duration: '22s' });
+  assert.equal([failuresOf(result), outcomesOf(result).recovery], [{}, 'not judged']);
+  assert.equal(result.notes, ['the check "recovery" was not judged: db had been deleted or scaled to 0']);
+});
+
+onLinux("the clock doesn't wait for replicas that stand by", async () => {
+  const { metadata, spec } = server('db', `echo starts; mkdir /data/leader && touch /tmp/up; ${idle}`);
+  const shared = { ...spec, volumes: [{ name: 'data', hostPath: { path: '/data', type: 'DirectoryOrCreate' } }] };
+  const result = await run([deployment({ metadata, spec: shared }, 2)]);
+  assert.equal([result.passed, outcomesOf(result).recovery], [true, 'held']);
+  assert.ok(result.output.lines[0].at > -90, `set-up took ${-result.output.lines[0].at} s`);
+});
+
+test('a pod whose only program is an init container recovers', async () => {
+  const program = join(dir, 'prepares.mjs');
+  writeFileSync(program, '');
+  const web = pod('web', { name: 'main', image: 'web:1' }, { initContainers: [{ name: 'init', image: 'prepares:1' }] });
+  const result = await runScenario({ ...base, manifests: [web], images: [{ match: 'prepares:1', program }] });
+  assert.equal(outcomesOf(result), { recovery: 'held' });
 });
 
 onLinux("a health check that has only begun to fail at the end isn't taken for health", async () => {

@@ -241,6 +241,19 @@ onLinux('a driver that hangs is killed before the last check, and a failing heal
   assert.equal(failuresOf(result), ['always: main/finally_check exits with 0', 'recovery: web comes back']);
 });
 
+onLinux('the last check waits for the services even if their recovery is waived', async () => {
+  const web = { files: { start: `mkdir /once || sleep 20; exec nc -ll -p 80 -e echo up` } };
+  const files = { start: `${signal}; ${idle}`, [`${main}/finally_check`]: 'nc web 80 | grep up' };
+  const scenario = project({
+    web: { ...web, healthcheck: { test: 'nc 127.0.0.1 80', interval: '5s' } },
+    client: { files },
+  });
+  const faults = [{ at: '1s', crash: 'pod demo/app.kubernetes.io/name=web' }];
+  const result = await run({ ...scenario, faults, duration: '2s', waive: ['recovery'] });
+  assert.equal(failuresOf(result), []);
+  assert.ok(linesOf(result, 'client').includes('up'));
+});
+
 onLinux('a project that never signals, or tests nothing, exits with 2', () => {
   const cases = [
     [`echo waiting; ${idle}`, /no container signalled within 5 minutes[^]*waiting/],

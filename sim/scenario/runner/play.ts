@@ -116,17 +116,20 @@ export async function play(
   const explained = explain(measures, expectations);
   const placed = placedAtEnd(cluster, scenario);
   options.onPlayed?.(timeline.heal, timeline.struck);
+  const playedLines = record.lines.length;
   const { warnings: lateWarnings, ...ofPhases } = await phases.finish(timeline.heal);
   const last = await runLastCommands(cluster, scenario, timeline.heal, originMs);
+  const ignoredLines = countIgnored(cluster, scenario, record.lines.length - playedLines);
   await options.endOutput();
   const output = record.finish(originMs);
   options.onOutput?.(output.lines);
+  const judged = { ...output, lines: output.lines.toSpliced(playedLines, ignoredLines) };
   const asserted = finishAssertions(originMs);
   const { violations, ...checked } = checks.finish(originMs);
   const ofOutput = [
     ...asserted.violations,
-    ...scenario.expect.flatMap((each) => judgeLines(each, output)),
-    ...outputChecks.map((each) => runOutputCheck(each, output, { faults: timeline.faults, durationSeconds })),
+    ...scenario.expect.flatMap((each) => judgeLines(each, judged)),
+    ...outputChecks.map((each) => runOutputCheck(each, judged, { faults: timeline.faults, durationSeconds })),
     ...last.expectations,
     ...violations,
   ];
@@ -147,7 +150,7 @@ export async function play(
     ...explained,
     ...ofPhases,
     expectations: [...explained.expectations, ...ofOutput],
-    ...allAssertions(scenario, asserted.assertions, output),
+    ...allAssertions(scenario, asserted.assertions, judged),
     ...checked,
     controllers: verdicts.map(({ result }) => result),
     warnings: [
@@ -168,6 +171,12 @@ export async function play(
     log: log.map(({ atMs, message }) => ({ at: toSeconds(atMs - originMs), message })),
     ...placed,
   };
+}
+
+/** If only the check of recovery has prolonged the run, its lines must not change what the scenario's expectations mean. */
+function countIgnored({ kernel }: AnyCluster, { testTemplate, expect }: Scenario, laterLines: number): number {
+  const hasLastCommands = testTemplate !== undefined || expect.some(({ command }) => command !== undefined);
+  return kernel === undefined || hasLastCommands ? 0 : laterLines;
 }
 
 function allAssertions(

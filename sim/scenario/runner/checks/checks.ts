@@ -1,7 +1,7 @@
 // The checks that every simulated run of programs makes, without being asked.
 
-import { resources } from '../../../../cluster/objects/objects.ts';
-import { isReady } from '../../../../cluster/objects/conditions.ts';
+import { controllerOf, resources } from '../../../../cluster/objects/objects.ts';
+import { conditionOf, isReady } from '../../../../cluster/objects/conditions.ts';
 import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { list } from '../../../../cluster/state/query.ts';
@@ -48,7 +48,7 @@ export function startChecks(cluster: AnyCluster, scenario: Scenario): Checks {
   /** A template has signalled that it is set up, so only a health check that has yet to decide can hold it up. */
   function isStarting(pod: Pod): boolean {
     if (pod.spec.restartPolicy !== 'Always' || !isActive(pod) || isReady(pod)) return false;
-    if (scenario.testTemplate === undefined) return history.hasStarted(pod);
+    if (scenario.testTemplate === undefined) return history.hasStarted(pod) && !isStandingBy(cluster, pod);
     const isUndecided = (startMs: number): boolean => cluster.nowMs() < startMs + allowanceMs(pod);
     return history.livesOf(pod).some(({ startMs, isOver }) => !isOver && isUndecided(startMs));
   }
@@ -92,4 +92,16 @@ export function startChecks(cluster: AnyCluster, scenario: Scenario): Checks {
       return { violations, ...(checks.length > 0 && { checks }) };
     },
   };
+}
+
+/** It has had twice the time that another replica took to get ready. Some applications only let their leader do so. */
+function isStandingBy(cluster: AnyCluster, pod: Pod): boolean {
+  const ownerUid = controllerOf(pod)?.uid;
+  const startMsOf = ({ status }: Pod): number => Date.parse(status?.startTime ?? '');
+  const readyMsOf = ({ status }: Pod): number =>
+    Date.parse(conditionOf(status?.conditions, 'Ready')?.lastTransitionTime ?? '');
+  const ageMs = cluster.loop.now() - startMsOf(pod);
+  return list<Pod>(cluster.state(), resources.pods)
+    .filter((other) => ownerUid !== undefined && controllerOf(other)?.uid === ownerUid && isReady(other))
+    .some((other) => ageMs > 2 * (readyMsOf(other) - startMsOf(other)));
 }

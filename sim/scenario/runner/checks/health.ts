@@ -27,7 +27,9 @@ export class Health {
   /** Its programs run, and not just for a moment of a crash loop, or they have done their work. */
   isRunning = (pod: Pod): boolean => {
     const lives = this.#mainLives(pod);
-    return lives.length > 0 && lives.every((life) => this.#isSteady(life) || hasDoneItsWork(life));
+    // Modelled containers have no lives, and may follow an init container that runs a program.
+    if (lives.length === 0) return pod.status?.phase === 'Running';
+    return lives.every((life) => this.#isSteady(life) || hasDoneItsWork(life));
   };
 
   isHealthy = (pod: Pod): boolean => {
@@ -38,13 +40,13 @@ export class Health {
   };
 
   /**
-   * Since `fromMs`, it has run for `patienceMs` and the time that its probes allow, or it has been started again in
-   * the second half of that patience and has ended. So a pod that waits out a back-off is never blamed.
+   * Since `fromMs`, it has run for `patienceMs` and the time that its probes allow, or it has been started again
+   * after that patience and has ended. So a pod that waits out a back-off is never blamed.
    */
   hasHadItsChance(pod: Pod, fromMs: number, patienceMs: number): boolean {
     const lives = this.#history.livesOf(pod).filter((life) => !isFinishedInit(life));
     const endedStartMs = (life: Life): number => (life.isOver ? life.startMs : (life.previous?.startMs ?? -Infinity));
-    if (lives.some((life) => endedStartMs(life) >= fromMs + patienceMs / 2)) return true;
+    if (lives.some((life) => endedStartMs(life) >= fromMs + patienceMs)) return true;
     const dueMs = (life: Life): number => Math.max(life.startMs, fromMs) + patienceMs + allowanceMs(pod);
     return lives.length > 0 && lives.every((life) => !life.isOver && this.#cluster.nowMs() >= dueMs(life));
   }

@@ -85,12 +85,9 @@ export class Recovery {
     await waitUntil(this.#cluster, isDecided, scenarioLimits.recoveryMsMax);
     if (waiting.length === 0) return;
 
-    const lacking = this.#baselines.values().find((each) => this.#lacksPods(each));
-    if (lacking !== undefined) {
-      const name = displayName(lacking.workload.metadata);
-      return this.#record.leaveOpen('recovery', `the cluster did not bring back the pods of ${name}`);
-    }
-    for (const baseline of waiting) {
+    const excuse = this.#excuse();
+    for (const baseline of waiting.filter(({ subject }) => !this.#record.isWaived('recovery', subject))) {
+      if (excuse !== undefined) return this.#record.leaveOpen('recovery', excuse);
       const pod = this.#ailingPods(baseline).find(hasHadItsChance);
       if (pod === undefined) {
         this.#record.leaveOpen('recovery', `${displayName(baseline.workload.metadata)} was still starting`);
@@ -99,6 +96,17 @@ export class Recovery {
       const complaint = `pod ${pod.metadata.name} ${this.#health.complaintAbout(pod)}`;
       this.#record.violate('recovery', this.#record.subjectOf(pod), 'comes back', complaint);
     }
+  }
+
+  /** Programs may be waiting for an application that is missing through no fault of theirs. */
+  #excuse(): string | undefined {
+    for (const baseline of this.#baselines.values()) {
+      const name = displayName(baseline.workload.metadata);
+      if (this.#lacksPods(baseline)) return `the cluster did not bring back the pods of ${name}`;
+      if (baseline.ready > 0 && countReplicas(this.#cluster, baseline.workload).desired === 0)
+        return `${name} had been deleted or scaled to 0`;
+    }
+    return undefined;
   }
 
   /** Under faults, more replicas may be ready than should be, such as two leaders. */
@@ -112,12 +120,15 @@ export class Recovery {
     this.#baselines.set(applicationId(workload), { workload, ready, subject });
   }
 
-  /** A service that is known to fail by itself needs no second finding. */
+  /**
+   * A service that is known to fail by itself needs no second finding. A template's last command needs its services
+   * back, so it waits even for those whose recovery is waived.
+   */
   #watched(): Baseline[] {
+    const isTemplate = this.#cluster.spec.testTemplate !== undefined;
     return [...this.#baselines.values()].filter(({ subject, ready }) => {
-      if (subject === undefined || this.#record.isWaived('recovery', subject)) return false;
-      if (this.#record.hasViolated(subject, ['exits'])) return false;
-      return ready > 0 || this.#cluster.spec.testTemplate !== undefined;
+      if (subject === undefined || this.#record.hasViolated(subject, ['exits'])) return false;
+      return isTemplate || (ready > 0 && !this.#record.isWaived('recovery', subject));
     });
   }
 
