@@ -124,16 +124,11 @@ async function deploy() {
 
 async function restic(...args) {
   const { password } = repositoryAt(location, null, {}, await readKeyFile(keyFile));
-  return router.ok([
-    'env',
-    `RESTIC_PASSWORD=${password}`,
-    'restic',
-    '-r',
-    location,
-    '--no-lock',
-    '--no-cache',
-    ...args,
-  ]);
+  // A listing soon outgrows what `ok` can return.
+  const output = join(router.dir, 'restic-output');
+  const call = ['env', `RESTIC_PASSWORD=${password}`, 'restic', '-r', location, '--no-lock', '--no-cache', ...args];
+  await router.ok(['sh', '-c', '"$@" >"$0"', output, ...call]);
+  return readFileSync(output, 'utf8').trim();
 }
 
 async function filesOf(snapshot) {
