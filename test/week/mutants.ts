@@ -144,7 +144,7 @@ export const mutants = {
   'jobs-only-at-the-request': {
     check: 'chore/job',
     week: 'a move waits for a Job that starts during its copy',
-    swaps: [swap('actors/leader/controllers/volume-task/swap.ts', 'irreplaceablePod(state, task.claim)', 'undefined')],
+    swaps: [swap('actors/leader/controllers/volume-task/swap.ts', 'podToAwait(state, task)', 'undefined')],
   },
   'record-always-rewritten': {
     check: 'cluster/commit-rate',

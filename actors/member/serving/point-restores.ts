@@ -22,8 +22,8 @@ import {
 import type { State } from '../../../cluster/state/state.ts';
 import {
   groupedTasks,
-  irreplaceablePod,
   moveTargetClaim,
+  podToAwait,
   unfinishedTask,
 } from '../../../cluster/state/backups/volume-tasks.ts';
 import { planGroup } from './group-restores.ts';
@@ -115,7 +115,7 @@ export function latestRestore(state: State, namespace: string): PointRestore | n
     const target = moveTargetClaim(state, task);
     return (target && unfinishedTask(state, 'restore', target.metadata.uid)) ?? [];
   });
-  const [awaited] = downloads.length > 0 ? [] : tasks.flatMap(({ claim }) => irreplaceablePod(state, claim) ?? []);
+  const [awaited] = downloads.length > 0 ? [] : tasks.flatMap((task) => podToAwait(state, task) ?? []);
   const phase = phaseOf(tasks, downloads.length > 0 || awaited !== undefined);
   return {
     point: latest.point,

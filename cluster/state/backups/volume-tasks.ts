@@ -26,6 +26,7 @@ import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
 import { takesPods } from '../nodes/servers.ts';
 import type { Transfer } from '../../objects/records/backups/task-progress.ts';
+import { recordOf } from '../volumes/replicated-volumes.ts';
 import type { TaskSummary } from '../volumes/volume-listing.ts';
 
 /** Those that concern a claim. */
@@ -50,9 +51,25 @@ export const boundVolumeOf = (state: State, claim: PersistentVolumeClaim | null)
 export const podsUsing = (state: State, { namespace, name }: ClaimReference): readonly Pod[] =>
   list<Pod>(state, resources.pods, namespace).filter((pod) => !isEnded(pod) && claimNamesOf(pod).includes(name));
 
+const isIrreplaceable = (pod: Pod): boolean => ['Job', undefined].includes(controllerOf(pod)?.kind);
+
 /** A Job's pod or a bare pod that uses the claim. Stopping it would lose its work. */
 export const irreplaceablePod = (state: State, claim: ClaimReference): Pod | undefined =>
-  podsUsing(state, claim).find((pod) => ['Job', undefined].includes(controllerOf(pod)?.kind));
+  podsUsing(state, claim).find(isIrreplaceable);
+
+/**
+ * Such a pod that a move or a restore waits for. That leaves out one that can't run, because the claim is missing, its
+ * node is lost or its volume isn't mounted: only the restore would end that pod's wait.
+ */
+export function podToAwait(state: State, task: SwapTask): Pod | undefined {
+  const volume = boundVolumeOf(state, claimOfTask(state, task));
+  if (volume === null) return undefined;
+  const record = recordOf(state, volume.metadata.name);
+  if (record !== null && record.attachment?.report?.state !== 'mounted') return undefined;
+  return podsUsing(state, task.claim).find(
+    (pod) => isIrreplaceable(pod) && isNodeReady(state, pod.spec.nodeName ?? null),
+  );
+}
 
 /** Where a move or a replace keeps its new volume until the data has been verified. Its helper pod has the same name. */
 export const moveTargetOf = ({ metadata }: SwapTask): Omit<ClaimReference, 'uid'> => ({

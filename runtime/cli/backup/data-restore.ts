@@ -11,7 +11,7 @@ import { requestFor, tasksPath } from '../../admin/backup/claim-restore.ts';
 import { gapLines } from '../../admin/backup/gaps.ts';
 import { switchClaims } from '../../admin/backup/namespace-switch.ts';
 import type { OpenedBackup } from '../../admin/backup/open.ts';
-import { endRestore, switchToPoint } from '../../admin/backup/points.ts';
+import { endRestore, preparePoint, switchToPoint } from '../../admin/backup/points.ts';
 import { projectClient } from '../../admin/deploy/client.ts';
 import { readOriginal } from '../../admin/deploy/history.ts';
 import { kinds } from '../../admin/deploy/installed.ts';
@@ -56,6 +56,8 @@ export async function restorePoint(
       await switchToPoint(scope, point.name, {
         claims: only,
         print: computer().console.log,
+        // Copy first, because a Job that starts while the undo point is being taken isn't waited for.
+        prepare: async () => void (await preparePoint(scope, claims)),
         beforeSwitch: () => takeUndoPoint(scope, claims, pointToKeep(releases)),
       });
       await endRestore(scope, 'open');

@@ -2,6 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { runningBackups } from '../../../cluster/state/backups/snapshot-order.ts';
+import { jobOn } from '../../week/large-data.ts';
 import { composeFile, withShop } from '../workloads/deployed-shop.ts';
 
 function release(tag) {
@@ -37,6 +39,23 @@ test('--timeout ends the wait for that copy, with a warning', () =>
     const { output, running } = await rollBack(shop, '--yes --timeout 70s');
     assert.equal(running, ['']);
     assert.match(output, /may stop for longer.* it took more than 1m10s/);
+  }));
+
+test('`shoal restore` waits for a Job that starts while the present data is copied', () =>
+  withShop(release(1), async (shop) => {
+    await shop.succeeds('deploy', release(2));
+    await shop.sleep(60_000);
+    const { snapshots, state } = shop.cluster;
+    snapshots.callMs = ({ call }) => (call === 'precopy' ? 60_000 : 1_000);
+    const volume = shop.volume();
+    const restoring = shop.succeeds('restore --namespace shop --before 0s --yes');
+    assert.ok(await shop.cluster.within(60_000, () => runningBackups(state()).length > 0));
+    await shop.cluster.client.create(jobOn('data', { seconds: 600 }));
+    await shop.sleep(120_000);
+    assert.equal([shop.tagsOf('job'), shop.volume()], ['600', volume]);
+    shop.deletePodOf('job');
+    assert.match(await restoring, 'Waiting until pod import-');
+    assert.is.not(shop.volume(), volume);
   }));
 
 test.run();

@@ -139,6 +139,18 @@ test('the command is killed after each of its writes in turn, and finishes when 
   assert.is(scene.claim('data-db-1').status.phase, 'Bound');
 });
 
+test("it doesn't wait for a Job that is itself waiting for the deleted claim", async () => {
+  const scene = shop();
+  const { template } = specOf('report', 1, 3, ['data-db-1']);
+  const spec = { template: { ...template, spec: { ...template.spec, restartPolicy: 'Never' } } };
+  accepted(
+    scene.call(1, 'POST', '/apis/batch/v1/namespaces/default/jobs', { metadata: { name: 'report' }, spec }),
+    201,
+  );
+  await scene.restore();
+  assert.ok(scene.tools.filled.has(scene.claim('data-db-1').spec.volumeName));
+});
+
 const steps = {
   'it begins': (scene) => scene.group().length > 0,
   'some volumes are filled': (scene) => scene.tools.filled.size > 1,

@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { get, list } from '../../../cluster/state/query.ts';
-import { allTasks, moveTargetClaim } from '../../../cluster/state/backups/volume-tasks.ts';
+import { allTasks, isNodeReady, moveTargetClaim } from '../../../cluster/state/backups/volume-tasks.ts';
 import { fileTools, repository, snapshot, tasks, template } from './file-tools.ts';
 import { claims, claimSpec, sets, workload } from './replicated.ts';
 import { accepted, calmPlan, createScene, isReady } from '../world.ts';
@@ -368,6 +368,16 @@ for (const [action, start] of Object.entries({ move: startMove, replace: (scene)
     accepted(scene.call(1, 'DELETE', '/api/v1/namespaces/default/pods/import'), 200);
     scene.until('the switch', () => scene.claim().spec.volumeName !== volumeName, 90_000);
   });
+
+test("a restore doesn't wait for a pod that can't run, because the old volume's node is lost", () => {
+  const scene = withDatabases();
+  const { volumeName } = scene.claim().spec;
+  scene.world.crash(2, true);
+  scene.until('the loss', () => !isNodeReady(scene.state(), 'peer-2'), 60_000);
+  accepted(scene.restore(), 200);
+  startBarePod(scene);
+  scene.until('the switch', () => scene.claim().spec.volumeName !== volumeName, 120_000);
+});
 
 test("a failed move's helper pod is not removed while it may still run", () => {
   const scene = withDatabases();

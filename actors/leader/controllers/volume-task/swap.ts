@@ -15,8 +15,8 @@ import type { State } from '../../../../cluster/state/state.ts';
 import {
   boundVolumeOf,
   claimOfTask,
-  irreplaceablePod,
   moveTargetClaim,
+  podToAwait,
 } from '../../../../cluster/state/backups/volume-tasks.ts';
 import type { Note, ReconcileContext, Reconciliation } from '../controller.ts';
 import { noteOf } from '../pod-creation.ts';
@@ -83,7 +83,7 @@ function swapOf(state: State, task: SwapTask, { nowWallMs }: ReconcileContext): 
  * may have started during the copy. Null if there is none.
  */
 export function awaitIrreplaceablePod(state: State, task: SwapTask, context: ReconcileContext): Reconciliation | null {
-  const pod = irreplaceablePod(state, task.claim);
+  const pod = podToAwait(state, task);
   const { awaitedPod, ...unhindered } = task;
   if (pod === undefined)
     return awaitedPod === undefined ? null : writeOne(updateOp<SwapTask>(volumeTasks, task, unhindered));
