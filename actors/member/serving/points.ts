@@ -20,7 +20,7 @@ import { abandonPoint, pointObstacle, preparePoint, takePoint } from './point-re
 import { cancelRestore, latestRestore, restorePoint } from './point-restores.ts';
 import { deciding } from './route.ts';
 import type { Route, RouteCall } from './route.ts';
-import { dismissAll, keepUntilSaved, setAside } from './set-aside-requests.ts';
+import { dismiss, keepUntilSaved, setAside } from './set-aside-requests.ts';
 import { allTasks, transfersOf } from '../../../cluster/state/backups/volume-tasks.ts';
 
 /** A restore replaces claims' data and restarts their pods, so the caller needs permission to do both directly. */
@@ -120,8 +120,8 @@ export const pointRoutes: readonly Route[] = [
     method: 'POST',
     path: `${pointsPath}/{namespace}/dismiss`,
     callers: claimOwners,
-    summary: 'Lets the data that was set aside expire.',
-    handle: planning((state, { namespace }) => dismissAll(state, namespace)),
+    summary: 'Lets the data that an automatic rollback has set aside expire, and also the replaced `volumes`.',
+    handle: planning((state, { namespace }, { body }) => dismiss(state, namespace, listAt(body, 'volumes'))),
   },
 ];
 

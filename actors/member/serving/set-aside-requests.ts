@@ -5,15 +5,12 @@ import { backupLimits } from '../../../cluster/limits/backup.ts';
 import type { Op } from '../../../cluster/objects/commands.ts';
 import { at, textAt } from '../../../cluster/objects/fields.ts';
 import { updateOp } from '../../../cluster/objects/objects.ts';
-import {
-  isPending,
-  pointRecords,
-  withoutUnsavedMark,
-} from '../../../cluster/objects/records/backups/restore-points.ts';
+import { pointRecords, withoutUnsavedMark } from '../../../cluster/objects/records/backups/restore-points.ts';
+import type { KeptVolumes } from '../../../cluster/objects/records/backups/restore-points.ts';
 import { problem } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
 import { supports } from '../../../cluster/state/level.ts';
-import { pointRecordOf, restoreTasksOf } from '../../../cluster/state/backups/restore-points.ts';
+import { pointRecordOf, restoreTasksOf, retiredBy } from '../../../cluster/state/backups/restore-points.ts';
 import type { State } from '../../../cluster/state/state.ts';
 
 export function setAside(state: State, namespace: string, body: unknown, nowWallMs: number): readonly Op[] | Problem {
@@ -43,20 +40,27 @@ export function keepUntilSaved(state: State, namespace: string, body: unknown): 
   const record = pointRecordOf(state, namespace);
   const [latest, ...earlier] = record?.kept ?? [];
   if (record === null || latest === undefined || at(body, 'undoPoint') === undefined) return [];
-  if (!supports(state, 'set-aside-volumes') || restoreTasksOf(state, latest).some(({ group }) => group.maySwitch))
-    return [];
-  const undoPoint = record.points.find(({ name }) => name === at(body, 'undoPoint'))?.name ?? null;
+  const tasks = restoreTasksOf(state, latest);
+  if (!supports(state, 'set-aside-volumes') || tasks.some(({ group }) => group.maySwitch)) return [];
+  const point = record.points.find(({ name }) => name === at(body, 'undoPoint'));
+  // A point leaves out a claim that has been excluded from backups since the restored point was taken.
+  const isComplete = tasks.every(({ claim }) => point?.parts.some((part) => part.claim === claim.name));
+  const undoPoint = point !== undefined && isComplete ? point.name : null;
   return [updateOp(pointRecords, record, { ...record, kept: [{ ...latest, unsaved: { undoPoint } }, ...earlier] })];
 }
 
-/** Lets everything expire that is set aside. Volumes whose undo point is still being stored aren't set aside yet. */
-export function dismissAll(state: State, namespace: string): readonly Op[] {
+/**
+ * Lets the data that an automatic rollback has set aside expire, and also the unsaved volumes that the request names.
+ * An older command names none, because it can't tell its user about them.
+ */
+export function dismiss(state: State, namespace: string, volumes: readonly unknown[]): readonly Op[] {
   const record = pointRecordOf(state, namespace);
   if (record === null) return [];
-  const pending = record.points.filter(isPending).map(({ name }) => name);
-  const kept = record.kept.map((each) =>
-    pending.includes(each.unsaved?.undoPoint ?? '') ? each : withoutUnsavedMark(each),
-  );
+  function isNamed(restore: KeptVolumes): boolean {
+    const retired = retiredBy(state, restore);
+    return retired.length > 0 && retired.every(({ metadata }) => volumes.includes(metadata.name));
+  }
+  const kept = record.kept.map((each) => (isNamed(each) ? withoutUnsavedMark(each) : each));
   const { setAside: _, ...dismissed } = record;
   return [updateOp(pointRecords, record, { ...dismissed, kept })];
 }

@@ -191,8 +191,9 @@ export async function setAside(scope: PointScope, data: Pick<SetAside, 'point' |
   await send(scope, 'POST', '/set-aside', data);
 }
 
-export async function dismissSetAside(scope: PointScope): Promise<void> {
-  await send(scope, 'POST', '/dismiss', {});
+/** Dismisses what `setAside` has kept, and those of the `volumesSetAside` that `volumes` names. */
+export async function dismissSetAside(scope: PointScope, volumes: readonly string[] = []): Promise<void> {
+  await send(scope, 'POST', '/dismiss', { volumes });
 }
 
 /**

@@ -12,10 +12,9 @@ export async function dismiss(flags: ProjectFlags): Promise<void> {
   const { setAside, volumesSetAside = [] } = await listPoints(project);
   if (!setAside && volumesSetAside.length === 0) return log(`The project ${project.name} has no data set aside.`);
   await locked(project, 'dismiss', 'dismiss', async (held) => {
-    const now = await listPoints(held);
-    if (now.setAside?.point !== setAside?.point || now.volumesSetAside?.some((name) => !volumesSetAside.includes(name)))
+    if ((await listPoints(held)).setAside?.point !== setAside?.point)
       throw new Error('nothing was changed, because another command has changed what is set aside; see `shoal status`');
-    await dismissSetAside(held);
+    await dismissSetAside(held, volumesSetAside);
   });
   if (setAside) log(`The restore point ${setAside.point} and the replaced volumes now expire like any others.`);
   if (volumesSetAside.length > 0)

@@ -9,6 +9,7 @@ import { projectDetails } from '../../../actors/member/serving/dashboard/project
 import { pointLimits } from '../../../cluster/limits/restore-points.ts';
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
 import { get, list } from '../../../cluster/state/query.ts';
+import { backupAnnotation } from '../../../cluster/state/backups/backup-claims.ts';
 import { allPoints, pointRecordOf, pointSummaries } from '../../../cluster/state/backups/restore-points.ts';
 import { runningBackups } from '../../../cluster/state/backups/snapshot-order.ts';
 import {
@@ -202,8 +203,13 @@ test('an interrupted restore can be resumed, and only the volumes replaced by th
   );
   const left = () =>
     replaced.map((some) => some.filter((volume) => get(state(), `core/persistentvolumes//${volume}`)).length);
-  assert.equal(left(), [3, 3, 3], 'no undo point was taken, so they are set aside');
   await dismissSetAside(scope);
+  assert.equal(
+    (await listPoints(scope)).volumesSetAside.sort(),
+    replaced.flat().sort(),
+    "they have no undo point, and an older command's dismissal doesn't name them",
+  );
+  await dismissSetAside(scope, replaced.flat());
   until('the deletion', () => left()[0] === 0, 60_000);
   assert.equal(left(), [0, 3, 3]);
   const record = pointRecordOf(state(), 'default');
@@ -212,6 +218,18 @@ test('an interrupted restore can be resumed, and only the volumes replaced by th
     ops: ['delete', ...Array(6).fill('Delete')],
   });
   assert.is(expiryOf(state(), record, takenAtMs + hourMs), null, 'the wall clock must agree');
+});
+
+test('the replaced volumes are set aside if their undo point lacks one of them', async () => {
+  const { scene, take, scope, state, pass } = shop();
+  const { name } = await take({ isRequired: true });
+  const replaced = get(state(), 'core/persistentvolumeclaims/default/uploads').spec.volumeName;
+  const metadata = { annotations: { [backupAnnotation]: 'false' } };
+  accepted(scene.call(1, 'PATCH', `${claims}/uploads`, { metadata }), 200);
+  const beforeSwitch = async () => (await take({ reason: 'rollback', isRequired: true })).name;
+  await switchToPoint(scope, name, { print() {}, beforeSwitch });
+  pass(2_000);
+  assert.ok((await listPoints(scope)).volumesSetAside.includes(replaced));
 });
 
 test('a wall clock that is a month ahead deletes no restore point', async () => {
@@ -264,7 +282,7 @@ test('data that is set aside outlasts later points, later restores and its age, 
   };
   assert.equal([onlySetAside.points.length, onlySetAside.kept.length], [1, 1]);
   assert.is(expiryOf(state(), onlySetAside, Infinity), null);
-  await dismissSetAside(scope);
+  await dismissSetAside(scope, (await listPoints(scope)).volumesSetAside);
   assert.equal(problems(), []);
   scene.until('the deletion', () => get(state(), `core/persistentvolumes//${replaced}`) === null, 60_000);
 });
