@@ -236,6 +236,21 @@ onDisk('a sparse file is compared in its data and in its holes', () =>
   }),
 );
 
+onDisk('a sparse file is compared although a program has locked it', () =>
+  withTree(async ({ from, sh, start, complete }) => {
+    sh('echo 1 >file; truncate -s 33333333 file');
+    const code =
+      "import fcntl; file = open('file', 'r+'); fcntl.lockf(file, fcntl.LOCK_EX); print(flush=True); input()";
+    const holder = spawn('python3', ['-c', code], { cwd: from });
+    await once(holder.stdout, 'data');
+    try {
+      await complete(await start());
+    } finally {
+      holder.kill();
+    }
+  }),
+);
+
 onDisk('an open file is left for the pause although the clock has stepped ahead since its last write', () =>
   withTree(async ({ from, sh, start }) => {
     sh('echo 1 >open');

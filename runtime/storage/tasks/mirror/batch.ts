@@ -24,13 +24,17 @@ if ${hasGnuCp}; then exec cp -L --preserve=all --reflink=auto -t "$to" "$@"; fi
 { ${pack} -h -b 512 -f - "$@" || [ $? = 1 ] || kill $$; } | ${unpack} -b 512 -C "$to" -f -`;
 const compareScript = `cd "$1"; to=$2; shift 2
 { tar --sparse --numeric-owner -b 512 -chf - "$@" || kill $$; } | tar --numeric-owner -b 512 -C "$to" -df -`;
-/** tar reads a copy's holes, at 5 s for each GiB. qemu-img skips them, but takes only one file at a time. */
+/**
+ * tar reads a copy's holes, at 5 s for each GiB. qemu-img skips them, but takes only one file at a time. Its locks would
+ * conflict with the application's. It gets the copy as its input, because a comma in a path would end the option.
+ */
 const compareSparseScript = `command -v qemu-img >/dev/null || { ${compareScript}; exit; }
 cd "$1"; to=$2; shift 2
+file=driver=raw,file.locking=off,file.filename
 facts() { stat -L -c '%s %a %u %g %Y' "$1"; }
 for name; do
   [ "$(facts "$name")" = "$(facts "$to/$name")" ] || { echo "a copy's size, mode, owner or time differs" >&2; exit 1; }
-  qemu-img compare -U -f raw -F raw "$name" "$to/$name" >&2
+  qemu-img compare --image-opts "$file=$name" "$file=/proc/self/fd/0" <"$to/$name" >&2
 done`;
 /** With fewer holes, reading them is quicker than starting qemu-img. */
 const sparseHoleBytesMin = 16 * 2 ** 20;
