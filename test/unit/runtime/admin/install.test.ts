@@ -26,13 +26,19 @@ test('paths stay paths in the unit, and it outwaits the grace period', () => {
   assert.is(environmentText({ HTTPS_PROXY: 'p:3128', no_proxy: '.lan' }), 'HTTPS_PROXY="p:3128"\nno_proxy=".lan"\n');
 });
 
-test("a shutdown stops the peer before the host's VPNs", () => {
+test("a shutdown stops the peer before the host's VPNs, except for those that could hold up a boot", () => {
   const dir = mkdtempSync(join(tmpdir(), 'shoal-tunnels-'));
   for (const name of ['office.conf', 'wg0.conf', 'key', 'a b.conf']) writeFileSync(join(dir, name), '');
+  writeFileSync(join(dir, 'wg0.conf'), '[Peer]\r\nEndpoint = 192.0.2.1:51820\r\n# Endpoint = old.example:1\r\n');
+  writeFileSync(join(dir, 'office.conf'), '[Peer]\nEndpoint = [2001:db8::1]:51820\n');
+  writeFileSync(
+    join(dir, 'named.conf'),
+    '[Peer]\nEndpoint = 192.0.2.1:1\n[Peer]\n endpoint=vpn.example:51820 # home\n',
+  );
   const units = vpnUnits(dir);
   rmSync(dir, { recursive: true });
-  assert.equal(units.match(/wg-quick\S+/g), ['wg-quick@wg0.service', 'wg-quick@office.service']);
-  assert.is(vpnUnits(dir), units.replace(' wg-quick@office.service', ''));
+  assert.equal(units.match(/wg-quick\S+/g), ['wg-quick@office.service', 'wg-quick@wg0.service']);
+  assert.is(vpnUnits(dir), units.replace(/ wg-quick.*/, ''));
   assert.match(unitText({ command: ['/s'], dir: '/d', shutdownGraceMs: 0 }), '\nAfter=tailscaled.service ');
 });
 
