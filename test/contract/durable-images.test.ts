@@ -168,8 +168,8 @@ onDocker('a check waits for room, since Docker writes the whole export to its di
 
   const tight = dockerImageDisk(docker, 'us', never, { 'nodefs.available': { percent: 100 } });
   const refusal = Promise.withResolvers();
-  const verify = () => tight.verify(id).finally(() => setImmediate(refusal.resolve));
-  assert.match(await tight.verify(id).catch(String), 'to export the image, but its disk can spare 0Mi');
+  const verify = (...args) => tight.verify(...args).finally(() => setImmediate(refusal.resolve));
+  assert.match(await tight.verify(id, true).catch(String), 'to export the image, but its disk can spare 0Mi');
   const crowded = startPeer(dir, 'second', { verify });
   assert.ok(crowded.isFlushed(id, 'n:1'));
   await refusal.promise;
@@ -179,6 +179,17 @@ onDocker('a check waits for room, since Docker writes the whole export to its di
   const roomy = startPeer(dir, 'second');
   await until('the check', async () => roomy.isFlushed(id, 'n:1') && (await roomy.find('n:1')) === null);
   await roomy.close();
+});
+
+onDocker('a repair after a power cut does not wait for room above the eviction threshold', async (dir) => {
+  if (!hasClassicStore()) return;
+  await loadUnflushed(dir, 'p:1');
+  truncateSync(pathOf('p'));
+  const { verify } = dockerImageDisk(docker, 'us', never, { 'nodefs.available': { percent: 100 } });
+  const peer = startPeer(dir, 'second', { verify });
+  await peer.get('p:1');
+  assert.is(contentsOf('p'), 'whole');
+  await peer.close();
 });
 
 onDocker('an image that an interrupted pull brought before the boot is ours, also without its record', async (dir) => {

@@ -28,16 +28,15 @@ export function dockerImageDisk(
       const root = info.DockerRootDir ?? '/var/lib/docker';
       await flushFileSystems([root, (await imageStoreOf(info)) ?? root]);
     },
-    async verify(id) {
+    async verify(id, canWait) {
       // The classic store builds an export from the unpacked files, and checks each. containerd's exports the download.
       if (usesContainerdStore((await docker.info()) as DockerInfo)) return 'unknown';
       const abortSignal = AbortSignal.timeout(limits.imagePullTimeoutMs);
       const open = async (): Promise<Readable> =>
         addAbortSignal(abortSignal, (await docker.getImage(id).get()) as Readable);
+      const floor = canWait ? (path: string): number => floorBytes(path, thresholds) : urgentFloor;
       try {
-        await finished(
-          Readable.from(exportWithRoom(docker, id, (path) => floorBytes(path, thresholds), open)).resume(),
-        );
+        await finished(Readable.from(exportWithRoom(docker, id, floor, open)).resume());
         return 'intact';
       } catch (error) {
         if (error instanceof NoRoom) throw error;

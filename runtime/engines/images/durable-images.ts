@@ -27,8 +27,11 @@ type Verdict = 'intact' | 'damaged' | 'unknown';
 export interface EngineDisk extends Exporter {
   /** Writes out the file systems that hold the engine's images. */
   flush(): Promise<void>;
-  /** Compares the image's files with their checksums, if the engine can. It may reject with `NoRoom`. */
-  verify(id: string): Promise<Verdict>;
+  /**
+   * Compares the image's files with their checksums, if the engine can. It may reject with `NoRoom`, and does so sooner
+   * if the check `canWait`.
+   */
+  verify(id: string, canWait?: boolean): Promise<Verdict>;
   /** When the image got its name, if the engine gives digests to built images too, so that they look like pulled ones. */
   ambiguousTagTimeMs?(id: string): Promise<number | null>;
   /** Its digest. Null if the image is too damaged to tell. */
@@ -358,9 +361,9 @@ export class DurableImages {
   }
 
   /** Callers share a check, which reads the whole image. A suspect is checked only once. */
-  #verdictOn(id: string): Promise<Verdict> {
+  #verdictOn(id: string, canWait: boolean = false): Promise<Verdict> {
     const check = async (): Promise<Verdict> => {
-      const verdict = await this.#disk.verify(id).catch((error: unknown): Verdict => {
+      const verdict = await this.#disk.verify(id, canWait).catch((error: unknown): Verdict => {
         if (error instanceof NoRoom) this.#postpone(id);
         return 'unknown';
       });
@@ -395,7 +398,7 @@ export class DurableImages {
 
   async #verify(id: string): Promise<void> {
     this.#isVerifying = true;
-    const verdict = await this.#verdictOn(id);
+    const verdict = await this.#verdictOn(id, true);
     this.#isVerifying = false;
     if (verdict === 'damaged') this.#journal.suspects.add(id);
     if (this.#postponed.has(id)) return;
