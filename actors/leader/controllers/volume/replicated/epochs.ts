@@ -174,18 +174,23 @@ function quickResync(record: VolumeRecord, primary: Copy, copy: Copy): Session['
 export const sharedCheckpoint = (primary: Copy, copy: Copy): number | null =>
   copy.base !== null && hasMark(primary, copy.base) && hasMark(copy, copy.base) ? copy.base : null;
 
-/** Copies beyond the wanted number leave the write set only while writes work, and only in favour of in-sync ones. */
+/**
+ * Copies beyond the wanted number leave the write set only while writes work, and only in favour of in-sync ones. They
+ * first give the others the blocks that those can't read.
+ */
 function withoutSurplus(record: VolumeRecord, usable: readonly Copy[], facts: VolumeFacts): readonly Copy[] {
   const inSync = usable.filter((copy) => copy.inSync);
   if (!isOpen(record) || inSync.length <= record.wantedCopies) return usable;
+  if (blocksToRewrite(record, inSync).length > 0) return usable;
   const kept: Copy[] = [];
   while (kept.length < record.wantedCopies) {
     const homes = kept.map(({ node }) => facts.node(node));
     const others = inSync.filter((copy) => !kept.includes(copy));
-    const [best] = rankedBy(others, ({ node, fault, restarted, suspect }) => [
+    const [best] = rankedBy(others, ({ node, fault, restarted, suspect, report }) => [
       restarted,
       Boolean(suspect),
       facts.node(node).isHandingOver,
+      report?.hasReadError === true,
       fault?.count ?? 0,
       ...crowdingOf(facts.node(node), homes),
       node !== record.attachment?.node,

@@ -268,4 +268,20 @@ test('a copy that has failed before gets one try at breaking a tie, before the p
   assert.equal([last.phase, last.vote.isFinal], ['comparing', true]);
 });
 
+const fewer = (copies) => ({ checksCopies: true, redundancy: { copies, minCopies: 1 } });
+const repairing = (...copies) => ({ ...recordWith(...copies), openedEpoch: 3, repairsBlocks: true });
+const members = ({ copies }) => nodes(copies.filter(({ role }) => role === 'member'));
+
+test('a stale copy is not deleted while no current one can read a block', () => {
+  const retiredBeside = (unreadable) =>
+    nodes(review(repairing({ ...member('a'), unreadable }, stale('b')), { ...fewer(1), down: ['b'] }).retired);
+  assert.equal([retiredBeside([7]), retiredBeside([])], ['', 'b']);
+});
+
+test('a surplus copy repairs the others before it leaves, and one that fails reads leaves first', () => {
+  const spoiled = review(repairing({ ...member('a'), unreadable: [7] }, { ...member('b'), unreadable: [8] }), fewer(1));
+  assert.equal([members(spoiled), spoiled.vote?.blocks], ['ab', [7, 8]]);
+  assert.is(members(review(repairing(member('a', { hasReadError: true }), member('b')), fewer(1))), 'b');
+});
+
 test.run();
