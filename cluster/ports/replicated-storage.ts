@@ -129,7 +129,7 @@ export interface PublishCall {
   /** Offers hashes of the whole copy. */
   readonly hashes: boolean;
   readonly bytesPerSecond?: number;
-  /** Hashes only these. */
+  /** Hashes only these few, without waiting for other hashing on the node. */
   readonly blocks?: readonly number[];
   /** Offers the parts that can't be read, instead of failing, unless there are too many. */
   readonly listsUnreadable?: boolean;

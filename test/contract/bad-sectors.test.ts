@@ -7,11 +7,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { volumeEngineLimits } from '../../cluster/limits/volume-engine.ts';
 import { lostWriteMessage } from '../../cluster/objects/records/volumes/volume-votes.ts';
 import { createReplicatedStorage, stopReplicatedVolumes } from '../../runtime/storage/replicated.ts';
 import { request } from '../../runtime/storage/replicated/nbd.ts';
 import { volumePaths } from '../../runtime/storage/replicated/paths.ts';
 import { servedExport } from '../../runtime/storage/replicated/store.ts';
+import { hashCopy } from '../../runtime/storage/replicated/survey.ts';
 import { beforeAll } from '../before-all.ts';
 import { obstacle } from './lone-volume.ts';
 import { mountVolatileDisk } from './volatile-disk.ts';
@@ -168,6 +170,31 @@ step('a sector that no copy can read becomes zeros only on request', async () =>
   assert.equal([verdict.unreadable, verdict.rewritten], [undefined, { a: 1, b: 1 }]);
   contents.fill(0, lost, lost + 4_096);
   await assertWhole(a, b);
+});
+
+step('a sector that has become readable since it was published is copied, and not given up', async () => {
+  await disk.spoil(a.file, sector);
+  await Promise.all([a.publish(), b.publish()]);
+  await writeOnA(sector);
+  const { ok, unreadable } = await resync({ kind: 'published' }, { zeroed: [1] });
+  assert.equal([ok, unreadable], [true, undefined]);
+  await assertWhole(a, b);
+});
+
+step('a repair does not wait for the hashing of whole copies', async () => {
+  const slowly = new AbortController();
+  const work = { signal: slowly.signal, advance() {} };
+  let ended = 0;
+  const scans = Array.from({ length: volumeEngineLimits.hashersMax }, () =>
+    hashCopy(volumePaths(b.dir, volume), work, { bytesPerSecond: blockBytes / 50 })
+      .catch(() => {})
+      .then(() => (ended += 1)),
+  );
+  await a.publish({ blocks: [1] });
+  const endedBefore = ended;
+  slowly.abort();
+  await Promise.all(scans);
+  assert.is(endedBefore, 0);
 });
 
 step('a store answers both kinds of probe', async () => {

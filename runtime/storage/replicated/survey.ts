@@ -44,6 +44,8 @@ export interface HashOptions {
   readonly blocks?: Iterable<number> | undefined;
   /** Otherwise one unreadable part is a failure. */
   readonly listsUnreadable?: boolean | undefined;
+  /** It reads only a few blocks, for which writes may be waiting, so it doesn't queue behind whole copies. */
+  readonly isUrgent?: boolean;
 }
 
 export interface Hashed {
@@ -55,7 +57,8 @@ export interface Hashed {
 export async function hashCopy(paths: VolumePaths, work: Work, options: HashOptions): Promise<Hashed> {
   const store = requireStore(paths);
   const wanted = options.blocks === undefined ? null : new Set(options.blocks);
-  await takeTurn();
+  const takesTurn = options.isUrgent !== true;
+  if (takesTurn) await takeTurn();
   try {
     const image = [`json:${JSON.stringify(readOnlyFile(store))}`];
     const allocated = await mapImage(image, store.sizeBytes, ({ zero }) => !zero, work.signal);
@@ -64,7 +67,7 @@ export async function hashCopy(paths: VolumePaths, work: Work, options: HashOpti
   } catch (error) {
     throw new EngineError('source', `can't read ${store.file}: ${messageOf(error)}`);
   } finally {
-    endTurn();
+    if (takesTurn) endTurn();
   }
 }
 

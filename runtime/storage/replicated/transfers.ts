@@ -23,7 +23,7 @@ import { requireStore, servedExport } from './store.ts';
 import { changedRanges, hashCopy } from './survey.ts';
 import type { Hashed } from './survey.ts';
 import type { Work } from './transfer-list.ts';
-import { copyReadable } from './unreadable-source.ts';
+import { copyReadable, unreadableIn } from './unreadable-source.ts';
 import type { ResyncPlan } from './unreadable-source.ts';
 
 const { gapBytes, hashBlockBytes, commandTimeoutMs } = volumeEngineLimits;
@@ -98,7 +98,8 @@ async function planResync(
     if (baseline !== null) return { hashes: baseline.hashes, unreadable: [] };
     if (ranges.kind !== 'published') return hashCopy(paths, work, { listsUnreadable: ifUnreadable !== undefined });
     const own = ownPublication(paths);
-    return { hashes: partOf(own, 'hashes'), unreadable: own.unreadable ?? [] };
+    // The publication is as old as the blocked epoch, and a disk may fail reads only for a while.
+    return { hashes: partOf(own, 'hashes'), unreadable: await unreadableIn(paths, own.unreadable ?? [], work) };
   }
   const theirHashes = partOf(theirs, 'hashes');
   const { hashes, unreadable } = await ownHashes();

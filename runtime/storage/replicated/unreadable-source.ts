@@ -50,11 +50,21 @@ export async function copyReadable(
     } catch (error) {
       if (!(error instanceof UnreadablePiece) || call.ifUnreadable === undefined) throw error;
       left = without(left, [{ start: 0, length: error.piece.start }]);
-      const blocks = blocksOf([error.piece], hashBlockBytes);
-      found = within((await hashCopy(paths, work, { blocks, listsUnreadable: true })).unreadable, left);
+      found = within(await unreadableIn(paths, [error.piece], work), left);
       if (found.length === 0) throw error;
     }
   }
+}
+
+/** Reads the blocks that hold these ranges, and resolves to their parts that fail. */
+export async function unreadableIn(
+  paths: VolumePaths,
+  ranges: readonly Range[],
+  work: Work,
+): Promise<readonly Range[]> {
+  if (ranges.length === 0) return [];
+  const blocks = blocksOf(ranges, hashBlockBytes);
+  return (await hashCopy(paths, work, { blocks, listsUnreadable: true, isUrgent: true })).unreadable;
 }
 
 /** Applies the call's `UnreadableRules`. Resolves to false, and changes nothing, if they don't cover all of `ranges`. */

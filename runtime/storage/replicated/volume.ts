@@ -97,7 +97,7 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
     const { export: name } = await storeLane(async () => servedExport(paths));
     const { sizeBytes } = requireStore(paths);
     const found = {
-      ...(hashes && (await hashCopy(paths, work, options))),
+      ...(hashes && (await hashCopy(paths, work, { ...options, isUrgent: options.blocks !== undefined }))),
       ...(since !== null && { ranges: await changedRanges(paths, since, work) }),
     };
     await storeLane(() => {

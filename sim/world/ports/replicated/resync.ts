@@ -111,7 +111,8 @@ export function resync(context: TransferContext, source: Store, call: ResyncCall
     if (theirs?.hashes === undefined || own === undefined) return reply({ ok: false, message: 'nothing is published' });
     const blocks = [...new Set([...differingBlocks([own, theirs.hashes]), ...(ours ?? [])])];
     if (damagedAmong(blocks).length > 0) return reply(damageFound);
-    settle(baseline === undefined ? unreadableAmong(own) : [], () => copy(blocks, 0));
+    const stillUnreadable = unreadableAmong(own).filter((block) => source.file.blocks[block] === badSector);
+    settle(baseline === undefined ? stillUnreadable : [], () => copy(blocks, 0));
   }
 
   atTarget(
