@@ -1,7 +1,7 @@
 # How many applications keep their critical services as capacity is lost? After Phoenix (Agrawal and Abdu Jyothi,
 # ASPLOS 2025), with made-up applications whose priorities stand for its criticality tags. Needs no download.
 #
-#   shoal lab degradation.yaml
+#   shoal lab degradation.yaml   # about 60 s of CPU time
 
 duration: 15m
 seeds: 10
