@@ -117,15 +117,18 @@ export class Contents {
     return writes.map((change) => [change, 'undone']);
   }
 
-  /** Keeps, tears or loses the unsynced changes. No change of size survives from `uncommittedSerial` on. */
-  cutPower(random: Random, model: FileSystemModel, uncommittedSerial: number): Loss[] {
+  /**
+   * Keeps, tears or loses the unsynced changes. No change of size survives from `uncommittedSerial` on.
+   * With `journalsData`, no size is stored before its data, so appends come back as a prefix.
+   */
+  cutPower(random: Random, model: FileSystemModel, uncommittedSerial: number, journalsData = false): Loss[] {
     const changes = this.#unsynced;
     this.#unsynced = [];
     this.#unsyncedBytes = 0;
     this.#undo(changes);
     const firstUncommitted = changes.findIndex((change) => change.serial >= uncommittedSerial && resizes(change));
     const candidates = firstUncommitted < 0 ? changes : changes.slice(0, firstUncommitted);
-    const survivors = this.#redoSome(candidates, random, model);
+    const survivors = this.#redoSome(candidates, random, model, journalsData);
     for (const [page, stored] of this.#failedPages ?? []) {
       const cached = this.read(page, pageBytes);
       cached.fill(0).set(stored.subarray(0, cached.length));
@@ -138,7 +141,7 @@ export class Contents {
     });
   }
 
-  #redoSome(changes: readonly Change[], random: Random, model: FileSystemModel): Map<Change, Survival> {
+  #redoSome(changes: readonly Change[], random: Random, model: FileSystemModel, journalsData: boolean): Map<Change, Survival> {
     const survivors = new Map<Change, Survival>();
     if (changes.length === 0) return survivors;
     const fate = (['kept', 'lost', 'torn', 'scattered'] as const)[random.below(4)];
@@ -150,7 +153,7 @@ export class Contents {
     const rest = changes.slice(whole.length);
     const [next] = rest;
     if (next === undefined || fate === 'lost' || whole.length > drawn) return survivors;
-    if (fate === 'torn' || (model === '0.8.0' && rest.some(resizes))) {
+    if (fate === 'torn' || ((journalsData || model === '0.8.0') && rest.some(resizes))) {
       return survivors.set(next, this.#tear(next, random, model));
     }
     const behind = new Set<number>();

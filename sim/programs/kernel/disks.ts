@@ -1,5 +1,6 @@
 // Finds the volume behind each of a container's mounts, and decides what syncing it takes and what a failure leaves.
 
+import { skipsDataJournal } from '../../../cluster/objects/kinds/replicated-class.ts';
 import { storage } from '../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
@@ -51,6 +52,11 @@ export interface Disks {
   /** Writes out all that the machine's page cache holds. */
   sync(machine: Machine): void;
   cutPower(machine: Machine): void;
+}
+
+interface Claimed {
+  readonly claim: PersistentVolumeClaim;
+  readonly volume: PersistentVolume;
 }
 
 /** Linux's defaults. */
@@ -122,13 +128,15 @@ export function createDisks(kernel: KernelWorld, epochMs: number): Disks {
   }
 
   /** Syncs go through Shoal's simulated engine, so they wait and fail when its writes do. */
-  function onReplicas(machine: Machine, name: string, attachment: string, capacityBytes: number): Disk {
+  function onReplicas(machine: Machine, name: string, attachment: string, claimed: Claimed | null): Disk {
+    const capacityBytes = quantityValue(claimed?.volume.spec.capacity?.['storage'] ?? '') ?? Infinity;
     const fileSystem = machine.engine.mountedAt(`/replicated/${name}/${attachment}`);
     const before = replicated.get(name);
     if (before !== undefined && before.fileSystem === fileSystem) return before.disk;
     const volume = before?.disk.volume ?? new Volume({ nowMs, model, observer, capacityBytes, writeBack: noWriteBack });
     if (before?.fileSystem?.wasUnmounted === true) volume.store(volume.serial);
     if (before !== undefined) dropCache(volume, before.node, `${name} ${attachment}`);
+    volume.journalsData = model === 'ext4' && !kernel.lacksDataJournal && !skipsDataJournal(claimed?.claim ?? null);
     let isWriteBackDue = false;
 
     function writeBack(): void {
@@ -157,7 +165,7 @@ export function createDisks(kernel: KernelWorld, epochMs: number): Disks {
     return disk;
   }
 
-  function claimedVolume({ metadata, spec }: Pod, container: string, target: string): PersistentVolume | null {
+  function claimedVolume({ metadata, spec }: Pod, container: string, target: string): Claimed | null {
     const { volumeMounts = [] } =
       [...spec.containers, ...(spec.initContainers ?? [])].find(({ name }) => name === container) ?? {};
     const mount = volumeMounts.find(({ mountPath }) => namesIn(mountPath).join() === namesIn(target).join());
@@ -165,26 +173,24 @@ export function createDisks(kernel: KernelWorld, epochMs: number): Disks {
     if (claimName === undefined) return null;
     const state = kernel.state();
     const claim = get<PersistentVolumeClaim>(state, objectKey(storage.claims, metadata.namespace ?? '', claimName));
-    return get<PersistentVolume>(state, objectKey(storage.volumes, '', claim?.spec.volumeName ?? ''));
+    const volume = get<PersistentVolume>(state, objectKey(storage.volumes, '', claim?.spec.volumeName ?? ''));
+    return claim && volume && { claim, volume };
   }
 
   /** Returns the disk, and how many names of the source lead to its root. */
   function locate(
     machine: Machine,
     source: string,
-    claimed: PersistentVolume | null,
+    claimed: Claimed | null,
     layout: ProjectedLayout,
   ): [Disk, number] {
     const names = namesIn(source);
     const rootAt = (depth: number): string => `/${names.slice(0, depth).join('/')}`;
     const [kind, second = '', third = '', fourth = ''] = names;
-    if (kind === 'host' && second === 'replicated') {
-      const capacityBytes = quantityValue(claimed?.spec.capacity?.['storage'] ?? '') ?? Infinity;
-      return [onReplicas(machine, third, fourth, capacityBytes), 4];
-    }
-    if (kind === 'host' && claimed?.spec.csi !== undefined) {
+    if (kind === 'host' && second === 'replicated') return [onReplicas(machine, third, fourth, claimed), 4];
+    if (kind === 'host' && claimed?.volume.spec.csi !== undefined) {
       const depth = names.findIndex((_, index) => machine.storage.files.has(rootAt(index + 1))) + 1;
-      return [onServer(machine, `csi ${claimed.metadata.uid}`), depth];
+      return [onServer(machine, `csi ${claimed.volume.metadata.uid}`), depth];
     }
     if (kind === 'nfs') return [onServer(machine, `nfs ${second}`), 2];
     if (kind === 'host') return [onNode(machine, '/host'), 1];

@@ -49,7 +49,7 @@ export class Journal {
   }
 
   /** Completes a sync that began at this serial. */
-  sync(serial: number, inode: Inode, nowMs: number): void {
+  sync(serial: number, inode: Inode, nowMs: number, journalsData: boolean): void {
     const isFolder = inode.entries !== null;
     if (this.#model !== 'posix') {
       // For a file, ext4 commits only as far as that file's last change.
@@ -57,7 +57,7 @@ export class Journal {
       const overtaken = this.#entries.filter(
         (entry) => entry.serial <= last && entry.flushes !== inode && entry.atMs > nowMs - writeOutMs,
       );
-      const unfinished = [...new Set(overtaken.flatMap(flushedWhole))].flatMap(unwrittenParts);
+      const unfinished = journalsData ? [] : [...new Set(overtaken.flatMap(flushedWhole))].flatMap(unwrittenParts);
       this.store((entry) => entry.serial <= last);
       if (unfinished.length > 0) this.#entries = [...unfinished, ...this.#entries].sort((a, b) => a.serial - b.serial);
     } else if (isFolder) {

@@ -20,6 +20,8 @@ export interface KernelWatcher {
 export interface KernelWorld {
   readonly outcomes: Outcomes;
   readonly fileSystem: FileSystemModel;
+  /** Replicated claims journal no data, as before release 0.10.0. */
+  readonly lacksDataJournal?: boolean | undefined;
   readonly crashPoints: CrashPoints;
   readonly diskObserver: DiskObserver | undefined;
   readonly world: World;

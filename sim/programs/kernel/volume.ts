@@ -58,6 +58,8 @@ export class Volume {
   readonly watchers = new Set<VolumeWatcher>();
   /** Those of running containers. */
   readonly mounts = new Set<{ readonly inner: readonly string[] }>();
+  /** It is mounted with ext4's `data=journal`, so a power cut leaves no zeros in place of appended data. */
+  journalsData = false;
   usedBytes = 0;
   /** Of the last change. */
   serial = 0;
@@ -171,7 +173,7 @@ export class Volume {
   store(serial: number, inode?: Inode): void {
     const isCovered = (change: Stamp): boolean => change.serial <= serial;
     if (inode === undefined) this.#journal.store(isCovered);
-    else this.#journal.sync(serial, inode, this.#options.nowMs());
+    else this.#journal.sync(serial, inode, this.#options.nowMs(), this.journalsData);
     for (const { contents } of inode === undefined ? this.inodes() : [inode]) contents.store(isCovered);
   }
 
@@ -214,7 +216,7 @@ export class Volume {
       const own = salt === null ? random : createRandom(hash32(salt, inode.number));
       inode.isBeingRewritten = false;
       contents.store(this.#isOld('dataMs'));
-      losses.push(contents.cutPower(own, model, uncommittedSerial));
+      losses.push(contents.cutPower(own, model, uncommittedSerial, this.journalsData));
       this.usedBytes += contents.size;
       this.#filledBytes += contents.filledBytes;
     }

@@ -46,11 +46,14 @@ export async function loadKernel(setup: LinuxSetup | undefined, dateMs?: number)
       const onActivity = (activity: Activity): void => void events.emit('activity', activity);
       const watcher = { onActivity, debuggingOf: spec.debuggingOf };
       const diskObserver = { ...observeDisks(onActivity), ...(spec.keeps && { keeps: spec.keeps }) };
+      // Only the failures that 0.9.0 saved have a record without a release.
+      const isSavedBy09 = spec.recorded !== undefined && spec.recorded.release === undefined;
       return createKernel({
         watcher,
         diskObserver,
         outcomes,
         fileSystem,
+        lacksDataJournal: isSavedBy09 || outcomes.followsRelease08,
         world,
         epochMs,
         state,

@@ -87,6 +87,24 @@ test('a power cut keeps, tears or loses an append that was not synced', () => {
   assert.equal(outcomesOf(appendPages, { look: ({ read }) => read('/file').length }), [3, 4_096, 8_192, 9_003]);
 });
 
+test('with a data journal, a power cut leaves no zeros in place of what was appended', () => {
+  const journaled = (act) => (disk) => {
+    disk.volume.journalsData = true;
+    act(disk);
+  };
+  function appendTwice(disk) {
+    disk.write('/file', 'a', O_APPEND);
+    disk.write('/file', 'b', O_APPEND);
+  }
+  function replace(disk) {
+    disk.write('/next', 'ab');
+    disk.calls.rename('/next', '/file');
+    disk.sync('/');
+  }
+  assert.equal(outcomesOf(journaled(appendTwice)), ['old', 'olda', 'oldab']);
+  assert.equal(outcomesOf(journaled(replace)), ['ab']);
+});
+
 test('a file that was being rewritten may be empty', () => {
   assert.equal(
     outcomesOf((disk) => disk.write('/file', 'ab')),
