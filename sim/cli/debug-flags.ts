@@ -23,7 +23,7 @@ export function withDebugFlags(command: Command): Command {
     new Option('--stop-at <time>', 'stop at this time of the report, such as 6.5s'),
     new Option('--pod <pod>', 'the pod to look into there: a name, or a selector such as app=web'),
     new Option('--container <name>', "one of the pod's containers (default: the first)"),
-    new Option('--copy-to <folder>', "copy the pod's files into this new folder"),
+    new Option('--copy-to <folder>', "copy the pod's files, or those of a saved crash state, into this new folder"),
     new Option('--inspect <pod>', 'wait for a JavaScript debugger whenever this pod starts, or from --stop-at on'),
     new Option('--inspect-port <port>', "the debugger's port on 127.0.0.1").argParser(integer(0, 65_535)).default(9229),
   ];
@@ -43,6 +43,8 @@ export function asksToDebug(given: readonly string[], command: readonly string[]
   const stray = given.find((flag) => !allowed.includes(flag));
   if (stray !== undefined) throw new BadInput(`${stray} doesn't go with ${isInspect ? '--inspect' : first}`);
   if (isInspect) return true;
+  // A saved crash state needs no time and no pod.
+  if (command.length === 0 && given.every((flag) => flag === '--copy-to' || !stopFlags.includes(flag))) return true;
   const missing = ['--stop-at', '--pod'].find((flag) => !given.includes(flag));
   if (missing !== undefined) throw new BadInput(`${first} needs ${missing}`);
   if (command.length === 0 && !given.includes('--copy-to'))

@@ -1,5 +1,6 @@
 // `sim run FILE --stop-at` and `--inspect`.
 
+import type { Scenario } from '../scenario/load.ts';
 import { scenarioText } from '../scenario/output/scenario.ts';
 import { plural } from '../scenario/output/table.ts';
 import { runDebugged, stopAndVisit } from '../scenario/runner/stop.ts';
@@ -17,6 +18,8 @@ export async function debugScenarioFile(file: string, command: readonly string[]
   const { seed, container, copyTo, inspect, pod = '' } = flags;
   const atMs = flags.stopAt === undefined ? undefined : parseTime(flags.stopAt);
   const { scenario } = await openScenario(file, flags);
+  if (scenario.crashStates?.state !== undefined) return copyState(scenario, flags);
+  if (inspect === undefined && atMs === undefined) throw new BadInput('--copy-to needs --stop-at');
   if (inspect !== undefined) {
     console.error(`Pod ${inspect} will wait for a debugger, such as chrome://inspect, and again after each restart.`);
     const result = await runDebugged(scenario, {
@@ -43,6 +46,14 @@ export async function debugScenarioFile(file: string, command: readonly string[]
     visit.copiedFiles === undefined ? '' : `, and copied ${plural(visit.copiedFiles, 'file')} to ${copyTo}`;
   console.error(`Stopped at ${flags.stopAt} in pod ${visit.pod}${copied}.`);
   process.exitCode = visit.exitCode;
+}
+
+async function copyState(scenario: Scenario, { seed, copyTo, stopAt, inspect }: Flags): Promise<void> {
+  if (copyTo === undefined || (stopAt ?? inspect) !== undefined)
+    throw new BadInput('a saved crash state takes only --copy-to, which copies the files that the crash leaves');
+  const { copyCrashState } = await import('../scenario/runner/crashes/replay.ts');
+  const files = await copyCrashState(scenario, seed, copyTo);
+  console.error(`Copied the ${plural(files, 'file')} that the crash leaves to ${copyTo}.`);
 }
 
 function parseTime(text: string): number {

@@ -4,6 +4,8 @@ import { basename } from 'node:path';
 import type { Verdict } from '../scenario/examine/examination.ts';
 import { search } from '../scenario/explore/search.ts';
 import type { Exploration, Finding } from '../scenario/explore/search.ts';
+import type { CrashAccount } from '../scenario/explore/crashes/account.ts';
+import { crashStatesLines } from '../scenario/output/crash-states.ts';
 import { inline, readInputs } from '../scenario/manifests.ts';
 import {
   explorationSummary,
@@ -22,12 +24,14 @@ import { positiveDuration } from '../scenario/values.ts';
 import { BadInput } from '../world/artefact.ts';
 import { conclude } from './conclude.ts';
 import type { ReportFlags } from './conclude.ts';
+import { exploreCrashStates, planCrashStates } from './explore-crashes.ts';
+import type { CrashFlags } from './explore-crashes.ts';
 import { onFirstInterrupt } from './interrupt.ts';
 import { createProgressLine } from './progress.ts';
 import { checkFolder, reserveFile, saveScenario } from './save-scenario.ts';
 import { optimizeLater, tuneForImages } from './v8-flags.ts';
 
-export interface ExploreFlags extends OpenOptions, ReportFlags {
+export interface ExploreFlags extends OpenOptions, ReportFlags, CrashFlags {
   readonly filename?: string[];
   readonly nodes?: number;
   readonly faults?: number;
@@ -71,23 +75,37 @@ export async function exploreScenario(file: string | undefined, flags: ExploreFl
     console.error('\nFinishing the runs that have begun. Press Ctrl-C again to quit without a report.');
   });
   const options = { ...flags, budgetMs: budget.data, signal: interrupt.signal, onRun, onFinding };
-  const { verdict, exploration: found, replayer } = await search(opened, options).finally(progress.end);
   const subject = file ?? flags.filename?.join(', ') ?? '';
+  const crashes = await planCrashStates(opened, opened.source !== source, options, progress);
+  if (crashes?.isAlone) return exploreCrashStates(opened, crashes.source, { ...options, subject, files }, progress);
+  const {
+    verdict,
+    exploration: found,
+    replayer,
+  } = await search(opened, options, crashes?.source).finally(progress.end);
+  const crashStates = crashes?.source.account();
+  if (crashStates && flags.output === 'text') console.log([...crashStatesLines(crashStates, files), ''].join('\n'));
   if (found === undefined) return conclude(verdict, { subject, remarks: [] }, flags);
   const exploration = { ...found, assumptions: [...assumptions, ...found.assumptions] };
   const ofSavedRuns = { ...verdict, table: tableOfSavedRuns(exploration) };
-  print(exploration, ofSavedRuns, files, flags);
+  print({ ...exploration, ...(crashStates && { crashStates }) }, ofSavedRuns, files, flags);
   const exampleOf = fileOfProperty(exploration, files);
   const summary = explorationSummary(exploration, files);
   await conclude(ofSavedRuns, { subject, remarks: exploration.warnings, exampleOf, summary }, flags, replayer);
 }
 
-function print(exploration: Exploration, { table }: Verdict, files: readonly string[], flags: ExploreFlags): void {
+function print(
+  exploration: Exploration & { readonly crashStates?: CrashAccount },
+  { table }: Verdict,
+  files: readonly string[],
+  flags: ExploreFlags,
+): void {
   if (flags.output === 'json') return console.log(JSON.stringify({ ...exploration, files }, null, 2));
   // The findings have said all that a table of symptoms could.
   const isWorthShowing = hasAssertions(table) || exploration.hasPrograms;
   const lines = isWorthShowing ? propertyLines(table, fileOfProperty(exploration, files)) : [];
-  console.log([explorationText(exploration, files), ...(lines.length === 0 ? [] : ['', ...lines])].join('\n'));
+  const text = explorationText(exploration, files, exploration.crashStates?.findings.length);
+  console.log([text, ...(lines.length === 0 ? [] : ['', ...lines])].join('\n'));
 }
 
 function fromManifests(flags: ExploreFlags): { source: ScenarioInput; assumptions: readonly string[] } {

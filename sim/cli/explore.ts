@@ -2,6 +2,7 @@
 
 import { availableParallelism } from 'node:os';
 import { Command, Option } from 'commander';
+import { crashGuarantees } from '../scenario/crash-guarantees.ts';
 import { BadInput } from '../world/artefact.ts';
 import type { ExploreFlags } from './explore-scenario.ts';
 import { integer, runImagesOption, seed, workersMax } from './options.ts';
@@ -39,7 +40,35 @@ export function exploreCommand(): Command {
     .addOption(new Option('-o, --output <format>', 'how to print the result').choices(['text', 'json']).default('text'))
     .option('--page <file.html>', "also write the report as a page, with the first finding's debugger", checkPageName)
     .addOption(junitOption());
-  return withFieldFlags(command).action(search);
+  return withCrashFlags(withFieldFlags(command)).action(search);
+}
+
+function withCrashFlags(command: Command): Command {
+  const repeated = (text: string, before: string[] = []): string[] => [...before, text];
+  const options = [
+    new Option(
+      '--step <action>',
+      "use the application: 'SERVICE: COMMAND', or '[METHOD] URL [BODY]'; repeatable",
+    ).argParser(repeated),
+    new Option('--look <action>', 'likewise show its data, which must survive; repeatable').argParser(repeated),
+    new Option('--upgrade <path>', 'also crash the upgrade to this second version of the project'),
+    new Option(
+      '--require <guarantees>',
+      'make a half-done or lost step a finding: atomicity, durability or both, with a comma',
+    ).argParser(guarantees),
+    new Option(
+      '--crash-budget <duration>',
+      "real time for crash states, or 0 for none (default: a third of a scenario's budget)",
+    ),
+  ];
+  for (const option of options) command.addOption(option.helpGroup('Options for crash states, with --run-images:'));
+  return command;
+}
+
+function guarantees(text: string, before: string[] = []): string[] {
+  const names = text.split(',').map((name) => name.trim());
+  if (names.every((name) => crashGuarantees.some((known) => known === name))) return [...before, ...names];
+  throw new BadInput(`--require takes ${crashGuarantees.join(' or ')}, not "${text}"`);
 }
 
 async function search(file: string | undefined, flags: ExploreFlags): Promise<void> {
@@ -48,6 +77,8 @@ async function search(file: string | undefined, flags: ExploreFlags): Promise<vo
   if (file !== undefined && flags.nodes !== undefined)
     throw new BadInput('--nodes goes with -f; a scenario names its own nodes');
   if (file === undefined && flags.runImages) throw new BadInput('--run-images needs a scenario; -f never runs code');
+  const crashFlag = (['step', 'look', 'upgrade', 'require'] as const).find((name) => flags[name] !== undefined);
+  if (crashFlag !== undefined && !flags.runImages) throw new BadInput(`--${crashFlag} needs --run-images`);
   const { exploreScenario } = await import('./explore-scenario.ts');
   await exploreScenario(file, flags);
 }

@@ -51,6 +51,9 @@ export const programLimits = {
   aimMsMax: 1_000,
   /** The different crash points that a run remembers. */
   crashPointsMax: 1_000,
+  /** What a search for crash states records of one run: operations on volumes, and the data that they write. */
+  recordedOperationsMax: 1_000_000,
+  recordedBytesMax: 512 * mebibyte,
   /** Larger reads and writes take several calls. */
   chunkBytes: mebibyte / 2,
   /** Names in one answer. At 255 bytes each, they fit into the mailbox. */

@@ -48,6 +48,8 @@ export function notesOnIgnored({ images, exec, bootMs, dateMs }: Scenario): stri
 }
 
 function* inCluster(scenario: Scenario): Generator<Refusal> {
+  if (scenario.hasNoCluster || scenario.crashStates?.state)
+    yield [['crashStates'], 'start the real program on the files from --copy-to instead'];
   const { platform, standIns, traffic, controllers, operator, scheduler, nodes, laterNodes = [] } = scenario;
   if (platform === 'kubernetes') yield [['platform'], 'the hosts run Shoal'];
   else if (standIns) yield [['standIns'], 'add the real objects to the manifests'];

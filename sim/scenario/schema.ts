@@ -5,6 +5,7 @@ import { quantityValue } from '../../cluster/objects/quantity.ts';
 import { schedulerSchema } from '../world/policy/load.ts';
 import { waiversSchema } from './checks.ts';
 import { composeSchema } from './compose-schema.ts';
+import { crashStatesSchema } from './crash-schema.ts';
 import { faultRule, sparedTargets } from './faults.ts';
 import { scenarioLimits } from './limits.ts';
 import type { OutputCheck } from './output-check.ts';
@@ -205,7 +206,7 @@ export const scenarioSchema = z
       .optional()
       .describe('Supply what the manifests expect from a cluster. By default only for Kubernetes.'),
     fastForward: z.boolean().default(true).describe('Leave out most heartbeats and probes while nothing changes.'),
-    nodes: z.array(firstNodeGroup).describe('Empty only with "testTemplate" or "exitCodeFrom".'),
+    nodes: z.array(firstNodeGroup).describe('Empty only with "testTemplate", "exitCodeFrom" or "crashStates".'),
     bootTime: duration.optional().describe("From the return of a node's power until it is back. By default no time."),
     workers: count.default(0).describe('So many of the nodes, the last ones, are workers.'),
     voters: z.array(z.string()).optional().describe('The nodes that vote at first. By default the first 1, 3 or 5.'),
@@ -224,6 +225,11 @@ export const scenarioSchema = z
       .enum(mustPassChoices)
       .optional()
       .describe('Which run of that service counts: one after the faults (the default), the one under them, or both.'),
+    crashStates: crashStatesSchema
+      .optional()
+      .describe(
+        'How `sim explore --run-images` uses the application that it crashes. Without nodes, it does only that.',
+      ),
     images: z.array(imageRule).default([]),
     outcomes: z
       .enum(outcomeSettings)

@@ -138,6 +138,7 @@ export const keywords: Readonly<Record<string, string>> = {
   'simulating/assertions': 'antithesis, sdk, always, sometimes, property, junit, linearizability',
   'simulating/debugging': 'inspect, breakpoint, coverage, root cause, lost write, stop-at, replay, timeline',
   'simulating/results': 'exit code, JUnit, CI, inconclusive, saved failure, replay',
+  'simulating/crashes': 'crash consistency, crash recovery, power loss, corruption, fsync, interrupted migration',
   'simulating/test-suites': 'exit-code-from, flaky test, integration tests, pytest, docker compose up, rerun',
   'simulating/track-record': 'track record, known bugs, evidence',
   'simulating/images': `run-images, Antithesis, Shadow, Hermit, deterministic Go, Python, Java, Rust, native binary,

@@ -87,7 +87,7 @@ function isDrain({ deps: { facts }, name, isPreStop }: HandlerInput): boolean {
   return isPreStop === true && ports.length === 0;
 }
 
-function actionOf(
+export function actionOf(
   { exec, httpGet, tcpSocket, grpc }: Handler,
   container: Container,
   podIP: string,

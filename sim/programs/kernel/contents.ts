@@ -30,6 +30,25 @@ interface Change extends Stamp {
 
 type Survival = 'whole' | LostChange['fate'];
 
+const fates = ['kept', 'lost', 'torn', 'scattered'] as const;
+/** What a power cut does to one file's unsynced changes. */
+export type Fate = (typeof fates)[number];
+
+/**
+ * The draws with which `cutPower` gives a file this fate. A tear takes the end of the last change, and scattering
+ * leaves every sector behind.
+ */
+export function drawsFor(fate: Fate): Random {
+  let isFirst = true;
+  function below(bound: number): number {
+    const later = fate === 'torn' ? Math.max(0, bound - 1) : 0;
+    const drawn = isFirst ? fates.indexOf(fate) : later;
+    isFirst = false;
+    return drawn;
+  }
+  return { below, u32: () => 0, between: (low) => low, chance: () => true };
+}
+
 /** A disk writes a sector whole or not at all. */
 const sectorBytes = 512;
 /** The unit of the page cache, and the size of ext4's blocks. */
@@ -141,10 +160,15 @@ export class Contents {
     });
   }
 
-  #redoSome(changes: readonly Change[], random: Random, model: FileSystemModel, journalsData: boolean): Map<Change, Survival> {
+  #redoSome(
+    changes: readonly Change[],
+    random: Random,
+    model: FileSystemModel,
+    journalsData: boolean,
+  ): Map<Change, Survival> {
     const survivors = new Map<Change, Survival>();
     if (changes.length === 0) return survivors;
-    const fate = (['kept', 'lost', 'torn', 'scattered'] as const)[random.below(4)];
+    const fate = fates[random.below(fates.length)];
     let drawn = fate === 'kept' ? changes.length : 0;
     if (fate === 'torn' || fate === 'scattered') drawn = random.below(changes.length);
     const whole = changes.slice(0, Math.max(drawn, changes.findLastIndex(({ isKept }) => isKept) + 1));

@@ -3,6 +3,7 @@
 import type { PodIdentity } from '../../../cluster/ports.ts';
 import type { CrashPointKind } from '../../world/pods.ts';
 import { programLimits } from '../limits.ts';
+import { PathPatterns } from './path-patterns.ts';
 
 /** One kind of step that one pod takes, however often. */
 export interface CrashPoint {
@@ -19,15 +20,12 @@ export interface CrashPoint {
 export type CrashPointListener = (point: CrashPoint, path: string) => boolean;
 
 const recentTimesMax = 32;
-/** Further names of one length in one folder are taken to be random. */
-const similarNamesMax = 6;
 
 export class CrashPoints {
   readonly listeners = new Set<CrashPointListener>();
   /** The one that was passed longest ago comes first. */
   readonly #known = new Map<string, CrashPoint>();
-  /** By their folder and their length. */
-  readonly #names = new Map<string, Set<string>>();
+  readonly #patterns = new PathPatterns();
   readonly #nowMs: () => number;
 
   constructor(nowMs: () => number) {
@@ -40,7 +38,7 @@ export class CrashPoints {
 
   /** Returns true if a fault is about to strike. The program must then get no further in this event. */
   pass(pod: PodIdentity, node: string, kind: CrashPointKind, path: string): boolean {
-    const file = this.#patternOf(path);
+    const file = this.#patterns.of(path);
     const key = `${pod.uid} ${kind} ${file}`;
     const point = this.#known.get(key) ?? { pod, node, kind, file, recentMs: [] };
     this.#known.delete(key);
@@ -50,18 +48,5 @@ export class CrashPoints {
     let isStruck = false;
     for (const listener of this.listeners) if (listener(point, path)) isStruck = true;
     return isStruck;
-  }
-
-  #patternOf(path: string): string {
-    if (this.#names.size > programLimits.crashPointsMax) this.#names.clear();
-    let pattern = '';
-    for (const name of path.split('/').slice(1)) {
-      const withoutNumbers = name.replaceAll(/[a-z\d]+/gi, (word) => (/\d/.test(word) ? '*' : word));
-      const key = `${pattern}/${name.length}`;
-      const similar = this.#names.get(key) ?? new Set<string>();
-      if (similar.size < similarNamesMax) this.#names.set(key, similar.add(withoutNumbers));
-      pattern += similar.has(withoutNumbers) ? `/${withoutNumbers}` : '/*';
-    }
-    return pattern;
   }
 }

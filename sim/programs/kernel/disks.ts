@@ -11,6 +11,7 @@ import type { ContainerMount } from '../../../cluster/ports/containers.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { Machine } from '../../world/machine.ts';
 import type { FileSystem } from '../../world/ports/replicated/file-system.ts';
+import type { FileSystemModel } from './contents.ts';
 import { writeProjectedFiles } from './projected-files.ts';
 import type { ProjectedLayout } from './projected-files.ts';
 import type { KernelWorld } from './surroundings.ts';
@@ -65,9 +66,13 @@ const linuxWriteBack = { dataMs: 30_000, namesMs: 5_000 };
 const posixWriteBack = { dataMs: 30_000, namesMs: 30_000 };
 const noWriteBack = { dataMs: Infinity, namesMs: Infinity };
 
+/** Of a node's own disk. */
+export const writeBackOf = (model: FileSystemModel): typeof linuxWriteBack =>
+  model === 'posix' ? posixWriteBack : linuxWriteBack;
+
 export function createDisks(kernel: KernelWorld, epochMs: number): Disks {
   const { nowMs, randomFor, fileSystem: model, diskObserver: observer } = kernel;
-  const usualWriteBack = model === 'posix' ? posixWriteBack : linuxWriteBack;
+  const usualWriteBack = writeBackOf(model);
   /** By the directory on the node. */
   const onNodes = new Map<Machine, Map<string, Disk>>();
   /** The volumes that follow their pods, and the nodes whose page cache holds their changes. */
@@ -178,12 +183,7 @@ export function createDisks(kernel: KernelWorld, epochMs: number): Disks {
   }
 
   /** Returns the disk, and how many names of the source lead to its root. */
-  function locate(
-    machine: Machine,
-    source: string,
-    claimed: Claimed | null,
-    layout: ProjectedLayout,
-  ): [Disk, number] {
+  function locate(machine: Machine, source: string, claimed: Claimed | null, layout: ProjectedLayout): [Disk, number] {
     const names = namesIn(source);
     const rootAt = (depth: number): string => `/${names.slice(0, depth).join('/')}`;
     const [kind, second = '', third = '', fourth = ''] = names;

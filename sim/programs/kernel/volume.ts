@@ -201,7 +201,8 @@ export class Volume {
     return false;
   }
 
-  cutPower(random: Random): LostChange[] {
+  /** `drawsOf` replaces chance for the files' data. */
+  cutPower(random: Random, drawsOf?: (inode: Inode) => Random): LostChange[] {
     const { model } = this;
     this.#journal.store(this.#isOld('namesMs'));
     const { lost, uncommittedSerial } = this.#journal.cutPower(random, this.#keptSerial);
@@ -216,7 +217,7 @@ export class Volume {
       const own = salt === null ? random : createRandom(hash32(salt, inode.number));
       inode.isBeingRewritten = false;
       contents.store(this.#isOld('dataMs'));
-      losses.push(contents.cutPower(own, model, uncommittedSerial, this.journalsData));
+      losses.push(contents.cutPower(drawsOf?.(inode) ?? own, model, uncommittedSerial, this.journalsData));
       this.usedBytes += contents.size;
       this.#filledBytes += contents.filledBytes;
     }

@@ -162,7 +162,7 @@ export class Examination {
       result,
     });
     this.#keep(findingOf(run), index);
-    if (replayer === undefined) return run;
+    if (replayer === undefined || run.isFinal) return run;
     let smallest = run;
     if (shrinks !== undefined) {
       const { runs, isCutShort, ...shrunk } = await replayer.shrink(run, keys, shrinks);

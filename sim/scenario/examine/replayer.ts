@@ -22,6 +22,8 @@ export interface Run {
   readonly result: ScenarioResult;
   /** The symptoms that count, if not all of them do. */
   readonly symptoms?: readonly Symptom[];
+  /** Its source has already shrunk and explained it. */
+  readonly isFinal?: boolean;
   /** If the source has them, they save loading the scenario and running it once more. */
   readonly loaded?: Scenario;
   readonly evidence?: Evidence | undefined;

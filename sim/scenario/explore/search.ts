@@ -3,7 +3,7 @@
 import type { Platform } from '../../../sdk/rehearsal.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { Examination } from '../examine/examination.ts';
-import type { Found, Verdict } from '../examine/examination.ts';
+import type { Found, RunSource, Verdict } from '../examine/examination.ts';
 import { Replayer } from '../examine/replayer.ts';
 import type { Decision } from '../examine/verdict.ts';
 import type { Failure } from '../runner/failures.ts';
@@ -64,7 +64,7 @@ export interface Searched {
   readonly replayer: Replayer;
 }
 
-const budgetMsDefault = 300_000;
+export const budgetMsDefault = 300_000;
 /** A cause can take 25 runs, which must not crowd out the search. */
 const explainingShare = 1 / 5;
 
@@ -74,7 +74,12 @@ export async function explore(source: string | ScenarioInput, options: ExploreOp
   return exploration;
 }
 
-export async function search({ scenario, written }: OpenScenario, options: ExploreOptions): Promise<Searched> {
+/** `first` plays before the search, within the same budget and verdict. */
+export async function search(
+  { scenario, written }: OpenScenario,
+  options: ExploreOptions,
+  first?: RunSource,
+): Promise<Searched> {
   if (scenario.operator !== undefined) throw new BadInput('a program keeps its own clock; use `shoal sim test`');
   checkCounts(options);
   const { runs: runsMax = Infinity, seed = scenario.seed, signal, onRun, onFinding } = options;
@@ -101,8 +106,17 @@ export async function search({ scenario, written }: OpenScenario, options: Explo
     signal,
     onRun,
   });
-  const verdict = await examination.run(source);
-  const { runs, findings, table, outcome, exitCode, problems } = verdict;
+  let earlierRuns = 0;
+  const verdict = await examination.run({
+    async play() {
+      const isComplete = (await first?.play(examination)) ?? true;
+      earlierRuns = examination.verdictSoFar().runs;
+      return isComplete && source.play(examination);
+    },
+    problems: (table) => [...(first?.problems?.(table) ?? []), ...source.problems()],
+  });
+  const runs = verdict.runs - earlierRuns;
+  const { findings, table, outcome, exitCode, problems } = verdict;
   const account = source.account();
   const exploration = account && {
     seed,

@@ -13,16 +13,20 @@ import type { ExampleOf } from './properties.ts';
 import { symptomSections } from './scenario.ts';
 import { plural, printable, textTable } from './table.ts';
 
-/** `files` has the saved findings. */
-export function explorationText(exploration: Exploration, files: readonly string[]): string {
+/** `files` has the saved findings. The first `told` of those have been reported already. */
+export function explorationText(exploration: Exploration, files: readonly string[], told = 0): string {
   return [
-    ...exploration.findings.flatMap(({ failures, result, scenario }, i) => [
-      `Finding ${i + 1}. Repeat it with \`shoal sim run ${files[i]}${replayFlagOf(scenario)} --strict\`.`,
-      ...symptomSections(failures).flat(),
-      ...(result === undefined ? [] : [...outputSection(result), ...effectsSection(result), ...diagnosisLines(result)]),
-      ...(result === undefined ? [] : warningsOfFinding(result, exploration).map((warning) => `Warning: ${warning}`)),
-      '',
-    ]),
+    ...exploration.findings
+      .slice(told)
+      .flatMap(({ failures, result, scenario }, i) => [
+        `Finding ${told + i + 1}. Repeat it with \`shoal sim run ${files[told + i]}${replayFlagOf(scenario)} --strict\`.`,
+        ...symptomSections(failures).flat(),
+        ...(result === undefined
+          ? []
+          : [...outputSection(result), ...effectsSection(result), ...diagnosisLines(result)]),
+        ...(result === undefined ? [] : warningsOfFinding(result, exploration).map((warning) => `Warning: ${warning}`)),
+        '',
+      ]),
     ...closingLines(exploration),
   ]
     .map(printable)

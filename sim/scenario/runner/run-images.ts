@@ -80,13 +80,15 @@ async function find(name: string, rule: ImageRule | undefined, baseDir: string):
 }
 
 /** Otherwise such a scenario would pass without running its code. */
-export function requireFlagIfNeeded({ linux, images, recorded, testTemplate, suite, locate }: Scenario): void {
+export function requireFlagIfNeeded(scenario: Scenario): void {
+  const { linux, images, recorded, testTemplate, suite, crashStates, locate } = scenario;
   if (linux !== undefined) return;
   const advice = 'pass --run-images to `shoal sim run`, `explore` or `shrink`, or `runImages: true` to the library';
   if (recorded?.images !== undefined)
     throw new BadInput(`${locate(['recorded'])}: this failure needs its images; ${advice}`);
   if (suite !== undefined) throw new BadInput(`${locate(['exitCodeFrom'])}: it needs its images; ${advice}`);
   if (testTemplate !== undefined) throw new BadInput(`${locate(['testTemplate'])}: it needs its images; ${advice}`);
+  if (crashStates !== undefined) throw new BadInput(`${locate(['crashStates'])}: it needs its images; ${advice}`);
   const index = images.findIndex(({ image, executable }) => (image ?? executable) !== undefined);
   if (index >= 0) throw new BadInput(`${locate(['images', index])}: this rule names Linux programs; ${advice}`);
 }

@@ -107,6 +107,8 @@ export async function runLoaded(scenario: Scenario, options: PlayOptions): Promi
     );
   }
   requireFlagIfNeeded(scenario);
+  if (scenario.hasNoCluster || scenario.crashStates?.state)
+    return (await import('./crashes/replay.ts')).replayCrashState(scenario, options);
   const outputChecks = await loadOutputChecks(scenario);
   const lastLines = new LastLines();
   let stopProgress = (): void => {};

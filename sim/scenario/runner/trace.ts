@@ -1,13 +1,13 @@
 // `--trace`: prints the pods' lines and the faults as they happen, so that a run that never ends leaves them too.
 
 import type { Pod } from '../../../cluster/objects/types.ts';
-import type { AnyCluster } from './any-cluster.ts';
-import type { RerunOptions } from './explain/reruns.ts';
+import { watching } from './explain/reruns.ts';
+import type { PodSource, RerunOptions } from './explain/reruns.ts';
 import { displayName } from './result.ts';
 import { findPod } from './select.ts';
 
 /** `print` gets one line at a time. */
-export function tracing(print: (line: string) => void): Pick<RerunOptions, 'onCluster' | 'onStart'> {
+export function tracing(print: (line: string) => void): RerunOptions {
   let originMs: number | undefined;
   /** The column only grows, since later names are unknown. */
   let width = 0;
@@ -18,7 +18,7 @@ export function tracing(print: (line: string) => void): Pick<RerunOptions, 'onCl
     print(`${time.padStart(10)}  ${source.padEnd(width)}  ${text}`);
   }
 
-  function follow(cluster: AnyCluster): void {
+  function follow(cluster: PodSource): void {
     cluster.pods.events.on('line', ({ pod, container, atMs, text }) => {
       const { containers = [], initContainers = [] } = findPod(cluster.state(), pod)?.spec ?? {};
       const name = containers.length + initContainers.length > 1 ? `${pod.name}/${container}` : pod.name;
@@ -35,7 +35,7 @@ export function tracing(print: (line: string) => void): Pick<RerunOptions, 'onCl
     });
   }
 
-  return { onCluster: follow, onStart: async ({ nowMs }) => void (originMs = nowMs()) };
+  return watching({ onPods: follow, onStart: async ({ nowMs }) => void (originMs = nowMs()) });
 }
 
 const nodesOf = (pods: readonly Pod[]): string =>

@@ -47,7 +47,7 @@ export interface ProjectedFile {
 
 const latencyMs = 2;
 
-function projectedFile(
+export function projectedFile(
   { data, encoding, mode, owner = 0, group = 0 }: VolumeFile,
   fsGroup: number | undefined,
 ): ProjectedFile {

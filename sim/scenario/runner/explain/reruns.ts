@@ -18,7 +18,16 @@ export interface RerunOptions extends Pick<InspectedSpec, 'keeps'> {
   readonly onCluster?: (cluster: Cluster) => void;
   /** The clock starts now. The run lasts at least until the promise settles. */
   readonly onStart?: (cluster: Cluster) => Promise<void>;
+  /** A saved crash state has no cluster, and calls these in place of the two above. */
+  readonly watcher?: { onPods(source: PodSource): void; onStart(source: PodSource): Promise<void> };
   readonly onEvidence?: (evidence: Evidence) => void;
+}
+
+export type PodSource = Pick<Cluster, 'events' | 'pods' | 'nowMs' | 'state'>;
+
+/** The options for following the pods of any run. */
+export function watching(watcher: NonNullable<RerunOptions['watcher']>): RerunOptions {
+  return { onCluster: watcher.onPods, onStart: watcher.onStart, watcher };
 }
 
 export type Rerun = (options: RerunOptions) => Promise<ScenarioResult>;
@@ -62,10 +71,13 @@ export async function withRecording(
 ): Promise<ScenarioResult> {
   if (first.output === undefined) return first;
   let log!: PodLog;
-  const { result: second, evidence } = await gather(rerun, {
-    onCluster: (cluster) => void (log = recordPods(cluster, hasPayloads)),
-    onStart: async ({ nowMs }) => void (log.failedAtMs = nowMs() + (troubleAt(first) ?? Infinity) * 1000),
-  });
+  const { result: second, evidence } = await gather(
+    rerun,
+    watching({
+      onPods: (source) => void (log = recordPods(source, hasPayloads)),
+      onStart: async ({ nowMs }) => void (log.failedAtMs = nowMs() + (troubleAt(first) ?? Infinity) * 1000),
+    }),
+  );
   if (second.trace === first.trace) return { ...first, recording: recordingOf(first, log, evidence) };
   if (second.passed !== first.passed)
     return {

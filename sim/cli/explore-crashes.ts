@@ -1,0 +1,144 @@
+// The crash states of `sim explore --run-images`: whether they are tried, for how long, and their own report.
+
+import { relative, resolve } from 'node:path';
+import { Examination } from '../scenario/examine/examination.ts';
+import type { Found } from '../scenario/examine/examination.ts';
+import { Replayer } from '../scenario/examine/replayer.ts';
+import type { CrashSettings } from '../scenario/crash-schema.ts';
+import { CrashSearch } from '../scenario/explore/crashes/search.ts';
+import { budgetMsDefault } from '../scenario/explore/search.ts';
+import type { Scenario } from '../scenario/load.ts';
+import { crashStatesLines } from '../scenario/output/crash-states.ts';
+import { html } from '../scenario/output/html.ts';
+import type { OpenScenario } from '../scenario/runner/open.ts';
+import type { Property } from '../scenario/runner/properties.ts';
+import { duration } from '../scenario/values.ts';
+import { BadInput } from '../world/artefact.ts';
+import { conclude } from './conclude.ts';
+import type { ReportFlags } from './conclude.ts';
+import type { ProgressLine } from './progress.ts';
+
+export interface CrashFlags {
+  readonly step?: string[];
+  readonly look?: string[];
+  readonly upgrade?: string;
+  readonly require?: CrashSettings['require'];
+  readonly crashBudget?: string;
+}
+
+interface Search extends CrashFlags {
+  readonly budgetMs: number | undefined;
+  readonly runs?: number;
+  readonly seed?: number;
+  readonly signal: AbortSignal;
+}
+
+export interface CrashPlan {
+  readonly source: CrashSearch;
+  /** No cluster is searched. */
+  readonly isAlone: boolean;
+}
+
+/** Without a terminal, progress is printed this often. */
+const plainProgressMs = 10_000;
+/** Of the time of a scenario's search. */
+const crashShare = 1 / 3;
+
+/** Undefined if no crash states are to be tried. `isProject` says that the user has named a compose project. */
+export async function planCrashStates(
+  opened: OpenScenario,
+  isProject: boolean,
+  search: Search,
+  progress: ProgressLine,
+): Promise<CrashPlan | undefined> {
+  const { scenario, written } = opened;
+  const { runs = Infinity, seed = scenario.seed, signal } = search;
+  const given = settingsIn(search, scenario.baseDir);
+  const isAskedFor = Object.keys(given).length > 0 || scenario.crashStates !== undefined;
+  const { isPlain, isAlone, isTemplate } = kindOf(scenario, isProject);
+  const budgetMs = budgetOf(search, isAlone);
+  if (budgetMs === 0 && isAskedFor && isAlone) throw new BadInput('--crash-budget 0 leaves nothing to test');
+  if (scenario.linux === undefined || budgetMs === 0 || (isTemplate && !isAskedFor)) return undefined;
+
+  const { state: _state, ...inScenario } = scenario.crashStates ?? {};
+  const crashStates = { ...inScenario, ...given };
+  // A project is opened as a template, which its findings must not be.
+  const { testTemplate: _template, duration: _duration, ...ofProject } = written;
+  let printedMs = performance.now();
+  const source = new CrashSearch({
+    opened: { scenario: { ...scenario, crashStates }, written: { ...(isPlain ? ofProject : written), crashStates } },
+    seed,
+    isAlone,
+    isAskedFor: isAskedFor || isAlone,
+    deadlineMs: performance.now() + budgetMs,
+    triesMax: runs,
+    signal,
+    onProgress(text) {
+      const isDue = performance.now() >= printedMs + plainProgressMs;
+      if (isDue) printedMs = performance.now();
+      progress.show(text, isDue ? text : null);
+    },
+  });
+  if (isPlain && !isAskedFor && !(await source.prepare(true))) return undefined;
+  return { source, isAlone };
+}
+
+function kindOf(scenario: Scenario, isProject: boolean): Record<'isPlain' | 'isAlone' | 'isTemplate', boolean> {
+  const { suite, hasNoCluster = false, crashStates, testTemplate } = scenario;
+  // Whether a project is a template shows only once it is looked into.
+  const isPlain = isProject && suite === undefined;
+  const isAlone = isPlain || hasNoCluster || crashStates?.state !== undefined;
+  return { isPlain, isAlone, isTemplate: !isProject && testTemplate !== undefined && suite === undefined };
+}
+
+/** Only those that were given. */
+function settingsIn({ step, look, upgrade, require: required }: CrashFlags, baseDir: string): CrashSettings {
+  return {
+    ...(step && { steps: step }),
+    ...(look && { looks: look }),
+    ...(upgrade && { upgrade: relative(baseDir, resolve(upgrade)) || '.' }),
+    ...(required && { require: required }),
+  };
+}
+
+function budgetOf({ crashBudget, budgetMs, runs }: Search, isAlone: boolean): number {
+  const given = duration.optional().safeParse(crashBudget === '0' ? 0 : crashBudget);
+  if (!given.success) throw new BadInput(`--crash-budget needs a duration such as 90s, or 0, not ${crashBudget}`);
+  if (given.data !== undefined) return Math.min(given.data, budgetMs ?? Infinity);
+  const wholeMs = budgetMs ?? (runs === undefined ? budgetMsDefault : Infinity);
+  return isAlone ? wholeMs : wholeMs * crashShare;
+}
+
+interface Report extends ReportFlags {
+  readonly subject: string;
+  readonly output: 'text' | 'json';
+  /** The saved findings, which `onFinding` adds to. */
+  readonly files: readonly string[];
+  readonly signal: AbortSignal;
+  onFinding(finding: Found, index: number): void;
+}
+
+/** For a command that tries nothing else. */
+export async function exploreCrashStates(
+  { scenario }: OpenScenario,
+  source: CrashSearch,
+  report: Report,
+  progress: ProgressLine,
+): Promise<void> {
+  const { subject, files, signal, onFinding } = report;
+  const examination = new Examination({ ...scenario, testTemplate: undefined }, { finds: 'each', onFinding, signal });
+  const verdict = await examination.run(source).finally(progress.end);
+  const { findings, table, outcome, exitCode, problems } = verdict;
+  const crashStates = source.account();
+  const lines = crashStatesLines(crashStates, files);
+  if (report.output === 'json')
+    console.log(
+      JSON.stringify({ findings, crashStates, table, verdict: { outcome, exitCode, problems }, files }, null, 2),
+    );
+  else if (crashStates.obstacle === undefined) console.log(lines.join('\n'));
+  const exampleOf = ({ failure }: Property): string | undefined =>
+    files[findings.findIndex(({ failures }) => failures.some(({ key }) => key === failure?.key))];
+  const summary = html`<h2>Crash states</h2><pre>${lines.join('\n')}</pre>`;
+  const replayer = new Replayer({ linux: scenario.linux, jobs: 1, usesThisThread: true });
+  await conclude(verdict, { subject, remarks: lines, exampleOf, summary }, report, replayer);
+}

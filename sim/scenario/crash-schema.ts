@@ -1,0 +1,30 @@
+// A scenario's field `crashStates`.
+
+import { z } from 'zod';
+import { losses } from '../programs/crashes/states.ts';
+import { crashGuarantees } from './crash-guarantees.ts';
+import { count } from './values.ts';
+
+const savedCrash = z.strictObject({
+  operation: count.describe('So many of the recorded operations are done.'),
+  after: z.string().describe('The last of them.'),
+  loses: z.enum(losses),
+  file: z.strictObject({ volume: z.string(), inode: count }).optional().describe('For a loss of one file.'),
+});
+
+export const crashStatesSchema = z.strictObject({
+  steps: z.array(z.string().min(1)).optional().describe('Ordinary use, each as "SERVICE: COMMAND" or a URL.'),
+  looks: z.array(z.string().min(1)).optional().describe('Likewise what shows the data.'),
+  upgrade: z.string().min(1).optional().describe('A second version of the compose project or of the scenario.'),
+  require: z.array(z.enum(crashGuarantees)).optional().describe('What makes a half-done or lost step a finding.'),
+  state: savedCrash
+    .extend({
+      phase: count.describe('0 is the first start. The steps, the restart and the upgrade follow.'),
+      again: savedCrash.optional().describe('A second crash, during the recovery.'),
+    })
+    .optional()
+    .describe('In a saved finding: the one state that `sim run` tries.'),
+});
+
+export type CrashSettings = z.output<typeof crashStatesSchema>;
+export type SavedCrash = z.output<typeof savedCrash>;

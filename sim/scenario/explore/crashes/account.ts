@@ -1,0 +1,125 @@
+// What a search for crash states reports. This is also its JSON output.
+
+import type { Course } from '../../runner/crashes/course.ts';
+import { fits } from '../../runner/crashes/answers.ts';
+import { crashText } from '../../runner/crashes/description.ts';
+import { checkOf } from '../../runner/crashes/services.ts';
+import { phaseOf } from '../../runner/crashes/trial.ts';
+import type { Damage, Symptom } from '../../runner/crashes/trial.ts';
+import type { Cause, Severity, Window } from './causes.ts';
+import type { Trials } from './trials.ts';
+
+export interface CrashAccount {
+  /** All that the recording allows. Many of them have the same files. */
+  readonly states: number;
+  /** Those that were tried, have the files of one that was, or lie within a finding's window. */
+  readonly covered: number;
+  /** The restarts, which include the second crashes and the search for causes. */
+  readonly tried: number;
+  readonly secondCrashes: number;
+  /** Such as "the first start". */
+  readonly phases: readonly string[];
+  /** By service, how it was seen to be up. */
+  readonly judgedBy: Readonly<Record<string, string>>;
+  /** Those that hit an application in use come first. */
+  readonly findings: readonly CrashFinding[];
+  readonly notes: readonly string[];
+  readonly warnings: readonly string[];
+  /** Why no state was tried. */
+  readonly obstacle?: string;
+}
+
+export interface CrashFinding extends Damage {
+  /** Its place among the command's findings. */
+  readonly index: number;
+  readonly phase: string;
+  /** The step, if it is one. */
+  readonly step?: string;
+  readonly crash: string;
+  readonly file: string;
+  readonly needs: Severity;
+  readonly window: Window;
+  readonly states: number;
+}
+
+export interface Group extends Cause {
+  /** Its place among the command's findings, once it is one. */
+  index?: number;
+  states: number;
+}
+
+export interface Tally {
+  listed: number;
+  covered: number;
+  secondCrashes: number;
+  readonly groups: Group[];
+  /** Of the damage that isn't a finding: the first example, and how many states have it. */
+  readonly remarks: Map<Symptom, { readonly states: number; readonly damage: Damage; readonly crash: string }>;
+}
+
+export function accountOf(trials: Trials | undefined, tally: Tally, obstacle: string | undefined): CrashAccount {
+  const { listed: states, covered, secondCrashes } = tally;
+  const counts = { states, covered, tried: trials?.count ?? 0, secondCrashes, ...(obstacle && { obstacle }) };
+  if (trials === undefined) return { ...counts, phases: [], judgedBy: {}, findings: [], notes: [], warnings: [] };
+  const { course, unjudged, firstObstacle } = trials;
+  const findings = tally.groups.flatMap((group) =>
+    group.index === undefined ? [] : findingOf(course, group, group.index),
+  );
+  return {
+    ...counts,
+    phases: course.phases.map(({ title }) => title),
+    judgedBy: judgedBy(course),
+    findings: findings.sort((a, b) => a.index - b.index),
+    notes: [...remarkNotes(tally), ...(obstacle === undefined ? gapNotes(course, tally) : [])],
+    warnings: [
+      ...course.warnings,
+      ...(unjudged > 0 ? [`${unjudged} of the states were not judged: ${firstObstacle}`] : []),
+    ],
+  };
+}
+
+function findingOf(course: Course, { example, file, needs, window, states }: Group, index: number): CrashFinding {
+  const { title, action } = phaseOf(course, example.crash);
+  const crash = crashText(course, example.crash);
+  const damage = example.damage as Damage;
+  return { index, ...damage, phase: title, ...(action && { step: action.text }), crash, file, needs, window, states };
+}
+
+function judgedBy({ habits, subject }: Course): Record<string, string> {
+  const ways: Record<string, string> = {};
+  for (const [{ pods }, { ports }] of habits) {
+    for (const { service, role, pod, containers } of pods.filter((each) => each.role !== 'seed')) {
+      const open = ports.get(pod.metadata.uid) ?? [];
+      if (service === subject.suite || role === 'job') ways[service] = 'its exit code';
+      else if (containers.some((own) => checkOf({ own }))) ways[service] = 'its health check';
+      else if (open.length > 0) ways[service] = `staying up, and listening on ${open.join(' and ')}`;
+      else ways[service] = 'staying up alone, since it has no health check and no port';
+    }
+  }
+  return ways;
+}
+
+function remarkNotes({ remarks }: Tally): string[] {
+  return [...remarks].map(([symptom, { states, damage, crash }]) => {
+    const [what, guarantee] =
+      symptom === 'lost step'
+        ? ['a step that had returned is lost', 'durability']
+        : ['a step is half done', 'atomicity'];
+    return (
+      `in ${states} of the states, ${what}, which is a finding only with --require ${guarantee}. ` +
+      `For example, after ${crash}, the look shows ${damage.said}`
+    );
+  });
+}
+
+function* gapNotes({ subject, phases, mapsFiles }: Course, { groups }: Tally): Generator<string> {
+  const steps = phases.filter(({ kind }) => kind === 'step');
+  const leftOut = [...new Set(phases.flatMap(({ project }) => project.leftOut))];
+  if (steps.length === 0) yield "nothing used the application; add --step 'SERVICE: COMMAND'";
+  if (subject.looks.length === 0) yield "nobody looked at the data; add --look 'SERVICE: COMMAND'";
+  else if (steps.length > 0 && steps.every(({ answer }) => fits(answer, phases[0]?.answer ?? answer)))
+    yield 'the look shows the same after every step, so it may not see their data';
+  if (leftOut.length > 0) yield `crash states were tried without ${leftOut.join(', ')}, since only images run in them`;
+  if (mapsFiles && groups.some(({ needs }) => needs === 'kill'))
+    yield 'a program maps files into its memory, and its stores are recorded late, so what is called a kill may take a power cut';
+}

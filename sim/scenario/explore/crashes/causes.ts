@@ -1,0 +1,165 @@
+// Narrows a state that breaks the application down to its cause: the likeliest crash that does the same, the file
+// that matters, and for how long a crash can do it.
+
+import { volumeEngineLimits } from '../../../../cluster/limits/volume-engine.ts';
+import { changeOf, inodeOf, pathOf } from '../../../programs/crashes/operations.ts';
+import type { Operation } from '../../../programs/crashes/operations.ts';
+import type { FileId } from '../../../programs/crashes/states.ts';
+import type { FileChange } from '../../../programs/kernel/disk-events.ts';
+import { writeBackOf } from '../../../programs/kernel/disks.ts';
+import type { Course } from '../../runner/crashes/course.ts';
+import { lastCall, victimPath } from '../../runner/crashes/description.ts';
+import { phaseOf, remainsOf } from '../../runner/crashes/trial.ts';
+import type { Crash } from '../../runner/crashes/trial.ts';
+import { changesData } from '../../runner/explain/phrases.ts';
+import { OutOfTime } from './trials.ts';
+import type { Tried, Trials } from './trials.ts';
+
+export interface Cause {
+  readonly example: Tried;
+  /** The file of the operation, or the one whose loss matters. */
+  readonly file: string;
+  readonly needs: Severity;
+  readonly window: Window;
+  /** For a kill: the last count of operations at which it is known to do this. */
+  readonly lastCount: number;
+}
+
+/** The least that it takes, the likeliest first. Zeros need a file system without a data journal. */
+export const severities = ['kill', 'power cut', 'zeros'] as const;
+export type Severity = (typeof severities)[number];
+
+export interface Window {
+  /** Null if it stays open until the program does something else. */
+  readonly localMs: number | null;
+  /** Likewise, and 0 if such a claim never has it. */
+  readonly replicatedMs: number | null;
+  /** False if the search ended before it had found the ends, so that it may be longer. */
+  readonly isExact: boolean;
+}
+
+/** Restarts for each end of a kill's window, and for the file that matters. */
+const probesMax = 5;
+
+export async function findCause(trials: Trials, found: Tried): Promise<Cause> {
+  const { course } = trials;
+  let example = found;
+
+  /** Undefined once the budget has ended. */
+  async function breaksAlike(change: Partial<Crash>): Promise<Tried | false | undefined> {
+    if (!trials.mayGoOn()) return undefined;
+    const tried = await trials.try({ ...found.crash, ...change }).catch(ifOutOfTime);
+    return tried && tried.isBroken && tried.damage?.symptom === found.damage?.symptom && tried;
+  }
+
+  for (const change of simplerCrashes(course, found)) {
+    const simpler = await breaksAlike(change);
+    if (!simpler) continue;
+    example = simpler;
+    break;
+  }
+  if (example.crash.loses !== 'nothing') {
+    const needs = severityOf(course, example);
+    return { example, file: fileOf(example), needs, window: windowOfLoss(course, example, needs), lastCount: 0 };
+  }
+
+  const counts = killCounts(course, example.crash);
+  const position = counts.findLastIndex((count) => count <= example.crash.count);
+  const killAt = (index: number): ReturnType<typeof breaksAlike> =>
+    breaksAlike({ count: counts[index] as number, loses: 'nothing', victim: undefined });
+  const opening = await farthest(position, (distance) => killAt(position - distance));
+  const closing = await farthest(counts.length - 1 - position, (distance) => killAt(position + distance));
+  example = opening.tried ?? example;
+  const { operations, count } = example.crash;
+  const next = counts[position + closing.distance + 1];
+  const ms = next === undefined ? null : timeOf(operations, next) - lastCall(operations, count).atMs;
+  const window = { localMs: ms, replicatedMs: ms, isExact: opening.isExact && closing.isExact };
+  return { example, file: fileOf(example), needs: 'kill', window, lastCount: (next ?? Infinity) - 1 };
+}
+
+function ifOutOfTime(error: unknown): undefined {
+  if (error instanceof OutOfTime) return undefined;
+  throw error;
+}
+
+/** The likeliest first. */
+function simplerCrashes(course: Course, { crash, lost }: Tried): Partial<Crash>[] {
+  const { loses, operations, count, victim } = crash;
+  if (loses === 'nothing') return [];
+  const kill = { loses: 'nothing', victim: undefined } as const;
+  const changes = new Set<FileChange | undefined>(lost.map(({ change }) => change));
+  const { from } = spanOf(course, crash);
+  const lostOperations = operations.slice(from, count).filter((each) => changes.has(changeOf(each)));
+  const oldest = operations.indexOf(lostOperations[0] as Operation, from);
+  const kills = oldest > from ? [kill, { ...kill, count: oldest }] : [kill];
+  if (victim !== undefined) return loses === 'data' ? kills : [...kills, { loses: 'data' }];
+  const files = new Map<string, FileId>();
+  for (const each of lostOperations) {
+    if (each.kind === 'data') files.set(`${each.volume} ${each.inode}`, { volume: each.volume, inode: each.inode });
+  }
+  const single = [...files.values()].slice(-probesMax).reverse();
+  return [...kills, ...single.map((file) => ({ loses: 'data', victim: file }) as const)];
+}
+
+function spanOf(course: Course, state: Crash): { readonly from: number; readonly to: number } {
+  return state.earlier === undefined ? phaseOf(course, state) : { from: 0, to: state.operations.length };
+}
+
+const timeOf = (operations: readonly Operation[], count: number): number => operations[count - 1]?.atMs ?? 0;
+
+/** The counts at which a kill leaves something else than before. */
+function killCounts(course: Course, state: Crash): number[] {
+  const { from, to } = spanOf(course, state);
+  const counts: number[] = [];
+  for (let index = from; index < to; index += 1) if (changeOf(state.operations[index])) counts.push(index + 1);
+  return counts;
+}
+
+/** The largest distance, up to `most`, at which the application still breaks. It gallops, and then bisects. */
+async function farthest(
+  most: number,
+  probe: (distance: number) => Promise<Tried | false | undefined>,
+): Promise<{ distance: number; tried: Tried | undefined; isExact: boolean }> {
+  let distance = 0;
+  let tried: Tried | undefined;
+  let harmless: number | undefined;
+  const isExact = (): boolean => distance === most || harmless === distance + 1;
+  for (let probes = 0; probes < probesMax && !isExact(); probes += 1) {
+    const next = harmless === undefined ? Math.min(most, 4 * distance + 1) : (distance + harmless) >>> 1;
+    const outcome = await probe(next);
+    if (outcome === undefined) break;
+    if (outcome === false) harmless = next;
+    else [distance, tried] = [next, outcome];
+  }
+  return { distance, tried, isExact: isExact() };
+}
+
+export function severityOf(course: Course, { crash, digest, lost }: Tried): Severity {
+  if (lost.length === 0) return 'kill';
+  const mayHaveZeros = lost.some(({ fate }) => fate === 'torn') && course.subject.settings.model === 'ext4';
+  return mayHaveZeros && remainsOf(course, crash, true).digest !== digest ? 'zeros' : 'power cut';
+}
+
+export function fileOf({ crash, lost }: Tried): string {
+  const call = lastCall(crash.operations, crash.count);
+  const change = crash.loses === 'nothing' ? changeOf(call) : lost[0]?.change;
+  const path = victimPath(crash) ?? change?.to ?? change?.path;
+  return path ?? pathOf(crash.operations, call.index, call.volume, inodeOf(call)) ?? '';
+}
+
+/** From the oldest lost change until a sync stores it. Without one, the kernel or Shoal writes it back. */
+function windowOfLoss(course: Course, { crash, lost }: Tried, needs: Severity): Window {
+  const { operations, count } = crash;
+  const oldest = lost[0]?.change;
+  const made = operations.findLast((each) => changeOf(each) === oldest);
+  const isData = oldest !== undefined && changesData(oldest);
+  const isStoring = (each: Operation): boolean =>
+    each.kind === 'sync' &&
+    each.volume === made?.volume &&
+    (!isData || each.inode === undefined || each.inode === inodeOf(made));
+  const sync = operations.slice(count, spanOf(course, crash).to).find(isStoring);
+  const { dataMs, namesMs } = writeBackOf(course.subject.settings.model);
+  const localMs = Math.min((sync?.atMs ?? Infinity) - (oldest?.atMs ?? 0), isData ? dataMs : namesMs);
+  const replicatedMs = needs === 'zeros' ? 0 : Math.min(localMs, volumeEngineLimits.writeBackMs);
+  return { localMs, replicatedMs, isExact: true };
+}

@@ -1,0 +1,227 @@
+// Crash states as a source of runs: records the project once, and restarts it on what a crash may leave.
+
+import { listStates } from '../../../programs/crashes/listing.ts';
+import type { Span } from '../../../programs/crashes/listing.ts';
+import { PathPatterns } from '../../../programs/kernel/path-patterns.ts';
+import { BadInput } from '../../../world/artefact.ts';
+import type { Examination, RunSource } from '../../examine/examination.ts';
+import type { Problem } from '../../examine/verdict.ts';
+import { playCourse } from '../../runner/crashes/course.ts';
+import type { Course } from '../../runner/crashes/course.ts';
+import { crashText, plainResult } from '../../runner/crashes/description.ts';
+import { savedStateOf } from '../../runner/crashes/replay.ts';
+import { hasLastingMounts, subjectOf } from '../../runner/crashes/subject.ts';
+import type { Crash, Damage } from '../../runner/crashes/trial.ts';
+import type { OpenScenario } from '../../runner/open.ts';
+import type { ScenarioInput } from '../../schema.ts';
+import { accountOf } from './account.ts';
+import type { CrashAccount, Group, Tally } from './account.ts';
+import { fileOf, findCause, severities, severityOf } from './causes.ts';
+import { SecondCrashes } from './second-crashes.ts';
+import { showsTemplate, watchForTemplate } from './template-signs.ts';
+import { isOver, OutOfTime, Trials } from './trials.ts';
+import type { Budget, Tried } from './trials.ts';
+
+export interface CrashSearchSetup extends Budget {
+  readonly opened: Pick<OpenScenario, 'scenario' | 'written'>;
+  readonly seed: number;
+  /** Whether the user has asked for crash states. If not, what keeps them from being tried is only a note. */
+  readonly isAskedFor: boolean;
+  /** Whether they are all that the command tests. */
+  readonly isAlone: boolean;
+  readonly onProgress?: (text: string) => void;
+}
+
+class IsTemplate extends Error {}
+
+/** While other states are left, one trial in this many is a second crash. */
+const triesPerSecondCrash = 5;
+const property = 'it must survive every crash state that was tried';
+
+export class CrashSearch implements RunSource {
+  readonly #setup: CrashSearchSetup;
+  readonly #patterns = new PathPatterns();
+  readonly #tally: Tally = { listed: 0, covered: 0, secondCrashes: 0, groups: [], remarks: new Map() };
+  readonly #seconds: SecondCrashes;
+  #trials: Trials | undefined;
+  /** Why no state could be tried. */
+  #obstacle: string | undefined;
+  #stage = 'recording a run without a crash';
+
+  constructor(setup: CrashSearchSetup) {
+    this.#setup = setup;
+    this.#seconds = new SecondCrashes(this.#patterns, setup.seed);
+  }
+
+  /**
+   * Makes the runs without a crash. With `mayBeTemplate`, it resolves to false as soon as a container shows test
+   * commands or uses the SDK. `play` calls it if nobody has.
+   */
+  async prepare(mayBeTemplate = false): Promise<boolean> {
+    const { opened, seed } = this.#setup;
+    if (mayBeTemplate && showsTemplate(opened.scenario)) return false;
+    let isTemplate = false;
+    const onPause = (): void => {
+      if (isTemplate) throw new IsTemplate();
+      if (isOver(this.#setup)) throw new OutOfTime();
+      this.#showProgress();
+    };
+    const observer = { onPause, ...(mayBeTemplate && watchForTemplate(() => (isTemplate = true))) };
+    try {
+      const subject = await subjectOf(opened.scenario, seed);
+      if (!mayBeTemplate && !hasLastingMounts(subject)) throw new BadInput('no service has a volume');
+      const course = await playCourse(subject, observer, () => (this.#stage = 'making the control run'));
+      this.#trials = new Trials(course, this.#setup, { onPause });
+    } catch (error) {
+      const flag = this.#setup.isAlone ? '--budget' : '--crash-budget';
+      if (error instanceof OutOfTime) this.#obstacle = `the time ran out while ${this.#stage}; raise ${flag}`;
+      else if (error instanceof BadInput) this.#obstacle = error.message;
+      else if (!(error instanceof IsTemplate)) throw error;
+    }
+    return !isTemplate;
+  }
+
+  async play(examination: Examination): Promise<boolean> {
+    if (this.#trials === undefined && this.#obstacle === undefined) await this.prepare();
+    const trials = this.#trials;
+    if (trials !== undefined) {
+      await this.#search(trials, examination).catch((error: unknown) => {
+        if (!(error instanceof OutOfTime)) throw error;
+      });
+      await this.#conclude(trials, examination);
+    }
+    return this.#setup.signal?.aborted !== true;
+  }
+
+  problems(): Problem[] {
+    const { isAskedFor, signal } = this.#setup;
+    if (this.#obstacle === undefined || !isAskedFor || signal?.aborted) return [];
+    return [{ kind: 'error', name: 'a crash state is tried', message: `no crash state was tried: ${this.#obstacle}` }];
+  }
+
+  account(): CrashAccount {
+    return accountOf(this.#trials, this.#tally, this.#obstacle);
+  }
+
+  async #search(trials: Trials, examination: Examination): Promise<void> {
+    const { phases, operations } = trials.course;
+    const spans = phases.map(({ from, to, kind }) => ({ from, to, group: kind === 'step' ? 'use' : kind }));
+    const { total, states } = listStates(operations, spans, this.#patterns, this.#setup.seed);
+    this.#tally.listed = total;
+    for (const { span, count, loses, victim } of states) {
+      if (!trials.mayGoOn()) return;
+      this.#showProgress();
+      const state = { phase: span, operations, count, loses, victim };
+      const known = this.#tally.groups.find((group) => isInWindow(state, group));
+      const tried = known === undefined ? await trials.try(state) : undefined;
+      this.#tally.covered += 1;
+      if (known !== undefined) known.states += 1;
+      if (tried === undefined) continue;
+      await this.#learn(trials, tried, examination);
+      if (tried.trial !== undefined && tried.damage === undefined)
+        this.#seconds.offer(state, tried.trial.recovery, (spans[span] as Span).group);
+      const isDue = trials.count + 1 >= triesPerSecondCrash * (this.#tally.secondCrashes + 1);
+      if (isDue) await this.#crashAgain(trials, examination);
+    }
+    while (await this.#crashAgain(trials, examination)) this.#showProgress();
+  }
+
+  /** Resolves to false if there was no state or no time for it. */
+  async #crashAgain(trials: Trials, examination: Examination): Promise<boolean> {
+    const state = trials.mayGoOn() ? this.#seconds.next() : undefined;
+    if (state === undefined) return false;
+    const tried = await trials.try(state);
+    this.#tally.secondCrashes += Number(tried.trial !== undefined);
+    await this.#learn(trials, tried, examination);
+    return true;
+  }
+
+  async #learn(trials: Trials, tried: Tried, examination: Examination): Promise<void> {
+    const { course } = trials;
+    const { damage } = tried;
+    if (damage === undefined) return;
+    if (!tried.isBroken) {
+      const remark = this.#tally.remarks.get(damage.symptom) ?? {
+        states: 0,
+        damage,
+        crash: crashText(course, tried.crash),
+      };
+      this.#tally.remarks.set(damage.symptom, { ...remark, states: remark.states + 1 });
+      return;
+    }
+    // Second crashes aren't among the listed states.
+    const states = Number(tried.crash.earlier === undefined);
+    const known = this.#groupOf(course, tried);
+    if (known !== undefined) return void (known.states += states);
+    const cause = await findCause(trials, tried);
+    const same = this.#groupOf(course, cause.example);
+    if (same !== undefined) return void (same.states += states);
+    const group: Group = { ...cause, states: 1 };
+    this.#tally.groups.push(group);
+    // A finding of the first start waits, since its cause may turn out to hit the application in use too.
+    if (!isFirstStart(cause.example)) await this.#report(trials, group, examination);
+  }
+
+  async #report(trials: Trials, group: Group, examination: Examination): Promise<void> {
+    const { example } = group;
+    const result = await trials.resultOf(example);
+    const { isFinding } = await examination.take({ scenario: this.#saved(example.crash), result, isFinal: true });
+    if (isFinding) group.index = examination.findings.length - 1;
+  }
+
+  /** A finding stands for the states that damage the same kind of file or draw the same complaint, and are no likelier. */
+  #groupOf(course: Course, tried: Tried, groups: readonly Group[] = this.#tally.groups): Group | undefined {
+    if (groups.length === 0) return undefined;
+    const rank = severities.indexOf(severityOf(course, tried));
+    const paths = tried.crash.victim ? [] : tried.lost.map(({ change }) => change.to ?? change.path);
+    const files = new Set([fileOf(tried), ...new Set(paths)].map((path) => this.#patterns.of(path)));
+    return groups.find(({ example, file, needs }) => {
+      if (severities.indexOf(needs) > rank || (isFirstStart(example) && !isFirstStart(tried))) return false;
+      return files.has(this.#patterns.of(file)) || complaintOf(example.damage) === complaintOf(tried.damage);
+    });
+  }
+
+  async #conclude(trials: Trials, examination: Examination): Promise<void> {
+    const { listed, groups } = this.#tally;
+    const rankOf = ({ needs }: Group): number => severities.indexOf(needs);
+    for (const group of groups.filter(({ example }) => isFirstStart(example)).sort((a, b) => rankOf(a) - rankOf(b))) {
+      const reported = groups.filter(({ index }) => index !== undefined);
+      const same = this.#groupOf(trials.course, group.example, reported);
+      if (same === undefined) await this.#report(trials, group, examination);
+      else same.states += group.states;
+    }
+    if (listed === 0) this.#obstacle = 'no service writes to a volume, so a crash has nothing to damage';
+    else if (trials.count === trials.unjudged)
+      this.#obstacle = trials.firstObstacle ?? 'the time ran out after the runs without a crash; raise --budget';
+    if (this.#obstacle !== undefined || groups.length > 0 || !this.#setup.isAlone) return;
+    const actual = `${trials.count} were tried`;
+    const result = plainResult(trials.course, { expected: property, actual, passed: true });
+    await examination.take({ scenario: this.#setup.opened.written, result });
+  }
+
+  #saved(state: Crash): ScenarioInput {
+    const { opened, seed } = this.#setup;
+    const { faults: _faults, expect: _expect, traffic: _traffic, crashStates, ...rest } = opened.written;
+    return { ...rest, seed, crashStates: { ...crashStates, state: savedStateOf(state) } };
+  }
+
+  #showProgress(): void {
+    const { covered, listed, groups } = this.#tally;
+    const counts = `${covered} of ${listed} covered, ${this.#trials?.count} tried, ${groups.length} found`;
+    this.#setup.onProgress?.(`crash states: ${this.#trials === undefined ? this.#stage : counts}`);
+  }
+}
+
+const isFirstStart = ({ crash }: Tried): boolean => crash.phase === 0;
+
+/** Kills between the two ends of a known window need no trial. */
+function isInWindow(state: Crash, { example: { crash }, needs, lastCount }: Group): boolean {
+  const isSameRun = state.operations === crash.operations && state.phase === crash.phase;
+  return (
+    needs === 'kill' && isSameRun && state.loses === 'nothing' && state.count >= crash.count && state.count <= lastCount
+  );
+}
+
+/** Without its numbers, which differ from state to state. */
+const complaintOf = (damage: Damage | undefined): string =>
+  `${damage?.symptom} ${damage?.said || damage?.text}`.replaceAll(/\w*\d\w*/g, '').replaceAll(/\W+/g, ' ');

@@ -1,0 +1,85 @@
+// Tries crash states within a budget, each set of files only once, and counts the trials.
+
+import { setImmediate } from 'node:timers/promises';
+import { BadInput } from '../../../world/artefact.ts';
+import type { Course } from '../../runner/crashes/course.ts';
+import { resultOf } from '../../runner/crashes/description.ts';
+import type { HostObserver } from '../../runner/crashes/host.ts';
+import { isFinding, remainsOf, tryState } from '../../runner/crashes/trial.ts';
+import type { Crash, Damage, Remains, Trial } from '../../runner/crashes/trial.ts';
+import type { ScenarioResult } from '../../runner/result.ts';
+
+/** Ends a run in the middle. */
+export class OutOfTime extends Error {}
+
+export interface Tried extends Pick<Remains, 'crash' | 'lost' | 'digest'> {
+  /** Undefined if the application came back, or if the state wasn't judged. */
+  readonly damage: Damage | undefined;
+  readonly isBroken: boolean;
+  /** Undefined if an equal state was tried before. */
+  readonly trial: Trial | undefined;
+}
+
+export interface Budget {
+  readonly deadlineMs: number;
+  readonly triesMax: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+export const isOver = ({ deadlineMs, signal }: Budget): boolean =>
+  performance.now() >= deadlineMs || signal?.aborted === true;
+
+export class Trials {
+  readonly course: Course;
+  /** The states on which the project was started. */
+  count = 0;
+  /** Those of them that met a limit of the simulator, and why the first did. */
+  unjudged = 0;
+  firstObstacle: string | undefined;
+  readonly #budget: Budget;
+  readonly #observer: HostObserver;
+  /** By the key of their remains. */
+  readonly #damages = new Map<string, Damage | undefined>();
+
+  constructor(course: Course, budget: Budget, observer: HostObserver) {
+    this.course = course;
+    this.#budget = budget;
+    this.#observer = observer;
+  }
+
+  mayGoOn(): boolean {
+    return this.count < this.#budget.triesMax && !isOver(this.#budget);
+  }
+
+  /** Rejects with `OutOfTime` if the budget ends meanwhile. */
+  async try(given: Crash): Promise<Tried> {
+    // Many equal states in a row must not hold up Ctrl-C.
+    await setImmediate();
+    const remains = remainsOf(this.course, given);
+    const { lost, digest, key } = remains;
+    const trial = this.#damages.has(key) ? undefined : await this.#start(remains);
+    const damage = this.#damages.get(key);
+    const isBroken = damage !== undefined && isFinding(this.course, damage);
+    return { crash: given, lost, digest, damage, isBroken, trial };
+  }
+
+  /** The run that `sim run` will repeat. It is made even after the budget, since a finding is nothing without it. */
+  async resultOf({ crash, trial }: Tried): Promise<ScenarioResult> {
+    const remains = remainsOf(this.course, crash);
+    return resultOf(this.course, remains, trial ?? (await tryState(this.course, remains)));
+  }
+
+  async #start(remains: Remains): Promise<Trial | undefined> {
+    let trial: Trial | undefined;
+    try {
+      trial = await tryState(this.course, remains, this.#observer);
+    } catch (error) {
+      if (!(error instanceof BadInput)) throw error;
+      this.unjudged += 1;
+      this.firstObstacle ??= error.message;
+    }
+    this.count += 1;
+    this.#damages.set(remains.key, trial?.damage);
+    return trial;
+  }
+}

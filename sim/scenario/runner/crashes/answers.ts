@@ -1,0 +1,82 @@
+// Compares what a look shows with what it showed without a crash. It goes by words, and ignores those that differ
+// between clean runs, such as times and random ids.
+
+import type { Outcome } from './actions.ts';
+
+/** What a look is expected to show. */
+export interface Answer extends Outcome {
+  /** Null stands for any word. */
+  readonly words: readonly (string | null)[];
+  /** If even the number of words varies: anything may stand between `words` and these. */
+  readonly lastWords?: readonly string[];
+}
+
+/** A date, an address or a UUID is one word. */
+const wordsIn = (text: string): string[] => text.match(/[^\s!-/:-@[-^`{-~]+(?:[-+./:]+[^\s!-/:-@[-^`{-~]+)*/g) ?? [];
+
+export const answerOf = (outcome: Outcome): Answer => ({ ...outcome, words: wordsIn(outcome.text) });
+
+/** The answer, widened so that it fits this outcome too. */
+export function allowing(answer: Answer, other: Outcome): Answer {
+  if (fits(answer, other)) return answer;
+  const { words, lastWords } = answer;
+  const seen = wordsIn(other.text);
+  if (lastWords === undefined && seen.length === words.length)
+    return { ...answer, words: words.map((word, index) => (word === seen[index] ? word : null)) };
+  const head = commonLength(words, seen);
+  const ending = (lastWords ?? words.slice(head)).toReversed();
+  const tail = commonLength(ending, seen.slice(head).reverse());
+  return { ...answer, words: words.slice(0, head), lastWords: seen.slice(seen.length - tail) };
+}
+
+function commonLength(a: readonly (string | null)[], b: readonly string[]): number {
+  const firstOther = a.findIndex((word, index) => word !== b[index]);
+  return firstOther < 0 ? a.length : firstOther;
+}
+
+export function fits({ isOk, words, lastWords }: Answer, outcome: Outcome): boolean {
+  const seen = wordsIn(outcome.text);
+  const last = lastWords ?? [];
+  const spare = seen.length - words.length - last.length;
+  if (isOk !== outcome.isOk || spare < 0 || (spare > 0 && lastWords === undefined)) return false;
+  return (
+    words.every((word, index) => word === null || word === seen[index]) &&
+    last.every((word, index) => word === seen[words.length + spare + index])
+  );
+}
+
+/** Whether the outcome lacks something that was there both before and after a step. */
+export function lacksCommonWords(before: Answer, after: Answer, outcome: Outcome): boolean {
+  const inAfter = countsOf(knownWords(after));
+  const inSeen = countsOf(wordsIn(outcome.text));
+  return countsOf(knownWords(before))
+    .entries()
+    .some(([word, count]) => Math.min(count, inAfter.get(word) ?? 0) > (inSeen.get(word) ?? 0));
+}
+
+/** Whether both have as many words, so that they can only differ in some of them. */
+export const hasSameShape = (a: Outcome, b: Outcome): boolean =>
+  a.isOk === b.isOk && wordsIn(a.text).length === wordsIn(b.text).length;
+
+const knownWords = ({ words, lastWords = [] }: Answer): string[] =>
+  [...words, ...lastWords].flatMap((word) => word ?? []);
+
+function countsOf(words: readonly string[]): Map<string, number> {
+  const counts = new Map<string, number>();
+  for (const word of words) counts.set(word, (counts.get(word) ?? 0) + 1);
+  return counts;
+}
+
+const quotedCharactersMax = 200;
+
+/** On one line. Of a long text, it keeps the part where that begins to differ from `other`. */
+export function quoted({ text }: Outcome, other?: Outcome): string {
+  const flat = (each: string): string => each.trim().replaceAll(/\s*\n\s*/g, ' | ');
+  const own = flat(text);
+  if (own === '') return 'nothing';
+  if (own.length <= quotedCharactersMax) return `"${own}"`;
+  const same = other === undefined ? own.length : commonLength(flat(other.text).split(''), own.split(''));
+  const start = Math.max(0, Math.min(same - quotedCharactersMax / 4, own.length - quotedCharactersMax));
+  const end = start + quotedCharactersMax;
+  return `"${start > 0 ? '…' : ''}${own.slice(start, end)}${end < own.length ? '…' : ''}"`;
+}

@@ -1,0 +1,222 @@
+// Takes a project through its phases without any crash, twice. The first run is recorded. The second is the control:
+// it has another seed and date, and restarts cleanly after each phase. What fails there can't be blamed on a crash.
+
+import type { Operation } from '../../../programs/crashes/operations.ts';
+import { Volumes } from '../../../programs/crashes/volumes.ts';
+import { BadInput } from '../../../world/artefact.ts';
+import type { PrintedLine } from '../../../world/pods.ts';
+import type { Outcome } from './actions.ts';
+import { allowing, answerOf, fits, hasSameShape, quoted } from './answers.ts';
+import type { Answer } from './answers.ts';
+import type { HostObserver } from './host.ts';
+import { crashLimits } from './limits.ts';
+import type { PlannedPod, Project } from './project.ts';
+import type { Habits, Trouble } from './services.ts';
+import { withSession } from './session.ts';
+import type { Session } from './session.ts';
+import type { Phase, Subject } from './subject.ts';
+
+export interface Course {
+  readonly subject: Subject;
+  readonly operations: readonly Operation[];
+  readonly phases: readonly PlayedPhase[];
+  readonly habits: ReadonlyMap<Project, Habits>;
+  /** How many operations were done when each Job completed. */
+  readonly jobsDoneAt: ReadonlyMap<PlannedPod, number>;
+  readonly lines: readonly PrintedLine[];
+  /** The last step succeeds if it is taken again after the last phase. */
+  readonly canRepeatLastStep: boolean;
+  /** A program maps files into its memory, so the kernel learns late of its stores. */
+  readonly mapsFiles: boolean;
+  readonly warnings: readonly string[];
+}
+
+/** Its places are numbers of operations. */
+export interface PlayedPhase extends Phase {
+  readonly from: number;
+  /** Where the step returned, or the services were up. Programs may go on writing until `to`. */
+  readonly answeredAt: number;
+  readonly to: number;
+  /** What the looks show afterwards. */
+  readonly answer: Answer;
+}
+
+/** Every field of a date differs. */
+const controlShiftMs = ((25 * 60 + 1) * 60 + 1) * 1000;
+/** So that an uptime differs too. */
+const controlLookPauseMs = 1_500;
+
+/** Rejects with `BadInput` if something fails without a crash. */
+export async function playCourse(subject: Subject, observer?: HostObserver, onControl?: () => void): Promise<Course> {
+  const recorded = await record(subject, observer);
+  onControl?.();
+  return withControl(recorded, observer);
+}
+
+export async function record(subject: Subject, observer: HostObserver | undefined, given?: Volumes): Promise<Course> {
+  const volumes = given ?? new Volumes(subject.settings);
+  const recording = volumes.record();
+  const { operations } = recording;
+  const jobsDoneAt = new Map<PlannedPod, number>();
+  const habits = new Map<Project, Habits>();
+  const phases: PlayedPhase[] = [];
+  const warnings = new Set<string>();
+  let mapsFiles = false;
+  const onBoot: HostObserver['onBoot'] = (host) => {
+    host.pods.events.on('call', ({ name }) => void (mapsFiles ||= name === 'mapsFiles'));
+    observer?.onBoot?.(host);
+  };
+  const setup = { subject, volumes, seed: subject.seed, startMs: 0, doneJobs: new Set<PlannedPod>() };
+  const onJobDone = (job: PlannedPod): void => void jobsDoneAt.set(job, operations.length);
+  subject.folders.fill(volumes);
+
+  return withSession({ ...setup, onJobDone, observer: { ...observer, onBoot } }, async (session) => {
+    for (const phase of subject.phases) {
+      await fillNewVolumes(session, phase, subject);
+      // Each phase begins on a clean disk, so that one finding doesn't hide the others.
+      volumes.sync();
+      const from = operations.length;
+      await begin(session, phase);
+      const answeredAt = operations.length;
+      await settle(session, phase);
+      if (isNewVersion(phase)) habits.set(phase.project, session.services.habits());
+      const to = operations.length;
+      if (recording.isFull) warnings.add(`the recording is full in ${phase.title}, so nothing later was crashed`);
+      for (const warning of session.host.kernel.warnings) warnings.add(warning);
+      // What a look writes is part of the next phase's disk, but no crash interrupts it.
+      phases.push({
+        ...phase,
+        from,
+        answeredAt: recording.isFull ? Infinity : answeredAt,
+        to,
+        answer: answerOf(await session.look()),
+      });
+      if (recording.isFull) break;
+    }
+    const { answer, title } = phases.at(-1) as PlayedPhase;
+    if (!answer.isOk) throw new BadInput(`the look fails after ${title}, without any crash: ${quoted(answer)}`);
+    const lines = session.lines();
+    const course = { subject, operations, phases, habits, jobsDoneAt, lines, mapsFiles };
+    return { ...course, canRepeatLastStep: false, warnings: [...warnings] };
+  });
+}
+
+async function withControl(recorded: Course, observer: HostObserver | undefined): Promise<Course> {
+  const { subject } = recorded;
+  const volumes = new Volumes({ ...subject.settings, epochMs: subject.settings.epochMs + controlShiftMs });
+  const habits = new Map<Project, Habits>();
+  const phases: PlayedPhase[] = [];
+  const warnings = new Set(recorded.warnings);
+  const setup = { subject, volumes, seed: subject.seed + 1, startMs: 0, doneJobs: new Set<PlannedPod>(), observer };
+  subject.folders.fill(volumes);
+
+  async function lookAroundRestart(session: Session, phase: Phase): Promise<[live: Outcome, restarted: Outcome]> {
+    await fillNewVolumes(session, phase, subject);
+    await begin(session, phase);
+    await settle(session, phase);
+    if (isNewVersion(phase))
+      habits.set(phase.project, common(session.services.habits(), recorded.habits.get(phase.project)));
+    if (subject.looks.length > 0) await session.host.sleep(controlLookPauseMs);
+    const live = await session.look();
+    requireUp(await session.boot(phase.project, habits.get(phase.project)), `a clean restart after ${phase.title}`);
+    const played = recorded.phases[phases.length] as PlayedPhase;
+    const expected = allowing(played.answer, live);
+    return [live, await lookUntil(session, (seen) => fits(expected, seen))];
+  }
+
+  return withSession(setup, async (session) => {
+    let seen: [Outcome, Outcome] | undefined;
+    for (const phase of recorded.phases) {
+      if (seen === undefined || phase.kind !== 'restart') seen = await lookAroundRestart(session, phase);
+      phases.push({ ...phase, answer: agreedAnswer(phase, ...seen, phases.at(-1), warnings) });
+    }
+    const last = phases.findLast(({ kind }) => kind === 'step')?.action;
+    const canRepeatLastStep = last !== undefined && (await session.step(last)).isOk;
+    return { ...recorded, phases, habits, canRepeatLastStep, warnings: [...warnings] };
+  });
+}
+
+/** The recorded answer, without the words that differ in the control. */
+function agreedAnswer(
+  { answer: recorded, title, kind }: PlayedPhase,
+  live: Outcome,
+  restarted: Outcome,
+  before: PlayedPhase | undefined,
+  warnings: Set<string>,
+): Answer {
+  const advice = 'have it print only stored data, in a fixed order';
+  if (live.isOk !== recorded.isOk)
+    throw new BadInput(
+      `after ${title}, the look shows ${quoted(recorded, live)} in one run, and ${quoted(live, recorded)} in another; ${advice}`,
+    );
+  const answer = allowing(recorded, live);
+  if (answer.lastWords !== undefined)
+    warnings.add(`the look's output varies in length between clean runs, so only its ends were compared; ${advice}`);
+  if (fits(answer, restarted)) return answer;
+  const difference = `the look shows ${quoted(live, restarted)} after ${title}, but ${quoted(restarted, live)} after a clean restart`;
+  const isUndone = kind === 'step' && before !== undefined && fits(before.answer, restarted);
+  if (isUndone || !hasSameShape(live, restarted))
+    throw new BadInput(`${difference}; check that the data is on a volume, and ${advice}`);
+  if (kind !== 'restart') warnings.add(`${difference}, so the words that differ were ignored`);
+  return allowing(answer, restarted);
+}
+
+/** A program may answer before it has recovered, so a wrong answer is asked for again. */
+export async function lookUntil(session: Session, isRight: (seen: Outcome) => boolean): Promise<Outcome> {
+  let seen = await session.look();
+  for (const pauseMs of crashLimits.lookPausesMs) {
+    if (isRight(seen)) break;
+    await session.host.sleep(pauseMs);
+    if (session.services.isDown() && (await session.services.comeUp()) !== undefined) break;
+    seen = await session.look();
+  }
+  return seen;
+}
+
+const isNewVersion = ({ kind }: Phase): boolean => kind === 'first start' || kind === 'upgrade';
+
+/** The upgrade's states are those of the new version, so the old one stops first. */
+async function fillNewVolumes(session: Session, phase: Phase, { phases: [first] }: Subject): Promise<void> {
+  if (!isNewVersion(phase)) return;
+  const earlier = phase.kind === 'upgrade' ? (first?.project.pods ?? []) : [];
+  const seeds = phase.project.pods.filter(
+    ({ role, pod }) => role === 'seed' && !earlier.some((other) => other.pod.metadata.uid === pod.metadata.uid),
+  );
+  if (seeds.length > 0) requireUp(await session.boot(phase.project, undefined, seeds), 'filling the new volumes');
+  await session.stop();
+}
+
+async function begin(session: Session, { action, project, title }: Phase): Promise<void> {
+  if (action === undefined) return requireUp(await session.boot(project, undefined), title);
+  const outcome = await session.step(action);
+  if (!outcome.isOk) throw new BadInput(`${title} (${action.text}) fails without any crash: ${lastPart(outcome.text)}`);
+}
+
+/** Without a health check, only time tells that a service has finished starting. */
+async function settle(session: Session, { kind, title }: Phase): Promise<void> {
+  const { host, services } = session;
+  const { steadyMs, steadyUncheckedMs, settleMs, settleUncheckedMs } = crashLimits;
+  if (kind !== 'step' && services.isUnchecked()) {
+    await services.awaitPorts(settleUncheckedMs);
+    await host.settle(steadyUncheckedMs, settleUncheckedMs);
+  } else {
+    await host.settle(steadyMs, settleMs);
+  }
+  if (services.isDown()) requireUp(await services.comeUp(), title);
+}
+
+function requireUp(trouble: Trouble | undefined, what: string): void {
+  if (trouble === undefined) return;
+  const said = trouble.line === '' ? '' : `. It said: ${trouble.line}`;
+  throw new BadInput(`${what} fails without any crash: ${trouble.service} ${trouble.what}${said}`);
+}
+
+const lastPart = (text: string): string => text.split('\n').slice(-10).join('\n').slice(-2_000);
+
+/** A program may choose a port at random. */
+function common(one: Habits, other: Habits = one): Habits {
+  const ports = one.ports
+    .entries()
+    .map(([uid, own]) => [uid, own.filter((port) => other.ports.get(uid)?.includes(port))] as const);
+  return { ports: new Map(ports), ending: new Set([...one.ending, ...other.ending]) };
+}

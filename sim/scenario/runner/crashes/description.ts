@@ -1,0 +1,119 @@
+// Puts a crash into words, and into a run's result.
+
+import { changeOf, inodeOf, pathOf } from '../../../programs/crashes/operations.ts';
+import type { Operation } from '../../../programs/crashes/operations.ts';
+import type { LossKind } from '../../../programs/crashes/states.ts';
+import type { PrintedLine } from '../../../world/pods.ts';
+import type { OutputLine } from '../../lines.ts';
+import { nameOfChange } from '../explain/phrases.ts';
+import { toExactSeconds, toSeconds } from '../result.ts';
+import type { ExpectationResult, FaultResult, ScenarioResult } from '../result.ts';
+import type { Course } from './course.ts';
+import { crashLimits } from './limits.ts';
+import { hostName } from './mounts.ts';
+import { firstOf, isAnswered, isFinding, phaseOf } from './trial.ts';
+import type { Crash, Remains, Trial } from './trial.ts';
+
+const lossPhrases: Readonly<Record<Exclude<LossKind, 'nothing'>, (file: string) => string>> = {
+  everything: () => 'loses all that is unsynced',
+  'all data': () => 'keeps the names of files, but loses their unsynced data',
+  data: (file) => `loses the unsynced data of ${file}`,
+  end: (file) => `tears the last write to ${file}`,
+  sectors: (file) => `stores the size of ${file}, but not its unsynced data`,
+};
+
+const linesBeforeMax = 50;
+
+/** Such as "a kill after the rename of /a to /b, in step 2". */
+export function crashText(course: Course, state: Crash): string {
+  const { loses, earlier, operations, count } = state;
+  const after = `after ${operationText(operations, count)}`;
+  const { title, kind } = phaseOf(course, state);
+  const ofPhase = kind === 'step' && isAnswered(course, state) ? `once ${title} has returned` : `in ${title}`;
+  const when = earlier === undefined ? ofPhase : `in the recovery from ${crashText(course, earlier)}`;
+  if (loses === 'nothing') return `a kill ${after}, ${when}`;
+  return `a power cut that ${lossPhrases[loses](victimPath(state) ?? 'a file')}, ${after}, ${when}`;
+}
+
+export const victimPath = ({ operations, count, victim }: Crash): string | undefined =>
+  victim && pathOf(operations, count, victim.volume, victim.inode);
+
+/** The last of the first `count` operations that a program has asked for. */
+export function lastCall(operations: readonly Operation[], count: number): { readonly index: number } & Operation {
+  let index = Math.max(0, count - 1);
+  while (index > 0 && changeOf(operations[index]) === undefined && operations[index]?.kind !== 'sync') index -= 1;
+  return { ...(operations[index] as Operation), index };
+}
+
+export function operationText(operations: readonly Operation[], count: number): string {
+  const call = lastCall(operations, count);
+  const change = changeOf(call);
+  if (change !== undefined) return nameOfChange(change);
+  if (inodeOf(call) === undefined) return 'a sync of all files';
+  return `the sync of ${pathOf(operations, call.index, call.volume, inodeOf(call)) ?? 'a folder or an older file'}`;
+}
+
+/** Its times count from the crash. */
+export function resultOf(course: Course, remains: Remains, trial: Trial): ScenarioResult {
+  const { crash: state, atMs } = remains;
+  const { damage } = trial;
+  const at = toExactSeconds(trial.endMs - atMs);
+  const isBroken = damage !== undefined && isFinding(course, damage);
+  const told = damage && (damage.said === '' ? damage.text : `${damage.text}: ${damage.said}`);
+  const expected = `it must survive ${crashText(course, state)}`;
+  const fault: FaultResult = {
+    action: state.loses === 'nothing' ? 'crash' : 'kill',
+    target: state.loses === 'nothing' ? 'all pods' : `node ${hostName}`,
+    nodes: [hostName],
+    from: 0,
+    to: toSeconds(crashLimits.downMs),
+  };
+  const firstMs = firstOf(state).operations[firstOf(state).count - 1]?.atMs ?? 0;
+  const before = course.lines.filter((line) => line.atMs <= firstMs).slice(-linesBeforeMax);
+  const lines = [...before, ...trial.lines].map((line) => outputLineOf(line, atMs));
+  const pods = phaseOf(course, state).project.pods.filter(({ role }) => role !== 'seed');
+  return {
+    ...plainResult(course, { expected, actual: told ?? 'it does', passed: !isBroken, ...(isBroken && { at }) }),
+    durationSeconds: toSeconds(trial.endMs - atMs),
+    faults: [fault],
+    effects: [{ fault: 0, at: 0, text: `It is ${crashText(course, state)}.` }],
+    output: {
+      pods: pods.map(({ pod: { metadata } }) => `${metadata.namespace}/${metadata.name}`),
+      lines,
+      linesLeftOut: 0,
+      faultsAt: [0],
+    },
+    trace: trial.hash,
+  };
+}
+
+/** A result with nothing but this expectation. */
+export function plainResult({ subject }: Course, expectation: ExpectationResult): ScenarioResult {
+  return {
+    name: subject.name,
+    seed: subject.seed,
+    passed: expectation.passed,
+    durationSeconds: 0,
+    secondsWithoutQuorum: 0,
+    quorumOutages: [],
+    applications: [],
+    faults: [],
+    expectations: [expectation],
+    symptoms: [],
+    repairSeconds: 0,
+    controllers: [],
+    warnings: [],
+    log: [],
+    placements: {},
+    trace: '',
+  };
+}
+
+const outputLineOf = ({ atMs, pod, container, node, text }: PrintedLine, originMs: number): OutputLine => ({
+  at: toExactSeconds(atMs - originMs),
+  namespace: pod.namespace,
+  pod: pod.name,
+  container,
+  node,
+  text,
+});

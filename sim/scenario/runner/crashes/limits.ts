@@ -1,0 +1,27 @@
+// The bounds of a search for crash states. Times are simulated. docs/simulating/crashes.md names those that users meet.
+
+export const crashLimits = {
+  /** A service gets this long to come up, besides what its probes allow. */
+  startMs: 60_000,
+  /** Likewise a Job or an init container to end. */
+  jobMs: 300_000,
+  /** The pauses before a failed container's further starts. The last outlasts most stale locks. */
+  restartPausesMs: [1_000, 60_000],
+  /** A service counts as up once it has stayed so for this long. Without a health check or a port, it takes longer. */
+  steadyMs: 1_000,
+  steadyUncheckedMs: 5_000,
+  /** A phase ends once the programs have been quiet for that long, or else after this. */
+  settleMs: 5_000,
+  settleUncheckedMs: 30_000,
+  stepMs: 60_000,
+  lookMs: 20_000,
+  /** A program may answer before it has recovered, so a wrong answer is asked for again after these pauses. */
+  lookPausesMs: [2_000, 10_000],
+  /** From a crash until the next boot. */
+  downMs: 20_000,
+  /** Of a step's or a look's output. */
+  answerCharactersMax: 262_144,
+  /** The last printed lines that a boot keeps, and their length. */
+  linesMax: 200,
+  lineCharactersMax: 500,
+} as const;

@@ -1,0 +1,183 @@
+// Plays the one crash state that a saved finding names, or copies out the files that it leaves.
+
+import { EventEmitter } from 'node:events';
+import { join } from 'node:path';
+import { present } from '../../../../cluster/assert.ts';
+import type { Operation } from '../../../programs/crashes/operations.ts';
+import { Volumes } from '../../../programs/crashes/volumes.ts';
+import type { Activity, StartedProgram } from '../../../programs/kernel/activity.ts';
+import { BadInput } from '../../../world/artefact.ts';
+import { createSimPods } from '../../../world/pods.ts';
+import type { CrashSettings, SavedCrash } from '../../crash-schema.ts';
+import type { Scenario } from '../../load.ts';
+import type { ClusterEvents } from '../any-cluster.ts';
+import { copyOut, requireEmptyFolder } from '../explain/copy-out.ts';
+import { strikesOf } from '../explain/effects.ts';
+import type { PodSource, RerunOptions } from '../explain/reruns.ts';
+import type { CallListener } from '../repeat.ts';
+import type { ScenarioResult } from '../result.ts';
+import { replayWarnings } from '../saved-failure.ts';
+import { playCourse, record } from './course.ts';
+import type { Course } from './course.ts';
+import { operationText, resultOf } from './description.ts';
+import type { HostObserver } from './host.ts';
+import { hostName, lastingMounts } from './mounts.ts';
+import { subjectOf } from './subject.ts';
+import { firstOf, phaseOf, remainsOf, tryState } from './trial.ts';
+import type { Crash, Remains } from './trial.ts';
+
+export interface ReplayOptions extends RerunOptions {
+  readonly seed?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+  readonly onCall?: CallListener;
+}
+
+type SavedState = NonNullable<CrashSettings['state']>;
+
+/** A failure is played again to see whether it repeats, and again for its page. */
+const courses = new WeakMap<Scenario, Course>();
+
+export function savedStateOf(state: Crash): SavedState {
+  const saved = ({ count, operations, loses, victim }: Crash): SavedCrash => ({
+    operation: count,
+    after: operationText(operations, count),
+    loses,
+    ...(victim && { file: { volume: victim.volume, inode: victim.inode } }),
+  });
+  return { phase: state.phase, ...saved(firstOf(state)), ...(state.earlier && { again: saved(state) }) };
+}
+
+export async function replayCrashState(scenario: Scenario, options: ReplayOptions): Promise<ScenarioResult> {
+  const { signal, onCall, watcher } = options;
+  const onPause = (): void => signal?.throwIfAborted();
+  const { course, state } = await restore(scenario, options.seed, { onPause });
+  const remains = remainsOf(course, state);
+  const relay = watcher && new Relay(course, onPause);
+  if (relay !== undefined) {
+    watcher?.onPods(relay);
+    await relay.showUpTo(course, remains);
+    void watcher?.onStart(relay);
+  }
+  const trial = await tryState(course, remains, {
+    ...(relay?.observer() ?? { onPause }),
+    onBoot(host) {
+      relay?.observer().onBoot?.(host);
+      host.pods.events.on('call', (call) => onCall?.(call, (host.nowMs() - remains.atMs) / 1000));
+    },
+  });
+  const result = resultOf(course, remains, trial);
+  options.onEvidence?.({ losses: [], strikes: strikesOf(result, remains.atMs), originMs: remains.atMs });
+  return { ...result, warnings: [...replayWarnings(scenario, result), ...course.warnings] };
+}
+
+/** Gives each service a folder with its volumes, at their paths in its containers. Returns the number of files. */
+export async function copyCrashState(scenario: Scenario, seed: number | undefined, folder: string): Promise<number> {
+  requireEmptyFolder(folder);
+  const { course, state } = await restore(scenario, seed, undefined);
+  const { volumes } = remainsOf(course, state);
+  const pods = phaseOf(course, state).project.pods.filter(({ role }) => role !== 'seed');
+  let files = 0;
+  for (const { pod, containers } of pods) {
+    const mounts = containers.flatMap(({ sources }) => lastingMounts(sources, volumes, course.subject.folders));
+    if (mounts.length > 0) files += copyOut(mounts, join(folder, pod.metadata.name));
+  }
+  return files;
+}
+
+async function restore(
+  scenario: Scenario,
+  seed: number = scenario.seed,
+  observer: HostObserver | undefined,
+): Promise<{ course: Course; state: Crash }> {
+  const saved = scenario.crashStates?.state;
+  if (saved === undefined)
+    throw new BadInput(
+      `${scenario.locate(['nodes'])}: without nodes, it is only for \`shoal sim explore --run-images\``,
+    );
+  const known = courses.get(scenario);
+  const course = known?.subject.seed === seed ? known : await playCourse(await subjectOf(scenario, seed), observer);
+  courses.set(scenario, course);
+
+  function find(
+    { operation, after, loses, file }: SavedCrash,
+    operations: readonly Operation[],
+    earlier?: Crash,
+  ): Crash {
+    const { phase } = present(saved, 'a saved state');
+    const { from = Infinity, to = 0 } = earlier ? { from: 0, to: operations.length } : (course.phases[phase] ?? {});
+    if (operation >= Math.max(1, from) && operation <= to && operationText(operations, operation) === after)
+      return { phase, operations, count: operation, loses, victim: file, earlier };
+    throw new BadInput(
+      `${scenario.locate(['crashStates', 'state'])}: operation ${operation} is no longer ${after}; ` +
+        'the programs have changed, so pass this file to `shoal sim explore --run-images` to search again',
+    );
+  }
+
+  const first = find(saved, course.operations);
+  if (saved.again === undefined) return { course, state: first };
+  const { recovery } = await tryState(course, remainsOf(course, first), observer);
+  return { course, state: find(saved.again, recovery, first) };
+}
+
+/** Shows a watcher one timeline: the recorded run up to the crash, what that loses, and the boots that follow. */
+class Relay implements PodSource {
+  readonly events = new EventEmitter<ClusterEvents>();
+  readonly pods = createSimPods(
+    () => this.nowMs(),
+    () => true,
+  );
+  nowMs = (): number => this.#clock();
+  state: PodSource['state'];
+  #clock = (): number => 0;
+  readonly #onPause: () => void;
+  readonly #running = new Set<StartedProgram>();
+
+  constructor({ phases }: Course, onPause: () => void) {
+    this.state = () => present(phases[0], 'the first start').project.state;
+    this.#onPause = onPause;
+  }
+
+  async showUpTo(course: Course, remains: Remains): Promise<void> {
+    const { earlier } = remains.crash;
+    const first = earlier === undefined ? remains : remainsOf(course, earlier);
+    const volumes = new Volumes(course.subject.settings);
+    await record(course.subject, this.#until(first, volumes), volumes);
+    this.#showCrash(first);
+    if (first === remains) return;
+    await tryState(course, first, this.#until(remains, first.volumes));
+    this.#showCrash(remains);
+  }
+
+  observer(isShown: () => boolean = () => true): HostObserver {
+    return {
+      onPause: this.#onPause,
+      onBoot: (host) => {
+        this.#clock = host.nowMs;
+        host.pods.events.on('line', (line) => isShown() && this.pods.events.emit('line', line));
+      },
+      onActivity: (activity) => void (isShown() && this.#show(activity)),
+    };
+  }
+
+  #until({ crash, atMs }: Remains, volumes: Volumes): HostObserver {
+    let isOver = false;
+    return this.observer(() => {
+      isOver ||= this.nowMs() > atMs || (volumes.recording?.operations.length ?? 0) > crash.count;
+      return !isOver;
+    });
+  }
+
+  #show(activity: Activity): void {
+    if (activity.kind === 'start') this.#running.add(activity.program);
+    if (activity.kind === 'stop') this.#running.delete(activity.program);
+    this.events.emit('activity', activity);
+  }
+
+  #showCrash({ crash, lost, atMs }: Remains): void {
+    const hasPower = crash.loses === 'nothing';
+    this.#clock = () => atMs;
+    this.events.emit('fault', [hostName], 'begin', hasPower ? 'crash' : 'kill', true);
+    for (const program of this.#running) this.#show({ kind: 'stop', program, hasPower });
+    if (lost.length > 0) this.#show({ kind: 'loss', loss: { cause: 'power cut', node: hostName, changes: lost } });
+  }
+}

@@ -1,0 +1,301 @@
+// Keeps a project's containers running on one boot: starts them in order, restarts those that fail, and tells whether
+// they are up. Health checks are asked more often than their periods say, since only the outcome matters.
+
+import { actionOf } from '../../../../actors/agents/pod/handler.ts';
+import type { Handler } from '../../../../cluster/objects/lifecycle-types.ts';
+import { readyPortsOf } from '../../../../cluster/objects/records/projects/compose-annotations.ts';
+import type { ProbeResult } from '../../../../cluster/ports/probes.ts';
+import type { RunningProgram } from '../../../world/ports/containers/program.ts';
+import { idOf } from '../../surroundings/objects.ts';
+import { allowanceMs } from '../checks/health.ts';
+import type { Host } from './host.ts';
+import { crashLimits } from './limits.ts';
+import type { PlannedContainer, PlannedPod } from './project.ts';
+
+/** What a project's containers do when nothing goes wrong. */
+export interface Habits {
+  /** By the pod's uid. */
+  readonly ports: ReadonlyMap<string, readonly number[]>;
+  /** The containers of services that end by themselves, by `keyOf`. */
+  readonly ending: ReadonlySet<string>;
+}
+
+export interface Trouble {
+  readonly service: string;
+  /** It reads after the service's name, such as "exits with code 1 at every start". */
+  readonly what: string;
+  /** The line of its output that most likely says why. */
+  readonly line: string;
+}
+
+interface Slot {
+  readonly planned: PlannedPod;
+  readonly own: PlannedContainer;
+  state: 'waiting' | 'running' | 'done' | 'failed';
+  program?: RunningProgram | undefined;
+  /** When it last started, or while it waits, when it may start. */
+  sinceMs: number;
+  failures: number;
+  hasPassedCheck: boolean;
+  nextCheckMs: number;
+  /** Why it last failed, or last failed its check. */
+  complaint: string;
+}
+
+const tickMs = 50;
+const firstCheckMs = 250;
+const checkPauseMsMax = 5_000;
+/** As in `startInOrder`. */
+const followedMsMax = 30_000;
+/** Linux hands out the higher ones at random. */
+const fixedPortMax = 32_767;
+const attemptsMax = crashLimits.restartPausesMs.length + 1;
+
+export class Services {
+  readonly #host: Host;
+  /** Undefined while they are being learned. */
+  readonly #habits: Habits | undefined;
+  readonly #slots = new Map<PlannedPod, Slot[]>();
+  readonly #begunMs = new Map<PlannedPod, number>();
+  readonly #onDone: (pod: PlannedPod) => void;
+  #isStopping = false;
+
+  constructor(host: Host, habits: Habits | undefined, onDone: (pod: PlannedPod) => void = () => {}) {
+    this.#host = host;
+    this.#habits = habits;
+    this.#onDone = onDone;
+    const tick = (): void => {
+      if (this.#isStopping) return;
+      for (const [planned, slots] of this.#slots) this.#tendPod(planned, slots);
+      host.after(tickMs, tick);
+    };
+    host.after(tickMs, tick);
+  }
+
+  /** Dependencies that were never added count as met. */
+  add(pods: readonly PlannedPod[]): void {
+    for (const planned of pods) {
+      const fresh = { state: 'waiting', sinceMs: 0, failures: 0, hasPassedCheck: false, nextCheckMs: 0 } as const;
+      this.#slots.set(
+        planned,
+        planned.containers.map((own) => ({ ...fresh, planned, own, complaint: '' })),
+      );
+    }
+  }
+
+  /** Waits until all have come up and stayed so, or until one has had its chances. */
+  async comeUp(): Promise<Trouble | undefined> {
+    const isUp = (): boolean => this.#all().every((slot) => this.#isUp(slot));
+    const hasFailed = (): boolean => this.#all().some(({ state }) => state === 'failed');
+    const steadyMs = this.isUnchecked() ? crashLimits.steadyUncheckedMs : crashLimits.steadyMs;
+    // A port may come and go without end, and so may services that wait for each other.
+    const endMs = this.#host.nowMs() + (this.#all().length + attemptsMax) * crashLimits.jobMs;
+    while (this.#host.nowMs() < endMs) {
+      await this.#poll(() => isUp() || hasFailed(), endMs - this.#host.nowMs());
+      if (hasFailed()) break;
+      if (!(await this.#poll(() => !isUp(), steadyMs))) return undefined;
+    }
+    return this.#trouble();
+  }
+
+  /** Whether one has gone down since `comeUp`. */
+  isDown(): boolean {
+    return this.#all().some((slot) => !this.#isUp(slot));
+  }
+
+  /** Whether a service shows by neither a health check nor a known port that it is up. */
+  isUnchecked(): boolean {
+    return this.#all().some(
+      (slot) => !this.#mustEnd(slot) && checkOf(slot) === undefined && this.#portsOf(slot).length === 0,
+    );
+  }
+
+  /** Gives the services without a health check the time to open a port. */
+  async awaitPorts(ms: number): Promise<void> {
+    const isShown = (slot: Slot): boolean =>
+      slot.state === 'done' || checkOf(slot) !== undefined || this.#host.portsOf(slot.planned).length > 0;
+    await this.#poll(() => this.#all().every(isShown), ms);
+  }
+
+  habits(): Habits {
+    const fixedPorts = (planned: PlannedPod): number[] =>
+      [...new Set(this.#host.portsOf(planned))].filter((port) => port <= fixedPortMax).sort((a, b) => a - b);
+    return {
+      ports: new Map(this.#slots.keys().map((planned) => [planned.pod.metadata.uid, fixedPorts(planned)])),
+      ending: new Set(this.#all().flatMap((slot) => (slot.state === 'done' ? keyOf(slot) : []))),
+    };
+  }
+
+  /** Stops them cleanly, each before those that it depends on. */
+  async stop(): Promise<void> {
+    this.#isStopping = true;
+    const lastFirst = [...this.#begunMs.keys()].reverse();
+    for (const planned of lastFirst) {
+      const running = (this.#slots.get(planned) ?? []).filter(({ program }) => program !== undefined);
+      for (const { program } of running) program?.signal();
+      const graceMs = (planned.pod.spec.terminationGracePeriodSeconds ?? 30) * 1000;
+      await this.#host.until(() => running.every(({ program }) => program === undefined), graceMs);
+      for (const { program } of running) if (program !== undefined) this.#host.kill(program);
+    }
+  }
+
+  /** The conditions are too costly to ask after each of the kernel's events. */
+  async #poll(holds: () => boolean, ms: number): Promise<boolean> {
+    const endMs = this.#host.nowMs() + ms;
+    while (!holds() && this.#host.nowMs() < endMs) await this.#host.sleep(tickMs);
+    return holds();
+  }
+
+  #all(): Slot[] {
+    return [...this.#slots.values()].flat();
+  }
+
+  #portsOf({ planned, own }: Slot): readonly number[] {
+    return own.isInit ? [] : (this.#habits?.ports.get(planned.pod.metadata.uid) ?? []);
+  }
+
+  #closedPort(slot: Slot): number | undefined {
+    return this.#portsOf(slot).find((port) => !this.#host.portsOf(slot.planned).includes(port));
+  }
+
+  #mustEnd(slot: Slot): boolean {
+    const { planned, own } = slot;
+    if (own.isInit) return own.container.restartPolicy !== 'Always';
+    return planned.role !== 'service' || this.#habits?.ending.has(keyOf(slot)) === true;
+  }
+
+  #isUp(slot: Slot): boolean {
+    if (slot.state !== 'running' || this.#mustEnd(slot)) return slot.state === 'done';
+    if (checkOf(slot) !== undefined && !slot.hasPassedCheck) return false;
+    return this.#closedPort(slot) === undefined;
+  }
+
+  #tendPod(planned: PlannedPod, slots: readonly Slot[]): void {
+    if (!this.#begunMs.has(planned) && !this.#mayBegin(planned)) return;
+    if (!this.#begunMs.has(planned)) this.#begunMs.set(planned, this.#host.nowMs());
+    for (const slot of slots) {
+      if (slot.state === 'waiting' && this.#host.nowMs() >= slot.sinceMs) this.#start(slot);
+      if (slot.state === 'running' && !this.#isUp(slot)) this.#tendStart(slot);
+      if (slot.own.isInit && !this.#isUp(slot)) return;
+    }
+  }
+
+  #mayBegin({ needs, follows }: PlannedPod): boolean {
+    return this.#slots.entries().every(([other, slots]) => {
+      const id = idOf(other.workload);
+      if (!needs.includes(id) && !follows.includes(id)) return true;
+      if (slots.every((slot) => this.#isUp(slot))) return true;
+      return !needs.includes(id) && this.#host.nowMs() > (this.#begunMs.get(other) ?? Infinity) + followedMsMax;
+    });
+  }
+
+  #start(slot: Slot): void {
+    const nowMs = this.#host.nowMs();
+    Object.assign(slot, { state: 'running', sinceMs: nowMs, hasPassedCheck: false, nextCheckMs: nowMs + firstCheckMs });
+    slot.complaint = 'no answer';
+    slot.program = this.#host.start(slot.planned, slot.own, (code) => this.#onExit(slot, code));
+    const hook = slot.own.container.lifecycle?.postStart;
+    if (hook?.exec !== undefined) this.#ask(slot, hook, crashLimits.stepMs, () => {});
+  }
+
+  #tendStart(slot: Slot): void {
+    const nowMs = this.#host.nowMs();
+    const mustEnd = this.#mustEnd(slot);
+    const patienceMs = mustEnd ? crashLimits.jobMs : crashLimits.startMs + allowanceMs(slot.planned.pod);
+    if (nowMs > slot.sinceMs + patienceMs) return this.#onHang(slot, patienceMs);
+    const check = checkOf(slot);
+    const isTooEarly = nowMs < slot.nextCheckMs || this.#closedPort(slot) !== undefined;
+    if (check === undefined || mustEnd || isTooEarly) return;
+    const { program } = slot;
+    slot.nextCheckMs = Infinity;
+    this.#ask(slot, check, (check.timeoutSeconds ?? 1) * 1000, ({ outcome, message }) => {
+      if (slot.program !== program) return;
+      const ranMs = this.#host.nowMs() - slot.sinceMs;
+      const otherPorts = check.tcpSocket === undefined ? [] : readyPortsOf(slot.planned.pod);
+      const hasOtherPort = otherPorts.some((port) => this.#host.portsOf(slot.planned).includes(port));
+      slot.hasPassedCheck = outcome === 'success' || hasOtherPort;
+      slot.complaint = message.trim().split('\n').at(-1) ?? '';
+      slot.nextCheckMs = this.#host.nowMs() + Math.min(ranMs, checkPauseMsMax);
+    });
+  }
+
+  #ask(
+    { planned, own, program }: Slot,
+    handler: Handler,
+    timeoutMs: number,
+    done: (result: ProbeResult) => void,
+  ): void {
+    const action = actionOf(handler, own.container, planned.ip, false);
+    if ('error' in action) return done({ outcome: 'failure', message: action.error });
+    program?.probe({ container: own.spec.name, sandbox: own.spec.sandbox, podIP: planned.ip, action, timeoutMs }, done);
+  }
+
+  #onHang(slot: Slot, patienceMs: number): void {
+    const port = this.#closedPort(slot);
+    const after = `after ${Math.round(patienceMs / 1000)} s`;
+    if (this.#mustEnd(slot)) slot.complaint = `has not ended ${after}`;
+    else if (port !== undefined) slot.complaint = `has not opened port ${port} ${after}`;
+    else slot.complaint = `still fails its health check ${after} (${slot.complaint})`;
+    const { livenessProbe, startupProbe } = slot.own.container;
+    if ((livenessProbe ?? startupProbe) === undefined || slot.program === undefined) {
+      slot.state = 'failed';
+      return;
+    }
+    this.#host.kill(slot.program);
+    slot.program = undefined;
+    this.#retry(slot);
+  }
+
+  #onExit(slot: Slot, code: number): void {
+    slot.program = undefined;
+    if (this.#isStopping) return;
+    const mayEnd = this.#mustEnd(slot) || (this.#habits === undefined && checkOf(slot) === undefined);
+    if (code === 0 && mayEnd) {
+      slot.state = 'done';
+      if (this.#slots.get(slot.planned)?.every(({ state }) => state === 'done')) this.#onDone(slot.planned);
+      return;
+    }
+    slot.complaint = `exits with code ${code} at every start`;
+    this.#retry(slot);
+  }
+
+  /** Ordinary programs exit while their database is away, so none is given up while another may still come up. */
+  #retry(slot: Slot): void {
+    slot.failures += 1;
+    const isOtherStarting = this.#all().some(
+      (other) => other !== slot && other.state === 'running' && !this.#isUp(other),
+    );
+    if (slot.failures >= (isOtherStarting ? 2 * attemptsMax : attemptsMax)) {
+      slot.state = 'failed';
+      return;
+    }
+    const { restartPausesMs } = crashLimits;
+    slot.state = 'waiting';
+    slot.sinceMs = this.#host.nowMs() + (restartPausesMs[Math.min(slot.failures, restartPausesMs.length) - 1] ?? 0);
+  }
+
+  /** Where several fail, the one with data is more likely the cause than those that depend on it. */
+  #trouble(): Trouble {
+    const down = this.#all().filter((slot) => !this.#isUp(slot));
+    const failing = down.filter(({ state, failures }) => state === 'failed' || failures >= attemptsMax - 1);
+    const hasData = ({ own }: Slot): boolean => own.sources.values().some(({ kind }) => kind === 'claim');
+    const slot = failing.find(hasData) ?? failing[0] ?? down[0] ?? (this.#all()[0] as Slot);
+    const { pod, name } = slot.own.spec;
+    const lines = this.#host.lines.filter((line) => line.pod.uid === pod.uid && line.container === name);
+    const what = failing.length === 0 ? 'does not stay up' : slot.complaint;
+    return { service: slot.planned.service, what, line: mostTelling(lines.map(({ text }) => text)) };
+  }
+}
+
+export function checkOf({ own }: Pick<Slot, 'own'>): PlannedContainer['container']['readinessProbe'] {
+  const { readinessProbe, startupProbe, livenessProbe } = own.container;
+  return readinessProbe ?? startupProbe ?? livenessProbe;
+}
+
+const keyOf = ({ own: { spec } }: Slot): string => `${spec.pod.uid} ${spec.name}`;
+
+function mostTelling(lines: readonly string[]): string {
+  const said = lines.map((line) => line.trim()).filter(Boolean);
+  const fatal = said.findLast((line) => /^panic|fatal|panicked/i.test(line));
+  return fatal ?? said.findLast((line) => /error|fail|corrupt|\bbad\b/i.test(line)) ?? said.at(-1) ?? '';
+}

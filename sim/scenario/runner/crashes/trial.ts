@@ -1,0 +1,237 @@
+// Tries one crash state: starts the project on it, looks at the data, and has it take the next write.
+
+import { changeOf } from '../../../programs/crashes/operations.ts';
+import type { Operation } from '../../../programs/crashes/operations.ts';
+import { crash } from '../../../programs/crashes/states.ts';
+import type { CrashState } from '../../../programs/crashes/states.ts';
+import { Volumes } from '../../../programs/crashes/volumes.ts';
+import type { LostChange } from '../../../programs/kernel/disk-events.ts';
+import type { PrintedLine } from '../../../world/pods.ts';
+import type { Outcome } from './actions.ts';
+import { fits, lacksCommonWords, quoted } from './answers.ts';
+import type { Answer } from './answers.ts';
+import { lookUntil } from './course.ts';
+import type { Course, PlayedPhase } from './course.ts';
+import type { HostObserver } from './host.ts';
+import { crashLimits } from './limits.ts';
+import type { PlannedPod } from './project.ts';
+import type { Trouble } from './services.ts';
+import { withSession } from './session.ts';
+import type { Session } from './session.ts';
+
+/** A state of the course's operations, or of those of the recovery from an earlier crash. */
+export interface Crash extends CrashState {
+  /** An index into the course's phases. */
+  readonly phase: number;
+  readonly operations: readonly Operation[];
+  readonly earlier?: Crash | undefined;
+}
+
+/** What a crash has left. */
+export interface Remains {
+  readonly crash: Crash;
+  readonly volumes: Volumes;
+  readonly lost: readonly LostChange[];
+  readonly atMs: number;
+  /** Equal for crashes that must be judged alike. */
+  readonly key: string;
+  readonly digest: string;
+}
+
+export type Symptom =
+  | 'does not start'
+  | 'does not answer'
+  | 'cannot write'
+  | 'loses older data'
+  | 'loses a later write'
+  | 'half-done step'
+  | 'lost step';
+
+export interface Damage {
+  readonly symptom: Symptom;
+  /** One sentence, without its full stop. */
+  readonly text: string;
+  /** What the program or the look said. */
+  readonly said: string;
+}
+
+export interface Trial {
+  readonly damage: Damage | undefined;
+  /** What the programs did to the volumes until they were up. */
+  readonly recovery: readonly Operation[];
+  readonly lines: readonly PrintedLine[];
+  readonly endMs: number;
+  readonly hash: string;
+}
+
+/** Before a write that has failed is tried again. */
+const writePauseMs = 10_000;
+
+export const firstOf = (state: Crash): Crash => state.earlier ?? state;
+
+export const phaseOf = ({ phases }: Course, { phase }: Crash): PlayedPhase => phases[phase] as PlayedPhase;
+
+/** Whether the step had returned. */
+export const isAnswered = (course: Course, state: Crash): boolean =>
+  firstOf(state).count >= phaseOf(course, state).answeredAt;
+
+/** Many programs promise neither that a step is all or nothing, nor that it is on the disk when it returns. */
+export function isFinding({ subject: { required } }: Course, { symptom }: Damage): boolean {
+  if (symptom === 'half-done step') return required.includes('atomicity');
+  return symptom !== 'lost step' || required.includes('durability');
+}
+
+export function remainsOf(course: Course, state: Crash, journalsData = false): Remains {
+  const volumes = new Volumes({ ...course.subject.settings, journalsData });
+  if (state.earlier !== undefined) crash(volumes, state.earlier.operations, state.earlier);
+  const lost = crash(volumes, state.operations, state);
+  const digest = volumes.digest();
+  const key = [digest, state.phase, isAnswered(course, state), doneJobsAt(course, state).size].join(' ');
+  return { crash: state, volumes, lost, atMs: state.operations[state.count - 1]?.atMs ?? 0, key, digest };
+}
+
+function doneJobsAt({ jobsDoneAt }: Course, state: Crash): Set<PlannedPod> {
+  return new Set(jobsDoneAt.keys().filter((job) => (jobsDoneAt.get(job) as number) <= firstOf(state).count));
+}
+
+/** It changes the volumes of `remains`. */
+export function tryState(course: Course, remains: Remains, observer?: HostObserver): Promise<Trial> {
+  const { subject } = course;
+  const { crash: state, volumes } = remains;
+  const { project } = phaseOf(course, state);
+  const startMs = remains.atMs + crashLimits.downMs;
+  const setup = { subject, volumes, seed: subject.seed, startMs, doneJobs: doneJobsAt(course, state), observer };
+  return withSession(setup, async (session) => {
+    const { operations: recovery } = volumes.record();
+    const trouble = await session.boot(project, course.habits.get(project));
+    volumes.recording = undefined;
+    const damage = trouble === undefined ? await judge(course, state, session) : notStarted(trouble);
+    return { damage, recovery, lines: session.lines(), endMs: session.host.nowMs(), hash: session.host.hash() };
+  });
+}
+
+const notStarted = ({ service, what, line }: Trouble, when = ''): Damage => ({
+  symptom: 'does not start',
+  text: `${service} does not come back${when}: it ${what}`,
+  said: line,
+});
+
+async function judge(course: Course, state: Crash, session: Session): Promise<Damage | undefined> {
+  const phase = phaseOf(course, state);
+  // A start that is interrupted is made again, but a step isn't.
+  const before = phase.kind === 'step' ? course.phases[state.phase - 1]?.answer : undefined;
+  const mayBeUndone = before !== undefined && !isAnswered(course, state);
+  const seen = await lookUntil(session, (each) => fits(phase.answer, each) || (mayBeUndone && fits(before, each)));
+  const trouble = session.services.isDown() ? await session.services.comeUp() : undefined;
+  if (trouble !== undefined) return notStarted(trouble);
+  if (fits(phase.answer, seen)) return judgeWrite(course, state, session, state.phase, seen);
+  if (before !== undefined && fits(before, seen)) {
+    const lostStep = mayBeUndone ? undefined : lostStepDamage(phase, seen);
+    return (await judgeWrite(course, state, session, state.phase - 1, seen)) ?? lostStep;
+  }
+  // Where the look also fails before the step, only the step itself can tell whether the program is stuck.
+  if (!seen.isOk && !(before ?? phase.answer).isOk)
+    return judgeWrite(course, state, session, before === undefined ? state.phase : state.phase - 1, seen);
+  return wrongAnswerDamage(course, state, seen);
+}
+
+const lostStepDamage = ({ title, answer }: PlayedPhase, seen: Outcome): Damage => ({
+  symptom: 'lost step',
+  text: `${title} is lost, although it had returned`,
+  said: insteadOf(seen, answer),
+});
+
+const insteadOf = (seen: Outcome, expected: Outcome): string =>
+  `${quoted(seen, expected)} instead of ${quoted(expected, seen)}`;
+
+function wrongAnswerDamage(course: Course, state: Crash, seen: Outcome): Damage {
+  const { answer, title, kind } = phaseOf(course, state);
+  const earlier = course.phases.slice(0, state.phase);
+  const before = earlier.at(-1)?.answer;
+  const said = insteadOf(seen, answer);
+  const wentBack = kind !== 'upgrade' && earlier.some((each) => fits(each.answer, seen));
+  if (wentBack) return { symptom: 'loses older data', text: 'older data is lost', said };
+  if (!seen.isOk && answer.isOk) return { symptom: 'does not answer', text: 'the look fails', said: quoted(seen) };
+  if (before?.isOk && answer.isOk && lacksCommonWords(before, answer, seen))
+    return { symptom: 'loses older data', text: 'older data is lost', said };
+  if (kind === 'step' && isAnswered(course, state))
+    return { symptom: 'lost step', text: `a part of ${title} is lost, although it had returned`, said };
+  return { symptom: 'half-done step', text: `${title} is left half done`, said };
+}
+
+/** `reached` is the last phase whose effects are there, as far as the look can tell. */
+async function judgeWrite(
+  course: Course,
+  state: Crash,
+  session: Session,
+  reached: number,
+  seen: Outcome,
+): Promise<Damage | undefined> {
+  const steps = stepsAfter(course, state, reached, seen);
+  const target = steps.at(-1);
+  if (target === undefined) return undefined;
+  const expected = course.phases.indexOf(target) > reached ? target.answer : undefined;
+  let result = await takeSteps(session, steps, seen, expected);
+  if (!result.hasWritten) {
+    await session.host.sleep(writePauseMs);
+    const trouble = session.services.isDown() ? await session.services.comeUp() : undefined;
+    if (trouble !== undefined) return notStarted(trouble, ` after ${target.title}`);
+    // The next step may need the interrupted one, whose loss no look need show.
+    const interrupted = phaseOf(course, state);
+    const again = interrupted.kind === 'step' ? [...new Set([interrupted, ...steps])] : steps;
+    result = await takeSteps(session, again, seen, expected);
+  }
+  if (!result.hasWritten)
+    return { symptom: 'cannot write', text: `${target.title} fails afterwards`, said: result.said };
+  return result.isAsExpected && mayHideDamage(state) ? judgeNextStart(course, session, target) : undefined;
+}
+
+/** The steps up to the first that the look can show. After the last step, that one is taken again if it can be. */
+function stepsAfter(course: Course, state: Crash, reached: number, seen: Outcome): PlayedPhase[] {
+  const { phases, canRepeatLastStep } = course;
+  const later = phases.slice(reached + 1).filter(({ kind }) => kind === 'step');
+  const shown = later.findIndex(({ answer }) => !fits(answer, seen));
+  if (later.length > 0) return later.slice(0, Math.max(0, shown) + 1);
+  const isLastVersion = phaseOf(course, state).project === phases.at(-1)?.project;
+  return canRepeatLastStep && isLastVersion ? phases.filter(({ kind }) => kind === 'step').slice(-1) : [];
+}
+
+interface Written {
+  readonly hasWritten: boolean;
+  readonly isAsExpected: boolean;
+  readonly said: string;
+}
+
+/** A crash may use up a serial number, so a step has worked if it succeeds and changes what the look shows. */
+async function takeSteps(
+  session: Session,
+  steps: readonly PlayedPhase[],
+  before: Outcome,
+  expected: Answer | undefined,
+): Promise<Written> {
+  let last: Outcome = before;
+  for (const { action } of steps) if (action !== undefined) last = await session.step(action);
+  if (expected === undefined || fits(expected, before))
+    return { hasWritten: last.isOk, isAsExpected: false, said: quoted(last) };
+  const seen = await lookUntil(session, (each) => fits(expected, each));
+  const isAsExpected = fits(expected, seen);
+  const hasChanged = last.isOk && seen.isOk && seen.text !== before.text;
+  const said = last.isOk ? insteadOf(seen, expected) : quoted(last);
+  return { hasWritten: isAsExpected || hasChanged, isAsExpected, said };
+}
+
+/** A program may append behind a torn record, or work from memory while two of its files disagree. */
+function mayHideDamage({ loses, operations, count }: Crash): boolean {
+  return loses === 'end' || loses === 'sectors' || changeOf(operations[count - 1])?.kind === 'rename';
+}
+
+async function judgeNextStart(course: Course, session: Session, step: PlayedPhase): Promise<Damage | undefined> {
+  const { project, title, answer } = step;
+  await session.host.settle(crashLimits.steadyMs, crashLimits.settleMs);
+  const trouble = await session.boot(project, course.habits.get(project));
+  if (trouble !== undefined) return notStarted(trouble, ' from the next clean restart');
+  const seen = await lookUntil(session, (each) => fits(answer, each));
+  if (fits(answer, seen)) return undefined;
+  const text = `${title} works afterwards, but the next clean restart loses data`;
+  return { symptom: 'loses a later write', text, said: insteadOf(seen, answer) };
+}

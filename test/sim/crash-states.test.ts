@@ -1,0 +1,208 @@
+// Crash states of small programs whose faults are known, and the example with its corrected twin.
+
+import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { runScenario, scenarioPage } from '../../sim/index.ts';
+import { requireSupervisor } from '../../sim/programs/linux/computer.ts';
+import { Examination } from '../../sim/scenario/examine/examination.ts';
+import { CrashSearch } from '../../sim/scenario/explore/crashes/search.ts';
+import { openScenario } from '../../sim/scenario/runner/open.ts';
+
+const dir = mkdtempSync(join(tmpdir(), 'shoal-crashes-'));
+process.env.XDG_CACHE_HOME = join(dir, 'cache');
+test.after(() => rmSync(dir, { recursive: true }));
+
+const hasPrograms =
+  existsSync('/bin/busybox') &&
+  spawnSync('sh', ['-c', 'python3 -V && { docker compose version || docker-compose version; }']).status === 0;
+const obstacle = hasPrograms
+  ? await requireSupervisor().then(() => '', String)
+  : 'BusyBox, Python or Compose is missing';
+if (obstacle) console.log(`SKIP crash states: ${obstacle}`);
+const onLinux = obstacle ? test.skip : test;
+
+const root = join(dir, 'busybox');
+if (!obstacle) {
+  mkdirSync(join(root, 'bin'), { recursive: true });
+  const links = 'for each in sh cat sleep sync mv rm mkdir httpd wget date tr wc; do ln -s busybox $each; done';
+  execFileSync('sh', ['-c', `cp /bin/busybox . && ${links}`], { cwd: join(root, 'bin') });
+  mkdirSync(join(root, 'data'));
+  writeFileSync(join(root, 'data/greeting'), 'hello\n');
+}
+
+const idle = 'trap exit TERM; : >/ready; sleep 9999 & wait';
+const functions = 'cd /data; save() { echo $2 >new; sync new; mv new $1; sync .; }';
+
+/** One container with a claim, which runs `start` and then idles. */
+function app(start, crashStates = {}) {
+  const container = {
+    name: 'app',
+    image: 'busybox',
+    command: ['sh', '-ec', `${functions}; ${start}; ${idle}`.replaceAll('$', () => '$$')],
+    readinessProbe: { exec: { command: ['cat', '/ready'] } },
+    volumeMounts: [{ name: 'data', mountPath: '/data' }],
+  };
+  const spec = { containers: [container], volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }] };
+  const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'app' }, spec };
+  return { nodes: [], manifests: [pod], images: [{ image: root }], crashStates };
+}
+
+async function open(scenario, setup = {}) {
+  const opened = await openScenario(scenario, { runImages: true });
+  const budget = { deadlineMs: Infinity, triesMax: 40, signal: undefined };
+  return { opened, source: new CrashSearch({ opened, seed: 1, isAlone: true, isAskedFor: true, ...budget, ...setup }) };
+}
+
+async function search(scenario, setup) {
+  const { opened, source } = await open(scenario, setup);
+  const verdict = await new Examination(opened.scenario, { finds: 'each' }).run(source);
+  if (verdict.error) throw verdict.error;
+  return { ...source.account(), verdict };
+}
+
+const brief = ({ findings }) => findings.map(({ symptom, needs, file }) => `${symptom}, ${needs}, ${file}`);
+const sim = (...args) => spawnSync(process.execPath, ['sim/main.ts', ...args], { encoding: 'utf8' });
+
+onLinux('a kill between two files of a first start is found with its window, and replays', async () => {
+  const keys = (first, second) => `[ -e certificate ] || { save ${first} 1; sleep 1; save ${second} 1; }; cat key`;
+  const found = await search(app(keys('certificate', 'key')));
+  assert.equal(brief(found), ['does not start, kill, /data/certificate']);
+  const [{ crash, said, window }] = found.findings;
+  assert.is(crash, 'a kill after the rename of /data/new to /data/certificate, in the first start');
+  assert.match(said, "can't open 'key'");
+  assert.ok(window.isExact && window.localMs > 1_000 && window.localMs < 1_100, JSON.stringify(window));
+  assert.equal([found.verdict.exitCode, found.covered], [1, found.states]);
+  assert.match(found.notes.join(), 'nobody looked at the data');
+
+  const [saved] = found.verdict.findings;
+  const result = await runScenario(saved.scenario, { runImages: true, record: 'events' });
+  assert.equal([result.passed, result.repeats, result.trace, result.warnings], [false, true, saved.result.trace, []]);
+  assert.ok(result.recording);
+  assert.match(scenarioPage(result), 'does not come back');
+  const sound = app(keys('key', 'certificate'));
+  assert.is((await search(sound)).verdict.exitCode, 0);
+  const stale = await runScenario({ ...saved.scenario, manifests: sound.manifests }, { runImages: true }).catch(String);
+  assert.match(stale, 'search again');
+});
+
+onLinux('a lost or half-done step is a note, unless it is required not to be', async () => {
+  const use = { steps: ['app: cd /data; echo one >a; echo two >b'], looks: ['app: date; cat /data/[ab] || true'] };
+  const start = '[ -e b ] || { save a; save b; }';
+  const lenient = await search(app(start, use));
+  assert.equal([brief(lenient), lenient.verdict.exitCode, lenient.warnings], [[], 0, []]);
+  assert.match(lenient.notes.join(), '--require durability');
+  assert.match(lenient.notes.join(), '--require atomicity');
+  const durable = await search(app(start, { ...use, require: ['durability'] }), { triesMax: 10 });
+  assert.equal(new Set(durable.findings.map(({ symptom }) => symptom)), new Set(['lost step']));
+  const windows = durable.findings.map(({ window }) => [window.localMs, window.replicatedMs].join());
+  assert.ok(windows.includes('30000,1000'), windows.join(' '));
+});
+
+onLinux('losing older data and failing to write are findings, and zeros need a claim without a journal', async () => {
+  const add = (word) => `app: cd /data; old=$(cat list); echo $old ${word} >list; sync list`;
+  const rewrites = await search(
+    app('[ -e list ] || save list', { steps: [add('a'), add('b')], looks: ['app: cat /data/list'] }),
+  );
+  assert.ok(brief(rewrites).includes('loses older data, kill, /data/list'), brief(rewrites).join('; '));
+  const locks = await search(app('true', { steps: ['app: cd /data; mkdir lock && rm -r lock && sync .'] }));
+  assert.equal(brief(locks), ['cannot write, kill, /data/lock']);
+  const refusesZeros = `[ -e log ] || save log; [ $(tr -cd '\\0' <log | wc -c) = 0 ]`;
+  const zeros = await search(app(refusesZeros, { steps: ['app: echo a >>/data/log'] }));
+  assert.equal(brief(zeros), ['does not start, zeros, /data/log']);
+  assert.is(zeros.findings[0].window.replicatedMs, 0);
+});
+
+onLinux('a second crash finds a recovery that is not safe itself', async () => {
+  const recovers = 'if [ -e dirty ]; then mv db old; mv old db; rm dirty; sync .; fi';
+  const start = `[ -e made ] || { save db 1; save made 1; }; ${recovers}; cat db`;
+  const found = await search(app(start, { steps: ['app: cd /data; : >dirty; sync .; rm dirty; sync .'] }));
+  assert.ok(found.secondCrashes > 0);
+  assert.match(
+    found.findings[0].crash,
+    /after the rename of \/data\/db to \/data\/old, in the recovery from a .* step 1/,
+  );
+  const { passed } = await runScenario(found.verdict.findings[0].scenario, { runImages: true, record: 'events' });
+  assert.is(passed, false);
+});
+
+onLinux('what fails without a crash, or tests nothing, raises no alarm and exits with 2', async () => {
+  const cases = [
+    [app('mkdir once'), /a restart fails without any crash: app exits with code 1.*File exists/],
+    [app('true', { steps: ['app: cat /none'] }), /step 1 \(app: cat \/none\) fails without any crash/],
+    [app('true', { steps: ['db: true'] }), /there is no service "db"; the project has app/],
+    [app('true'), /no service writes to a volume/],
+    [
+      app(': >/list; save a', { steps: ['app: echo a >/list'], looks: ['app: cat /list'] }),
+      /"a" after step 1, but nothing after/,
+    ],
+    [app('save a'), /the time ran out/, { deadlineMs: 0 }],
+  ];
+  for (const [scenario, message, setup] of cases) {
+    const { verdict } = await search(scenario, setup);
+    assert.equal([verdict.exitCode, verdict.findings], [2, []]);
+    assert.match(verdict.problems[0].message, message);
+  }
+});
+
+onLinux('a project with a set-up signal or test commands is a template', async () => {
+  // Like an SDK's signal, this one doesn't show in the manifests.
+  const signal = `echo '{"antithesis_''setup":{"status":"complete"}}' >>$ANTITHESIS_OUTPUT_DIR/sdk.jsonl`;
+  const withCommands = join(dir, 'with-commands');
+  execFileSync('cp', ['-a', root, withCommands]);
+  mkdirSync(join(withCommands, 'opt/antithesis/test/v1/main'), { recursive: true });
+  const scenarios = [app(signal), { ...app('save a'), images: [{ image: withCommands }] }, app('save a')];
+  const arePlain = [];
+  for (const scenario of scenarios) arePlain.push(await (await open(scenario)).source.prepare(true));
+  assert.equal(arePlain, [false, false, true]);
+});
+
+onLinux("a compose project's services are used by name and URL, and its upgrade is crashed", async () => {
+  function version(name, migration) {
+    const folder = join(dir, name);
+    const shell = (script) => ({ image: 'busybox', entrypoint: ['sh', '-ec', script.replaceAll('$', () => '$$')] });
+    const serve = 'trap exit TERM; httpd -f -p 80 -h /data & wait';
+    const store = { ...shell(`${functions}; ${migration}; ${serve}`), volumes: ['data:/data'] };
+    const worker = {
+      ...shell(`wget -qO- store/greeting; ${idle}`),
+      depends_on: ['store'],
+      volumes: ['./spool:/spool'],
+    };
+    mkdirSync(folder);
+    writeFileSync(join(folder, 'compose.yaml'), JSON.stringify({ services: { store, worker }, volumes: { data: {} } }));
+    return folder;
+  }
+  const crashStates = {
+    steps: ['worker: echo job >/spool/job; sync'],
+    looks: ['http://store/greeting', 'worker: ["cat", "/spool/job"]'],
+    upgrade: version('v2', '[ -e v2 ] || { mkdir table; save v2; }'),
+  };
+  const found = await search({
+    nodes: [],
+    compose: version('v1', 'true'),
+    images: [{ match: 'busybox', image: root }],
+    crashStates,
+  });
+  assert.equal(found.verdict.problems, []);
+  assert.equal([brief(found), found.findings[0].phase], [['does not start, kill, /data/table'], 'the upgrade']);
+  assert.match(found.judgedBy.store, 'listening on 80');
+});
+
+onLinux('the example has one finding, whose files can be copied, and its twin has none', () => {
+  const out = join(dir, 'findings');
+  const explore = (name) => sim('explore', '--run-images', `examples/crashes/${name}.yaml`, '--runs=8', `--out=${out}`);
+  const buggy = explore('notes');
+  assert.is(buggy.status, 1, buggy.stderr);
+  assert.match(buggy.stdout, 'a kill after the truncation of /data/notes.json to 0 bytes, in a restart');
+  assert.match(buggy.stdout, /^1 finding in /m);
+  const copied = sim('run', join(out, '1.yaml'), '--run-images', '--copy-to', join(dir, 'copy'));
+  assert.is(copied.status, 0, copied.stderr);
+  assert.is(readFileSync(join(dir, 'copy/notes-0/data/notes.json'), 'utf8'), '');
+  const fixed = explore('fixed');
+  assert.is(fixed.status, 0, fixed.stdout + fixed.stderr);
+});
+
+test.run();

@@ -1,0 +1,50 @@
+// How steps are written, and how the output of looks is compared.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { createRandom } from '../../../../../../cluster/random.ts';
+import { parseAction } from '../../../../../../sim/scenario/runner/crashes/actions.ts';
+import { allowing, answerOf, fits, lacksCommonWords } from '../../../../../../sim/scenario/runner/crashes/answers.ts';
+
+const shown = (text) => ({ isOk: true, text });
+
+test('a step is a command for a shell, a list of words, or a request', () => {
+  assert.equal(parseAction('db: [ -f /a ] && curl http://x').words, ['/bin/sh', '-c', '[ -f /a ] && curl http://x']);
+  assert.equal(parseAction('my_db:["get", "a b"]\r\n').words, ['get', 'a b']);
+  const { method, url, body } = parseAction('PUT http://web:8080/a?b=1 {"c": "d e"}');
+  assert.equal([method, url.href, body], ['PUT', 'http://web:8080/a?b=1', '{"c": "d e"}']);
+  assert.is(parseAction('http://web/').method, 'GET');
+  assert.throws(() => parseAction('https://web/'), /no http:\/\/ URL/);
+  assert.throws(() => parseAction('http://web/ a=1'), /name its method/);
+  for (const text of ['ls /data', 'db:', '']) assert.throws(() => parseAction(text), /names no service/);
+});
+
+test('only the words that differ between clean runs are ignored', () => {
+  const row = (id, time, name) => shown(`{"id":"${id}","at":"${time}","name":"${name}"}`);
+  const answer = allowing(
+    answerOf(row('a1-b2', '2026-01-01T00:00:01Z', 'x')),
+    row('c3-d4', '2026-01-02T01:01:02Z', 'x'),
+  );
+  assert.ok(fits(answer, row('e5-f6', '2030-01-01T00:00:00Z', 'x')));
+  assert.not(fits(answer, row('a1-b2', '2026-01-01T00:00:01Z', 'y')));
+  assert.not(fits(answerOf(shown('a')), shown('a\n\0\0')));
+  assert.not(fits(answerOf(shown('a')), { isOk: false, text: 'a' }));
+});
+
+test('a widened answer fits every output that it was widened for', () => {
+  const random = createRandom(1);
+  const draw = () => shown(Array.from({ length: random.below(6) }, () => 'abc'[random.below(3)]).join(' '));
+  for (let round = 0; round < 2_000; round += 1) {
+    const outputs = [draw(), draw(), draw()];
+    const answer = outputs.slice(1).reduce(allowing, answerOf(outputs[0]));
+    for (const each of outputs) assert.ok(fits(answer, each), JSON.stringify(outputs));
+  }
+});
+
+test('older data is what was there both before and after the step', () => {
+  const [before, after] = ['a b old', 'a b c d'].map((text) => answerOf(shown(text)));
+  assert.not(lacksCommonWords(before, after, shown('a b c')));
+  assert.ok(lacksCommonWords(before, after, shown('b c d')));
+});
+
+test.run();
