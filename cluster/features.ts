@@ -126,6 +126,10 @@ export const features = {
     help: 'Remembering that a salvage gave up writes, and how old the copies were at a recovery.',
   },
   'salvage-undo': { level: 7, help: 'Undoing the salvage of a volume from a copy that turns out to be lost.' },
+  schedules: {
+    level: 10,
+    help: "A project's [scheduled commands](../guides/schedules.md), which wait while its data is restored or moved.",
+  },
   'set-aside-data': { level: 8, help: 'Keeping the data that an automatic rollback replaces.' },
   'set-aside-volumes': {
     level: 10,

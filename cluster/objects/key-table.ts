@@ -321,7 +321,7 @@ export const keyTable = {
   },
   'one-off': {
     is: 'label', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
-    help: 'It belongs to `shoal compose run` or `data`.',
+    help: 'It belongs to `shoal compose run` or `data`, or to a scheduled command.',
   },
   'open-to': {
     is: 'annotation', on: ['PersistentVolume', 'StorageClass'], setBy: 'administrator', value: text, restore: 'keep', needs: null,
@@ -380,8 +380,8 @@ export const keyTable = {
     help: 'The backup from which it is being restored.',
   },
   'run-of': {
-    is: 'label', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
-    help: 'The service that `shoal compose run` started it for.',
+    is: 'label', on: ['Pod', 'Job'], setBy: 'shoal', restore: 'keep', needs: null,
+    help: 'The service that `shoal compose run` or a schedule started it for.',
   },
   'runtime': {
     is: 'label', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
@@ -390,6 +390,10 @@ export const keyTable = {
   'runtime-features': {
     is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
     help: 'What its engine supports.',
+  },
+  'schedule': {
+    is: 'label', on: ['Job', 'Pod'], setBy: 'shoal', restore: 'keep', needs: null,
+    help: 'The CronJob of the [scheduled command](../guides/schedules.md) that it is a run of.',
   },
   'seeds-volumes': {
     is: 'annotation', on: ['Job'], setBy: 'shoal', restore: 'keep', needs: null,

@@ -16,6 +16,7 @@ import type { LogsFlags } from './compose/logs.ts';
 import type { OutdatedFlags } from './compose/outdated.ts';
 import type { PsFlags } from './compose/ps.ts';
 import type { RunFlags } from './compose/run.ts';
+import type { SchedulesFlags } from './compose/schedules.ts';
 import type { StatsFlags } from './compose/stats.ts';
 import type { UndeleteFlags } from './compose/undelete.ts';
 import { addDeploy, confirmOption } from './deploy.ts';
@@ -84,6 +85,13 @@ export function addCompose(program: Command, clientFlags: (command: Command) => 
   command('history', "list the project's releases, with their times, images, outcomes and restore points")
     .addOption(new Option('-o, --output <format>', 'output format').choices(['text', 'json']).default('text'))
     .action(async (flags: HistoryFlags) => (await import('./compose/history.ts')).history(flags));
+
+  command('schedules', "list the scheduled commands with their last outcome, or show one's runs and last output")
+    .argument('[name]', 'a schedule, or one of its runs')
+    .addOption(new Option('-o, --output <format>', 'output format').choices(['text', 'json']).default('text'))
+    .action(async (name: string | undefined, flags: SchedulesFlags) =>
+      (await import('./compose/schedules.ts')).schedules(name, flags),
+    );
 
   command('dismiss', 'stop keeping the data that a rollback has set aside').action(async (flags: ProjectFlags) =>
     (await import('./compose/dismiss.ts')).dismiss(flags),

@@ -7,6 +7,7 @@ import { whoMayList } from './callers.ts';
 import { json } from './decisions.ts';
 import { reading } from './route.ts';
 import type { Route } from './route.ts';
+import { scheduleHold } from '../../../cluster/state/projects/schedules.ts';
 
 const listDomains = reading(({ hooks, params: { namespace } }) => {
   const { domains = [] } = hooks.status();
@@ -20,7 +21,7 @@ export const siteRoutes: readonly Route[] = [
     callers: whoMayList('services'),
     summary: 'Returns what a deployment needs to know about the cluster, such as its feature level.',
     handle: reading(({ core, params, request }) =>
-      json({ ...deployFactsOf(core.state, params.namespace), user: request.user?.name }),
+      json({ ...deployFactsOf(core.state, params.namespace), user: request.user?.name, scheduleHold: scheduleHold(core.state, params.namespace) ?? undefined }),
     ),
   },
   {

@@ -28,6 +28,7 @@ import { takesPods } from '../nodes/servers.ts';
 import type { Transfer } from '../../objects/records/backups/task-progress.ts';
 import { recordOf } from '../volumes/replicated-volumes.ts';
 import type { TaskSummary } from '../volumes/volume-listing.ts';
+import { scheduleOf } from '../../objects/records/projects/schedules.ts';
 
 /** Those that concern a claim. */
 export const allTasks = (state: State): readonly VolumeTask[] => list<Task>(state, volumeTasks).filter(isOfClaim);
@@ -53,9 +54,12 @@ export const podsUsing = (state: State, { namespace, name }: ClaimReference): re
 
 const isIrreplaceable = (pod: Pod): boolean => ['Job', undefined].includes(controllerOf(pod)?.kind);
 
-/** A Job's pod or a bare pod that uses the claim. Stopping it would lose its work. */
+/**
+ * A Job's pod or a bare pod that uses the claim. Stopping it would lose its work. A project's scheduled run doesn't
+ * count: the task waits for it, and keeps the next from starting. Otherwise a busy schedule would leave no gap to ask in.
+ */
 export const irreplaceablePod = (state: State, claim: ClaimReference): Pod | undefined =>
-  podsUsing(state, claim).find(isIrreplaceable);
+  podsUsing(state, claim).find((pod) => isIrreplaceable(pod) && scheduleOf(pod) === undefined);
 
 /**
  * Such a pod that a move or a restore waits for. That leaves out one that can't run, because the claim is missing, its

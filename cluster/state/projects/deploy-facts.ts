@@ -22,6 +22,8 @@ export interface DeployFacts {
   readonly takenPorts: Readonly<Record<string, string>>;
   /** Who is asking. Release 0.9.0 doesn't say. */
   readonly user?: string | undefined;
+  /** Why the project's scheduled commands must wait, if they must. */
+  readonly scheduleHold?: string | undefined;
 }
 
 export function deployFactsOf(state: State, namespace: string): DeployFacts {

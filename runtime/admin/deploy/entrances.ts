@@ -30,7 +30,7 @@ const isLoadBalancer = (object: object): boolean => textAt(object, 'spec.type') 
 export const isPublicRoute = (object: { readonly kind: string }): boolean =>
   object.kind === 'Ingress' || isLoadBalancer(object);
 
-export const isPublic = ({ network }: Unit): boolean => network.some(isPublicRoute);
+export const isPublic = ({ network, paths = [] }: Unit): boolean => network.some(isPublicRoute) || paths.length > 0;
 
 /** Whether the service publishes a port other than its site's. A failing page says nothing about that port. */
 function hasOtherPort({ workload, network }: Unit): boolean {

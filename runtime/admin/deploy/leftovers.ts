@@ -31,6 +31,16 @@ export function leftoversOf(plan: Plan, installed: readonly KubeObject[], users:
   return { outdated, departed };
 }
 
+/** A schedule belongs to its release, so it goes even if its service has left the file and stays. */
+export function outdatedSchedules(plan: Plan, cronJobs: readonly KubeObject[], inFile: readonly string[]): KubeObject[] {
+  const wanted = objectsOf(plan);
+  return cronJobs.filter((cronJob) => {
+    const service = serviceOf(cronJob);
+    if (!isOurs(cronJob) || service === undefined || findIn(wanted, cronJob) !== undefined) return false;
+    return !inFile.includes(service) || plan.units.some((unit) => runsIn(unit, service));
+  });
+}
+
 /** Of a departed service's objects, those that hold a domain or a port which the plan gives to another service. */
 export function supersededIn(plan: Plan, objects: readonly KubeObject[]): KubeObject[] {
   const taken = objectsOf(plan).flatMap(addressesTakenBy);

@@ -13,10 +13,11 @@ import type { Manifest } from './translate/context.ts';
 import { namespaceOf } from './translate/translate.ts';
 import type { Plan } from './translate/translate.ts';
 import type { Unit } from './translate/workload.ts';
+import { cronJobsOf } from './translate/schedules.ts';
 
 export function orderedObjectsOf(plan: Plan): Manifest[] {
   const exports = plan.claims.flatMap((claim) => exportOf(plan, claim) ?? []);
-  return [namespaceOf(plan), ...exports, ...plan.claims, ...plan.units.flatMap((unit) => objectsOfUnit(unit, plan))];
+  return [namespaceOf(plan), ...exports, ...plan.claims, ...plan.units.flatMap((unit) => [...objectsOfUnit(unit, plan), ...cronJobsOf(unit)])];
 }
 
 function objectsOfUnit({ secrets, network, workload, seed, after }: Unit, { units }: Plan): Manifest[] {

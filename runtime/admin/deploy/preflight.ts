@@ -12,6 +12,7 @@ import type { Manifest } from './translate/context.ts';
 import { addressesTakenBy, namespaceOf, objectsOf, originOf } from './translate/translate.ts';
 import type { Plan } from './translate/translate.ts';
 import { unplaceable } from './unplaceable.ts';
+import { listCronJobs } from './schedules.ts';
 
 interface Facts extends DeployFacts {
   readonly installed: readonly KubeObject[];
@@ -31,8 +32,10 @@ export const preflight = async (client: Client, plan: Plan, facts: Facts): Promi
 export async function tryPlan(
   client: Client,
   plan: Plan,
-  { installed, takenPorts, trialNamespace }: Facts,
+  { installed: known, takenPorts, trialNamespace }: Facts,
 ): Promise<Trial> {
+  const hasSchedules = plan.units.some(({ schedules }) => schedules !== undefined);
+  const installed = hasSchedules ? [...known, ...(await listCronJobs({ client, namespace: plan.namespace }))] : known;
   async function attempt(object: Manifest): Promise<{ object: Manifest; changes: boolean; complaint?: string }> {
     try {
       return { object, changes: await tryWrite(client, object, findIn(installed, object), trialNamespace) };

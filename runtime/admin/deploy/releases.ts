@@ -354,7 +354,7 @@ export const changed = (all: Releases, number: number | undefined, fields: Parti
 
 export function isSame(a: readonly Unit[], b: readonly Unit[]): boolean {
   const objectsIn = (units: readonly Unit[]): unknown =>
-    Object.fromEntries(units.map(({ workload, network }) => [workload.metadata.name, [workload['spec'], network]]));
+    Object.fromEntries(units.map(({ workload, network, schedules = [] }) => [workload.metadata.name, [workload['spec'], network, schedules]]));
   return sameContent(objectsIn(a), objectsIn(b));
 }
 

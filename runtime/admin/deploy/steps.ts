@@ -2,7 +2,8 @@
 
 import { at, textAt, textsAt } from '../../../cluster/objects/fields.ts';
 import { replicatedClassName } from '../../../cluster/objects/kinds/replicated-class.ts';
-import { hostsOf } from '../../../cluster/objects/network/ingress.ts';
+import { sameContent } from '../../../cluster/canonical.ts';
+import { hostsOf, routesOf } from '../../../cluster/objects/network/ingress.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { changedExternals } from './externals.ts';
 import { findIn, isOurs, serviceOf } from './installed.ts';
@@ -44,7 +45,9 @@ export function stepOf(situation: Situation, unit: Unit, stopping: ReadonlySet<K
     ...variableLines(situation, unit),
     ...changedExternals(workload, live).map((each) => `it gets the new content of ${each}`),
     ...domainLines(situation, name, network),
+    ...pathLines(situation, unit),
     ...siteLines(situation, network),
+    ...scheduleLines(situation, unit),
     ...guestLines(workload, live),
     ...sharedNodeLines(situation, workload, node),
     ...placeLines(situation, workload, live),
@@ -148,6 +151,44 @@ function passwordLines(site: Manifest, installed: readonly KubeObject[]): string
       ];
     });
   return [`it asks visitors for a password${gaps.length > 0 ? ', but not on every path' : ''}`, ...gaps];
+}
+
+/** A route is part of the Ingress of the domain's main service, so it changes only when that is deployed. */
+function pathLines({ installed, plan, whole }: Situation, { name, paths = [] }: Unit): string[] {
+  const routesIn = (objects: readonly (KubeObject | Manifest)[]): Map<string, string> =>
+    new Map(
+      (objects as readonly KubeObject[])
+        .filter((each) => each.kind === 'Ingress' && isOurs(each))
+        .flatMap((ingress) =>
+          routesOf(ingress)
+            .filter(({ service, pathType }) => service === `${name}-ingress` && pathType === 'Exact')
+            .map(({ host, path }) => [`${host}${path}`, ingress.metadata.name]),
+        ),
+    );
+  const before = routesIn(installed);
+  const owners = new Map([...before, ...routesIn(whole.units.flatMap(({ network }) => network))]);
+  const after = paths.map(({ host, path }) => `${host}${path}`);
+  function describe(verb: string, address: string): string {
+    const owner = owners.get(address);
+    const waits = whole.units.some((each) => each.name === owner) && !plan.units.some((each) => each.name === owner);
+    return `it ${verb} serving ${address}${waits ? ` once you deploy ${owner} too` : ''}`;
+  }
+  return [
+    ...after.filter((address) => !before.has(address)).map((address) => describe('starts', address)),
+    ...[...before.keys()].filter((address) => !after.includes(address)).map((address) => describe('stops', address)),
+  ];
+}
+
+function scheduleLines({ before }: Situation, { workload, schedules = [] }: Unit): string[] {
+  const old = before.find((unit) => unit.workload.metadata.name === workload.metadata.name)?.schedules ?? [];
+  return [
+    ...schedules
+      .filter((schedule) => !old.some((each) => sameContent(each, schedule)))
+      .map(({ name, cron, timeZone = 'UTC' }) => `it runs ${name} at ${cron} (${timeZone})`),
+    ...old
+      .filter(({ name }) => !schedules.some((each) => each.name === name))
+      .map(({ name }) => `it no longer runs ${name}`),
+  ];
 }
 
 function domainLines({ installed }: Situation, name: string, network: readonly Manifest[]): string[] {

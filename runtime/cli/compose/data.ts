@@ -46,6 +46,8 @@ import { confirmed } from '../terminal/ask.ts';
 import { createProgress } from '../terminal/progress.ts';
 import { interruption, locked } from './terminal.ts';
 import { messageOf } from '../../../cluster/error-message.ts';
+import type { CronJob } from '../../../cluster/objects/kinds/job.ts';
+import { listSchedules, setSuspended } from '../../admin/deploy/schedules.ts';
 
 export interface DataFlags extends ProjectFlags {
   readonly yes?: boolean;
@@ -257,8 +259,14 @@ async function moving(
         (pods.some(mayRun) || workloads.some((each) => numberAt(each, 'spec.replicas'))),
     );
     let isPaused = false;
+    const suspended: CronJob[] = [];
+    async function resume(): Promise<void> {
+      if (isPaused) await startServices(held, users, progress.done);
+      await setSuspended(held.client, suspended, false);
+    }
     async function pause(): Promise<void> {
       if (isPaused) return;
+      suspended.push(...(await setSuspended(held.client, await listSchedules(held), true)));
       const { items } = await held.client.list<Pod>(podKind, { namespace: held.namespace });
       const known = new Set(users.flatMap(({ pods }) => pods.map(({ metadata }) => metadata.uid)));
       const other = items.find(
@@ -303,12 +311,12 @@ async function moving(
         ({ length }) => length === 0,
         () => false,
       );
-      if (isPaused && isWhole) await startServices(held, users, progress.done);
+      if (isWhole) await resume();
       if (isWhole || verb === 'export' || error instanceof WrongCall) throw error;
-      const stopped = isPaused && users.length > 0 ? `, and then \`shoal compose start\`` : '';
+      const stopped = (isPaused && users.length > 0) || suspended.length > 0 ? `, and then \`shoal compose start\`` : '';
       throw new Error(`${messageOf(error)}\nThe import is not finished. Run this command again${stopped}.`);
     }
-    if (isPaused) await startServices(held, users, progress.done);
+    await resume();
   });
 }
 

@@ -31,6 +31,8 @@ import { confirmLosses } from '../deploy/protection.ts';
 import { warn } from '../deploy/report.ts';
 import { createProgress } from '../terminal/progress.ts';
 import { locked } from './terminal.ts';
+import type { CronJob } from '../../../cluster/objects/kinds/job.ts';
+import { listSchedules, setSuspended, stopSchedules } from '../../admin/deploy/schedules.ts';
 
 export interface StopFlags extends ProjectFlags {
   /** In seconds. */
@@ -105,7 +107,21 @@ async function halt(
 }
 
 export const stop = (names: readonly string[], flags: StopFlags): Promise<void> =>
-  changing('stop', names, flags, (project, services) => halt(project, services, flags));
+  changing('stop', names, flags, async (project, services) => {
+    await halt(project, services, flags);
+    await stopSchedules(project, await schedulesOf(project, services));
+  });
+
+const schedulesOf = (project: LiveProject, services: readonly LiveService[]): Promise<CronJob[]> =>
+  listSchedules(
+    project,
+    services.map(({ label }) => label),
+  );
+
+async function startWithSchedules(project: LiveProject, services: readonly LiveService[]): Promise<void> {
+  await startServices(project, services, done);
+  await setSuspended(project.client, await schedulesOf(project, services), false);
+}
 
 export const start = (names: readonly string[], flags: ProjectFlags): Promise<void> =>
   changing('start', names, flags, async (project, services) => {
@@ -116,7 +132,7 @@ export const start = (names: readonly string[], flags: ProjectFlags): Promise<vo
       warn,
     );
     await refresh();
-    await startServices(project, all, done);
+    await startWithSchedules(project, all);
   });
 
 export const restart = (names: readonly string[], flags: StopFlags & { readonly deps?: boolean }): Promise<void> =>
@@ -126,7 +142,7 @@ export const restart = (names: readonly string[], flags: StopFlags & { readonly 
     const refresh = await prepareFreshFiles(project, services, warn);
     await halt(project, services, flags);
     await refresh();
-    await startServices(project, services, done);
+    await startWithSchedules(project, services);
   });
 
 export async function down(names: readonly string[], flags: DownFlags): Promise<void> {
@@ -167,6 +183,9 @@ async function takeDown(project: LiveProject, names: readonly string[], flags: D
   const keepsVolumes = await confirmDown(project, { services, installed, claims }, flags);
 
   await halt(project, services, flags, () => undefined);
+  const schedules = (await listSchedules(project)).filter((each) => isRemoved(serviceOf(each) ?? ''));
+  await stopSchedules(project, schedules);
+  for (const cronJob of schedules) await client.delete(cronJob);
   if (!keepsSecrets) await forgetReleases(project, store);
   if (staying.length === 0) for (const pod of await listOneOffs(client, namespace)) await removePod(client, pod);
   for (const object of installed) {

@@ -4,7 +4,8 @@ import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { ApiError } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { listInstalled, workloadsIn } from '../../admin/deploy/installed.ts';
-import { leftoversOf, supersededIn, unusedClaims } from '../../admin/deploy/leftovers.ts';
+import { listCronJobs } from '../../admin/deploy/schedules.ts';
+import { leftoversOf, outdatedSchedules, supersededIn, unusedClaims } from '../../admin/deploy/leftovers.ts';
 import { deployedUnits } from '../../admin/deploy/releases.ts';
 import type { Releases } from '../../admin/deploy/releases.ts';
 import { stopWorkload } from '../../admin/deploy/stop.ts';
@@ -12,13 +13,12 @@ import { computer } from '../../client/computer.ts';
 import type { DeployFlags } from './deploy.ts';
 import type { NextRelease } from './release.ts';
 
-/** What may name a Secret of the project, beside the kinds that a deployment writes. The user may have made these. */
+/** What may name a Secret of the project, beside CronJobs and the kinds that a deployment writes. The user may have made these. */
 const secretUsers = [
   ['/api/v1', 'pods'],
   ['/apis/apps/v1', 'replicasets'],
   ['/apis/apps/v1', 'statefulsets'],
   ['/apis/apps/v1', 'daemonsets'],
-  ['/apis/batch/v1', 'cronjobs'],
 ] as const;
 
 /** `after` are the releases once this one has succeeded. */
@@ -36,8 +36,13 @@ export async function clearUp(
     for (const object of objects) await client.delete(object);
     removed.push(...objects);
   }
-  const [installed, users] = await Promise.all([listInstalled(client, namespace), listSecretUsers(client, namespace)]);
-  const { outdated, departed } = leftoversOf(plan, installed, [users, after]);
+  const [installed, users, cronJobs] = await Promise.all([
+    listInstalled(client, namespace),
+    listSecretUsers(client, namespace),
+    listCronJobs({ client, namespace }),
+  ]);
+  const { outdated, departed } = leftoversOf(plan, installed, [users, cronJobs, after]);
+  await remove(outdatedSchedules(plan, cronJobs, inFile));
   await remove(outdated);
   for (const [service, objects] of [...departed].filter(([name]) => !inFile.includes(name))) {
     const isRemoved = flags.prune === true || discarded.includes(service);

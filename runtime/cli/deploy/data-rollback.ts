@@ -8,7 +8,7 @@ import type { Deployment, KubeObject } from '../../../cluster/objects/types.ts';
 import type { PointSummary } from '../../../cluster/protocol/restore-points.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { endRestore, listPoints, preparePoint, switchToPoint, watchPoint } from '../../admin/backup/points.ts';
-import { findIn, listInstalled, workloadsIn } from '../../admin/deploy/installed.ts';
+import { findIn, kinds, listInstalled, workloadsIn } from '../../admin/deploy/installed.ts';
 import { orphansIn, projectClaims, versionOf } from '../../admin/deploy/migrations.ts';
 import { timeNow } from '../../admin/deploy/release-store.ts';
 import {
@@ -34,6 +34,7 @@ import { describePoint, describePoints, takeUndoPoint } from '../backup/point-re
 import { warn } from './report.ts';
 import { settleDataRollback } from './restore-point.ts';
 import type { Rollback } from './rollback.ts';
+import { isRunInProgress } from '../../admin/deploy/schedules.ts';
 
 export interface DataPlan {
   readonly point: PointSummary;
@@ -159,6 +160,11 @@ export async function rollBackData(
     client,
     workloads.filter((each) => each.kind === 'Job' && claimsNamedBy(each).length > 0),
   );
+  // No scheduled run starts from now on. One in progress would go on with the newer code and the older data.
+  if (before.releases.some(({ units }) => units.some(({ schedules }) => schedules !== undefined))) {
+    const { items: jobs } = await client.list(kinds.job, { namespace: rollback.namespace });
+    await stopAll(client, jobs.filter(isRunInProgress));
+  }
 
   let hasStopped = false;
   let mayGiveUp = !wasRestoring;

@@ -12,7 +12,7 @@ import { pathsInContainers } from '../../admin/deploy/container-data.ts';
 import { changedExternals } from '../../admin/deploy/externals.ts';
 import { podsWithImagesOf, policyOf } from '../../admin/deploy/failure-policy.ts';
 import type { FailureKind, Policy } from '../../admin/deploy/failure-policy.ts';
-import { findIn, serviceOf, workloadsIn, wouldRestart } from '../../admin/deploy/installed.ts';
+import { findIn, serviceOf, workloadsIn, wouldRestart, write } from '../../admin/deploy/installed.ts';
 import { hasOneOff, migratingServices, orphansIn, updatedServices } from '../../admin/deploy/migrations.ts';
 import { monitor } from '../../admin/deploy/monitor.ts';
 import { checkAllowed } from '../../admin/deploy/operation.ts';
@@ -70,6 +70,7 @@ import {
   settleDataRollback,
   takePlannedPoint,
 } from './restore-point.ts';
+import { cronJobsOf } from '../../admin/deploy/translate/schedules.ts';
 
 export interface NextRelease extends Pick<Prepared, 'plan' | 'whole' | 'facts' | 'readImage' | 'choices'> {
   readonly store: ReleaseStore;
@@ -175,6 +176,7 @@ export async function release(client: Client, next: NextRelease, flags: DeployFl
   await reportUpload({ client, namespace }, point);
   if (failure !== null) return fail(await symptomOf(failure, namespace, flags));
   await forgetPulledImages(client, next);
+  await writeSchedules(client, next);
   // A rollback may have given its release other values, which are now the ones that last worked.
   const own = { units, inFile: isDeployment(next) ? inFile : undefined };
   const succeeded = (): Releases => operationSucceeded(store.get(), { ...own, now: timeNow() });
@@ -412,6 +414,11 @@ async function rollOutWithProgress(
   });
   if (failure !== null && out.isTTY) out.write('\n');
   return failure;
+}
+
+/** Only once the services are ready, so that no command runs with the image of a release that never came up. */
+async function writeSchedules(client: Client, { plan, unchanged = [] }: NextRelease): Promise<void> {
+  for (const cronJob of plan.units.flatMap(cronJobsOf)) if (!findIn(unchanged, cronJob)) await write(client, cronJob);
 }
 
 async function forgetPulledImages(client: Client, { plan, facts, choices }: NextRelease): Promise<void> {

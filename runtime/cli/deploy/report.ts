@@ -96,12 +96,13 @@ export async function lastLinesOf(
 
 export async function addressLines(client: Client, { units }: Plan): Promise<string[]> {
   const width = Math.max(...units.map(({ name }) => name.length));
-  async function linesOf({ name, network }: Plan['units'][number]): Promise<string[]> {
+  async function linesOf({ name, network, paths = [] }: Plan['units'][number]): Promise<string[]> {
     const hosts = network.flatMap((object) => listAt(object, 'spec.rules').map((rule) => textAt(rule, 'host')));
     const domains = hosts.map((host) => (host === '' ? 'port 80 of every node' : `https://${host}`));
     const balancer = network.find((object) => textAt(object, 'spec.type') === 'LoadBalancer');
     const ports = balancer === undefined ? [] : await publishedAt(client, name, balancer);
-    return [...domains, ...ports].map((address) => `${name.padEnd(width)}  ${address}`);
+    const shared = paths.map(({ host, path }) => `https://${host}${path}`);
+    return [...domains, ...shared, ...ports].map((address) => `${name.padEnd(width)}  ${address}`);
   }
   const [lines, classes] = await Promise.all([
     Promise.all(units.map(linesOf)),

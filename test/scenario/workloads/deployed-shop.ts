@@ -30,6 +30,11 @@ const programs = {
 };
 
 const tagOf = ({ image }) => /shop\/\w+:([\w-]+)/.exec(image)?.[1];
+/** A command such as `sleep 5; exit 1` does what it says. */
+function scriptOf({ command }) {
+  const [, seconds, code] = /^sleep (\d+); exit (\d+)$/.exec(command?.at(-1)) ?? [];
+  return seconds && { exitAfterMs: seconds * 1000, exitCode: Number(code) };
+}
 const isSeed = (spec) => spec.pod.namespace === 'shop' && (spec.name === 'seed' || tagOf(spec) === undefined);
 
 /** Adds a database to the services, in the form that `docker compose config` prints. */
@@ -49,7 +54,7 @@ export async function withShop(first, play, options) {
   /** Once set, containers that start behave like this tag, whatever their image. */
   let forcedTag;
   const programOf = (spec) =>
-    spec.program ?? { servesAfterMs: 500, page: () => 200, ...programs[forcedTag ?? tagOf(spec)] };
+    spec.program ?? { servesAfterMs: 500, page: () => 200, ...programs[forcedTag ?? tagOf(spec)], ...scriptOf(spec) };
   const cluster = createCluster({ seed: 1, peers: 1, ...options }, () => ({
     behaviourOf: (spec) => ({ ...behaviourOf(spec), ...(isSeed(spec) ? { exitAfterMs: 10 } : programOf(spec)) }),
     observe(what, fact) {

@@ -28,6 +28,8 @@ import type { ControllerDefinition, Note, ReconcileContext, Reconciliation, Step
 import { localTimeAfter, localTimestamp, localTimeUpTo } from './local-times.ts';
 import { noteOf } from '../pod-creation.ts';
 import { warningOf } from '../steps.ts';
+import { isOfProject } from '../../../../cluster/objects/records/projects/project-runs.ts';
+import { scheduleHold } from '../../../../cluster/state/projects/schedules.ts';
 
 export const cronJobController: ControllerDefinition = {
   name: 'cronjob',
@@ -38,6 +40,8 @@ export const cronJobController: ControllerDefinition = {
 };
 
 const user = controllerUser('cronjob-controller');
+/** How often to look whether a project's run that is due may start. */
+const holdReviewMs = 5_000;
 
 function concerned(_: State, { key, object }: Change): readonly string[] {
   const { resource, namespace } = splitKey(key);
@@ -59,7 +63,8 @@ export function reconcileCronJob(state: State, key: string, context: ReconcileCo
   const known = lookedAt(cron, jobs), { nowWallMs } = context, { concurrencyPolicy } = cron.spec;
   const { dueMs, nextMs } = timesOf(cron, nowWallMs);
   const waits = dueMs === null || (concurrencyPolicy === 'Forbid' && known.active.length > 0);
-  const start: Start = waits ? { notes: [] } : startOf(state, cron, dueMs, context), { made, denied } = start;
+  const isHeld = !waits && isOfProject(cron) && scheduleHold(state, cron.metadata.namespace ?? '') !== null;
+  const start: Start = waits || isHeld ? { notes: [] } : startOf(state, cron, dueMs, context), { made, denied } = start;
   const replaced = made === undefined || concurrencyPolicy !== 'Replace' ? [] : known.active;
   const isReplaced = ({ uid }: { readonly uid: string }): boolean => replaced.some((one) => one.uid === uid);
   const active = [
@@ -87,6 +92,7 @@ export function reconcileCronJob(state: State, key: string, context: ReconcileCo
     // A peer with newer time zone data has accepted it.
     return { steps, notes: [warningOf(cron, 'UnknownTimeZone', `invalid timeZone: "${cron.spec.timeZone}"`)] };
   }
+  if (isHeld) return { steps, requeueAfterMs: holdReviewMs };
   return nextMs === null ? { steps } : { steps, requeueAfterMs: nextMs - nowWallMs };
 }
 

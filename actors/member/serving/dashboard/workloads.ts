@@ -62,15 +62,16 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList, f
     const { namespace: within, kind, name } = named;
     const id = workloadId(named);
     if (applications.has(id)) return id;
-    const lastEnd =
-      workload && projectRunsOf(state, within)?.ends.find(({ service }) => service === composeServiceOf(workload));
+    // A schedule has its service's label, but is none of its replicas.
+    const service = workload === null || kind === 'CronJob' ? undefined : composeServiceOf(workload);
+    const lastEnd = projectRunsOf(state, within)?.ends.find((end) => end.service === service);
     const parts = workload === null ? [] : revisionsOf(state, workload);
     const details =
       workload === null
         ? { desired: null }
         : {
             desired: desiredOf(parts),
-            service: composeServiceOf(workload),
+            service,
             cause: parts.map(workloadCause).find(Boolean) ?? '',
             outcome: kind === 'Job' ? jobOutcome(workload) : null,
             ...(lastEnd && mayList(resources.pods, within) && { lastEnd }),

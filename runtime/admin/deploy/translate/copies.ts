@@ -13,7 +13,8 @@ export interface Original {
 
 /** A backup doesn't hold a node's folders, so a copy shares them with the original. */
 export function withReadOnlyNodeFolders<T extends object>(workload: T): T {
-  const spec = at(workload, 'spec.template.spec');
+  const path = at(workload, 'kind') === 'CronJob' ? 'spec.jobTemplate.spec.template.spec' : 'spec.template.spec';
+  const spec = at(workload, path);
   const folders = listAt(spec, 'volumes').flatMap((volume) => (at(volume, 'hostPath') ? textAt(volume, 'name') : []));
   if (folders.length === 0) return workload;
   const containers = listAt(spec, 'containers').map((container) => ({
@@ -22,5 +23,5 @@ export function withReadOnlyNodeFolders<T extends object>(workload: T): T {
       folders.includes(textAt(mount, 'name')) ? { ...(mount as object), readOnly: true } : mount,
     ),
   }));
-  return withAt(workload, 'spec.template.spec.containers', containers);
+  return withAt(workload, `${path}.containers`, containers);
 }

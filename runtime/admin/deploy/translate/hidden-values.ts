@@ -107,6 +107,10 @@ function staysOpen(
   return true;
 }
 
+/** For texts whose values can't be hidden. */
+export const warnOfOpenTexts = (context: ServiceContext, key: string, templates: readonly string[], remedy: string): void =>
+  warnOfOpen(context, key, valuesIn(context, templates), remedy);
+
 function warnOfOpen(context: ServiceContext, key: string, used: readonly (readonly string[])[], remedy: string): void {
   for (const [name = ''] of used)
     if (/PASS|SECRET|TOKEN|KEY|AUTH/i.test(name))

@@ -26,7 +26,7 @@ export interface Inputs extends Pick<ServiceUsage, 'environment' | 'files' | 'pa
   readonly stored?: readonly string[];
   /** Those that also went into an image, a domain or a port of the project. */
   readonly pinned?: readonly string[];
-  /** The words of its command and health check that have variables. */
+  /** The words of its command, health check and scheduled commands that have variables. */
   readonly words?: readonly string[];
 }
 
@@ -53,7 +53,7 @@ export function inputsSecretsOf(context: ServiceContext): Manifest[] {
     ...(listed !== undefined && { blank: usage.blank.toSorted() }),
     stored: usage.stored.filter(isOwn).sort(),
     pinned: [...new Set(identities.filter(isOwn))].sort(),
-    words: [...own.command, ...own.healthcheck],
+    words: [...own.command, ...own.healthcheck, ...(own.scheduled ?? [])],
   };
   return [secretOf(context, 'inputs', { stringData: { [inputsKey]: canonicalText(inputs) } })];
 }

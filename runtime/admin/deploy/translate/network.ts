@@ -27,7 +27,8 @@ import { isOnLoopback } from './loopback.ts';
 import type { ComposeService } from './project.ts';
 import { at } from '../../../../cluster/objects/fields.ts';
 import { webPortName } from '../../../../cluster/objects/network/site.ts';
-import { siteKeys, siteOf } from './site.ts';
+import { checkedPathsOf, domainsOf, pathRoutesOf } from './site-paths.ts';
+import { sharedSiteOf, siteKeys, siteOf } from './site.ts';
 import type { Site } from './site.ts';
 
 interface PortNumber {
@@ -40,6 +41,8 @@ interface Published extends PortNumber {
 
 export interface Reach {
   readonly domains: readonly string[];
+  /** Empty unless it gets only these paths of its domains. */
+  readonly paths: readonly string[];
   readonly site: Site;
   /** The container's port for its domains. Without any, it gets the requests for all other domains. */
   readonly webPort: number | undefined;
@@ -56,13 +59,10 @@ export interface Reach {
 
 export function reachOf(context: ServiceContext): Reach {
   const { ports = [], expose = [], 'x-shoal': extension } = context.service;
-  const {
-    domain = [],
-    port,
-    client_address: clientAddress = true,
-  } = extensionOf(extension, ['domain', 'port', 'scratch', 'client_address', 'backup', ...siteKeys], context);
+  const keys = ['domain', 'path', 'port', 'scratch', 'client_address', 'backup', 'schedule', ...siteKeys];
+  const { port, client_address: clientAddress = true } = extensionOf(extension, keys, context);
   if (typeof clientAddress !== 'boolean') context.refuse('x-shoal.client_address', 'expected true or false');
-  const domains = [...new Set([domain].flat().map((each) => String(each).toLowerCase()))];
+  const domains = domainsOf(context.service);
   for (const name of domains.filter((each) => nameError(each, 'subdomain') !== null || !/\.[a-z][^.]*$/.test(each)))
     context.refuse('x-shoal.domain', `expected a name such as app.example.com, not "${name}"`);
   const named = [...ports.map(({ target, protocol = 'tcp' }) => `${target}/${protocol}`), ...expose].map(portOf);
@@ -87,8 +87,9 @@ export function reachOf(context: ServiceContext): Reach {
       return { ...each, targetPort: portName(each) };
     });
   const isWebPublished = wanted.some(({ targetPort, protocol }) => targetPort === webPort && protocol === 'TCP');
-  const site = siteOf(context, domains, isWebPublished);
-  return { domains, site, webPort, published, containerPorts, ports: distinct };
+  const paths = checkedPathsOf(context);
+  const site = (paths.length > 0 ? sharedSiteOf : siteOf)(context, domains, isWebPublished);
+  return { domains, paths, site, webPort, published, containerPorts, ports: distinct };
 }
 
 const portOf = (text: string): PortNumber => ({
@@ -146,20 +147,18 @@ export function networkObjectsOf(context: ServiceContext, reach: Reach): Manifes
     objects.push(service({ ...metadata, annotations }, { type: 'LoadBalancer', ports, externalTrafficPolicy }));
   }
   if (webPort !== undefined) {
-    const backend = metadataOf(context, '-ingress');
-    // Traefik joins namespace, Service and port with dashes, so only the port can tell `a-b`/`c` from `a`/`b-c`.
-    const port = `web-${hashOf([backend.namespace, backend.name])}x`;
+    const port = backendOf(context, context.name).service.port.name;
     context.warn(
       domains.length > 0 ? 'x-shoal.domain' : 'ports',
       "every request comes from the proxy's private address, an outsider's too; the client's is in X-Forwarded-For",
     );
     objects.push(
       service(
-        { ...backend, annotations: site.serviceAnnotations },
+        { ...metadataOf(context, '-ingress'), annotations: site.serviceAnnotations },
         { ports: [{ name: port, port: 80, targetPort: webPortName }] },
       ),
-      ingressOf(context, site, { name: backend.name, port: { name: port } }),
     );
+    if (reach.paths.length === 0) objects.push(ingressOf(context, site));
   }
   return [...objects, ...policyOf(context, reach)];
 }
@@ -249,9 +248,23 @@ function namesOf(context: ServiceContext): string[] {
   return [name, ...others.filter((each) => !taken.has(objectName(each)))];
 }
 
+function backendOf(context: ServiceContext, service: string): { service: { name: string; port: { name: string } } } {
+  const { namespace, name } = metadataOf({ ...context, name: service }, '-ingress');
+  // Traefik joins namespace, Service and port with dashes, so only the port can tell `a-b`/`c` from `a`/`b-c`.
+  return { service: { name, port: { name: `web-${hashOf([namespace, name])}x` } } };
+}
+
+/** Traefik's prefixes match within a word, so `/api` alone would also take `/apiary`. */
+function otherPathsOf(context: ServiceContext, host: string): object[] {
+  return pathRoutesOf(context.project, host).flatMap(({ service, path }) => [
+    { path, pathType: 'Exact', backend: backendOf(context, service) },
+    { path: `${path}/`, pathType: 'Prefix', backend: backendOf(context, service) },
+  ]);
+}
+
 /** Each domain has a certificate of its own, so that one with a wrong DNS record doesn't hold up the others. */
-function ingressOf(context: ServiceContext, { hosts: domains, ingressAnnotations }: Site, service: object): Manifest {
-  const paths = [{ path: '/', pathType: 'Prefix', backend: { service } }];
+function ingressOf(context: ServiceContext, { hosts: domains, ingressAnnotations }: Site): Manifest {
+  const paths = [{ path: '/', pathType: 'Prefix', backend: backendOf(context, context.name) }];
   const kind = { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress' };
   if (domains.length === 0) return { ...kind, metadata: metadataOf(context), spec: { rules: [{ http: { paths } }] } };
   return {
@@ -259,7 +272,7 @@ function ingressOf(context: ServiceContext, { hosts: domains, ingressAnnotations
     metadata: { ...metadataOf(context), annotations: { [tlsAcmeAnnotation]: 'true', ...ingressAnnotations } },
     spec: {
       tls: domains.map((host) => ({ hosts: [host], secretName: `${host}-tls` })),
-      rules: domains.map((host) => ({ host, http: { paths } })),
+      rules: domains.map((host) => ({ host, http: { paths: [...paths, ...otherPathsOf(context, host)] } })),
     },
   };
 }

@@ -15,6 +15,7 @@ import {
 import { lackOf, mayUse } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 import { secretOf } from './files.ts';
+import { mainServiceOf } from './site-paths.ts';
 
 export const siteKeys = ['check', 'www', 'sticky', 'password'];
 
@@ -55,6 +56,18 @@ export function siteOf(context: ServiceContext, domains: readonly string[], isPu
     serviceAnnotations: isOn(context, 'sticky') ? stickyCookie : undefined,
     secrets: secret === undefined ? [] : [secret],
   };
+}
+
+/** For a service that gets only some paths. The domain's other settings are those of its main service. */
+export function sharedSiteOf(context: ServiceContext, domains: readonly string[], isPublished: boolean): Site {
+  for (const [name, service] of domains.map((domain) => mainServiceOf(context.project, domain) ?? [])) {
+    if (service === undefined) continue;
+    for (const key of ['check', 'www', 'password'].filter((each) => each in fieldsOf(context.service['x-shoal'])))
+      context.refuse(`x-shoal.${key}`, `it applies to the whole domain; move it to ${name}`);
+    const gap = valueOf({ ...context, service }, 'password', false) === false ? null : whyNotEnforced(context, isPublished);
+    if (gap !== null) context.refuse('x-shoal.path', `the password of ${name} can't be enforced here: ${gap}`);
+  }
+  return { hosts: [], serviceAnnotations: isOn(context, 'sticky') ? stickyCookie : undefined, secrets: [] };
 }
 
 /**

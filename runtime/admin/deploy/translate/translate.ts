@@ -16,6 +16,7 @@ import { unitsOf } from './workload.ts';
 import type { Unit } from './workload.ts';
 import { withReadOnlyNodeFolders } from './copies.ts';
 import type { Original } from './copies.ts';
+import { cronJobsOf } from './schedules.ts';
 
 export interface Plan {
   readonly namespace: string;
@@ -112,7 +113,7 @@ export const namespaceOf = ({ namespace }: Pick<Plan, 'namespace'>): Manifest =>
 
 export const objectsOf = ({ claims, units }: Plan): Manifest[] => [
   ...claims,
-  ...units.flatMap(({ secrets, network, workload }) => [...secrets, ...network, workload]),
+  ...units.flatMap((unit) => [...unit.secrets, ...unit.network, unit.workload, ...cronJobsOf(unit)]),
 ];
 
 /** The part of the file that an object comes from. */
@@ -121,11 +122,13 @@ export function originOf({ metadata }: Manifest): string {
   return service === undefined ? `volumes.${metadata.name}` : `services.${service}`;
 }
 
+const domainAddress = (host: string): string => `the domain ${host}`;
+
 /** The domains and ports that an Ingress or a Service takes, which nothing else in the cluster can have. */
 export function addressesTakenBy(object: object): string[] {
   const ports = textAt(object, 'spec.type') === 'LoadBalancer' ? listAt(object, 'spec.ports') : [];
   return [
-    ...listAt(object, 'spec.rules').map((rule) => `the domain ${textAt(rule, 'host') || '* (port 80)'}`),
+    ...listAt(object, 'spec.rules').map((rule) => domainAddress(textAt(rule, 'host') || '* (port 80)')),
     ...ports.map((port) => `port ${numberAt(port, 'port')}/${textAt(port, 'protocol')}`),
   ];
 }
@@ -135,7 +138,8 @@ export function apartFrom(original: Original | undefined, unit: Unit): Unit {
   const network = unit.network.filter(
     (object) => !addressesTakenBy(object).some((each) => original.addresses.includes(each)),
   );
-  return { ...unit, network, workload: withReadOnlyNodeFolders(unit.workload) };
+  const paths = unit.paths?.filter(({ host }) => !original.addresses.includes(domainAddress(host)));
+  return { ...unit, network, workload: withReadOnlyNodeFolders(unit.workload), ...(paths && { paths }) };
 }
 
 function checkSpelling(names: readonly string[], findings: Findings): void {

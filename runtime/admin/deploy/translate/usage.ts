@@ -23,6 +23,8 @@ export interface ServiceUsage {
   /** Of the entrypoint and the command. */
   readonly command: readonly string[];
   readonly healthcheck: readonly string[];
+  /** Of its scheduled commands. */
+  readonly scheduled?: readonly string[];
   /** All of them, except those that only a build sees. */
   readonly texts: readonly string[];
   /** Its image, domains and ports, which a rollback always takes from the release. */

@@ -27,6 +27,8 @@ import { backupHooksOf } from './backup-hooks.ts';
 import { devicesOf, nodeOf } from './placement.ts';
 import { warnOfUnusedValues } from './unused-values.ts';
 import { workloadName } from './volumes.ts';
+import { schedulesOf } from './schedules.ts';
+import type { Schedule } from './schedules.ts';
 
 /** One service of the file, or one replica of a service whose replicas each have volumes of their own. */
 export interface Unit {
@@ -48,6 +50,9 @@ export interface Unit {
   readonly node?: string | undefined;
   /** By service, the Secret that records its variables, if it uses any. Release 0.9.0 recorded none. */
   readonly inputs?: Readonly<Record<string, string>> | undefined;
+  readonly schedules?: readonly Schedule[] | undefined;
+  /** Where the Ingress of another service leads to it. */
+  readonly paths?: readonly { readonly host: string; readonly path: string }[] | undefined;
 }
 
 export interface Dependency {
@@ -79,7 +84,7 @@ export function unitsOf(context: ServiceContext, claims: readonly Manifest[]): U
       replicas: replicas === 0 ? 0 : 1,
       isAlone: index === 0,
     });
-    return index === 0 ? unit : { ...unit, network: [], secrets: [] };
+    return index === 0 ? unit : { ...unit, network: [], secrets: [], schedules: undefined, paths: undefined };
   });
 }
 
@@ -195,6 +200,8 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
     rollsBack: rollsBack(context),
     monitorSeconds: monitorSecondsOf(context, isOneOff),
     node: nodeOf(service),
+    schedules: schedulesOf(context, isOneOff),
+    paths: unlessEmpty(reach.domains.flatMap((host) => reach.paths.map((path) => ({ host, path })))),
   };
 }
 

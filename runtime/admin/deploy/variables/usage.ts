@@ -39,9 +39,10 @@ function serviceUsage(file: unknown, service: unknown): ServiceUsage {
     password: templatesIn(at(service, 'x-shoal.password'))[0],
     command: templatesIn([rest['entrypoint'], rest['command']]),
     healthcheck: templatesIn(at(service, 'healthcheck.test')),
+    scheduled: templatesIn(Object.values(fieldsOf(at(service, 'x-shoal.schedule'))).map((each) => at(each, 'command'))),
     texts: templatesIn([rest, environment, files, volumes]),
     identity: templatesIn(
-      ['image', 'ports', 'expose', 'x-shoal.domain', 'x-shoal.port'].map((path) => at(service, path)),
+      ['image', 'ports', 'expose', 'x-shoal.domain', 'x-shoal.path', 'x-shoal.port'].map((path) => at(service, path)),
     ),
     listed: rest['env_file'] === undefined ? undefined : Object.keys(environment),
   };

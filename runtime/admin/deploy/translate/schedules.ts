@@ -1,0 +1,151 @@
+// `x-shoal.schedule`: commands that run at set times, each in a new pod that is a copy of the service's. A unit records
+// only the commands. Their CronJobs follow from its workload, so they get whatever a rollback or a copy changes there.
+
+import { parseDuration } from '../../../../cluster/api/cel/time.ts';
+import { cronZone, scheduleError } from '../../../../cluster/api/resources/shared/cron.ts';
+import { at, fieldsOf, textAt } from '../../../../cluster/objects/fields.ts';
+import { shoalKey } from '../../../../cluster/objects/keys.ts';
+import { finishOnSuccessAnnotation } from '../../../../cluster/objects/records/projects/compose-annotations.ts';
+import { scheduleLabel } from '../../../../cluster/objects/records/projects/schedules.ts';
+import { lackOf, managedByLabel, manager, mayUse, objectName, runOfLabel, selectorOf, unlessEmpty } from './context.ts';
+import type { Findings, Manifest, ServiceContext } from './context.ts';
+import { containerIn } from './deployed.ts';
+import { literal, warnOfOpenTexts } from './hidden-values.ts';
+import { extensionOf } from './keys.ts';
+import { networkOwnerOf } from './project.ts';
+
+export interface Schedule {
+  readonly name: string;
+  readonly cron: string;
+  /** Undefined for UTC. */
+  readonly timeZone?: string | undefined;
+  /** As a container's spec has it. */
+  readonly command: readonly string[];
+  readonly timeoutSeconds: number;
+}
+
+interface Scheduled {
+  /** The value of the service's label. */
+  readonly name: string;
+  readonly workload: Manifest;
+  readonly schedules?: readonly Schedule[] | undefined;
+}
+
+/** A run that hangs keeps all later ones from starting. This ends it before the next night's. */
+const defaultTimeout = '12h';
+const timeoutSecondsMax = 30 * 86_400;
+/** Of each outcome, so that a failure stays visible among later successes. */
+const keptRuns = 3;
+
+export function schedulesOf(context: ServiceContext, isOneOff: boolean): Schedule[] | undefined {
+  const given = at(context.service['x-shoal'], 'schedule');
+  if (given === undefined) return undefined;
+  const obstacle = obstacleTo(context, given, isOneOff);
+  if (obstacle !== null) {
+    context.refuse('x-shoal.schedule', obstacle);
+    return undefined;
+  }
+  const templates = context.surroundings.usage?.services.get(context.name)?.scheduled ?? [];
+  warnOfOpenTexts(context, 'x-shoal.schedule', templates, 'put it under `environment`, and write $$NAME here');
+  const schedules = Object.entries(fieldsOf(given)).map(([name, settings]) =>
+    parseSchedule(name, settings, {
+      warn: context.warn,
+      refuse: (key, text) => context.refuse(key.replace('x-shoal', `x-shoal.schedule.${name}`), text),
+    }),
+  );
+  return unlessEmpty(schedules);
+}
+
+function obstacleTo({ service, surroundings }: ServiceContext, given: unknown, isOneOff: boolean): string | null {
+  if (typeof given !== 'object' || Array.isArray(given) || typeof at(given, 'cron') === 'string')
+    return "expected names with their settings, such as {nightly: {cron: '0 3 * * *', command: ./clean-up}}";
+  if (isOneOff)
+    return 'this service is a one-off, which runs at every deployment; to run only on a schedule, set deploy.replicas: 0 and remove `restart`';
+  if (networkOwnerOf(service) !== undefined) return "a run is a new pod, which can't join another service's network";
+  return surroundings.isPortable || mayUse(surroundings, 'schedules') ? null : lackOf('schedules');
+}
+
+function parseSchedule(name: string, settings: unknown, findings: Findings): Schedule {
+  const keys = ['cron', 'command', 'timezone', 'timeout'];
+  const { cron, command, timezone, timeout = defaultTimeout } = extensionOf(settings, keys, findings);
+  if (!/^[a-z\d][\w-]*$/i.test(name)) findings.refuse('x-shoal', 'expected a name of letters, digits, - and _');
+  const cronError = typeof cron === 'string' ? scheduleError(cron) : 'it is missing, or not in quotes';
+  if (cronError !== null) findings.refuse('x-shoal.cron', `expected a time such as '0 3 * * *' or @daily: ${cronError}`);
+  const timeZone = timezone === undefined ? undefined : String(timezone);
+  if (cronZone(timeZone) === null) findings.refuse('x-shoal.timezone', 'expected a time zone such as Europe/Berlin');
+  const timeoutSeconds = Math.ceil(Number(parseDuration(String(timeout))?.nanos) / 1e9);
+  if (!(timeoutSeconds >= 1 && timeoutSeconds <= timeoutSecondsMax))
+    findings.refuse('x-shoal.timeout', `expected a duration such as 30m, of at most ${timeoutSecondsMax / 3600}h`);
+  const words = wordsOf(command);
+  if (words.length === 0) findings.refuse('x-shoal.command', 'expected a command, as text or as a list of words');
+  return { name, cron: String(cron), timeZone, command: words.map(literal), timeoutSeconds };
+}
+
+/** Empty if it is no command. */
+function wordsOf(command: unknown): string[] {
+  if (typeof command === 'string') return command.trim() === '' ? [] : ['/bin/sh', '-c', command];
+  const isList = Array.isArray(command) && command[0] !== '' && command.every((word) => typeof word !== 'object');
+  return isList ? command.map(String) : [];
+}
+
+export const cronJobsOf = (unit: Scheduled): Manifest[] =>
+  (unit.schedules ?? []).map((schedule) => cronJobOf(unit, schedule));
+
+export const cronJobNameOf = (service: string, { name }: Schedule): string => objectName(`${service}-${name}`);
+
+function cronJobOf(unit: Scheduled, schedule: Schedule): Manifest {
+  const name = cronJobNameOf(unit.name, schedule);
+  const spec = {
+    schedule: schedule.cron,
+    timeZone: schedule.timeZone,
+    // Spelled out, so that a deployment undoes `shoal compose stop`.
+    suspend: false,
+    concurrencyPolicy: 'Forbid',
+    successfulJobsHistoryLimit: keptRuns,
+    failedJobsHistoryLimit: keptRuns,
+    jobTemplate: {
+      metadata: { labels: { [scheduleLabel]: name, [runOfLabel]: unit.name } },
+      spec: {
+        activeDeadlineSeconds: schedule.timeoutSeconds,
+        // A command that fails isn't repeated, but one that is lost with its node is.
+        backoffLimit: 0,
+        podFailurePolicy: {
+          rules: [{ action: 'Ignore', onPodConditions: [{ type: 'DisruptionTarget', status: 'True' }] }],
+        },
+        template: podTemplateOf(unit, name, schedule.command),
+      },
+    },
+  };
+  const metadata = { name, namespace: unit.workload.metadata.namespace, labels: selectorOf(unit.name) };
+  // As JSON, it loses its undefined fields.
+  return JSON.parse(JSON.stringify({ apiVersion: 'batch/v1', kind: 'CronJob', metadata, spec })) as Manifest;
+}
+
+/** Without the service's label, so that the pod gets no requests, and without what belongs to the service's server. */
+function podTemplateOf({ name: service, workload }: Scheduled, cronJob: string, command: readonly string[]): object {
+  const annotations = Object.entries(fieldsOf(at(workload, 'spec.template.metadata.annotations'))).filter(
+    ([key]) => key !== finishOnSuccessAnnotation && !key.includes('.hook.backup.'),
+  );
+  const ofServer = { args: undefined, ports: undefined, readinessProbe: undefined, lifecycle: undefined };
+  const container = { ...fieldsOf(containerIn(workload)), ...ofServer, stdin: undefined, tty: undefined, command };
+  return {
+    metadata: {
+      labels: {
+        [managedByLabel]: manager,
+        [shoalKey('one-off')]: 'schedule',
+        [runOfLabel]: service,
+        [scheduleLabel]: cronJob,
+      },
+      annotations: unlessEmpty(Object.fromEntries(annotations)),
+    },
+    spec: {
+      ...fieldsOf(at(workload, 'spec.template.spec')),
+      hostname: undefined,
+      restartPolicy: 'Never',
+      containers: [container],
+    },
+  };
+}
+
+export const describeTime = (cronJob: unknown): string =>
+  `${textAt(cronJob, 'spec.schedule')} (${textAt(cronJob, 'spec.timeZone') || 'UTC'})`;

@@ -1,0 +1,119 @@
+// A project's scheduled commands, through deployments, rollbacks, moves and failures.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { get, list } from '../../../cluster/state/query.ts';
+import { allTasks } from '../../../cluster/state/backups/volume-tasks.ts';
+import { needingCompose } from '../../e2e/compose/desk.ts';
+import { composeFile, withShop } from './deployed-shop.ts';
+import { shopFile, withTeamShop } from './team-shop.ts';
+
+const often = (command) => ({ report: { cron: '@every 20s', command } });
+const web = (tag, schedule) => ({
+  image: `shop/web:${tag}`,
+  expose: ['80'],
+  environment: { SIM_PRINT: `version ${tag}` },
+  'x-shoal': { schedule },
+});
+function onDatabase(command, className) {
+  const file = composeFile({});
+  file.services.db['x-shoal'] = { schedule: often(command) };
+  file.volumes.data['x-shoal'] = { class: className, size: '16Mi' };
+  return file;
+}
+const cronJob = (shop, name = 'web-report') => get(shop.cluster.state(), `batch/cronjobs/shop/${name}`);
+const podOf = (cron) => cron.spec.jobTemplate.spec.template.spec;
+const runs = (shop) =>
+  list(shop.cluster.state(), 'core/pods', 'shop').filter(({ metadata }) => metadata.labels['shoal.dev/schedule']);
+const running = (shop) => runs(shop).filter(({ status }) => status.phase === 'Running');
+const until = async (shop, holds, ms = 90_000) => assert.ok(await shop.cluster.within(ms, holds), `${holds}`);
+
+test('a schedule belongs to its release, and its outcome and output are one command away', () => {
+  const first = composeFile({ web: web(1, often('sleep 1; exit 0')) });
+  return withShop(first, async (shop) => {
+    await until(shop, () => cronJob(shop).status?.lastSuccessfulTime);
+    assert.match(await shop.succeeds('compose schedules'), /web-report +@every 20s \(UTC\) .* succeeded/);
+
+    await shop.fails('deploy', composeFile({ web: web('crashes', often('sleep 1; exit 0')) }));
+    assert.match(podOf(cronJob(shop)).containers[0].image, 'web:1');
+    const second = composeFile({ web: web(2, often('sleep 1; exit 3')) });
+    assert.match(await shop.succeeds('deploy', second), /it runs report at @every 20s \(UTC\)/);
+    await until(shop, () => runs(shop).some(({ status }) => status.phase === 'Failed'));
+    await shop.sleep(3_000);
+    assert.match(await shop.succeeds('compose schedules report'), /failed: exit code 3[^]*Output of .*\nversion 2/);
+    assert.match(await shop.fails('compose schedules other'), /has web-report/);
+
+    await shop.succeeds('deploy --rollback');
+    assert.match(podOf(cronJob(shop)).containers[0].image, 'web:1');
+    await shop.succeeds('compose stop web');
+    assert.match(await shop.succeeds('compose schedules'), /No run of web-report starts, because it is suspended/);
+    await shop.succeeds('compose start web');
+    assert.is(cronJob(shop).spec.suspend, false);
+
+    assert.match(await shop.succeeds('deploy', composeFile({ web: web(1) })), /is unchanged\s+it no longer runs report/);
+    assert.is(cronJob(shop), null);
+    await shop.succeeds('deploy --rollback');
+    assert.ok(cronJob(shop));
+    await shop.succeeds('compose down');
+    await until(shop, () => cronJob(shop) === null && runs(shop).length === 0);
+  });
+});
+
+test("runs that leave no gap neither overlap nor hold up a volume's move, and survive the loss of their node", () =>
+  withShop(
+    onDatabase('sleep 30; exit 0', 'local'),
+    async (shop) => {
+      const { cluster } = shop;
+      await until(shop, () => running(shop).length === 1);
+      const [awaited] = running(shop);
+      const isMoving = () => allTasks(cluster.state()).some(({ phase }) => phase !== 'done');
+      const seen = new Set();
+      const watching = cluster.within(30_000, isMoving).then(() =>
+        cluster.within(300_000, () => {
+          if (isMoving()) for (const pod of runs(shop)) seen.add(`${pod.metadata.name} ${pod.status.phase}`);
+          return !isMoving();
+        }),
+      );
+      await shop.succeeds('volume move data --namespace shop --yes');
+      await watching;
+      assert.equal([...seen], ['Running', 'Succeeded'].map((phase) => `${awaited.metadata.name} ${phase}`));
+
+      await until(shop, () => cluster.hasAllCopies() && running(shop)[0]?.metadata.name > awaited.metadata.name);
+      const [lost] = running(shop);
+      const job = () => get(cluster.state(), `batch/jobs/shop/${lost.metadata.ownerReferences[0].name}`);
+      cluster.cutPower(lost.spec.nodeName, 3_600_000);
+      await until(shop, () => job().status.conditions?.length > 0, 600_000);
+      assert.is(job().status.succeeded, 1);
+    },
+    { peers: 3 },
+  ));
+
+test('a rollback of the data stops the run in progress, and none starts until it has finished', () => {
+  const version = (tag) => composeFile({ web: { ...web(tag, often('sleep 600; exit 0')), depends_on: { db: {} } } });
+  return withShop(version(1), async (shop) => {
+    await shop.succeeds('deploy', version(2));
+    await until(shop, () => running(shop).length === 1);
+    await shop.killedOnSaying('^Stopping the services', 'deploy --rollback --data --yes');
+    await shop.sleep(70_000);
+    assert.equal(runs(shop), []);
+    assert.match(await shop.succeeds('compose schedules'), /No run of web-report starts, because .* (restored|rollback)/);
+    await shop.succeeds('deploy --rollback --data --yes');
+    await until(shop, () => running(shop).length === 1);
+    assert.match(running(shop)[0].spec.containers[0].image, 'web:1');
+  });
+});
+
+needingCompose(test)("a rollback gives a scheduled command today's stored values", () => {
+  const schedule = `schedule: {report: {cron: '@daily', command: 'send \${SIGNING_KEY} $$DATABASE $$(date)'}}`;
+  const file = shopFile.replace('      domain:', `      ${schedule}\n      domain:`);
+  return withTeamShop({ file, variables: { SIGNING_KEY: 'first-key' } }, async (shop) => {
+    await shop.succeeds('compose env set SIGNING_KEY=second-key');
+    assert.match(await shop.succeeds('deploy'), /schedule: the role view can read the value of SIGNING_KEY/);
+    await shop.succeeds('deploy --rollback');
+    const [{ command, envFrom }] = podOf(cronJob(shop)).containers;
+    assert.equal(command, ['/bin/sh', '-c', 'send second-key $DATABASE $$(date)']);
+    assert.is(shop.secret(envFrom[0].secretRef.name).SIGNING_KEY, 'second-key');
+  });
+});
+
+test.run();
