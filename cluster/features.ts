@@ -99,6 +99,10 @@ export const features = {
     help: "Pod-level resources, user namespaces, block devices, recursively read-only mounts and containers' restart rules.",
   },
   'port-guards': { level: 3, help: "The guards on Services' ports." },
+  previews: {
+    level: 10,
+    help: '[Previews](../guides/previews.md), closed projects, and enforced sizes of local volumes.',
+  },
   'process-limits': { level: 7, help: 'For deployed services: `pids_limit`, `ulimits` and `cpu_shares`.' },
   'project-fences': { level: 8, help: "A write that a project's command has given up can't take effect later." },
   'qemu-upgrades': { level: 9, help: 'The problem `RebootDue`.' },

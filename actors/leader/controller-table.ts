@@ -70,6 +70,8 @@ import { createVolumeTaskController } from './controllers/volume-task/controller
 import { controllerManager } from '../../cluster/api/internal/write.ts';
 import type { Author } from '../../cluster/api/internal/write.ts';
 import { createChoreController } from './controllers/chores/controller.ts';
+import { createPreviewExpiryController } from './controllers/projects/preview-expiry.ts';
+import { enforcedSizesController } from './controllers/volume/enforced-sizes.ts';
 
 interface ControllerEntry {
   readonly name: string;
@@ -145,6 +147,8 @@ export const controllers: readonly ControllerEntry[] = [
     author: account('persistent-volume-binder'),
     group: 'cluster',
   },
+  { ...stateless(enforcedSizesController), author: unchecked, group: 'cluster' },
+  { name: 'preview-expiry', define: createPreviewExpiryController, author: unchecked, group: 'cluster' },
   { name: 'volume-tasks', define: createVolumeTaskController, author: unchecked, group: 'cluster' },
   { ...stateless(cronJobController), author: account('cronjob-controller'), group: 'workloads' },
   { ...stateless(jobController), author: account('job-controller'), group: 'workloads' },

@@ -47,6 +47,8 @@ export const acmeLimits = {
   /** Of each limit that the cluster shares: what one confined namespace may use, and what all of them together may. */
   confinedShare: 1 / 2,
   allConfinedShare: 3 / 4,
+  /** Less than that, because a production project is confined too once its CI has a grant. */
+  allPreviewsShare: 1 / 2,
   /** The share of its lifetime that a certificate has left when it is renewed, and when it becomes a problem anyway. */
   renewalShare: 1 / 3,
   warningShare: 1 / 6,

@@ -24,6 +24,8 @@ export const volumeLimits = {
   /** Claims are measured this often, unless measuring would then take more than this share of the time. */
   claimCheckIntervalMs: 30_000,
   claimCheckTimeShareMax: 0.05,
+  /** Likewise for a local volume whose size is enforced. It can overshoot by what is written in this time. */
+  enforcedCheckIntervalMs: 2_000,
   /** A claim that is fuller is a problem. */
   fullPercent: 90,
   /** The log gets a claim's use again once that has changed by this share, and by at least so many bytes. */

@@ -87,6 +87,10 @@ export const keyTable = {
     is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
     help: 'It is [behind a router](../operating/wireguard.md).',
   },
+  'boundary': {
+    is: 'label', on: ['NetworkPolicy'], setBy: 'user', value: oneOf('project', 'preview'), restore: 'keep', needs: 'previews',
+    help: 'It [only narrows](../guides/networking.md#boundaries) what other policies allow.',
+  },
   'certificate': {
     is: 'annotation', on: ['Job', 'Pod'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'The certificate that it orders.',
@@ -195,6 +199,10 @@ export const keyTable = {
     is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'user', value: text, restore: 'keep', needs: null,
     help: "The container whose image, paths and variables the drill's command gets. By default, one that writes the claim.",
   },
+  'enforce-sizes': {
+    is: 'label', on: ['Namespace'], setBy: 'administrator', value: boolean, restore: 'keep', needs: 'previews',
+    help: 'Pods [stop](../guides/storage.md#claims) if they write to a local volume that has outgrown its size.',
+  },
   'external-ipv6': {
     is: 'annotation', on: ['Ingress'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
     help: 'Its [AAAA records](../guides/ipv6.md#aaaa-records) lead to a proxy in front of the cluster.',
@@ -258,6 +266,10 @@ export const keyTable = {
   'ipv6': {
     is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
     help: 'Its address for [IPv6 visitors](../guides/ipv6.md), and the nodes that it reaches.',
+  },
+  'keep-preview': {
+    is: 'annotation', on: ['Namespace'], setBy: 'administrator', value: boolean, restore: 'original', needs: 'previews',
+    help: "The [preview](../guides/previews.md) neither expires nor can be closed. An administrator's `shoal compose protect` sets it.",
   },
   'keep-volume': {
     is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'user', value: boolean, restore: 'drop', needs: 'kept-volumes',
@@ -342,6 +354,18 @@ export const keyTable = {
   'peer-id': {
     is: 'annotation', on: ['Node', 'VolumeAttachment'], setBy: 'node', restore: 'keep', needs: null,
     help: "The identity of the node's peer.",
+  },
+  'preview': {
+    is: 'annotation', on: ['Namespace'], setBy: 'shoal', restore: 'original', needs: 'previews',
+    help: 'It is a [preview](../guides/previews.md): its holder, domains, lifetime and age, as JSON.',
+  },
+  'preview-holder': {
+    is: 'label', on: ['RoleBinding'], setBy: 'shoal', restore: 'keep', needs: null,
+    help: 'The colleague whom it lets into a preview.',
+  },
+  'preview-terms': {
+    is: 'annotation', on: ['ServiceAccount'], setBy: 'shoal', restore: 'keep', needs: 'previews',
+    help: 'The previews that the colleague may open, as JSON.',
   },
   'process-limits': {
     is: 'annotation', on: ['Pod'], setBy: 'user', value: text, restore: 'keep', needs: 'process-limits',

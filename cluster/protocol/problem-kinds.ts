@@ -464,6 +464,14 @@ export const problemKinds = {
     fix: 'Install `wireguard-tools`, add a member that all nodes reach, or change the backend, as the message says.',
     page: 'operating/wireguard.md',
   },
+  PodsWouldBeRefused: {
+    severity: 'warning',
+    headline: "% can't replace its pods",
+    rest: more.applications,
+    meaning: "A ResourceQuota demands limits or requests that a workload's pods lack, so it would refuse a replacement.",
+    fix: 'Set them in the workload, or give the namespace a LimitRange with defaults.',
+    page: 'operating/colleagues.md#confinement',
+  },
   Pressure: {
     severity: 'fault',
     headline: '% is short of resources',

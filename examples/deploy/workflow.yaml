@@ -5,6 +5,7 @@
 #
 # The job needs no other secret once `shoal compose env import` has stored the project's variables.
 # It never passes --yes, so a step that would put data at risk fails the job, and waits for a person.
+# For a preview of each pull request, add preview-workflow.yaml.
 name: Deploy
 on:
   push:

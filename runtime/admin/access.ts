@@ -21,6 +21,10 @@ import { confine } from './confine.ts';
 import { textAt } from '../../cluster/objects/fields.ts';
 import { internalAddress } from '../../cluster/objects/network/node-network.ts';
 import { ApiError } from '../../sdk/client.ts';
+import { levelSupports, neededLevel } from '../../cluster/features.ts';
+import { defaultPreviewTerms, previewHolderLabel, previewTermsAnnotation, previewTermsOf, termsError } from '../../cluster/objects/records/previews.ts';
+import type { PreviewTerms } from '../../cluster/objects/records/previews.ts';
+import { askDeployFacts } from './deploy/surroundings.ts';
 
 export interface Grant {
   readonly name: string;
@@ -35,6 +39,8 @@ export interface GrantRequest {
   readonly role?: string | undefined;
   readonly namespaces?: Grant['namespaces'] | undefined;
   readonly confine?: boolean | undefined;
+  /** For a grant of previews, which has no role. */
+  readonly previews?: Partial<PreviewTerms> | undefined;
   /** Those of the kubeconfig that is being made. */
   readonly servers?: readonly Server[];
 }
@@ -78,12 +84,16 @@ export async function grantAccess(
   client: Client,
   request: GrantRequest,
   ttlMs: number,
-): Promise<Grant & { token: string; expiresAt: string; notes: readonly string[] }> {
+): Promise<Grant & { token: string; expiresAt: string; notes: readonly string[]; previews: PreviewTerms | null }> {
   const { name } = request,
     held = (await bindingsOf(client, name)).filter(({ roleRef }) => roleRef.name !== observer.metadata.name);
-  const grant = completed(request, await client.get(accountOf(name)), held);
+  const existing = await client.get(accountOf(name));
   const asksNothing = [request.role, request.namespaces, request.confine].every((each) => each === undefined);
-  const notes = asksNothing && held.length > 0 ? [] : await setRights(client, grant, held, request.confine);
+  const previews = completedTerms(request, previewTermsOf(existing), held.length > 0 || !asksNothing);
+  const grant = previews === null ? completed(request, existing, held) : { name, role: 'edit', namespaces: [] };
+  const keepsRights = previews !== null || (asksNothing && held.length > 0);
+  const notes = keepsRights ? [] : await setRights(client, grant, held, request.confine);
+  if (previews !== null) await allowPreviews(client, name);
   const hadEnded = (await endedGrants(client)).includes(name);
   await client.apply(namespaceNamed(home));
   const account = await client.apply(accountOf(name));
@@ -96,12 +106,31 @@ export async function grantAccess(
   const expiresAt = status.expirationTimestamp;
   const annotations = {
     [firstNamespaceAnnotation]: grant.namespaces?.[0] ?? null,
+    ...(previews !== null && { [previewTermsAnnotation]: JSON.stringify(previews) }),
     [grantKeyAnnotation]: signerOf(status.token),
     [grantAddressesAnnotation]: (await addressesOf(client, request.servers ?? [])).join(',') || otherAddress,
     ...((hadEnded || expiresAt > expiryOf(account)) && { [grantExpiryAnnotation]: expiresAt }),
   };
   await client.patch(account, { metadata: { annotations } });
-  return { ...grant, token: status.token, expiresAt, notes };
+  return { ...grant, token: status.token, expiresAt, notes, previews };
+}
+
+/** Null for a grant of a role. One kubeconfig never has both, because a branch's workflow must not reach production. */
+function completedTerms({ name, previews }: GrantRequest, old: PreviewTerms | null, hasRole: boolean): PreviewTerms | null {
+  if (previews === undefined && old === null) return null;
+  if (hasRole) throw new Error(`a grant is either for previews or for a role, and ${name} would have both; use two names`);
+  const terms = { pattern: '', ...defaultPreviewTerms, ...old, ...previews };
+  const error = terms.pattern === '' ? "name the previews, as in --previews 'shop-pr-*'" : termsError(terms);
+  if (error !== null) throw new Error(error);
+  return terms;
+}
+
+/** The terms on the account let its holder open previews. Deploying to one also needs a look at the cluster. */
+async function allowPreviews(client: Client, name: string): Promise<void> {
+  const { level } = await askDeployFacts(client, 'default');
+  if (!levelSupports(level, 'previews')) throw new Error(`previews need ${neededLevel('previews')}`);
+  await client.apply(observer);
+  await client.apply(bindingOf(name, observer.metadata.name));
 }
 
 const signerOf = (token: string): string =>
@@ -193,7 +222,7 @@ async function setRights(
 /** Returns whether the person had any access. */
 export async function revokeAccess(client: Client, name: string): Promise<boolean> {
   const account = await client.get(accountOf(name)),
-    bindings = await bindingsOf(client, name);
+    bindings = [...(await bindingsOf(client, name)), ...(await listBindings(client, `${previewHolderLabel}=${name}`))];
   const found = [...(account?.metadata.labels?.[personLabel] === name ? [accountOf(name)] : []), ...bindings];
   for (const object of found) await client.delete(object);
   return found.length > 0;
@@ -207,7 +236,7 @@ export async function listAccess(client: Client): Promise<Person[]> {
     name: account.metadata.name,
     expiresAt: expiryOf(account),
     ...(ended.includes(account.metadata.name) && { hasEnded: true }),
-    rights: bindings
+    rights: [...previewRightsOf(account), ...bindings
       .filter(
         ({ metadata, roleRef }) =>
           metadata.labels?.[personLabel] === account.metadata.name && roleRef.name !== observer.metadata.name,
@@ -218,8 +247,13 @@ export async function listAccess(client: Client): Promise<Person[]> {
           roleRef,
         } = binding;
         return `${roleRef.name} ${namespace ? `in ${namespace}` : 'everywhere'}${isUnconfinedGrant(binding) ? ' (unconfined)' : ''}`;
-      }),
+      })],
   }));
+}
+
+function previewRightsOf(account: KubeObject): string[] {
+  const terms = previewTermsOf(account);
+  return terms === null ? [] : [`${terms.previewsMax} previews as ${terms.pattern}`];
 }
 
 const expiryOf = ({ metadata }: KubeObject): string => metadata.annotations?.[grantExpiryAnnotation] ?? '';

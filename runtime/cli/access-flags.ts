@@ -1,8 +1,8 @@
-// The flags of `shoal access`.
+// The flags of `shoal access` and `shoal preview`.
 
 import { Option } from 'commander';
 import type { Command } from 'commander';
-import { duration } from './terminal/arguments.ts';
+import { duration, number } from './terminal/arguments.ts';
 import type { GrantFlags } from './access.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { outputOption } from '../../sdk/output-option.ts';
@@ -23,6 +23,17 @@ export function addAccessCommands(program: Command): readonly Command[] {
     .addOption(new Option('-A, --all-namespaces', 'apply the role everywhere').conflicts('namespace'))
     .option('--confine', "keep the namespaces' pods from the nodes' files and network (default for a new grant)")
     .option('--no-confine', 'leave the namespaces as they are, and accept that the grant may reach the whole cluster')
+    .option('--previews <pattern>', "instead of a role, allow previews with names such as 'shop-pr-*'")
+    .option('--max-previews <n>', 'how many may be open at a time (default: 5)', number)
+    .option(
+      '--preview-domains <pattern>',
+      "the hosts that they may serve, such as '*.pr.example.com'; repeatable",
+      (pattern, others: string[] = []) => [...others, pattern.toLowerCase()],
+    )
+    .option('--preview-cpus <n>', "the sum of a preview's CPU limits (default: 4)")
+    .option('--preview-memory <size>', "the sum of a preview's memory limits (default: 4Gi)")
+    .option('--preview-storage <size>', "the sum of a preview's volumes (default: 10Gi)")
+    .option('--preview-lifetime <duration>', 'when a preview is deleted, counted from its opening (default: 7d)', duration)
     .addOption(
       new Option('--ttl <duration>', 'how long the kubeconfig lasts')
         .argParser(duration)
@@ -41,5 +52,25 @@ export function addAccessCommands(program: Command): readonly Command[] {
     .description("end all of someone's kubeconfigs")
     .argument('<name>', 'as `shoal access list` shows it')
     .action(async (name: string, flags: ClientFlags) => (await import('./access.ts')).revoke(name, flags));
-  return access.commands;
+  return [...access.commands, ...addPreviewCommands(program)];
+}
+
+function addPreviewCommands(program: Command): readonly Command[] {
+  const preview = program.command('preview').description('open and close a short-lived project for a branch');
+  preview
+    .command('open')
+    .description('create a preview under your grant, unless it exists')
+    .argument('<name>', "the project's name, such as shop-pr-12")
+    .action(async (name: string, flags: ClientFlags) => (await import('./preview.ts')).open(name, flags));
+  preview
+    .command('list')
+    .description('show your previews, or all for an administrator')
+    .addOption(outputOption())
+    .action(async (flags: ClientFlags) => (await import('./preview.ts')).list(flags));
+  preview
+    .command('close')
+    .description('delete a preview with its data')
+    .argument('<name>', 'as `shoal preview list` shows it')
+    .action(async (name: string, flags: ClientFlags) => (await import('./preview.ts')).close(name, flags));
+  return preview.commands;
 }

@@ -19,12 +19,20 @@ import { createHttpTransport } from '../client/transport.ts';
 import { WrongCall } from './terminal/arguments.ts';
 import { table } from './status.ts';
 import type { OutputFlag } from '../../sdk/output-option.ts';
+import type { PreviewTerms } from '../../cluster/objects/records/previews.ts';
 
 export interface GrantFlags extends ClientFlags {
   readonly role?: string;
   readonly confine?: boolean;
   readonly namespace?: readonly string[];
   readonly allNamespaces?: boolean;
+  readonly previews?: string;
+  readonly maxPreviews?: number;
+  readonly previewDomains?: readonly string[];
+  readonly previewCpus?: string;
+  readonly previewMemory?: string;
+  readonly previewStorage?: string;
+  readonly previewLifetime?: number;
   readonly ttl: number;
   readonly apiServer?: string;
   readonly output?: string;
@@ -53,23 +61,45 @@ export async function grant(name: string, flags: GrantFlags): Promise<void> {
     name,
     confine,
     role: flags.role,
+    previews: previewTermsIn(flags),
     namespaces: flags.allNamespaces === true ? null : flags.namespace,
     servers: clusters.map((entry) => ({
       host: URL.parse(entry.cluster.server)?.hostname ?? '',
       label: entry.name.replace(/^shoal\/?/, ''),
     })),
   };
-  const { role, namespaces, token, expiresAt, notes } = await grantAccess(clientFor(flags), request, flags.ttl);
+  const { role, namespaces, token, expiresAt, notes, previews } = await grantAccess(clientFor(flags), request, flags.ttl);
 
   const text = kubeconfigFor({ name, role, namespaces }, token, clusters);
   if (output === '-') process.stdout.write(text);
   else writeFileSync(output, text, { mode: 0o600, flag: 'wx', flush: true });
-  console.error(
-    `${name} has the role ${role} ${namespaces === null ? 'everywhere' : `in ${namespaces.join(', ')}`} until ${expiresAt}.`,
-  );
+  const where = namespaces === null ? 'everywhere' : `in ${namespaces.join(', ')}`;
+  const right = previews === null ? `has the role ${role} ${where}` : `may open previews as ${previews.pattern}`;
+  console.error(`${name} ${right} until ${expiresAt}.`);
+  if (previews !== null) console.error(describeTerms(previews));
   for (const note of notes) console.error(note);
   if (output !== '-') console.error(`Send ${output} as you would a password. \`shoal access revoke ${name}\` ends it.`);
   if (clusters.every(isLocal)) console.error('It works only on this machine; give another address with --api-server.');
+}
+
+/** Those that the flags set. Undefined if they set none. */
+function previewTermsIn(flags: GrantFlags): Partial<PreviewTerms> | undefined {
+  const given = Object.entries({
+    pattern: flags.previews,
+    previewsMax: flags.maxPreviews,
+    domains: flags.previewDomains,
+    cpus: flags.previewCpus,
+    memory: flags.previewMemory,
+    storage: flags.previewStorage,
+    lifetimeMs: flags.previewLifetime,
+  }).filter(([, value]) => value !== undefined);
+  return given.length === 0 ? undefined : Object.fromEntries(given);
+}
+
+function describeTerms({ previewsMax, domains, cpus, memory, storage, lifetimeMs }: PreviewTerms): string {
+  const hours = Number((lifetimeMs / 3_600_000).toFixed(1));
+  const hosts = domains.length === 0 ? 'no domains (--preview-domains adds some)' : domains.join(', ');
+  return `Up to ${previewsMax} at a time, each for ${hours} h, with ${cpus} CPUs, ${memory} of memory, ${storage} of volumes, and ${hosts}.`;
 }
 
 export async function list(flags: ClientFlags & OutputFlag): Promise<void> {

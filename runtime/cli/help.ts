@@ -6,7 +6,7 @@ const commandsByHeading: Readonly<Record<string, readonly string[]>> = {
   'Get started:': ['add', 'ingress', 'deploy', 'status', 'dashboard', 'dev'],
   'Applications and data:': ['compose', 'image', 'volume', 'backup', 'restore', 'notify'],
   'Machines:': ['reboot', 'leave', 'promote', 'role', 'upgrade', 'chore', 'recover', 'accept-size'],
-  'Access:': ['access', 'token', 'certs'],
+  'Access:': ['access', 'preview', 'token', 'certs'],
   'Simulate failures:': ['check', 'rehearse', 'sim', 'lab'],
   'On a machine of the cluster:': ['doctor', 'install', 'uninstall', 'start', 'join', 'reset'],
 };

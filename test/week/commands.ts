@@ -2,6 +2,7 @@
 
 import { EventEmitter } from 'node:events';
 import { Command } from 'commander';
+import { addAccessCommands } from '../../runtime/cli/access-flags.ts';
 import { addBackupCommands } from '../../runtime/cli/backup-flags.ts';
 import { rotateCertificates } from '../../runtime/cli/certs/certs.ts';
 import { addChoreCommands, defineUpgradeMachines } from '../../runtime/cli/chore-commands.ts';
@@ -20,6 +21,7 @@ export function runTyped(words, kubeconfig) {
   const program = emptyProgram();
   const same = (command) => command;
   addDeploy(program);
+  addAccessCommands(program);
   addCompose(program, same);
   addBackupCommands(program, same, same);
   addVolumeCommands(program, same);

@@ -15,6 +15,7 @@ import { nodeOfPodAddress } from '../../../cluster/state/nodes/node-index.ts';
 import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { policiesFor } from '../podnetwork/policy.ts';
+import { layersOf } from '../podnetwork/policy-layers.ts';
 
 export interface DnsClient {
   readonly ip: string;
@@ -64,7 +65,7 @@ function mayUseDns(state: State, pod: Pod, server: string): boolean {
     return to.some(isServer) && (ports.length === 0 || ports.some(isDnsPort));
   }
 
-  return policies.length === 0 || policies.some(({ spec }) => spec?.egress?.some(allows));
+  return layersOf(policies).every((layer) => layer.some(({ spec }) => spec?.egress?.some(allows)));
 }
 
 const usualServerIP = '10.96.0.10';

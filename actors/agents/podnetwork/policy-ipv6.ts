@@ -10,6 +10,7 @@ import type { IpBlock } from '../../../cluster/objects/values/ipv6.ts';
 import type { AllowRule, NetworkPod, PortRange } from '../../../cluster/ports/pod-network.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { namedPorts, policiesFor } from './policy.ts';
+import { layersOf } from './policy-layers.ts';
 
 type Rules = readonly AllowRule<IpBlock>[];
 
@@ -21,7 +22,9 @@ export function createIpv6PolicyCompiler(
   const results = new Map<string, Rules>();
 
   function allowed(pod: Pod, type: PolicyType, named: ReadonlyMap<string, PortRange>): Rules {
-    const policies = policiesFor(state, pod, type).filter((policy) => !leftOut.has(keyOf(networkPolicies, policy)));
+    // Boundaries keep pods apart, which never talk over IPv6. So they count only where no ordinary policy does.
+    const [layer = []] = layersOf(policiesFor(state, pod, type));
+    const policies = layer.filter((policy) => !leftOut.has(keyOf(networkPolicies, policy)));
     const key = JSON.stringify([type, policies.map(({ metadata }) => metadata.uid), [...named]]);
     const result =
       results.get(key) ??

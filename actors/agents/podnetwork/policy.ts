@@ -22,6 +22,7 @@ import { podsMatching } from '../../../cluster/state/pods-by-label.ts';
 import { list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Change } from '../../../cluster/state/types.ts';
+import { allowedByBoth, layersOf } from './policy-layers.ts';
 
 /** Returns null if no policy isolates the pod in that direction. */
 export type PolicyCompiler = (pod: Pod, type: PolicyType) => readonly AllowRule[] | null;
@@ -77,15 +78,15 @@ export function createPolicyCompiler(
     if (policies.length === 0) return null;
     const own = type === 'Ingress' ? [...namedPorts(pod)] : [];
     const key = JSON.stringify([type, policies.map(({ metadata }) => metadata.uid), own]);
-    const result =
-      results.get(key) ??
-      policies
+    const allowedBy = (layer: readonly NetworkPolicy[]): readonly AllowRule[] =>
+      layer
         .flatMap((policy) => (leftOut?.has(keyOf(networkPolicies, policy)) ? [] : rulesOf(policy, type)))
         .flatMap(({ peers, shared, receiverPorts }) => [
           ...shared,
           ...own.filter(([name]) => receiverPorts.has(name)).map(([, ports]) => ({ peers, except: [], ports })),
         ])
         .filter(({ peers }) => peers.length > 0);
+    const result = results.get(key) ?? layersOf(policies).map(allowedBy).reduce(allowedByBoth);
     results.set(key, result);
     return result;
   };

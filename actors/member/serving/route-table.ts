@@ -12,6 +12,7 @@ import { siteRoutes } from './site-routes.ts';
 import { volumeRoutes } from './volumes.ts';
 import { roleRoutes } from './role-routes.ts';
 import { choreRoutes } from './chore-routes.ts';
+import { previewRoutes } from './preview-routes.ts';
 
 /** The keys are the headings of the reference page. */
 export const routesByFeature: Readonly<Record<string, readonly Route[]>> = {
@@ -20,6 +21,7 @@ export const routesByFeature: Readonly<Record<string, readonly Route[]>> = {
   Chores: choreRoutes,
   Credentials: credentialRoutes,
   'Deployments and sites': siteRoutes,
+  Previews: previewRoutes,
   Memory: memoryRoutes,
   Volumes: volumeRoutes,
   Backups: backupRoutes,

@@ -8,6 +8,7 @@ import { json } from './decisions.ts';
 import { reading } from './route.ts';
 import type { Route } from './route.ts';
 import { scheduleHold } from '../../../cluster/state/projects/schedules.ts';
+import { podRangeTextsOf } from '../../../cluster/state/network/network-settings.ts';
 
 const listDomains = reading(({ hooks, params: { namespace } }) => {
   const { domains = [] } = hooks.status();
@@ -21,7 +22,7 @@ export const siteRoutes: readonly Route[] = [
     callers: whoMayList('services'),
     summary: 'Returns what a deployment needs to know about the cluster, such as its feature level.',
     handle: reading(({ core, params, request }) =>
-      json({ ...deployFactsOf(core.state, params.namespace), user: request.user?.name, scheduleHold: scheduleHold(core.state, params.namespace) ?? undefined }),
+      json({ ...deployFactsOf(core.state, params.namespace), user: request.user?.name, podRanges: podRangeTextsOf(core.state), scheduleHold: scheduleHold(core.state, params.namespace) ?? undefined }),
     ),
   },
   {

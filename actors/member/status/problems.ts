@@ -31,6 +31,7 @@ import { rollbackProblems } from './rollback-problems.ts';
 import { volumeProblems } from './volumes/volume-problems.ts';
 import type { Problem } from '../../peer/status.ts';
 import { choreProblems } from './nodes/chore-problems.ts';
+import { refusedTemplates } from './refused-templates.ts';
 
 export type { Problem };
 
@@ -72,6 +73,7 @@ export function problemsOf(
     ...from('claims', () => claimProblems(state)),
     ...from('images', () => imageProblems(state)),
     ...from('grants', () => grantProblems(state)),
+    ...from('quotas', () => refusedTemplates(state)),
     ...from('runtimes', () => ofRuntimes(state, sorted)),
     ...from('notifications', () => notificationProblems(state)),
   ];

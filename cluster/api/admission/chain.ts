@@ -25,6 +25,7 @@ import { mutatingVeto, mutatingWebhooks, newRounds } from './mutatingwebhooks.ts
 import type { Rounds } from './mutatingwebhooks.ts';
 import { checkPodResize } from './pod-resize.ts';
 import { podSecurity } from './podsecurity/podsecurity.ts';
+import { checkPreview, checkVolumeSizes } from './previews.ts';
 import { oneDefault, ranked } from './priority.ts';
 import { checkServiceAddresses, reserveBalancerPorts } from './service-addresses.ts';
 import { warnOfSharedClaims } from './shared-claims.ts';
@@ -65,6 +66,8 @@ const builtIn: readonly Plugin[] = [
   { name: 'ServiceAddresses', mutate: reserveBalancerPorts, validate: checkServiceAddresses },
   { name: 'Domains', mutate: markSharedDomains, validate: checkDomains },
   { name: 'Middlewares', mutate: attachMiddlewares, validate: checkMiddlewares },
+  { name: 'Previews', validate: checkPreview },
+  { name: 'EnforcedSizes', validate: checkVolumeSizes },
   { name: 'LastVolumeCopy', validate: checkLastCopies },
   { name: 'SharedClaims', validate: warnOfSharedClaims },
   { name: 'SingleNodeClaims', validate: warnOfSingleNodeClaim },

@@ -15,6 +15,7 @@ import type { Problem } from '../../protocol/status.ts';
 import type { Container, KubeObject, Pod, ResourceList } from '../../objects/types.ts';
 import { denied } from '../policy/attributes.ts';
 import type { Admission } from '../policy/attributes.ts';
+import type { State } from '../../state/state.ts';
 
 interface Limit {
   readonly type?: string;
@@ -45,6 +46,10 @@ export function defaultLimits(write: Admission, object: KubeObject): KubeObject 
   for (const range of rangesFor(write, 'Pod')) pod = withDefaults(pod, limitsOf(range));
   return pod;
 }
+
+/** The pod as its namespace's ranges would admit it. */
+export const withDefaultLimits = (state: State, pod: Pod): Pod =>
+  list<LimitRange>(state, limitRanges, pod.metadata.namespace).map(limitsOf).reduce(withDefaults, pod);
 
 function withDefaults(pod: Pod, limits: readonly Limit[]): Pod {
   const ofContainers = limits.filter(({ type }) => type === 'Container'), notes: string[] = [];

@@ -52,6 +52,8 @@ import { aliasOps } from './image-aliases.ts';
 import { readBlob, readBlobList, readManifests, readNewImage } from './image-requests.ts';
 import { imageList, imageListFor, pushStatus } from './image-summaries.ts';
 import { features } from '../../features.ts';
+import { quantityValue } from '../../objects/quantity.ts';
+import { previewNamed } from '../../state/projects/previews.ts';
 
 interface Asking {
   readonly request: ApiRequest;
@@ -157,6 +159,8 @@ function missingBlobs(asking: Asking): Answer {
     blobs = readBlobList(request),
     reachable = reachableNodes(state);
   if (isProblem(blobs)) return blobs;
+  const excess = beyondPreview(asking, blobs);
+  if (excess !== null) return excess;
   const unproven = new Set(unprovenOf(asking, blobs));
   return transfer({
     type: 'missing',
@@ -188,7 +192,7 @@ function createImage(asking: Asking, repository: string): Answer {
     const image = { ...stored, ...pushed };
     return command([updateOp(storedImages, stored, image)], pushStatus(state, image));
   }
-  const full = lackOfRoom(imagesIn(state), 'images', namespace);
+  const full = lackOfRoom(imagesIn(state), 'images', namespace) ?? beyondPreview(asking, blobsOf(given.builds));
   if (full !== null) return full;
   const image: StoredImage = newborn(
     {
@@ -346,6 +350,20 @@ function lackOfRoom(
   if (records.length >= max) return full('the store', max);
   const hasItsShare = namespace !== undefined && records.filter((each) => each.namespace === namespace).length >= share;
   return hasItsShare ? full(`namespace ${namespace}`, share) : null;
+}
+
+/** A preview's images may take as much as its volumes. A layer counts once, and not at all if a shared image has it. */
+function beyondPreview({ state, namespace = '' }: Asking, added: readonly ImageBlob[]): Problem | null {
+  const preview = previewNamed(state, namespace);
+  if (preview === null) return null;
+  const blobsIn = (owner: string | undefined): readonly ImageBlob[] =>
+    blobsOf(imagesIn(state).flatMap((image) => (image.namespace === owner ? image.builds : [])));
+  const sizes = new Map([...blobsIn(namespace), ...added].map((blob) => [blobId(blob), blob.size]));
+  for (const blob of blobsIn(undefined)) sizes.delete(blobId(blob));
+  const bytes = [...sizes.values()].reduce((sum, size) => sum + size, 0);
+  if (bytes <= (quantityValue(preview.storage) ?? 0)) return null;
+  const message = `the images of the preview ${namespace} would take more than its ${preview.storage}; close it and open it again`;
+  return problem(403, 'Forbidden', message);
 }
 
 const transfer = (request: ImageTransfer): ApiResult => ({ type: 'image-transfer', transfer: request });

@@ -33,6 +33,20 @@ export function without(range: Subnet, holes: readonly Subnet[]): readonly Subne
   return rest;
 }
 
+/** The addresses that are in both sets. */
+export function intersection(first: readonly Subnet[], second: readonly Subnet[]): readonly Subnet[] {
+  const common: Subnet[] = [];
+  const others = disjoint(second).values();
+  let other = others.next().value;
+  for (const own of disjoint(first))
+    for (; other !== undefined && other.base < own.base + own.size; other = others.next().value) {
+      if (own.base < other.base + other.size) common.push(own.size < other.size ? own : other);
+      // It may hold the next range too.
+      if (other.base + other.size > own.base + own.size) break;
+    }
+  return common;
+}
+
 /** `sorted` must come from `disjoint`. */
 export function isInAny(sorted: readonly Subnet[], ip: string): boolean {
   const address = parseAddress(ip) ?? -1;

@@ -1,6 +1,6 @@
 // Reads the cluster's network settings from the state.
 
-import { overlaps, parseSubnet } from '../../objects/values/ipv4.ts';
+import { formatAddress, overlaps, parseSubnet } from '../../objects/values/ipv4.ts';
 import type { Subnet } from '../../objects/values/ipv4.ts';
 import { parseNetworkAccess } from '../../objects/network/network-access.ts';
 import type { NetworkAccess } from '../../objects/network/network-access.ts';
@@ -61,4 +61,12 @@ export function internalRanges(state: State): readonly Subnet[] {
   const ranges = [...(services === null ? [] : [services]), ...podRanges(clusterCidrOf(state))];
   const subnets = list<Node>(state, resources.nodes).flatMap((node) => podSubnet(node) ?? []);
   return [...ranges, ...subnets.filter((subnet) => !ranges.some((range) => overlaps(range, subnet)))];
+}
+
+/** In CIDR notation, every range that has pods: the configured ones, and the subnets that nodes still have from earlier ones. */
+export function podRangeTextsOf(state: State): string[] {
+  const services = parseSubnet(contentsOf(state).serviceCidr);
+  return internalRanges(state)
+    .filter((range) => services === null || !overlaps(range, services))
+    .map(({ base, size }) => `${formatAddress(base)}/${32 - Math.log2(size)}`);
 }

@@ -22,6 +22,8 @@ export interface DeployFacts {
   readonly takenPorts: Readonly<Record<string, string>>;
   /** Who is asking. Release 0.9.0 doesn't say. */
   readonly user?: string | undefined;
+  /** The ranges of pods' addresses, in CIDR notation. Release 0.9.0 doesn't say. */
+  readonly podRanges?: readonly string[] | undefined;
   /** Why the project's scheduled commands must wait, if they must. */
   readonly scheduleHold?: string | undefined;
 }

@@ -56,7 +56,7 @@ export async function namespaceFor(client: Client, project: string): Promise<str
   if (owner === null && other === null)
     throw new Error(
       `you have no access to the namespace ${plain}, where the project ${project} runs; ` +
-        `name your own with --project-name, or ask for \`shoal access grant YOU --namespace ${plain}\``,
+        `name your own with --project-name, run \`shoal preview open\` if it is a preview, or ask for \`shoal access grant YOU --namespace ${plain}\``,
     );
   return other === project || (owner !== '' && owner !== project) ? suffixed : plain;
 }

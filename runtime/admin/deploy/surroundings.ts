@@ -30,6 +30,7 @@ import { nodeOf } from './translate/placement.ts';
 import type { Project } from './translate/project.ts';
 import type { Original } from './translate/copies.ts';
 import { readOriginal } from './history.ts';
+import { previewOf } from '../../../cluster/objects/records/previews.ts';
 
 export interface ClusterFacts extends DeployFacts {
   readonly installed: readonly KubeObject[];
@@ -42,6 +43,7 @@ export interface ClusterFacts extends DeployFacts {
   readonly nodes: readonly Node[];
   readonly hasOneNode: boolean;
   readonly isRelayed?: boolean;
+  readonly isPreview?: boolean;
   /** The project's namespace, or one that stands in for it until it exists. */
   readonly trialNamespace: string;
 }
@@ -70,6 +72,7 @@ export async function askCluster(client: Client, namespace: string): Promise<Clu
     hasOneNode: nodes?.length === 1,
     // Only a node with a pod network reports its LANs.
     isRelayed: nodes?.some((node) => lansOf(node) === null) === true,
+    isPreview: previewOf(existing) !== null,
     trialNamespace: existing === null ? 'default' : namespace,
   };
 }
@@ -139,6 +142,7 @@ export async function surroundingsOf(compose: Compose, project: Project, facts: 
     headless: byName(kinds.service.kind, (service) => textAt(service, 'spec.clusterIP') === 'None'),
     original: facts.original,
     isRelayed: facts.isRelayed,
+    podRanges: facts.podRanges,
     isPortable: choice.isOldRelease === true,
     ingressHasPort80,
     level,

@@ -103,7 +103,7 @@ export async function deploy(flags: DeployFlags): Promise<void> {
     await releaseIt(prepared.plan);
     const names = new Set(prepared.plan.units.flatMap(({ name, workload }) => [name, ...guestsOf(workload)]));
     if (flags.dryRun === true) computer().console.log(`${[...names].join(', ')} can be deployed. Nothing was changed.`);
-    else suggestProtection(prepared);
+    else if (prepared.facts.isPreview !== true) suggestProtection(prepared);
     return prepared.plan;
   });
   const [shortages] = await Promise.all([

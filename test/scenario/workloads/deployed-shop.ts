@@ -35,7 +35,7 @@ function scriptOf({ command }) {
   const [, seconds, code] = /^sleep (\d+); exit (\d+)$/.exec(command?.at(-1)) ?? [];
   return seconds && { exitAfterMs: seconds * 1000, exitCode: Number(code) };
 }
-const isSeed = (spec) => spec.pod.namespace === 'shop' && (spec.name === 'seed' || tagOf(spec) === undefined);
+const isSeed = (spec) => spec.pod.namespace.startsWith('shop') && (spec.name === 'seed' || tagOf(spec) === undefined);
 
 /** Adds a database to the services, in the form that `docker compose config` prints. */
 export function composeFile(services, options) {

@@ -1,5 +1,6 @@
 // Measures this node's local volumes and the replicated ones that it has mounted. It warns of claims that are nearly
-// full, and of local ones that hold more than their size: nothing enforces that, and no eviction frees the space.
+// full, and of local ones that hold more than their size: no eviction frees that space. Where the size is enforced, the
+// leader stops the writers once it is recorded, so those volumes are measured more often.
 
 import { setup } from 'xstate';
 import { volumeLimits } from '../../../../cluster/limits/volumes.ts';
@@ -30,6 +31,7 @@ import type { Agent, ClaimUse } from '../../agent.ts';
 import { callVolumes, hasVolumesPort } from './calls.ts';
 import { callEngine } from './engine-calls.ts';
 import { withDataRecord } from './local-data.ts';
+import { enforcesSizes } from '../../../../cluster/state/volumes/enforced-sizes.ts';
 
 export interface ClaimMeter extends Agent {
   /** The latest readings of the bound claims on this node. */
@@ -46,7 +48,7 @@ export const meterMachine = setup({
   types: {
     input: {} as Rounds,
     context: {} as Rounds,
-    events: {} as { readonly type: 'found' | 'measured' | 'empty' },
+    events: {} as { readonly type: 'found' | 'foundEnforced' | 'measured' | 'empty' },
   },
   actions: { measure: ({ context }) => context.measure() },
   delays: { pause: ({ context }) => context.pauseMs() },
@@ -56,7 +58,7 @@ export const meterMachine = setup({
   initial: 'noVolumes',
   states: {
     noVolumes: { on: { found: 'waiting' } },
-    waiting: { after: { pause: 'measuring' } },
+    waiting: { after: { pause: 'measuring' }, on: { foundEnforced: 'measuring' } },
     measuring: { entry: 'measure', on: { measured: 'waiting', empty: 'noVolumes' } },
   },
 });
@@ -70,10 +72,13 @@ export function createClaimMeter(services: PeerServices): ClaimMeter | null {
   const recorder = createRecorder(services, 'claim-meter', node);
   /** By the name of the volume. */
   const readings = new Map<string, VolumeUse & { readonly atMs: number }>();
-  let tookMs = 0,
-    stopped = false;
-  const pauseMs = (): number =>
-    Math.max(volumeLimits.claimCheckIntervalMs, tookMs / volumeLimits.claimCheckTimeShareMax);
+  let stopped = false;
+  let fullPauseMs: number = volumeLimits.claimCheckIntervalMs;
+  let fullRoundEndedMs = -Infinity;
+  let enforcedPauseMs: number = volumeLimits.enforcedCheckIntervalMs;
+  const pauseMs = (): number => (volumesHere().some(isEnforced) ? Math.min(enforcedPauseMs, fullPauseMs) : fullPauseMs);
+  const isEnforced = (volume: PersistentVolume): boolean =>
+    localVolumeOf(volume) !== null && enforcesSizes(services.state(), volume.spec.claimRef?.namespace);
   const actor = startRoot(meterMachine, { id: 'claim-meter', clock: services.clock, input: { measure, pauseMs } });
   const find = (name: string): PersistentVolume | null => get<PersistentVolume>(services.state(), volumeKey(name));
   const isHere = (volume: PersistentVolume | null): volume is PersistentVolume =>
@@ -83,14 +88,16 @@ export function createClaimMeter(services: PeerServices): ClaimMeter | null {
     list<PersistentVolume>(services.state(), storage.volumes).filter(isHere);
 
   function measure(): void {
-    const volumes = volumesHere(),
-      startMs = services.nowMs();
+    const startMs = services.nowMs();
+    const enforced = volumesHere().filter(isEnforced);
+    const isFull = enforced.length === 0 || startMs >= fullRoundEndedMs + fullPauseMs;
+    const volumes = isFull ? volumesHere() : enforced;
     for (const name of readings.keys()) if (!isHere(find(name))) readings.delete(name);
     function next(): void {
       if (stopped) return;
       const volume = volumes.shift();
       if (volume === undefined) {
-        tookMs = services.nowMs() - startMs;
+        endRound(isFull, services.nowMs() - startMs);
         return actor.send({ type: 'measured' });
       }
       measureVolume(services, volume, (use) => {
@@ -103,6 +110,14 @@ export function createClaimMeter(services: PeerServices): ClaimMeter | null {
     }
     if (volumes.length === 0) actor.send({ type: 'empty' });
     else next();
+  }
+
+  function endRound(isFull: boolean, tookMs: number): void {
+    const restMs = tookMs / volumeLimits.claimCheckTimeShareMax;
+    if (isFull) {
+      fullPauseMs = Math.max(volumeLimits.claimCheckIntervalMs, restMs);
+      fullRoundEndedMs = services.nowMs();
+    } else enforcedPauseMs = Math.max(volumeLimits.enforcedCheckIntervalMs, restMs);
   }
 
   /** Takes the volume as it was before the measurement, because its directory may have been created since. */
@@ -152,7 +167,10 @@ export function createClaimMeter(services: PeerServices): ClaimMeter | null {
       if (volumesHere().length > 0) actor.send({ type: 'found' });
     },
     changes({ volumes = [] }) {
-      if (volumes.map(find).some(isHere)) actor.send({ type: 'found' });
+      const changed = volumes.map(find).filter(isHere);
+      if (changed.length > 0) actor.send({ type: 'found' });
+      if (changed.some((volume) => isEnforced(volume) && !readings.has(volume.metadata.name)))
+        actor.send({ type: 'foundEnforced' });
     },
     stop() {
       stopped = true;

@@ -10,7 +10,11 @@ interface Request extends Pick<AcmeOrder, 'directory' | 'names' | 'purpose'> {
   readonly limits?: string | undefined;
   /** The owner has asked for this try, or has changed something since the last. */
   readonly isPrompted?: boolean;
-  readonly tenant?: { readonly namespace: string; isConfined(namespace: string): boolean };
+  readonly tenant?: {
+    readonly namespace: string;
+    isConfined(namespace: string): boolean;
+    isPreview?(namespace: string): boolean;
+  };
 }
 
 interface Limit {
@@ -100,6 +104,7 @@ function withShares(limit: Limit, tenant: Request['tenant']): readonly Limit[] {
     limit,
     part(acmeLimits.confinedShare, 'one confined namespace', (namespace) => namespace === tenant.namespace),
     part(acmeLimits.allConfinedShare, 'all confined namespaces', tenant.isConfined),
+    ...(tenant.isPreview?.(tenant.namespace) ? [part(acmeLimits.allPreviewsShare, 'all previews', tenant.isPreview)] : []),
   ];
 }
 

@@ -48,6 +48,7 @@ import { decide } from './order.ts';
 import type { Situation } from './order.ts';
 import { event, note, stepFor } from './records.ts';
 import { routesKey, upkeep } from './upkeep.ts';
+import { isOrWasPreview } from '../../../../cluster/state/projects/previews.ts';
 
 const sharedKey = 'acme/cluster';
 
@@ -197,6 +198,7 @@ function situationOf(state: State, wanted: WantedCertificate | undefined, nowWal
     ...standing,
     ...frontDoor(state),
     isConfined,
+    isPreview: (namespace) => isOrWasPreview(state, namespace),
     nowWallMs,
     wanted,
     settings,

@@ -28,6 +28,7 @@ export interface Situation extends Standing {
   /** Where Ingresses are served. */
   readonly addresses: readonly string[];
   isConfined(namespace: string): boolean;
+  isPreview(namespace: string): boolean;
 }
 
 type Reply<Type> = Extract<AcmeReply, { type: Type }>;
@@ -106,7 +107,7 @@ function open(
     { directory, limits } = settings;
   const isRenewal = held?.directory === directory && names.every((name) => record?.issuedFor?.includes(name));
   const purpose = isRenewal ? 'renewal' : record?.failure === undefined ? 'first' : 'retry';
-  const tenant = { namespace: situation.wanted.namespace, isConfined: situation.isConfined };
+  const tenant = { namespace: situation.wanted.namespace, isConfined: situation.isConfined, isPreview: situation.isPreview };
   const obstacle = budgetObstacle(orders, { directory, names, purpose, limits, isPrompted, tenant }, nowWallMs);
   return obstacle === null ? { do: 'open', names, purpose, foreignAddresses } : { do: 'wait', obstacle };
 }

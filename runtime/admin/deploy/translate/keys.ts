@@ -124,20 +124,21 @@ export function checkKeys(project: object, findings: Findings): void {
 }
 
 /** The keys of the project's own `x-shoal`, and their values. */
-const projectKeys: ReadonlyMap<string, readonly unknown[]> = new Map([
+const projectKeys: ReadonlyMap<string, readonly string[]> = new Map([
   ['restore_point', ['required', 'optional']],
   ['data_rollback', ['automatic', 'manual']],
+  ['closed', ['true', 'false']],
 ]);
 
 function checkProjectExtension(value: unknown, findings: Findings): void {
   const entries = Object.entries(fieldsOf(value));
   if (entries.length === 0 || entries.some(([key]) => !projectKeys.has(key))) {
-    const keys = [...projectKeys.keys()].join(' and ');
+    const keys = [...projectKeys.keys()].join(', ').replace(/, (?=\w+$)/, ' and ');
     return findings.refuse('x-shoal', `move it into a service, a mount or a volume; only ${keys} belong here`);
   }
   for (const [key, given] of entries) {
     const values = projectKeys.get(key) ?? [];
-    if (!values.includes(given)) findings.refuse(`x-shoal.${key}`, `expected ${values.join(' or ')}`);
+    if (typeof given === 'object' || !values.includes(String(given))) findings.refuse(`x-shoal.${key}`, `expected ${values.join(' or ')}`);
   }
 }
 

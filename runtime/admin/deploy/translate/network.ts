@@ -30,6 +30,7 @@ import { webPortName } from '../../../../cluster/objects/network/site.ts';
 import { checkedPathsOf, domainsOf, pathRoutesOf } from './site-paths.ts';
 import { sharedSiteOf, siteKeys, siteOf } from './site.ts';
 import type { Site } from './site.ts';
+import { boundariesOf } from './closed.ts';
 
 interface PortNumber {
   readonly port: number;
@@ -160,7 +161,7 @@ export function networkObjectsOf(context: ServiceContext, reach: Reach): Manifes
     );
     if (reach.paths.length === 0) objects.push(ingressOf(context, site));
   }
-  return [...objects, ...policyOf(context, reach)];
+  return [...objects, ...policyOf(context, reach), ...boundariesOf(context, published)];
 }
 
 /**

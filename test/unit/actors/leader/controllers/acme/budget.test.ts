@@ -50,4 +50,22 @@ test('each limit is reached and never passed', () => {
   );
 });
 
+test('previews leave certificates for a confined production, also once they are closed', () => {
+  const requestOf = (namespace) => ({
+    directory: 'one',
+    names: [`${namespace}.example.com`],
+    purpose: 'first',
+    tenant: { namespace, isConfined: () => true, isPreview: (name) => name.startsWith('pr-') },
+  });
+  const metadata = { creationTimestamp: rfc3339(0) };
+  const orders = [];
+  for (let number = 1; number <= 20; number++) {
+    const request = requestOf(`pr-${number}`);
+    if (budgetObstacle(orders, request, 4 * hourMs) === null)
+      orders.push({ ...request, phase: 'issued', certificate: `pr-${number}.tls`, metadata });
+  }
+  assert.is(orders.length, 10);
+  assert.is(budgetObstacle(orders, requestOf('shop'), 4 * hourMs), null);
+});
+
 test.run();

@@ -1,0 +1,93 @@
+// Previews: the limits that a quota can't express. As in a confined namespace they bind whoever writes, since the holder
+// can make controllers write too. Only the network's boundary may be edited, by whoever may change the Namespace.
+
+import { previewLimits } from '../../limits/previews.ts';
+import { at, fieldsOf, listAt, numberAt, textsAt } from '../../objects/fields.ts';
+import { keepVolumeAnnotation } from '../../objects/kinds/kept-volumes.ts';
+import { boundaryOf, networkPolicies } from '../../objects/kinds/network-policy.ts';
+import { storage } from '../../objects/kinds/storage.ts';
+import { hostsOf, ingresses } from '../../objects/network/ingress.ts';
+import { resources } from '../../objects/objects.ts';
+import { parseQuantity } from '../../objects/quantity.ts';
+import { allowsHost, previewOf } from '../../objects/records/previews.ts';
+import type { Preview } from '../../objects/records/previews.ts';
+import type { KubeObject, Pod } from '../../objects/types.ts';
+import type { Problem } from '../../protocol/status.ts';
+import { namespaceNamed } from '../../state/projects/previews.ts';
+import { list } from '../../state/query.ts';
+import { overflowOf } from '../../state/volumes/enforced-sizes.ts';
+import { authorize } from '../access/authorize.ts';
+import { denied } from '../policy/attributes.ts';
+import type { Admission } from '../policy/attributes.ts';
+
+export function checkPreview(write: Admission): Problem | null {
+  const { state, route } = write.writing;
+  const namespace = namespaceNamed(state, route.namespace);
+  const preview = previewOf(namespace);
+  if (preview === null || route.subresource === 'status') return null;
+  const isClosing = namespace?.metadata.deletionTimestamp !== undefined;
+  const refusal = route.resourceName === networkPolicies ? boundaryRefusal(write, isClosing) : refusalOf(write, preview);
+  return refusal === null ? null : denied(write, `${preview.name} is a preview, so ${refusal}`);
+}
+
+export function checkVolumeSizes(write: Admission): Problem | null {
+  const { state, route } = write.writing;
+  if (route.resourceName !== resources.pods || route.subresource !== '' || write.operation !== 'CREATE') return null;
+  const overflow = overflowOf(state, route.namespace, write.object as Pod);
+  return overflow === null ? null : denied(write, overflow);
+}
+
+function refusalOf(write: Admission, preview: Preview): string | null {
+  const { object, writing } = write;
+  if (object === null) return null;
+  switch (writing.route.resourceName) {
+    case ingresses:
+      return hostRefusal(write, object, preview);
+    case resources.pods:
+      return podRefusal(object);
+    case resources.services:
+      return textsAt(object, 'spec.externalIPs').length > 0 ? "it can't have external IPs; use a domain" : null;
+    case storage.claims:
+      return object.metadata.annotations?.[keepVolumeAnnotation] === 'true' && !mayChangeNamespace(write)
+        ? "its volumes can't be kept after their deletion; run `shoal compose unprotect` first"
+        : null;
+    default:
+      return null;
+  }
+}
+
+function boundaryRefusal(write: Admission, isClosing: boolean): string | null {
+  const isBoundary = [write.object, write.old].some((policy) => policy !== null && boundaryOf(policy) === 'preview');
+  // The namespace's controller deletes it once the pods are gone.
+  const isEmptied = isClosing && list(write.writing.state, resources.pods, write.writing.route.namespace).length === 0;
+  return isBoundary && !isEmptied && !mayChangeNamespace(write) ? 'only an administrator can change its boundary' : null;
+}
+
+function hostRefusal({ writing: { state }, old }: Admission, ingress: KubeObject, preview: Preview): string | null {
+  const added = hostsOf(ingress).filter((host) => old === null || !hostsOf(old).includes(host));
+  const foreign = added.find((host) => !allowsHost(preview, host));
+  if (foreign !== undefined)
+    return preview.domains.length === 0
+      ? `it can't serve ${foreign}: its grant has no domains`
+      : `it can't serve ${foreign}; choose a name that fits ${preview.domains.join(' or ')}`;
+  const others = list(state, ingresses, preview.name).filter(({ metadata }) => metadata.name !== ingress.metadata.name);
+  const hosts = new Set([...others, ingress].flatMap(hostsOf));
+  const { hostsMax } = previewLimits;
+  return added.length > 0 && hosts.size > hostsMax ? `it can serve at most ${hostsMax} hosts` : null;
+}
+
+function podRefusal(pod: KubeObject): string | null {
+  if ((numberAt(pod, 'spec.priority') ?? 0) > 0) return "its pods can't have a priority above that of other projects";
+  const limits = [at(pod, 'spec'), ...listAt(pod, 'spec.containers'), ...listAt(pod, 'spec.initContainers')].flatMap(
+    (holder) => Object.entries(fieldsOf(at(holder, 'resources.limits'))),
+  );
+  // A quota charges nothing for a limit of 0, and a node takes it for no limit.
+  const [unlimited] = limits.find(([, amount]) => parseQuantity(String(amount))?.nano === 0n) ?? [];
+  return unlimited === undefined ? null : `a limit of ${unlimited} must be above 0`;
+}
+
+function mayChangeNamespace({ writing: { request, state, route } }: Admission): boolean {
+  const { namespace } = route;
+  const access = { verb: 'update', group: '', version: 'v1', resource: 'namespaces', subresource: '' };
+  return request.user !== null && authorize({ ...access, namespace, name: namespace }, request.user, state).allowed;
+}

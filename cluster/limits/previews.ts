@@ -1,0 +1,13 @@
+// Limits of previews that their grant doesn't set.
+
+export const previewLimits = {
+  /** A container without limits of its own gets this share of its preview's, which leaves room for a rolling update. */
+  containerShare: 1 / 8,
+  podsMax: 30,
+  claimsMax: 20,
+  /** Each may need a certificate, and the cluster keeps only so many. */
+  hostsMax: 10,
+  /** A preview's age is stored this often. A new leader loses the time since. */
+  ageStepMs: 3_600_000,
+  lifetimeMsMin: 600_000,
+} as const;

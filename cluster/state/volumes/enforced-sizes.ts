@@ -1,0 +1,48 @@
+// A local volume is a folder, which has no size of its own. In a namespace that asks for it, no pod may write to one that
+// holds more than its claim requests.
+
+import { objectKey } from '../../ids.ts';
+import { at, listAt, textAt } from '../../objects/fields.ts';
+import { shoalKey } from '../../objects/keys.ts';
+import { usedBytesAnnotation } from '../../objects/kinds/local-data.ts';
+import { claimKey, volumeKey } from '../../objects/kinds/storage.ts';
+import { mebibytes } from '../../objects/kinds/volume-files.ts';
+import { resources } from '../../objects/objects.ts';
+import { quantityValue } from '../../objects/quantity.ts';
+import type { Pod } from '../../objects/types.ts';
+import { get } from '../query.ts';
+import type { State } from '../state.ts';
+
+export const enforceSizesLabel = shoalKey('enforce-sizes');
+
+export const enforcesSizes = (state: State, namespace = ''): boolean =>
+  namespace !== '' &&
+  get(state, objectKey(resources.namespaces, '', namespace))?.metadata.labels?.[enforceSizesLabel] === 'true';
+
+/** Why the pod must not run, or null. */
+export function overflowOf(state: State, namespace: string, pod: Pod): string | null {
+  if (!enforcesSizes(state, namespace)) return null;
+  for (const name of writtenClaimsOf(pod)) {
+    const claim = get(state, claimKey(namespace, name));
+    const size = textAt(claim, 'spec.resources.requests.storage');
+    const volume = claim && get(state, volumeKey(textAt(claim, 'spec.volumeName')));
+    const usedBytes = Number(volume?.metadata.annotations?.[usedBytesAnnotation]);
+    if (usedBytes > (quantityValue(size) ?? Infinity))
+      return `the volume ${name} holds ${mebibytes(usedBytes)}, more than its size of ${size}; raise that, or delete the volume`;
+  }
+  return null;
+}
+
+function writtenClaimsOf({ metadata, spec }: Pod): string[] {
+  const written = ['containers', 'initContainers', 'ephemeralContainers']
+    .flatMap((key) => listAt(spec, key))
+    .flatMap((container) => listAt(container, 'volumeMounts'))
+    .filter((mount) => at(mount, 'readOnly') !== true)
+    .map((mount) => textAt(mount, 'name'));
+  return listAt(spec, 'volumes').flatMap((volume) => {
+    const name = textAt(volume, 'name');
+    if (!written.includes(name)) return [];
+    if (at(volume, 'ephemeral') !== undefined) return `${metadata.name}-${name}`;
+    return textAt(volume, 'persistentVolumeClaim.claimName') || [];
+  });
+}

@@ -1,0 +1,50 @@
+// `shoal preview open|close|list`.
+
+import { previewsPath } from '../../cluster/objects/records/previews.ts';
+import type { PreviewSummary } from '../../cluster/objects/records/previews.ts';
+import type { OutputFlag } from '../../sdk/output-option.ts';
+import { projectClient } from '../admin/deploy/client.ts';
+import { computer } from '../client/computer.ts';
+import { endpointOf } from '../client/kubeconfig.ts';
+import type { ClientFlags } from '../client/requests.ts';
+import { within } from '../client/waiting.ts';
+import { table } from './status.ts';
+
+/** Its pods get their grace periods, and one on a lost node takes minutes. */
+const closeMsMax = 10 * 60_000;
+
+const pathOf = (name: string): string => `${previewsPath}/${encodeURIComponent(name)}`;
+
+export async function open(name: string, flags: ClientFlags): Promise<void> {
+  const preview = await projectClient(endpointOf(flags)).request<PreviewSummary>('PUT', pathOf(name));
+  const end = preview.state === 'protected' ? "It is protected, and doesn't expire." : `It expires in about ${timeLeft(preview)}.`;
+  computer().console.log(`The preview ${name} is open. ${end} Deploy to it with \`shoal deploy -p ${name}\`.`);
+}
+
+/** Waits until it is gone, because it counts against the grant until then. */
+export async function close(name: string, flags: ClientFlags): Promise<void> {
+  const client = projectClient(endpointOf(flags));
+  const { isGone } = await client.request<{ isGone: boolean }>('DELETE', pathOf(name));
+  if (isGone) return computer().console.log(`There is no preview ${name}.`);
+  async function hasClosed(): Promise<boolean> {
+    const { items } = await client.request<{ items: PreviewSummary[] }>('GET', previewsPath);
+    return !items.some((each) => each.name === name && each.state === 'closing');
+  }
+  if (!(await within({ pollMs: 1_000, timeoutMs: closeMsMax }, hasClosed)))
+    throw new Error(`the preview ${name} is still closing; see \`kubectl describe namespace ${name}\``);
+  computer().console.log(`The preview ${name} is closed, and its data deleted.`);
+}
+
+export async function list(flags: ClientFlags & OutputFlag): Promise<void> {
+  const { items } = await projectClient(endpointOf(flags)).request<{ items: PreviewSummary[] }>('GET', previewsPath);
+  const { log } = computer().console;
+  if (flags.output === 'json') return log(JSON.stringify(items, null, 2));
+  const rows = items.map((each) => [each.name, each.holder, each.state, each.state === 'open' ? timeLeft(each) : '-']);
+  log(rows.length === 0 ? 'There are no previews.' : table(['NAME', 'HOLDER', 'STATE', 'EXPIRES IN'], rows));
+}
+
+function timeLeft({ leftMs }: PreviewSummary): string {
+  const minutes = Math.max(0, Math.round(leftMs / 60_000));
+  if (minutes < 120) return `${minutes}m`;
+  return minutes < 48 * 60 ? `${Math.round(minutes / 60)}h` : `${Math.round(minutes / 1_440)}d`;
+}

@@ -1,0 +1,96 @@
+// Previews, through the commands that a branch's workflow types.
+
+import { readFileSync } from 'node:fs';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { userNameOf } from '../../../cluster/objects/records/grants.ts';
+import { get, list } from '../../../cluster/state/query.ts';
+import { grantAccess } from '../../../runtime/admin/access.ts';
+import { composeFile, withShop } from './deployed-shop.ts';
+
+const web = (domain, more) => ({ image: 'shop/web:1', expose: ['80'], 'x-shoal': { domain }, ...more });
+const previewFile = (name, service = web(`web.${name}.pr.example.com`)) => ({ ...composeFile({ web: service }), name });
+
+async function withPreviews(play) {
+  await withShop(composeFile({ web: web('web.example.com') }), async (shop) => {
+    const { cluster } = shop;
+    const node = { apiVersion: 'v1', kind: 'Node', metadata: { name: 'peer-1' } };
+    await cluster.client.patch(node, { metadata: { annotations: { 'shoal.dev/lans': '10.0.0.0/24' } } });
+    const previews = { pattern: 'shop-pr-*', previewsMax: 2, domains: ['*.pr.example.com'], lifetimeMs: 600_000 };
+    await grantAccess(cluster.client, { name: 'ci', previews: { ...previews, storage: '3Gi' } }, 600_000);
+    async function asHolder(command) {
+      const { request } = cluster.world;
+      const impersonated = { 'impersonate-user': userNameOf('ci') };
+      cluster.world.request = (number, sent, ears) =>
+        request(number, { ...sent, headers: { ...sent.headers, ...impersonated } }, ears);
+      return command().finally(() => (cluster.world.request = request));
+    }
+    const holder = {
+      succeeds: (...args) => asHolder(() => shop.succeeds(...args)),
+      fails: (...args) => asHolder(() => shop.fails(...args)),
+    };
+    const namespaces = () =>
+      list(cluster.state(), 'core/namespaces')
+        .map(({ metadata }) => metadata.name)
+        .filter((name) => name.startsWith('shop'));
+    await play({ shop, holder, namespaces });
+  });
+}
+
+/** The `shoal` commands of the example, in their order there. */
+const [closeLine, openLine, deployLine] = [
+  ...readFileSync('examples/deploy/preview-workflow.yaml', 'utf8').matchAll(/^ +(?:exec )?shoal (.*)$/gm),
+].map(([, line]) => line.replaceAll('"$PREVIEW"', 'shop-pr-1'));
+
+test("the example workflow's commands open, update and close a preview, within its grant", () =>
+  withPreviews(async ({ shop, holder, namespaces }) => {
+    const file = previewFile('shop-pr-1');
+    assert.match(await holder.fails(deployLine, file), /shoal preview open/);
+    assert.match(await holder.succeeds(openLine), /expires in about 10m/);
+    assert.match(await holder.succeeds(deployLine, file), 'https://web.shop-pr-1.pr.example.com');
+    await holder.succeeds(openLine);
+    await holder.succeeds(deployLine, previewFile('shop-pr-1', { ...file.services.web, image: 'shop/web:2' }));
+
+    const large = { ...file, volumes: { data: { name: 'shop_data', 'x-shoal': { size: '4Gi' } } } };
+    const published = web([], { ports: [{ target: 80, published: '8080' }] });
+    for (const [wrong, pattern] of [
+      [previewFile('shop-pr-1', web('shop.example.com')), /fits \*.pr.example.com/],
+      [previewFile('shop-pr-1', published), /exceeded quota/],
+      [previewFile('shop-pr-1', { ...file.services.web, privileged: true }), /confined/],
+      [large, /exceeded quota/],
+    ])
+      assert.match(await holder.fails(deployLine, wrong), pattern);
+    assert.match(await holder.fails('deploy'), /no access to the namespace shop/);
+    assert.match(await holder.fails('compose -p shop env ls'), /no access to the namespace shop/);
+    assert.match(await holder.fails('preview open shop'), /covers only shop-pr-\*/);
+    assert.match(await holder.fails('preview close shop'), /not one of your previews/);
+    await holder.succeeds('preview open shop-pr-2');
+    assert.match(await holder.fails('preview open shop-pr-3'), /allows 2 at a time/);
+
+    assert.match(await holder.succeeds(closeLine), /is closed/);
+    assert.match(await holder.succeeds(closeLine), /There is no preview/);
+    assert.equal(namespaces(), ['shop', 'shop-pr-2']);
+    assert.is(shop.tagsOf('web'), '1');
+  }));
+
+test('a preview expires by the time that has passed, unless an administrator has protected it', () =>
+  withPreviews(async ({ shop, holder, namespaces }) => {
+    await shop.cluster.client.create({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'shop-pr-manual' } });
+    for (const name of ['shop-pr-1', 'shop-pr-2']) await holder.succeeds(`preview open ${name}`);
+    assert.match(await holder.succeeds('compose -p shop-pr-1 protect'), /only an administrator can change whether/);
+    assert.match(await shop.succeeds('compose -p shop-pr-2 protect'), /no longer expires/);
+    await holder.succeeds('compose -p shop-pr-2 unprotect --confirm shop-pr-2');
+    assert.match(await holder.fails('preview close shop-pr-2'), /an administrator has protected shop-pr-2/);
+    shop.cluster.advanceWallClocks(30 * 86_400_000);
+    await shop.sleep(400_000);
+    await holder.succeeds('preview open shop-pr-1');
+    assert.match(await shop.succeeds('preview list'), /shop-pr-1 +ci +open[^]*shop-pr-2 +ci +protected/);
+    await shop.sleep(230_000);
+    assert.equal(namespaces(), ['shop', 'shop-pr-2', 'shop-pr-manual']);
+
+    const closed = composeFile({ web: web('web.example.com') }, { closed: true });
+    assert.match(await shop.succeeds('deploy', closed), /web is unchanged/);
+    assert.ok(get(shop.cluster.state(), 'networking.k8s.io/networkpolicies/shop/db-closed'));
+  }));
+
+test.run();
