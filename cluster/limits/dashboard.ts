@@ -3,6 +3,8 @@
 export const dashboardLimits = {
   /** Entries in a peer's timeline: enough for 100 nodes to fail and return. */
   timelineEntriesMax: 500,
+  /** The deployments and rollbacks that it shows besides. */
+  releaseEntriesMax: 100,
   /** Objects of each kind in one overview. It is built in one turn of the event loop, and is about 1 MB at this size. */
   objectsMax: 5_000,
   /** The newest events of one object, and the characters of each message: more than anyone reads on a page. */

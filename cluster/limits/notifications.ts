@@ -28,4 +28,7 @@ export const notificationLimits = {
   textCharsMax: 3_500,
   messageCharsMax: 1_000,
   nameCharsMax: 63,
+  /** Any colleague can deploy, so messages about releases are this far apart, and name at most this many. */
+  releasePauseMs: 10_000,
+  releasesPerMessageMax: 10,
 } as const;

@@ -9,4 +9,6 @@ export const releaseLimits = {
   bytesMax: 256 * 1024,
   /** Of the reason why a release failed. */
   failureCharsMax: 300,
+  /** The ends of deployments and rollbacks that the timeline shows: a week of a busy project's. */
+  eventsMax: 50,
 } as const;

@@ -64,7 +64,7 @@ export interface ProjectDetails {
   readonly excludedClaims: readonly string[] | null;
 }
 
-export interface ReleaseView extends Pick<ReleaseSummary, 'number' | 'images' | 'migrations'> {
+export interface ReleaseView extends Pick<ReleaseSummary, 'number' | 'images' | 'migrations' | 'user' | 'commit'> {
   readonly status: ReleaseStatus;
   /** Why it failed, or ''. */
   readonly failure: string;
@@ -169,7 +169,11 @@ export interface TimelineEntry {
     | 'promoted'
     | 'demoted'
     | 'not-ready'
-    | 'ready';
+    | 'ready'
+    | 'release'
+    | 'release-failed';
+  /** What happened to a release, as a sentence. */
+  readonly text?: string;
   /** Empty if the entry is about the whole cluster. */
   readonly node: string;
   readonly term?: number;

@@ -21,6 +21,7 @@ import { ifPeerIsTooOld } from '../client/old-peers.ts';
 interface NotifyFlags extends ClientFlags {
   readonly heartbeat?: string;
   readonly name?: string;
+  readonly releases?: boolean;
   readonly test?: boolean;
   readonly off?: boolean;
 }
@@ -37,6 +38,8 @@ export function addNotify(program: Command): Command {
     .argument('[url]', 'the webhook; - reads it from standard input, and none removes it')
     .option('--heartbeat <url>', 'a URL that the leader gets every minute; also takes - and none')
     .option('--name <name>', 'what messages call this cluster')
+    .option('--releases', 'also send each deployment and rollback of a compose project')
+    .option('--no-releases', 'stop sending those')
     .option('--test', 'call the webhook and the heartbeat URL once')
     .option('--off', 'remove all of these settings')
     .action(notify);
@@ -71,7 +74,7 @@ async function notify(url: string | undefined, flags: NotifyFlags): Promise<void
 }
 
 /** The URLs are checked here, because the parser's errors would quote them. */
-async function changeOf(webhook: string | undefined, { heartbeat, name }: NotifyFlags): Promise<Partial<Settings>> {
+async function changeOf(webhook: string | undefined, { heartbeat, name, releases }: NotifyFlags): Promise<Partial<Settings>> {
   if (webhook === '-' && heartbeat === '-') throw new WrongCall('only one URL can come from standard input');
   if (name !== undefined && name.length > notificationLimits.nameCharsMax)
     throw new WrongCall(`--name may have at most ${notificationLimits.nameCharsMax} characters`);
@@ -79,6 +82,7 @@ async function changeOf(webhook: string | undefined, { heartbeat, name }: Notify
     ...(webhook !== undefined && { webhook: await urlOf('webhook', webhook) }),
     ...(heartbeat !== undefined && { heartbeat: await urlOf('heartbeat', heartbeat) }),
     ...(name !== undefined && { name }),
+    ...(releases !== undefined && { releases: String(releases) }),
   };
 }
 
@@ -108,11 +112,12 @@ async function test(client: RawClient, receiver: Receiver, settings: Settings, i
   console.log(receiver === 'webhook' ? 'The webhook accepted a test message.' : 'The heartbeat URL answered.');
 }
 
-function describe({ webhook, heartbeat }: Settings): string {
+function describe({ webhook, heartbeat, releases }: Settings): string {
   return [
     webhook === ''
       ? 'No webhook is set. Set one with `shoal notify URL`.'
       : `Problems that last ${notificationLimits.settleMs / 1000} s go to the webhook, and so does their end.`,
+    ...(webhook !== '' && releases === 'true' ? ['So do deployments and rollbacks.'] : []),
     heartbeat === ''
       ? 'No heartbeat is set, so nobody is told if the whole cluster is gone. Set one with --heartbeat URL.'
       : 'The leader calls the heartbeat URL every minute.',

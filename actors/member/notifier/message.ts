@@ -4,6 +4,9 @@ import { notificationLimits } from '../../../cluster/limits/notifications.ts';
 import { sitesCount, sitesHeadline } from '../../../cluster/protocol/sites.ts';
 import type { Site } from '../../../cluster/protocol/sites.ts';
 import type { Finding, Notice } from './changes.ts';
+import { describeReleaseEvent } from '../../../cluster/objects/records/projects/release-events.ts';
+import { rfc3339 } from '../../../cluster/objects/values/time.ts';
+import type { ReleaseNotice } from './releases.ts';
 
 const { messageCharsMax, problemsPerMessageMax, textCharsMax } = notificationLimits;
 const subjectsNamedMax = 3;
@@ -15,6 +18,8 @@ export interface Message {
   readonly problems: readonly Notice[];
   /** How many problems of a summary did not fit. */
   readonly omitted?: number;
+  /** Only in a message about deployments and rollbacks, which has no problems. */
+  readonly releases?: readonly ReleaseNotice[];
 }
 
 export interface Preamble {
@@ -56,6 +61,25 @@ export function messageOf(
   lines[0] = preamble.text + (lines[0] ?? '');
   const omitted = all.length - problems.length;
   return { text: textOf(cluster, lines), cluster, problems, ...(omitted > 0 && { omitted }) };
+}
+
+export function releasesMessage(cluster: string, notices: readonly ReleaseNotice[]): Message {
+  const short = (text: string | undefined): string | undefined => text && shortened(text, messageCharsMax);
+  const releases = notices
+    .slice(-notificationLimits.releasesPerMessageMax)
+    .map(({ namespace, at, kind, release, user, commit, failure }) => ({
+      namespace,
+      at: rfc3339(Date.parse(at)),
+      kind,
+      release,
+      ...(user !== undefined && { user: short(user) }),
+      ...(commit !== undefined && { commit: short(commit) }),
+      ...(failure !== undefined && { failure: short(failure) }),
+    }));
+  const lines = releases.map((notice) => `${describeReleaseEvent(notice.namespace, notice)}.`);
+  const heading = notices.length > 1 ? [`${notices.length} deployments and rollbacks have ended.`] : [];
+  const omitted = notices.length - releases.length;
+  return { text: textOf(cluster, [...heading, ...lines]), cluster, problems: [], releases, ...(omitted > 0 && { omitted }) };
 }
 
 export const testMessage = (cluster: string): Message => ({

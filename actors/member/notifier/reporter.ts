@@ -28,7 +28,8 @@ import type { Problem } from '../../peer/status.ts';
 import { createChannel } from './channel.ts';
 import { idOf, nextMessage, openAfter, pendingChanges } from './changes.ts';
 import type { Change, Sending } from './changes.ts';
-import { messageOf, sitesText } from './message.ts';
+import { messageOf, releasesMessage, sitesText } from './message.ts';
+import { releaseNews } from './releases.ts';
 import { afterAcceptance, afterRefusal, isOwnerUninformed, nextRetry, superseded } from './set-aside.ts';
 import { newlyDown, stillDown } from './sites.ts';
 
@@ -52,6 +53,7 @@ export function createReporter(services: PeerServices, term: Term, webhookGenera
   let recent: readonly Sending[] = [];
   let lastBeat = { url: '', atMs: 0 };
   let offeredAtMs = services.nowMs();
+  let announcedAtMs = -Infinity;
 
   function setFailure(receiver: Receiver, failure: string | null): void {
     sent = { ...sent, failures: { ...sent.failures, [receiver]: failure } };
@@ -115,6 +117,19 @@ export function createReporter(services: PeerServices, term: Term, webhookGenera
     sent = { ...sent, outbox: messageOf(name, [notice], problems, { text: sitesText(sites, 'count') }) };
   }
 
+  /** Comes after the problems, which never wait for it. A message that the webhook refuses is dropped. */
+  function announce({ name, releases }: NotifySettings): void {
+    if (releases !== 'true') {
+      const { announced: _, ...rest } = sent;
+      sent = rest;
+      return;
+    }
+    if (sent.outbox !== null || services.nowMs() - announcedAtMs < notificationLimits.releasePauseMs) return;
+    const { notices, announced } = releaseNews(services.state(), sent.announced);
+    sent = { ...sent, announced, outbox: notices.length === 0 ? null : releasesMessage(name, notices) };
+    if (notices.length > 0) announcedAtMs = services.nowMs();
+  }
+
   function beat(url: string): void {
     const atMs = services.nowMs();
     if (url === lastBeat.url && atMs - lastBeat.atMs < notificationLimits.heartbeatMs) return;
@@ -131,7 +146,10 @@ export function createReporter(services: PeerServices, term: Term, webhookGenera
       // A heartbeat promises that silence is good news, so there is none while a message waits.
       if (settings.heartbeat === '') setFailure('heartbeat', null);
       else if (sent.outbox === null && !isOwnerUninformed(sent)) beat(settings.heartbeat);
-      if (settings.webhook !== '') compose(settings.name, problems, sites);
+      if (settings.webhook !== '') {
+        compose(settings.name, problems, sites);
+        announce(settings);
+      }
       record(settings.webhook);
       deliver(settings.webhook);
     },

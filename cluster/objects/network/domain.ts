@@ -52,6 +52,8 @@ export interface DomainStatus {
   readonly namespaces: readonly string[];
   /** `Waiting` is for a certificate, and `Checking` for the first result since a change. */
   readonly state: 'Serving' | 'Checking' | 'Waiting' | 'Failing' | 'NotChecked';
+  /** Set if it is `Failing` only by a page that is watched by default. That only reports, so chores go by this state. */
+  readonly stateWithoutPage?: DomainStatus['state'];
   /** Whether it is meant to have a certificate. */
   readonly isSecure: boolean;
   /** It has no certificate, although its proxy and its backends are ready. Absent in releases before 0.9.0. */

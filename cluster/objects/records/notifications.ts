@@ -21,6 +21,8 @@ export type Receiver = (typeof receivers)[number];
 export interface NotifySettings extends Readonly<Record<Receiver | 'name', string>> {
   /** Changes with the webhook, so that a new one hears of the problems that the old one knew. */
   readonly webhookGeneration: number;
+  /** "true" if the webhook hears of deployments and rollbacks too. */
+  readonly releases?: string;
 }
 
 export const notifySettingsIn = memoize((secret: KubeObject): NotifySettings => {
@@ -28,7 +30,7 @@ export const notifySettingsIn = memoize((secret: KubeObject): NotifySettings => 
     new TextDecoder().decode(Uint8Array.from(atob(textAt(secret, `data.${key}`)), (c) => c.charCodeAt(0))).trim();
   const webhook = read('webhook');
   const name = read('name').slice(0, notificationLimits.nameCharsMax);
-  return { webhook, heartbeat: read('heartbeat'), name, webhookGeneration: hashText(secret.metadata.uid + webhook) };
+  return { webhook, heartbeat: read('heartbeat'), name, releases: read('releases'), webhookGeneration: hashText(secret.metadata.uid + webhook) };
 });
 
 /** Null unless it is an HTTP or HTTPS URL. */
@@ -63,6 +65,8 @@ export interface Sent {
   readonly outbox: { readonly problems: readonly Notice[] } | null;
   /** What the webhook has refused, oldest first. Absent in records of 0.4.0. */
   readonly setAside?: readonly Refused[];
+  /** By namespace uid, a hash of the last release event that went into a message. Absent unless those are asked for. */
+  readonly announced?: Readonly<Record<string, number>> | undefined;
   /** Why the last call to each receiver failed, or null. */
   readonly failures: Readonly<Record<Receiver, string | null>>;
 }

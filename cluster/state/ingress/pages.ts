@@ -19,6 +19,8 @@ import { resources } from '../../objects/objects.ts';
 import { releaseListIn, releasesRecordName } from '../../objects/records/projects/releases.ts';
 import { objectKey } from '../../ids.ts';
 import { memoize } from '../../memoize.ts';
+import { listAt } from '../../objects/fields.ts';
+import { releaseEventsOf } from '../projects/release-events.ts';
 
 export interface Page {
   readonly host: string;
@@ -36,6 +38,8 @@ export interface Page {
    * no such check.
    */
   readonly watch: string | null;
+  /** It is watched only because it worked at its deployment. Nobody asked for that, so nothing may act on the result. */
+  readonly isWatchedByDefault: boolean;
 }
 
 /** The page to check for a domain. Null unless `shoal deploy` has assigned the domain to a service. */
@@ -46,7 +50,12 @@ export function pageOf(state: State, { host, routes }: Domain): Page | null {
   const { [siteCheckAnnotation]: check = '', [siteFailedAnnotation]: failedAt = '' } = annotations;
   const path = isCheckPath(check) ? check : '/';
   const hasFailed = failedAt !== '' && check !== checkOff;
-  const isOnTrial = check !== checkOff && hostsOnTrial(state, namespace).includes(host);
+  const hosts = hostsOf(state, namespace);
+  const isOnTrial = check !== checkOff && hosts.onTrial.includes(host);
+  const isAskedFor = hasFailed || isOnTrial || isCheckPath(check);
+  const isWatchedByDefault = !isAskedFor && check !== checkOff && hosts.watched.includes(host);
+  // A result from before the last deployment or rollback says nothing about the page.
+  const version = isAskedFor ? failedAt : `${releaseEventsOf(state, namespace).at(-1)?.at}`;
   const backend = backendOf(state, namespace, route);
   return {
     host,
@@ -57,17 +66,26 @@ export function pageOf(state: State, { host, routes }: Domain): Page | null {
     ingress: route.ingress,
     isChecked: check !== checkOff,
     hasFailed,
-    watch: hasFailed || isOnTrial || isCheckPath(check) ? String(hashText(`${path} ${failedAt}`)) : null,
+    watch: isAskedFor || isWatchedByDefault ? String(hashText(`${path} ${version}`)) : null,
+    isWatchedByDefault,
   };
 }
 
-/** Those that worked before a deployment or rollback that hasn't finished. Its command may be gone. */
-function hostsOnTrial(state: State, namespace: string): readonly string[] {
-  const record = get(state, objectKey(resources.configMaps, namespace, releasesRecordName));
-  return record === null ? [] : workingHostsIn(record);
+interface Hosts {
+  /** Those that worked before a deployment or rollback that hasn't finished. Its command may be gone. */
+  readonly onTrial: readonly string[];
+  readonly watched: readonly unknown[];
 }
 
-const workingHostsIn = memoize((record: KubeObject) => releaseListIn(record)?.operation?.workingHosts ?? []);
+function hostsOf(state: State, namespace: string): Hosts {
+  const record = get(state, objectKey(resources.configMaps, namespace, releasesRecordName));
+  return record === null ? { onTrial: [], watched: [] } : hostsIn(record);
+}
+
+const hostsIn = memoize((record: KubeObject): Hosts => {
+  const all = releaseListIn(record);
+  return { onTrial: all?.operation?.workingHosts ?? [], watched: listAt(all, 'watchedHosts') };
+});
 
 /** The status of the error or the loop that the leader's periodic checks keep getting from the page, or null. */
 export function pageErrorOf(state: State, { host, watch }: Page): number | null {

@@ -107,7 +107,7 @@ async function readinessOf(site: Site, before?: Baseline | null): Promise<Applic
   for (const domain of domains) {
     const isStopped = reportsOutages && domain.state === 'Failing' && domain.outage === undefined;
     parts.set(`domain/${domain.host}`, {
-      ready: Number(domain.state === 'Serving'),
+      ready: Number((domain.stateWithoutPage ?? domain.state) === 'Serving'),
       wanted: Number(domain.state !== 'NotChecked' && !isStopped),
       needed: 1,
       lacksCertificate: domain.lacksCertificate === true,

@@ -16,6 +16,7 @@ import type { Origin } from './origin.ts';
 import { containersPath } from './translate/deployed.ts';
 import { runsIn } from './translate/workload.ts';
 import type { Unit } from './translate/workload.ts';
+import type { ReleaseEvent } from '../../../cluster/objects/records/projects/release-events.ts';
 
 export interface Release extends ReleaseSummary {
   /** Empty for an unfinished deployment of the command of 0.7.0, which didn't always record them. */
@@ -216,6 +217,28 @@ export function operationSucceeded(all: Releases, { units, inFile, now }: Succes
   return { ...next, operation: undefined, takenDown };
 }
 
+/** Records how the operation under way has ended. Call it before the operation is closed. */
+export function withEvent(all: Releases, event: Pick<ReleaseEvent, 'at' | 'user' | 'failure'>): Releases {
+  const { operation, events = [] } = all;
+  if (operation === undefined) return all;
+  const [success, failure] =
+    operation.kind === 'deploy' ? (['deployed', 'deployFailed'] as const) : (['rolledBack', 'rollbackFailed'] as const);
+  const added: ReleaseEvent = {
+    ...event,
+    kind: event.failure === undefined ? success : failure,
+    release: operation.target,
+    commit: releaseAt(all, operation.target)?.commit,
+    failure: event.failure?.slice(0, releaseLimits.failureCharsMax).toWellFormed(),
+  };
+  return { ...all, events: [...events, added].slice(-releaseLimits.eventsMax) };
+}
+
+/** `hosts` are all of the project's. One whose page wasn't checked stays as it was. */
+export function withWatchedHosts(all: Releases, hosts: readonly string[], works: ReadonlyMap<string, boolean>): Releases {
+  const watched = hosts.filter((host) => works.get(host) ?? all.watchedHosts?.includes(host));
+  return { ...all, watchedHosts: watched.length === 0 ? undefined : watched };
+}
+
 /** Records a change that `restart` has already made. An unfinished deployment stays what a rollback undoes. */
 export function amended(all: Releases, units: readonly Unit[], now: string, origin?: Origin): Releases {
   if (all.operation !== undefined || units.length === 0) return all;
@@ -310,6 +333,7 @@ export function dataRollbackCancelled(all: Releases, before: Releases): Releases
 export const projectRemoved = (all: Releases): Releases => ({
   releases: [],
   lastNumber: all.lastNumber,
+  ...(all.events && { events: all.events }),
   takenDown: deployedUnits(all),
 });
 

@@ -34,6 +34,8 @@ import {
   partSucceeded,
   rollbackBegun,
   settledUnits,
+  withEvent,
+  withWatchedHosts,
   withWorkingHosts,
 } from '../../admin/deploy/releases.ts';
 import type { Releases } from '../../admin/deploy/releases.ts';
@@ -71,6 +73,7 @@ import {
   takePlannedPoint,
 } from './restore-point.ts';
 import { cronJobsOf } from '../../admin/deploy/translate/schedules.ts';
+import { pageHostsOf } from '../../../cluster/objects/network/site.ts';
 
 export interface NextRelease extends Pick<Prepared, 'plan' | 'whole' | 'facts' | 'readImage' | 'choices'> {
   readonly store: ReleaseStore;
@@ -167,7 +170,8 @@ export async function release(client: Client, next: NextRelease, flags: DeployFl
     const own = candidates.filter((service) => reached.some(({ name }) => name === service));
     const earlierMigrations = before.operation?.migrated ?? [];
     const migrated = [...new Set([...earlierMigrations, ...own])];
-    if (ownsOperation) await store.save(operationFailed(store.get(), text.split('\n')[0] ?? '', migrated));
+    const reason = text.split('\n')[0] ?? '';
+    if (ownsOperation) await store.save(operationFailed(withEnd(next, store.get(), reason), reason, migrated));
     return { ...symptom, sites, watch, migrations: own, earlierMigrations, unfinished };
   }
 
@@ -179,11 +183,13 @@ export async function release(client: Client, next: NextRelease, flags: DeployFl
   await writeSchedules(client, next);
   // A rollback may have given its release other values, which are now the ones that last worked.
   const own = { units, inFile: isDeployment(next) ? inFile : undefined };
-  const succeeded = (): Releases => operationSucceeded(store.get(), { ...own, now: timeNow() });
+  const verdicts: SiteVerdict[] = [];
+  const succeeded = (): Releases =>
+    withWatchedPages(operationSucceeded(withEnd(next, store.get()), { ...own, now: timeNow() }), verdicts);
   if (!isForRun) {
     await resumeStopped(client, next, changes, flags);
     await clearUp(client, next, ownsOperation ? succeeded() : store.get(), flags);
-    const broken = await checkRunning(client, next, { sites, watch }, flags);
+    const broken = await checkRunning(client, next, { sites, watch, seen: verdicts }, flags);
     if (broken !== null) return fail(broken);
   }
   if (unfinished.length > 0)
@@ -196,6 +202,15 @@ export async function release(client: Client, next: NextRelease, flags: DeployFl
   if (next.rollbackTo !== undefined) computer().console.log(`Release ${next.rollbackTo} runs again.`);
   await store.save(succeeded());
   return null;
+}
+
+const withEnd = ({ facts }: NextRelease, all: Releases, failure?: string): Releases =>
+  withEvent(all, { at: timeNow(), user: shortUserName(facts.user), failure });
+
+function withWatchedPages(all: Releases, verdicts: readonly SiteVerdict[]): Releases {
+  const ingresses = currentUnits(all).flatMap(({ network }) => network.filter(({ kind }) => kind === 'Ingress'));
+  const hosts = (ingresses as KubeObject[]).filter(isChecked).flatMap(pageHostsOf);
+  return withWatchedHosts(all, hosts, new Map(verdicts.map(({ site, state }) => [site.host, state === 'answers'])));
 }
 
 async function askForPlan(
@@ -259,11 +274,12 @@ async function symptomOf(rollout: Failure, namespace: string, flags: DeployFlags
 async function checkRunning(
   client: Client,
   next: NextRelease,
-  { sites, watch }: Pick<ReleaseFailure, 'sites' | 'watch'>,
+  { sites, watch, seen }: Pick<ReleaseFailure, 'sites' | 'watch'> & { seen: SiteVerdict[] },
   flags: DeployFlags,
 ): Promise<Symptom | null> {
   const rollsBack = policyFor(next, flags) !== 'nothing';
   function onChecked(verdicts: readonly SiteVerdict[]): void {
+    seen.push(...verdicts);
     watch.noteVerdicts(verdicts);
     next.onSitesChecked?.(verdicts);
   }

@@ -21,11 +21,14 @@ import type {
   ProjectDetails,
   ProjectView,
   ReleaseView,
+  TimelineEntry,
 } from '../../../../cluster/protocol/dashboard.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import { pointRecordOf, pointSummaries } from '../../../../cluster/state/backups/restore-points.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { MayList } from './workloads.ts';
+import { describeReleaseEvent } from '../../../../cluster/objects/records/projects/release-events.ts';
+import { releaseEventsOf } from '../../../../cluster/state/projects/release-events.ts';
 
 /** The project names that Compose accepts. */
 const projectName = /^[a-z0-9][a-z0-9_-]{0,252}$/;
@@ -74,6 +77,23 @@ function isNameOf(namespace: string, name: string): boolean {
   return projectName.test(name) && (spelling === namespace || spelling.slice(0, stemLengthMax) === stem);
 }
 
+/** The ends of the deployments and rollbacks in the namespaces whose records the user may read. Oldest first. */
+export function releaseEntries(state: State, namespaces: readonly string[], mayList: MayList): TimelineEntry[] {
+  return namespaces
+    .filter((namespace) => releaseEventsOf(state, namespace).length > 0 && mayList(resources.configMaps, namespace))
+    .flatMap((namespace) =>
+      releaseEventsOf(state, namespace).map((event) => ({ namespace, event, atMs: Date.parse(event.at) })),
+    )
+    .sort((a, b) => a.atMs - b.atMs)
+    .slice(-dashboardLimits.releaseEntriesMax)
+    .map(({ namespace, event, atMs }) => ({
+      atMs,
+      kind: event.failure === undefined ? 'release' : 'release-failed',
+      node: '',
+      text: describeReleaseEvent(namespace, event),
+    }));
+}
+
 export function projectDetails(state: State, namespace: string, mayList: MayList): ProjectDetails {
   const maySeeRecords = mayList(resources.configMaps, namespace);
   const deployments = maySeeRecords ? deploymentsOf(recordOf(state, namespace)) : null;
@@ -109,6 +129,8 @@ function releasesOf(state: State, namespace: string): ReleaseView[] | null {
       number: release.number,
       status: statusOf(all, release),
       failure: release.failure ?? '',
+      user: release.user,
+      commit: release.commit,
       atMs: Date.parse(release.startedAt ?? release.deployedAt ?? '') || null,
       isRollbackTarget: release.number === rollbackTargetOf(all),
       images: release.images,

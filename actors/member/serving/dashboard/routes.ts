@@ -17,7 +17,7 @@ import {
   problemResponse,
 } from '../../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../../cluster/protocol/status.ts';
-import { get } from '../../../../cluster/state/query.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
 import type { Core } from '../../../core/core.ts';
 import { attempt } from '../../../core/supervisor.ts';
 import { nodeOf } from '../../status/nodes/member-nodes.ts';
@@ -28,7 +28,7 @@ import { serveMemory } from '../memory.ts';
 import { statusFor } from '../observers.ts';
 import { findRoute } from '../route.ts';
 import { nodesOf, serversOf } from './nodes.ts';
-import { projectsOf } from './projects.ts';
+import { projectsOf, releaseEntries } from './projects.ts';
 import { dashboardPrefix, dashboardRoutes, refusalByRoles } from './route-table.ts';
 import type { DashboardViews } from './route-table.ts';
 import type { UsageCache } from './usage.ts';
@@ -140,7 +140,7 @@ export function createDashboardRoutes(
           addresses: floatingIPs.filter(({ service }) => mayListAt(resources.services, service)),
           certificates: certificates.filter(({ secret }) => mayListAt(ingresses, secret)),
           domains,
-          timeline: sources.timeline(),
+          timeline: timelineFor(mayList),
         };
     return {
       peer,
@@ -155,6 +155,17 @@ export function createDashboardRoutes(
       workloads:
         knownRevision === String(state.revision) ? null : workloadsOf(state, namespace, mayList, core.failures),
     };
+  }
+
+  /** The peer's own entries keep their order, even if its clock has stepped back between them. */
+  function timelineFor(mayList: MayList): TimelineEntry[] {
+    const namespaces = list(core.state, resources.namespaces).map(({ metadata }) => metadata.name);
+    const releases = releaseEntries(core.state, namespaces, mayList);
+    const own = sources.timeline().flatMap((entry) => {
+      const later = releases.findIndex(({ atMs }) => atMs > entry.atMs);
+      return [...releases.splice(0, later < 0 ? releases.length : later), entry];
+    });
+    return [...own, ...releases];
   }
 
   /** Of the pod `namespace/name`; of the node `name` and its pods; or of all nodes. It takes the rights of `kubectl top`. */

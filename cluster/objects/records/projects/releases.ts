@@ -5,6 +5,7 @@ import { hashText } from '../../../random.ts';
 import { textAt } from '../../fields.ts';
 import type { KubeObject } from '../../types.ts';
 import { count, flag, having, listOf, oneOf, optional, text } from '../../values/shape.ts';
+import type { ReleaseEvent } from './release-events.ts';
 
 export const releasesRecordName = 'shoal-deploy.releases';
 
@@ -18,6 +19,10 @@ export interface ReleaseList<Release extends ReleaseSummary = ReleaseSummary> {
   /** The release that `current` replaced. */
   readonly previous?: number | undefined;
   readonly operation?: Operation | undefined;
+  /** Oldest first. Release 0.9.0 recorded neither these nor the next field, and readers must check both. */
+  readonly events?: readonly ReleaseEvent[] | undefined;
+  /** The hosts whose page worked when it was last deployed. The leader keeps requesting them. */
+  readonly watchedHosts?: readonly string[] | undefined;
 }
 
 export interface ReleaseSummary {

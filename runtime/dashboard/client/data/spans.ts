@@ -14,7 +14,7 @@ export function spansOf(entries: readonly TimelineEntry[], nowMs: number): Span[
   const spans: Span[] = [];
   const open = new Map<string, Span>();
   for (const { kind, node, atMs } of entries) {
-    if (['started', 'joined', 'promoted', 'demoted', 'recovered'].includes(kind)) continue;
+    if (['started', 'joined', 'promoted', 'demoted', 'recovered', 'release', 'release-failed'].includes(kind)) continue;
     const subject = subjectOf(kind, node);
     for (const each of kind === 'left' ? [subject, subjectOf('ready', node)] : [subject]) {
       const ended = open.get(each);

@@ -31,6 +31,8 @@ export function TimelinePage({ view: { cluster, peer, nowMs }, route }: PageProp
   const periodMs = Number(minutes) > 0 ? Number(minutes) * 60_000 : Infinity;
   const fromMs = Math.max(cluster.timeline[0]?.atMs ?? nowMs, nowMs - periodMs);
   const entries = cluster.timeline.filter(({ atMs }) => atMs >= fromMs);
+  // Releases go back further than the peer's memory.
+  const lanesFromMs = Math.max(fromMs, cluster.timeline.find(({ text }) => text === undefined)?.atMs ?? nowMs);
   const spans = spansOf(cluster.timeline, nowMs).filter(({ toMs }) => toMs >= fromMs);
   const picker = (
     <select aria-label="Period" value={minutes} onChange={(event) => setQuery({ minutes: event.currentTarget.value })}>
@@ -44,10 +46,10 @@ export function TimelinePage({ view: { cluster, peer, nowMs }, route }: PageProp
   return (
     <>
       <Heading title="Timeline" tools={picker}>
-        Elections, failures and recoveries, as {peer} saw them.
+        Deployments, and the elections, failures and recoveries that {peer} has seen since it started.
       </Heading>
       <Card title="Leaders and outages">
-        <Lanes spans={spans} fromMs={fromMs} nowMs={nowMs} />
+        <Lanes spans={spans} fromMs={lanesFromMs} nowMs={nowMs} />
       </Card>
       <Card title="Changes">
         {entries.length === 0 ? (

@@ -22,7 +22,7 @@ export function History({ entries, nowMs }: { entries: readonly TimelineEntry[];
   );
 }
 
-function describe({ kind, node, term, afterMs, cause }: TimelineEntry): [Tone, string] {
+function describe({ kind, node, term, afterMs, cause, text = '' }: TimelineEntry): [Tone, string] {
   const after = afterMs === undefined ? '' : ` after ${afterMs < 1000 ? `${afterMs} ms` : duration(afterMs)}`;
   switch (kind) {
     case 'started':
@@ -55,6 +55,10 @@ function describe({ kind, node, term, afterMs, cause }: TimelineEntry): [Tone, s
       return ['idle', `${node} became a voter`];
     case 'demoted':
       return ['idle', `${node} became a learner`];
+    case 'release':
+      return ['info', text];
+    case 'release-failed':
+      return ['bad', text];
     // A newer peer may know more kinds.
     default:
       return ['idle', `${node} ${String(kind)}`];

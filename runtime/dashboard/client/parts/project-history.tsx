@@ -66,7 +66,7 @@ function Releases({ project: { name }, details, view }: Props): VNode {
   return (
     <>
       <Table columns={['Release', 'Status', 'Deployed', 'Images', 'Point when left']}>
-        {releases.map(({ number, status, failure, atMs, isRollbackTarget, images, migrations, points }) => (
+        {releases.map(({ number, status, failure, atMs, isRollbackTarget, images, migrations, points, user, commit }) => (
           <tr key={number}>
             <td>{number}</td>
             <td>
@@ -77,7 +77,15 @@ function Releases({ project: { name }, details, view }: Props): VNode {
                 keepsCase={!isRollbackTarget}
               />
             </td>
-            <td>{atMs === null ? '–' : timeAndAge(atMs, view.nowMs)}</td>
+            <td>
+              {atMs === null ? '–' : timeAndAge(atMs, view.nowMs)}
+              {user !== undefined && (
+                <small class="cause">
+                  By {user}
+                  {commit !== undefined && `, from commit ${commit.slice(0, 8)}`}
+                </small>
+              )}
+            </td>
             <td class="wrap">
               <Lines lines={images.map(({ service, image }) => `${service}: ${shortImage(image)}`)} />
               {migrations.length > 0 && <small class="cause">May have migrated data: {migrations.join(', ')}</small>}
