@@ -100,6 +100,7 @@ export const parts = {
   pods: [
     folder('runtime', ...runtimeLayout),
     folder('kept-logs', files('[0-9a-f]{32}.(json|log|tmp)')),
+    folder('usage-history', trees('day-\\d+')),
     folder('pods', ...podsLayout),
     folder('attachments', attachmentEntry),
     folder('kubelet', ...ownKubeletLayout),

@@ -29,6 +29,7 @@ import { createCsi } from '../storage/csi.ts';
 import { createReplicatedStorage } from '../storage/replicated.ts';
 import { frontRecord } from '../storage/replicated/paths.ts';
 import { createVolumeTasks } from '../storage/tasks.ts';
+import { createUsageHistory } from '../storage/usage-history.ts';
 import { createVolumes } from '../storage/volumes.ts';
 import { prepareKubeletRoot } from './kubelet-root.ts';
 import { kubeletSettings } from './kubelet-settings.ts';
@@ -154,6 +155,12 @@ export async function openNodeHost({
     listensEverywhere: listensEverywhere(settings),
     deliver,
   });
+  const usageHistory = createUsageHistory({
+    dir: join(dir, 'usage-history'),
+    dial: (sandbox, port) => flows.open({ kind: 'dial', sandbox, port }),
+    deliver,
+    warn,
+  });
   return {
     settings,
     config: { ...nodeConfig(dir, settings, containers.version), kubelet },
@@ -164,6 +171,7 @@ export async function openNodeHost({
       dns,
       probes,
       pressure,
+      usageHistory,
       watchdog,
       replicatedStorage,
       csi,
@@ -190,7 +198,7 @@ export async function openNodeHost({
       watchdog.close();
       replicatedStorage.close();
       csi.close();
-      await Promise.all([traffic.close(), containers.close()]);
+      await Promise.all([traffic.close(), containers.close(), usageHistory.close()]);
       clock.close();
     },
   };

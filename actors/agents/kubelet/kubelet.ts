@@ -57,6 +57,7 @@ import type { KubeletFencing } from '../fencing/agent.ts';
 import { createDeviceManager } from './devices.ts';
 import type { DeviceManager } from './devices.ts';
 import { shuttingDownMessage } from '../../../cluster/objects/conditions.ts';
+import { createUsageSampler } from '../stats/history.ts';
 
 export interface Kubelet {
   /** Registers the Node and begins to run pods. On a stale state it only resumes pods, until `caughtUp`. */
@@ -119,6 +120,7 @@ export function createKubelet(
   const contexts = (): PodContext[] => [...pods.values()].map((actor) => actor.context());
   const usage = createUsageMeter(services, contexts, evictions.memory);
   const page = createStatsPages(services, { volumes, recorder, pods: contexts, rates: usage.measure, claimUses });
+  const sampler = createUsageSampler(services, { pods: contexts, claimUses });
   const startSeconds = newDistribution([0.5, 1, 2, 3, 4, 5, 6, 8, 10, 20, 30, 45, 60, 120, 300, 600, 1800, 3600]);
   const machine = startRoot(createKubeletMachine(ask), { id: 'kubelet', clock: services.clock });
   let up = true, health = '', adopted = false, stopped = false;
@@ -327,6 +329,7 @@ export function createKubelet(
   return {
     start() {
       outages.start();
+      sampler.start();
       evictions.start(registration.node());
       if (!isStale()) registration.start();
       machine.send({ type: 'start' });
@@ -369,6 +372,7 @@ export function createKubelet(
       stopped = true;
       machine.stop();
       usage.stop();
+      sampler.stop();
       evictions.stop();
       volumes.stop();
       registration.stop();

@@ -17,6 +17,8 @@ import { resourceMetrics } from './resource.ts';
 import { podStats } from './snapshot.ts';
 import type { Snapshot } from './snapshot.ts';
 import { summaryOf } from './summary.ts';
+import { historyPagePrefix } from '../../../cluster/protocol/usage-history.ts';
+import { historyPage } from './history.ts';
 
 /** Takes an HTTP status, and the page or an error message. */
 export type PageDone = (status: number, text: string) => void;
@@ -87,6 +89,7 @@ export function createStatsPages(services: PeerServices, parts: StatsParts): Sta
   }
 
   return (path, done) => {
+    if (path.startsWith(historyPagePrefix)) return historyPage(services, path, done);
     switch (path) {
       case '/metrics/cadvisor':
         return fromSnapshot(done, (snapshot) => metricsText(cadvisorMetrics(snapshot)));

@@ -152,6 +152,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     actors,
     timeline: replication.timeline.entries,
     usage: createUsageCache(core, pages),
+    pages,
     measure: usages.find,
     staleness: () => (reads.alone() || replication.progress.isLost() ? { staleMs: replication.ageMs() } : {}),
   });

@@ -22,6 +22,10 @@ export const ingressNames = {
   certificates: 'certificates',
 } as const;
 
+/** On its pod's loopback, Traefik tells its node how many requests each backend has had. */
+export const proxyCountersPort = 8977;
+export const proxyCountersFlag = '--metrics.prometheus.entrypoint=shoalcounters';
+
 /** The security context of the containers in that namespace. */
 export const unprivileged = {
   runAsUser: 65532,

@@ -5,7 +5,7 @@ import { handoverLimits } from '../../../cluster/limits/handover.ts';
 import type { AcmeSettings } from '../../../cluster/objects/network/acme.ts';
 import { refusalFlag } from '../../../cluster/objects/network/domain.ts';
 import { ingressRevision, ingressRevisionAnnotation } from '../../../cluster/objects/network/ingress-revision.ts';
-import { ingressNames, unprivileged } from '../../../cluster/objects/network/ingress.ts';
+import { ingressNames, proxyCountersFlag, proxyCountersPort, unprivileged } from '../../../cluster/objects/network/ingress.ts';
 import type { ObjectInput } from '../../../sdk/client.ts';
 
 export { traefikImage } from './images.ts';
@@ -119,6 +119,8 @@ export const quickPings = ['HTTP2_READ_IDLE_TIMEOUT_SECONDS', 'HTTP2_PING_TIMEOU
 /** Such a release would refuse the flag for encoded characters, and not start. */
 const isBefore364 = (image: string): boolean => /:v?3\.([0-5]|6\.[0-3])(?!\d)/.test(image);
 
+const countersArgs = [`--entrypoints.shoalcounters.address=127.0.0.1:${proxyCountersPort}`, proxyCountersFlag];
+
 /** The dial timeout flag that releases up to 0.6.0 set. */
 export const earlierDialTimeout = '--serverstransport.forwardingtimeouts.dialtimeout=5s';
 
@@ -152,6 +154,7 @@ export function ownArgs({ image, isDefault, acme }: Omit<ManifestOptions, 'extra
     // Without this, Traefik also serves the Ingresses that have no class.
     ...(isDefault ? [] : [`--providers.kubernetesingress.ingressclass=${name}`]),
     `--providers.file.directory=${routesPath}`,
+    ...countersArgs,
     // Keep ACME challenges working even if Traefik is configured to redirect all plain HTTP requests.
     ...(acme ? ['--entrypoints.web.allowacmebypass=true'] : []),
   ];
@@ -160,10 +163,12 @@ export function ownArgs({ image, isDefault, acme }: Omit<ManifestOptions, 'extra
 function container(options: ManifestOptions): object {
   const { image, extraArgs } = options;
   const httpGet = { path: '/ping', port: 'traefik' };
+  // Traefik has one such page, and the owner's Prometheus must keep it.
+  const hasOwnMetrics = extraArgs.some((arg) => arg.toLowerCase().startsWith('--metrics.prometheus'));
   return {
     name,
     image,
-    args: [...ownArgs(options), ...extraArgs],
+    args: [...ownArgs(options).filter((arg) => !hasOwnMetrics || !countersArgs.includes(arg)), ...extraArgs],
     volumeMounts: [{ name: 'routes', mountPath: routesPath, readOnly: true }],
     ports: Object.entries(ports).map(([entryPoint, containerPort]) => ({ name: entryPoint, containerPort })),
     env: quickPings,

@@ -25,6 +25,8 @@ export interface DashboardViews {
   overview(user: UserInfo, namespace: string, knownRevision: string): Overview;
   usage(user: UserInfo, namespace: string, name: string): UsageView;
   memory(namespace: string, respond: Respond): void;
+  projectHistory(namespace: string, period: string, mayList: MayList, respond: Respond): void;
+  nodeHistory(name: string, period: string, respond: Respond): void;
   podActors(namespace: string, name: string, respond: Respond): void;
   nodeLifecycle(name: string, respond: Respond): void;
   leaderActors(selectors: readonly string[], respond: Respond): void;
@@ -34,6 +36,7 @@ export interface DashboardViews {
 interface DashboardCall extends RouteParams {
   readonly kind: string;
   readonly revision: string;
+  readonly period: string;
   readonly user: UserInfo;
   readonly state: State;
   readonly views: DashboardViews;
@@ -105,6 +108,20 @@ export const dashboardRoutes: readonly Route<DashboardCall>[] = [
     callers: everyUser,
     summary: 'Returns the recent CPU and memory use of the nodes, or of one node or pod.',
     handle: ({ views, user, namespace, name, send }) => send(views.usage(user, namespace, name)),
+  },
+  {
+    method: 'GET',
+    path: `${dashboardPrefix}history`,
+    callers: whoMay('list', resources.pods, 'namespaced'),
+    summary: 'Returns the use of the project in `?namespace` over the `?period`: `hours`, `day` or `week`.',
+    handle: ({ views, namespace, period, mayList, respond }) => views.projectHistory(namespace, period, mayList, respond),
+  },
+  {
+    method: 'GET',
+    path: `${dashboardPrefix}node-history`,
+    callers: whoMay('get', resources.nodes, 'cluster'),
+    summary: 'Returns the use of the node `?name` over the `?period`.',
+    handle: ({ views, name, period, respond }) => views.nodeHistory(name, period, respond),
   },
   {
     method: 'GET',

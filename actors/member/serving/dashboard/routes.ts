@@ -34,12 +34,19 @@ import type { DashboardViews } from './route-table.ts';
 import type { UsageCache } from './usage.ts';
 import { workloadsOf } from './workloads.ts';
 import type { MayList } from './workloads.ts';
+import { storage } from '../../../../cluster/objects/kinds/storage.ts';
+import { isPeriod, nodeScope } from '../../../../cluster/protocol/usage-history.ts';
+import { namespaceUidOf, projectRunsOf } from '../../../../cluster/state/projects/project-runs.ts';
+import type { KubeletPages } from '../../../node-api/kubelet-pages.ts';
+import { gatherHistory, isOutage } from './history.ts';
+import type { HistoryQuery } from './history.ts';
 
 export interface DashboardSources {
   status(): PeerStatus;
   timeline(): readonly TimelineEntry[];
   readonly actors: Pick<ActorQueries, 'ask'>;
   readonly usage?: UsageCache;
+  readonly pages?: Pick<KubeletPages, 'get'>;
   readonly measure?: Usages['find'];
   staleness?(): Pick<Overview, 'staleMs'>;
 }
@@ -59,7 +66,7 @@ export function createDashboardRoutes(
     if (method !== 'GET') return respond(problemResponse(methodNotAllowed()));
     const query = parseQuery(text);
     if (isProblem(query)) return respond(problemResponse(query));
-    const { namespace = '', name = '', kind = '', revision = '' } = Object.fromEntries(query);
+    const { namespace = '', name = '', kind = '', revision = '', period = 'day' } = Object.fromEntries(query);
     if (namespace.includes('/') || name.includes('/')) {
       return respond(failure(400, 'BadRequest', 'a namespace or name may not contain "/"'));
     }
@@ -73,6 +80,7 @@ export function createDashboardRoutes(
       ...params,
       kind,
       revision,
+      period,
       user,
       state: core.state,
       views,
@@ -82,7 +90,7 @@ export function createDashboardRoutes(
     });
   }
 
-  const views: DashboardViews = { overview, usage, memory, podActors, nodeLifecycle, leaderActors, actorsOn };
+  const views: DashboardViews = { overview, usage, memory, projectHistory, nodeHistory, podActors, nodeLifecycle, leaderActors, actorsOn };
 
   function refused(user: UserInfo, verb: string, of: ResourceName, namespace: string, name = ''): Problem | null {
     return refusalByRoles(core.state, user, verb, of, { namespace, name });
@@ -191,6 +199,33 @@ export function createDashboardRoutes(
       nodes: readings.map(({ node }) => node),
       pods: name === '' ? [] : readings.flatMap(({ pods }) => pods).filter((pod) => may('list', 'pods', pod.namespace)),
     };
+  }
+
+  function projectHistory(namespace: string, period: string, mayList: MayList, respond: Respond): void {
+    const { state } = core;
+    const scope = namespaceUidOf(state, namespace);
+    if (scope === undefined) return respond(failure(404, 'NotFound', `namespaces "${namespace}" not found`));
+    const servers = peers().flatMap((peer) => ('witness' in peer && peer.witness ? [] : peer.name));
+    const hosts = projectRunsOf(state, namespace)?.nodes.map(({ name }) => name) ?? [];
+    const nodes = [...new Set([...hosts, ...servers])];
+    const outages = mayList(resources.nodes, '') ? sources.timeline().filter(isOutage) : [];
+    const marks = [...releaseEntries(state, [namespace], mayList), ...outages];
+    const maySee = (series: string): boolean => !series.startsWith('volume/') || mayList(storage.claims, namespace);
+    history({ scope, nodes, marks, maySee }, period, respond);
+  }
+
+  function nodeHistory(name: string, period: string, respond: Respond): void {
+    if (nodeOf(core.state, name) === null) return respond(failure(404, 'NotFound', `nodes "${name}" not found`));
+    const marks = sources.timeline().filter((entry) => isOutage(entry) && [name, ''].includes(entry.node));
+    history({ scope: nodeScope, nodes: [name], marks, maySee: () => true }, period, respond);
+  }
+
+  function history(query: Omit<HistoryQuery, 'period' | 'nowWallMs'>, period: string, respond: Respond): void {
+    if (!isPeriod(period)) return respond(failure(400, 'BadRequest', 'the period must be hours, day or week'));
+    if (sources.pages === undefined) return respond(unavailable('this peer measures no use'));
+    gatherHistory(sources.pages, { ...query, period, nowWallMs: core.ports.clock.wallMs() }, (answer) =>
+      respond(json(JSON.stringify(answer))),
+    );
   }
 
   function peers(): readonly (MemberStatus | WorkerStatus)[] {

@@ -8,6 +8,7 @@ import { usePoll } from '../data/poll.ts';
 import type { PageProps } from '../data/view.ts';
 import { Details } from '../parts/details.tsx';
 import { Events } from '../parts/events.tsx';
+import { Graphs } from '../parts/graphs.tsx';
 import { Facts, Heading, Status, Tabs } from '../parts/layout.tsx';
 import { Banner, Empty, Loaded, Prose } from '../parts/notices.tsx';
 import { PodTable } from '../parts/pods.tsx';
@@ -50,6 +51,7 @@ export function NodePage({ view, route }: PageProps): VNode {
       {facts && <Facts facts={facts} />}
       <Facts facts={nodeUsageFacts(node ? [node] : [], usage)} />
       <Tabs tabs={tabs} selected={route.query['tab']} />
+      <Graphs path="node-history" of={{ name }} route={route} />
     </>
   );
 }

@@ -9,6 +9,7 @@ import type { ShownProject } from '../data/projects.ts';
 import { href } from '../data/route.ts';
 import type { PageProps } from '../data/view.ts';
 import { Commands } from '../parts/commands.tsx';
+import { Graphs } from '../parts/graphs.tsx';
 import { Card, Heading, StatusWithCause, Table } from '../parts/layout.tsx';
 import { Empty, Loaded, NoneListed, Prose } from '../parts/notices.tsx';
 import { ProjectHistory } from '../parts/project-history.tsx';
@@ -55,6 +56,7 @@ function Project({ project, view, route }: PageProps & { project: ShownProject }
         <Addresses project={project} />
       </Card>
       <ProjectServices project={project} view={view} route={route} />
+      <Graphs path="history" of={{ namespace }} route={route} />
       <Card title="Volumes">
         {claims.length === 0 ? (
           <NoneListed title="No volumes" isFiltered={false} />

@@ -22,7 +22,7 @@ export function History({ entries, nowMs }: { entries: readonly TimelineEntry[];
   );
 }
 
-function describe({ kind, node, term, afterMs, cause, text = '' }: TimelineEntry): [Tone, string] {
+export function describe({ kind, node, term, afterMs, cause, text = '' }: TimelineEntry): [Tone, string] {
   const after = afterMs === undefined ? '' : ` after ${afterMs < 1000 ? `${afterMs} ms` : duration(afterMs)}`;
   switch (kind) {
     case 'started':
