@@ -16,6 +16,7 @@ import { awaitDomains, describeDomain } from '../../client/domains.ts';
 import { openClient } from '../../client/requests.ts';
 import type { ClientFlags } from '../../client/requests.ts';
 import { until } from '../../client/waiting.ts';
+import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
 
 const logLines = 20;
 /** The leader assigns an address within a second or two. */
@@ -73,8 +74,25 @@ async function detailsOf(flags: ClientFlags, pod: Pod, hasExited: boolean): Prom
     .at(-1);
   return [
     ...(warning === undefined ? [] : [stripVTControlCharacters(textAt(warning, 'message')).trim()]),
+    ...(pod.spec.nodeName ? [] : await claimWarnings(flags, pod)),
     ...(await lastLinesOf(flags, pod, laggardOf(pod)?.name ?? '')),
   ];
+}
+
+/** The scheduler says only that a claim has no volume. The reason, such as a lack of room, is an event of the claim. */
+async function claimWarnings(flags: ClientFlags, pod: Pod): Promise<string[]> {
+  const claims = claimNamesOf(pod);
+  if (claims.length === 0) return [];
+  const { items } = await openClient(flags).json<{ items: KubeObject[] }>(
+    'GET',
+    `/api/v1/namespaces/${pod.metadata.namespace}/events?fieldSelector=reason=ProvisioningFailed`,
+  );
+  const messages = new Map(
+    items
+      .sort((a, b) => textAt(a, 'lastTimestamp').localeCompare(textAt(b, 'lastTimestamp')))
+      .map((event) => [textAt(event, 'involvedObject.name'), stripVTControlCharacters(textAt(event, 'message'))]),
+  );
+  return claims.flatMap((name) => (messages.has(name) ? `The volume ${name} was not created: ${messages.get(name)}` : []));
 }
 
 export async function lastLinesOf(

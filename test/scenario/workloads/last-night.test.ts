@@ -93,4 +93,11 @@ test('a page that worked at its deployment is watched, and its failure is only r
     await shop.sleep(70_000);
   }));
 
+test("a deployment whose volume can't fit says why", () =>
+  withShop(composeFile({}), async (shop) => {
+    const file = composeFile({ web: { image: 'shop/web:1', volumes: [{ type: 'volume', source: 'big', target: '/big' }] } });
+    file.volumes.big = { name: 'shop_big', 'x-shoal': { class: 'replicated', size: '900Ti' } };
+    assert.match(await shop.fails('deploy --timeout 30s', file), /The volume big was not created: .*with 900Ti free/);
+  }));
+
 test.run();
