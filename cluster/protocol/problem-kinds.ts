@@ -468,7 +468,8 @@ export const problemKinds = {
     severity: 'warning',
     headline: "% can't replace its pods",
     rest: more.applications,
-    meaning: "A ResourceQuota demands limits or requests that a workload's pods lack, so it would refuse a replacement.",
+    meaning:
+      "A ResourceQuota demands limits or requests that a workload's pods lack, so it would refuse a replacement.",
     fix: 'Set them in the workload, or give the namespace a LimitRange with defaults.',
     page: 'operating/colleagues.md#confinement',
   },

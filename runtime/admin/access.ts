@@ -22,7 +22,13 @@ import { textAt } from '../../cluster/objects/fields.ts';
 import { internalAddress } from '../../cluster/objects/network/node-network.ts';
 import { ApiError } from '../../sdk/client.ts';
 import { levelSupports, neededLevel } from '../../cluster/features.ts';
-import { defaultPreviewTerms, previewHolderLabel, previewTermsAnnotation, previewTermsOf, termsError } from '../../cluster/objects/records/previews.ts';
+import {
+  defaultPreviewTerms,
+  previewHolderLabel,
+  previewTermsAnnotation,
+  previewTermsOf,
+  termsError,
+} from '../../cluster/objects/records/previews.ts';
 import type { PreviewTerms } from '../../cluster/objects/records/previews.ts';
 import { askDeployFacts } from './deploy/surroundings.ts';
 
@@ -116,9 +122,14 @@ export async function grantAccess(
 }
 
 /** Null for a grant of a role. One kubeconfig never has both, because a branch's workflow must not reach production. */
-function completedTerms({ name, previews }: GrantRequest, old: PreviewTerms | null, hasRole: boolean): PreviewTerms | null {
+function completedTerms(
+  { name, previews }: GrantRequest,
+  old: PreviewTerms | null,
+  hasRole: boolean,
+): PreviewTerms | null {
   if (previews === undefined && old === null) return null;
-  if (hasRole) throw new Error(`a grant is either for previews or for a role, and ${name} would have both; use two names`);
+  if (hasRole)
+    throw new Error(`a grant is either for previews or for a role, and ${name} would have both; use two names`);
   const terms = { pattern: '', ...defaultPreviewTerms, ...old, ...previews };
   const error = terms.pattern === '' ? "name the previews, as in --previews 'shop-pr-*'" : termsError(terms);
   if (error !== null) throw new Error(error);
@@ -236,18 +247,21 @@ export async function listAccess(client: Client): Promise<Person[]> {
     name: account.metadata.name,
     expiresAt: expiryOf(account),
     ...(ended.includes(account.metadata.name) && { hasEnded: true }),
-    rights: [...previewRightsOf(account), ...bindings
-      .filter(
-        ({ metadata, roleRef }) =>
-          metadata.labels?.[personLabel] === account.metadata.name && roleRef.name !== observer.metadata.name,
-      )
-      .map((binding) => {
-        const {
-          metadata: { namespace },
-          roleRef,
-        } = binding;
-        return `${roleRef.name} ${namespace ? `in ${namespace}` : 'everywhere'}${isUnconfinedGrant(binding) ? ' (unconfined)' : ''}`;
-      })],
+    rights: [
+      ...previewRightsOf(account),
+      ...bindings
+        .filter(
+          ({ metadata, roleRef }) =>
+            metadata.labels?.[personLabel] === account.metadata.name && roleRef.name !== observer.metadata.name,
+        )
+        .map((binding) => {
+          const {
+            metadata: { namespace },
+            roleRef,
+          } = binding;
+          return `${roleRef.name} ${namespace ? `in ${namespace}` : 'everywhere'}${isUnconfinedGrant(binding) ? ' (unconfined)' : ''}`;
+        }),
+    ],
   }));
 }
 

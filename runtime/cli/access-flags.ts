@@ -33,7 +33,11 @@ export function addAccessCommands(program: Command): readonly Command[] {
     .option('--preview-cpus <n>', "the sum of a preview's CPU limits (default: 4)")
     .option('--preview-memory <size>', "the sum of a preview's memory limits (default: 4Gi)")
     .option('--preview-storage <size>', "the sum of a preview's volumes (default: 10Gi)")
-    .option('--preview-lifetime <duration>', 'when a preview is deleted, counted from its opening (default: 7d)', duration)
+    .option(
+      '--preview-lifetime <duration>',
+      'when a preview is deleted, counted from its opening (default: 7d)',
+      duration,
+    )
     .addOption(
       new Option('--ttl <duration>', 'how long the kubeconfig lasts')
         .argParser(duration)

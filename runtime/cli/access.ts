@@ -68,7 +68,11 @@ export async function grant(name: string, flags: GrantFlags): Promise<void> {
       label: entry.name.replace(/^shoal\/?/, ''),
     })),
   };
-  const { role, namespaces, token, expiresAt, notes, previews } = await grantAccess(clientFor(flags), request, flags.ttl);
+  const { role, namespaces, token, expiresAt, notes, previews } = await grantAccess(
+    clientFor(flags),
+    request,
+    flags.ttl,
+  );
 
   const text = kubeconfigFor({ name, role, namespaces }, token, clusters);
   if (output === '-') process.stdout.write(text);

@@ -74,7 +74,10 @@ async function notify(url: string | undefined, flags: NotifyFlags): Promise<void
 }
 
 /** The URLs are checked here, because the parser's errors would quote them. */
-async function changeOf(webhook: string | undefined, { heartbeat, name, releases }: NotifyFlags): Promise<Partial<Settings>> {
+async function changeOf(
+  webhook: string | undefined,
+  { heartbeat, name, releases }: NotifyFlags,
+): Promise<Partial<Settings>> {
   if (webhook === '-' && heartbeat === '-') throw new WrongCall('only one URL can come from standard input');
   if (name !== undefined && name.length > notificationLimits.nameCharsMax)
     throw new WrongCall(`--name may have at most ${notificationLimits.nameCharsMax} characters`);

@@ -17,7 +17,10 @@ const pathOf = (name: string): string => `${previewsPath}/${encodeURIComponent(n
 
 export async function open(name: string, flags: ClientFlags): Promise<void> {
   const preview = await projectClient(endpointOf(flags)).request<PreviewSummary>('PUT', pathOf(name));
-  const end = preview.state === 'protected' ? "It is protected, and doesn't expire." : `It expires in about ${timeLeft(preview)}.`;
+  const end =
+    preview.state === 'protected'
+      ? "It is protected, and doesn't expire."
+      : `It expires in about ${timeLeft(preview)}.`;
   computer().console.log(`The preview ${name} is open. ${end} Deploy to it with \`shoal deploy -p ${name}\`.`);
 }
 

@@ -80,7 +80,13 @@ export function createUsageSampler(
     for (const { namespace, name, usedBytes, capacityBytes } of parts.claimUses())
       add(namespace, `volume/${name}`, { diskBytes: usedBytes, diskLimitBytes: capacityBytes });
     const observedMs = Math.round(now.nowMs - before.nowMs);
-    port?.record({ atMs: Math.floor(now.wallMs), observedMs, scopes, proxies: proxiesAmong(parts.pods()), sites: sitesIn(state) });
+    port?.record({
+      atMs: Math.floor(now.wallMs),
+      observedMs,
+      scopes,
+      proxies: proxiesAmong(parts.pods()),
+      sites: sitesIn(state),
+    });
   }
 
   return {
@@ -94,10 +100,15 @@ export function createUsageSampler(
   };
 }
 
-export function historyPage({ host, wallMs }: PeerServices, path: string, done: (status: number, text: string) => void): void {
+export function historyPage(
+  { host, wallMs }: PeerServices,
+  path: string,
+  done: (status: number, text: string) => void,
+): void {
   const [scope = '', period = ''] = path.slice(historyPagePrefix.length).split('/');
   const port = host?.ports.usageHistory;
-  if (host === undefined || port === undefined || !isPeriod(period)) return done(404, 'this node keeps no such samples');
+  if (host === undefined || port === undefined || !isPeriod(period))
+    return done(404, 'this node keeps no such samples');
   const op = host.expect('usageHistory', readMs, (text) =>
     text === null ? done(503, "this node's samples can't be read now") : done(200, text),
   );
@@ -153,7 +164,11 @@ const statusesOf = (pods: readonly Pod[]): { pod: Pod; status: ContainerStatus; 
     // A pod that is being replaced may exit with any code.
     .filter(({ metadata }) => metadata.deletionTimestamp === undefined)
     .flatMap((pod) =>
-      (pod.status?.containerStatuses ?? []).map((status) => ({ pod, status, key: `${pod.metadata.uid}/${status.name}` })),
+      (pod.status?.containerStatuses ?? []).map((status) => ({
+        pod,
+        status,
+        key: `${pod.metadata.uid}/${status.name}`,
+      })),
     );
 
 const endCountsOf = (pods: readonly Pod[]): Map<string, number> =>
@@ -164,7 +179,10 @@ function addEnds(add: Add, pods: readonly Pod[], before: Counts): void {
     const series = seriesOf(pod, status.name);
     const restarts = endsOf(pod, status) - (before.ends.get(key) ?? 0);
     if (series !== undefined && restarts > 0)
-      add(pod.metadata.namespace, series, { restarts, cause: causeOf(pod, status).slice(0, causeCharsMax).toWellFormed() });
+      add(pod.metadata.namespace, series, {
+        restarts,
+        cause: causeOf(pod, status).slice(0, causeCharsMax).toWellFormed(),
+      });
   }
 }
 
@@ -178,7 +196,8 @@ function causeOf({ status }: Pod, { state, lastState }: ContainerStatus): string
 function proxiesAmong(pods: readonly PodContext[]): string[] {
   return pods.flatMap((facts) => {
     const { metadata, spec } = facts.pod;
-    const counts = metadata.namespace === ingressNames.namespace && spec.containers[0]?.args?.includes(proxyCountersFlag);
+    const counts =
+      metadata.namespace === ingressNames.namespace && spec.containers[0]?.args?.includes(proxyCountersFlag);
     const isRunning = facts.containers.some(({ fact }) => fact.state === 'running');
     return counts && isRunning ? (currentSandbox(facts)?.fact.id ?? []) : [];
   });

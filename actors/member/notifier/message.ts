@@ -79,7 +79,13 @@ export function releasesMessage(cluster: string, notices: readonly ReleaseNotice
   const lines = releases.map((notice) => `${describeReleaseEvent(notice.namespace, notice)}.`);
   const heading = notices.length > 1 ? [`${notices.length} deployments and rollbacks have ended.`] : [];
   const omitted = notices.length - releases.length;
-  return { text: textOf(cluster, [...heading, ...lines]), cluster, problems: [], releases, ...(omitted > 0 && { omitted }) };
+  return {
+    text: textOf(cluster, [...heading, ...lines]),
+    cluster,
+    problems: [],
+    releases,
+    ...(omitted > 0 && { omitted }),
+  };
 }
 
 export const testMessage = (cluster: string): Message => ({

@@ -28,7 +28,12 @@ const privateRanges = ['10.0.0.0/8', '100.64.0.0/10', '169.254.0.0/16', '172.16.
 const rbac = 'rbac.authorization.k8s.io';
 
 /** The Namespace comes first. They skip the API, so they spell out its defaults. */
-export function previewObjects(state: State, name: string, holder: string, terms: PreviewTerms): [ResourceName, Draft][] {
+export function previewObjects(
+  state: State,
+  name: string,
+  holder: string,
+  terms: PreviewTerms,
+): [ResourceName, Draft][] {
   const { domains, storage, lifetimeMs } = terms;
   const preview: Preview = { name, holder, domains, storage, lifetimeMs, ageMs: 0 };
   const labels = {

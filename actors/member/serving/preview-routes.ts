@@ -37,7 +37,10 @@ interface Holder {
   readonly terms: PreviewTerms;
 }
 
-const callers = usersWho('Whoever has a grant for previews', ({ state, request }) => holderOf(state, request.user) !== null);
+const callers = usersWho(
+  'Whoever has a grant for previews',
+  ({ state, request }) => holderOf(state, request.user) !== null,
+);
 
 export const previewRoutes: readonly Route[] = [
   {
@@ -46,7 +49,11 @@ export const previewRoutes: readonly Route[] = [
     callers,
     summary: "Lists the caller's previews, or all for an administrator.",
     handle: reading(({ core: { state }, request }) =>
-      json({ items: previewNamespaces(state).filter((each) => mayManage(state, request.user, each)).flatMap(summaryOf) }),
+      json({
+        items: previewNamespaces(state)
+          .filter((each) => mayManage(state, request.user, each))
+          .flatMap(summaryOf),
+      }),
     ),
   },
   {
@@ -92,7 +99,8 @@ const conflict = (message: string): Decision => ({ response: failure(409, 'Confl
 
 function open(state: State, { request, params: { name }, birth }: RouteCall): Decision {
   const holder = holderOf(state, request.user);
-  if (holder === null) return forbidden('a preview is opened with the kubeconfig of `shoal access grant NAME --previews PATTERN`');
+  if (holder === null)
+    return forbidden('a preview is opened with the kubeconfig of `shoal access grant NAME --previews PATTERN`');
   const { terms, account } = holder;
   if (!matchesPattern(terms, name))
     return forbidden(`your grant covers only ${terms.pattern}, in up to 48 lowercase letters, digits and dashes`);
@@ -135,7 +143,8 @@ function reopen(state: State, namespace: KubeObject, holder: Holder, birth: Rout
 function obstacleIn(state: State): string | null {
   if (!supports(state, 'previews')) return `previews need ${neededLevel('previews')}`;
   const open = list<Node>(state, resources.nodes).find(
-    (node) => !isWitnessNode(node) && node.status?.nodeInfo !== undefined && !lacksEngine(node) && lansOf(node) === null,
+    (node) =>
+      !isWitnessNode(node) && node.status?.nodeInfo !== undefined && !lacksEngine(node) && lansOf(node) === null,
   );
   return open === undefined
     ? null
@@ -147,7 +156,9 @@ function close(state: State, { request, params: { name }, birth }: RouteCall): D
   if (namespace === null) return { response: json({ isGone: true }) };
   if (!mayManage(state, request.user, namespace)) return forbidden(`the namespace ${name} is not one of your previews`);
   if (isKeptPreview(namespace) && !isDeleting(namespace))
-    return forbidden(`an administrator has protected ${name}, and can end that with \`shoal compose -p ${name} unprotect\``);
+    return forbidden(
+      `an administrator has protected ${name}, and can end that with \`shoal compose -p ${name} unprotect\``,
+    );
   const op = deletion(resources.namespaces, namespace, birth());
   return { ops: op === null ? [] : [op], response: json({ isGone: false }) };
 }

@@ -22,7 +22,12 @@ export const siteRoutes: readonly Route[] = [
     callers: whoMayList('services'),
     summary: 'Returns what a deployment needs to know about the cluster, such as its feature level.',
     handle: reading(({ core, params, request }) =>
-      json({ ...deployFactsOf(core.state, params.namespace), user: request.user?.name, podRanges: podRangeTextsOf(core.state), scheduleHold: scheduleHold(core.state, params.namespace) ?? undefined }),
+      json({
+        ...deployFactsOf(core.state, params.namespace),
+        user: request.user?.name,
+        podRanges: podRangeTextsOf(core.state),
+        scheduleHold: scheduleHold(core.state, params.namespace) ?? undefined,
+      }),
     ),
   },
   {

@@ -26,7 +26,8 @@ export function checkPreview(write: Admission): Problem | null {
   const preview = previewOf(namespace);
   if (preview === null || route.subresource === 'status') return null;
   const isClosing = namespace?.metadata.deletionTimestamp !== undefined;
-  const refusal = route.resourceName === networkPolicies ? boundaryRefusal(write, isClosing) : refusalOf(write, preview);
+  const refusal =
+    route.resourceName === networkPolicies ? boundaryRefusal(write, isClosing) : refusalOf(write, preview);
   return refusal === null ? null : denied(write, `${preview.name} is a preview, so ${refusal}`);
 }
 
@@ -60,7 +61,9 @@ function boundaryRefusal(write: Admission, isClosing: boolean): string | null {
   const isBoundary = [write.object, write.old].some((policy) => policy !== null && boundaryOf(policy) === 'preview');
   // The namespace's controller deletes it once the pods are gone.
   const isEmptied = isClosing && list(write.writing.state, resources.pods, write.writing.route.namespace).length === 0;
-  return isBoundary && !isEmptied && !mayChangeNamespace(write) ? 'only an administrator can change its boundary' : null;
+  return isBoundary && !isEmptied && !mayChangeNamespace(write)
+    ? 'only an administrator can change its boundary'
+    : null;
 }
 
 function hostRefusal({ writing: { state }, old }: Admission, ingress: KubeObject, preview: Preview): string | null {

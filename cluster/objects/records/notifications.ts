@@ -30,7 +30,13 @@ export const notifySettingsIn = memoize((secret: KubeObject): NotifySettings => 
     new TextDecoder().decode(Uint8Array.from(atob(textAt(secret, `data.${key}`)), (c) => c.charCodeAt(0))).trim();
   const webhook = read('webhook');
   const name = read('name').slice(0, notificationLimits.nameCharsMax);
-  return { webhook, heartbeat: read('heartbeat'), name, releases: read('releases'), webhookGeneration: hashText(secret.metadata.uid + webhook) };
+  return {
+    webhook,
+    heartbeat: read('heartbeat'),
+    name,
+    releases: read('releases'),
+    webhookGeneration: hashText(secret.metadata.uid + webhook),
+  };
 });
 
 /** Null unless it is an HTTP or HTTPS URL. */

@@ -66,7 +66,15 @@ export const allowsHost = ({ domains }: Pick<Preview, 'domains'>, host: string):
   !host.includes('*') && domains.some((domain) => host.endsWith(domain.slice(1)));
 
 /** What is wrong with the terms, or null. */
-export function termsError({ pattern, previewsMax, domains, cpus, memory, storage, lifetimeMs }: PreviewTerms): string | null {
+export function termsError({
+  pattern,
+  previewsMax,
+  domains,
+  cpus,
+  memory,
+  storage,
+  lifetimeMs,
+}: PreviewTerms): string | null {
   if (!/^[a-z][a-z\d-]{0,38}-\*$/.test(pattern)) return `expected a pattern such as 'shop-pr-*', not "${pattern}"`;
   if (/^(kube|shoal)-/.test(pattern)) return "names that start with kube- or shoal- are the cluster's own";
   const domain = domains.find((each) => !/^\*\..+\./.test(each) || nameError(each.slice(2), 'subdomain') !== null);

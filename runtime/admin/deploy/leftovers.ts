@@ -32,7 +32,11 @@ export function leftoversOf(plan: Plan, installed: readonly KubeObject[], users:
 }
 
 /** A schedule belongs to its release, so it goes even if its service has left the file and stays. */
-export function outdatedSchedules(plan: Plan, cronJobs: readonly KubeObject[], inFile: readonly string[]): KubeObject[] {
+export function outdatedSchedules(
+  plan: Plan,
+  cronJobs: readonly KubeObject[],
+  inFile: readonly string[],
+): KubeObject[] {
   const wanted = objectsOf(plan);
   return cronJobs.filter((cronJob) => {
     const service = serviceOf(cronJob);

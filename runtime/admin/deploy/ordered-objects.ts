@@ -17,7 +17,12 @@ import { cronJobsOf } from './translate/schedules.ts';
 
 export function orderedObjectsOf(plan: Plan): Manifest[] {
   const exports = plan.claims.flatMap((claim) => exportOf(plan, claim) ?? []);
-  return [namespaceOf(plan), ...exports, ...plan.claims, ...plan.units.flatMap((unit) => [...objectsOfUnit(unit, plan), ...cronJobsOf(unit)])];
+  return [
+    namespaceOf(plan),
+    ...exports,
+    ...plan.claims,
+    ...plan.units.flatMap((unit) => [...objectsOfUnit(unit, plan), ...cronJobsOf(unit)]),
+  ];
 }
 
 function objectsOfUnit({ secrets, network, workload, seed, after }: Unit, { units }: Plan): Manifest[] {

@@ -149,7 +149,10 @@ export async function prepare(client: Client, request: Request, draft: Draft): P
 function askedPart(whole: Plan, { services, oneOff }: Request): Plan {
   const plan = partOf(whole, services),
     label = oneOff && objectName(oneOff);
-  return { ...plan, units: plan.units.map((unit) => (unit.name === label ? { ...unit, network: [], schedules: undefined } : unit)) };
+  return {
+    ...plan,
+    units: plan.units.map((unit) => (unit.name === label ? { ...unit, network: [], schedules: undefined } : unit)),
+  };
 }
 
 export const partOf = (plan: Plan, services: readonly string[]): Plan =>

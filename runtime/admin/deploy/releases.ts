@@ -234,7 +234,11 @@ export function withEvent(all: Releases, event: Pick<ReleaseEvent, 'at' | 'user'
 }
 
 /** `hosts` are all of the project's. One whose page wasn't checked stays as it was. */
-export function withWatchedHosts(all: Releases, hosts: readonly string[], works: ReadonlyMap<string, boolean>): Releases {
+export function withWatchedHosts(
+  all: Releases,
+  hosts: readonly string[],
+  works: ReadonlyMap<string, boolean>,
+): Releases {
   const watched = hosts.filter((host) => works.get(host) ?? all.watchedHosts?.includes(host));
   return { ...all, watchedHosts: watched.length === 0 ? undefined : watched };
 }
@@ -378,7 +382,12 @@ export const changed = (all: Releases, number: number | undefined, fields: Parti
 
 export function isSame(a: readonly Unit[], b: readonly Unit[]): boolean {
   const objectsIn = (units: readonly Unit[]): unknown =>
-    Object.fromEntries(units.map(({ workload, network, schedules = [] }) => [workload.metadata.name, [workload['spec'], network, schedules]]));
+    Object.fromEntries(
+      units.map(({ workload, network, schedules = [] }) => [
+        workload.metadata.name,
+        [workload['spec'], network, schedules],
+      ]),
+    );
   return sameContent(objectsIn(a), objectsIn(b));
 }
 

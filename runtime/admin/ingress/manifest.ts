@@ -5,7 +5,12 @@ import { handoverLimits } from '../../../cluster/limits/handover.ts';
 import type { AcmeSettings } from '../../../cluster/objects/network/acme.ts';
 import { refusalFlag } from '../../../cluster/objects/network/domain.ts';
 import { ingressRevision, ingressRevisionAnnotation } from '../../../cluster/objects/network/ingress-revision.ts';
-import { ingressNames, proxyCountersFlag, proxyCountersPort, unprivileged } from '../../../cluster/objects/network/ingress.ts';
+import {
+  ingressNames,
+  proxyCountersFlag,
+  proxyCountersPort,
+  unprivileged,
+} from '../../../cluster/objects/network/ingress.ts';
 import type { ObjectInput } from '../../../sdk/client.ts';
 
 export { traefikImage } from './images.ts';

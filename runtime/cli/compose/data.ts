@@ -313,7 +313,8 @@ async function moving(
       );
       if (isWhole) await resume();
       if (isWhole || verb === 'export' || error instanceof WrongCall) throw error;
-      const stopped = (isPaused && users.length > 0) || suspended.length > 0 ? `, and then \`shoal compose start\`` : '';
+      const stopped =
+        (isPaused && users.length > 0) || suspended.length > 0 ? `, and then \`shoal compose start\`` : '';
       throw new Error(`${messageOf(error)}\nThe import is not finished. Run this command again${stopped}.`);
     }
     await resume();

@@ -105,7 +105,8 @@ function obstacleOf(pod: Pod | undefined): string | null {
 
 function failureOf(job: Job, pod: Pod | undefined): string {
   const end = endOf(job);
-  if (textAt(end, 'reason') === 'DeadlineExceeded') return `stopped at its timeout of ${job.spec.activeDeadlineSeconds} s`;
+  if (textAt(end, 'reason') === 'DeadlineExceeded')
+    return `stopped at its timeout of ${job.spec.activeDeadlineSeconds} s`;
   const exit = pod && terminationOf(pod);
   if (!exit) return textAt(end, 'message');
   return exit.reason === 'OOMKilled' ? 'out of memory' : `exit code ${exit.exitCode}`;
@@ -139,7 +140,8 @@ function overview(all: readonly Listed[]): string {
 
 function details(schedule: Listed): string {
   const rows = schedule.runs.map((run) => [run.name, run.startedAt, run.endedAt ?? '-', outcomeOf(run)]);
-  const runs = rows.length === 0 ? `${schedule.name} has not run yet.` : table(['RUN', 'STARTED', 'ENDED', 'OUTCOME'], rows);
+  const runs =
+    rows.length === 0 ? `${schedule.name} has not run yet.` : table(['RUN', 'STARTED', 'ENDED', 'OUTCOME'], rows);
   return [runs, ...holdLines(schedule)].join('\n');
 }
 
@@ -148,7 +150,10 @@ async function outputOf(job: Job, pod: Pod | undefined, flags: ProjectFlags): Pr
   if (pod === undefined) return `\n${name} has no pod, and so no log.`;
   const { namespace, pod: podName, container } = containerOf(pod);
   const query = `container=${container}&tailLines=${logLinesMax}&limitBytes=${logBytesMax}`;
-  const { status, body } = await openClient(flags).send('GET', `/api/v1/namespaces/${namespace}/pods/${podName}/log?${query}`);
+  const { status, body } = await openClient(flags).send(
+    'GET',
+    `/api/v1/namespaces/${namespace}/pods/${podName}/log?${query}`,
+  );
   if (status !== 200) return `\nThe log of ${name} can't be read now; see \`kubectl -n ${namespace} logs ${podName}\`.`;
   return `\nOutput of ${name}:\n${stripVTControlCharacters(body).trimEnd() || '(none)'}`;
 }

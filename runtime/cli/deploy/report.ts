@@ -92,7 +92,9 @@ async function claimWarnings(flags: ClientFlags, pod: Pod): Promise<string[]> {
       .sort((a, b) => textAt(a, 'lastTimestamp').localeCompare(textAt(b, 'lastTimestamp')))
       .map((event) => [textAt(event, 'involvedObject.name'), stripVTControlCharacters(textAt(event, 'message'))]),
   );
-  return claims.flatMap((name) => (messages.has(name) ? `The volume ${name} was not created: ${messages.get(name)}` : []));
+  return claims.flatMap((name) =>
+    messages.has(name) ? `The volume ${name} was not created: ${messages.get(name)}` : [],
+  );
 }
 
 export async function lastLinesOf(

@@ -54,7 +54,13 @@ export function openSampleFiles(dir: string): SampleFiles {
       for (let day = dayOf(fromMs); day <= dayOf(toMs) && isScope(scope); day++) {
         const text = await readFile(join(folderOf(day), `${scope}.jsonl`), 'utf8').catch(emptyIfMissing);
         const ofDay = text.split('\n').flatMap(decode);
-        points.push(...merged(ofDay.filter(({ atMs }) => atMs >= fromMs), stepMs, 'one node'));
+        points.push(
+          ...merged(
+            ofDay.filter(({ atMs }) => atMs >= fromMs),
+            stepMs,
+            'one node',
+          ),
+        );
       }
       return points;
     },
@@ -89,6 +95,8 @@ function decode(line: string): Point[] {
 }
 
 function sampleOf([cause, ...numbers]: Row): Sample {
-  const measured = measures.map((name, index) => [name, numbers[index]]).filter(([, value]) => typeof value === 'number');
+  const measured = measures
+    .map((name, index) => [name, numbers[index]])
+    .filter(([, value]) => typeof value === 'number');
   return { ...Object.fromEntries(measured), ...(typeof cause === 'string' && { cause }) };
 }

@@ -85,7 +85,9 @@ const requests = [
       'set-aside',
       'dismiss',
     ].map((step) => `POST points/NAMESPACE/${step} {}`),
-    ...['overview', 'project', 'memory', 'events', 'usage', 'history'].map((view) => `GET dashboard/${view}?namespace=NAMESPACE`),
+    ...['overview', 'project', 'memory', 'events', 'usage', 'history'].map(
+      (view) => `GET dashboard/${view}?namespace=NAMESPACE`,
+    ),
     'GET dashboard/pod-actors?namespace=NAMESPACE&name=web',
   ].flatMap(inBothNamespaces),
   ...['images', 'controllers'].map((view) => `GET dashboard/${view}`),

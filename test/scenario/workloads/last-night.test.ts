@@ -6,7 +6,9 @@ import { notifySecret } from '../../../cluster/objects/records/notifications.ts'
 import { composeFile, withShop } from './deployed-shop.ts';
 
 const site = (tag, options) =>
-  composeFile({ web: { image: `shop/web:${tag}`, expose: ['80'], 'x-shoal': { domain: 'web.example.com', ...options } } });
+  composeFile({
+    web: { image: `shop/web:${tag}`, expose: ['80'], 'x-shoal': { domain: 'web.example.com', ...options } },
+  });
 
 async function subscribe({ cluster }, settings) {
   const messages = [];
@@ -35,7 +37,8 @@ test('deployments and rollbacks reach the timeline, and once each the webhook th
   withShop(site(1), async (shop) => {
     const { cluster } = shop;
     const messages = await subscribe(shop, {});
-    const heard = () => messages.flatMap(({ releases = [] }) => releases.map(({ kind, release }) => `${kind} ${release}`));
+    const heard = () =>
+      messages.flatMap(({ releases = [] }) => releases.map(({ kind, release }) => `${kind} ${release}`));
     await shop.succeeds('deploy', site(2));
     await shop.sleep(20_000);
     await cluster.client.patch(
@@ -53,7 +56,10 @@ test('deployments and rollbacks reach the timeline, and once each the webhook th
     await shop.succeeds('deploy', site(4));
     await shop.sleep(20_000);
     assert.equal(heard(), ['deployFailed 3', 'rolledBack 2', 'deployed 4']);
-    assert.match(messages.findLast(({ releases }) => releases).text, /^Shoal: Release 4 of shop was deployed by \S+\.$/);
+    assert.match(
+      messages.findLast(({ releases }) => releases).text,
+      /^Shoal: Release 4 of shop was deployed by \S+\.$/,
+    );
 
     const timeline = await timelineFor(shop);
     assert.is(timeline.length, 5);
@@ -95,7 +101,9 @@ test('a page that worked at its deployment is watched, and its failure is only r
 
 test("a deployment whose volume can't fit says why", () =>
   withShop(composeFile({}), async (shop) => {
-    const file = composeFile({ web: { image: 'shop/web:1', volumes: [{ type: 'volume', source: 'big', target: '/big' }] } });
+    const file = composeFile({
+      web: { image: 'shop/web:1', volumes: [{ type: 'volume', source: 'big', target: '/big' }] },
+    });
     file.volumes.big = { name: 'shop_big', 'x-shoal': { class: 'replicated', size: '900Ti' } };
     assert.match(await shop.fails('deploy --timeout 30s', file), /The volume big was not created: .*with 900Ti free/);
   }));

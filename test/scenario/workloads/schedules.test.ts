@@ -50,7 +50,10 @@ test('a schedule belongs to its release, and its outcome and output are one comm
     await shop.succeeds('compose start web');
     assert.is(cronJob(shop).spec.suspend, false);
 
-    assert.match(await shop.succeeds('deploy', composeFile({ web: web(1) })), /is unchanged\s+it no longer runs report/);
+    assert.match(
+      await shop.succeeds('deploy', composeFile({ web: web(1) })),
+      /is unchanged\s+it no longer runs report/,
+    );
     assert.is(cronJob(shop), null);
     await shop.succeeds('deploy --rollback');
     assert.ok(cronJob(shop));
@@ -76,7 +79,10 @@ test("runs that leave no gap neither overlap nor hold up a volume's move, and su
       );
       await shop.succeeds('volume move data --namespace shop --yes');
       await watching;
-      assert.equal([...seen], ['Running', 'Succeeded'].map((phase) => `${awaited.metadata.name} ${phase}`));
+      assert.equal(
+        [...seen],
+        ['Running', 'Succeeded'].map((phase) => `${awaited.metadata.name} ${phase}`),
+      );
 
       await until(shop, () => cluster.hasAllCopies() && running(shop)[0]?.metadata.name > awaited.metadata.name);
       const [lost] = running(shop);
@@ -96,7 +102,10 @@ test('a rollback of the data stops the run in progress, and none starts until it
     await shop.killedOnSaying('^Stopping the services', 'deploy --rollback --data --yes');
     await shop.sleep(70_000);
     assert.equal(runs(shop), []);
-    assert.match(await shop.succeeds('compose schedules'), /No run of web-report starts, because .* (restored|rollback)/);
+    assert.match(
+      await shop.succeeds('compose schedules'),
+      /No run of web-report starts, because .* (restored|rollback)/,
+    );
     await shop.succeeds('deploy --rollback --data --yes');
     await until(shop, () => running(shop).length === 1);
     assert.match(running(shop)[0].spec.containers[0].image, 'web:1');

@@ -104,7 +104,9 @@ function withShares(limit: Limit, tenant: Request['tenant']): readonly Limit[] {
     limit,
     part(acmeLimits.confinedShare, 'one confined namespace', (namespace) => namespace === tenant.namespace),
     part(acmeLimits.allConfinedShare, 'all confined namespaces', tenant.isConfined),
-    ...(tenant.isPreview?.(tenant.namespace) ? [part(acmeLimits.allPreviewsShare, 'all previews', tenant.isPreview)] : []),
+    ...(tenant.isPreview?.(tenant.namespace)
+      ? [part(acmeLimits.allPreviewsShare, 'all previews', tenant.isPreview)]
+      : []),
   ];
 }
 

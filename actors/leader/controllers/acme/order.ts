@@ -107,7 +107,11 @@ function open(
     { directory, limits } = settings;
   const isRenewal = held?.directory === directory && names.every((name) => record?.issuedFor?.includes(name));
   const purpose = isRenewal ? 'renewal' : record?.failure === undefined ? 'first' : 'retry';
-  const tenant = { namespace: situation.wanted.namespace, isConfined: situation.isConfined, isPreview: situation.isPreview };
+  const tenant = {
+    namespace: situation.wanted.namespace,
+    isConfined: situation.isConfined,
+    isPreview: situation.isPreview,
+  };
   const obstacle = budgetObstacle(orders, { directory, names, purpose, limits, isPrompted, tenant }, nowWallMs);
   return obstacle === null ? { do: 'open', names, purpose, foreignAddresses } : { do: 'wait', obstacle };
 }

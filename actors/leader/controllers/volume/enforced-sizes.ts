@@ -48,7 +48,9 @@ function reconcile(state: State, key: string, { nowWallMs }: ReconcileContext): 
   const steps = list<Pod>(state, resources.pods, namespace).flatMap((pod) => {
     const overflow = isEnded(pod) ? null : overflowOf(state, namespace, pod);
     const op = overflow === null ? null : deletion(resources.pods, pod, { nowWallMs, graceSeconds });
-    return op === null ? [] : { ops: [op], notes: [warningOf(pod, 'VolumeOverCapacity', `Stopped, because ${overflow}`)] };
+    return op === null
+      ? []
+      : { ops: [op], notes: [warningOf(pod, 'VolumeOverCapacity', `Stopped, because ${overflow}`)] };
   });
   return { steps };
 }

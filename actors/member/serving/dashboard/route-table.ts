@@ -114,7 +114,8 @@ export const dashboardRoutes: readonly Route<DashboardCall>[] = [
     path: `${dashboardPrefix}history`,
     callers: whoMay('list', resources.pods, 'namespaced'),
     summary: 'Returns the use of the project in `?namespace` over the `?period`: `hours`, `day` or `week`.',
-    handle: ({ views, namespace, period, mayList, respond }) => views.projectHistory(namespace, period, mayList, respond),
+    handle: ({ views, namespace, period, mayList, respond }) =>
+      views.projectHistory(namespace, period, mayList, respond),
   },
   {
     method: 'GET',

@@ -90,7 +90,17 @@ export function createDashboardRoutes(
     });
   }
 
-  const views: DashboardViews = { overview, usage, memory, projectHistory, nodeHistory, podActors, nodeLifecycle, leaderActors, actorsOn };
+  const views: DashboardViews = {
+    overview,
+    usage,
+    memory,
+    projectHistory,
+    nodeHistory,
+    podActors,
+    nodeLifecycle,
+    leaderActors,
+    actorsOn,
+  };
 
   function refused(user: UserInfo, verb: string, of: ResourceName, namespace: string, name = ''): Problem | null {
     return refusalByRoles(core.state, user, verb, of, { namespace, name });

@@ -56,14 +56,24 @@ export function domainStatuses(state: State, certificates: readonly CertificateS
     .sort((a, b) => (a.host < b.host ? -1 : 1));
 }
 
-function pageFailure(state: State, domain: Domain, stateWithoutPage: DomainStatus['state']): Partial<JudgedDomain> | null {
+function pageFailure(
+  state: State,
+  domain: Domain,
+  stateWithoutPage: DomainStatus['state'],
+): Partial<JudgedDomain> | null {
   const page = pageOf(state, domain);
   const status = page && pageErrorOf(state, page);
   if (page === null || status === null) return null;
   const { path, namespace, service } = page;
   const fault = status < 500 ? 'redirects in a loop' : `answers with status ${status}`;
   const message = `Its page ${path} ${fault}. See \`shoal compose -p ${namespace} logs ${service}\`.`;
-  return { state: 'Failing', cause: 'application', message, nodes: [], ...(page.isWatchedByDefault && { stateWithoutPage }) };
+  return {
+    state: 'Failing',
+    cause: 'application',
+    message,
+    nodes: [],
+    ...(page.isWatchedByDefault && { stateWithoutPage }),
+  };
 }
 
 function verdict(

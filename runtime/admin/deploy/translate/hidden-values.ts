@@ -108,8 +108,12 @@ function staysOpen(
 }
 
 /** For texts whose values can't be hidden. */
-export const warnOfOpenTexts = (context: ServiceContext, key: string, templates: readonly string[], remedy: string): void =>
-  warnOfOpen(context, key, valuesIn(context, templates), remedy);
+export const warnOfOpenTexts = (
+  context: ServiceContext,
+  key: string,
+  templates: readonly string[],
+  remedy: string,
+): void => warnOfOpen(context, key, valuesIn(context, templates), remedy);
 
 function warnOfOpen(context: ServiceContext, key: string, used: readonly (readonly string[])[], remedy: string): void {
   for (const [name = ''] of used)

@@ -138,7 +138,8 @@ function checkProjectExtension(value: unknown, findings: Findings): void {
   }
   for (const [key, given] of entries) {
     const values = projectKeys.get(key) ?? [];
-    if (typeof given === 'object' || !values.includes(String(given))) findings.refuse(`x-shoal.${key}`, `expected ${values.join(' or ')}`);
+    if (typeof given === 'object' || !values.includes(String(given)))
+      findings.refuse(`x-shoal.${key}`, `expected ${values.join(' or ')}`);
   }
 }
 

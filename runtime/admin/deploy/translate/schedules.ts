@@ -70,7 +70,8 @@ function parseSchedule(name: string, settings: unknown, findings: Findings): Sch
   const { cron, command, timezone, timeout = defaultTimeout } = extensionOf(settings, keys, findings);
   if (!/^[a-z\d][\w-]*$/i.test(name)) findings.refuse('x-shoal', 'expected a name of letters, digits, - and _');
   const cronError = typeof cron === 'string' ? scheduleError(cron) : 'it is missing, or not in quotes';
-  if (cronError !== null) findings.refuse('x-shoal.cron', `expected a time such as '0 3 * * *' or @daily: ${cronError}`);
+  if (cronError !== null)
+    findings.refuse('x-shoal.cron', `expected a time such as '0 3 * * *' or @daily: ${cronError}`);
   const timeZone = timezone === undefined ? undefined : String(timezone);
   if (cronZone(timeZone) === null) findings.refuse('x-shoal.timezone', 'expected a time zone such as Europe/Berlin');
   const timeoutSeconds = Math.ceil(Number(parseDuration(String(timeout))?.nanos) / 1e9);

@@ -64,7 +64,8 @@ export function sharedSiteOf(context: ServiceContext, domains: readonly string[]
     if (service === undefined) continue;
     for (const key of ['check', 'www', 'password'].filter((each) => each in fieldsOf(context.service['x-shoal'])))
       context.refuse(`x-shoal.${key}`, `it applies to the whole domain; move it to ${name}`);
-    const gap = valueOf({ ...context, service }, 'password', false) === false ? null : whyNotEnforced(context, isPublished);
+    const gap =
+      valueOf({ ...context, service }, 'password', false) === false ? null : whyNotEnforced(context, isPublished);
     if (gap !== null) context.refuse('x-shoal.path', `the password of ${name} can't be enforced here: ${gap}`);
   }
   return { hosts: [], serviceAnnotations: isOn(context, 'sticky') ? stickyCookie : undefined, secrets: [] };

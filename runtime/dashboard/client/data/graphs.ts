@@ -33,7 +33,12 @@ const kinds: readonly { title: string; value: Measure; limit?: Measure; isFault?
   { title: 'Disk', value: (each) => each.diskBytes, limit: (each) => each.diskLimitBytes, format: bytes },
   { title: 'Restarts', value: (each) => each.restarts, isFault: true, format: String },
   { title: 'Requests', value: ({ requests }, point) => rate(requests, point, 60_000), format: perMinute },
-  { title: 'Errors (5xx)', value: ({ errors }, point) => rate(errors, point, 60_000), isFault: true, format: perMinute },
+  {
+    title: 'Errors (5xx)',
+    value: ({ errors }, point) => rate(errors, point, 60_000),
+    isFault: true,
+    format: perMinute,
+  },
 ];
 
 /** Services come before volumes. */
@@ -76,7 +81,9 @@ export function pathOf(values: Values, top: number, shape: 'line' | 'area'): str
   return stretchesOf(values, 'measured')
     .map(({ from, to }) => {
       const steps = values.slice(from, to).map((value) => `V${heightOf(value)}h1`);
-      return shape === 'area' ? `M${from} 100${steps.join('')}V100z` : `M${from} ${heightOf(values[from] ?? 0)}${steps.join('')}`;
+      return shape === 'area'
+        ? `M${from} 100${steps.join('')}V100z`
+        : `M${from} ${heightOf(values[from] ?? 0)}${steps.join('')}`;
     })
     .join('');
 }

@@ -22,7 +22,12 @@ export function History({ entries, nowMs }: { entries: readonly TimelineEntry[];
   );
 }
 
-export function describe({ kind, node, term, afterMs, cause, text = '' }: TimelineEntry): [Tone, string] {
+export function describe(entry: TimelineEntry): [Tone, string] {
+  if (entry.text === undefined) return describeNode(entry);
+  return [entry.kind === 'release-failed' ? 'bad' : 'info', entry.text];
+}
+
+function describeNode({ kind, node, term, afterMs, cause }: TimelineEntry): [Tone, string] {
   const after = afterMs === undefined ? '' : ` after ${afterMs < 1000 ? `${afterMs} ms` : duration(afterMs)}`;
   switch (kind) {
     case 'started':
@@ -55,10 +60,6 @@ export function describe({ kind, node, term, afterMs, cause, text = '' }: Timeli
       return ['idle', `${node} became a voter`];
     case 'demoted':
       return ['idle', `${node} became a learner`];
-    case 'release':
-      return ['info', text];
-    case 'release-failed':
-      return ['bad', text];
     // A newer peer may know more kinds.
     default:
       return ['idle', `${node} ${String(kind)}`];

@@ -66,39 +66,41 @@ function Releases({ project: { name }, details, view }: Props): VNode {
   return (
     <>
       <Table columns={['Release', 'Status', 'Deployed', 'Images', 'Point when left']}>
-        {releases.map(({ number, status, failure, atMs, isRollbackTarget, images, migrations, points, user, commit }) => (
-          <tr key={number}>
-            <td>{number}</td>
-            <td>
-              <StatusWithCause
-                status={capitalize(status)}
-                tone={releaseTones[status]}
-                cause={isRollbackTarget ? 'a rollback leads here' : failure}
-                keepsCase={!isRollbackTarget}
-              />
-            </td>
-            <td>
-              {atMs === null ? '–' : timeAndAge(atMs, view.nowMs)}
-              {user !== undefined && (
-                <small class="cause">
-                  By {user}
-                  {commit !== undefined && `, from commit ${commit.slice(0, 8)}`}
-                </small>
-              )}
-            </td>
-            <td class="wrap">
-              <Lines lines={images.map(({ service, image }) => `${service}: ${shortImage(image)}`)} />
-              {migrations.length > 0 && <small class="cause">May have migrated data: {migrations.join(', ')}</small>}
-            </td>
-            <td>
-              {points.length === 0 ? (
-                '–'
-              ) : (
-                <Lines lines={points.map((each) => (isGone(each) ? `${each} (gone)` : each))} />
-              )}
-            </td>
-          </tr>
-        ))}
+        {releases.map(
+          ({ number, status, failure, atMs, isRollbackTarget, images, migrations, points, user, commit }) => (
+            <tr key={number}>
+              <td>{number}</td>
+              <td>
+                <StatusWithCause
+                  status={capitalize(status)}
+                  tone={releaseTones[status]}
+                  cause={isRollbackTarget ? 'a rollback leads here' : failure}
+                  keepsCase={!isRollbackTarget}
+                />
+              </td>
+              <td>
+                {atMs === null ? '–' : timeAndAge(atMs, view.nowMs)}
+                {user !== undefined && (
+                  <small class="cause">
+                    By {user}
+                    {commit !== undefined && `, from commit ${commit.slice(0, 8)}`}
+                  </small>
+                )}
+              </td>
+              <td class="wrap">
+                <Lines lines={images.map(({ service, image }) => `${service}: ${shortImage(image)}`)} />
+                {migrations.length > 0 && <small class="cause">May have migrated data: {migrations.join(', ')}</small>}
+              </td>
+              <td>
+                {points.length === 0 ? (
+                  '–'
+                ) : (
+                  <Lines lines={points.map((each) => (isGone(each) ? `${each} (gone)` : each))} />
+                )}
+              </td>
+            </tr>
+          ),
+        )}
       </Table>
       <Commands
         commands={{

@@ -12,7 +12,8 @@ import { objectsOf, translate } from '../../../../runtime/admin/deploy/translate
 
 test('the intersection of two sets has exactly the addresses of both', () => {
   const random = createRandom(1);
-  const draw = () => Array.from({ length: random.below(6) }, () => subnetAround(random.below(64), 26 + random.below(7)));
+  const draw = () =>
+    Array.from({ length: random.below(6) }, () => subnetAround(random.below(64), 26 + random.below(7)));
   for (let round = 0; round < 500; round++) {
     const sets = [draw(), draw()];
     const common = intersection(...sets);
@@ -43,7 +44,10 @@ test('a closed project keeps its published ports and what its networks keep apar
   let objects = Objects.none;
   for (const policy of objectsOf(plan).filter(({ kind }) => kind === 'NetworkPolicy')) {
     const { name } = policy.metadata;
-    objects = objects.with(`${networkPolicies}/shop/${name}`, { ...policy, metadata: { ...policy.metadata, uid: name } });
+    objects = objects.with(`${networkPolicies}/shop/${name}`, {
+      ...policy,
+      metadata: { ...policy.metadata, uid: name },
+    });
   }
   // Stands in for the pods that each kind of peer selects.
   const addresses = { web: 1, db: 2, cache: 3, stranger: 4, internet: 5 };

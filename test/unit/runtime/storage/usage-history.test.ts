@@ -30,7 +30,11 @@ async function inFolder(work) {
 
 function openNode(dir) {
   const waiting = new Map();
-  const port = createUsageHistory({ dir, deliver: ({ op, event }) => waiting.get(op)(event), warn: assert.unreachable });
+  const port = createUsageHistory({
+    dir,
+    deliver: ({ op, event }) => waiting.get(op)(event),
+    warn: assert.unreachable,
+  });
   const read = (scope, period, nowMs) =>
     new Promise((resolve) => {
       const op = `${waiting.size}`;
@@ -54,13 +58,16 @@ test("two nodes' samples add up across a failover and a restart, and a gap stays
     await nodes.a.close();
     appendFileSync(join(dir, 'a', 'day-20000', 'shop.jsonl'), '\n[17280');
     nodes.a = openNode(join(dir, 'a'));
-    for (let minute = 5; minute < 10; minute++) await nodes.b.record(minute, minute < 7 ? {} : { ...busy, memoryBytes: 80 });
+    for (let minute = 5; minute < 10; minute++)
+      await nodes.b.record(minute, minute < 7 ? {} : { ...busy, memoryBytes: 80 });
     for (const minute of [20, 25]) await nodes.a.record(minute, { ...busy, restarts: 2, cause: 'out of memory' });
 
     const nowWallMs = startMs + 29 * minuteMs;
     async function get(node, path, respond) {
       const [, , scope, period] = path.split('/');
-      respond(node in nodes ? { status: 200, body: await nodes[node].read(scope, period, nowWallMs) } : { status: 503 });
+      respond(
+        node in nodes ? { status: 200, body: await nodes[node].read(scope, period, nowWallMs) } : { status: 503 },
+      );
     }
     const gather = (query) =>
       new Promise((resolve) => {
@@ -85,7 +92,14 @@ test("two nodes' samples add up across a failover and a restart, and a gap stays
 test('a day of 100 services with their volumes fits, and the files stay bounded whatever the clock says', () =>
   inFolder(async (dir) => {
     const files = openSampleFiles(dir);
-    const service = { cpuMs: 123_456, requests: 12_345, errors: 12, restarts: 0, memoryBytes: 2e9, memoryLimitBytes: 4e9 };
+    const service = {
+      cpuMs: 123_456,
+      requests: 12_345,
+      errors: 12,
+      restarts: 0,
+      memoryBytes: 2e9,
+      memoryLimitBytes: 4e9,
+    };
     const series = Object.fromEntries(
       Array.from({ length: 100 }, (_, at) => [
         [`service/background-worker-${at}`, service],
@@ -144,7 +158,8 @@ test("a reading has each service's CPU time, its largest replica, and why its co
     wallMs: () => nowMs,
     clock: { setTimeout: (work) => (tick = work) },
     host: { ports: { usageHistory: { record: (reading) => readings.push(reading) } } },
-    runtime: (_, done) => done({ ok: true, usage: { machine: { cpuUs: 0, memoryBytes: 1 }, containers: containers() } }),
+    runtime: (_, done) =>
+      done({ ok: true, usage: { machine: { cpuUs: 0, memoryBytes: 1 }, containers: containers() } }),
   };
   const pods = () =>
     running.map(([id, , , startedAtMs = -1]) => ({

@@ -24,7 +24,10 @@ test("a run has the service's variables, but gets no requests and runs none of i
   const [{ metadata, spec }] = ofKind('CronJob');
   const { template, activeDeadlineSeconds } = spec.jobTemplate.spec;
   const { name, image, envFrom } = units[0].workload.spec.template.spec.containers[0];
-  assert.equal([refused, metadata.name, spec.timeZone, activeDeadlineSeconds], ['', 'web-nightly', 'Europe/Berlin', 300]);
+  assert.equal(
+    [refused, metadata.name, spec.timeZone, activeDeadlineSeconds],
+    ['', 'web-nightly', 'Europe/Berlin', 300],
+  );
   assert.equal(template.spec.containers, [{ name, image, envFrom, command: ['/bin/sh', '-c', 'clean'] }]);
   assert.not.ok('app.kubernetes.io/name' in template.metadata.labels);
   assert.equal(units[0].workload, translated({ web: site({}, service) }).units[0].workload);
@@ -40,7 +43,11 @@ test('a wrong schedule is refused by its key', () => {
   };
   for (const [key, values] of Object.entries(wrong))
     for (const value of values)
-      assert.match(translated(scheduled({ [key]: value })).refused, `x-shoal.schedule.nightly.${key}: `, `${key} ${value}`);
+      assert.match(
+        translated(scheduled({ [key]: value })).refused,
+        `x-shoal.schedule.nightly.${key}: `,
+        `${key} ${value}`,
+      );
   for (const schedule of ['0 3 * * *', [{ cron: '@daily' }], { cron: '@daily', command: 'clean' }])
     assert.match(translated({ web: site({ schedule }) }).refused, 'expected names with their settings');
   assert.match(translated(scheduled({}, { deploy: { mode: 'replicated-job' } })).refused, 'deploy.replicas: 0');
