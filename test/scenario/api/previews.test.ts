@@ -104,10 +104,10 @@ test('a grant covers only so many namespaces of its pattern, and only those that
   for (const name of ['shop', 'shop-pr-manual', 'shop-pr-other'])
     await refused(holder.list({ apiVersion: 'v1', kind: 'Secret' }, { namespace: name }), /cannot list/);
 
-  const race = ['a', 'b'].map((name) => send('ci', { method: 'PUT', path: `/shoal/v1/previews/shop-pr-${name}` }));
+  const race = ['a', 'z'].map((name) => send('ci', { method: 'PUT', path: `/shoal/v1/previews/shop-pr-${name}` }));
   scene.pass(1_000);
   assert.equal(
-    race.map(({ response }) => response.status),
+    race.map(({ response }) => response.status).sort(),
     [201, 403],
   );
   await close(own);
@@ -214,7 +214,7 @@ test('a preview and other projects are closed to each other, whatever policies t
 });
 
 test("a preview's writers stop when a local volume outgrows its size, and other projects' go on", async () => {
-  const { scene, owner, holder, state } = await cluster();
+  const { scene, owner, holder } = await cluster();
   const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
   const user = (name, readOnly, within) =>
     pod(name, { volumeMounts: [{ name: 'data', mountPath: '/data', readOnly }] }, { volumes }, within);
@@ -238,7 +238,7 @@ test("a preview's writers stop when a local volume outgrows its size, and other 
   assert.equal(await phases(), ['Running', 'Running', 'Running']);
   await owner.patch(namespace('shop'), { metadata: { labels: { 'shoal.dev/enforce-sizes': 'true' } } });
   scene.pass(4_000);
-  assert.equal(await phases(), ['Running', 'Running', undefined], `${state().revision}`);
+  assert.equal(await phases(), ['Running', 'Running', undefined]);
 });
 
 test('a workload whose next pod a quota would refuse is a problem', async () => {

@@ -114,7 +114,7 @@ test('a rollback of the data stops the run in progress, and none starts until it
 
 needingCompose(test)("a rollback gives a scheduled command today's stored values", () => {
   const schedule = `schedule: {report: {cron: '@daily', command: 'send \${SIGNING_KEY} $$DATABASE $$(date)'}}`;
-  const file = shopFile.replace('      domain:', `      ${schedule}\n      domain:`);
+  const file = shopFile.replace('      domain:', (line) => `      ${schedule}\n${line}`);
   return withTeamShop({ file, variables: { SIGNING_KEY: 'first-key' } }, async (shop) => {
     await shop.succeeds('compose env set SIGNING_KEY=second-key');
     assert.match(await shop.succeeds('deploy'), /schedule: the role view can read the value of SIGNING_KEY/);

@@ -33,6 +33,7 @@ import { versionsSince } from '../facts/seen.ts';
 import { fencedPodAnnotation, fenceLeaseKey } from '../../../../cluster/objects/records/nodes/fencing.ts';
 import { imageTags, storedImages } from '../../../../cluster/objects/records/images/stored-images.ts';
 import type { ImageTag, StoredImage } from '../../../../cluster/objects/records/images/stored-images.ts';
+import { overflowOf } from '../../../../cluster/state/volumes/enforced-sizes.ts';
 
 export interface OwnershipOracle {
   /** What a command of the leader's actors did; `state` is that after it. */
@@ -195,6 +196,7 @@ export function createOwnershipOracle(
 /** Its node is gone, or has a taint that it may not bear, or it is over. */
 function reasonForPod(state: State, pod: Pod): string | null {
   if (isOver(pod)) return 'it is over';
+  if (overflowOf(state, pod.metadata.namespace ?? '', pod) !== null) return 'its volume has outgrown an enforced size';
   const node = get<Node>(state, objectKey(resources.nodes, '', pod.spec.nodeName ?? ''));
   if (node === null) return 'its node is gone';
   return isTainted(node) ? 'its node is tainted' : null;
