@@ -3,7 +3,8 @@
 import { resourceName } from '../../../cluster/ids.ts';
 import type { ResourceName } from '../../../cluster/ids.ts';
 import { previewLimits } from '../../../cluster/limits/previews.ts';
-import { boundaryLabel, boundaryPeers, networkPolicies } from '../../../cluster/objects/kinds/network-policy.ts';
+import { boundaryLabel, networkPolicies } from '../../../cluster/objects/kinds/network-policy.ts';
+import { boundaryPeers } from '../../../cluster/objects/network/boundary-peers.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { quantityMilli, quantityValue } from '../../../cluster/objects/quantity.ts';
 import { confinedLabel, enforceLabel, grantsNamespace } from '../../../cluster/objects/records/grants.ts';

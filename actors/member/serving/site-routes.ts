@@ -7,7 +7,7 @@ import { whoMayList } from './callers.ts';
 import { json } from './decisions.ts';
 import { reading } from './route.ts';
 import type { Route } from './route.ts';
-import { scheduleHold } from '../../../cluster/state/projects/schedules.ts';
+import { scheduleHold } from '../../../cluster/state/backups/schedule-hold.ts';
 import { podRangeTextsOf } from '../../../cluster/state/network/network-settings.ts';
 
 const listDomains = reading(({ hooks, params: { namespace } }) => {

@@ -3,7 +3,6 @@
 import { resourceName } from '../../ids.ts';
 import type { KubeObject, LabelSelector } from '../types.ts';
 import { shoalKey } from '../keys.ts';
-import { ingressNames } from '../network/ingress.ts';
 
 export const networkPolicies = resourceName('networking.k8s.io/networkpolicies');
 
@@ -14,15 +13,6 @@ export const boundaryLabel = shoalKey('boundary');
 export function boundaryOf({ metadata }: KubeObject): 'project' | 'preview' | null {
   const layer = metadata.labels?.[boundaryLabel];
   return layer === 'project' || layer === 'preview' ? layer : null;
-}
-
-/** A namespace's own pods with the ingress, and every address outside the `closedRanges`. */
-export function boundaryPeers(closedRanges: readonly string[]): Record<'inside' | 'outside', PolicyPeer[]> {
-  const ingress = { matchLabels: { 'kubernetes.io/metadata.name': ingressNames.namespace } };
-  return {
-    inside: [{ podSelector: {} }, { namespaceSelector: ingress }],
-    outside: [{ ipBlock: { cidr: '0.0.0.0/0', except: [...new Set(closedRanges)] } }, { ipBlock: { cidr: '::/0' } }],
-  };
 }
 
 export type PolicyType = 'Ingress' | 'Egress';

@@ -29,7 +29,7 @@ import { localTimeAfter, localTimestamp, localTimeUpTo } from './local-times.ts'
 import { noteOf } from '../pod-creation.ts';
 import { warningOf } from '../steps.ts';
 import { isOfProject } from '../../../../cluster/objects/records/projects/project-runs.ts';
-import { scheduleHold } from '../../../../cluster/state/projects/schedules.ts';
+import { scheduleHold } from '../../../../cluster/state/backups/schedule-hold.ts';
 
 export const cronJobController: ControllerDefinition = {
   name: 'cronjob',

@@ -2,7 +2,8 @@
 // are boundaries, so they take nothing from what the file's `networks` keep apart.
 
 import { at } from '../../../../cluster/objects/fields.ts';
-import { boundaryLabel, boundaryPeers } from '../../../../cluster/objects/kinds/network-policy.ts';
+import { boundaryLabel } from '../../../../cluster/objects/kinds/network-policy.ts';
+import { boundaryPeers } from '../../../../cluster/objects/network/boundary-peers.ts';
 import { lackOf, managedByLabel, manager, mayUse, metadataOf, objectName, runOfLabel, selectorOf } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 

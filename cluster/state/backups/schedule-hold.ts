@@ -5,7 +5,7 @@ import { objectKey } from '../../ids.ts';
 import { resources } from '../../objects/objects.ts';
 import { isFinished } from '../../objects/records/backups/volume-task.ts';
 import { releaseListIn, releasesRecordName } from '../../objects/records/projects/releases.ts';
-import { allTasks } from '../backups/volume-tasks.ts';
+import { allTasks } from './volume-tasks.ts';
 import { get } from '../query.ts';
 import type { State } from '../state.ts';
 
