@@ -22,7 +22,7 @@ export const repository = { location: 'rest:https://backups.example.com/', passw
 
 /** `hostOf` gives the options of a machine's container engine, by the machine's number. */
 export function createCluster(week, hostOf) {
-  const { seed, peers, witness, isOld } = week;
+  const { seed, peers, witness, isOld, founding } = week;
   const names = week.names ?? Array.from({ length: peers }, (_, i) => `peer-${i + 1}`);
   let state = createState();
   // A peer's state changes in place.
@@ -45,7 +45,13 @@ export function createCluster(week, hostOf) {
     lastVersion: (key) => get(state, key),
   };
   const snapshots = createSimVolumeTasks({ hasHealed: () => true, state: () => state }, createRandom(seed));
-  const nodes = names.map((name, i) => ({ name, voter: i === 0 || peers > 2, config: {}, host: hostOf(i + 1) }));
+  const nodes = names.map((name, i) => ({
+    name,
+    voter: i === 0 || peers > 2,
+    config: {},
+    founding,
+    host: hostOf(i + 1),
+  }));
   const plan = {
     ...quietPlan({ seed, peers: names.length }),
     ...(witness && { witnessPeer: names.indexOf(witness) + 1 }),

@@ -6,13 +6,14 @@ import * as assert from 'uvu/assert';
 import { userNameOf } from '../../../cluster/objects/records/grants.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import { grantAccess } from '../../../runtime/admin/access.ts';
+import { tokenKeysObject } from '../../../runtime/peer/authority.ts';
 import { composeFile, withShop } from './deployed-shop.ts';
 
 const web = (domain, more) => ({ image: 'shop/web:1', expose: ['80'], 'x-shoal': { domain }, ...more });
 const previewFile = (name, service = web(`web.${name}.pr.example.com`)) => ({ ...composeFile({ web: service }), name });
 
 async function withPreviews(play) {
-  await withShop(composeFile({ web: web('web.example.com') }), async (shop) => {
+  async function grantAndPlay(shop) {
     const { cluster } = shop;
     const node = { apiVersion: 'v1', kind: 'Node', metadata: { name: 'peer-1' } };
     await cluster.client.patch(node, { metadata: { annotations: { 'shoal.dev/lans': '10.0.0.0/24' } } });
@@ -34,7 +35,8 @@ async function withPreviews(play) {
         .map(({ metadata }) => metadata.name)
         .filter((name) => name.startsWith('shop'));
     await play({ shop, holder, namespaces });
-  });
+  }
+  await withShop(composeFile({ web: web('web.example.com') }), grantAndPlay, { founding: [tokenKeysObject()] });
 }
 
 /** The `shoal` commands of the example, in their order there. */
