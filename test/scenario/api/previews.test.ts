@@ -106,10 +106,7 @@ test('a grant covers only so many namespaces of its pattern, and only those that
 
   const race = ['a', 'z'].map((name) => send('ci', { method: 'PUT', path: `/shoal/v1/previews/shop-pr-${name}` }));
   scene.pass(1_000);
-  assert.equal(
-    race.map(({ response }) => response.status).sort(),
-    [201, 403],
-  );
+  assert.equal(race.map(({ response }) => response.status).sort(), [201, 403]);
   await close(own);
   await refused(open('shop-pr-b'), /allows 2 at a time/);
   scene.pass(20_000);
