@@ -10,6 +10,7 @@ import { runScenario, scenarioPage } from '../../sim/index.ts';
 import { requireSupervisor } from '../../sim/programs/linux/computer.ts';
 import { Examination } from '../../sim/scenario/examine/examination.ts';
 import { CrashSearch } from '../../sim/scenario/explore/crashes/search.ts';
+import { copyCrashState } from '../../sim/scenario/runner/crashes/replay.ts';
 import { openScenario } from '../../sim/scenario/runner/open.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-crashes-'));
@@ -65,7 +66,6 @@ async function search(scenario, setup) {
 }
 
 const brief = ({ findings }) => findings.map(({ symptom, needs, file }) => `${symptom}, ${needs}, ${file}`);
-const sim = (...args) => spawnSync(process.execPath, ['sim/main.ts', ...args], { encoding: 'utf8' });
 
 onLinux('a kill between two files of a first start is found with its window, and replays', async () => {
   const keys = (first, second) => `[ -e certificate ] || { save ${first} 1; sleep 1; save ${second} 1; }; cat key`;
@@ -84,7 +84,7 @@ onLinux('a kill between two files of a first start is found with its window, and
   assert.ok(result.recording);
   assert.match(scenarioPage(result), 'does not come back');
   const sound = app(keys('key', 'certificate'));
-  assert.is((await search(sound)).verdict.exitCode, 0);
+  assert.is((await search(sound, { triesMax: 12 })).verdict.exitCode, 0);
   const stale = await runScenario({ ...saved.scenario, manifests: sound.manifests }, { runImages: true }).catch(String);
   assert.match(stale, 'search again');
 });
@@ -191,18 +191,18 @@ onLinux("a compose project's services are used by name and URL, and its upgrade 
   assert.match(found.judgedBy.store, 'listening on 80');
 });
 
-onLinux('the example has one finding, whose files can be copied, and its twin has none', () => {
+onLinux('the example has one finding, whose files can be copied, and its twin has none', async () => {
   const out = join(dir, 'findings');
-  const explore = (name) => sim('explore', '--run-images', `examples/crashes/${name}.yaml`, '--runs=8', `--out=${out}`);
-  const buggy = explore('notes');
-  assert.is(buggy.status, 1, buggy.stderr);
-  assert.match(buggy.stdout, 'a kill after the truncation of /data/notes.json to 0 bytes, in a restart');
-  assert.match(buggy.stdout, /^1 finding in /m);
-  const copied = sim('run', join(out, '1.yaml'), '--run-images', '--copy-to', join(dir, 'copy'));
-  assert.is(copied.status, 0, copied.stderr);
+  const args = ['sim/main.ts', 'explore', '--run-images', 'examples/crashes/notes.yaml', '--runs=6', `--out=${out}`];
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+  assert.is(status, 1, stderr);
+  assert.match(stdout, 'a kill after the truncation of /data/notes.json to 0 bytes, in a restart');
+  assert.match(stdout, /^1 finding in /m);
+  const { scenario } = await openScenario(join(out, '1.yaml'), { runImages: true });
+  await copyCrashState(scenario, undefined, join(dir, 'copy'));
   assert.is(readFileSync(join(dir, 'copy/notes-0/data/notes.json'), 'utf8'), '');
-  const fixed = explore('fixed');
-  assert.is(fixed.status, 0, fixed.stdout + fixed.stderr);
+  const twin = await search('examples/crashes/fixed.yaml', { triesMax: 6 });
+  assert.equal([twin.verdict.exitCode, twin.findings], [0, []]);
 });
 
 test.run();

@@ -38,8 +38,10 @@ export interface Window {
   readonly isExact: boolean;
 }
 
-/** Restarts for each end of a kill's window, and for the file that matters. */
+/** Restarts for the end of a kill's window, and for the file that matters. */
 const probesMax = 5;
+/** The start of the window gets more, since the finding names that operation. */
+const openingProbesMax = 12;
 
 export async function findCause(trials: Trials, found: Tried): Promise<Cause> {
   const { course } = trials;
@@ -67,8 +69,8 @@ export async function findCause(trials: Trials, found: Tried): Promise<Cause> {
   const position = counts.findLastIndex((count) => count <= example.crash.count);
   const killAt = (index: number): ReturnType<typeof breaksAlike> =>
     breaksAlike({ count: counts[index] as number, loses: 'nothing', victim: undefined });
-  const opening = await farthest(position, (distance) => killAt(position - distance));
-  const closing = await farthest(counts.length - 1 - position, (distance) => killAt(position + distance));
+  const opening = await farthest(position, openingProbesMax, (distance) => killAt(position - distance));
+  const closing = await farthest(counts.length - 1 - position, probesMax, (distance) => killAt(position + distance));
   example = opening.tried ?? example;
   const { operations, count } = example.crash;
   const next = counts[position + closing.distance + 1];
@@ -118,13 +120,14 @@ function killCounts(course: Course, state: Crash): number[] {
 /** The largest distance, up to `most`, at which the application still breaks. It gallops, and then bisects. */
 async function farthest(
   most: number,
+  probesLeft: number,
   probe: (distance: number) => Promise<Tried | false | undefined>,
 ): Promise<{ distance: number; tried: Tried | undefined; isExact: boolean }> {
   let distance = 0;
   let tried: Tried | undefined;
   let harmless: number | undefined;
   const isExact = (): boolean => distance === most || harmless === distance + 1;
-  for (let probes = 0; probes < probesMax && !isExact(); probes += 1) {
+  for (let probes = 0; probes < probesLeft && !isExact(); probes += 1) {
     const next = harmless === undefined ? Math.min(most, 4 * distance + 1) : (distance + harmless) >>> 1;
     const outcome = await probe(next);
     if (outcome === undefined) break;
