@@ -99,7 +99,7 @@ onLinux('a lost or half-done step is a note, unless it is required not to be', a
   const durable = await search(app(start, { ...use, require: ['durability'] }), { triesMax: 10 });
   assert.equal(new Set(durable.findings.map(({ symptom }) => symptom)), new Set(['lost step']));
   const windows = durable.findings.map(({ window }) => [window.localMs, window.replicatedMs].join());
-  assert.ok(windows.includes('30000,1000'), windows.join(' '));
+  assert.ok(windows.includes('5000,1000'), windows.join(' '));
 });
 
 onLinux('losing older data and failing to write are findings, and zeros need a claim without a journal', async () => {
@@ -113,7 +113,7 @@ onLinux('losing older data and failing to write are findings, and zeros need a c
   const refusesZeros = `[ -e log ] || save log; [ $(tr -cd '\\0' <log | wc -c) = 0 ]`;
   const zeros = await search(app(refusesZeros, { steps: ['app: echo a >>/data/log'] }));
   assert.equal(brief(zeros), ['does not start, zeros, /data/log']);
-  assert.is(zeros.findings[0].window.replicatedMs, 0);
+  assert.equal(zeros.findings[0].window, { localMs: 30_000, replicatedMs: 0, isExact: true });
 });
 
 onLinux('a second crash finds a recovery that is not safe itself', async () => {
@@ -147,6 +147,42 @@ onLinux('what fails without a crash, or tests nothing, raises no alarm and exits
     assert.match(verdict.problems[0].message, message);
   }
 });
+
+onLinux(
+  "a scenario's pods get their Secrets, ConfigMaps and Services, and start after their init containers",
+  async () => {
+    const scenario = app(
+      '[ "$WORD $(cat /settings/a) $(cat /scratch/made)" = "secret 1 early" ]; save a; httpd -p 8080',
+      { looks: ['app: wget -qO- http://front.default.svc/a'] },
+    );
+    const [{ metadata, spec }] = scenario.manifests;
+    const [container] = spec.containers;
+    const scratch = { name: 'scratch', mountPath: '/scratch' };
+    metadata.labels = { app: 'a' };
+    container.env = [{ name: 'WORD', valueFrom: { secretKeyRef: { name: 's', key: 'word' } } }];
+    container.ports = [{ name: 'web', containerPort: 8080 }];
+    container.resources = { limits: { cpu: 1, memory: 268_435_456 } };
+    container.volumeMounts.push(scratch, { name: 'settings', mountPath: '/settings' });
+    spec.volumes.push({ name: 'scratch' }, { name: 'settings', configMap: { name: 'c' } });
+    spec.initContainers = [
+      {
+        name: 'init',
+        image: 'busybox',
+        command: ['sh', '-c', 'sleep 1; echo early >/scratch/made'],
+        volumeMounts: [scratch],
+      },
+    ];
+    const object = (kind, name, rest) => ({ apiVersion: 'v1', kind, metadata: { name }, ...rest });
+    scenario.manifests.push(
+      object('Secret', 's', { stringData: { word: 'secret' } }),
+      object('ConfigMap', 'c', { data: { a: '1' } }),
+      object('Service', 'front', { spec: { selector: { app: 'a' }, ports: [{ port: 80, targetPort: 'web' }] } }),
+      object('Service', 'empty'),
+    );
+    const { verdict } = await search(scenario, { triesMax: 1 });
+    assert.equal([verdict.problems, verdict.exitCode], [[], 0]);
+  },
+);
 
 onLinux('a project with a set-up signal or test commands is a template', async () => {
   // Like an SDK's signal, this one doesn't show in the manifests.

@@ -54,7 +54,7 @@ function summaryLines({ phases, judgedBy, findings, states, covered, tried, seco
   const again = secondCrashes === 0 ? '' : `, ${secondCrashes} of them after a second crash`;
   const part = covered === states ? `all ${states}` : `${covered} of ${states}`;
   return [
-    `Crashed ${phases.slice(0, -1).join(', ')} and ${phases.at(-1)}.`,
+    `Crashed ${new Intl.ListFormat('en-GB').format(phases)}.`,
     ...Object.entries(judgedBy).map(([service, way]) => `Judged ${service} by ${way}.`),
     `${plural(findings.length, 'finding')} in ${part} crash states, which took ${plural(tried, 'restart')}${again}.`,
   ];

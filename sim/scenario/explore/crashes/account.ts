@@ -6,6 +6,7 @@ import { crashText } from '../../runner/crashes/description.ts';
 import { checkOf } from '../../runner/crashes/services.ts';
 import { phaseOf } from '../../runner/crashes/trial.ts';
 import type { Damage, Symptom } from '../../runner/crashes/trial.ts';
+import { counted } from '../../runner/explain/phrases.ts';
 import type { Cause, Severity, Window } from './causes.ts';
 import type { Trials } from './trials.ts';
 
@@ -17,7 +18,7 @@ export interface CrashAccount {
   /** The restarts, which include the second crashes and the search for causes. */
   readonly tried: number;
   readonly secondCrashes: number;
-  /** Such as "the first start". */
+  /** Such as "the first start" and "3 steps". */
   readonly phases: readonly string[];
   /** By service, how it was seen to be up. */
   readonly judgedBy: Readonly<Record<string, string>>;
@@ -67,7 +68,7 @@ export function accountOf(trials: Trials | undefined, tally: Tally, obstacle: st
   );
   return {
     ...counts,
-    phases: course.phases.map(({ title }) => title),
+    phases: phaseNames(course),
     judgedBy: judgedBy(course),
     findings: findings.sort((a, b) => a.index - b.index),
     notes: [...remarkNotes(tally), ...(obstacle === undefined ? gapNotes(course, tally) : [])],
@@ -83,6 +84,12 @@ function findingOf(course: Course, { example, file, needs, window, states }: Gro
   const crash = crashText(course, example.crash);
   const damage = example.damage as Damage;
   return { index, ...damage, phase: title, ...(action && { step: action.text }), crash, file, needs, window, states };
+}
+
+function phaseNames({ phases }: Course): string[] {
+  const [first = '', ...later] = phases.filter(({ kind }) => kind !== 'step').map(({ title }) => title);
+  const steps = phases.length - later.length - 1;
+  return [first, ...(steps > 0 ? [counted(steps, 'step')] : []), ...later];
 }
 
 function judgedBy({ habits, subject }: Course): Record<string, string> {

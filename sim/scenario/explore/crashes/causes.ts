@@ -160,9 +160,13 @@ function windowOfLoss(course: Course, { crash, lost }: Tried, needs: Severity): 
     each.kind === 'sync' &&
     each.volume === made?.volume &&
     (!isData || each.inode === undefined || each.inode === inodeOf(made));
-  const sync = operations.slice(count, spanOf(course, crash).to).find(isStoring);
+  const { to } = spanOf(course, crash);
+  const sync = operations.slice(count, to).find(isStoring);
+  // ext4 writes some data out with the names, as that of a file that was rewritten.
+  const afterCommit = remainsOf(course, { ...crash, count: to, loses: 'all data', victim: undefined });
+  const waitsForData = afterCommit.lost.some(({ change }) => change === oldest) || (isData && sync !== undefined);
   const { dataMs, namesMs } = writeBackOf(course.subject.settings.model);
-  const localMs = Math.min((sync?.atMs ?? Infinity) - (oldest?.atMs ?? 0), isData ? dataMs : namesMs);
+  const localMs = Math.min((sync?.atMs ?? Infinity) - (oldest?.atMs ?? 0), waitsForData ? dataMs : namesMs);
   const replicatedMs = needs === 'zeros' ? 0 : Math.min(localMs, volumeEngineLimits.writeBackMs);
   return { localMs, replicatedMs, isExact: true };
 }

@@ -190,7 +190,8 @@ export class CrashSearch implements RunSource {
       if (same === undefined) await this.#report(trials, group, examination);
       else same.states += group.states;
     }
-    if (listed === 0) this.#obstacle = 'no service writes to a volume, so a crash has nothing to damage';
+    if (listed === 0)
+      this.#obstacle = "no service writes to a volume; give it one, or use it with --step 'SERVICE: COMMAND'";
     else if (trials.count === trials.unjudged)
       this.#obstacle = trials.firstObstacle ?? 'the time ran out after the runs without a crash; raise --budget';
     if (this.#obstacle !== undefined || groups.length > 0 || !this.#setup.isAlone) return;

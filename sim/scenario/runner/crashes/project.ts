@@ -69,7 +69,10 @@ export interface PlannedContainer {
 }
 
 export function planProject(manifests: readonly Manifest[], linux: LinuxSetup): Project {
-  const objects = manifests.map((manifest) => withDefaults(wellFormed(manifest).object));
+  // Other groups have kinds of the same names, such as Knative's Service.
+  const objects = manifests
+    .filter(({ object }) => !object.apiVersion.includes('.'))
+    .map((manifest) => withDefaults(wellFormed(manifest).object));
   const workloads = objects.filter((object) => templateOf(object) !== undefined && object.kind !== 'CronJob');
   const runs = (workload: ObjectInput): boolean =>
     containersOf((templateOf(workload) as Pod).spec).every(({ image }) => linux.images.has(image));
@@ -89,10 +92,12 @@ export function planProject(manifests: readonly Manifest[], linux: LinuxSetup): 
   };
 }
 
+/** As the API would store it. */
 function withDefaults(object: ObjectInput): ObjectInput {
   const placed = withAt(object, 'metadata.namespace', namespaceOf(object));
-  const needsThem = object.kind === 'Secret';
-  return needsThem ? (builtIn.byKind('v1', 'Secret')?.defaults?.(placed as KubeObject) ?? placed) : placed;
+  const isUsed = templateOf(object) !== undefined || ['Secret', 'ConfigMap', 'Service'].includes(object.kind);
+  const resource = isUsed ? builtIn.byKind(object.apiVersion, object.kind) : null;
+  return resource?.defaults?.(placed as KubeObject) ?? placed;
 }
 
 function podsOf(workload: ObjectInput): Pod[] {
