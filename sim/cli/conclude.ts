@@ -31,6 +31,12 @@ export async function conclude(
   if (outcome === 'inconclusive') throw new BadInput(problems.map(({ message }) => message).join('\n'));
 }
 
-export function writeJunit(verdict: Verdict, presentation: Presentation, { junit }: ReportFlags): void {
+/** For a command that quits at once. The page has no debugger, which would take another run. */
+export function writeReports(verdict: Verdict, presentation: Presentation, flags: ReportFlags): void {
+  writeJunit(verdict, presentation, flags);
+  if (flags.page !== undefined) writePage(flags.page, verdictPage(verdict, presentation, verdict.shown?.result));
+}
+
+function writeJunit(verdict: Verdict, presentation: Presentation, { junit }: ReportFlags): void {
   if (junit !== undefined) writePage(junit, verdictJunit(verdict, presentation));
 }

@@ -13,27 +13,49 @@ interface PrintFlags extends Pick<OutputFlags, 'output'> {
   readonly runs?: number;
 }
 
-const isSeveral = ({ seeds, runs }: PrintFlags): boolean => (seeds ?? runs) !== undefined;
+/** JSON and CSV have a line for each run, as it comes. The last JSON object also has the verdict. */
+export class RunPrinter {
+  readonly #flags: PrintFlags;
+  readonly #isSeveral: boolean;
+  #isFirst = true;
+  /** It waits for the verdict. A further line for that would break scripts that take each line for a run. */
+  #lastRun: ScenarioResult | undefined;
 
-/** JSON and CSV have a line for each run, as it comes. */
-export function printRun(result: ScenarioResult, flags: PrintFlags, isFirst: boolean): void {
-  if (flags.output === 'json') console.log(JSON.stringify(result, null, isSeveral(flags) ? 0 : 2));
-  if (flags.output === 'csv') process.stdout.write(scenarioCsv([result], { header: isFirst }));
-}
+  constructor(flags: PrintFlags) {
+    this.#flags = flags;
+    this.#isSeveral = (flags.seeds ?? flags.runs) !== undefined;
+  }
 
-/** It stays out of JSON and CSV. */
-export function printTrace(line: string, { output }: PrintFlags): void {
-  if (output === 'table') console.log(printable(line));
-  else console.error(printable(line));
-}
+  printRun(result: ScenarioResult, isLast: boolean): void {
+    const { output } = this.#flags;
+    if (output === 'csv') process.stdout.write(scenarioCsv([result], { header: this.#isFirst }));
+    this.#isFirst = false;
+    if (output !== 'json') return;
+    if (isLast) this.#lastRun = result;
+    else this.#printJson(result);
+  }
 
-export function printReport({ shown, table, outcome, exitCode, problems }: Verdict, flags: PrintFlags): void {
-  if (shown === undefined) return;
-  const { output } = flags;
-  if (output === 'table') console.log(reportText(shown.result, table));
-  if (output === 'json' && isSeveral(flags) && hasAssertions(table))
-    console.log(JSON.stringify({ ...table, verdict: { outcome, exitCode, problems } }));
-  if (output !== 'csv') return;
-  for (const warning of shown.result.warnings) console.error(`Warning: ${printable(warning)}`);
-  for (const line of propertyLines(table)) console.error(line);
+  /** It stays out of JSON and CSV. */
+  printTrace(line: string): void {
+    if (this.#flags.output === 'table') console.log(printable(line));
+    else console.error(printable(line));
+  }
+
+  printReport({ shown, table, outcome, exitCode, problems }: Verdict): void {
+    const { output } = this.#flags;
+    if (output === 'json') {
+      const verdict = { outcome, exitCode, problems };
+      if (this.#lastRun !== undefined) this.#printJson({ ...this.#lastRun, verdict });
+      if (this.#isSeveral && hasAssertions(table)) this.#printJson({ ...table, verdict });
+    }
+    if (shown === undefined) return;
+    if (output === 'table') console.log(reportText(shown.result, table));
+    if (output !== 'csv') return;
+    for (const warning of shown.result.warnings) console.error(`Warning: ${printable(warning)}`);
+    for (const line of propertyLines(table)) console.error(line);
+  }
+
+  #printJson(value: object): void {
+    console.log(JSON.stringify(value, null, this.#isSeveral ? 0 : 2));
+  }
 }

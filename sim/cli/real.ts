@@ -39,7 +39,7 @@ import { allManifests, withSeeds } from '../scenario/runner/used-images.ts';
 import { BadInput } from '../world/artefact.ts';
 import { conclude } from './conclude.ts';
 import type { OutputFlags } from './outputs.ts';
-import { printReport, printRun, printTrace } from './print-runs.ts';
+import { RunPrinter } from './print-runs.ts';
 import { createProgressLine } from './progress.ts';
 import { countRemarks } from './remarks.ts';
 
@@ -100,10 +100,18 @@ const isInterrupted = ({ reason }: AbortSignal): boolean => typeof reason === 's
 
 const exitCodeOf = ({ reason }: AbortSignal): number => 128 + constants.signals[reason as NodeJS.Signals];
 
-function* plannedRuns(scenario: Scenario, flags: RealFlags): Generator<{ seed: number; title: string }> {
+interface PlannedRun {
+  readonly seed: number;
+  readonly title: string;
+  readonly isLast: boolean;
+}
+
+function* plannedRuns(scenario: Scenario, flags: RealFlags): Generator<PlannedRun> {
   const { seed: only = scenario.seed, seeds: [first, last] = [only, only], runs = 1 } = flags;
-  for (let seed = first; seed <= last; seed += 1)
-    for (let run = 1; run <= runs; run += 1) yield { seed, title: `seed ${seed}${runs > 1 ? ` run ${run}` : ''}` };
+  for (let seed = first; seed <= last; seed += 1) {
+    for (let run = 1; run <= runs; run += 1)
+      yield { seed, title: `seed ${seed}${runs > 1 ? ` run ${run}` : ''}`, isLast: seed === last && run === runs };
+  }
 }
 
 /** Real runs don't repeat, so nothing is shrunk or explained. What happened is saved instead. */
@@ -115,6 +123,7 @@ async function examineOnRig(
 ): Promise<void> {
   const verdicts: RunVerdict[] = [];
   const remarks = countRemarks();
+  const printer = new RunPrinter(flags);
   let { save: folder } = flags;
   let kept: readonly string[] = [];
   const folderOf = (title: string): string => join((folder ??= newSaveFolder()), title.replaceAll(' ', '-'));
@@ -123,7 +132,7 @@ async function examineOnRig(
     tallyRuns(verdicts, flags.requireFaults, missedClause(table));
 
   async function play(examination: Examination): Promise<boolean> {
-    for (const { seed, title } of plannedRuns(scenario, flags)) {
+    for (const { seed, title, isLast } of plannedRuns(scenario, flags)) {
       const onProgress = progressOf(title, scenario.durationMs);
       let timeline: readonly string[] = [];
       const onError = (lines: readonly string[]): void => void (timeline = lines);
@@ -137,8 +146,8 @@ async function examineOnRig(
       const { result, lines, unstruck } = run;
       const verdict = { seed, unstruck, hasFailed: hasFailed(result, flags.strict), doubts: result.real?.doubts ?? [] };
       progress.end();
-      if (flags.trace) for (const line of wholeOutputLines(result, lines)) printTrace(line, flags);
-      printRun(result, flags, verdicts.length === 0);
+      if (flags.trace) for (const line of wholeOutputLines(result, lines)) printer.printTrace(line);
+      printer.printRun(result, isLast || isKept(result));
       progress.print(`${title}: ${wordFor(verdict)}`);
       // The run can't be repeated, so it is saved before anything else can go wrong.
       if (verdict.hasFailed || flags.save !== undefined) saveRun(folderOf(title), run, rig.hosts);
@@ -157,7 +166,7 @@ async function examineOnRig(
   const wasStopped = examined.error !== undefined && isInterrupted(options.signal);
   const verdict = wasStopped ? { ...examined, ...asInterrupted(examined, exitCodeOf(options.signal)) } : examined;
   progress.end();
-  printReport(verdict, flags);
+  printer.printReport(verdict);
   const overall = verdicts.length > 1 ? remarks.lines() : [];
   if (overall.length > 0) console.error(`\nOver all runs:\n${overall.map(printable).join('\n')}`);
   const saved = folder === undefined ? [] : [`What happened is saved in ${folder}`];

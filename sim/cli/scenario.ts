@@ -1,8 +1,10 @@
 // `sim run FILE`: runs a scenario for one seed or a range of them.
 
+import { messageOf } from '../../sdk/environment.ts';
 import { Examination } from '../scenario/examine/examination.ts';
 import type { Verdict } from '../scenario/examine/examination.ts';
 import { Replayer } from '../scenario/examine/replayer.ts';
+import { asInterrupted } from '../scenario/examine/verdict.ts';
 import { exceptionsClause } from '../scenario/output/explanation.ts';
 import { outputSection } from '../scenario/output/pod-output.ts';
 import { missedClause, propertyLines } from '../scenario/output/properties.ts';
@@ -10,12 +12,12 @@ import { plural, printable } from '../scenario/output/table.ts';
 import type { Presentation } from '../scenario/output/verdict.ts';
 import { openScenario } from '../scenario/runner/open.ts';
 import type { OpenOptions, OpenScenario } from '../scenario/runner/open.ts';
-import { conclude, writeJunit } from './conclude.ts';
+import { conclude, writeReports } from './conclude.ts';
 import type { ReportFlags } from './conclude.ts';
 import { onFirstInterrupt } from './interrupt.ts';
 import { shrinkDefaults } from './options.ts';
 import type { OutputFlags } from './outputs.ts';
-import { printReport, printRun, printTrace } from './print-runs.ts';
+import { RunPrinter } from './print-runs.ts';
 import { createProgressLine } from './progress.ts';
 import { countRemarks } from './remarks.ts';
 import { checkTarget, saveScenario } from './save-scenario.ts';
@@ -73,6 +75,7 @@ async function examineSeeds(file: string, opened: OpenScenario, flags: ScenarioF
   const interrupt = new AbortController();
   const { signal } = interrupt;
   const remarks = countRemarks();
+  const printer = new RunPrinter(flags);
   let exceptions = 0;
   let isShrinking = false;
   let isSaved = false;
@@ -107,18 +110,23 @@ async function examineSeeds(file: string, opened: OpenScenario, flags: ScenarioF
   function onInterrupt(): void {
     interrupt.abort();
     if (isShrinking) return;
-    const verdict = examination.verdictSoFar();
+    const soFar = examination.verdictSoFar();
+    const verdict = { ...soFar, ...asInterrupted(soFar) };
     progress.end();
     for (const line of propertyLines(verdict.table)) console.error(line);
     printTally(verdict, `Interrupted after ${verdict.runs} of ${count} seeds`);
-    writeJunit(verdict, presentation(), flags);
+    try {
+      writeReports(verdict, presentation(), flags);
+    } catch (error) {
+      console.error(messageOf(error));
+    }
     stopListening();
     process.kill(process.pid, 'SIGINT');
   }
 
   function trace(line: string): void {
     progress.end();
-    printTrace(line, flags);
+    printer.printTrace(line);
   }
 
   const source = seedRuns(opened, {
@@ -129,17 +137,17 @@ async function examineSeeds(file: string, opened: OpenScenario, flags: ScenarioF
     progress,
     signal,
     onTrace: flags.trace ? trace : undefined,
-    onResult(result, isFirst) {
+    onResult(result, isLast) {
       remarks.add(result);
       exceptions += result.uncaughtExceptions ?? 0;
-      printRun(result, flags, isFirst);
+      printer.printRun(result, isLast);
     },
   });
   // A listener delays Ctrl-C while this thread computes, so a single run does without.
   const stopListening = count > 1 || save !== undefined ? onFirstInterrupt(onInterrupt) : (): void => {};
   const verdict = await examination.run(source);
   stopListening();
-  printReport(verdict, flags);
+  printer.printReport(verdict);
   if (flags.seeds !== undefined && verdict.runs > 0) printTally(verdict, `${plural(verdict.runs, 'seed')} run`);
   if (verdict.error === undefined || isSaved) printSaved(file, verdict, flags);
   await conclude(verdict, presentation(), flags, replayer);
@@ -148,6 +156,7 @@ async function examineSeeds(file: string, opened: OpenScenario, flags: ScenarioF
 function tallyClause({ outcome, failedSeeds, table }: Verdict): string {
   if (failedSeeds.length > 0) return `failed: ${failedSeeds.join(' ')}. Repeat with --seed ${failedSeeds[0]}`;
   if (outcome === 'inconclusive') return 'none failed, but the result is inconclusive';
+  if (outcome === 'interrupted') return 'none failed so far';
   const missed = missedClause(table);
   return missed === undefined ? 'all passed' : `none failed, but ${missed}`;
 }

@@ -27,7 +27,7 @@ export interface SeedOptions {
   readonly signal?: AbortSignal;
   readonly onTrace?: ((line: string) => void) | undefined;
   /** Gets each run once it has been examined. */
-  readonly onResult?: (result: ScenarioResult, isFirst: boolean) => void;
+  readonly onResult?: (result: ScenarioResult, isLast: boolean) => void;
 }
 
 /** Without a terminal, progress is printed about every ten seconds. */
@@ -89,8 +89,9 @@ export function seedRuns({ scenario, written, source, overrides }: OpenScenario,
       runs += 1;
       failures += Number(taken.hasFailed);
       progress.end();
-      options.onResult?.(taken.result, runs === 1);
-      if ((failures > 0 && !options.keepGoing) || options.signal?.aborted) break;
+      const isLast = runs === count || (failures > 0 && !options.keepGoing) || options.signal?.aborted === true;
+      options.onResult?.(taken.result, isLast);
+      if (isLast) break;
       progress.show(`${bar(runs, count)} ${tally()}`, runs % plainProgressSeeds === 0 ? tally() : null);
     }
     return runs === count;

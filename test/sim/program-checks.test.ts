@@ -122,6 +122,7 @@ test('seeds stay in order, and the lowest that fails is saved with its one fault
     results.map(({ seed, passed }) => [seed, passed]),
     results.map((_, i) => [i + 1, i < results.length - 1]),
   );
+  assert.equal(results.at(-1).verdict, { outcome: 'failed', exitCode: 1, problems: [] });
   const saved = parse(readFileSync(join(root, 'out/bug.yaml'), 'utf8'));
   assert.ok(results.at(-1).faults.length > 1);
   assert.equal([saved.seed, saved.faults.length], [results.length, 1]);
@@ -147,12 +148,14 @@ test('a scenario from a pipe runs for several seeds', () => {
   );
 });
 
-test('Ctrl-C prints the tally of the seeds so far', async () => {
+test('Ctrl-C prints the tally of the seeds so far, and writes a page that says so', async () => {
   const file = join(root, 'many.yaml');
   writeFileSync(file, '{nodes: [{}], duration: 1s}');
-  const child = spawn(process.execPath, ['sim/main.ts', 'run', file, '--seeds', '10000', '--jobs', '1', '-o', 'csv']);
+  const flags = ['--seeds', '10000', '--jobs', '1', '-o', 'csv', '--page', join(root, 'many.html')];
+  const child = spawn(process.execPath, ['sim/main.ts', 'run', file, ...flags]);
   child.stdout.once('data', () => child.kill('SIGINT'));
-  assert.match((await child.stderr.toArray()).join(''), /Interrupted after \d+ of 10000 seeds; all passed/);
+  assert.match((await child.stderr.toArray()).join(''), /Interrupted after \d+ of 10000 seeds; none failed so far/);
+  assert.match(readFileSync(join(root, 'many.html'), 'utf8'), 'Interrupted');
 });
 
 test('a scenario is never saved over itself', () => {

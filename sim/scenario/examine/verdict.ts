@@ -43,7 +43,7 @@ export function decide(facts: Facts): Decision {
 }
 
 /** For a command whose exit code names the signal that stopped it, even after a failure. */
-export function asInterrupted({ problems }: Decision, exitCode: number): Decision {
+export function asInterrupted({ problems }: Decision, exitCode: number = exitCodes.interrupted): Decision {
   const others = problems.filter(({ name }) => name !== finishes);
   const ending = { kind: 'error', name: finishes, message: interruption } as const;
   return { outcome: 'interrupted', exitCode, problems: [...others, ending] };
