@@ -32,14 +32,14 @@ if (!obstacle) {
 }
 
 /** `store` runs `serve` for each connection. Compose would replace a single `$`. */
-function project(serve, suite, start = '') {
+function project(serve, suite, start = '', condition = 'service_healthy') {
   const folder = mkdtempSync(join(dir, 'project-'));
   const shell = (script) => ({ image: 'busybox', entrypoint: ['sh', '-c', script.replaceAll('$', () => '$$')] });
   const store = {
     ...shell(`${start}\necho '${serve}' > /serve; exec nc -ll -p 80 -e sh /serve`),
     healthcheck: { test: ['CMD', 'cat', '/serve'], interval: '1s' },
   };
-  const tests = { ...shell(suite), restart: 'always', depends_on: { store: { condition: 'service_healthy' } } };
+  const tests = { ...shell(suite), restart: 'always', depends_on: { store: { condition } } };
   writeFileSync(join(folder, 'compose.yaml'), JSON.stringify({ name: 'demo', services: { store, my_tests: tests } }));
   return { nodes: [], compose: folder, exitCodeFrom: 'my_tests', images: [{ image: root }] };
 }
@@ -57,6 +57,15 @@ onLinux('the suite runs once without faults, and the run ends with it', async ()
   const result = await run(project('echo ok', asks));
   assert.equal([result.passed, exitsOf(result)], [true, ['exits with 0']]);
   assert.ok(result.durationSeconds < 15, `${result.durationSeconds} s`);
+});
+
+onLinux('on even seeds, a suite races with a service that only has to have started', async () => {
+  const racing = project('echo ok', '[ "$(timeout 2 nc store 80)" = ok ]', 'sleep 5', 'service_started');
+  assert.ok((await run(racing)).passed);
+  const lost = await run(racing, { seed: 2 });
+  assert.equal(exitsOf(lost), ['exits with 1']);
+  assert.match(lost.notes.join(), 'this seed did not wait for store');
+  assert.ok((await run(project('echo ok', asks, 'sleep 5'), { seed: 2 })).passed);
 });
 
 onLinux('under faults, the suite only has to pass afterwards, unless more is asked', async () => {

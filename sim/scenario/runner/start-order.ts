@@ -8,10 +8,11 @@ import {
   seedAnnotation,
 } from '../../../cluster/objects/records/projects/start-order.ts';
 import { BadInput } from '../../world/artefact.ts';
+import type { ClusterSpec } from '../load.ts';
 import type { Manifest } from '../manifests.ts';
 import { idOf, namespaceOf } from '../surroundings/objects.ts';
 import type { AnyCluster } from './any-cluster.ts';
-import { missingReason } from './applications.ts';
+import { missingReason, podsOf } from './applications.ts';
 import type { Workload } from './applications.ts';
 import { selectObjects } from './select.ts';
 
@@ -37,6 +38,7 @@ export async function startInOrder(
   const byId = new Map(manifests.map((each) => [idOf(each.object), each]));
   const writtenMs = new Map(manifests.filter((each) => !pending.has(each)).map((each) => [each, cluster.nowMs()]));
   const done = new Set<Manifest>();
+  const isHasty = startsAtOnce(cluster.spec);
 
   function listedIn({ object }: Manifest, annotation: string): Manifest[] {
     const names = String(object.metadata.annotations?.[annotation] ?? '').split(',');
@@ -56,6 +58,11 @@ export async function startInOrder(
       return true;
     }
     const waitedMs = cluster.nowMs() - sinceMs;
+    if (!isNeeded && isHasty && live !== undefined && hasStarted(cluster, live)) {
+      const advice = 'if they need it to be ready, give their "depends_on" the condition service_healthy';
+      cluster.notes.add(`this seed did not wait for ${query.name} before it started its dependants; ${advice}`);
+      return true;
+    }
     if (!isNeeded) return waitedMs > followedMsMax;
     const failure = conditionOf(live?.status?.conditions, 'Failed');
     if (failure === null && waitedMs < neededMsMax) return false;
@@ -84,6 +91,18 @@ export async function startInOrder(
     if (cluster.nowMs() > deadlineMs) throw new BadInput(`${waiting.locate([])} waits for itself, by way of others`);
     await cluster.sleep(pollMs);
   }
+}
+
+/**
+ * Under Docker, a plain `depends_on` only orders the starts, and a suite then races with its database. Who wins depends on
+ * how long each computes, which takes no time here. So the seed decides, and the default seed lets the database win.
+ */
+const startsAtOnce = ({ suite, seed, outcomes = 'varied' }: ClusterSpec): boolean =>
+  suite !== undefined && outcomes === 'varied' && seed % 2 === 0;
+
+function hasStarted(cluster: AnyCluster, workload: Workload): boolean {
+  const containers = podsOf(cluster.state(), workload).flatMap(({ status }) => status?.containerStatuses ?? []);
+  return containers.some(({ state, restartCount }) => restartCount > 0 || (state?.running ?? state?.terminated));
 }
 
 /** A rehearsal copies the cluster's objects, and starts them all at once. */
