@@ -267,6 +267,10 @@ onLinux('a project that never signals, or tests nothing, exits with 2', () => {
     assert.match(stderr, message);
     assert.is(status, 2);
   }
+  // The file is the last case's.
+  const args = ['sim/main.ts', 'run', join(dir, 'scenario.yaml'), '--run-images', '--output=json'];
+  const { verdict } = JSON.parse(spawnSync(process.execPath, args, { encoding: 'utf8' }).stdout);
+  assert.equal([verdict.outcome, verdict.exitCode], ['inconclusive', 2]);
 });
 
 test.run();
