@@ -39,7 +39,7 @@ interface PodEvents {
   /** A program is about to die of an exception, of which this is the first line. */
   uncaught: [pod: PodIdentity, error: string];
   /** A process of a Linux container has died of a fault signal, such as `SIGSEGV`. */
-  crash: [source: ProgramSource, process: string, signal: string];
+  crash: [source: ProgramSource, process: string, signal: string, wasToldTo: boolean];
   /** A Linux container clearly uses more than its memory limit. */
   excess: [source: ProgramSource, bytes: number, limitBytes: number];
   /** A program has answered a probe or a hook, or failed to. */

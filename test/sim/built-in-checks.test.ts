@@ -126,6 +126,26 @@ onLinux('nor is an abort just after the fault has ended, if a write has failed',
   assert.equal(result.notes, ['in soon, victim died of SIGABRT while a fault made its disk fail']);
 });
 
+onLinux("a watchdog's SIGABRT is a finding only before any fault, even if the worker raises it again", async () => {
+  const watched = (name, seconds, worker) => pod(name, shell(`timeout --foreground -s ABRT ${seconds} ${worker}; ${idle}`));
+  const raises = `sh -c 'trap "trap - ABRT; kill -ABRT \\$\\$" ABRT; while :; do sleep 1; done'`;
+  const manifests = [
+    watched('early', 1, 'sleep 99'),
+    watched('late', 9, 'sleep 99'),
+    watched('raises', 9, raises),
+    pod('own', shell(`sleep 9; /app/victim abort; ${idle}`)),
+  ];
+  const result = await run(manifests, { faults: [{ at: '2s', pause: 'pod late', for: '1s' }], duration: '12s' });
+  assert.equal(failuresOf(result), {
+    'crashes: early does not crash': 'sleep died of SIGABRT from another process in pod early',
+    'crashes: own does not crash': 'victim died of SIGABRT in pod own',
+  });
+  assert.equal(result.notes.toSorted(), [
+    'in late, sleep died of SIGABRT from another process after a fault',
+    'in raises, sh died of SIGABRT from another process after a fault',
+  ]);
+});
+
 onLinux('programs see their memory limit, and a clear excess is a finding that repeats', async () => {
   const limited = (name, script) => once(name, script, { resources: { limits: { memory: '32Mi' } } });
   const result = await run([

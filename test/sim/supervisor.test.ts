@@ -158,6 +158,7 @@ onLinux('the order of threads, random bytes, clocks and /proc follow from the se
 
 onLinux('a thread may stall between two calls while another goes on, except in a calm run', async () => {
   const script = python(`
+time.sleep(3)
 ticks = memoryview(mmap.mmap(-1, 8)).cast('q')
 if os.fork() == 0:
   for _ in range(2000): time.sleep(0.001); ticks[0] += 1
@@ -170,15 +171,16 @@ else: print('kept up')`);
   assert.equal((await run([script], { outcomes: 'calm' })).lines, ['kept up']);
 });
 
-onLinux('stalls take at most half of the time, however many calls a program makes', async () => {
+onLinux('stalls spare the set-up, and then take at most half of the time, however many calls there are', async () => {
   const script = python(`
-start = time.monotonic()
-for _ in range(20000): os.getuid()
-print(time.monotonic() - start)`);
+for _ in range(2):
+  start = time.monotonic()
+  for _ in range(20000): os.getuid()
+  print(time.monotonic() - start, flush=True); time.sleep(3)`);
   // The calls themselves take 40 ms, and this seed would stall for 3 s.
   const seed = [1, 3, 5, 7, 9].find((each) => outcomesOf(each).stallOdds === 100);
-  const seconds = Number((await run([script], {}, seed)).lines[0]);
-  assert.ok(seconds > 0.2 && seconds < 1.3, `${seconds} s`);
+  const [inSetup, later] = (await run([script], {}, seed)).lines.map(Number);
+  assert.ok(inSetup < 0.2 && later > 0.2 && later < 1.3, `${inSetup} s, then ${later} s`);
 });
 
 onLinux(

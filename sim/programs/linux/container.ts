@@ -13,7 +13,6 @@ import type { Container, ContainerPlan, Identity, KernelParts } from '../kernel/
 import type { Disks, Mount } from '../kernel/disks.ts';
 import { blocked } from '../kernel/process.ts';
 import { computeSecondsMax } from '../kernel/turns.ts';
-import type { Outcomes } from '../protocol/outcomes.ts';
 import { copyBindSource } from './bind-copies.ts';
 import { capabilityMask } from './capabilities.ts';
 import { createCommands } from './commands.ts';
@@ -78,6 +77,9 @@ function startContainer(parts: LinuxParts, setup: LinuxSetup, plan: ContainerPla
   const allMounts = layer === undefined ? mounts : [...mounts, layer.mount];
   for (const field of unsimulatedFields(plan))
     plan.report('warning', `ran without ${field}, which the simulator lacks`);
+  const { stallOdds } = kernel.outcomes;
+  // A pod that runs to completion is often the test itself, and may be over before the set-up is.
+  const isSpared = plan.isInSetup && pod.spec.restartPolicy === 'Always';
   let needsLastTurn = false;
   let denial = { call: '', atMs: -Infinity };
   let isStopping = false;
@@ -106,7 +108,7 @@ function startContainer(parts: LinuxParts, setup: LinuxSetup, plan: ContainerPla
       if (obstacle !== undefined) plan.onObstacle(obstacle);
     },
     launch() {
-      const first = supervisorSetup(setup, plan, identity, mounts, kernel.outcomes, layer);
+      const first = supervisorSetup(setup, plan, identity, mounts, isSpared ? 0 : stallOdds, layer);
       return typeof first === 'string' ? giveUp(first) : launchSupervisor(setup.supervisor, first);
     },
   });
@@ -131,7 +133,7 @@ function startContainer(parts: LinuxParts, setup: LinuxSetup, plan: ContainerPla
       needsLastTurn = true;
     },
     spins: (patienceMs) => plan.onSpin(patienceMs + spinSlackMs),
-    crashed: (name, signal) => pods.events.emit('crash', source, name, signal),
+    crashed: (name, signal, wasToldTo) => pods.events.emit('crash', source, name, signal, wasToldTo === 1),
     exceedsMemory: (bytes) => pods.events.emit('excess', source, bytes, spec.memoryLimitBytes),
     syncAll: () => disks.sync(machine),
   };
@@ -166,6 +168,9 @@ function startContainer(parts: LinuxParts, setup: LinuxSetup, plan: ContainerPla
     ...base.container,
     probe,
     listFiles: commands.listFiles,
+    endSetup() {
+      if (isSpared && stallOdds > 0) process.post(['stallOdds', stallOdds]);
+    },
     exec: (words, done) => commands.run(words, outputOf(kernel, { ...plan, isExec: true }), done),
     signal() {
       isStopping = true;
@@ -226,7 +231,7 @@ function supervisorSetup(
   plan: ContainerPlan,
   identity: Identity,
   mounts: readonly Mount[],
-  { stallOdds }: Outcomes,
+  stallOdds: number,
   layer: KeptLayer | undefined,
 ): SupervisorSetup | string {
   const { spec } = plan.container;

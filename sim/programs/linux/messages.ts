@@ -51,8 +51,11 @@ export interface ContainerCalls {
   mapsFiles(): void;
   /** A thread waits in a loop without system calls. If it still does after this long, the supervisor gives up. */
   spins(patienceMs: number): void;
-  /** A process has died of a fault signal, such as `SIGSEGV`, or has exited from its handler of one. */
-  crashed(process: string, signal: string): void;
+  /**
+   * A process has died of a fault signal, such as `SIGSEGV`, or has exited from its handler of one. `wasToldTo` says
+   * that the signal is a `SIGABRT` from another process.
+   */
+  crashed(process: string, signal: string, wasToldTo: number): void;
   /** For the first time, the container uses more than `memoryExcessBytes`. */
   exceedsMemory(bytes: number): void;
   syncAll(): void;

@@ -16,6 +16,7 @@ constexpr long inodesMax = 500'000;
 
 void enterNamespaces() {
   realProc = Fd(must(open("/proc", O_PATH | O_CLOEXEC), "open /proc"));
+  // Without privileges, a user namespace can map only the caller's own ids. calls/users.h pretends all others.
   string uidMap = formatted("0 %u 1", geteuid());
   string gidMap = formatted("0 %u 1", getegid());
   must(unshare(CLONE_NEWUSER | CLONE_NEWPID | CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWIPC | CLONE_NEWUTS),
@@ -46,6 +47,7 @@ static void ensurePath(const string &path, mode_t mode) {
   recordMountPoint(place);
 }
 
+/** Creates the mount point first, as a folder or a file to match the source. */
 static void bindMount(const string &source, const string &target) {
   struct stat status {};
   must(stat(source.c_str(), &status), "find what to mount at " + target);
@@ -54,6 +56,7 @@ static void bindMount(const string &source, const string &target) {
 }
 
 static void addFile(const string &path, const string &text) {
+  // The image may have a link here, which must not be written through.
   unlink(path.c_str());
   ensurePath(path, S_IFREG | 0644);
   writeContents(path, text);
@@ -65,12 +68,14 @@ static string canonical(const string &path) {
   return realpath(path.c_str(), resolved) ? resolved : "";
 }
 
+/** Makes `newRoot` the root, and leaves the old one visible at `oldRootAt` inside it. */
 static void pivot(const string &newRoot, const string &oldRootAt) {
   must(mkdir((newRoot + oldRootAt).c_str(), 0755), "create " + oldRootAt);
   must(syscall(SYS_pivot_root, newRoot.c_str(), (newRoot + oldRootAt).c_str()), "change the root");
   must(chdir("/"), "enter the root");
 }
 
+/** Moves into an empty tmpfs, whose size is the container's limit on files. The computer's files are then at /host. */
 static void enterStage() {
   must(mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr), "make mounts private");
   string options = formatted("size=%ld,nr_inodes=%ld", setup.fileBytesMax, inodesMax);
@@ -83,6 +88,7 @@ static void enterStage() {
   stageDevice = locate("/", true).status.st_dev;
 }
 
+/** A user namespace can't make device nodes, so the few harmless ones are the computer's own. */
 static void addDevices() {
   bindMount(stage + "/dev", "/dev");
   for (const char *name : {"/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom"}) {
@@ -103,6 +109,7 @@ static void addInit() {
   writeContents(initPath, string(std::begin(program), std::end(program)));
 }
 
+/** Runtimes size their thread pools from these files, so they show one CPU on any computer. */
 static void addSys() {
   bindMount(stage + "/sys", "/sys");
   const string cpus = "/sys/devices/system/cpu/";
@@ -136,6 +143,7 @@ static void hideLibrary() {
   touchInode(locate(path, false).folder().status);
 }
 
+/** An unpacked image belongs to the user who runs the simulator. Its true owners come as a list. */
 static void applyImageOwners() {
   for (const Value &entry : std::exchange(setup.owners, {})) {
     Location place = locate("/" + entry[0].text, false);
@@ -148,6 +156,7 @@ static void applyImageOwners() {
 
 void enterRoot() {
   umask(0);
+  // Links among the computer's paths can be resolved only before the root changes.
   string image = canonical(setup.image);
   if (image.empty() && !setup.image.empty()) must(-1, "find " + setup.image);
   std::map<string, string> sourcesByTarget;
@@ -172,11 +181,13 @@ void enterRoot() {
   for (const string &path : setup.sdkFiles) addSdkFile(path);
   if (!setup.hiddenLibrary.empty()) hideLibrary();
   for (const Value &entry : setup.files) addFile(entry[0].text, entry[1].text);
+  // The map is sorted, so a folder is mounted before any mount inside it.
   for (const auto &[target, source] : sourcesByTarget) {
     if (!source.empty()) bindMount(stage + "/host" + source, target);
   }
 }
 
+/** As under Docker, these files are mounts, so they stay writable in a read-only root and can't be replaced. */
 static void mountInEtc(const string &name, const string &text) {
   writeContents(name, text);
   bindMount(name, "/etc/" + name);

@@ -8,9 +8,18 @@ constexpr SignalSet crashSignals = signalBit(SIGSEGV) | signalBit(SIGBUS) | sign
                                    signalBit(SIGTRAP) | signalBit(SIGABRT) | signalBit(SIGSYS);
 /** The most stack that a crash handler is assumed to use. */
 constexpr Address handlerStackBytesMax = 256 << 10;
+/** A process that is told to abort may first print its stacks, and then raises the signal itself. */
+constexpr Nanoseconds abortTimeMax = 5 * second;
 
-void noteDelivery(Thread &thread, int signal) {
+static bool isFromOtherProcess(const Process &receiver, const siginfo_t &info) {
+  bool isSent = info.si_code == SI_USER || info.si_code == SI_TKILL || info.si_code == SI_QUEUE;
+  return isSent && info.si_pid != receiver.id;
+}
+
+void noteDelivery(Thread &thread, const siginfo_t &info) {
+  int signal = info.si_signo;
   if (!(signalBit(signal) & crashSignals)) return;
+  if (signal == SIGABRT && isFromOtherProcess(*thread.process, info)) thread.process->toldToAbortAt = now();
   // Process 1 ignores SIGABRT, so abort() goes on to cause a SIGSEGV.
   bool isAborting = thread.process->id == initId && thread.fault && thread.fault->signal == SIGABRT;
   auto registers = registersOf(thread);
@@ -47,6 +56,8 @@ void noteExit(Thread &thread, int code) {
 }
 
 void reportCrash(const Process &process) {
-  if (process.crashSignal)
-    kernel::notify({"crashed", process.faultedName, string("SIG") + sigabbrev_np(process.crashSignal)});
+  if (!process.crashSignal) return;
+  auto toldAt = process.toldToAbortAt;
+  bool wasToldTo = process.crashSignal == SIGABRT && toldAt && now() <= *toldAt + abortTimeMax;
+  kernel::notify({"crashed", process.faultedName, string("SIG") + sigabbrev_np(process.crashSignal), wasToldTo});
 }

@@ -4,7 +4,7 @@
 #include "tasks.h"
 
 /** The thread is about to get this signal. */
-void noteDelivery(Thread &thread, int signal);
+void noteDelivery(Thread &thread, const siginfo_t &info);
 /** The process dies of this signal. */
 void noteFatalSignal(Process &process, int signal);
 /** The thread ends its process with this code, which is a crash if it does so from the handler of a fault. */

@@ -1,4 +1,7 @@
 // See descriptors.h.
+//
+// The supervisor looks at a program's descriptor through a copy from pidfd_getfd, and keeps that until the program
+// closes or replaces the descriptor. The copy shares the open file, and so its offset and flags.
 #include "descriptors.h"
 
 #include <sys/epoll.h>
@@ -56,6 +59,7 @@ void closeDescriptor(Thread &thread, int fd) {
   runCall(thread, SYS_close, {fd});
 }
 
+/** An epoll instance over the supervisor's ends. One hangs up when the last copy of the program's end has closed. */
 int virtualFileClosures() {
   static int closures = must(epoll_create1(EPOLL_CLOEXEC), "watch sockets");
   return closures;
@@ -92,6 +96,7 @@ long VirtualFile::install(Thread &thread, int flags) {
   return fd;
 }
 
+/** Connects the program's Unix socket to an end of the supervisor's, through which that controls its readiness. */
 void VirtualFile::takeOver(Descriptor &descriptor) {
   descriptor.file = shared_from_this();
   int smallest = 0;
@@ -131,6 +136,7 @@ void VirtualFile::markWritable() {
   if (!std::exchange(isWritable, true)) discardInput(ownEnd);
 }
 
+/** Fills the send buffer of the program's end with the plug, which `markWritable` drains. */
 void VirtualFile::markUnwritable(const Descriptor &descriptor) {
   static const char plug[plugBytes] = {};
   if (std::exchange(isWritable, false)) send(descriptor.copy, plug, sizeof plug, MSG_DONTWAIT);

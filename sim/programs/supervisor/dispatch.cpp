@@ -33,6 +33,10 @@ long deny(const string &name, int error) {
   return -error;
 }
 
+/**
+ * A call without a handler is let through, and costs no stop. One with `bits` stops only if its argument has any of
+ * them. All others stop, including those that the table doesn't know. Calls of another architecture fail.
+ */
 static vector<sock_filter> compileFilter() {
   auto loadField = [](unsigned offset) { return sock_filter{BPF_LD | BPF_W | BPF_ABS, 0, 0, offset}; };
   auto unlessEqualSkip = [](unsigned value, uint8_t count) { return sock_filter{BPF_JMP | BPF_JEQ, 0, count, value}; };
@@ -53,6 +57,7 @@ static vector<sock_filter> compileFilter() {
   return code;
 }
 
+/** It is compiled once, and each new process has a copy from its fork. */
 static vector<sock_filter> filterCode = compileFilter();
 
 bool installFilter() {

@@ -3,6 +3,7 @@
 
 #include "tasks.h"
 
+/** For a new process, before it executes its command. All its descendants inherit the filter. */
 bool installFilter();
 /** Returns what the handler does. */
 long handleCall(Thread &thread);

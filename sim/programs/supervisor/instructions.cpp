@@ -84,6 +84,10 @@ static CpuidAnswer askCpu(unsigned leaf, unsigned subleaf) {
   return answer;
 }
 
+/**
+ * Answers are cached, because asking the CPU takes two system calls, and traps into the hypervisor in a virtual
+ * machine.
+ */
 static void emulateCpuid(user_regs_struct &registers) {
   constexpr size_t answersMax = 1024;
   static std::map<std::pair<unsigned, unsigned>, CpuidAnswer> answers;
@@ -96,6 +100,7 @@ static void emulateCpuid(user_regs_struct &registers) {
   registers.rdx = entry->second.edx;
 }
 
+/** The counter follows simulated time. Each reading advances that, so a loop that waits for the counter ends. */
 static void emulateRdtsc(user_regs_struct &registers) {
   clockPage->now += microsecond;
   clockPage->readings++;

@@ -57,6 +57,7 @@ static Fd openOutput(int stream, const Printer &print) {
   return std::move(ends.writeEnd);
 }
 
+/** A pipe hangs up once no process has its write end. Probes start commands all the time, so these would pile up. */
 static void forgetClosedOutputs() {
   std::erase_if(outputs, [](const auto &entry) {
     pollfd end{entry.second.readEnd, 0, 0};
@@ -71,6 +72,7 @@ static vector<char *> pointersTo(const vector<string> &texts) {
   return pointers;
 }
 
+/** The computer's own hard limit can't be raised, and so caps both. */
 static void setLimit(int resource, rlim_t soft, rlim_t hard) {
   rlimit limit{};
   getrlimit(resource, &limit);
@@ -100,6 +102,7 @@ static const char *confineSelf(bool isFirst) {
   setLimit(RLIMIT_NOFILE, 16384, 65536);
   // Unlike 0, a limit of 1 also keeps a dump from the computer's crash reporter.
   setLimit(RLIMIT_CORE, 1, 1);
+  // Addresses decide the order of many hash tables, so they must be the same in every run.
   if (personality(ADDR_NO_RANDOMIZE) < 0) return "turn off address randomization";
   // Whether a page is huge depends on the computer's other programs, and would change the measure of memory.
   if (prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0) != 0) return "turn off huge pages";
@@ -125,6 +128,7 @@ struct LaunchFailure {
   _exit(isReported && failure.error == ENOENT ? 127 : 126);
 }
 
+/** A command that can't be executed is the program's failure, and is printed. Any earlier step is the simulator's. */
 static void reportLaunchFailure(int failures, const vector<string> &command, const Printer &print) {
   LaunchFailure failure{};
   if (read(failures, &failure, sizeof failure) != sizeof failure) return;
@@ -172,6 +176,9 @@ int launch(const vector<string> &command, const Printer &print, const std::funct
   return thread->id;
 }
 
+/**
+ * The C library takes its stack canary, the vDSO's address and its user from this vector, and not from system calls.
+ */
 static void rewriteAuxiliaryVector(const Thread &thread, Address stack) {
   // The stack holds the number of arguments, then the arguments and the environment, each ended by a null.
   Address at = stack + sizeof(long) * (load<long>(thread, stack) + 2);

@@ -5,6 +5,7 @@
 
 using Printer = std::function<void(int stream, const string &data)>;
 
+/** Puts the vDSO and the clock's page into shared memory, which each program maps. Call it before any launch. */
 void shareVdso();
 /** The first command becomes process 1. Returns the id. `onExit` may run before that. */
 int launch(const vector<string> &command, const Printer &print, const std::function<void(int code)> &onExit);
@@ -17,4 +18,5 @@ struct Output {
   int stream = 0;
   Printer print;
 };
+/** Null if the file is not a command's output. */
 const Output *outputAt(const struct stat &status);

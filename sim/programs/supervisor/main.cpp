@@ -75,6 +75,7 @@ static void handleEvent(const Value &event) {
   else if (type == "listFiles") listFiles(event[1].integer(), event[2].text);
   else if (type == "killExec") killExec(event[1].integer());
   else if (type == "changed") refreshVolumes(event[1].list);
+  else if (type == "stallOdds") setup.stallOdds = event[1].integer();
   else if (type == "mounted") recheckSharing();
   else if (type == "locks") holdForeignLocks(event[1].integer(), event[2].texts());
   else if (type != "timer") handleSocketEvent(event);

@@ -42,7 +42,7 @@ struct Setup {
   long memoryExcessBytes = 0;
   long fileBytesMax = 2L << 30;
   size_t threadsMax = 1024;
-  /** A thread stalls before one call in this many, or never if it is 0. */
+  /** A thread stalls before one call in this many, or never if it is 0. A later event may change it. */
   unsigned stallOdds = 0;
   bool forbidsNewPrivileges = false;
   /** Whether the command runs as the child of init/init.c. */

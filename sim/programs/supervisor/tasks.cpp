@@ -12,6 +12,7 @@ unsigned long statusField(const string &status, const string &name, int base) {
   return strtoul(&status[status.rfind('\t', end)], nullptr, base);
 }
 
+/** A process has the id of its first thread. */
 static std::shared_ptr<Process> addProcess(const Thread &first, const Thread *creator) {
   auto process = std::make_shared<Process>();
   process->id = first.id;
@@ -31,6 +32,7 @@ Thread &addThread(pid_t realId, const Thread *creator, bool isNewProcess) {
     giveUp(formatted("has outgrown the simulator's limit of %zu processes and threads", setup.threadsMax));
   }
   auto thread = std::make_shared<Thread>();
+  // The last number of NSpid is the id in the container's namespace, which Linux hands out in the order of creation.
   thread->id = statusField(realProcFile(realId, "status"), "NSpid");
   thread->realId = realId;
   if (thread->id == 0) giveUp("can't run, because the simulator could not find its process in /proc");

@@ -75,6 +75,8 @@ struct Process : Inherited {
   /** Its name when it last got a fault signal, and the one that it dies of, if any. */
   string faultedName;
   int crashSignal = 0;
+  /** When another process last sent it SIGABRT. */
+  std::optional<Nanoseconds> toldToAbortAt;
   bool isStopped = false;
   int parentDeathSignal = 0;
   int vforkParentId = 0;
@@ -167,10 +169,14 @@ inline vector<Thread *> urgentThreads;
 Thread &addThread(pid_t realId, const Thread *creator, bool isNewProcess);
 void removeThread(Thread &thread);
 Thread *findThread(int id);
+/** Makes it ready, unless it is stopped or waits for a vfork. Waking a parked thread for nothing is harmless. */
 void wake(Thread &thread);
+/** Also runs it before the threads that the seed would pick. */
 void wakeFirst(Thread &thread);
 void makeUnready(Thread &thread);
+/** Ends a parked thread's call with this result, so that its handler doesn't run again. */
 void completeCall(Thread &thread, long result);
+/** Adds to the simulated CPU clocks of the thread and its process. */
 void spendCpu(Thread &thread, Nanoseconds time);
 
 /** The computer's own /proc, which no program can reach. */

@@ -38,6 +38,7 @@ void setBlockedSignals(const Thread &thread, SignalSet blocked) {
   ptrace(PTRACE_SETSIGMASK, thread.realId, sizeof blocked, &blocked);
 }
 
+/** A process gets its exit code when its last thread has gone. */
 static void noteDeath(pid_t realId, int status) {
   auto found = std::ranges::find(threads, realId, [](const auto &entry) { return entry.second->realId; });
   if (found == threads.end()) return;
@@ -71,6 +72,7 @@ int step(Thread &thread, __ptrace_request how, int signal) {
   return awaitStop(thread);
 }
 
+/** Runs the thread to the next entry or exit of a call. */
 static void stepToSyscallStop(Thread &thread) {
   for (;;) {
     int status = step(thread, PTRACE_SYSCALL);
@@ -94,6 +96,8 @@ long runCall(Thread &thread, long number, const Arguments &arguments) {
   registers.r10 = arguments[3];
   registers.r8 = arguments[4];
   registers.r9 = arguments[5];
+  // After a call has ended, the only way into another is to execute the same instruction again. No handler of a signal
+  // may run in between, so all signals are blocked until the thread is back at the entry.
   bool mustReenter = thread.position == Thread::Position::CallExit;
   if (mustReenter) registers.rip -= sizeof syscallInstruction;
   setRegisters(thread, registers);
@@ -124,6 +128,7 @@ void setResult(Thread &thread, long result) {
   setRegisters(thread, registers);
 }
 
+/** Linux attaches a new thread by itself, and stops it. It stays stopped until the scheduler picks it. */
 static Thread &adoptChild(const Thread &creator) {
   unsigned long realId = 0;
   ptrace(PTRACE_GETEVENTMSG, creator.realId, 0, &realId);
@@ -159,6 +164,7 @@ bool runToNextCall(Thread &thread) {
         adoptChild(thread).process->vforkParentId = thread.id;
         thread.awaitsVfork = true;
         return false;
+      // Either a signal has stopped the process, or the watchdog has interrupted the thread.
       case PTRACE_EVENT_STOP:
         if (WSTOPSIG(status) != SIGTRAP) {
           stopProcess(*thread.process);
@@ -167,6 +173,7 @@ bool runToNextCall(Thread &thread) {
         if (isSuspectedOfSpinning() && parkIfSpinning(thread)) return false;
         break;
       default:
+        // A trapped RDTSC or CPUID arrives as SIGSEGV. A thread that only reads that counter must let others run too.
         if (WSTOPSIG(status) != SIGSEGV || !emulateInstruction(thread)) {
           signal = prepareDelivery(thread, WSTOPSIG(status));
         } else if (clockPage->readings > clockReadingsMax) {

@@ -20,6 +20,7 @@ struct ThreadEnded {};
 
 /** Lets the thread run, and returns the status of its next stop. */
 int step(Thread &thread, __ptrace_request how, int signal = 0);
+/** Notes the deaths of other threads meanwhile, and runs the watchdog. Throws ThreadEnded if this one dies. */
 int awaitStop(Thread &thread);
 /** Runs the program up to its next trapped call. Returns false if the thread must let others run first. */
 bool runToNextCall(Thread &thread);
@@ -30,6 +31,7 @@ long runCall(Thread &thread, long number, const Arguments &arguments);
 /** Carries out the thread's own call, perhaps with another value for one argument. */
 long runOwnCall(Thread &thread);
 long runOwnCall(Thread &thread, int index, long value);
+/** Gives the thread back its own registers, with this result of its call. */
 void setResult(Thread &thread, long result);
 
 user_regs_struct registersOf(const Thread &thread);

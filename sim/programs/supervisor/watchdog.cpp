@@ -20,6 +20,7 @@ static struct {
 } stretch;
 
 void startWatchdog() {
+  // Without SA_RESTART, the signal interrupts the supervisor's wait for a thread, which then runs the watchdog.
   struct sigaction action {};
   action.sa_handler = [](int) { isWatchdogDue = true; };
   sigaction(SIGALRM, &action, nullptr);
@@ -39,6 +40,7 @@ void noteProgress() { stretch = {}; }
 
 bool isSuspectedOfSpinning() { return std::exchange(stretch.isInterrupted, false); }
 
+/** Since the last call for this process. */
 static Nanoseconds newRealCpuTime(Process &process) {
   clockid_t clock = 0;
   timespec time{};
@@ -63,6 +65,7 @@ static Nanoseconds checkComputing() {
   return used;
 }
 
+/** Sums two fields of a file of /proc over all processes. The child of a vfork has only its parent's memory. */
 static long memoryBytes(const char *file, const char *privateField, const char *sharedField) {
   long kilobytes = 0;
   for (const auto &[id, process] : processes) {
@@ -91,6 +94,7 @@ void runWatchdog(const Thread &running) {
   Nanoseconds used = checkComputing();
   if (stretch.looks++ == 0 || running.isDead) return;
 
+  // A thread that sleeps in the real kernel has made a blocking call that was let through. Nothing could wake it.
   bool isAsleep = realProcFile(running.realId, "status").find("\nState:\tS") != string::npos;
   stretch.looksAsleep = isAsleep ? stretch.looksAsleep + 1 : 0;
   if (stretch.looksAsleep > looksAsleepMax) {

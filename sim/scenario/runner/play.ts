@@ -74,6 +74,7 @@ export async function play(
   const finishAssertions = recordAssertions(cluster);
   const checks = startChecks(cluster, scenario);
   const phases = phasesOf(cluster, scenario, checks);
+  cluster.kernel?.beginSetup();
   await prepareNodes(cluster);
   await (scenario.standIns ? release(cluster, scenario, 'install') : applyManifests(cluster, scenario.manifests));
   cluster.release = scenario.manifests;
@@ -92,6 +93,7 @@ export async function play(
   const controllers = scenario.controllers.flatMap((controller) => models?.hostController(controller, addToLog) ?? []);
   const unreadyAtFirst = await phases.start();
   cluster.isSetUp = true;
+  cluster.kernel?.endSetup();
   const warnings = setupWarnings(cluster, scenario, unreadyAtFirst);
 
   options.onReady();

@@ -58,11 +58,13 @@ long getTimeSlice(Thread &thread, Address to) {
   return 0;
 }
 
+/** As in a container without CAP_SYS_NICE, real-time policies are refused. The others change nothing. */
 long setPolicy(int id, int policy) {
   if (id != 0 && !findThread(id)) return id < 0 ? -EINVAL : -ESRCH;
   return policy == SCHED_FIFO || policy == SCHED_RR ? -EPERM : 0;
 }
 
+/** The raw call returns 20 minus the niceness, so that its result is never negative. */
 long getPriority(const Thread &thread) { return PRIO_MAX - thread.process->niceness; }
 
 long setPriority(Thread &thread, int niceness) {

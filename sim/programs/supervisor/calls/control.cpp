@@ -27,6 +27,7 @@ long controlDescriptor(Thread &thread, int fd, int command, long argument) {
   }
 }
 
+/** No real ioctl reaches a device. Beyond the few requests here, a descriptor is "not a terminal". */
 long controlDevice(Thread &thread, int fd, unsigned request, Address argument) {
   if (request == FIONBIO || request == FIOCLEX || request == FIONCLEX) return passThrough;
   auto descriptor = descriptorOf(thread, fd);

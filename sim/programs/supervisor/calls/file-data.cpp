@@ -43,6 +43,7 @@ long writeFile(const Descriptor &descriptor, const string &data, long position) 
   return count;
 }
 
+/** As for a write, the simulated volume goes first, and the real copy follows. */
 static long resize(int fd, const struct stat &status, long size) {
   if (size < 0) return -EINVAL;
   if (size > fileSizeMax) return -EFBIG;
@@ -68,6 +69,7 @@ long truncateDescriptor(Thread &thread, int fd, long size) {
   return resize(descriptor->copy, descriptor->status, size);
 }
 
+/** The simulated volume has no holes to punch, so it gets zeros. */
 static void zeroRange(const Descriptor &descriptor, long start, long end) {
   const VolumeFile *file = volumeFileOf(descriptor.status);
   for (long offset = start; offset < end; offset += chunkBytes) {
@@ -77,6 +79,7 @@ static void zeroRange(const Descriptor &descriptor, long start, long end) {
   }
 }
 
+/** Reserving space without changing the size does nothing, so a later write may still find the disk full. */
 long allocateSpace(Thread &thread, int fd, int mode, long offset, long length) {
   constexpr int zeroingModes = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE;
   auto descriptor = descriptorOf(thread, fd);

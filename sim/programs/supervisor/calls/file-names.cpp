@@ -1,4 +1,7 @@
 // See file-names.h.
+//
+// Most changes take the same steps: check the pretended permissions, change the real copy, set the simulated times, and
+// record the change for the simulated volume, if the file is on one.
 #include "file-names.h"
 
 #include <linux/capability.h>
@@ -37,6 +40,7 @@ void checkCreation(const Thread &thread, const Location &place) {
   checkEntryChange(thread, place);
 }
 
+/** The new file belongs to the thread's pretended user. A set-group-ID folder passes its group on. */
 void finishCreation(const Thread &thread, Location &place) {
   place = locate(place.path, false).required();
   struct stat folder = place.folder().status;
@@ -97,7 +101,9 @@ static int accessFor(int flags) {
   return (flags & O_RDWR) ? R_OK | W_OK : R_OK;
 }
 
+/** The supervisor creates or truncates the file itself. The program's real call then only has to open it. */
 long openFile(Thread &thread, PathArgument path, int flags, mode_t mode) {
+  // Not all file systems have it, so programs fall back on a named file.
   if ((flags & O_TMPFILE) == O_TMPFILE) return -EOPNOTSUPP;
   if (thread.attempt.openedFifo >= 0) return openNamedPipe(thread, path, flags);
   bool mustBeNew = (flags & O_CREAT) && (flags & O_EXCL);
@@ -202,6 +208,7 @@ long runFile(Thread &thread, const Location &place) {
   return passThrough;
 }
 
+/** The supervisor's own root stays, so it puts the new one before the program's absolute paths. */
 long changeRoot(Thread &thread) {
   if (!thread.credentials.can(CAP_SYS_CHROOT)) return -EPERM;
   if (long error = runOwnCall(thread)) return error;

@@ -45,6 +45,7 @@ long getExtendedStatus(Thread &thread, const Location &place, Address to) {
   return 0;
 }
 
+/** A volume shows the simulated disk's space. Anything else is half of 16 GiB, whatever the computer has. */
 long getSpace(Thread &thread, const Location &place, Address to) {
   struct statfs space {};
   orFail(statfs(place.required().path.c_str(), &space));
@@ -70,6 +71,7 @@ long getSpace(Thread &thread, const Location &place, Address to) {
 long checkAccess(Thread &thread, const Location &place, int wanted, int flags) {
   if (wanted & ~(R_OK | W_OK | X_OK)) return -EINVAL;
   if (!place.exists()) return -place.error;
+  // Unless the flag says otherwise, access(2) checks the real ids.
   Credentials who = thread.credentials;
   if (!(flags & AT_EACCESS)) {
     who.user.effective = who.user.real;
@@ -84,6 +86,7 @@ long readLink(Thread &thread, const Location &place, Address to, int size) {
   return Buffers(to, size).scatter(thread, 0, procLinkTarget(thread, place));
 }
 
+/** Replaces the entries' inode numbers with those that stat shows. */
 long listFolder(Thread &thread, int fd, Address to, unsigned size) {
   auto descriptor = descriptorOf(thread, fd);
   WatchdogPause pause;
@@ -106,8 +109,7 @@ static const VolumeFile *prepareAttributeChange(Location &place) {
   return S_ISLNK(place.status.st_mode) ? nullptr : volumeFileOf(place.status);
 }
 
-/** A device is the computer's own. Programs that log to /dev/null expect to change it, so they are told that they have.
- */
+/** A device is the computer's own. Programs that log to /dev/null expect to change it, so that only seems to work. */
 static bool isDevice(const Location &place) { return S_ISCHR(place.required().status.st_mode); }
 
 static long setMode(Location &place, mode_t mode) {
@@ -161,6 +163,7 @@ long changeTimes(Thread &thread, int folder, Address path, Address times, TimeUn
   Location place = path ? locateAt(thread, folder, path, flags).required() : locateDescriptor(thread, folder);
   auto accessedAt = loadFileTime(thread, times, 0, unit);
   auto modifiedAt = loadFileTime(thread, times, 1, unit);
+  // Whoever may write to a file may touch it, but only its owner may set another time.
   if (!isOwner(thread.credentials, place.status)) {
     if (modifiedAt != kernel::fileTime) return -EPERM;
     if (!mayAccess(thread.credentials, place.status, W_OK)) return -EACCES;

@@ -12,6 +12,7 @@ void recheckFutexes() {
   }
 }
 
+/** If the word has changed while the thread was parked, the wait counts as woken. */
 static long waitOnFutex(Thread &thread, Wait::Futex futex, uint32_t expected, Nanoseconds timeout) {
   if (futex.bits == 0) return -EINVAL;
   if (load<uint32_t>(thread, futex.address) != expected) return thread.attempt.retries > 0 ? 0 : -EAGAIN;
@@ -34,6 +35,7 @@ static long wakeFutex(const Thread &waker, Wait::Futex futex, int countMax) {
       others++;
     }
   }
+  // As on Linux, the longest waiter wakes first.
   std::ranges::sort(own, {}, &Thread::calledAt);
   size_t wanted = std::max(countMax, 1);
   own.resize(std::min(own.size(), wanted));
@@ -75,6 +77,7 @@ long operateOnFutex(Thread &thread, Address address, int operation, uint32_t val
     case FUTEX_WAIT_BITSET: return waitOnFutex(thread, {address, isShared, extra}, value, untilDeadline(clock));
     case FUTEX_WAKE: return wakeFutex(thread, futex, value);
     case FUTEX_WAKE_BITSET: return wakeFutex(thread, {address, isShared, extra}, value);
+    // Waking all waiters is allowed in place of moving them to the other futex, since each checks its condition again.
     case FUTEX_REQUEUE: return wakeFutex(thread, futex, INT_MAX);
     case FUTEX_CMP_REQUEUE:
       return load<uint32_t>(thread, address) == extra ? wakeFutex(thread, futex, INT_MAX) : -EAGAIN;

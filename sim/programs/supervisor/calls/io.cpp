@@ -23,6 +23,10 @@ static long waitForMore(Thread &thread, const DescriptorRef &descriptor, const T
   return result != parked && thread.attempt.transferred > 0 ? static_cast<long>(thread.attempt.transferred) : result;
 }
 
+/**
+ * One step of a read. The program's own call can only fill its buffers from their start, so the supervisor does later
+ * steps.
+ */
 static long readSome(Thread &thread, const Descriptor &descriptor, Transfer &transfer) {
   if (descriptor.file) return descriptor.file->read(thread, descriptor, transfer);
   size_t offset = thread.attempt.transferred;
@@ -32,6 +36,7 @@ static long readSome(Thread &thread, const Descriptor &descriptor, Transfer &tra
   return count < 0 ? -errno : static_cast<long>(transfer.buffers.scatter(thread, offset, data.substr(0, count)));
 }
 
+/** With MSG_WAITALL, it goes on until the buffers are full or the stream ends. */
 static long readAndWait(Thread &thread, const DescriptorRef &descriptor, Transfer &transfer) {
   bool wantsAll = (transfer.flags & (MSG_WAITALL | MSG_PEEK)) == MSG_WAITALL && descriptor->isStream();
   size_t &done = thread.attempt.transferred;
@@ -53,6 +58,7 @@ long readFrom(Thread &thread, const DescriptorRef &descriptor, Transfer &transfe
   return size == 0 || descriptor->readiness(POLLIN) ? passThrough : parkUntilReady(thread, descriptor, POLLIN);
 }
 
+/** The program shares these flags, but none of its threads runs before they are restored. */
 static long writeWithoutWaiting(const Descriptor &descriptor, const string &data) {
   int flags = descriptor.flags();
   fcntl(descriptor.copy, F_SETFL, flags | O_NONBLOCK);
@@ -62,6 +68,9 @@ static long writeWithoutWaiting(const Descriptor &descriptor, const string &data
   return count;
 }
 
+/**
+ * Sends one chunk to where the descriptor leads: assertions, a file, the pod's output, a virtual file or a real pipe.
+ */
 static long writeSome(const Thread &thread, const Descriptor &descriptor, const string &data,
                       const Transfer &transfer) {
   if (isSdkFile(descriptor.status)) {
@@ -81,6 +90,7 @@ static long writeSome(const Thread &thread, const Descriptor &descriptor, const 
   return count;
 }
 
+/** Whether the real call can neither block nor change anything that the simulated kernel must know of. */
 static bool needsNoHelp(const Descriptor &descriptor, const Transfer &transfer) {
   mode_t mode = descriptor.status.st_mode;
   if (S_ISREG(mode)) return false;
@@ -114,6 +124,7 @@ long readBuffers(Thread &thread, int fd, const Buffers &buffers, long position, 
   return readFrom(thread, descriptor, transfer);
 }
 
+/** O_SYNC includes the bit of O_DSYNC. Either syncs the whole file before the write returns. */
 static long syncIfAsked(Thread &thread, const Descriptor &descriptor, long written, bool isAsked) {
   if (written <= 0 || !S_ISREG(descriptor.status.st_mode)) return written;
   return isAsked || (descriptor.flags() & O_DSYNC) ? syncFiles(thread, {descriptor.status}, written) : written;

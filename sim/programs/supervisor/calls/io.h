@@ -1,4 +1,7 @@
 // Reading and writing, on any kind of descriptor.
+//
+// A real call may go through only if it can't block, since no other thread would run to end its wait. Otherwise the
+// handler moves what it can without waiting, and parks the thread. `thread.attempt.transferred` keeps its progress.
 #pragma once
 
 #include "blocking.h"

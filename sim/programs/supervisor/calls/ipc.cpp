@@ -22,6 +22,9 @@ static long parkUntilIpcChanges(Thread &thread) {
   return park(thread);
 }
 
+/**
+ * Tries the operations with IPC_NOWAIT. They are atomic, so a try that fails has changed nothing and can be repeated.
+ */
 long operateOnSemaphores(Thread &thread, Address operations, unsigned count, Address timeout) {
   if (count > semaphoreOperationsMax) return -E2BIG;
   Nanoseconds patience = loadTimeout(thread, timeout);

@@ -34,6 +34,7 @@ long lockFile(Thread &thread, int fd, int command, bool waits) {
   return parkRestartably(thread);
 }
 
+/** F_OFD_GETLK names only one conflicting lock, so the ranges on both sides of it are searched again. */
 static void findRangeLocks(int probe, long start, long end, vector<string> &found) {
   struct flock range = {F_WRLCK, SEEK_SET, start, end - start, 0};
   if (start >= end || fcntl(probe, F_OFD_GETLK, &range) != 0 || range.l_type == F_UNLCK) return;
@@ -42,6 +43,7 @@ static void findRangeLocks(int probe, long start, long end, vector<string> &foun
   if (range.l_len > 0) findRangeLocks(probe, range.l_start + range.l_len, end, found);
 }
 
+/** Finds them by trying to lock the file, which is simpler than following every close, fork and exit. */
 static vector<string> ownLocks(const LockedFile &file) {
   vector<string> found;
   if (flock(file.probe, LOCK_EX | LOCK_NB) != 0) {
@@ -68,6 +70,7 @@ void holdForeignLocks(long handle, const vector<string> &locks) {
   const VolumeFile *volumeFile = volumeFileByHandle(handle);
   if (!volumeFile) return;
   LockedFile &file = watchLocks(*volumeFile);
+  // Closing the old probe releases all the foreign locks that it held.
   file.probe = volumeFile->openCopy();
   file.foreignFlock = LOCK_UN;
   file.hasForeignLocks = !locks.empty();

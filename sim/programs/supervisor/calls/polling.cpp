@@ -12,6 +12,7 @@ static long pollList(Thread &thread, vector<pollfd> &list, Nanoseconds timeout, 
   for (pollfd &entry : copies) {
     if (entry.fd < 0) continue;
     auto descriptor = findDescriptor(thread, entry.fd);
+    // For a descriptor that the program lacks, a number that can't be open gets POLLNVAL.
     entry.fd = descriptor ? int{descriptor->copy} : INT_MAX;
     if (descriptor) thread.wait.descriptors.push_back({descriptor, entry.events});
   }
@@ -47,6 +48,7 @@ static long selectSets(Thread &thread, int count, const std::array<long, 3> &set
       if (!(asked[fd / 8] & bit)) continue;
       auto descriptor = descriptorOf(thread, fd);
       short events = descriptor->readiness(selectAsks[kind]);
+      // A hang-up that doesn't count for this set would otherwise wake the thread again and again.
       if (events == 0) thread.wait.descriptors.push_back({descriptor, selectAsks[kind]});
       if (!(events & selectCounts[kind])) continue;
       found[kind][fd / 8] |= bit;
@@ -58,6 +60,7 @@ static long selectSets(Thread &thread, int count, const std::array<long, 3> &set
   return ready;
 }
 
+/** Linux writes the remaining time back into the timeout. */
 long selectWithTimeval(Thread &thread, int count, const std::array<long, 3> &sets, Address timeout) {
   Nanoseconds given = timeout ? fromTimeval(load<timeval>(thread, timeout)) : never;
   long result = selectSets(thread, count, sets, given, 0);
@@ -72,6 +75,7 @@ long selectWithMask(Thread &thread, int count, const std::array<long, 3> &sets, 
   return result;
 }
 
+/** The instance is real. It is readable while it has events, so the thread can wait for it as for any descriptor. */
 long waitOnEpoll(Thread &thread, int fd, Address to, int countMax, Nanoseconds timeout, Address mask) {
   static epoll_event events[epollEventsMax];
   auto descriptor = descriptorOf(thread, fd);

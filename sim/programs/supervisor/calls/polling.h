@@ -1,4 +1,8 @@
 // poll, select and epoll. The supervisor polls its own copies of the descriptors.
+//
+// Each call polls without waiting. If nothing is ready, it lists the descriptors in `thread.wait` and parks. The
+// scheduler wakes the thread when one of them is ready, and the call starts over. A `mask` is the address of the
+// signals to block meanwhile, or 0.
 #pragma once
 
 #include "blocking.h"

@@ -14,6 +14,7 @@
 #include "signals.h"
 #include "users.h"
 
+/** What both an execve and an exit do. Either one releases a parent that waits in vfork. */
 static void leaveProgram(Process &process) {
   forgetDescriptors(process);
   unmapMemory(process);
@@ -35,12 +36,14 @@ void afterExec(Thread &thread) {
   thread.realId = process.realId;
   entry.key() = thread.id;
   threads.insert(std::move(entry));
+  // POSIX timers end here, but those of setitimer, which have negative keys, go on.
   process.timers.erase(process.timers.lower_bound(0), process.timers.end());
   thread.fault.reset();
   updateCredentialsAtExec(thread);
   leaveProgram(process);
 }
 
+/** Linux has already chosen their new parent: a subreaper, or process 1. */
 static void orphanChildren(int parentId) {
   for (const auto &[id, child] : std::map(processes)) {
     if (child->parentId != parentId || child->threads.empty()) continue;
@@ -57,6 +60,7 @@ static void afterProcessEnded(Process &process) {
   reportCrash(process);
   if (process.onExit) process.onExit(*process.exitCode);
   orphanChildren(process.id);
+  // The real kernel has queued SIGCHLD for some parent.
   for (const auto &[id, other] : processes) {
     if (other->threads.empty()) giveUp("was killed from outside the simulation");
     noteSignals(*other);
@@ -100,12 +104,14 @@ static long parkUntilChildChanges(Thread &thread) {
   return parkRestartably(thread);
 }
 
+/** The real call reaps the child, but must not block. Its figures of real resource use are replaced by zeros. */
 long waitForChild(Thread &thread, int options, Address usage) {
   long child = runOwnCall(thread, 2, options | WNOHANG);
   if (child > 0) storeIfWanted(thread, usage, rusage{});
   return child == 0 && !(options & WNOHANG) ? parkUntilChildChanges(thread) : child;
 }
 
+/** The result goes to the stack first, since the program may pass no buffer, and only it tells if a child was found. */
 long waitForChildInfo(Thread &thread, Address infoAt, int options, Address usage) {
   siginfo_t info{};
   {
@@ -146,4 +152,5 @@ long controlProcess(Thread &thread, int option, unsigned long value) {
   }
 }
 
+/** A program must not turn the trapping of CPUID off. */
 long controlArchitecture(int option) { return option == ARCH_SET_CPUID ? -ENODEV : passThrough; }

@@ -3,9 +3,12 @@
 
 #include "blocking.h"
 
+/** Brings the supervisor's records in line with what a successful execve has done. */
 void afterExec(Thread &thread);
+/** Wakes whoever waits for the thread or its process. For process 1, it ends the container and doesn't return. */
 void afterThreadEnded(const Thread &thread);
 
+/** Only checks the flags. The tracer adopts the new thread. */
 long cloneTask(unsigned long flags);
 long exitThread(Thread &thread);
 long exitProcess(Thread &thread, int code);

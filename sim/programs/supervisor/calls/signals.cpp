@@ -1,4 +1,8 @@
 // See signals.h.
+//
+// Signals are real: Linux queues and delivers them, and runs their handlers. But a parked thread is stopped by ptrace,
+// so Linux can't interrupt its call. Whatever may have queued a signal therefore wakes the threads that could take it,
+// and `isInterrupted` then decides whether their calls end.
 #include "signals.h"
 
 #include <linux/capability.h>
@@ -72,6 +76,7 @@ void disguiseSignal(const Thread &receiver, siginfo_t &info) {
   }
 }
 
+/** Dequeues one, by a real sigtimedwait with a timeout of 0. */
 static std::optional<siginfo_t> takeSignal(Thread &thread, SignalSet wanted) {
   if (!(pendingSignals(thread) & wanted)) return {};
   StackArgument memory(thread, bytesOf(wanted) + bytesOf(timespec{}) + bytesOf(siginfo_t{}));
@@ -117,6 +122,7 @@ struct SignalFile : VirtualFile {
   }
 };
 
+/** Wakes a thread that is parked or stalled, so that it looks for signals. */
 static void alertThread(Thread &thread) {
   thread.mayHaveSignal = true;
   if (thread.isInCall() || thread.wait.until != never) wake(thread);
@@ -183,7 +189,7 @@ int prepareDelivery(Thread &thread, int signal) {
   if (ptrace(PTRACE_GETSIGINFO, thread.realId, 0, &info) != 0) return signal;
   disguiseSignal(thread, info);
   ptrace(PTRACE_SETSIGINFO, thread.realId, 0, &info);
-  noteDelivery(thread, signal);
+  noteDelivery(thread, info);
   if (thread.process->id != initId) return signal;
   // Unlike any other process 1, one that is traced would survive its faults, and could be stopped from inside.
   SignalSet fault = info.si_code > 0 ? signalBit(signal) & faultSignals : 0;
@@ -205,6 +211,7 @@ vector<std::shared_ptr<Process>> processGroup(int id) {
   return members;
 }
 
+/** As in kill(2): a process, the sender's group for 0, all others for -1, and otherwise the group of that number. */
 static vector<std::shared_ptr<Process>> targetsOfKill(const Thread &sender, int target) {
   if (const Thread *thread = findThread(target)) return {thread->process};
   if (target > 0 || target == INT_MIN) return {};

@@ -37,6 +37,7 @@ static string destinationOf(const Thread &thread, const msghdr &message) {
   return loadDestination(thread, reinterpret_cast<Address>(message.msg_name), message.msg_namelen);
 }
 
+/** A raw socket counts as missing from the simulator only for a thread that Linux would have given one. */
 static std::shared_ptr<Socket> makeSocket(const Credentials &who, int domain, int type, int protocol) {
   if (domain == AF_NETLINK && protocol == NETLINK_ROUTE) return makeNetlinkSocket();
   if (domain == AF_NETLINK) fail(EPROTONOSUPPORT);
@@ -172,6 +173,7 @@ long receiveMessage(Thread &thread, int fd, Address header, int flags) {
   return count;
 }
 
+/** sendmmsg and recvmmsg, without waiting. An error after the first message only ends the batch. */
 static long transferReadyMessages(Thread &thread, int fd, Address headers, unsigned count, int flags, short direction) {
   auto descriptor = socketDescriptor(thread, fd);
   if (!descriptor->file) {

@@ -7,6 +7,7 @@
 #include "signals.h"
 
 constexpr size_t timersPerProcessMax = 4096;
+/** Linux's default. It keeps a timer with a tiny interval from taking all turns. */
 constexpr Nanoseconds timerSlack = 50 * microsecond;
 
 /** A timer on any CPU clock follows that of its whole process. */
@@ -15,6 +16,7 @@ static Nanoseconds clockOf(const Timer &timer, const Process *process) {
   return timer.isAbsolute ? readClock(timer.clock) : now();
 }
 
+/** An armed timer never shows 0, which would mean that it is off. */
 static Nanoseconds remainingTime(const Timer &timer, const Process *process) {
   return timer.dueAt == never ? 0 : std::max(microsecond, timer.dueAt - clockOf(timer, process));
 }
@@ -64,6 +66,7 @@ static void signalExpiry(Process &process, int id, Timer &timer, long count) {
   bool isForThread = event.sigev_notify == SIGEV_THREAD_ID;
   Thread *target = findThread(isForThread ? event._sigev_un._tid : process.id);
   if (event.sigev_notify == SIGEV_NONE || !target) return;
+  // A timer has at most one signal queued. Further expiries count as overruns.
   auto isOwn = [id](const siginfo_t &each) { return each.si_code == SI_TIMER && each.si_timerid == id; };
   if (std::ranges::any_of(queuedSignals(*target), isOwn)) {
     timer.overruns += count;
@@ -81,6 +84,7 @@ static void signalExpiry(Process &process, int id, Timer &timer, long count) {
 
 Nanoseconds fireTimers() {
   Nanoseconds next = never;
+  // A timer's signal may kill its process, which would change the map during the loop.
   vector<std::shared_ptr<Process>> owners;
   for (const auto &[id, process] : processes) {
     if (!process->timers.empty()) owners.push_back(process);
@@ -98,6 +102,7 @@ Nanoseconds fireTimers() {
   return next;
 }
 
+/** Creates it on first use. `alarm` shares the one for real time. */
 static Timer &intervalTimer(Process &process, int which) {
   constexpr int signals[] = {SIGALRM, SIGVTALRM, SIGPROF};
   if (which < ITIMER_REAL || which > ITIMER_PROF) fail(EINVAL);

@@ -1,4 +1,7 @@
 // Alarms, interval timers, POSIX timers and timerfd.
+//
+// None of them is a real timer. The scheduler calls `fireTimers` before each switch of threads, and the next time that
+// one is due bounds how long the container sleeps.
 #pragma once
 
 #include "blocking.h"

@@ -15,6 +15,7 @@ static bool maySetAny(const Thread &thread, IdKind kind) {
   return thread.credentials.can(kind == IdKind::User ? CAP_SETUID : CAP_SETGID);
 }
 
+/** Takes on the pretended owner of a set-user-ID or set-group-ID program. */
 static void applySetIdBits(Credentials &who, const Location &program) {
   if (!program.exists() || who.forbidsNewPrivileges) return;
   const Inode &inode = inodeOf(program.status);
@@ -33,6 +34,7 @@ void updateCredentialsAtExec(Thread &thread) {
   who.keepsCapabilities = false;
 }
 
+/** Leaving root drops the capabilities, and returning to it as the effective user brings back the permitted ones. */
 static void afterUserChange(Credentials &who, const Credentials::Ids &before) {
   if (before.has(0) && !who.user.has(0) && !who.keepsCapabilities) who.permitted = 0;
   if (before.effective == 0 && who.user.effective != 0) who.effective = 0;

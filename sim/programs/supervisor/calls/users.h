@@ -1,4 +1,7 @@
 // Users, groups and capabilities. Without root, a namespace can hold only one real user, so all of them are pretended.
+//
+// The rules are those of credentials(7) and capabilities(7). Each thread has its own ids, as in Linux itself: the C
+// library repeats a change in all threads.
 #pragma once
 
 #include "blocking.h"
@@ -9,8 +12,11 @@ void updateCredentialsAtExec(Thread &thread);
 /** The options of prctl that concern them. */
 long controlCapabilities(Credentials &who, int option, unsigned long value);
 
+/** setuid and setgid. */
 long setId(Thread &thread, IdKind kind, unsigned id);
+/** setreuid and setregid. */
 long setTwoIds(Thread &thread, IdKind kind, unsigned real, unsigned effective);
+/** setresuid and setresgid. */
 long setAllIds(Thread &thread, IdKind kind, unsigned real, unsigned effective, unsigned saved);
 long getAllIds(Thread &thread, IdKind kind, Address real, Address effective, Address saved);
 long setGroups(Thread &thread, unsigned count, Address from);

@@ -24,6 +24,7 @@ Inode &inodeOf(const struct stat &status) {
   return inode;
 }
 
+/** Numbers are handed out in the order in which programs first see the files. */
 ino_t shownInodeNumber(InodeKey key) {
   static ino_t last = 1;
   // The real numbers in /proc change whenever the computer drops its caches.
@@ -33,6 +34,9 @@ ino_t shownInodeNumber(InodeKey key) {
   return inode.number;
 }
 
+/**
+ * Replaces whatever depends on the computer's file system: devices, numbers, times, blocks and the sizes of folders.
+ */
 struct stat shownStatus(struct stat real) {
   const Inode &inode = inodeOf(real);
   struct stat shown = real;
@@ -67,6 +71,7 @@ void touchAttributes(const struct stat &status) { inodeOf(status).changedAt = ke
 void copyToUpperLayer(Location &place) {
   if (place.status.st_dev == stageDevice) return;
   Inode before = inodeOf(place.status);
+  // Setting the times makes overlayfs copy the file up. The copy may have another inode, which gets the old attributes.
   timespec unchanged[] = {place.status.st_atim, place.status.st_mtim};
   orFail(utimensat(AT_FDCWD, place.path.c_str(), unchanged, place.followFlag()));
   orFail(fstatat(AT_FDCWD, place.path.c_str(), &place.status, place.followFlag()));

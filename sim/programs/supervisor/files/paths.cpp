@@ -42,6 +42,7 @@ bool Location::isOfComputer() const {
 
 bool Location::leadsOutside() const { return (S_ISSOCK(status.st_mode) || S_ISFIFO(status.st_mode)) && isOfComputer(); }
 
+/** To the supervisor, /proc/self leads nowhere, because it is outside the container's PID namespace. */
 static void resolveSelf(string &path, const Thread &thread, bool followsLink) {
   if (!path.starts_with("/proc/") && !path.starts_with("/dev/fd")) return;
   auto replace = [&](const string &link, const string &target) {
@@ -114,6 +115,7 @@ static Location locateBelow(const Thread &thread, const string &base, const stri
   return place;
 }
 
+/** A relative path starts from a link in /proc, to the thread's working directory or to the folder's descriptor. */
 Location locateName(const Thread &thread, int folder, const string &path, int flags) {
   bool followsLink = !(flags & AT_SYMLINK_NOFOLLOW);
   if (path.starts_with('/')) return locateBelow(thread, thread.process->rootPrefix, path, followsLink);

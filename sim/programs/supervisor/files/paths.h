@@ -17,6 +17,7 @@ struct Location {
   /** For the supervisor's own call on this very file. */
   int followFlag() const { return S_ISLNK(status.st_mode) ? AT_SYMLINK_NOFOLLOW : 0; }
   bool isOnReadOnlyMount() const;
+  /** Whether it is one of the user's own files, which an `executable` sees read-only. */
   bool isOfComputer() const;
   /** A socket or a named pipe among the computer's own files, which no read-only mount protects. */
   bool leadsOutside() const;
@@ -29,6 +30,7 @@ inline dev_t rootDevice;
 inline dev_t stageDevice;
 inline dev_t procDevice;
 
+/** Checks no permissions. With a thread, /proc/self and absolute links mean what they do to that thread. */
 Location locate(string absolutePath, bool followsLink, const Thread *thread = nullptr);
 /** Fails with EACCES unless the thread may search this folder, or run this file. */
 void checkExecution(const Thread &thread, const Location &place);

@@ -59,6 +59,7 @@ vector<Mapping> mappingsOf(int processId) {
   return mappings;
 }
 
+/** The addresses are real, and repeat because randomization is off. Devices and inode numbers are replaced. */
 static string describeMappings(int id, const char *details) {
   string text;
   for (const Mapping &each : mappingsOf(id)) {
@@ -86,6 +87,7 @@ static string describeMounts(bool isDetailed) {
   return text;
 }
 
+/** The real state would be a tracing stop. A process without threads has yet to be reaped. */
 static const char *stateOf(const Thread *thread) {
   if (!thread) return "Z (zombie)";
   return thread->process->isStopped ? "T (stopped)" : "S (sleeping)";
@@ -127,6 +129,7 @@ static string keepLines(const string &text, std::initializer_list<const char *> 
   return kept;
 }
 
+/** Keeps the real lines that repeat, and makes up the users, memory and CPUs. */
 static string describeStatus(int id, const string &real) {
   const Thread *thread = findThread(id);
   Credentials who = thread ? thread->credentials : Credentials();
@@ -143,6 +146,7 @@ static string describeStatus(int id, const string &real) {
          "Cpus_allowed:\t1\nCpus_allowed_list:\t0\nvoluntary_ctxt_switches:\t0\nnonvoluntary_ctxt_switches:\t0\n";
 }
 
+/** Only listed files exist, so that a newer kernel's can't bring in anything that differs between runs. */
 static string processFile(int id, const string &name, const string &path) {
   for (const char *harmless : {"cmdline", "comm", "environ", "limits", "children", "net/dev"}) {
     if (name == harmless) return contentsOf(path);
@@ -167,6 +171,7 @@ static string processFile(int id, const string &name, const string &path) {
   fail(ENOENT);
 }
 
+/** The real model, as one core and without the features that CPUID hides too. */
 static string describeCpu() {
   string real = contentsOf("/proc/cpuinfo");
   string model = keepLines(real.substr(0, real.find("\n\n")), {"vendor_id", "cpu family", "model", "flags"});
@@ -186,6 +191,7 @@ static string uuidFrom(Random random) {
   return text + "-" + digits(12) + "\n";
 }
 
+/** `name` is the path below /proc. */
 static string systemFile(const string &name) {
   for (const auto &[known, text] : fixedProcFiles) {
     if (name == known) return text;

@@ -17,6 +17,7 @@ constexpr size_t groupsPerSocketMax = 20;
 /** One entry for each socket that has joined. As on Linux, the container's other sockets then hear the group too. */
 static std::multiset<in_addr_t> joinedGroups;
 
+/** As on Linux, a full buffer drops the datagram silently. */
 void DatagramSocket::enqueue(const Datagram &datagram) {
   if (queuedBytes > receiveBufferBytes) return;
   queuedBytes += datagram.data.size() + datagramOverheadBytes;
@@ -68,6 +69,7 @@ long UdpSocket::bind(const string &address) {
   return -EADDRINUSE;
 }
 
+/** The first send or connect binds a socket to a free port. */
 void UdpSocket::ensureBound() {
   if (own.port == 0 && bind(encode({})) != 0) fail(EAGAIN);
 }
@@ -144,6 +146,7 @@ string UdpSocket::packetInfo(Endpoint source, in_addr_t group) const {
                         bytesOf(fromBytes<sockaddr_in6>(encode(local)).sin6_addr) + bytesOf(index));
 }
 
+/** Any event but a datagram is an error, such as a closed port. Only a connected socket learns of those. */
 void UdpSocket::onEvent(const Value &event) {
   if (event[0].text == "datagram") {
     Endpoint source = Endpoint::from(event[2], event[3]);

@@ -38,6 +38,7 @@ string describeRoutes() {
       gatewayIp());
 }
 
+/** One attribute of a netlink message, padded to its alignment. */
 static string attribute(uint16_t type, const string &value) {
   string bytes = bytesOf(rtattr{static_cast<uint16_t>(RTA_LENGTH(value.size())), type}) + value;
   bytes.resize(RTA_SPACE(value.size()));
@@ -119,6 +120,7 @@ static string describeInterface(const Interface &link, unsigned request) {
   return answer;
 }
 
+/** SIOCGIFCONF. Without a buffer, it only tells the size that one needs. */
 static long listInterfaces(const Thread &thread, Address argument) {
   auto list = load<ifconf>(thread, argument);
   string entries;

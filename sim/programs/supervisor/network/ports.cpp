@@ -1,6 +1,7 @@
 // See ports.h.
 #include "ports.h"
 
+/** Throws if another container of the pod has the port. */
 void Ports::take(Endpoint endpoint) {
   long id = newSocketId();
   kernel::call({bindCall, id, endpoint.ipText(), endpoint.kernelPort()});
@@ -22,6 +23,7 @@ void Ports::widen(Endpoint endpoint) {
   }
 }
 
+/** It gets all of the endpoints, or none. */
 void Ports::join(Socket &socket, const vector<Endpoint> &endpoints) {
   try {
     for (Endpoint endpoint : endpoints) {

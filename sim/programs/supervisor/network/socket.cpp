@@ -8,6 +8,7 @@
 #include "ports.h"
 #include "unix.h"
 
+/** The default of ip_local_port_range. */
 constexpr int firstEphemeralPort = 32768;
 constexpr int ephemeralPorts = 28232;
 constexpr size_t optionsPerSocketMax = 64;
@@ -17,6 +18,7 @@ struct DefaultOption {
   int name;
   int value;
 };
+/** What Linux answers for options that a program hasn't set. Any other is 0. */
 constexpr DefaultOption defaultOptions[] = {
     {SOL_SOCKET, SO_SNDBUF, 212992}, {SOL_SOCKET, SO_RCVBUF, 212992},
     {SOL_SOCKET, SO_RCVLOWAT, 1},    {SOL_IP, IP_TTL, 64},
@@ -49,6 +51,7 @@ Socket::~Socket() { socketsById.erase(id); }
 /** Returns false if no socket takes it. */
 static bool deliverToOne(vector<Socket *> candidates, Endpoint source, const Value &event) {
   std::erase_if(candidates, [&](const Socket *each) { return !each->hears(source); });
+  // With SO_REUSEPORT, the sender's port picks among the sockets, so that one sender always reaches the same.
   if (!candidates.empty()) candidates[source.port % candidates.size()]->onEvent(event);
   return !candidates.empty();
 }
@@ -59,6 +62,7 @@ static void deliverToMembers(const vector<Socket *> &candidates, in_addr_t group
   }
 }
 
+/** Connections and datagrams come for a port, which several sockets may share. Other events name their socket. */
 void handleSocketEvent(const Value &event) {
   long id = event[1].integer();
   if (event[0].text == "accepted") {
@@ -166,6 +170,7 @@ static bool overlap(const vector<Endpoint> &some, const vector<Endpoint> &others
   return std::ranges::find_first_of(some, others, collide) != some.end();
 }
 
+/** Both sockets must agree to share a port. SO_REUSEADDR never shares it with a listener. */
 bool Socket::isPortTaken(Endpoint wanted) const {
   for (const auto &[otherId, other] : socketsById) {
     if (other == this || other->type != type || other->own.port != wanted.port) continue;
@@ -177,6 +182,7 @@ bool Socket::isPortTaken(Endpoint wanted) const {
   return false;
 }
 
+/** The seed picks the first, so that a restarted program rarely uses the ports of its last life. */
 int Socket::freePort() const {
   static uint64_t next = dataRandom.next() % ephemeralPorts;
   for (int tries = 0; tries < ephemeralPorts; tries++) {

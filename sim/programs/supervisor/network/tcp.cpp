@@ -56,6 +56,7 @@ void TcpSocket::onConnected(int code) {
 
 long TcpSocket::connect(Thread &thread, int fd, const string &address) {
   auto descriptor = descriptorOf(thread, fd);
+  // This family dissolves a connection.
   if (fromBytes<sa_family_t>(address) == AF_UNSPEC) {
     abort(0);
     return 0;
@@ -102,6 +103,7 @@ void TcpSocket::stopListening() {
   tcpPorts.leave(*this);
 }
 
+/** The new socket inherits the listener's options. It gets a descriptor only when it is accepted. */
 void TcpSocket::enqueue(const Value &event) {
   auto accepted = std::make_shared<TcpSocket>(domain, event);
   accepted->own = ownEndFor(accepted->peer);
@@ -221,6 +223,7 @@ void TcpSocket::abort(int code) {
   hangUp();
 }
 
+/** As on Linux, unread data or a linger time of 0 turns the close into a reset. */
 void TcpSocket::onClosed() {
   auto lingering = fromBytes<linger>(options[{SOL_SOCKET, SO_LINGER}]);
   leaveNetwork(readableBytes() > 0 || (lingering.l_onoff && lingering.l_linger == 0));
@@ -231,6 +234,7 @@ string TcpSocket::peerAddress() const {
   return encode(peer);
 }
 
+/** The kernel runs the probes and the timeout. An idle time of 0 means no probes. */
 void TcpSocket::applyKeepAlive() {
   if (state != State::Open) return;
   if (!options.contains({SOL_SOCKET, SO_KEEPALIVE}) && !options.contains({SOL_TCP, TCP_USER_TIMEOUT})) return;

@@ -1,4 +1,7 @@
 // TCP sockets. The simulated kernel carries their bytes.
+//
+// The supervisor keeps each socket's state and the bytes that have arrived. The kernel decides about delays, losses and
+// resets, and holds back a sender whose receiver doesn't read. For that, a socket reports how much it has `consumed`.
 #pragma once
 
 #include "socket.h"
@@ -46,11 +49,14 @@ class TcpSocket : public Socket {
   void onRoom(int code);
 
   State state = State::New;
+  /** Connections that are established but not accepted. They can already receive data. */
   std::deque<std::shared_ptr<TcpSocket>> backlog;
   string incoming;
+  /** How much of `incoming` has been read. That part is dropped when more arrives. */
   size_t readOffset = 0;
   size_t unreportedReads = 0;
   size_t sentSinceRoom = 0;
+  /** The first `connect` after the handshake returns 0, and later ones EISCONN. */
   bool hasReportedConnect = false;
   bool hasReportedUnread = false;
   bool hasInputEnded = false;

@@ -17,12 +17,14 @@ struct Tunnel {
 /** By the id of the kernel's listener. */
 static std::map<long, Tunnel> tunnels;
 
+/** A port of the pod's loopback, beyond those of IPv4 and IPv6. Each container derives the same one from the file. */
 static Endpoint tunnelEndpoint(const VolumeFile &file) {
   // Inodes of different volumes have equal numbers, hence the name.
   string identity = to_string(file.simulatedInode) + "/" + (file.names.empty() ? "" : file.names[0].text);
   return {htonl(INADDR_LOOPBACK), static_cast<int>(2 * portCount + std::hash<string>()(identity) % (1 << 30))};
 }
 
+/** Connects to the program's real listener, so that it becomes readable and the program calls accept. */
 static bool knock(const VolumeFile &file) {
   sockaddr_un name{AF_UNIX, {}};
   copyPath(file).copy(name.sun_path, sizeof name.sun_path - 1);
@@ -101,6 +103,7 @@ long connectUnixSocket(Thread &thread, int fd, const string &address) {
   fcntl(descriptor->copy, F_SETFL, flags | O_NONBLOCK);
   long result = runOwnCall(thread);
   fcntl(descriptor->copy, F_SETFL, flags);
+  // Nobody listens on this container's copy of the socket, but another container may on its own.
   if (result == -ECONNREFUSED && file && !isOwnTunnel(*file) && descriptor->isStream()) {
     auto connection = std::make_shared<TcpSocket>(AF_UNIX);
     connection->takeOver(*descriptor);
@@ -119,6 +122,7 @@ long acceptUnixSocket(Thread &thread, const DescriptorRef &listener) {
       std::ranges::find(tunnels, listener->status.st_ino, [](const auto &entry) { return entry.second.listenerInode; });
   if (tunnel == tunnels.end() || tunnel->second.waiting.empty()) return passThrough;
   long fd = runOwnCall(thread);
+  // Only a connection that the supervisor itself has made stands for a tunnelled one.
   if (fd < 0 || descriptorOf(thread, fd)->socketOption<ucred>(SO_PEERCRED).pid != getpid()) return fd;
   auto connection = tunnel->second.waiting.front();
   tunnel->second.waiting.pop_front();

@@ -40,12 +40,14 @@ export function watchProcesses(cluster: AnyCluster, history: History, record: Ch
     if (spec.testTemplate !== undefined) record.apply('exits');
   });
 
-  pods.events.on('crash', (source, process, signal) => {
+  pods.events.on('crash', (source, process, signal, wasToldTo) => {
     const life = history.lifeAt(source);
     if (life === undefined) return;
     const subject = record.subjectOf(life.program.pod);
-    const death = `${process || 'a process'} died of ${signal}`;
-    if (signalsOfBadDisks.includes(signal) && hasBadDisk(life))
+    const death = `${process || 'a process'} died of ${signal}${wasToldTo ? ' from another process' : ''}`;
+    // A watchdog rightly aborts a worker that a pause or a partition has held up.
+    if (wasToldTo && history.firstFaultMs < Infinity) notes.add(`in ${subject.title}, ${death} after a fault`);
+    else if (signalsOfBadDisks.includes(signal) && hasBadDisk(life))
       notes.add(`in ${subject.title}, ${death} while a fault made its disk fail`);
     else record.violate('crashes', subject, 'does not crash', `${death} in pod ${source.pod.name}`);
   });
