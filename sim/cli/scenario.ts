@@ -114,7 +114,7 @@ async function examineSeeds(file: string, opened: OpenScenario, flags: ScenarioF
     const verdict = { ...soFar, ...asInterrupted(soFar) };
     progress.end();
     for (const line of propertyLines(verdict.table)) console.error(line);
-    printTally(verdict, `Interrupted after ${verdict.runs} of ${count} seeds`);
+    printTally(verdict, `Interrupted after ${verdict.runs} of ${plural(count, 'seed')}`);
     try {
       writeReports(verdict, presentation(), flags);
     } catch (error) {
@@ -143,8 +143,9 @@ async function examineSeeds(file: string, opened: OpenScenario, flags: ScenarioF
       printer.printRun(result, isLast);
     },
   });
-  // A listener delays Ctrl-C while this thread computes, so a single run does without.
-  const stopListening = count > 1 || save !== undefined ? onFirstInterrupt(onInterrupt) : (): void => {};
+  // A listener delays Ctrl-C while this thread computes, so a single run that writes no file does without.
+  const writesFiles = (save ?? flags.junit ?? flags.page) !== undefined;
+  const stopListening = count > 1 || writesFiles ? onFirstInterrupt(onInterrupt) : (): void => {};
   const verdict = await examination.run(source);
   stopListening();
   printer.printReport(verdict);

@@ -77,6 +77,14 @@ test('a run that ends early has printed its trace by then, and fails in JUnit', 
   assert.match(read('r.xml'), /errors="1".*has computed for 2 s/s);
 });
 
+test('Ctrl-C in a single run is an error in JUnit', async () => {
+  scenarioOf('long', "console.log('serving'); setInterval(() => {}, 10);", { duration: '24h', faults: [] });
+  const child = spawn(process.execPath, [main, 'run', 'long.yaml', '--trace', '--junit=long.xml'], { cwd: root });
+  child.stdout.once('data', () => child.kill('SIGINT'));
+  assert.equal(await once(child, 'exit'), [null, 'SIGINT']);
+  assert.match(read('long.xml'), /errors="1".*it was interrupted/s);
+});
+
 test("a failure that can't be written is not said to be saved", () => {
   const scenario = { duration: '1s', nodes: [{}], expect: [{ module: 'fails.mjs' }] };
   writeFileSync(join(root, 'fails.mjs'), 'export default () => false;');

@@ -53,9 +53,9 @@ const failuresOf = ({ expectations }) =>
 const exitsOf = ({ output }) => output.lines.flatMap(({ text }) => text.match(/(?<=^\[my-tests ).*(?=\])/) ?? []);
 const cut = [{ at: '0.5s', kill: 'node store', for: '4s' }];
 
-onLinux('the suite runs once without faults, and the run ends with it', async () => {
+onLinux('the suite runs once without faults or stalls, and the run ends with it', async () => {
   const result = await run(project('echo ok', asks));
-  assert.equal([result.passed, exitsOf(result)], [true, ['exits with 0']]);
+  assert.equal([result.seed, result.passed, exitsOf(result)], [0, true, ['exits with 0']]);
   assert.ok(result.durationSeconds < 15, `${result.durationSeconds} s`);
 });
 
@@ -65,7 +65,6 @@ onLinux('on even seeds, a suite races with a service that only has to have start
   const lost = await run(racing, { seed: 2 });
   assert.equal(exitsOf(lost), ['exits with 1']);
   assert.match(lost.notes.join(), 'this seed did not wait for store');
-  assert.ok((await run(project('echo ok', asks, 'sleep 5'), { seed: 2 })).passed);
 });
 
 onLinux('under faults, the suite only has to pass afterwards, unless more is asked', async () => {

@@ -34,10 +34,13 @@ const calm: Outcomes = {
 
 const seedsPerCalmSeed = 8;
 
+export const isCalm = (seed: number, setting: OutcomeSetting = 'varied'): boolean =>
+  setting !== 'varied' || seed % seedsPerCalmSeed === 0;
+
 /** An odd seed, such as the default, has some of every disturbance. An even one may lack any. */
 export function outcomesOf(seed: number, setting: OutcomeSetting = 'varied'): Outcomes {
   if (setting === '0.8.0') return { ...calm, followsRelease08: true };
-  if (setting === 'calm' || seed % seedsPerCalmSeed === 0) return calm;
+  if (isCalm(seed, setting)) return calm;
   const random = createRandom(hash32(seed, hashText('outcomes')));
   function oneOf(...levels: number[]): number {
     if (seed % 2 === 0) levels.push(0);

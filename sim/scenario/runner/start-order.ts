@@ -7,6 +7,7 @@ import {
   needsAnnotation,
   seedAnnotation,
 } from '../../../cluster/objects/records/projects/start-order.ts';
+import { isCalm } from '../../programs/protocol/outcomes.ts';
 import { BadInput } from '../../world/artefact.ts';
 import type { ClusterSpec } from '../load.ts';
 import type { Manifest } from '../manifests.ts';
@@ -95,10 +96,10 @@ export async function startInOrder(
 
 /**
  * Under Docker, a plain `depends_on` only orders the starts, and a suite then races with its database. Who wins depends on
- * how long each computes, which takes no time here. So the seed decides, and the default seed lets the database win.
+ * how long each computes, which takes no time here. So the seed decides, and a calm one lets the database win.
  */
-const startsAtOnce = ({ suite, seed, outcomes = 'varied' }: ClusterSpec): boolean =>
-  suite !== undefined && outcomes === 'varied' && seed % 2 === 0;
+const startsAtOnce = ({ suite, seed, outcomes }: ClusterSpec): boolean =>
+  suite !== undefined && seed % 2 === 0 && !isCalm(seed, outcomes);
 
 function hasStarted(cluster: AnyCluster, workload: Workload): boolean {
   const containers = podsOf(cluster.state(), workload).flatMap(({ status }) => status?.containerStatuses ?? []);
