@@ -46,7 +46,8 @@ export function seedRuns({ scenario, written, source, overrides }: OpenScenario,
   function showProgress(seed: number, { elapsedMs, pods }: RunProgress): void {
     // A suite's duration is only a limit.
     const total = scenario.suite === undefined ? ` of ${scenario.durationMs / 1000}` : '';
-    const phase = elapsedMs === null ? 'starting the applications' : `${Math.floor(elapsedMs / 1000)}${total} s simulated`;
+    const phase =
+      elapsedMs === null ? 'starting the applications' : `${Math.floor(elapsedMs / 1000)}${total} s simulated`;
     const text = count === 1 ? `seed ${seed}: ${phase}, ${plural(pods, 'pod')}` : tally();
     const done = count === 1 ? (elapsedMs ?? 0) / scenario.durationMs : runs;
     ticks += 1;

@@ -127,7 +127,8 @@ onLinux('nor is an abort just after the fault has ended, if a write has failed',
 });
 
 onLinux("a watchdog's SIGABRT is a finding only before any fault, even if the worker raises it again", async () => {
-  const watched = (name, seconds, worker) => pod(name, shell(`timeout --foreground -s ABRT ${seconds} ${worker}; ${idle}`));
+  const watched = (name, seconds, worker) =>
+    pod(name, shell(`timeout --foreground -s ABRT ${seconds} ${worker}; ${idle}`));
   const raises = `sh -c 'trap "trap - ABRT; kill -ABRT \\$\\$" ABRT; while :; do sleep 1; done'`;
   const manifests = [
     watched('early', 1, 'sleep 99'),

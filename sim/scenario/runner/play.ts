@@ -31,7 +31,7 @@ import { neverRests } from './rest.ts';
 import type { Rest } from './rest.ts';
 import { displayName, firstFailureAt, toSeconds } from './result.ts';
 import type { AssertionResult, ScenarioResult } from './result.ts';
-import { prepareNodes, settle } from './setup.ts';
+import { beginSetup, prepareNodes, settle } from './setup.ts';
 import { sparedPods } from './strike.ts';
 import { traceCauses } from './symptoms/causes.ts';
 import { recordExceptions } from './symptoms/exceptions.ts';
@@ -74,7 +74,7 @@ export async function play(
   const finishAssertions = recordAssertions(cluster);
   const checks = startChecks(cluster, scenario);
   const phases = phasesOf(cluster, scenario, checks);
-  cluster.kernel?.beginSetup();
+  const endSetup = beginSetup(cluster);
   await prepareNodes(cluster);
   await (scenario.standIns ? release(cluster, scenario, 'install') : applyManifests(cluster, scenario.manifests));
   cluster.release = scenario.manifests;
@@ -92,8 +92,7 @@ export async function play(
   }
   const controllers = scenario.controllers.flatMap((controller) => models?.hostController(controller, addToLog) ?? []);
   const unreadyAtFirst = await phases.start();
-  cluster.isSetUp = true;
-  cluster.kernel?.endSetup();
+  endSetup();
   const warnings = setupWarnings(cluster, scenario, unreadyAtFirst);
 
   options.onReady();

@@ -23,6 +23,15 @@ const pollMs = 250;
 /** Longer than controllers take to react to each other. */
 const quietMs = 1_000;
 
+/** Returns a function to call once the applications have had their time to start. */
+export function beginSetup(cluster: AnyCluster): () => void {
+  cluster.kernel?.beginSetup();
+  return () => {
+    cluster.isSetUp = true;
+    cluster.kernel?.endSetup();
+  };
+}
+
 export async function prepareNodes(cluster: AnyCluster): Promise<void> {
   const { timings } = cluster.spec;
   const nodes = machinesOf({ ...cluster.spec, laterNodes: [] });

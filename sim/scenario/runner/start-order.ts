@@ -39,11 +39,18 @@ export async function startInOrder(
   const byId = new Map(manifests.map((each) => [idOf(each.object), each]));
   const writtenMs = new Map(manifests.filter((each) => !pending.has(each)).map((each) => [each, cluster.nowMs()]));
   const done = new Set<Manifest>();
-  const isHasty = startsAtOnce(cluster.spec);
 
   function listedIn({ object }: Manifest, annotation: string): Manifest[] {
     const names = String(object.metadata.annotations?.[annotation] ?? '').split(',');
     return names.flatMap((name) => byId.get(`${namespaceOf(object)}/${name}`) ?? []);
+  }
+
+  /** Whether those that follow it start although it isn't up yet. */
+  function isOvertaken(live: Workload | undefined): boolean {
+    if (live === undefined || !startsAtOnce(cluster.spec) || !hasStarted(cluster, live)) return false;
+    const advice = 'if they need it to be ready, give their "depends_on" the condition service_healthy';
+    cluster.notes.add(`this seed did not wait for ${live.metadata.name} before it started its dependants; ${advice}`);
+    return true;
   }
 
   async function hasSucceeded(manifest: Manifest, isNeeded: boolean): Promise<boolean> {
@@ -59,12 +66,7 @@ export async function startInOrder(
       return true;
     }
     const waitedMs = cluster.nowMs() - sinceMs;
-    if (!isNeeded && isHasty && live !== undefined && hasStarted(cluster, live)) {
-      const advice = 'if they need it to be ready, give their "depends_on" the condition service_healthy';
-      cluster.notes.add(`this seed did not wait for ${query.name} before it started its dependants; ${advice}`);
-      return true;
-    }
-    if (!isNeeded) return waitedMs > followedMsMax;
+    if (!isNeeded) return waitedMs > followedMsMax || isOvertaken(live);
     const failure = conditionOf(live?.status?.conditions, 'Failed');
     if (failure === null && waitedMs < neededMsMax) return false;
     const why = failure?.message ?? (live === undefined ? 'it was deleted' : missingReason(cluster, live));
