@@ -229,7 +229,7 @@ onLinux("a compose project's services are used by name and URL, and its upgrade 
 
 onLinux('the example has one finding, whose files can be copied, and its twin has none', async () => {
   const out = join(dir, 'findings');
-  const args = ['sim/main.ts', 'explore', '--run-images', 'examples/crashes/notes.yaml', '--runs=6', `--out=${out}`];
+  const args = ['sim/main.ts', 'explore', '--run-images', 'examples/crashes/notes.yaml', '--runs=9', `--out=${out}`];
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
   assert.is(status, 1, stderr);
   assert.match(stdout, 'a kill after the truncation of /data/notes.json to 0 bytes, in a restart');
