@@ -65,6 +65,14 @@ onLinux('on even seeds, a suite races with a service that only has to have start
   const lost = await run(racing, { seed: 2 });
   assert.equal(exitsOf(lost), ['exits with 1']);
   assert.match(lost.notes.join(), 'this seed did not wait for store');
+
+  // A migration between the two still waits.
+  const file = join(racing.compose, 'compose.yaml');
+  const { store, my_tests: migrate } = JSON.parse(readFileSync(file, 'utf8')).services;
+  const tests = { ...migrate, depends_on: { migrate: { condition: 'service_completed_successfully' } } };
+  const services = { store, migrate: { ...migrate, restart: 'no' }, my_tests: tests };
+  writeFileSync(file, JSON.stringify({ name: 'demo', services }));
+  assert.ok((await run(racing, { seed: 2 })).passed);
 });
 
 onLinux('under faults, the suite only has to pass afterwards, unless more is asked', async () => {

@@ -45,15 +45,15 @@ export async function startInOrder(
     return names.flatMap((name) => byId.get(`${namespaceOf(object)}/${name}`) ?? []);
   }
 
-  /** Whether those that follow it start although it isn't up yet. */
-  function isOvertaken(live: Workload | undefined): boolean {
-    if (live === undefined || !startsAtOnce(cluster.spec) || !hasStarted(cluster, live)) return false;
-    const advice = 'if they need it to be ready, give their "depends_on" the condition service_healthy';
-    cluster.notes.add(`this seed did not wait for ${live.metadata.name} before it started its dependants; ${advice}`);
+  /** Whether its follower starts although it isn't up yet. */
+  function isOvertaken(live: Workload | undefined, follower: Manifest): boolean {
+    if (live === undefined || !startsAtOnce(follower, cluster.spec) || !hasStarted(cluster, live)) return false;
+    const advice = 'if that needs it to be ready, give its "depends_on" the condition service_healthy';
+    cluster.notes.add(`this seed did not wait for ${live.metadata.name} before it started the suite; ${advice}`);
     return true;
   }
 
-  async function hasSucceeded(manifest: Manifest, isNeeded: boolean): Promise<boolean> {
+  async function hasSucceeded(manifest: Manifest, follower: Manifest, isNeeded: boolean): Promise<boolean> {
     if (done.has(manifest)) return true;
     const sinceMs = writtenMs.get(manifest);
     if (sinceMs === undefined) return false;
@@ -66,7 +66,7 @@ export async function startInOrder(
       return true;
     }
     const waitedMs = cluster.nowMs() - sinceMs;
-    if (!isNeeded) return waitedMs > followedMsMax || isOvertaken(live);
+    if (!isNeeded) return waitedMs > followedMsMax || isOvertaken(live, follower);
     const failure = conditionOf(live?.status?.conditions, 'Failed');
     if (failure === null && waitedMs < neededMsMax) return false;
     const why = failure?.message ?? (live === undefined ? 'it was deleted' : missingReason(cluster, live));
@@ -75,8 +75,10 @@ export async function startInOrder(
   }
 
   async function mayStart(manifest: Manifest): Promise<boolean> {
-    for (const other of listedIn(manifest, needsAnnotation)) if (!(await hasSucceeded(other, true))) return false;
-    for (const other of listedIn(manifest, followsAnnotation)) if (!(await hasSucceeded(other, false))) return false;
+    for (const other of listedIn(manifest, needsAnnotation))
+      if (!(await hasSucceeded(other, manifest, true))) return false;
+    for (const other of listedIn(manifest, followsAnnotation))
+      if (!(await hasSucceeded(other, manifest, false))) return false;
     return true;
   }
 
@@ -99,9 +101,10 @@ export async function startInOrder(
 /**
  * Under Docker, a plain `depends_on` only orders the starts, and a suite then races with its database. Who wins depends on
  * how long each computes, which takes no time here. So the seed decides, and a calm one lets the database win.
+ * Other services always wait: a migration that lost its race would end the run without a verdict.
  */
-const startsAtOnce = ({ suite, seed, outcomes }: ClusterSpec): boolean =>
-  suite !== undefined && seed % 2 === 0 && !isCalm(seed, outcomes);
+const startsAtOnce = ({ object }: Manifest, { suite, seed, outcomes }: ClusterSpec): boolean =>
+  object.kind === 'Job' && object.metadata.name === suite?.job && seed % 2 === 0 && !isCalm(seed, outcomes);
 
 function hasStarted(cluster: AnyCluster, workload: Workload): boolean {
   const containers = podsOf(cluster.state(), workload).flatMap(({ status }) => status?.containerStatuses ?? []);
