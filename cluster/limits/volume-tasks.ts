@@ -31,7 +31,7 @@ export const volumeTaskLimits = {
   prepareMsMax: 300_000,
   /** A move or a restore waits for a Job's pod that has started meanwhile until the pod is this old, and then fails. */
   jobWaitMsMax: 30 * 60_000,
-  /** A finished task's fenced helper pod is deleted by force only once its node has not been ready for this long. */
+  /** A fenced helper pod is deleted by force only once its node has not been ready for this long. */
   stuckHelperMs: 300_000,
   /** The time that a backup hook gets: as in Velero by default, and at most enough for a large dump. */
   hookMsDefault: 30_000,

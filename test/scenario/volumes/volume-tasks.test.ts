@@ -394,6 +394,20 @@ test("a failed move's helper pod is not removed while it may still run", () => {
   scene.until('its removal', () => helper() === undefined, volumeTaskLimits.stuckHelperMs);
 });
 
+test("a restore's helper pod is not removed while it may still run", () => {
+  const scene = withDatabases({ className: 'replicated', isPinned: false });
+  scene.tools.failure = 'the repository is gone';
+  accepted(scene.restore(), 200);
+  scene.until('the download', () => scene.tools.calls.length > 0, 60_000);
+  const pods = () => list(scene.state(), 'core/pods');
+  const { metadata, spec } = pods().find((pod) => isHelperPod(pod.metadata.name));
+  const helper = () => pods().find((pod) => pod.metadata.uid === metadata.uid);
+  const peer = Number(spec.nodeName.at(-1));
+  scene.strike({ kind: 'runtime', peer, faults: { callMsMax: 1e9 }, forMs: 200_000 });
+  scene.until('its deletion', () => helper()?.metadata.deletionTimestamp !== undefined, 190_000);
+  scene.until('its removal', () => helper() === undefined, volumeTaskLimits.stuckHelperMs);
+});
+
 test('hooks wait for the precopy, also if that has to start again', () => {
   const scene = withDatabases({ annotations: hook('pre', 'exit 0') });
   scene.tools.precopyMs = 15_000;

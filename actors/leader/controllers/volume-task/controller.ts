@@ -183,24 +183,23 @@ function pinnedNode(state: State, claim: PersistentVolumeClaim): string | null {
   return isNodeReady(state, node) ? node : null;
 }
 
-const dropLostHelper = (state: State, helper: Pod, context: ReconcileContext, waitMs?: number): Reconciliation | null =>
-  ifLost(
-    state,
-    helper.spec.nodeName,
-    context,
-    () => ({ steps: separateSteps(forceDeletion(helper, context)) }),
-    waitMs,
-  );
+const isFenced = (state: State, helper: Pod): boolean => get(state, fenceLeaseKey(helper.metadata.uid)) !== null;
 
 /**
- * Fencing removes a helper with a replicated volume once it has certainly stopped. Force is only for a node that goes
- * on renewing the lease, but can't stop the pod.
+ * Null while the helper's node is ready. Fencing removes a helper with a replicated volume once it has certainly
+ * stopped, so force is then only for a node that goes on renewing the lease, but can't stop the pod.
  */
+function dropLostHelper(state: State, helper: Pod, context: ReconcileContext): Reconciliation | null {
+  const { nodeName } = helper.spec;
+  const force = (): Reconciliation => ({ steps: separateSteps(forceDeletion(helper, context)) });
+  if (!isFenced(state, helper)) return ifLost(state, nodeName, context, force);
+  if (isTerminating(helper)) return ifLost(state, nodeName, context, force, volumeTaskLimits.stuckHelperMs);
+  return ifLost(state, nodeName, context, () => removeHelperPod(helper, context));
+}
+
 function dismissHelper(state: State, helper: Pod, context: ReconcileContext): Reconciliation {
-  if (get(state, fenceLeaseKey(helper.metadata.uid)) === null)
-    return dropLostHelper(state, helper, context) ?? removeHelperPod(helper, context);
-  if (!isTerminating(helper)) return removeHelperPod(helper, context);
-  return dropLostHelper(state, helper, context, volumeTaskLimits.stuckHelperMs) ?? nothing;
+  if (isFenced(state, helper) && !isTerminating(helper)) return removeHelperPod(helper, context);
+  return dropLostHelper(state, helper, context) ?? removeHelperPod(helper, context);
 }
 
 function clearAway(state: State, task: Task, context: ReconcileContext): Reconciliation {
