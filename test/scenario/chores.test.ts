@@ -221,6 +221,16 @@ test('no other machine goes down while the script of a chore that lost its conne
   assert.equal(seen.rebooted, [1]);
 });
 
+test('a script that has ended holds back no other chore, although its command fails before the reboot', async () => {
+  const { scene, seen, reboot, request } = stage(3, 'local');
+  const refusal = { status: 403, body: JSON.stringify({ message: 'the grant has ended' }) };
+  const api = apiOver(async (sent) => (sent.body?.includes('"reboots":[{') ? refusal : request(sent)));
+  await fails(reboot({ only: 3, command: 'patch', run: async () => {}, api }), 'the grant has ended');
+  scene.pass(1_000);
+  await reboot({ only: 1 });
+  assert.equal(seen.rebooted, [1]);
+});
+
 test('after a reboot has broken one replica, neither its repeat nor the reboot of another machine goes on', async () => {
   const { scene, seen, reboot, podsOf } = stage(3, 'local');
   const label = (node, fit) => scene.call(1, 'PATCH', `/api/v1/nodes/${node}`, { metadata: { labels: { fit } } });

@@ -294,6 +294,7 @@ async function patch(chore: Chore, node: string, runScript: () => Promise<void>)
     if (!(error instanceof ConnectionLost)) await chore.recordPatching(undefined).catch(() => undefined);
     throw error;
   }
+  await chore.recordPatching(undefined);
 }
 
 const describeKernel = (before: string, after: string): string =>
