@@ -179,6 +179,8 @@ kube.run(DATABASES, lambda database: None)`;
   const webhook = {
     name: 'check.example.com',
     sideEffects: 'None',
+    // The longest allowed, because the call takes real time, on a machine that other tests can hold up.
+    timeoutSeconds: 30,
     admissionReviewVersions: ['v1'],
     clientConfig: { service: { namespace: 'system', name: 'webhook', path: '/validate' } },
     rules: [{ apiGroups: ['example.com'], apiVersions: ['v1'], operations: ['CREATE'], resources: ['databases'] }],
@@ -197,7 +199,7 @@ kube.run(DATABASES, lambda database: None)`;
     '--budget',
     '0',
   );
-  assert.match(text, 'denied the request: no from /validate');
+  assert.match(text, 'denied the request: no from /validate', text);
 });
 
 test('a crash of a Go program is shown with its cause', () => {
