@@ -20,9 +20,10 @@ export interface Namespace {
   readonly ip: string;
   /** A scratch directory, removed on close. */
   readonly dir: string;
-  run(command: readonly string[], input?: string): Promise<Output>;
+  /** Ends the command after `limitMs`, by default four minutes. */
+  run(command: readonly string[], input?: string, limitMs?: number): Promise<Output>;
   /** Returns the trimmed output, and throws if the command fails. */
-  ok(command: readonly string[], input?: string): Promise<string>;
+  ok(command: readonly string[], input?: string, limitMs?: number): Promise<string>;
   /** Starts a long-running process. Its output goes to `logFile`, or to pipes without one. */
   spawn(command: readonly string[], logFile?: string): ChildProcess;
 }
@@ -137,11 +138,12 @@ function enter(netns: string, { name, ip, dir }: Pick<Namespace, 'name' | 'ip' |
   const naming = named ? ['unshare', '--uts', 'sh', '-c', 'hostname "$0" && exec "$@"', name] : [];
   // `ip netns exec` would remount /sys, and Docker needs the cgroups there.
   const inside = (command: readonly string[]): string[] => [`--net=/run/netns/${netns}`, ...naming, ...command];
-  const run = (command: readonly string[], input = ''): Promise<Output> =>
+  const run = (command: readonly string[], input = '', limitMs = 240_000): Promise<Output> =>
     new Promise((resolve) => {
-      const child = execFile('nsenter', inside(command), { env, timeout: 240_000 }, (error, stdout, stderr) =>
-        resolve({ code: error === null ? 0 : Number(error.code) || 1, stdout, stderr }),
-      );
+      const child = execFile('nsenter', inside(command), { env, timeout: limitMs }, (error, stdout, stderr) => {
+        const ending = error?.killed ? `(the test ended this command after ${limitMs / 1000} s)\n` : '';
+        resolve({ code: error === null ? 0 : Number(error.code) || 1, stdout, stderr: ending + stderr });
+      });
       child.stdin?.on('error', () => undefined).end(input);
     });
   return {
@@ -149,8 +151,8 @@ function enter(netns: string, { name, ip, dir }: Pick<Namespace, 'name' | 'ip' |
     ip,
     dir,
     run,
-    async ok(command, input) {
-      const { code, stdout, stderr } = await run(command, input);
+    async ok(command, input, limitMs) {
+      const { code, stdout, stderr } = await run(command, input, limitMs);
       if (code !== 0) throw new Error(`${name}: ${command.join(' ')} exited with ${code}: ${stderr}${stdout}`);
       return stdout.trim();
     },

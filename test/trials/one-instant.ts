@@ -50,7 +50,7 @@ const [first, webHost, dbHost] = peers;
 const keyFile = join(router.dir, 'key');
 const location = join(router.dir, 'repository');
 const command = (...args) => [...shoalCommand, ...args, '--kubeconfig', first.kubeconfig];
-const shoal = (...args) => first.ok(command(...args));
+const shoal = (...args) => first.ok(command(...args), '', 5 * patienceMs);
 const project = projectFolder(first, first.kubeconfig, 'shop');
 const pointsPath = '/shoal/v1/points/shop';
 let orders = 0;

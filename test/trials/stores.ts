@@ -3,6 +3,7 @@
 // Needs root, QEMU and restic. STORES names a folder that stores/install.sh has filled.
 //
 //     npm run trial stores -- [--failovers 20] [--backups 5] [--points 5] [--plain-cuts 20] [--no-data-journal]
+//       --restores 1     how many of the backups, and of the points, are restored in the cluster; the others are unpacked
 
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -23,6 +24,7 @@ const { values: flags } = parseArgs({
     failovers: { type: 'string', default: '20' },
     backups: { type: 'string', default: '5' },
     points: { type: 'string', default: '5' },
+    restores: { type: 'string', default: '1' },
     'plain-cuts': { type: 'string', default: '20' },
     'data-journal': { type: 'boolean', default: true },
   },
@@ -51,15 +53,21 @@ console.log(table(['STORE', ...Object.keys(rounds).map((kind) => kind.toUpperCas
 if (!process.exitCode) rmSync(reports, { recursive: true });
 
 async function tryOnShoal(): Promise<void> {
-  const [failovers, backups, points] = [flags.failovers, flags.backups, flags.points].map(Number);
+  const [failovers, backups, points, restores] = [flags.failovers, flags.backups, flags.points, flags.restores].map(
+    Number,
+  );
   if (failovers + backups + points === 0) return;
   const cluster = await startDatabaseCluster();
   try {
     const stage = await deployStores(cluster, { tools, reports, journalsData: flags['data-journal'] });
     for (let round = 0; round < Math.max(failovers, backups, points); round += 1) {
       if (round < failovers) record('failover', await stage.failOver(round % 2 === 1));
-      if (round < backups) record('backup', await stage.restoreBackup());
-      if (round < points) record('point', await stage.restorePoint());
+      if (round < backups - restores) record('backup', await stage.restoreBackup(false));
+      if (round < points - restores) record('point', await stage.restorePoint(false));
+    }
+    for (let round = 0; round < restores; round += 1) {
+      if (round < backups) record('backup', await stage.restoreBackup(true));
+      if (round < points) record('point', await stage.restorePoint(true));
     }
   } catch (error) {
     printLogs(cluster.peers);

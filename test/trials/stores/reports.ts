@@ -60,11 +60,17 @@ export async function awaitWrites(reports: string): Promise<void> {
 
 /**
  * Waits until the store has started after `sinceMs`, and has taken a write. It should have the records that it had
- * acknowledged by `dataMs`.
+ * acknowledged by `dataMs`. A second instance of the store reports to `laterReports`.
  */
-export async function outcomeOf(reports: string, store: Store, dataMs: number, sinceMs = dataMs): Promise<Outcome> {
+export async function outcomeOf(
+  reports: string,
+  store: Store,
+  dataMs: number,
+  sinceMs = dataMs,
+  laterReports = reports,
+): Promise<Outcome> {
   function restart(): Report[] | false {
-    const later = reportsOf(reports, store).filter(({ atMs }) => atMs > sinceMs);
+    const later = reportsOf(laterReports, store).filter(({ atMs }) => atMs > sinceMs);
     const first = later.findIndex(({ event }) => event !== 'wrote');
     return first >= 0 && later.slice(first).some(({ event }) => event === 'wrote') && later.slice(first);
   }

@@ -4,13 +4,17 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { dataJournalAnnotation } from '../../../cluster/objects/kinds/replicated-class.ts';
+import { readKeyFile } from '../../../runtime/admin/backup/key.ts';
 import { takePoint } from '../../../runtime/admin/backup/points.ts';
+import { repositoryAt } from '../../../runtime/admin/backup/repository.ts';
+import { listBackups } from '../../../runtime/admin/backup/stored-backups.ts';
 import { shoalCommand } from '../../e2e/host-cluster.ts';
 import { until } from '../../until.ts';
 import type { DatabaseCluster } from '../volumes/database.ts';
 import { forgetVolumes, killProcessesOf } from '../volumes/power.ts';
 import { awaitWrites, outcomeOf, patienceMs, storeCommand, stores } from './reports.ts';
 import type { Outcome } from './reports.ts';
+import { startUnpacked } from './unpacked.ts';
 
 interface Options {
   readonly tools: string;
@@ -18,15 +22,23 @@ interface Options {
   readonly journalsData: boolean;
 }
 
+interface Save {
+  /** The flags of `shoal restore` that choose it. */
+  readonly flags: readonly string[];
+  snapshotOf(claim: string): string;
+}
+
 const namespace = 'stores';
 const claims = stores.map(({ name }) => name);
 
 export async function deployStores(cluster: DatabaseCluster, options: Options) {
-  const { reports } = options;
+  const { tools, reports } = options;
   const first = cluster.peer(1);
   const key = join(first.dir, 'key');
   writeFileSync(key, 'a throwaway passphrase');
-  const shoal = (...args: string[]) => first.ok([...shoalCommand, ...args, '--kubeconfig', first.kubeconfig]);
+  const repository = repositoryAt(join(first.dir, 'repository'), null, {}, await readKeyFile(key));
+  const shoal = (...args: string[]) =>
+    first.ok([...shoalCommand, ...args, '--kubeconfig', first.kubeconfig], '', 2 * patienceMs);
   const outcomes = (dataMs: number, sinceMs?: number) =>
     Promise.all(stores.map((store) => outcomeOf(reports, store, dataMs, sinceMs)));
 
@@ -57,12 +69,12 @@ export async function deployStores(cluster: DatabaseCluster, options: Options) {
     return found;
   }
 
-  /** `save` saves the busy stores, and returns the flags that restore them. */
-  async function saveAndRestore(save: () => Promise<string[]>): Promise<Outcome[]> {
+  async function saveAndRestore(save: () => Promise<Save>, isInCluster: boolean): Promise<Outcome[]> {
     await settle();
     const savedMs = Date.now();
-    const flags = await save();
+    const { flags, snapshotOf } = await save();
     await awaitWrites(reports);
+    if (!isInCluster) return startUnpacked(tools, reports, { repository, atMs: savedMs, snapshotOf });
     const replaced = await first.kubectl('get', 'pv', '-o', 'name');
     const restoreMs = Date.now();
     await shoal('restore', '--namespace', namespace, '--yes', ...flags);
@@ -71,12 +83,13 @@ export async function deployStores(cluster: DatabaseCluster, options: Options) {
     return found;
   }
 
-  const schedule = ['backup', 'schedule', '--repository', join(first.dir, 'repository'), '--key-file', key, '--now'];
+  const schedule = ['backup', 'schedule', '--repository', repository.location, '--key-file', key, '--now'];
   let isScheduled = false;
-  async function backUp(): Promise<string[]> {
+  async function backUp(): Promise<Save> {
     await shoal(...schedule);
     isScheduled = true;
-    return ['--key-file', key];
+    const [newest] = await listBackups(repository);
+    return { flags: ['--key-file', key], snapshotOf: (claim) => newest.claims.get(`${namespace}/${claim}`) };
   }
 
   async function request(method: string, path: string, body?: object) {
@@ -84,17 +97,21 @@ export async function deployStores(cluster: DatabaseCluster, options: Options) {
     const kubectl = ['kubectl', '--kubeconfig', first.kubeconfig, ...verb, '--raw', path];
     return JSON.parse(await first.ok(kubectl, JSON.stringify(body)));
   }
-  async function takeRestorePoint(): Promise<string[]> {
+  async function takeRestorePoint(): Promise<Save> {
     if (!isScheduled) await backUp();
-    await takePoint({ client: { request }, namespace }, { reason: 'deployment', claims, isRequired: true }, patienceMs);
-    return ['--before', new Date().toISOString()];
+    const scope = { client: { request }, namespace };
+    const { parts } = await takePoint(scope, { reason: 'deployment', claims, isRequired: true }, patienceMs);
+    return {
+      flags: ['--before', new Date().toISOString()],
+      snapshotOf: (name) => parts.find(({ claim }) => claim === name).snapshot.id,
+    };
   }
 
   await first.apply(...objectsOf(options));
   return {
     failOver,
-    restoreBackup: () => saveAndRestore(backUp),
-    restorePoint: () => saveAndRestore(takeRestorePoint),
+    restoreBackup: (isInCluster: boolean) => saveAndRestore(backUp, isInCluster),
+    restorePoint: (isInCluster: boolean) => saveAndRestore(takeRestorePoint, isInCluster),
   };
 }
 

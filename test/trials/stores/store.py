@@ -50,7 +50,8 @@ class Store:
     """`connect` is repeated until it succeeds. `create` runs once, before the server's first start."""
 
     server = None
-    pause_seconds = 0.05
+    # Three hosts share one computer here, and each sync keeps all of them busy.
+    pause_seconds = 0.2
 
     def create(self):
         data.mkdir()
@@ -114,6 +115,7 @@ class Sqlite(Sql):
 
 class Valkey(Store):
     server = ["valkey-server", "--dir", data, "--appendonly", "yes"]
+    pause_seconds = 0.05
 
     def connect(self):
         import valkey
@@ -148,6 +150,7 @@ class MongoDb(Store):
 
 class Nats(Store):
     server = ["nats-server", "--jetstream", "--store_dir", data]
+    pause_seconds = 0.05
 
     def connect(self):
         import nats
