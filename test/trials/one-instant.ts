@@ -175,7 +175,7 @@ async function takePoint(name, isRequired = false) {
     return points.find((point) => point.name === name && ['stored', 'failed'].includes(point.phase));
   }
   const point = await until(`the point ${name}`, ended, 5 * patienceMs);
-  assert.is(point.phase, 'stored', point.message);
+  assert.is(point.phase, 'stored', JSON.stringify(point));
   return { ...point, snapshots: Object.fromEntries(point.parts.map(({ claim, snapshot }) => [claim, snapshot])) };
 }
 
