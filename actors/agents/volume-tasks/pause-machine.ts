@@ -135,11 +135,14 @@ export const pauseMachine = chart.createMachine({
   context: ({ input: given }) => ({ ...given, writers: noWriters, pausedMs: 0, problem: null }),
   initial: 'choosing',
   states: {
+    // Waits for the first event. Without one, XState would invoke `resume` before `takeTurn` has chosen the session.
     choosing: {
-      always: [
-        { guard: 'isNew', target: 'working' },
-        { target: 'reporting', actions: { type: 'void', params: 'the peer was interrupted' } },
-      ],
+      on: {
+        review: [
+          { guard: 'isNew', target: 'working' },
+          { target: 'reporting', actions: { type: 'void', params: 'the peer was interrupted' } },
+        ],
+      },
     },
     working: {
       entry: 'takeTurn',

@@ -49,7 +49,7 @@ function openShop({ annotations = {}, more = {}, pauseMsMax = 20_000, workers } 
     function call(op, request, session) {
       const handle = request.handle ?? request.source?.handle;
       const claim = names.find((name) => volumeOf(name).metadata.name === handle);
-      asked.set(op, { ...request, node, claim });
+      asked.set(op, { ...request, node, claim, session });
       shop.calls.push(asked.get(op));
       shop.onCall(asked.get(op));
       port.callMs = () => shop.takesMs(asked.get(op)) ?? 100;
@@ -264,6 +264,18 @@ test('if a node is lost in the pause, the other resumes in time, and a point lac
   assert.equal([phase, saved], ['stored', ['photos']]);
   assert.equal(lacking, [{ claim: 'rows', reason: 'node peer-3 is not ready', isLost: true }]);
   assert.ok(shop.longestPauseMs <= 2_020);
+});
+
+test("a pause's session is started before the pause, which has no time for that", () => {
+  const shop = openShop();
+  shop.point();
+  for (const node of ['peer-2', 'peer-3']) {
+    const calls = shop.calls.filter((each) => each.node === node && ['pause', 'resume'].includes(each.call));
+    assert.equal(
+      calls.map(({ call, session }) => [call, session]),
+      ['resume', 'pause', 'resume'].map((call) => [call, 2]),
+    );
+  }
 });
 
 test('a required point fails rather than lack a volume', () => {
