@@ -4,9 +4,11 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import {
   chmodSync,
+  closeSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
+  openSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -16,8 +18,10 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { statFields } from '../../runtime/host/proc.ts';
 import { requireSoundPacks } from '../../runtime/storage/tasks/restic.ts';
 import { engineProblem } from '../../runtime/storage/replicated/tools.ts';
 import { createVolumeTasks } from '../../runtime/storage/tasks.ts';
@@ -188,6 +192,35 @@ needingRestic('a pause ends at its limit, although its work goes on', async () =
   });
   assert.match(await pausing.catch(String).finally(() => sleeper.kill('SIGKILL')), 'too long');
   assert.equal(seen, [true, false]);
+});
+
+needingRestic('a process is paused although it is just starting a program with vfork', async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-vfork-'));
+  const gate = join(dir, 'gate');
+  execFileSync('mkfifo', [gate]);
+  const program = `import os, sys
+print('starting', flush=True)
+os.posix_spawnp('sleep', ['sleep', '600'], os.environ, file_actions=[(os.POSIX_SPAWN_OPEN, 0, sys.argv[1], os.O_RDONLY, 0)])
+os.wait()`;
+  const parent = spawn('python3', ['-c', program, gate], { detached: true });
+  let descriptor;
+  try {
+    await once(parent.stdout, 'data');
+    const child = await until('the child', () => childrenOf(new Set([parent.pid]))[0]);
+    const pids = [parent.pid, child];
+    let states;
+    const pausing = whilePaused(pids, AbortSignal.timeout(60_000), async () => {
+      states = pids.map((pid) => statFields(readFileSync(`/proc/${pid}/stat`, 'utf8'))[0]);
+    });
+    await setImmediate();
+    descriptor = openSync(gate, 'r+');
+    await pausing;
+    assert.equal(states, ['T', 'T']);
+  } finally {
+    process.kill(-parent.pid, 'SIGKILL');
+    if (descriptor !== undefined) closeSync(descriptor);
+    rmSync(dir, { recursive: true });
+  }
 });
 
 needingRestic('a path that another node has used is never made into a second repository', () =>

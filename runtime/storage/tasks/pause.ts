@@ -24,13 +24,14 @@ export async function whilePaused(
   signal.addEventListener('abort', resume);
   try {
     // A process may fork before it stops, and a write that has begun finishes first.
-    for (let found = pids; ;) {
-      await note(found);
+    for (let running = new Set(pids); running.size > 0;) {
+      // Parents first: one that is in vfork can't stop until its child has started its program.
+      const next = [...running].filter((pid) => !running.has(parentOf(pid)));
+      await note(next);
       signal.throwIfAborted();
-      for (const pid of found) if (send(pid, 'SIGSTOP')) paused.add(pid);
+      for (const pid of next) if (send(pid, 'SIGSTOP')) paused.add(pid);
       while (![...paused].every(hasStopped)) await sleep(pollMs, undefined, { signal });
-      found = paused.size === 0 ? [] : childrenOf(paused).filter((pid) => !paused.has(pid));
-      if (found.length === 0) break;
+      running = new Set([...running.difference(new Set(next)), ...childrenOf(paused)]).difference(paused);
     }
     await work();
     signal.throwIfAborted();
@@ -76,7 +77,10 @@ function hasStopped(pid: number): boolean {
   }
 }
 
+const parentOf = (pid: number): number => Number(statOf(`/proc/${pid}`)[1]);
+
 export const childrenOf = (parents: ReadonlySet<number>): number[] =>
   readdirSync('/proc')
-    .filter((name) => /^\d+$/.test(name) && parents.has(Number(statOf(`/proc/${name}`)[1])))
-    .map(Number);
+    .filter((name) => /^\d+$/.test(name))
+    .map(Number)
+    .filter((pid) => parents.has(parentOf(pid)));
