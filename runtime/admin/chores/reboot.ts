@@ -288,13 +288,15 @@ async function takeTurn({ chore, options, run, volumes }: Round, turn: Turn): Pr
 async function patch(chore: Chore, node: string, runScript: () => Promise<void>): Promise<void> {
   await chore.recordPatching(node);
   await chore.confirmLock();
+  // The script may have restarted the peer, and a mark that stays only delays other chores.
+  const recordEnd = (): Promise<void> => chore.recordPatching(undefined).catch(() => undefined);
   try {
     await runScript();
   } catch (error) {
-    if (!(error instanceof ConnectionLost)) await chore.recordPatching(undefined).catch(() => undefined);
+    if (!(error instanceof ConnectionLost)) await recordEnd();
     throw error;
   }
-  await chore.recordPatching(undefined);
+  await recordEnd();
 }
 
 const describeKernel = (before: string, after: string): string =>
