@@ -1,7 +1,7 @@
 # Which checkpoint interval is best for a job of a given size? The failure rate is the one that Kokolis et al. (HPCA 2025)
 # report. The times of checkpoints, restarts and repairs are made up.
 #
-#   shoal lab checkpoints.yaml
+#   shoal lab checkpoints.yaml   # about 2 min of CPU time
 
 duration: 90d
 seeds: 3

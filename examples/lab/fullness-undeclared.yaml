@@ -1,6 +1,6 @@
 # Carries the sweep of fullness.yaml on to the limit of pods without requests.
 #
-#   shoal lab fullness-undeclared.yaml --data TRACES
+#   shoal lab fullness-undeclared.yaml --data TRACES   # about 25 s of CPU time
 
 duration: 1d
 seeds: 5

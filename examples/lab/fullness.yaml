@@ -1,7 +1,7 @@
 # How full can five nodes be, and still survive the loss of one? Each pod replays a virtual machine of the trace
 # GWA-T-12, provided by Bitbrains IT Services Inc. docs/reference/studies.md describes the three files.
 #
-#   shoal lab fullness.yaml --data TRACES
+#   shoal lab fullness.yaml --data TRACES   # about 75 s of CPU time
 
 duration: 1d
 seeds: 10

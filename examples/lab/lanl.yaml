@@ -1,7 +1,7 @@
 # Replays the failures of LANL's system 20 over a service cluster. Each seed picks a window of the trace.
 # The trace has no racks or zones: the zones, their outages and the workload are synthetic.
 #
-#   shoal lab lanl.yaml --data TRACES
+#   shoal lab lanl.yaml --data TRACES   # about 2 min of CPU time
 
 duration: 90d
 seeds: 10

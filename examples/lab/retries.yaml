@@ -1,4 +1,7 @@
 # How much load can six servers carry through the loss of a node, with and without a budget for retries?
+#
+#   shoal lab retries.yaml   # about 40 s of CPU time
+
 scenario: ../traffic/retry-storm.yaml
 policies:
   unlimited: {}

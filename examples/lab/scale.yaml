@@ -1,6 +1,6 @@
 # 5,000 nodes and 150,000 pods through a day in which about 500 nodes and one zone of ten fail.
 #
-#   shoal lab scale.yaml
+#   shoal lab scale.yaml   # about 8 min of CPU time
 
 duration: 1d
 seeds: 1

@@ -2,7 +2,7 @@
 # are the trace that StepFun published with InfiniteHBD. The jobs and all their times are made up.
 # Choose the policies' parameters by the first half of the trace, and judge them by the second.
 #
-#   shoal lab spares.yaml --data TRACES
+#   shoal lab spares.yaml --data TRACES   # about 90 s of CPU time
 
 duration: 174d
 seeds: 3

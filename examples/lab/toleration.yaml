@@ -1,6 +1,6 @@
 # How long should replicas stay on a silent node? Patience saves needless replacements, and prolongs real outages.
 #
-#   shoal lab toleration.yaml          # tables and plots
+#   shoal lab toleration.yaml          # tables and plots, in about 30 s of CPU time
 #   shoal lab verify toleration.yaml   # the first seeds again, in the full simulator
 
 duration: 15m
