@@ -31,7 +31,8 @@ export async function whilePaused(
       signal.throwIfAborted();
       for (const pid of next) if (send(pid, 'SIGSTOP')) paused.add(pid);
       while (![...paused].every(hasStopped)) await sleep(pollMs, undefined, { signal });
-      running = new Set([...running.difference(new Set(next)), ...childrenOf(paused)]).difference(paused);
+      const left = [...running].filter((pid) => !next.includes(pid));
+      running = new Set([...left, ...childrenOf(paused).filter((pid) => !paused.has(pid))]);
     }
     await work();
     signal.throwIfAborted();
