@@ -24,6 +24,7 @@ const source = `
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 static sigjmp_buf safety;
 static void report(int signal) { _exit(2); }
@@ -31,6 +32,14 @@ static void recover(int signal) { siglongjmp(safety, 1); }
 int main(int count, char **words) {
   char *how = words[1];
   if (!strcmp(how, "abort")) abort();
+  if (!strcmp(how, "flags")) {
+    for (int round = 0; round < 300; round++) {
+      time(0);
+      long laps = 30000;
+      __asm__ volatile("pushf; 1: dec %0; jnz 1b; popf" : "+r"(laps) : : "cc");
+    }
+    return 0;
+  }
   if (!strcmp(how, "use") || !strcmp(how, "reserve")) {
     char *memory = malloc(atol(words[2]) << 20);
     if (!strcmp(how, "use")) memset(memory, 1, atol(words[2]) << 20);
@@ -106,6 +115,11 @@ onLinux(
     assert.match(scenarioText(result), /FAIL +check +violated in 1 .* crashes/);
   },
 );
+
+onLinux("the supervisor's single steps don't crash a program that saves its flags, as the JVM does", async () => {
+  const { passed, output } = await run([once('saves', '/app/victim flags; echo $?')]);
+  assert.equal([passed, output.lines.map(({ text }) => text)], [true, ['0']]);
+});
 
 onLinux('an abort while a fault fills the disk is no finding', async () => {
   const faults = [{ at: '0s', degrade: 'pod db', by: { disk: 'full' }, for: '9s' }];

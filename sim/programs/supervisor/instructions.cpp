@@ -130,13 +130,22 @@ bool emulateInstruction(Thread &thread) {
   return true;
 }
 
-/** All registers, or nothing at a system call. */
+bool canStep(const Thread &thread) {
+  // Stepping sets the trap flag. PUSHF would save that, and a later POPF would then raise SIGTRAP. The JVM uses both.
+  constexpr uint8_t pushFlags = 0x9c;
+  constexpr uint8_t popFlags = 0x9d;
+  constexpr uint8_t operandSizePrefix = 0x66;
+  uint16_t code = 0;
+  tryLoad(thread, registersOf(thread).rip, &code, sizeof code);
+  uint8_t opcode = (code & 0xff) == operandSizePrefix ? code >> 8 : code;
+  return code != syscallInstruction && opcode != pushFlags && opcode != popFlags;
+}
+
+/** All registers, or nothing where stepping must end. */
 static std::optional<string> stateInLoop(const Thread &thread) {
   constexpr unsigned arithmeticFlags = 0x8d5;
   auto registers = registersOf(thread);
-  uint16_t code = 0;
-  tryLoad(thread, registers.rip, &code, sizeof code);
-  if (code == syscallInstruction || static_cast<long>(registers.orig_rax) >= 0) return {};
+  if (!canStep(thread) || static_cast<long>(registers.orig_rax) >= 0) return {};
   registers.eflags &= arithmeticFlags;
   user_fpregs_struct floats{};
   ptrace(PTRACE_GETFPREGS, thread.realId, 0, &floats);

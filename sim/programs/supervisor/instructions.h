@@ -10,3 +10,5 @@ void trapInstructions();
 /** After a SIGSEGV. Returns false if the fault is the program's own. */
 bool emulateInstruction(Thread &thread);
 bool parkIfSpinning(Thread &thread);
+/** Whether its next instruction can be single-stepped without a trace that the program could see. */
+bool canStep(const Thread &thread);

@@ -5,7 +5,7 @@
 
 #include <bit>
 
-#include "program-memory.h"
+#include "instructions.h"
 #include "tracer.h"
 #include "watchdog.h"
 
@@ -35,16 +35,10 @@ void noteCallInTimedLoop(Thread &thread) {
   if (call != SYS_sched_yield && call != SYS_rt_sigreturn && call != SYS_futex) thread.timedLoop.endsAt = 0;
 }
 
-static bool isBeforeCall(const Thread &thread) {
-  uint16_t code = 0;
-  tryLoad(thread, registersOf(thread).rip, &code, sizeof code);
-  return code == syscallInstruction;
-}
-
 /** A fault ends the sample. The thread meets it again when it runs on. */
 static bool readsClockRarely(Thread &thread) {
   for (int count = 0; count < sampledInstructions; count++) {
-    if (clockPage->readings > sampledReadingsMax || isBeforeCall(thread)) return false;
+    if (clockPage->readings > sampledReadingsMax || !canStep(thread)) return false;
     noteProgress();
     int status = step(thread, PTRACE_SINGLESTEP);
     // The watchdog's interrupt may be left over from before the yield.
