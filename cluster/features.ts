@@ -111,6 +111,7 @@ export const features = {
     level: 8,
     help: "Service names that start with a digit, negative grace periods, `windowsOptions`, updates with `resourceVersion` 0, and changing a suspended Job's resources or a CSI driver's `fsGroupPolicy` and volume limit.",
   },
+  'release-notices': { level: 10, help: 'Sending deployments and rollbacks to the webhook.' },
   'repeated-precopies': { level: 10, help: "Starting a move's pods again while its copy is repeated." },
   'replace-first': {
     level: 5,

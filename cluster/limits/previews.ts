@@ -4,6 +4,8 @@ export const previewLimits = {
   /** A container without limits of its own gets this share of its preview's, which leaves room for a rolling update. */
   containerShare: 1 / 8,
   podsMax: 30,
+  /** A pod that is stopping holds up the expiry, and drains. */
+  graceSecondsMax: 300,
   claimsMax: 20,
   /** Each may need a certificate, and the cluster keeps only so many. */
   hostsMax: 10,

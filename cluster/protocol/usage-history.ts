@@ -10,7 +10,7 @@ const { sampleMs } = usageHistoryLimits;
 export const periods = {
   hours: { lengthMs: 3 * hourMs, stepMs: sampleMs },
   day: { lengthMs: 24 * hourMs, stepMs: sampleMs },
-  week: { lengthMs: 7 * 24 * hourMs, stepMs: hourMs / 2 },
+  week: { lengthMs: 7 * 24 * hourMs, stepMs: hourMs },
 } as const;
 export type Period = keyof typeof periods;
 export const isPeriod = (text: string): text is Period => Object.hasOwn(periods, text);

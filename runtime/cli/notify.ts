@@ -17,6 +17,7 @@ import { nullIfMissing } from '../../sdk/client.ts';
 import type { ClientFlags, RawClient } from '../client/requests.ts';
 import { WrongCall } from './terminal/arguments.ts';
 import { ifPeerIsTooOld } from '../client/old-peers.ts';
+import { levelSupports, neededLevel } from '../../cluster/features.ts';
 
 interface NotifyFlags extends ClientFlags {
   readonly heartbeat?: string;
@@ -55,6 +56,10 @@ async function notify(url: string | undefined, flags: NotifyFlags): Promise<void
   if (flags.off) {
     if (secret !== null) await client.json('DELETE', secretPath).catch(nullIfMissing);
     return console.log('Notifications are off.');
+  }
+  if (flags.releases === true) {
+    const { level } = await client.json<PeerStatus>('GET', '/shoal/v1/status');
+    if (!levelSupports(level, 'release-notices')) throw new Error(`--releases needs ${neededLevel('release-notices')}`);
   }
   const settings = { webhook: '', heartbeat: '', name: '', ...(secret && notifySettingsIn(secret)), ...change };
   const tested = receivers.filter((receiver) => settings[receiver] !== '' && (flags.test || receiver in change));

@@ -35,7 +35,7 @@ export async function close(name: string, flags: ClientFlags): Promise<void> {
   }
   if (!(await within({ pollMs: 1_000, timeoutMs: closeMsMax }, hasClosed)))
     throw new Error(`the preview ${name} is still closing; see \`kubectl describe namespace ${name}\``);
-  computer().console.log(`The preview ${name} is closed, and its data deleted.`);
+  computer().console.log(`The preview ${name} is closed, and its volumes are deleted.`);
 }
 
 export async function list(flags: ClientFlags & OutputFlag): Promise<void> {

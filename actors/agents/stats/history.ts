@@ -204,16 +204,22 @@ function proxiesAmong(pods: readonly PodContext[]): string[] {
 }
 
 function sitesIn(state: State): UsageReading['sites'] {
-  const sites = list<Service>(state, resources.services).flatMap((service) => {
+  const services = list<Service>(state, resources.services);
+  const names = services.flatMap((service) =>
+    (service.spec.ports ?? []).map((port) => proxyServiceName(service, textAt(port, 'name'))),
+  );
+  const claimants = Map.groupBy(names, (name) => name);
+  const sites = services.flatMap((service) => {
     const name = composeServiceOf(service);
     const [port] = service.spec.ports ?? [];
     const scope = name && namespaceUidOf(state, service.metadata.namespace ?? '');
     if (!scope || textAt(port, 'targetPort') !== webPortName) return [];
     return [[proxyServiceName(service, textAt(port, 'name')), { scope, series: `service/${name}` }] as const];
   });
-  return new Map(sites);
+  // A name that two Services share would show one project another's requests.
+  return new Map(sites.filter(([name]) => claimants.get(name)?.length === 1));
 }
 
-/** As Traefik joins the parts. Admission keeps two Ingresses' backends from getting the same name. */
+/** As Traefik joins the parts. */
 const proxyServiceName = ({ metadata }: Service, port: string): string =>
   `${metadata.namespace}-${metadata.name}-${port}`.replaceAll(/-+/g, '-');

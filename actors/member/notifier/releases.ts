@@ -18,6 +18,9 @@ export interface ReleaseNews {
   readonly announced: NonNullable<Sent['announced']>;
 }
 
+/** An event is dated by the deployer's clock. */
+const clockSkewMs = 5 * 60_000;
+
 const markOf = ({ at, kind, release }: ReleaseEvent): number => hashText(`${at} ${kind} ${release}`);
 
 /** Without `announced`, the owner has only just asked for releases, and what came before is no news. */
@@ -32,7 +35,8 @@ export function releaseNews(state: State, announced: Sent['announced']): Release
     if (announced === undefined) continue;
     const known = events.findLastIndex((event) => markOf(event) === announced[metadata.uid]);
     // A project that is new, or was restored from a backup, may bring a history with it.
-    const fresh = known < 0 ? [last] : events.slice(known + 1);
+    const sinceMs = Date.parse(metadata.creationTimestamp ?? '') - clockSkewMs;
+    const fresh = known < 0 ? events.filter(({ at }) => Date.parse(at) >= sinceMs) : events.slice(known + 1);
     notices.push(...fresh.map((event) => ({ ...event, namespace: metadata.name })));
   }
   return { notices, announced: marks };

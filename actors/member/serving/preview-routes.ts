@@ -4,11 +4,8 @@ import { deletion } from '../../../cluster/api/verbs/deletion.ts';
 import { neededLevel } from '../../../cluster/features.ts';
 import { objectKey } from '../../../cluster/ids.ts';
 import { isDeleting } from '../../../cluster/objects/finalizers.ts';
-import { lacksEngine } from '../../../cluster/objects/network/node-network.ts';
-import { lansOf } from '../../../cluster/objects/network/node-lans.ts';
 import { createOp, newborn, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { grantsNamespace, userNameOf } from '../../../cluster/objects/records/grants.ts';
-import { isWitnessNode } from '../../../cluster/objects/records/nodes/witness.ts';
 import {
   isKeptPreview,
   matchesPattern,
@@ -30,6 +27,7 @@ import type { Decision } from './decisions.ts';
 import { holderBindingOf, previewObjectName, previewObjects } from './preview-objects.ts';
 import { deciding, reading } from './route.ts';
 import type { Route, RouteCall } from './route.ts';
+import { cannotIsolate } from '../../../cluster/state/network/isolation.ts';
 
 interface Holder {
   readonly name: string;
@@ -142,10 +140,7 @@ function reopen(state: State, namespace: KubeObject, holder: Holder, birth: Rout
 
 function obstacleIn(state: State): string | null {
   if (!supports(state, 'previews')) return `previews need ${neededLevel('previews')}`;
-  const open = list<Node>(state, resources.nodes).find(
-    (node) =>
-      !isWitnessNode(node) && node.status?.nodeInfo !== undefined && !lacksEngine(node) && lansOf(node) === null,
-  );
+  const open = list<Node>(state, resources.nodes).find(cannotIsolate);
   return open === undefined
     ? null
     : `node ${open.metadata.name} has no pod network, so it couldn't keep a preview from other projects; see \`shoal doctor\` there`;

@@ -27,7 +27,8 @@ export function checkPreview(write: Admission): Problem | null {
   if (preview === null || route.subresource === 'status') return null;
   const isClosing = namespace?.metadata.deletionTimestamp !== undefined;
   const refusal =
-    route.resourceName === networkPolicies ? boundaryRefusal(write, isClosing) : refusalOf(write, preview);
+    finalizerRefusal(write) ??
+    (route.resourceName === networkPolicies ? boundaryRefusal(write, isClosing) : refusalOf(write, preview));
   return refusal === null ? null : denied(write, `${preview.name} is a preview, so ${refusal}`);
 }
 
@@ -57,6 +58,22 @@ function refusalOf(write: Admission, preview: Preview): string | null {
   }
 }
 
+/** Shoal's controllers remove these. Any other would hold up the expiry. */
+const ownFinalizers = [
+  'foregroundDeletion',
+  'orphan',
+  'batch.kubernetes.io/job-tracking',
+  'kubernetes.io/pvc-protection',
+];
+
+function finalizerRefusal(write: Admission): string | null {
+  const allowed = [...ownFinalizers, ...(write.old?.metadata.finalizers ?? [])];
+  const added = write.object?.metadata?.finalizers?.find((name) => !allowed.includes(name));
+  return added === undefined || mayChangeNamespace(write)
+    ? null
+    : `only an administrator can add the finalizer ${added}`;
+}
+
 function boundaryRefusal(write: Admission, isClosing: boolean): string | null {
   const isBoundary = [write.object, write.old].some((policy) => policy !== null && boundaryOf(policy) === 'preview');
   // The namespace's controller deletes it once the pods are gone.
@@ -81,6 +98,9 @@ function hostRefusal({ writing: { state }, old }: Admission, ingress: KubeObject
 
 function podRefusal(pod: KubeObject): string | null {
   if ((numberAt(pod, 'spec.priority') ?? 0) > 0) return "its pods can't have a priority above that of other projects";
+  const { graceSecondsMax } = previewLimits;
+  if ((numberAt(pod, 'spec.terminationGracePeriodSeconds') ?? 0) > graceSecondsMax)
+    return `its pods get at most ${graceSecondsMax} s to stop`;
   const limits = [at(pod, 'spec'), ...listAt(pod, 'spec.containers'), ...listAt(pod, 'spec.initContainers')].flatMap(
     (holder) => Object.entries(fieldsOf(at(holder, 'resources.limits'))),
   );

@@ -28,7 +28,7 @@ const usualResources = {
     resource('Service', 'services'),
   ],
   '/apis/apps/v1': [resource('Deployment', 'deployments'), resource('ReplicaSet', 'replicasets')],
-  '/apis/batch/v1': [resource('Job', 'jobs')],
+  '/apis/batch/v1': [resource('CronJob', 'cronjobs'), resource('Job', 'jobs')],
   '/apis/coordination.k8s.io/v1': [resource('Lease', 'leases')],
   '/apis/networking.k8s.io/v1': [
     resource('Ingress', 'ingresses'),

@@ -161,7 +161,7 @@ function pathLines({ installed, plan, whole }: Situation, { name, paths = [] }: 
         .filter((each) => each.kind === 'Ingress' && isOurs(each))
         .flatMap((ingress) =>
           routesOf(ingress)
-            .filter(({ service, pathType }) => service === `${name}-ingress` && pathType === 'Exact')
+            .filter(({ service, path }) => service === `${name}-ingress` && path !== '/')
             .map(({ host, path }) => [`${host}${path}`, ingress.metadata.name]),
         ),
     );

@@ -5,7 +5,6 @@ import type { PeerStatus } from '../../../actors/peer/status.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
 import { domainsPath } from '../../../cluster/objects/network/domain.ts';
 import { ingressNames } from '../../../cluster/objects/network/ingress.ts';
-import { lansOf } from '../../../cluster/objects/network/node-lans.ts';
 import { isMarked } from '../../../cluster/objects/records/projects/compose-annotations.ts';
 import type { KubeObject, Node, Pod } from '../../../cluster/objects/types.ts';
 import { featureLevels } from '../../../cluster/release.ts';
@@ -31,6 +30,7 @@ import type { Project } from './translate/project.ts';
 import type { Original } from './translate/copies.ts';
 import { readOriginal } from './history.ts';
 import { previewOf } from '../../../cluster/objects/records/previews.ts';
+import { cannotIsolate } from '../../../cluster/state/network/isolation.ts';
 
 export interface ClusterFacts extends DeployFacts {
   readonly installed: readonly KubeObject[];
@@ -70,8 +70,7 @@ export async function askCluster(client: Client, namespace: string): Promise<Clu
     original,
     nodes: nodes ?? [],
     hasOneNode: nodes?.length === 1,
-    // Only a node with a pod network reports its LANs.
-    isRelayed: nodes?.some((node) => lansOf(node) === null) === true,
+    isRelayed: nodes?.some(cannotIsolate) === true,
     isPreview: previewOf(existing) !== null,
     trialNamespace: existing === null ? 'default' : namespace,
   };

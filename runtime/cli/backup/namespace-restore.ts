@@ -24,6 +24,7 @@ import type { Hook } from './after-refresh.ts';
 import { copiedFromAnnotation, refreshCopy, requireCopy, restorePoint } from './data-restore.ts';
 import { findSource } from './namespace-source.ts';
 import { withRestoreLock } from '../volume/restore-lock.ts';
+import { previewAnnotation, previewOf } from '../../../cluster/objects/records/previews.ts';
 
 export interface NamespaceRestoreFlags extends ClientFlags, Partial<SourceFlags> {
   readonly refresh?: boolean;
@@ -95,12 +96,18 @@ async function begin(opened: OpenedBackup, flags: NamespaceRestoreFlags): Promis
     );
   if (present === null) {
     const { labels, annotations } = saved.metadata;
+    const preview = source === target ? previewOf(saved) : null;
+    if (preview !== null)
+      computer().console.log(
+        `${target} is a preview, and its lifetime begins again. \`shoal compose -p ${target} protect\` keeps it.`,
+      );
     await client.json('POST', '/api/v1/namespaces', {
       metadata: {
         name: target,
         labels: { ...labels, 'kubernetes.io/metadata.name': target },
         annotations: {
           ...annotations,
+          ...(preview !== null && { [previewAnnotation]: JSON.stringify({ ...preview, ageMs: 0 }) }),
           [restoringAnnotation]: mark,
           ...(source !== target && { [copiedFromAnnotation]: source }),
         },

@@ -90,6 +90,7 @@ async function halt(
   project: LiveProject,
   services: readonly LiveService[],
   flags: DownFlags,
+  schedules: readonly CronJob[] = [],
   report = done,
 ): Promise<void> {
   if (flags.yes !== true && flags.volumes !== true)
@@ -103,13 +104,14 @@ async function halt(
   }
   for (const other of podMatesOf(services))
     warn(`${other} stops too, because services that share a network share a pod`);
+  // A run may need the services until it has stopped.
+  await stopSchedules(project, schedules);
   await stopServices(project, services, { graceSeconds: flags.timeout, done: report });
 }
 
 export const stop = (names: readonly string[], flags: StopFlags): Promise<void> =>
   changing('stop', names, flags, async (project, services) => {
-    await halt(project, services, flags);
-    await stopSchedules(project, await schedulesOf(project, services));
+    await halt(project, services, flags, await schedulesOf(project, services));
   });
 
 const schedulesOf = (project: LiveProject, services: readonly LiveService[]): Promise<CronJob[]> =>
@@ -182,9 +184,8 @@ async function takeDown(project: LiveProject, names: readonly string[], flags: D
   );
   const keepsVolumes = await confirmDown(project, { services, installed, claims }, flags);
 
-  await halt(project, services, flags, () => undefined);
   const schedules = (await listSchedules(project)).filter((each) => isRemoved(serviceOf(each) ?? ''));
-  await stopSchedules(project, schedules);
+  await halt(project, services, flags, schedules, () => undefined);
   for (const cronJob of schedules) await client.delete(cronJob);
   if (!keepsSecrets) await forgetReleases(project, store);
   if (staying.length === 0) for (const pod of await listOneOffs(client, namespace)) await removePod(client, pod);

@@ -162,6 +162,8 @@ test('a preview is confined, and gets only its share of CPU, memory, disk, ports
     [pod('a', limited({ 'ephemeral-storage': '1Gi' })), /exceeded quota.*limits.ephemeral-storage/],
     [pod('a', limited({ memory: '0' })), /a limit of memory must be above 0/],
     [pod('a', {}, { priorityClassName: 'system-cluster-critical' }), /priority/],
+    [pod('a', {}, { terminationGracePeriodSeconds: 301 }), /at most 300 s/],
+    [claim('held', '1Mi', { finalizers: ['example.com/never'] }), /add the finalizer/],
     [claim('second', '600Mi'), /exceeded quota.*requests.storage/],
     [claim('kept', '1Mi', { annotations: { 'shoal.dev/keep-volume': 'true' } }), /can't be kept/],
     [service({ type: 'LoadBalancer' }), /exceeded quota/],

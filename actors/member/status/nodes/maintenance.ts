@@ -26,7 +26,7 @@ export function withHolds(status: PeerStatus, state: State, nowWallMs: number): 
   const volumes = affectedVolumes(state, names);
   const applications = affectedApplications(state, names);
 
-  function isExplained({ reason, subject }: Problem): boolean {
+  function isExplained({ reason, subject, namespace }: Problem): boolean {
     const [kind, ...parts] = subject.split('/');
     switch (reason) {
       case 'Unreachable':
@@ -44,6 +44,12 @@ export function withHolds(status: PeerStatus, state: State, nowWallMs: number): 
       case 'NoReadyPod':
       case 'TooFewReadyPods':
         return applications.has(subject);
+      // A page that is watched by default may fail while any service of its project is away.
+      case 'DomainNotServed':
+        return (
+          status.domains?.some(({ host, stateWithoutPage }) => host === parts[0] && stateWithoutPage !== undefined) ===
+            true && [...applications].some((each) => each.split('/')[1] === namespace)
+        );
       // The others have less room to spare meanwhile.
       case 'SinglePointOfFailure':
         return kind !== 'claim';

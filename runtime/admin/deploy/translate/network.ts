@@ -255,12 +255,13 @@ function backendOf(context: ServiceContext, service: string): { service: { name:
   return { service: { name, port: { name: `web-${hashOf([namespace, name])}x` } } };
 }
 
-/** Traefik's prefixes match within a word, so `/api` alone would also take `/apiary`. */
+/** Traefik prefers the longest rule, so an exact `/api` would lose to the prefix `/`. Its prefixes match within a word. */
 function otherPathsOf(context: ServiceContext, host: string): object[] {
-  return pathRoutesOf(context.project, host).flatMap(({ service, path }) => [
-    { path, pathType: 'Exact', backend: backendOf(context, service) },
-    { path: `${path}/`, pathType: 'Prefix', backend: backendOf(context, service) },
-  ]);
+  return pathRoutesOf(context.project, host).map(({ service, path }) => ({
+    path,
+    pathType: 'Prefix',
+    backend: backendOf(context, service),
+  }));
 }
 
 /** Each domain has a certificate of its own, so that one with a wrong DNS record doesn't hold up the others. */
@@ -283,14 +284,18 @@ const networksOf = ({ networks }: ComposeService): string[] => Object.keys(netwo
 /** Keeps services apart where the file does, by several networks, an internal one or none. */
 function policyOf(context: ServiceContext, { published, webPort }: Reach): Manifest[] {
   const { project, service } = context;
-  const policy = (spec: object): Manifest[] => [
-    {
+  const runs = { [managedByLabel]: manager, [runOfLabel]: objectName(context.name) };
+  const selected = [
+    { metadata: metadataOf(context), matchLabels: selectorOf(context.name) },
+    ...(at(service, 'x-shoal.schedule') ? [{ metadata: metadataOf(context, '-runs'), matchLabels: runs }] : []),
+  ];
+  const policy = (spec: object): Manifest[] =>
+    selected.map(({ metadata, matchLabels }) => ({
       apiVersion: 'networking.k8s.io/v1',
       kind: 'NetworkPolicy',
-      metadata: metadataOf(context),
-      spec: { podSelector: { matchLabels: selectorOf(context.name) }, ...spec },
-    },
-  ];
+      metadata,
+      spec: { podSelector: { matchLabels }, ...spec },
+    }));
   if (service.network_mode === 'none') {
     if (context.surroundings.isRelayed) context.refuse('network_mode', "a node without a pod network can't isolate it");
     return policy({ policyTypes: ['Ingress', 'Egress'] });

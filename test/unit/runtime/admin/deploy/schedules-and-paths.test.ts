@@ -61,6 +61,15 @@ test("a restored copy's schedule only reads the nodes' folders", () => {
   assert.is(copy.spec.jobTemplate.spec.template.spec.containers[0].volumeMounts[0].readOnly, true);
 });
 
+test('a run is as isolated as its service', () => {
+  const schedule = { nightly: { cron: '@daily', command: 'clean' } };
+  const { ofKind } = translated({ job: { network_mode: 'none', 'x-shoal': { schedule } } });
+  const { labels } = ofKind('CronJob')[0].spec.jobTemplate.spec.template.metadata;
+  const selectsRun = ({ spec }) =>
+    Object.entries(spec.podSelector.matchLabels).every(([key, value]) => labels[key] === value);
+  assert.equal(ofKind('NetworkPolicy').find(selectsRun).spec.policyTypes, ['Ingress', 'Egress']);
+});
+
 test('services that share a domain are behind one Ingress, and so behind its password', () => {
   const { units, ofKind, refused } = translated({
     api: site({ path: ['/api/', '/v1.0/hooks'] }),
@@ -74,10 +83,8 @@ test('services that share a domain are behind one Ingress, and so behind its pas
   assert.ok(ingress.metadata.annotations['shoal.dev/password-secret']);
   assert.equal(routes, [
     'example.com/ Prefix web-ingress',
-    'example.com/api Exact api-ingress',
-    'example.com/api/ Prefix api-ingress',
-    'example.com/v1.0/hooks Exact api-ingress',
-    'example.com/v1.0/hooks/ Prefix api-ingress',
+    'example.com/api Prefix api-ingress',
+    'example.com/v1.0/hooks Prefix api-ingress',
     'example.org/ Prefix web-ingress',
   ]);
   const backend = ofKind('Service').find(({ metadata }) => metadata.name === 'api-ingress');
