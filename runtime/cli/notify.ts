@@ -58,8 +58,8 @@ async function notify(url: string | undefined, flags: NotifyFlags): Promise<void
     return console.log('Notifications are off.');
   }
   if (flags.releases === true) {
-    const { level } = await client.json<PeerStatus>('GET', '/shoal/v1/status');
-    if (!levelSupports(level, 'release-notices')) throw new Error(`--releases needs ${neededLevel('release-notices')}`);
+    const { upgrade } = await client.json<Partial<PeerStatus>>('GET', '/shoal/v1/status');
+    if (!levelSupports(upgrade?.level ?? 0, 'release-notices')) throw new Error(`--releases needs ${neededLevel('release-notices')}`);
   }
   const settings = { webhook: '', heartbeat: '', name: '', ...(secret && notifySettingsIn(secret)), ...change };
   const tested = receivers.filter((receiver) => settings[receiver] !== '' && (flags.test || receiver in change));
