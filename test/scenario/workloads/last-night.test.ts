@@ -88,9 +88,9 @@ test('a page that worked at its deployment is watched, and its failure is only r
     assert.is(await problemAfter(70_000), undefined);
     pages.get = () => 500;
     assert.match(await problemAfter(110_000), 'Its page / answers with status 500');
-    const [{ state, outage, stateWithoutPage }] = shop.status().domains;
+    const [{ state, outage, stateWithoutPage, lacksCertificate }] = shop.status().domains;
     assert.equal([state, outage, shop.tagsOf('web')], ['Failing', 'down', '1']);
-    assert.ok(stateWithoutPage, 'chores go by this');
+    assert.equal([stateWithoutPage, lacksCertificate], ['Failing', true], 'chores go by these');
     pages.get = healthy;
     assert.is(await problemAfter(40_000), undefined);
 

@@ -64,8 +64,6 @@ function pageFailure(
   const page = pageOf(state, domain);
   const status = page && pageErrorOf(state, page);
   if (page === null || status === null) return null;
-  // Chores excuse a refused certificate, so a page that nobody asked to watch must not hide that cause.
-  if (page.isWatchedByDefault && stateWithoutPage === 'Failing') return null;
   const { path, namespace, service } = page;
   const fault = status < 500 ? 'redirects in a loop' : `answers with status ${status}`;
   const message = `Its page ${path} ${fault}. See \`shoal compose -p ${namespace} logs ${service}\`.`;
@@ -75,6 +73,8 @@ function pageFailure(
     message,
     nodes: [],
     ...(page.isWatchedByDefault && { stateWithoutPage }),
+    // Chores excuse a refused certificate, so a page that nobody asked to watch must not hide that.
+    ...(page.isWatchedByDefault && stateWithoutPage === 'Failing' && { lacksCertificate: true }),
   };
 }
 
