@@ -46,6 +46,13 @@ export function addNotify(program: Command): Command {
     .action(notify);
 }
 
+async function checkLevel(client: RawClient, { releases }: NotifyFlags): Promise<void> {
+  if (releases !== true) return;
+  const { upgrade } = await client.json<Partial<PeerStatus>>('GET', '/shoal/v1/status');
+  if (!levelSupports(upgrade?.level ?? 0, 'release-notices'))
+    throw new Error(`--releases needs ${neededLevel('release-notices')}`);
+}
+
 async function notify(url: string | undefined, flags: NotifyFlags): Promise<void> {
   const change = await changeOf(url, flags);
   const isChanged = Object.keys(change).length > 0;
@@ -57,10 +64,7 @@ async function notify(url: string | undefined, flags: NotifyFlags): Promise<void
     if (secret !== null) await client.json('DELETE', secretPath).catch(nullIfMissing);
     return console.log('Notifications are off.');
   }
-  if (flags.releases === true) {
-    const { upgrade } = await client.json<Partial<PeerStatus>>('GET', '/shoal/v1/status');
-    if (!levelSupports(upgrade?.level ?? 0, 'release-notices')) throw new Error(`--releases needs ${neededLevel('release-notices')}`);
-  }
+  await checkLevel(client, flags);
   const settings = { webhook: '', heartbeat: '', name: '', ...(secret && notifySettingsIn(secret)), ...change };
   const tested = receivers.filter((receiver) => settings[receiver] !== '' && (flags.test || receiver in change));
   if (flags.test && tested.length === 0) throw new Error('there is nothing to test; run `shoal notify URL` first');
