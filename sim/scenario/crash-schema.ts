@@ -6,10 +6,13 @@ import { crashGuarantees } from './crash-guarantees.ts';
 import { count } from './values.ts';
 
 const savedCrash = z.strictObject({
-  operation: count.describe('So many of the recorded operations are done.'),
+  operation: count.describe('So many operations of the phase, or of the recovery, are done.'),
   after: z.string().describe('The last of them.'),
   loses: z.enum(losses),
-  file: z.strictObject({ volume: z.string(), inode: count }).optional().describe('For a loss of one file.'),
+  file: z
+    .strictObject({ path: z.string(), writtenBy: count.describe('The last operation that wrote it, counted likewise.') })
+    .optional()
+    .describe('For a loss of one file.'),
 });
 
 export const crashStatesSchema = z.strictObject({

@@ -6,7 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { saveScenario } from '../../sim/cli/save-scenario.ts';
 import { runScenario, scenarioPage } from '../../sim/index.ts';
+import { imageOfExecutable } from '../../sim/programs/images/executable.ts';
 import { requireSupervisor } from '../../sim/programs/linux/computer.ts';
 import { Examination } from '../../sim/scenario/examine/examination.ts';
 import { CrashSearch } from '../../sim/scenario/explore/crashes/search.ts';
@@ -225,6 +227,34 @@ onLinux("a compose project's services are used by name and URL, and its upgrade 
   assert.equal(found.verdict.problems, []);
   assert.equal([brief(found), found.findings[0].phase], [['does not start, kill, /data/table'], 'the upgrade']);
   assert.match(found.judgedBy.store, 'listening on 80');
+});
+
+onLinux('a finding replays after its bind mount has got more files, but not if another file is written', async () => {
+  const folder = join(dir, 'mounted');
+  const script = `cd /app; [ ! -e a ] || [ -s a ] || [ ! -s b ] || exit 1; ${idle}`.replaceAll('$', () => '$$');
+  const web = { image: 'busybox', entrypoint: ['sh', '-ec', script], volumes: ['.:/app'] };
+  mkdirSync(folder);
+  writeFileSync(join(folder, 'compose.yaml'), JSON.stringify({ services: { web } }));
+  const crashStates = { steps: ['web: cd /app; echo 1 >>a; echo 2 >>b'] };
+  const images = [{ match: 'busybox', image: root }];
+  const { verdict } = await search({ nodes: [], compose: folder, images, crashStates }, { triesMax: 12 });
+  const [{ scenario, result }] = verdict.findings;
+  const { state } = scenario.crashStates;
+  assert.is(state.file.path, '/app/a');
+  saveScenario(scenario, join(folder, 'findings/1.yaml'));
+  const again = await runScenario(join(folder, 'findings/1.yaml'), { runImages: true });
+  assert.equal([again.passed, again.expectations[0].expected], [false, result.expectations[0].expected]);
+  const other = { ...crashStates, state: { ...state, file: { ...state.file, path: '/app/b' } } };
+  const stale = await runScenario({ ...scenario, crashStates: other }, { runImages: true }).catch(String);
+  assert.match(stale, /no longer writes \/app\/b.*search again/);
+});
+
+onLinux('a program does not see the findings that are saved beside it', async () => {
+  const folder = join(dir, 'beside');
+  const { opened } = await open(app('true'));
+  saveScenario(opened.written, join(folder, 'findings/1.yaml'));
+  writeFileSync(join(folder, 'main.sh'), '#!/bin/sh\n');
+  assert.equal(imageOfExecutable('main.sh', folder).hostFiles.project, [join(folder, 'main.sh')]);
 });
 
 onLinux('the example has one finding, whose files can be copied, and its twin has none', async () => {

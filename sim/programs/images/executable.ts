@@ -144,7 +144,7 @@ function projectFiles(folder: string): string[] {
 function isSavedFailure(path: string): boolean {
   if (basename(path) === 'findings') return isSavedFailure(join(path, '1.yaml'));
   try {
-    return /\.ya?ml$/.test(path) && /^recorded:\s+computer:/m.test(readFileSync(path, 'utf8'));
+    return /\.ya?ml$/.test(path) && /^recorded:\s+(release|computer):/m.test(readFileSync(path, 'utf8'));
   } catch {
     return false;
   }

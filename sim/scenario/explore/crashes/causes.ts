@@ -9,7 +9,7 @@ import type { FileChange } from '../../../programs/kernel/disk-events.ts';
 import { writeBackOf } from '../../../programs/kernel/disks.ts';
 import type { Course } from '../../runner/crashes/course.ts';
 import { lastCall, victimPath } from '../../runner/crashes/description.ts';
-import { phaseOf, remainsOf } from '../../runner/crashes/trial.ts';
+import { remainsOf, spanOf } from '../../runner/crashes/trial.ts';
 import type { Crash } from '../../runner/crashes/trial.ts';
 import { changesData } from '../../runner/explain/phrases.ts';
 import { OutOfTime } from './trials.ts';
@@ -101,10 +101,6 @@ function simplerCrashes(course: Course, { crash, lost }: Tried): Partial<Crash>[
   }
   const single = [...files.values()].slice(-probesMax).reverse();
   return [...kills, ...single.map((file) => ({ loses: 'data', victim: file }) as const)];
-}
-
-function spanOf(course: Course, state: Crash): { readonly from: number; readonly to: number } {
-  return state.earlier === undefined ? phaseOf(course, state) : { from: 0, to: state.operations.length };
 }
 
 const timeOf = (operations: readonly Operation[], count: number): number => operations[count - 1]?.atMs ?? 0;

@@ -165,7 +165,8 @@ export class CrashSearch implements RunSource {
   async #report(trials: Trials, group: Group, examination: Examination): Promise<void> {
     const { example } = group;
     const result = await trials.resultOf(example);
-    const { isFinding } = await examination.take({ scenario: this.#saved(example.crash), result, isFinal: true });
+    const scenario = this.#saved(trials.course, example.crash);
+    const { isFinding } = await examination.take({ scenario, result, isFinal: true });
     if (isFinding) group.index = examination.findings.length - 1;
   }
 
@@ -200,10 +201,10 @@ export class CrashSearch implements RunSource {
     await examination.take({ scenario: this.#setup.opened.written, result });
   }
 
-  #saved(state: Crash): ScenarioInput {
+  #saved(course: Course, state: Crash): ScenarioInput {
     const { opened, seed } = this.#setup;
     const { faults: _faults, expect: _expect, traffic: _traffic, crashStates, ...rest } = opened.written;
-    return { ...rest, seed, crashStates: { ...crashStates, state: savedStateOf(state) } };
+    return { ...rest, seed, crashStates: { ...crashStates, state: savedStateOf(course, state) } };
   }
 
   #showProgress(): void {

@@ -19,11 +19,11 @@ import type { ScenarioResult } from '../result.ts';
 import { replayWarnings } from '../saved-failure.ts';
 import { playCourse, record } from './course.ts';
 import type { Course } from './course.ts';
-import { operationText, resultOf } from './description.ts';
+import { operationText, resultOf, victimPath } from './description.ts';
 import type { HostObserver } from './host.ts';
 import { hostName, lastingMounts } from './mounts.ts';
 import { subjectOf } from './subject.ts';
-import { firstOf, phaseOf, remainsOf, tryState } from './trial.ts';
+import { firstOf, phaseOf, remainsOf, spanOf, tryState } from './trial.ts';
 import type { Crash, Remains } from './trial.ts';
 
 export interface ReplayOptions extends RerunOptions {
@@ -37,14 +37,39 @@ type SavedState = NonNullable<CrashSettings['state']>;
 /** A failure is played again to see whether it repeats, and again for its page. */
 const courses = new WeakMap<Scenario, Course>();
 
-export function savedStateOf(state: Crash): SavedState {
-  const saved = ({ count, operations, loses, victim }: Crash): SavedCrash => ({
-    operation: count,
-    after: operationText(operations, count),
-    loses,
-    ...(victim && { file: { volume: victim.volume, inode: victim.inode } }),
-  });
-  return { phase: state.phase, ...saved(firstOf(state)), ...(state.earlier && { again: saved(state) }) };
+/**
+ * It has no inode numbers, and counts operations from the start of the phase. Otherwise any new file in a bind mount,
+ * such as the finding itself, would shift them.
+ */
+export function savedStateOf(course: Course, state: Crash): SavedState {
+  const again = state.earlier && savedCrashOf(course, state);
+  return { phase: state.phase, ...savedCrashOf(course, firstOf(state)), ...(again && { again }) };
+}
+
+function savedCrashOf(course: Course, state: Crash): SavedCrash {
+  const { count, operations, loses, victim } = state;
+  const { from } = spanOf(course, state);
+  const saved = { operation: count - from, after: operationText(operations, count), loses };
+  if (victim === undefined) return saved;
+  const lastWrite = operations
+    .slice(from, count)
+    .findLastIndex((each) => each.kind === 'data' && each.volume === victim.volume && each.inode === victim.inode);
+  return { ...saved, file: { path: present(victimPath(state), "the lost file's path"), writtenBy: lastWrite + 1 } };
+}
+
+/** Undefined if these operations aren't the ones that it was saved from. */
+function crashOf(course: Course, saved: SavedCrash, place: Omit<Crash, 'count' | 'loses'>): Crash | undefined {
+  const { operation, after, loses, file } = saved;
+  const { operations, phase } = place;
+  if (phase >= course.phases.length) return undefined;
+  const { from, to } = spanOf(course, place);
+  const count = from + operation;
+  if (count <= from || count > to || operationText(operations, count) !== after) return undefined;
+  if (file === undefined) return { ...place, count, loses };
+  const write = operations.slice(from, count)[file.writtenBy - 1];
+  if (write?.kind !== 'data') return undefined;
+  const state = { ...place, count, loses, victim: { volume: write.volume, inode: write.inode } };
+  return victimPath(state) === file.path ? state : undefined;
 }
 
 export async function replayCrashState(scenario: Scenario, options: ReplayOptions): Promise<ScenarioResult> {
@@ -98,17 +123,14 @@ async function restore(
   const course = known?.subject.seed === seed ? known : await playCourse(await subjectOf(scenario, seed), observer);
   courses.set(scenario, course);
 
-  function find(
-    { operation, after, loses, file }: SavedCrash,
-    operations: readonly Operation[],
-    earlier?: Crash,
-  ): Crash {
+  function find(wanted: SavedCrash, operations: readonly Operation[], earlier?: Crash): Crash {
     const { phase } = present(saved, 'a saved state');
-    const { from = Infinity, to = 0 } = earlier ? { from: 0, to: operations.length } : (course.phases[phase] ?? {});
-    if (operation >= Math.max(1, from) && operation <= to && operationText(operations, operation) === after)
-      return { phase, operations, count: operation, loses, victim: file, earlier };
+    const state = crashOf(course, wanted, { phase, operations, earlier });
+    if (state !== undefined) return state;
+    const { operation, after, file } = wanted;
+    const ofFile = file === undefined ? '' : `, or operation ${file.writtenBy} no longer writes ${file.path}`;
     throw new BadInput(
-      `${scenario.locate(['crashStates', 'state'])}: operation ${operation} is no longer ${after}; ` +
+      `${scenario.locate(['crashStates', 'state'])}: operation ${operation} is no longer ${after}${ofFile}; ` +
         'the programs have changed, so pass this file to `shoal sim explore --run-images` to search again',
     );
   }

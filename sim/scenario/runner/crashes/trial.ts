@@ -69,7 +69,12 @@ const writePauseMs = 10_000;
 
 export const firstOf = (state: Crash): Crash => state.earlier ?? state;
 
-export const phaseOf = ({ phases }: Course, { phase }: Crash): PlayedPhase => phases[phase] as PlayedPhase;
+export const phaseOf = ({ phases }: Course, { phase }: Pick<Crash, 'phase'>): PlayedPhase => phases[phase] as PlayedPhase;
+
+/** The operations of its phase, or of the recovery that it interrupts. */
+export function spanOf(course: Course, state: Omit<Crash, 'count' | 'loses'>): { readonly from: number; readonly to: number } {
+  return state.earlier === undefined ? phaseOf(course, state) : { from: 0, to: state.operations.length };
+}
 
 /** Whether the step had returned. */
 export const isAnswered = (course: Course, state: Crash): boolean =>
