@@ -2,16 +2,17 @@
 
 import { relative, resolve } from 'node:path';
 import { Examination } from '../scenario/examine/examination.ts';
-import type { Found } from '../scenario/examine/examination.ts';
+import type { Found, Verdict } from '../scenario/examine/examination.ts';
 import { Replayer } from '../scenario/examine/replayer.ts';
 import type { CrashSettings } from '../scenario/crash-schema.ts';
+import type { CrashAccount } from '../scenario/explore/crashes/account.ts';
 import { CrashSearch } from '../scenario/explore/crashes/search.ts';
 import { budgetMsDefault } from '../scenario/explore/search.ts';
 import type { Scenario } from '../scenario/load.ts';
 import { crashStatesLines } from '../scenario/output/crash-states.ts';
+import { fileOfProperty } from '../scenario/output/exploration.ts';
 import { html } from '../scenario/output/html.ts';
 import type { OpenScenario } from '../scenario/runner/open.ts';
-import type { Property } from '../scenario/runner/properties.ts';
 import { duration } from '../scenario/values.ts';
 import { BadInput } from '../world/artefact.ts';
 import { conclude } from './conclude.ts';
@@ -58,7 +59,8 @@ export async function planCrashStates(
   const { isPlain, isAlone, isTemplate } = kindOf(scenario, isProject);
   const budgetMs = budgetOf(search, isAlone);
   if (budgetMs === 0 && isAskedFor && isAlone) throw new BadInput('--crash-budget 0 leaves nothing to test');
-  if (scenario.linux === undefined || budgetMs === 0 || (isTemplate && !isAskedFor)) return undefined;
+  const needsAsking = isTemplate || (!isAlone && isExempt(written, search));
+  if (scenario.linux === undefined || budgetMs === 0 || (needsAsking && !isAskedFor)) return undefined;
 
   const { state: _state, ...inScenario } = scenario.crashStates ?? {};
   const crashStates = { ...inScenario, ...given };
@@ -91,6 +93,11 @@ function kindOf(scenario: Scenario, isProject: boolean): Record<'isPlain' | 'isA
   return { isPlain, isAlone, isTemplate: !isProject && testTemplate !== undefined && suite === undefined };
 }
 
+/** Crash states hit every pod and judge every recovery, whatever the scenario spares or waives. */
+function isExempt({ spare = [], waive = [] }: OpenScenario['written'], { crashBudget }: CrashFlags): boolean {
+  return crashBudget === undefined && spare.length + waive.length > 0;
+}
+
 /** Only those that were given. */
 function settingsIn({ step, look, upgrade, require: required }: CrashFlags, baseDir: string): CrashSettings {
   return {
@@ -104,9 +111,11 @@ function settingsIn({ step, look, upgrade, require: required }: CrashFlags, base
 function budgetOf({ crashBudget, budgetMs, runs }: Search, isAlone: boolean): number {
   const given = duration.optional().safeParse(crashBudget === '0' ? 0 : crashBudget);
   if (!given.success) throw new BadInput(`--crash-budget needs a duration such as 90s, or 0, not ${crashBudget}`);
-  if (given.data !== undefined) return Math.min(given.data, budgetMs ?? Infinity);
   const wholeMs = budgetMs ?? (runs === undefined ? budgetMsDefault : Infinity);
-  return isAlone ? wholeMs : wholeMs * crashShare;
+  if (given.data === undefined) return isAlone ? wholeMs : wholeMs * crashShare;
+  if (!isAlone && given.data >= wholeMs)
+    throw new BadInput(`--crash-budget ${crashBudget} leaves no time to search for faults; give a larger --budget`);
+  return Math.min(given.data, budgetMs ?? Infinity);
 }
 
 interface Report extends ReportFlags {
@@ -128,17 +137,18 @@ export async function exploreCrashStates(
   const { subject, files, signal, onFinding } = report;
   const examination = new Examination({ ...scenario, testTemplate: undefined }, { finds: 'each', onFinding, signal });
   const verdict = await examination.run(source).finally(progress.end);
-  const { findings, table, outcome, exitCode, problems } = verdict;
   const crashStates = source.account();
   const lines = crashStatesLines(crashStates, files);
-  if (report.output === 'json')
-    console.log(
-      JSON.stringify({ findings, crashStates, table, verdict: { outcome, exitCode, problems }, files }, null, 2),
-    );
+  if (report.output === 'json') console.log(crashStatesJson(verdict, crashStates, files));
   else if (crashStates.obstacle === undefined) console.log(lines.join('\n'));
-  const exampleOf = ({ failure }: Property): string | undefined =>
-    files[findings.findIndex(({ failures }) => failures.some(({ key }) => key === failure?.key))];
+  const exampleOf = fileOfProperty(verdict, files);
   const summary = html`<h2>Crash states</h2><pre>${lines.join('\n')}</pre>`;
   const replayer = new Replayer({ linux: scenario.linux, jobs: 1, usesThisThread: true });
   await conclude(verdict, { subject, remarks: lines, exampleOf, summary }, report, replayer);
+}
+
+/** The report of a command that has searched no cluster. */
+export function crashStatesJson(verdict: Verdict, crashStates: CrashAccount, files: readonly string[]): string {
+  const { findings, table, outcome, exitCode, problems } = verdict;
+  return JSON.stringify({ findings, crashStates, table, verdict: { outcome, exitCode, problems }, files }, null, 2);
 }

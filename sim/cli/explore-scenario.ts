@@ -24,7 +24,7 @@ import { positiveDuration } from '../scenario/values.ts';
 import { BadInput } from '../world/artefact.ts';
 import { conclude } from './conclude.ts';
 import type { ReportFlags } from './conclude.ts';
-import { exploreCrashStates, planCrashStates } from './explore-crashes.ts';
+import { crashStatesJson, exploreCrashStates, planCrashStates } from './explore-crashes.ts';
 import type { CrashFlags } from './explore-crashes.ts';
 import { onFirstInterrupt } from './interrupt.ts';
 import { createProgressLine } from './progress.ts';
@@ -85,7 +85,10 @@ export async function exploreScenario(file: string | undefined, flags: ExploreFl
   } = await search(opened, options, crashes?.source).finally(progress.end);
   const crashStates = crashes?.source.account();
   if (crashStates && flags.output === 'text') console.log([...crashStatesLines(crashStates, files), ''].join('\n'));
-  if (found === undefined) return conclude(verdict, { subject, remarks: [] }, flags);
+  if (found === undefined) {
+    if (crashStates && flags.output === 'json') console.log(crashStatesJson(verdict, crashStates, files));
+    return conclude(verdict, { subject, remarks: [] }, flags);
+  }
   const exploration = { ...found, assumptions: [...assumptions, ...found.assumptions] };
   const ofSavedRuns = { ...verdict, table: tableOfSavedRuns(exploration) };
   print({ ...exploration, ...(crashStates && { crashStates }) }, ofSavedRuns, files, flags);

@@ -79,6 +79,7 @@ async function search(file: string | undefined, flags: ExploreFlags): Promise<vo
   if (file === undefined && flags.runImages) throw new BadInput('--run-images needs a scenario; -f never runs code');
   const crashFlag = (['step', 'look', 'upgrade', 'require'] as const).find((name) => flags[name] !== undefined);
   if (crashFlag !== undefined && !flags.runImages) throw new BadInput(`--${crashFlag} needs --run-images`);
+  if (flags.crashBudget !== undefined && !flags.runImages) throw new BadInput('--crash-budget needs --run-images');
   const { exploreScenario } = await import('./explore-scenario.ts');
   await exploreScenario(file, flags);
 }

@@ -10,7 +10,10 @@ const savedCrash = z.strictObject({
   after: z.string().describe('The last of them.'),
   loses: z.enum(losses),
   file: z
-    .strictObject({ path: z.string(), writtenBy: count.describe('The last operation that wrote it, counted likewise.') })
+    .strictObject({
+      path: z.string(),
+      writtenBy: count.describe('The last operation that wrote it, counted likewise.'),
+    })
     .optional()
     .describe('For a loss of one file.'),
 });

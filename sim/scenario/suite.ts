@@ -22,7 +22,7 @@ export function withSuite(
   mustPass: MustPass,
   place: string,
 ): { project: ComposeProject; suite: Suite } {
-  const service = given.toLowerCase().replaceAll(/[^a-z0-9]/g, '-');
+  const service = objectNameOf(given);
   const workloads = project.manifests.filter(({ object }) => templateOf(object) !== undefined);
   const [own, ...others] = workloads.filter(({ object }) => containersOf(object).includes(service));
   if (own === undefined) {
@@ -56,3 +56,6 @@ function jobOf(workload: ObjectInput): ObjectInput {
   const job: ObjectInput = { apiVersion: 'batch/v1', kind: 'Job', metadata: workload.metadata };
   return withAt(job, 'spec', { backoffLimit: 0, template });
 }
+
+/** Compose's names may have capitals and underscores, which the objects' names lack. */
+export const objectNameOf = (service: string): string => service.toLowerCase().replaceAll(/[^a-z0-9]/g, '-');

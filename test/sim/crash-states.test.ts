@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { planCrashStates } from '../../sim/cli/explore-crashes.ts';
 import { saveScenario } from '../../sim/cli/save-scenario.ts';
 import { runScenario, scenarioPage } from '../../sim/index.ts';
 import { imageOfExecutable } from '../../sim/programs/images/executable.ts';
@@ -14,6 +15,7 @@ import { Examination } from '../../sim/scenario/examine/examination.ts';
 import { CrashSearch } from '../../sim/scenario/explore/crashes/search.ts';
 import { copyCrashState } from '../../sim/scenario/runner/crashes/replay.ts';
 import { openScenario } from '../../sim/scenario/runner/open.ts';
+import { BadInput } from '../../sim/world/artefact.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-crashes-'));
 process.env.XDG_CACHE_HOME = join(dir, 'cache');
@@ -118,6 +120,42 @@ onLinux('losing older data and failing to write are findings, and zeros need a c
   assert.equal(zeros.findings[0].window, { localMs: 30_000, replicatedMs: 0, isExact: true });
 });
 
+onLinux('data that a repeated start leaves wrong, and a recovery that dies after it is up, are findings', async () => {
+  const seeds = '[ -e seeded ] || { echo row >>rows; sync; save seeded; }';
+  const twice = await search(app(seeds, { looks: ['app: cat /data/rows'] }), { triesMax: 12 });
+  assert.equal([twice.verdict.exitCode, twice.findings[0].symptom], [1, 'wrong data']);
+  assert.is(twice.findings[0].said, '"row | row" instead of "row"');
+  const diesLate = 'if [ -e dirty ]; then : >/ready; sleep 2; exit 3; fi; : >dirty; rm dirty; sync';
+  const { findings } = await search(app(diesLate), { triesMax: 6 });
+  assert.is(findings[0].text, 'app does not come back: it exits with code 3 at every start');
+});
+
+onLinux('a state on which a program meets a limit of the simulator does not pass', async () => {
+  const { opened, source } = await open(app('save a'), { triesMax: 3, onProgress });
+  let calls = 0;
+  // A real spin takes seconds to detect. The second call comes from within the first trial, and ends it likewise.
+  function onProgress(text) {
+    if (text.includes(' 0 tried') && ++calls === 2) throw new BadInput('app spins');
+  }
+  const { exitCode, problems } = await new Examination(opened.scenario, { finds: 'each' }).run(source);
+  assert.equal([exitCode, problems.map(({ name }) => name)], [2, ['every state is judged']]);
+  assert.match(problems[0].message, /not judged, after a .* in .*: app spins/);
+});
+
+onLinux("crash states respect a scenario's exemptions, and leave time for its search", async () => {
+  const { crashStates: _settings, ...scenario } = { ...app('save a'), nodes: [{ name: 'a' }] };
+  async function isPlanned(fields, flags = {}) {
+    const opened = await openScenario({ ...scenario, ...fields }, { runImages: true });
+    return (await planCrashStates(opened, false, flags, { show() {} })) !== undefined;
+  }
+  assert.is(await isPlanned({}), true);
+  assert.is(await isPlanned({ spare: 'node a' }), false);
+  assert.is(await isPlanned({ waive: ['recovery'] }), false);
+  assert.is(await isPlanned({ waive: ['recovery'] }, { crashBudget: '1m' }), true);
+  assert.is(await isPlanned({ waive: ['recovery'], crashStates: {} }), true);
+  assert.match(await isPlanned({}, { crashBudget: '5m' }).catch(String), 'leaves no time to search for faults');
+});
+
 onLinux('a second crash finds a recovery that is not safe itself', async () => {
   const recovers = 'if [ -e dirty ]; then mv db old; mv old db; rm dirty; sync .; fi';
   const start = `[ -e made ] || { save db 1; save made 1; }; ${recovers}; cat db`;
@@ -196,6 +234,9 @@ onLinux('a project with a set-up signal or test commands is a template', async (
   const arePlain = [];
   for (const scenario of scenarios) arePlain.push(await (await open(scenario)).source.prepare(true));
   assert.equal(arePlain, [false, false, true]);
+  const { source } = await open(app('exit 1'));
+  await source.prepare(true);
+  assert.match(source.problems()[0].message, /fails without any crash.*test template, pass --crash-budget 0/s);
 });
 
 onLinux("a compose project's services are used by name and URL, and its upgrade is crashed", async () => {
@@ -255,6 +296,16 @@ onLinux('a program does not see the findings that are saved beside it', async ()
   saveScenario(opened.written, join(folder, 'findings/1.yaml'));
   writeFileSync(join(folder, 'main.sh'), '#!/bin/sh\n');
   assert.equal(imageOfExecutable('main.sh', folder).hostFiles.project, [join(folder, 'main.sh')]);
+});
+
+onLinux("an upgrade may drop the last step's service", async () => {
+  const next = app('save b');
+  next.manifests[0].metadata.name = 'renamed';
+  next.manifests[0].spec.containers[0].name = 'renamed';
+  const upgrade = join(dir, 'renamed.yaml');
+  writeFileSync(upgrade, JSON.stringify(next));
+  const { verdict } = await search(app('save a', { steps: ['app: true'], upgrade }), { triesMax: 1 });
+  assert.equal([verdict.problems, verdict.exitCode], [[], 0]);
 });
 
 onLinux('the example has one finding, whose files can be copied, and its twin has none', async () => {

@@ -45,7 +45,7 @@ export function explorationSummary(exploration: Exploration, files: readonly str
 }
 
 /** A seed alone doesn't repeat a run of a search. */
-export function fileOfProperty({ findings }: Exploration, files: readonly string[]): ExampleOf {
+export function fileOfProperty({ findings }: Pick<Exploration, 'findings'>, files: readonly string[]): ExampleOf {
   return ({ failure, run }) => {
     const index = findings.findIndex(({ failures }) => failures.some(({ key }) => key === failure?.key));
     return files[index] ?? (run === undefined ? undefined : `run ${run}`);

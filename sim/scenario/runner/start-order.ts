@@ -22,7 +22,7 @@ const pollMs = 250;
 /** The default `--timeout` of `shoal compose up`. */
 const neededMsMax = 600_000;
 /** A service that only has to have started may itself be waiting for those that follow it. */
-const followedMsMax = 30_000;
+export const followedMsMax = 30_000;
 
 /** Whether it has to wait for others, or to be cleared away. */
 export const isOrdered = ({ object: { metadata } }: Manifest): boolean =>

@@ -13,7 +13,7 @@ import type { Trials } from './trials.ts';
 export interface CrashAccount {
   /** All that the recording allows. Many of them have the same files. */
   readonly states: number;
-  /** Those that were tried, have the files of one that was, or lie within a finding's window. */
+  /** Those that were judged, have the files of one that was, or lie within a finding's window. */
   readonly covered: number;
   /** The restarts, which include the second crashes and the search for causes. */
   readonly tried: number;
@@ -74,7 +74,7 @@ export function accountOf(trials: Trials | undefined, tally: Tally, obstacle: st
     notes: [...remarkNotes(tally), ...(obstacle === undefined ? gapNotes(course, tally) : [])],
     warnings: [
       ...course.warnings,
-      ...(unjudged > 0 ? [`${unjudged} of the states were not judged: ${firstObstacle}`] : []),
+      ...(unjudged > 0 ? [`${unjudged} of the states were not judged, the first ${firstObstacle}`] : []),
     ],
   };
 }

@@ -37,6 +37,8 @@ class IsTemplate extends Error {}
 /** While other states are left, one trial in this many is a second crash. */
 const triesPerSecondCrash = 5;
 const property = 'it must survive every crash state that was tried';
+/** A template may give its first sign only after the recording has ended, or has failed. */
+const templateAdvice = 'if this project is a test template, pass --crash-budget 0 to search it as one';
 
 export class CrashSearch implements RunSource {
   readonly #setup: CrashSearchSetup;
@@ -46,6 +48,7 @@ export class CrashSearch implements RunSource {
   #trials: Trials | undefined;
   /** Why no state could be tried. */
   #obstacle: string | undefined;
+  #mayBeTemplate = false;
   #stage = 'recording a run without a crash';
 
   constructor(setup: CrashSearchSetup) {
@@ -59,6 +62,7 @@ export class CrashSearch implements RunSource {
    */
   async prepare(mayBeTemplate = false): Promise<boolean> {
     const { opened, seed } = this.#setup;
+    this.#mayBeTemplate = mayBeTemplate;
     if (mayBeTemplate && showsTemplate(opened.scenario)) return false;
     let isTemplate = false;
     const onPause = (): void => {
@@ -95,12 +99,21 @@ export class CrashSearch implements RunSource {
 
   problems(): Problem[] {
     const { isAskedFor, signal } = this.#setup;
-    if (this.#obstacle === undefined || !isAskedFor || signal?.aborted) return [];
-    return [{ kind: 'error', name: 'a crash state is tried', message: `no crash state was tried: ${this.#obstacle}` }];
+    if (!isAskedFor || signal?.aborted) return [];
+    const { obstacle } = this.account();
+    if (obstacle !== undefined)
+      return [{ kind: 'error', name: 'a crash state is tried', message: `no crash state was tried: ${obstacle}` }];
+    // A program that loops for ever on a torn file must not pass.
+    const unjudged = this.#trials?.firstObstacle;
+    if (unjudged === undefined) return [];
+    return [{ kind: 'error', name: 'every state is judged', message: `a crash state was not judged, ${unjudged}` }];
   }
 
   account(): CrashAccount {
-    return accountOf(this.#trials, this.#tally, this.#obstacle);
+    const account = accountOf(this.#trials, this.#tally, this.#obstacle);
+    if (!this.#mayBeTemplate) return account;
+    if (account.obstacle === undefined) return { ...account, notes: [...account.notes, templateAdvice] };
+    return { ...account, obstacle: `${account.obstacle}\nNote: ${templateAdvice}.` };
   }
 
   async #search(trials: Trials, examination: Examination): Promise<void> {
@@ -114,7 +127,7 @@ export class CrashSearch implements RunSource {
       const state = { phase: span, operations, count, loses, victim };
       const known = this.#tally.groups.find((group) => isInWindow(state, group));
       const tried = known === undefined ? await trials.try(state) : undefined;
-      this.#tally.covered += 1;
+      if (tried?.isJudged !== false) this.#tally.covered += 1;
       if (known !== undefined) known.states += 1;
       if (tried === undefined) continue;
       await this.#learn(trials, tried, examination);

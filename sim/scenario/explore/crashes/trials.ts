@@ -3,7 +3,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { BadInput } from '../../../world/artefact.ts';
 import type { Course } from '../../runner/crashes/course.ts';
-import { resultOf } from '../../runner/crashes/description.ts';
+import { crashText, resultOf } from '../../runner/crashes/description.ts';
 import type { HostObserver } from '../../runner/crashes/host.ts';
 import { isFinding, remainsOf, tryState } from '../../runner/crashes/trial.ts';
 import type { Crash, Damage, Remains, Trial } from '../../runner/crashes/trial.ts';
@@ -16,6 +16,8 @@ export interface Tried extends Pick<Remains, 'crash' | 'lost' | 'digest'> {
   /** Undefined if the application came back, or if the state wasn't judged. */
   readonly damage: Damage | undefined;
   readonly isBroken: boolean;
+  /** False if a program met a limit of the simulator. */
+  readonly isJudged: boolean;
   /** Undefined if an equal state was tried before. */
   readonly trial: Trial | undefined;
 }
@@ -40,6 +42,7 @@ export class Trials {
   readonly #observer: HostObserver;
   /** By the key of their remains. */
   readonly #damages = new Map<string, Damage | undefined>();
+  readonly #unjudgedKeys = new Set<string>();
 
   constructor(course: Course, budget: Budget, observer: HostObserver) {
     this.course = course;
@@ -60,7 +63,7 @@ export class Trials {
     const trial = this.#damages.has(key) ? undefined : await this.#start(remains);
     const damage = this.#damages.get(key);
     const isBroken = damage !== undefined && isFinding(this.course, damage);
-    return { crash: given, lost, digest, damage, isBroken, trial };
+    return { crash: given, lost, digest, damage, isBroken, isJudged: !this.#unjudgedKeys.has(key), trial };
   }
 
   /** The run that `sim run` will repeat. It is made even after the budget, since a finding is nothing without it. */
@@ -76,7 +79,8 @@ export class Trials {
     } catch (error) {
       if (!(error instanceof BadInput)) throw error;
       this.unjudged += 1;
-      this.firstObstacle ??= error.message;
+      this.#unjudgedKeys.add(remains.key);
+      this.firstObstacle ??= `after ${crashText(this.course, remains.crash)}: ${error.message}`;
     }
     this.count += 1;
     this.#damages.set(remains.key, trial?.damage);

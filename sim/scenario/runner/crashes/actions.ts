@@ -5,6 +5,7 @@ import { parseRequest } from '../../../programs/kernel/http.ts';
 import { Socket } from '../../../programs/kernel/socket.ts';
 import { BadInput } from '../../../world/artefact.ts';
 import type { PrintedLine } from '../../../world/pods.ts';
+import { objectNameOf } from '../../suite.ts';
 import type { Host } from './host.ts';
 import { crashLimits } from './limits.ts';
 import type { PlannedContainer, PlannedPod, Project } from './project.ts';
@@ -53,17 +54,24 @@ function jsonIn(text: string): unknown {
   }
 }
 
-/** Compose's names may have capitals and underscores, which the objects' names lack. */
-const objectName = (name: string): string => name.toLowerCase().replaceAll(/[^a-z\d]/g, '-');
-
 /** Throws `BadInput` if the project lacks what the action names. */
 export function checkAction(project: Project, action: Action): void {
   if (action.kind === 'request') addressOf(project, action.url);
   else targetOf(project, action.service);
 }
 
+export function hasTarget(project: Project, action: Action): boolean {
+  try {
+    checkAction(project, action);
+    return true;
+  } catch (error) {
+    if (error instanceof BadInput) return false;
+    throw error;
+  }
+}
+
 function targetOf({ pods }: Project, given: string): [PlannedPod, PlannedContainer] {
-  const name = objectName(given);
+  const name = objectNameOf(given);
   const candidates = pods
     .filter(({ role }) => role !== 'seed')
     .flatMap((pod) =>
@@ -79,7 +87,7 @@ function targetOf({ pods }: Project, given: string): [PlannedPod, PlannedContain
 }
 
 function addressOf({ addresses }: Project, { hostname, href }: URL): string {
-  const ip = addresses.get(hostname) ?? addresses.get(objectName(hostname));
+  const ip = addresses.get(hostname) ?? addresses.get(objectNameOf(hostname));
   if (ip !== undefined) return ip;
   const known = [...addresses.keys()].filter((name) => !name.includes('.')).join(', ');
   throw new BadInput(`${href} names no service; use one of ${known}, with the port inside its container`);

@@ -5,6 +5,7 @@ import type { Operation } from '../../../programs/crashes/operations.ts';
 import { Volumes } from '../../../programs/crashes/volumes.ts';
 import { BadInput } from '../../../world/artefact.ts';
 import type { PrintedLine } from '../../../world/pods.ts';
+import { hasTarget } from './actions.ts';
 import type { Outcome } from './actions.ts';
 import { allowing, answerOf, fits, hasSameShape, quoted } from './answers.ts';
 import type { Answer } from './answers.ts';
@@ -131,7 +132,9 @@ async function withControl(recorded: Course, observer: HostObserver | undefined)
       phases.push({ ...phase, answer: agreedAnswer(phase, ...seen, phases.at(-1), warnings) });
     }
     const last = phases.findLast(({ kind }) => kind === 'step')?.action;
-    const canRepeatLastStep = last !== undefined && (await session.step(last)).isOk;
+    // An upgrade may have renamed or dropped its service.
+    const canRepeatLastStep =
+      last !== undefined && hasTarget(session.host.project, last) && (await session.step(last)).isOk;
     return { ...recorded, phases, habits, canRepeatLastStep, warnings: [...warnings] };
   });
 }
@@ -194,15 +197,14 @@ async function begin(session: Session, { action, project, title }: Phase): Promi
 
 /** Without a health check, only time tells that a service has finished starting. */
 async function settle(session: Session, { kind, title }: Phase): Promise<void> {
-  const { host, services } = session;
+  const { services } = session;
   const { steadyMs, steadyUncheckedMs, settleMs, settleUncheckedMs } = crashLimits;
   if (kind !== 'step' && services.isUnchecked()) {
     await services.awaitPorts(settleUncheckedMs);
-    await host.settle(steadyUncheckedMs, settleUncheckedMs);
+    requireUp(await services.stayUp(steadyUncheckedMs, settleUncheckedMs), title);
   } else {
-    await host.settle(steadyMs, settleMs);
+    requireUp(await services.stayUp(steadyMs, settleMs), title);
   }
-  if (services.isDown()) requireUp(await services.comeUp(), title);
 }
 
 function requireUp(trouble: Trouble | undefined, what: string): void {

@@ -8,6 +8,7 @@ import type { ProbeResult } from '../../../../cluster/ports/probes.ts';
 import type { RunningProgram } from '../../../world/ports/containers/program.ts';
 import { idOf } from '../../surroundings/objects.ts';
 import { allowanceMs } from '../checks/health.ts';
+import { followedMsMax } from '../start-order.ts';
 import type { Host } from './host.ts';
 import { crashLimits } from './limits.ts';
 import type { PlannedContainer, PlannedPod } from './project.ts';
@@ -45,8 +46,6 @@ interface Slot {
 const tickMs = 50;
 const firstCheckMs = 250;
 const checkPauseMsMax = 5_000;
-/** As in `startInOrder`. */
-const followedMsMax = 30_000;
 /** Linux hands out the higher ones at random. */
 const fixedPortMax = 32_767;
 const attemptsMax = crashLimits.restartPausesMs.length + 1;
@@ -96,6 +95,19 @@ export class Services {
       if (!(await this.#poll(() => !isUp(), steadyMs))) return undefined;
     }
     return this.#trouble();
+  }
+
+  /** Waits as `Host.settle` does, and again after each failure, since a recovery may fail behind an open port. */
+  async stayUp(quietMs: number, ms: number): Promise<Trouble | undefined> {
+    const failureCount = (): number => this.#all().reduce((sum, { failures }) => sum + failures, 0);
+    // It ends, since each container may fail only so often.
+    for (;;) {
+      const before = failureCount();
+      await this.#host.settle(quietMs, ms);
+      if (failureCount() === before) return this.isDown() ? this.comeUp() : undefined;
+      const trouble = await this.comeUp();
+      if (trouble !== undefined) return trouble;
+    }
   }
 
   /** Whether one has gone down since `comeUp`. */

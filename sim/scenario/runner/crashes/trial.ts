@@ -44,6 +44,7 @@ export type Symptom =
   | 'cannot write'
   | 'loses older data'
   | 'loses a later write'
+  | 'wrong data'
   | 'half-done step'
   | 'lost step';
 
@@ -69,10 +70,14 @@ const writePauseMs = 10_000;
 
 export const firstOf = (state: Crash): Crash => state.earlier ?? state;
 
-export const phaseOf = ({ phases }: Course, { phase }: Pick<Crash, 'phase'>): PlayedPhase => phases[phase] as PlayedPhase;
+export const phaseOf = ({ phases }: Course, { phase }: Pick<Crash, 'phase'>): PlayedPhase =>
+  phases[phase] as PlayedPhase;
 
 /** The operations of its phase, or of the recovery that it interrupts. */
-export function spanOf(course: Course, state: Omit<Crash, 'count' | 'loses'>): { readonly from: number; readonly to: number } {
+export function spanOf(
+  course: Course,
+  state: Omit<Crash, 'count' | 'loses'>,
+): { readonly from: number; readonly to: number } {
   return state.earlier === undefined ? phaseOf(course, state) : { from: 0, to: state.operations.length };
 }
 
@@ -108,8 +113,9 @@ export function tryState(course: Course, remains: Remains, observer?: HostObserv
   const setup = { subject, volumes, seed: subject.seed, startMs, doneJobs: doneJobsAt(course, state), observer };
   return withSession(setup, async (session) => {
     const { operations: recovery } = volumes.record();
-    const trouble = await session.boot(project, course.habits.get(project));
+    const atBoot = await session.boot(project, course.habits.get(project));
     volumes.recording = undefined;
+    const trouble = atBoot ?? (await session.services.stayUp(crashLimits.steadyMs, crashLimits.settleMs));
     const damage = trouble === undefined ? await judge(course, state, session) : notStarted(trouble);
     return { damage, recovery, lines: session.lines(), endMs: session.host.nowMs(), hash: session.host.hash() };
   });
@@ -159,7 +165,9 @@ function wrongAnswerDamage(course: Course, state: Crash, seen: Outcome): Damage 
   if (!seen.isOk && answer.isOk) return { symptom: 'does not answer', text: 'the look fails', said: quoted(seen) };
   if (before?.isOk && answer.isOk && lacksCommonWords(before, answer, seen))
     return { symptom: 'loses older data', text: 'older data is lost', said };
-  if (kind === 'step' && isAnswered(course, state))
+  // A start has been made again to its end, so what is wrong now stays wrong.
+  if (kind !== 'step') return { symptom: 'wrong data', text: `${title} leaves wrong data`, said };
+  if (isAnswered(course, state))
     return { symptom: 'lost step', text: `a part of ${title} is lost, although it had returned`, said };
   return { symptom: 'half-done step', text: `${title} is left half done`, said };
 }
