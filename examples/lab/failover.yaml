@@ -1,4 +1,7 @@
 # Does replacing pods after 5 s ever fail more requests than waiting as long as Kubernetes does?
+#
+#   shoal lab failover.yaml   # about 6 min of CPU time
+
 scenario: ../traffic/node-cut.yaml
 workloads:
   start-1s: {images.0.startup: 1s}
