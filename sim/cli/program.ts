@@ -28,20 +28,29 @@ import { withGroupedHelp } from './options.ts';
 const errorPrefix = new Map([['lab', 'shoal lab'], ['check-request', 'shoal check']]).get(process.argv[2] ?? '') ?? 'sim';
 
 const program = new Command('sim')
-  .description('Simulate whole Shoal clusters, running the real peer code under injected faults. '
-    + 'The same seed gives the same run on any computer.')
+  .description('Test your application under simulated crashes, power cuts and network faults. '
+    + 'With --run-images, its images run unchanged, and a seed repeats exactly on the same computer.')
   .usage('[command] [options]')
   .configureHelp({ commandUsage: (command) => `shoal ${new Help().commandUsage(command).replace(/^sim (?=lab)/, '')}` })
   .addHelpText('after', `
 The default command is \`run\`; \`shoal sim run --help\` lists its flags.
 
-Exit codes: 0 passed, 1 a check or expectation failed, 2 invalid arguments or input.
+Exit codes: 0 passed, 1 a check or expectation failed, 2 invalid input or no verdict.
 
-Examples
-  shoal sim run scenario.yaml --page outage.html            measure your applications under your faults
+Examples that test your application; each needs a little more from you
+  shoal sim explore --run-images .                          crash a compose project, with no test code
+  shoal sim run --run-images . --exit-code-from tests       run its own tests; --seeds 50 finds flaky ones
+  shoal sim explore --run-images . --budget 10m             with a test driver in the project, search under faults
+  shoal sim run --run-images scenario.yaml --seeds 100      inject the faults that you list
+
+Examples that examine a failure
+  shoal sim replay findings/1.yaml --trace                  repeat it, and print all that its pods print
+  shoal sim report findings/1.yaml --out why.html           write the debugger's page
   shoal sim run scenario.yaml --seeds 100 --save bug.yaml   find a seed that fails, and keep the faults that matter
   sudo shoal sim run scenario.yaml --real --seeds 5         play it with real containers and true power cuts
-  shoal sim run --run-images . --exit-code-from tests       run a compose project's own tests; add --seeds 50
+
+Examples that test manifests and operators, without images
+  shoal sim run scenario.yaml --page outage.html            measure your applications under your faults
   shoal sim explore scenario.yaml                           search for the faults and rollouts that break it
   shoal sim capacity scenario.yaml                          find the highest load that survives those faults
   shoal sim serve scenario.yaml                             use a simulated cluster with kubectl or Helm
