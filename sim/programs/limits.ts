@@ -1,4 +1,4 @@
-// The bounds of programs that run in the simulator. docs/simulating/programs.md lists those that users can meet.
+// The bounds of programs that run in the simulator. docs/reference/simulated-machine.md lists those that users meet.
 
 const mebibyte = 2 ** 20;
 

@@ -141,7 +141,7 @@ export const keywords: Readonly<Record<string, string>> = {
   'simulating/crashes': 'crash consistency, crash recovery, power loss, corruption, fsync, interrupted migration',
   'simulating/test-suites': 'exit-code-from, flaky test, integration tests, pytest, docker compose up, rerun',
   'simulating/track-record': 'track record, known bugs, evidence',
-  'simulating/images': `run-images, Antithesis, Shadow, Hermit, deterministic Go, Python, Java, Rust, native binary,
+  'reference/simulated-machine': `run-images, Antithesis, Shadow, Hermit, deterministic Go, Python, Java, Rust, native binary,
     executable, ptrace`,
   'simulating/operators': `test a controller, reconciler, CRD, envtest, kubebuilder, fake API server, mock cluster,
     stale cache, integration test`,

@@ -10,6 +10,7 @@ import { labelsPage } from './labels.ts';
 import { routesPage } from './routes.ts';
 import { withScoresTable } from './scores.ts';
 import { statechartsPage } from './statecharts.ts';
+import { systemCallsPage } from './system-calls.ts';
 
 const isCheck = process.argv.includes('--check');
 
@@ -154,6 +155,7 @@ const pages = {
   'docs/reference/problems.md': problemsPage(),
   'docs/reference/routes.md': routesPage(),
   'docs/reference/statecharts.md': await statechartsPage(),
+  'docs/reference/system-calls.md': systemCallsPage(),
 };
 for (const [page, text] of Object.entries(pages)) {
   if (!isCheck) writeFileSync(page, text);
