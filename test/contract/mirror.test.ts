@@ -20,6 +20,7 @@ import * as assert from 'uvu/assert';
 import { startMirror } from '../../runtime/storage/tasks/mirror.ts';
 import { copyBatch } from '../../runtime/storage/tasks/mirror/batch.ts';
 import { hasReliableChangeTimes } from '../../runtime/storage/tasks/mirror/change-times.ts';
+import { TreeChanged } from '../../runtime/storage/tasks/mirror/still-tree.ts';
 import { whilePaused } from '../../runtime/storage/tasks/pause.ts';
 
 const canRun = process.platform === 'linux' && hasReliableChangeTimes(tmpdir());
@@ -95,6 +96,22 @@ onDisk('the pause copies only the files that have changed, or may be in the midd
     sh('echo >>changed; mv a b');
     await complete(mirror);
     assert.equal(totals, { precopying: 5020, copying: 321 });
+  }),
+);
+
+onDisk('a folder that vanishes during the last pass costs none of the earlier copies', () =>
+  withTree(async ({ sh, start, complete }) => {
+    sh('head -c 5000 /dev/urandom >idle');
+    let copiedBytes = 0;
+    function begin(step, bytes) {
+      copiedBytes += bytes;
+      if (step === 'copying') sh('rm -rf upload');
+    }
+    const mirror = await start({ begin });
+    sh('mkdir upload');
+    assert.instance(await mirror.finish(signal).catch((error) => error), TreeChanged);
+    await complete(mirror);
+    assert.is(copiedBytes, 5000);
   }),
 );
 

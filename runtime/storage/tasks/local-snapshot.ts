@@ -8,7 +8,8 @@ import { freeBytes, NoRoom, spareInodes, withRoom } from '../room.ts';
 import { copyScript } from './copy-scripts.ts';
 import { SnapshotInterrupted } from './live-snapshot.ts';
 import type { Meter } from './meter.ts';
-import { startMirror, TreeChanged, emptyMirror } from './mirror.ts';
+import { TreeChanged } from './mirror/still-tree.ts';
+import { startMirror, emptyMirror } from './mirror.ts';
 import type { Mirror } from './mirror.ts';
 import { diskBytesOf, inodesOf, runChecked, script } from './programs.ts';
 

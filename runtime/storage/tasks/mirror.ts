@@ -13,6 +13,7 @@ import { listTree, parseVersion, pathIn, sizeIn, TooManyFiles } from './mirror/l
 import type { ListedFile, Listing } from './mirror/listing.ts';
 import { createPackedDirectories } from './mirror/packed-directories.ts';
 import { forAll } from './mirror/pinned.ts';
+import { readStillTree, TreeChanged } from './mirror/still-tree.ts';
 import { runChecked, script } from './programs.ts';
 
 /**
@@ -36,9 +37,6 @@ export interface MirrorOptions {
   readonly verifies: boolean;
   readonly meter: Meter;
 }
-
-/** Something has written to the tree during `finish`. */
-export class TreeChanged extends Error {}
 
 const passesMax = 6;
 /** Little can have changed during a pass that copied for no longer than this. */
@@ -192,7 +190,7 @@ function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string
     const paths = copiesWithTar ? [...emptyFiles(missing), ...unpacked] : unpacked;
     await writeFile(names, paths.map((path) => `${path}\0`).join(''), 'latin1');
     const text = `${pack} -f "$1" -C "$2" --no-recursion --null --no-unquote -T "$3"`;
-    await runChecked(script(text, archive, from, names), { signal });
+    await readStillTree(script(text, archive, from, names), signal);
   }
 
   async function seal(signal: AbortSignal): Promise<void> {

@@ -4,6 +4,7 @@ import { open, rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { getHeapStatistics } from 'node:v8';
 import { runChecked, script } from '../programs.ts';
+import { readStillTree } from './still-tree.ts';
 
 /** Paths begin with `.`, and a directory comes before what it holds. */
 export interface Listing {
@@ -58,10 +59,12 @@ export async function listTree(
   visit: FileVisitor,
 ): Promise<Listing> {
   const command = script(listScript, root, file);
+  const find = (): Promise<unknown> =>
+    isLive ? runChecked(command, { signal, tolerated: [1] }) : readStillTree(command, signal);
   const listing: Listing = { files: new Set(), directories: new Map(), skeleton: [] };
   let rest = '';
   let bytes = 0;
-  for await (const chunk of follow(file, () => runChecked(command, { signal, tolerated: isLive ? [1] : [] }))) {
+  for await (const chunk of follow(file, find)) {
     bytes += chunk.length;
     if (bytes > listingBytesMax) throw new TooManyFiles('the volume has too many files');
     const records = (rest + chunk).split('\0');
