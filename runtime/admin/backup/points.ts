@@ -77,7 +77,8 @@ export async function takePoint(
 
 /**
  * Has the local volumes copied while their pods run, so that the next point needs only what has changed since. Call it
- * before a restore switches. Returns why the copies aren't ready, or null. The point then copies what they lack.
+ * before a restore switches. It also waits for the snapshots of other backups and points, because the next point would
+ * queue behind them. Returns why the copies aren't ready, or null. The point then copies what they lack.
  */
 export async function preparePoint(
   scope: PointScope,
@@ -91,8 +92,16 @@ export async function preparePoint(
     if (error instanceof ApiError) return error.message;
     throw error;
   }
-  const outcome = await watch(scope, ({ isPreparing }) => {
-    if (isPreparing !== true) return 'ready';
+  let hasToldOfOthers = false;
+  const outcome = await watch(scope, ({ isPreparing, backingUp = [], points }) => {
+    if (isPreparing !== true) {
+      const hasOthers =
+        backingUp.some((claim) => claims.includes(claim)) || points.some(({ phase }) => phase === 'taking');
+      if (!hasOthers) return 'ready';
+      if (!hasToldOfOthers)
+        computer().console.log('Waiting until a backup or an earlier restore point has copied the volumes.');
+      hasToldOfOthers = true;
+    }
     return computer().nowMs() > deadlineMs ? 'late' : undefined;
   });
   return outcome === 'ready' ? null : `it took more than ${goDuration(timeoutMs)}`;

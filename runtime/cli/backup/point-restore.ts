@@ -5,7 +5,7 @@ import { messageOf } from '../../../cluster/error-message.ts';
 import { pointLimits } from '../../../cluster/limits/restore-points.ts';
 import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
 import { gapMsOf, isCopying, timeOfPoint } from '../../../cluster/objects/records/backups/restore-points.ts';
-import { humanDuration, rfc3339 } from '../../../cluster/objects/values/time.ts';
+import { humanDuration } from '../../../cluster/objects/values/time.ts';
 import type { PointSummary } from '../../../cluster/protocol/restore-points.ts';
 import { gapText } from '../../admin/backup/gaps.ts';
 import { takePoint } from '../../admin/backup/points.ts';
@@ -16,7 +16,7 @@ import { agreed } from '../terminal/ask.ts';
 
 /** Describes what going back to the restore point would do to `claims`, the project's current claims. */
 export function describePoint(point: PointSummary, claims: readonly string[], only?: readonly string[]): string {
-  const { name, takenAtMs, lacking, message } = point;
+  const { name, lacking, message } = point;
   const whyLacking = (claim: string): string =>
     lacking.find((each) => each.claim === claim)?.reason ?? 'it was not part of the project then';
   const present = point.claims.filter((claim) => claims.includes(claim));
@@ -26,7 +26,7 @@ export function describePoint(point: PointSummary, claims: readonly string[], on
   const untouched = claims.filter((claim) => !point.claims.includes(claim));
   const gapMs = restored.length > 1 ? gapMsOf(point) : 0;
   return [
-    `The restore point ${name} is ${ageOf(point)} old, from ${rfc3339(takenAtMs)}.`,
+    `The restore point ${name} is ${ageOf(point)} old, from ${timeOfPoint(point)}.`,
     ...restored.map((claim) => `  ${claim} goes back, without what was written since`),
     ...leftOut.map((claim) => `  ${claim} keeps its present data, because --only leaves it out`),
     ...untouched.map((claim) => `  ${claim} keeps its present data. The point lacks it, because ${whyLacking(claim)}`),
@@ -82,4 +82,5 @@ export async function takeUndoPoint(
   }
 }
 
-const ageOf = ({ takenAtMs }: PointSummary): string => humanDuration(Math.max(0, computer().wallMs() - takenAtMs));
+const ageOf = ({ capturedAtMs, takenAtMs }: PointSummary): string =>
+  humanDuration(Math.max(0, computer().wallMs() - (capturedAtMs ?? takenAtMs)));

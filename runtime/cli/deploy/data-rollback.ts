@@ -163,7 +163,9 @@ export async function rollBackData(
   // No scheduled run starts from now on. One in progress would go on with the newer code and the older data.
   if (before.releases.some(({ units }) => units.some(({ schedules }) => schedules !== undefined))) {
     const { items: jobs } = await client.list(kinds.job, { namespace: rollback.namespace });
-    await stopAll(client, jobs.filter(isRunInProgress));
+    const runs = jobs.filter(isRunInProgress);
+    for (const { metadata } of runs) computer().console.log(`Stopping the scheduled run ${metadata.name}.`);
+    await stopAll(client, runs);
   }
 
   let hasStopped = false;

@@ -3,6 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { runningBackups } from '../../../cluster/state/backups/snapshot-order.ts';
+import { repository } from '../../week/cluster.ts';
 import { jobOn } from '../../week/large-data.ts';
 import { composeFile, withShop } from '../workloads/deployed-shop.ts';
 
@@ -57,5 +58,37 @@ test('`shoal restore` waits for a Job that starts while the present data is copi
     assert.match(await restoring, 'Waiting until pod import-');
     assert.is.not(shop.volume(), volume);
   }));
+
+test('a rollback can be undone although a backup began during that copy', () => {
+  function withPhotos(tag) {
+    const file = release(tag);
+    file.volumes.photos = { name: 'shop_photos', 'x-shoal': { class: 'local' } };
+    file.services.db.volumes.push({ type: 'volume', source: 'photos', target: '/photos', volume: {} });
+    return file;
+  }
+  return withShop(withPhotos(1), async (shop) => {
+    const { snapshots, state, client } = shop.cluster;
+    snapshots.callMs = () => 300;
+    await shop.succeeds('deploy', withPhotos(2));
+    await shop.sleep(5_000);
+    snapshots.callMs = ({ call }) => (call === 'precopy' ? 120_000 : 300);
+    const rollingBack = shop.succeeds('deploy --rollback --data --yes');
+    assert.ok(await shop.cluster.within(60_000, () => runningBackups(state()).length > 0));
+    await shop.sleep(100_000);
+    const backups = ['shop/data', 'shop/photos'].map((claim) => ({
+      action: 'backup',
+      claim,
+      repository,
+      pauseMsMax: 20_000,
+    }));
+    await client.request('POST', '/shoal/v1/volumes/tasks', { action: 'backup-group', backups });
+    await shop.sleep(60_000);
+    assert.is(shop.tagsOf('db'), '2');
+    assert.match(await rollingBack, /Waiting until a backup[^]*Took the restore point/);
+    snapshots.callMs = () => 300;
+    await shop.succeeds('deploy --rollback --data --yes');
+    assert.is(shop.tagsOf('db'), '2');
+  });
+});
 
 test.run();
