@@ -69,16 +69,17 @@ export function jointObstacle(state: State, plans: readonly Quiescing[]): string
   return hookConflict(plans.map(({ helpers }) => helpers));
 }
 
-/**
- * A pod with both hooks may hold a lock between them, and any pre hook may be a long dump. Pods that share a claim have
- * to wait for each other in any case.
- */
+/** A pod with both hooks may hold a lock between them. Returns the pre hooks of such pods. */
+export const lockingHooks = (hooks: QuiesceTask['hooks']): QuiesceTask['hooks'] =>
+  hooks.filter(
+    ({ when, pod }) => when === 'pre' && hooks.some((each) => each.when === 'post' && each.pod.uid === pod.uid),
+  );
+
+/** Any pre hook may be a long dump. Pods that share a claim have to wait for each other in any case. */
 function hookConflict(helpersByClaim: readonly (readonly QuiesceTask[])[]): string | null {
   const hooksByClaim = helpersByClaim.map((helpers) => helpers.flatMap(({ hooks }) => hooks));
   for (const own of hooksByClaim) {
-    const lock = own.find(
-      ({ when, pod }) => when === 'pre' && own.some((each) => each.when === 'post' && each.pod.uid === pod.uid),
-    );
+    const [lock] = lockingHooks(own);
     const dump = hooksByClaim.flatMap((other) => (other === own ? [] : other)).find(({ when }) => when === 'pre');
     if (lock !== undefined && dump !== undefined)
       return `the hooks of pod ${lock.pod.name} may hold a lock, which would wait for the hook of pod ${dump.pod.name}`;

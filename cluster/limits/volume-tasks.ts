@@ -40,6 +40,8 @@ export const volumeTaskLimits = {
   syncMsMax: 120_000,
   /** The post hooks run at the latest this long after the pre hooks, even without a quorum. */
   holdMsMax: 30 * 60_000,
+  /** In a joint snapshot, a hook's lock waits this long for other pods' volumes, or as long as the pause may last. */
+  hookLockMsMax: 20_000,
   /** A restore starts again elsewhere once its node has not been ready for this long. A peer restarts sooner. */
   lostNodeMs: 20_000,
   /** How long restic is tried again while another cluster's backup or prune has locked the repository. */

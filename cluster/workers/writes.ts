@@ -26,7 +26,7 @@ import type { SpareImages } from '../objects/records/images/spare-images.ts';
 import { awaitsDataDeletion, localDataFinalizer, localVolumeOf, storage } from '../objects/kinds/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../objects/kinds/storage.ts';
 import type { KubeEvent, KubeObject, Lease, Node, Pod } from '../objects/types.ts';
-import { isFinished, volumeTasks } from '../objects/records/backups/volume-task.ts';
+import { announcesEachPrecopy, isFinished, volumeTasks } from '../objects/records/backups/volume-task.ts';
 import type { VolumeTask } from '../objects/records/backups/volume-task.ts';
 import { useAnnotation } from '../objects/records/volumes/volume-use.ts';
 import { isWorkerNode } from '../objects/records/nodes/workers.ts';
@@ -421,11 +421,11 @@ function allowsPhase({ phase }: VolumeTask, old: VolumeTask): boolean {
   return ['running', 'holding', 'releasing', 'uploading'].includes(old.phase) && !leaderPhases.includes(phase);
 }
 
-/** A new attempt at a move begins its precopy again. */
+/** A new attempt begins its precopy again. */
 function allowsPrecopy({ precopy, attempts }: VolumeTask, old: VolumeTask): boolean {
   if (precopy === old.precopy) return true;
   if (old.precopy === 'wanted') return precopy === 'done';
-  return old.action === 'move' && old.precopy === 'done' && precopy === 'wanted' && attempts > old.attempts;
+  return announcesEachPrecopy(old) && old.precopy === 'done' && precopy === 'wanted' && attempts > old.attempts;
 }
 
 function allowsTask(task: VolumeTask, old: VolumeTask | null, { node }: Writer): boolean {

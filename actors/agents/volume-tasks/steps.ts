@@ -6,6 +6,7 @@ import { updateOp } from '../../../cluster/objects/objects.ts';
 import { localVolumeOf, storage } from '../../../cluster/objects/kinds/storage.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import {
+  announcesEachPrecopy,
   claimText,
   finished,
   isOfClaim,
@@ -223,9 +224,8 @@ const claimed: Change = (task, { self, state }) => {
   });
 };
 
-/** Each attempt at a move makes its own precopy. The leader must know, or it would keep the pods stopped meanwhile. */
 const repeatsPrecopy = (task: Task, state: State): boolean =>
-  task.action === 'move' && task.precopy === 'done' && supports(state, 'repeated-precopies');
+  announcesEachPrecopy(task) && task.precopy === 'done' && supports(state, 'repeated-precopies');
 
 /** The leader may have given up the joint snapshot meanwhile. */
 const withReached = (task: Task, reached: JointProgress): Task =>

@@ -245,6 +245,31 @@ test("one pod's lock never waits for another's dump", async () => {
   assert.ok(hooks.longestLockMs > 0 && hooks.longestLockMs < 1_000);
 });
 
+test('no lock is taken while a restarted peer repeats its copy', () => {
+  const shop = openShop({ annotations: { web: lock } });
+  const { scene } = shop;
+  const hooks = shop.watchHooks();
+  shop.takesMs = ({ call, claim }) => (call === 'precopy' ? { rows: 40_000, photos: 55_000 }[claim] : undefined);
+  scene.world.heap.at(scene.nowMs() + 45_000, () => scene.strike({ kind: 'crash', peers: [3], forMs: 100 }));
+  const point = shop.point();
+  assert.equal([point.phase, point.gapMs, shop.count('precopy')], ['stored', 0, 3]);
+  assert.ok(hooks.longestLockMs > 0 && hooks.longestLockMs < 1_000);
+  const [, said] = /old, from (\S+)\./.exec(describePoint(point, point.claims));
+  assert.ok(Date.parse(said) - point.takenAtMs > 85_000, "a restore states the data's time, and not the request's");
+});
+
+test("a lock waits 20 s for another pod's volume to catch up, and without limit for its own", () => {
+  const shop = openShop({ annotations: { db: lock } });
+  const hooks = shop.watchHooks();
+  shop.takesMs = ({ call, claim }) => (call === 'stage' && claim === 'photos' ? 40_000 : undefined);
+  const point = shop.point();
+  assert.equal([point.phase, point.claims.length], ['stored', 2]);
+  assert.match(point.gapCause, /^the copy of photos was late, while the hooks of pod db-/);
+  assert.is(Math.round(hooks.longestLockMs / 1_000), 20);
+  shop.takesMs = ({ call, claim }) => (call === 'stage' && claim === 'rows' ? 40_000 : undefined);
+  assert.is(shop.point({ name: 'second' }).gapMs, 0);
+});
+
 test('two dumps share an instant', () => {
   assert.is(openShop({ annotations: { web: hook('pre'), db: hook('pre') } }).point().gapMs, 0);
 });

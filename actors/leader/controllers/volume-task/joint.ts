@@ -6,8 +6,15 @@
 // their own clocks, so only their reports in `resuming` prove that. If anything goes wrong before, the claims are taken
 // in turn.
 
-import { jointObstacle, planHooks, planPauses, writingNodeOf } from '../../../../cluster/backup/joint-snapshots.ts';
+import {
+  jointObstacle,
+  lockingHooks,
+  planHooks,
+  planPauses,
+  writingNodeOf,
+} from '../../../../cluster/backup/joint-snapshots.ts';
 import { planQuiescing } from '../../../../cluster/backup/quiescing.ts';
+import { volumeTaskLimits } from '../../../../cluster/limits/volume-tasks.ts';
 import type { Op } from '../../../../cluster/objects/commands.ts';
 import { createOp, updateOp } from '../../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../../cluster/objects/objects.ts';
@@ -21,6 +28,7 @@ import type {
 } from '../../../../cluster/objects/records/backups/volume-task.ts';
 import { isProblem } from '../../../../cluster/protocol/status.ts';
 import { conflictsOf } from '../../../../cluster/state/backups/snapshot-order.ts';
+import { podsUsing } from '../../../../cluster/state/backups/volume-tasks.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { nothing } from '../controller.ts';
@@ -53,9 +61,25 @@ export function advanceJoint(state: State, task: BackupTask, joint: Joint, conte
     birth: () => ({ uid: newUid(), nowWallMs }),
     nowWallMs,
   };
-  const cause = failureOf(group);
+  const lock = waitingLock(group);
+  const cause = failureOf(group) ?? (lock !== null && lock.leftMs <= 0 ? lock.cause : null);
   const ops = cause === null ? nextStep(group) : giveUp(group, cause);
-  return ops.length === 0 ? nothing : { steps: [{ ops }] };
+  if (ops.length > 0) return { steps: [{ ops }] };
+  return lock === null ? nothing : { steps: [], requeueAfterMs: lock.leftMs };
+}
+
+/** A hook's lock that waits only for the volumes of other pods. If the claims were taken in turn, it would end now. */
+function waitingLock({ state, joint, members, helpers, nowWallMs }: Group): { leftMs: number; cause: string } | null {
+  const unstaged = members.filter(({ reached }) => reached !== 'staged');
+  const [late] = unstaged;
+  if (joint.step !== 'staging' || joint.stagingSinceMs === undefined || late === undefined) return null;
+  const theirPods = unstaged.flatMap(({ claim }) => podsUsing(state, claim)).map(({ metadata }) => metadata.uid);
+  const lock = lockingHooks(helpers.flatMap(({ hooks }) => hooks)).find(({ pod }) => !theirPods.includes(pod.uid));
+  if (lock === undefined) return null;
+  return {
+    leftMs: joint.stagingSinceMs + Math.max(joint.pauseMsMax, volumeTaskLimits.hookLockMsMax) - nowWallMs,
+    cause: `the copy of ${late.claim.name} was late, while the hooks of pod ${lock.pod.name} may have held a lock`,
+  };
 }
 
 function failureOf({ state, joint, members, helpers, pauses }: Group): string | null {
@@ -129,7 +153,11 @@ function runHooks(group: Group): readonly Op[] {
 function stage(group: Group): readonly Op[] {
   const pauses = planPauses(group.state, group.members, group.birth);
   return [
-    ...enter(group, { step: 'staging', pauses: pauses.map(({ metadata }) => metadata.name) }),
+    ...enter(group, {
+      step: 'staging',
+      stagingSinceMs: group.nowWallMs,
+      pauses: pauses.map(({ metadata }) => metadata.name),
+    }),
     ...pauses.map((task) => createOp(volumeTasks, task)),
   ];
 }

@@ -127,6 +127,8 @@ export interface Joint {
   readonly step: 'precopying' | 'hooking' | 'staging' | 'pausing' | 'fixing' | 'resuming' | 'kept';
   /** The names of the quiesce tasks that pause the writers, from `staging` on. */
   readonly pauses?: readonly string[];
+  /** When `staging` began. */
+  readonly stagingSinceMs?: number;
   /** The longest pause on any node, once it is `kept`. */
   readonly pausedMs?: number;
 }
@@ -337,6 +339,15 @@ export const awaitedPodText = (pod: string): string =>
 export const isFinished = ({ phase }: Pick<VolumeTask, 'phase'>): boolean => phase === 'done' || phase === 'failed';
 
 export const isEarlyCopy = ({ point }: BackupTask): boolean => point?.isEarly === true;
+
+/**
+ * Each attempt makes its own precopy. These tasks then want it again, so that no pod is stopped for them meanwhile, and
+ * no hook takes its lock.
+ */
+export function announcesEachPrecopy(task: Task): boolean {
+  if (task.action === 'backup') return isEarlyCopy(task) || task.joint?.step === 'precopying';
+  return task.action === 'move';
+}
 
 /** Whether the task runs beside the node's other tasks, and not in turn with them. */
 export const isConcurrent = (task: Task): boolean =>

@@ -150,6 +150,19 @@ function checkOn(key, object, op) {
   return checkWrite(other, stored('_shoal/workers//a'), { key, ...op });
 }
 
+test('a worker may repeat the precopy of a joint snapshot only in a new attempt, and before the hooks', () => {
+  function repeat(step, attempts) {
+    const fields = { action: 'backup', phase: 'preparing', node: 'a', message: '', repository: null };
+    const task = { ...restore, ...fields, attempts: 1, precopy: 'done', joint: { step } };
+    const object = { ...task, attempts, precopy: 'wanted' };
+    return checkOn(keyOf('_shoal/volumetasks', task), task, { op: 'update', object }).reason ?? 'allowed';
+  }
+  assert.equal(
+    [repeat('precopying', 2), repeat('precopying', 1), repeat('staging', 2)],
+    ['allowed', 'Forbidden', 'Forbidden'],
+  );
+});
+
 test("a worker can't cut a finalizer's wait short", () => {
   const key = keyOf('core/pods', own),
     terminating = withAt(own, 'metadata.deletionTimestamp', '2030-01-01T00:00:30Z');
