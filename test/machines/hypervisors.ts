@@ -1,6 +1,6 @@
 // The ways to run a guest, quickest first.
 
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import type { Images } from './images.ts';
 
 export interface Hardware {
@@ -21,7 +21,10 @@ export const hypervisors: Readonly<Record<string, Hypervisor>> = {
   emulation: qemu('-accel tcg -cpu Westmere'),
 };
 
-export const defaultHypervisor = existsSync('/dev/kvm') ? 'kvm' : 'uml';
+/** Some virtual machines have the device without the processor's support. A guest then hangs at its start. */
+const hasKvm = existsSync('/dev/kvm') && /\b(vmx|svm)\b/.test(readFileSync('/proc/cpuinfo', 'utf8'));
+
+export const defaultHypervisor = hasKvm ? 'kvm' : 'uml';
 
 const memory = '1536M';
 const bootFlags = (name: string): string =>
