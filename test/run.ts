@@ -44,7 +44,7 @@ process.env['GOGC'] = '300';
 
 const isQuick = (file) => /^test\/(tidy|unit\/)/.test(file) && !/random|fuzz|process-runtime|command-line/.test(file);
 const files = affected(globSync('test/**/*.test.ts').sort())
-  .filter((file) => !rewrite || /\b(t|laterT)ranscripts\(/.test(readFileSync(file, 'utf8')))
+  .filter((file) => !rewrite || /\b((t|laterT)ranscripts|followPages?)\(/.test(readFileSync(file, 'utf8')))
   .filter((file) => tier === undefined || tierOf(file) === tier)
   .filter((file) => !quick || isQuick(file))
   .filter((file) => only.length === 0 || only.some((word) => file.includes(word)))

@@ -527,7 +527,7 @@ export const problemKinds = {
     rest: null,
     meaning: "A rollback of a project's data has stopped its services, and has not started them again.",
     fix: 'Unless its command is still running, run `shoal deploy --rollback --data`, or deploy a fix.',
-    page: 'guides/rollbacks.md#one-operation-at-a-time',
+    page: 'reference/releases.md#one-operation-at-a-time',
   },
   RolloutStuck: {
     severity: 'fault',
@@ -700,7 +700,7 @@ export const problemKinds = {
     rest: null,
     meaning: 'A restore has replaced data that no restore point has, so the replaced volumes are kept.',
     fix: 'Copy what you need from them, then run `shoal compose dismiss`.',
-    page: 'guides/rollbacks.md#if-the-newer-data-could-not-be-saved',
+    page: 'reference/releases.md#if-the-newer-data-could-not-be-saved',
   },
   VotersRelayed: {
     severity: 'warning',

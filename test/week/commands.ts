@@ -29,6 +29,7 @@ export function runTyped(words, kubeconfig) {
   addChoreCommands(program, same, same);
   addUpgrade(program, same);
   defineUpgradeMachines(program);
+  program.command('status').action(status);
   const rotate = program.command('certs').command('rotate');
   rotate.option('--grace <duration>', '', duration).option('--no-wait').action(rotateCertificates);
   program.hook('preAction', (_, command) => void Object.assign(command.opts(), { kubeconfig, anyCluster: true }));

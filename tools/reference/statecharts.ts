@@ -29,7 +29,7 @@ const mainCharts: Readonly<Record<string, string>> = {
 };
 
 const operationSummary =
-  'The [operation of a compose project](../guides/rollbacks.md#one-operation-at-a-time). Its phase is stored in the cluster, and each command asks the chart whether it may run. No actor runs it.';
+  'The [operation of a compose project](releases.md#one-operation-at-a-time). Its phase is stored in the cluster, and each command asks the chart whether it may run. No actor runs it.';
 
 const introduction = `# Statecharts
 

@@ -199,7 +199,7 @@ export async function startGuestbook(removed: readonly string[], unsyncedMs: num
     ]);
     const messages = [];
     startWebhook(router, (message) => messages.push(message));
-    for (const command of readFileSync('docs/first-site.md', 'utf8').match(/(?<=^ {4})shoal .*/gm))
+    for (const command of readFileSync('docs/first-site.md', 'utf8').match(/(?<=^ {4}|^\$ )shoal .*/gm))
       await typeOn(
         laptop,
         'guestbook',

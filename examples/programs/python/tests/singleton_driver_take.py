@@ -7,8 +7,8 @@ from http.client import HTTPException
 from urllib.request import urlopen
 
 taken = set()
-while len(taken) < 40:
-    time.sleep(0.5)
+while len(taken) < 30:
+    time.sleep(1)
     try:
         ticket = int(urlopen("http://tickets:8080", data=b"", timeout=1).read())
     except (OSError, HTTPException):

@@ -1,0 +1,23 @@
+// The README and the guides whose commands need neither root nor Docker.
+
+import { existsSync } from 'node:fs';
+import { test } from 'uvu';
+import { requireSupervisor } from '../../sim/programs/linux/computer.ts';
+import { exactly, withoutFigures } from './console-blocks.ts';
+import { followPages } from './follow.ts';
+
+const obstacle = existsSync('/usr/bin/python3')
+  ? await requireSupervisor().then(() => '', String)
+  : 'Python is missing';
+if (obstacle) console.log(`SKIP the README's crash test: ${obstacle}`);
+const onLinux = obstacle ? test.skip : test;
+
+onLinux("the README's commands print what it shows", () => followPages(['README.md'], withoutFigures));
+
+test('a scenario finds a bug, and its report names the cause', () =>
+  followPages(['docs/simulating/programs.md', 'docs/simulating/debugging.md'], withoutFigures));
+
+test("the lab's guides show its figures", () =>
+  followPages(['docs/simulating/lab.md', 'docs/simulating/job-logs.md'], exactly));
+
+test.run();
