@@ -2,7 +2,7 @@
 
 import { basename } from 'node:path';
 
-/** Those that need about two seconds of CPU time or more. */
+/** Those that need about two seconds of CPU time or more, except those in promises.ts. */
 const scenarios = [
   'alone-for-long',
   'any-network',
@@ -10,12 +10,10 @@ const scenarios = [
   'broken-paths',
   'busy-api',
   'busy-leader',
-  'certificates',
   'chore-records',
   'chores',
   'compose-pods',
   'csi-detach',
-  'csi-volumes',
   'dashboard',
   'deployed-recovery',
   'destroyed-last-copy',
@@ -25,10 +23,8 @@ const scenarios = [
   'exclusive-claims',
   'extreme-values',
   'failing-holders',
-  'fenced-failover',
   'fenced-restarts',
   'first-voters',
-  'floating-ips',
   'full-newcomer',
   'handovers',
   'incarnation',
@@ -39,7 +35,6 @@ const scenarios = [
   'lasting-snapshots',
   'leader-dies',
   'leader-failures',
-  'leader-killed',
   'leaving',
   'lost-connections',
   'lost-disks',
@@ -61,12 +56,10 @@ const scenarios = [
   'protected-projects',
   'quota',
   'reboots',
-  'recover',
   'recover-command',
   'replacing-a-voter',
   'replicated-claims',
   'replicated-disks',
-  'replicated-faults',
   'replicated-health',
   'replicated-votes',
   'resize',
@@ -96,12 +89,9 @@ const scenarios = [
   'volumes',
   'week-mutants',
   'wiped-learner',
-  'witness',
   'witness-duties',
   'worker-storms',
-  'workers',
   'write-through',
-  'zone',
   'zones',
 ];
 

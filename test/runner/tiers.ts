@@ -1,14 +1,14 @@
 // Divides the test files between `npm test` and `npm run test:hosts`. Each file is in exactly one tier.
 
+import { promiseFiles } from './promises.ts';
 import { isSlow } from './slow-files.ts';
-
-/** Three real peers that lose one. They run pods as processes, which needs neither root nor an engine. */
-const oneCluster = 'test/e2e/process.test.ts';
 
 export const tiers = ['basic', 'hosts'];
 
 export const tierOf = (file) =>
-  (/^test\/(tidy\.|types\.|unit\/|scenario\/)/.test(file) && !isSlow(file)) || file === oneCluster ? 'basic' : 'hosts';
+  (/^test\/(tidy\.|types\.|unit\/|scenario\/)/.test(file) && !isSlow(file)) || promiseFiles.includes(file)
+    ? 'basic'
+    : 'hosts';
 
 export const otherTierHint =
   "`npm run test:hosts` runs the rest: the slower scenarios and unit tests, the adapters, the simulator's own tests, and clusters on separate hosts.";

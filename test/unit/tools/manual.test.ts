@@ -4,6 +4,9 @@ import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { splitAtGaps } from '../../manual/console-blocks.ts';
+import { promisedWords, promiseFiles } from '../../runner/promises.ts';
+import { tierOf } from '../../runner/tiers.ts';
 
 const pages = globSync('docs/**/*.md');
 const read = (path) => readFileSync(path, 'utf8');
@@ -29,6 +32,24 @@ test('every link leads to a file and a heading that exist', () => {
       .map(({ target, anchor = '' }) => `${page} links to ${target}#${anchor}`),
   );
   assert.equal(broken, []);
+});
+
+test('a block of code that names an example quotes that file', () => {
+  const unindented = (text) => text.replace(/^ +/gm, '').trim();
+  const outdated = [...pages, 'README.md'].flatMap((page) =>
+    [...read(page).matchAll(/^```\w+ (examples\/\S+)\n([^]*?)^```/gm)].flatMap(([, file, code]) =>
+      splitAtGaps(code.split('\n'))
+        .filter((lines) => !unindented(read(file)).includes(unindented(lines.join('\n'))))
+        .map((lines) => `${page} misquotes ${file} after: ${lines[0]}`),
+    ),
+  );
+  assert.equal(outdated, []);
+});
+
+test('each listed promise is in the README, and `npm test` runs its tests', () => {
+  const unsaid = promisedWords.filter((words) => !read('README.md').includes(words));
+  const unrun = promiseFiles.filter((file) => !existsSync(file) || tierOf(file) !== 'basic');
+  assert.equal([...unsaid, ...unrun], []);
 });
 
 test('the index names every page', () => {
