@@ -136,6 +136,13 @@ it('a container shares the processes of the host, its pod or another container',
   );
 });
 
+it('the sandbox reaps the orphans of a pod that shares its processes', async (harness) => {
+  const place = await makePod(harness);
+  const script = 'orphan=$(sleep 1 & echo $!); while [ -e /proc/$orphan ]; do sleep 1; done';
+  const id = await launch(harness, script, { processesOf: place.sandbox }, place);
+  assert.is((await exited(harness, id)).exitCode, 0);
+});
+
 it('a plugin appended to the CNI configuration is kept, and is called for new pods', async (harness) => {
   await makePod(harness);
   const path = join(home, 'cni/00-shoal.conflist');

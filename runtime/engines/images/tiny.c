@@ -201,13 +201,22 @@ static int dial(const char *port, char **ips) {
   return child < 0;
 }
 
+// In a pod that shares its process namespace, this is process 1 and inherits all orphans. The kernel reaps the
+// children of a process that ignores SIGCHLD.
+static void hold(void) {
+  enum { SIGCHLD = 17, SIG_IGN = 1 };
+  struct action ignore = { (void (*)(int))SIG_IGN, 0, 0, 0 };
+  call(SIGACTION, SIGCHLD, (sword)&ignore, 0, 8, 0);
+  for (;;) call(PAUSE, 0, 0, 0, 0, 0);
+}
+
 __attribute__((used)) void start(word *stack) {
   word count = stack[0];
   char **arguments = (char **)(stack + 1), **env = arguments + count + 1;
   int code = 2;
   on(15);
   on(2);
-  if (count > 1 && same(arguments[1], "pause")) for (;;) call(PAUSE, 0, 0, 0, 0, 0);
+  if (count > 1 && same(arguments[1], "pause")) hold();
   else if (count > 1 && same(arguments[1], "hello")) code = hello(count > 2 ? arguments[2] : "8080", env);
   else if (count > 2 && same(arguments[1], "dial")) code = dial(arguments[2], arguments + 3);
   else say(2, "usage: tiny pause | hello [PORT] | dial PORT [IP...]\n");
