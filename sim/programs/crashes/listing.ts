@@ -1,5 +1,6 @@
 // Lists the crash states of a recording, and puts them in the order in which to try them. States of one kind follow
 // the same operation on the same kind of file, and tend to fail alike. So one of each kind comes before any second.
+// All of a database's transactions are of one kind, though, so kills between its commits take turns with those.
 
 import { createRandom } from '../../../cluster/random.ts';
 import type { Random } from '../../../cluster/random.ts';
@@ -48,6 +49,8 @@ const statesPerKindMax = 250;
 const kindsMax = 2_000;
 /** Between its own operations, a file is lost alone only while it is among the last ones written. */
 const recentFilesMax = 8;
+/** Within a group, one state in this many is a kill at a commit, for as long as those last. */
+const statesPerCommit = 3;
 const lossesOfOneFile = ['data', 'sectors', 'end'] as const;
 
 export function listStates(
@@ -58,13 +61,19 @@ export function listStates(
 ): Listing {
   const random = createRandom(seed);
   const kinds = new Map<string, Kind>();
+  const commits = new Map<string, ListedState[]>();
 
   for (const [span, { from, to, group }] of spans.entries()) {
+    const commitCounts = new Set(spreadOut(commitsIn(operations, from, to), statesPerKindMax));
+    const ownCommits = commits.get(group) ?? [];
+    commits.set(group, ownCommits);
+
     function add(count: number, loses: LossKind, place: string, victim?: FileId): void {
       const isAtEnd = place === '';
       const wanted = `${group} ${loses} ${isAtEnd ? span : place}`;
       const kind = isAtEnd || kinds.size < kindsMax || kinds.has(wanted) ? wanted : `${group} ${loses}`;
       const state = { span, kind, count, loses, victim };
+      if (loses === 'nothing' && !isAtEnd && commitCounts.has(count)) ownCommits.push(state);
       const known = kinds.get(kind);
       if (known === undefined) kinds.set(kind, { group, isAtEnd, first: state, last: state, others: [], count: 1 });
       else addToKind(known, state, random);
@@ -73,7 +82,38 @@ export function listStates(
   }
 
   const total = kinds.values().reduce((sum, { count }) => sum + count, 0);
-  return { total, states: inOrder([...kinds.values()], random) };
+  return { total, states: inOrder([...kinds.values()], commits, random) };
+}
+
+/** The counts at which a program has written a file that it syncs again and again, such as a database's log. */
+function commitsIn(operations: readonly Operation[], from: number, to: number): number[] {
+  const lastWrites = new Map<string, number>();
+  const byFile = new Map<string, number[]>();
+  for (let index = from; index < to; index += 1) {
+    const operation = operations[index] as Operation;
+    const key = keyOf(operation);
+    if (operation.kind === 'data' && operation.change !== undefined) lastWrites.set(key, index + 1);
+    const written = operation.kind === 'sync' ? lastWrites.get(key) : undefined;
+    if (written === undefined) continue;
+    lastWrites.delete(key);
+    const counts = byFile.get(key) ?? [];
+    counts.push(written);
+    byFile.set(key, counts);
+  }
+  return [...byFile.values()].flatMap((counts) => (counts.length > 2 ? counts : [])).sort((a, b) => a - b);
+}
+
+/** The middle, then the quarters, and so on, so that every beginning of the result is spread evenly. */
+function spreadOut<T>(items: readonly T[], countMax = Infinity): T[] {
+  const spread: T[] = [];
+  const ranges: [start: number, end: number][] = [[0, items.length]];
+  for (const [start, end] of ranges) {
+    if (start === end || spread.length >= countMax) continue;
+    const middle = (start + end) >>> 1;
+    spread.push(items[middle] as T);
+    ranges.push([middle + 1, end], [start, middle]);
+  }
+  return spread;
 }
 
 type Add = (count: number, loses: LossKind, place: string, victim?: FileId) => void;
@@ -174,18 +214,31 @@ function addToKind(kind: Kind, state: ListedState, random: Random): void {
   if (place < statesPerKindMax) others[place] = last;
 }
 
-/** The ends of the spans first. A kind begins with its last state, since a file has most to lose by then. */
-function inOrder(kinds: readonly Kind[], random: Random): ListedState[] {
-  const ranked = [...Map.groupBy(kinds, ({ group }) => group).values()].flatMap((ofGroup) =>
-    shuffled(ofGroup, random).flatMap(({ first, last, others, isAtEnd }, turn) =>
-      [...new Set([last, first]), ...shuffled(others, random)].map((state, rank) => ({
-        state,
-        rank: isAtEnd ? -1 : rank,
-        turn,
-      })),
-    ),
-  );
-  return ranked.sort((a, b) => a.rank - b.rank || a.turn - b.turn).map(({ state }) => state);
+/** The ends of the spans come first, and then the groups take turns. */
+function inOrder(
+  kinds: readonly Kind[],
+  commits: ReadonlyMap<string, readonly ListedState[]>,
+  random: Random,
+): ListedState[] {
+  const ranked = [...Map.groupBy(kinds, ({ group }) => group)].flatMap(([group, ofGroup]) => [
+    ...shuffled(ofGroup, random).flatMap((kind, turn) => rankedStates(kind, turn, random)),
+    ...spreadOut(commits.get(group) ?? []).map((state, index) => ({
+      state,
+      rank: 0,
+      turn: index * (statesPerCommit - 1),
+    })),
+  ]);
+  return [...new Set(ranked.sort((a, b) => a.rank - b.rank || a.turn - b.turn).map(({ state }) => state))];
+}
+
+/** A kind begins with its last state, since a file has most to lose by then. */
+function rankedStates(
+  { first, last, others, isAtEnd }: Kind,
+  turn: number,
+  random: Random,
+): { state: ListedState; rank: number; turn: number }[] {
+  const states = [...new Set([last, first]), ...shuffled(others, random)];
+  return states.map((state, rank) => ({ state, rank: isAtEnd ? -1 : rank, turn }));
 }
 
 const shuffled = <T>(items: readonly T[], random: Random): T[] =>

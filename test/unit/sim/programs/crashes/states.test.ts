@@ -130,6 +130,22 @@ test('the ends come first, then one state of each kind, and a large kind is only
   assert.is(new Set(states.slice(0, kinds.size).map(({ kind }) => kind)).size, kinds.size);
 });
 
+test("kills between a log's commits come early and evenly spread, however many kinds there are", () => {
+  const disk = newDisk();
+  const commits = [];
+  for (let record = 0; record < 64; record += 1) {
+    disk.write(`/${'t'.repeat(record + 1)}`, 'x');
+    disk.write('/log', 'x');
+    commits.push(disk.operations.findLastIndex(({ kind }) => kind === 'data') + 1);
+    disk.sync('/log');
+  }
+  const { states } = statesOf(disk);
+  const kills = states.slice(0, 25).filter(({ loses, count }) => loses === 'nothing' && commits.includes(count));
+  const quarters = new Set(kills.map(({ count }) => Math.floor(commits.indexOf(count) / 16)));
+  assert.is(quarters.size, 4);
+  assert.is(new Set(states).size, states.length);
+});
+
 test('a recording stops at its limit', () => {
   const recording = new Recording();
   const data = new Uint8Array(programLimits.recordedBytesMax / 512);
