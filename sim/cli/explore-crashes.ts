@@ -44,6 +44,8 @@ export interface CrashPlan {
 const plainProgressMs = 10_000;
 /** Of the time of a scenario's search. */
 const crashShare = 1 / 3;
+/** The search for faults keeps the rest, whatever `--crash-budget` asks for. */
+const crashShareMax = 2 / 3;
 
 /** Undefined if no crash states are to be tried. `isProject` says that the user has named a compose project. */
 export async function planCrashStates(
@@ -113,8 +115,12 @@ function budgetOf({ crashBudget, budgetMs, runs }: Search, isAlone: boolean): nu
   if (!given.success) throw new BadInput(`--crash-budget needs a duration such as 90s, or 0, not ${crashBudget}`);
   const wholeMs = budgetMs ?? (runs === undefined ? budgetMsDefault : Infinity);
   if (given.data === undefined) return isAlone ? wholeMs : wholeMs * crashShare;
-  if (!isAlone && given.data >= wholeMs)
-    throw new BadInput(`--crash-budget ${crashBudget} leaves no time to search for faults; give a larger --budget`);
+  if (!isAlone && given.data > wholeMs * crashShareMax) {
+    const needed = `${Math.ceil(given.data / crashShareMax / 1000)}s`;
+    throw new BadInput(
+      `--crash-budget ${crashBudget} leaves too little time to search for faults; add --budget ${needed} or more`,
+    );
+  }
   return Math.min(given.data, budgetMs ?? Infinity);
 }
 

@@ -13,6 +13,7 @@ import { imageOfExecutable } from '../../sim/programs/images/executable.ts';
 import { requireSupervisor } from '../../sim/programs/linux/computer.ts';
 import { Examination } from '../../sim/scenario/examine/examination.ts';
 import { CrashSearch } from '../../sim/scenario/explore/crashes/search.ts';
+import { crashStatesLines } from '../../sim/scenario/output/crash-states.ts';
 import { copyCrashState } from '../../sim/scenario/runner/crashes/replay.ts';
 import { openScenario } from '../../sim/scenario/runner/open.ts';
 import { BadInput } from '../../sim/world/artefact.ts';
@@ -87,6 +88,7 @@ onLinux('a kill between two files of a first start is found with its window, and
   assert.equal([result.passed, result.repeats, result.trace, result.warnings], [false, true, saved.result.trace, []]);
   assert.ok(result.recording);
   assert.match(scenarioPage(result), 'does not come back');
+  assert.match(scenarioPage(result), 'Cause: a kill after the rename');
   const sound = app(keys('key', 'certificate'));
   assert.is((await search(sound, { triesMax: 12 })).verdict.exitCode, 0);
   const stale = await runScenario({ ...saved.scenario, manifests: sound.manifests }, { runImages: true }).catch(String);
@@ -102,6 +104,8 @@ onLinux('a lost or half-done step is a note, unless it is required not to be', a
   assert.match(lenient.notes.join(), '--require atomicity');
   const durable = await search(app(start, { ...use, require: ['durability'] }), { triesMax: 10 });
   assert.equal(new Set(durable.findings.map(({ symptom }) => symptom)), new Set(['lost step']));
+  const cutShort = await search(app(start, { ...use, require: ['durability'] }), { triesMax: 3 });
+  assert.match(crashStatesLines(cutShort, []).join(), 'ended before it had tried milder crashes');
   const windows = durable.findings.map(({ window }) => [window.localMs, window.replicatedMs].join());
   assert.ok(windows.includes('5000,1000'), windows.join(' '));
 });
@@ -130,6 +134,54 @@ onLinux('data that a repeated start leaves wrong, and a recovery that dies after
   assert.is(findings[0].text, 'app does not come back: it exits with code 3 at every start');
 });
 
+/** It runs `recovery` only after a crash. */
+const recovering = (recovery) => `if [ -e dirty ]; then ${recovery}; fi; : >dirty; rm dirty; sync`;
+
+onLinux('a recovery that silently dies or turns unhealthy much later is a finding', async () => {
+  const dies = await search(app(recovering(': >/ready; sleep 25; exit 3')), { triesMax: 4 });
+  assert.is(dies.findings[0].text, 'app does not come back: it exits with code 3 at every start');
+  const sickens = await search(app(recovering('{ sleep 25; rm /ready; } & :')), { triesMax: 4 });
+  assert.match(sickens.findings[0].text, 'still fails its health check');
+  const always = await search(app('save a; : >/ready; sleep 25; exit 3'), { triesMax: 1 });
+  assert.equal(always.findings, []);
+  assert.match(always.warnings[0], 'even without a crash, app exits with code 3');
+});
+
+onLinux('a service is restarted as its policy says', async () => {
+  async function searchWith(restart, exitCode, { isJob = false } = {}) {
+    const folder = mkdtempSync(join(dir, 'policy-'));
+    const script = `cd /data; ${recovering(`rm dirty; exit ${exitCode}`)}; ${isJob ? '' : idle}`;
+    const services = {
+      app: { image: 'busybox', entrypoint: ['sh', '-ec', script], volumes: ['./data:/data'], restart },
+    };
+    const awaitsApp = { app: { condition: 'service_completed_successfully' } };
+    if (isJob) services.web = { image: 'busybox', entrypoint: ['sh', '-c', idle], depends_on: awaitsApp };
+    writeFileSync(join(folder, 'compose.yaml'), JSON.stringify({ services }));
+    const scenario = { nodes: [], compose: folder, images: [{ match: 'busybox', image: root }], crashStates: {} };
+    const { findings, notes, obstacle } = await search(scenario, { triesMax: 4 });
+    return obstacle ?? findings[0]?.text ?? notes.find((note) => note.includes('policy'));
+  }
+  assert.is(await searchWith('always', 0), undefined);
+  assert.match(await searchWith('on-failure', 0), 'exits with code 0, and its restart policy leaves it down');
+  assert.match(await searchWith('no', 1), 'Shoal restarts it, but Docker needs');
+  assert.match(await searchWith('no', 1, { isJob: true }), 'exits with code 1, and its restart policy leaves it down');
+  assert.is(await searchWith('on-failure:1', 1, { isJob: true }), undefined);
+});
+
+onLinux('a step that shows only later is awaited, and a short search says what it left out', async () => {
+  const use = { steps: ['app: (sleep 8; mv /data/a /data/b) >/dev/null 2>&1 &'], looks: ['app: echo /data/[ab]'] };
+  const { obstacle, warnings, notes } = await search(app('[ -e b ] || save a', use), { triesMax: 1 });
+  assert.equal([obstacle, warnings], [undefined, []]);
+  assert.match(notes.join(), /reached only \d+ of \d+ kinds/);
+  assert.not.match(notes.join(), 'shows the same after every step');
+});
+
+onLinux('an overwrite that leaves neither the old value nor the new one loses older data', async () => {
+  const steps = ['app: cd /data; echo one >new; sync; mv new page; sync', 'app: echo two >/data/page; sync'];
+  const found = await search(app('true', { steps, looks: ['app: cat /data/page'] }));
+  assert.equal(brief(found), ['loses older data, kill, /data/page']);
+});
+
 onLinux('a state on which a program meets a limit of the simulator does not pass', async () => {
   const { opened, source } = await open(app('save a'), { triesMax: 3, onProgress });
   let calls = 0;
@@ -153,7 +205,7 @@ onLinux("crash states respect a scenario's exemptions, and leave time for its se
   assert.is(await isPlanned({ waive: ['recovery'] }), false);
   assert.is(await isPlanned({ waive: ['recovery'] }, { crashBudget: '1m' }), true);
   assert.is(await isPlanned({ waive: ['recovery'], crashStates: {} }), true);
-  assert.match(await isPlanned({}, { crashBudget: '5m' }).catch(String), 'leaves no time to search for faults');
+  assert.match(await isPlanned({}, { crashBudget: '290s' }).catch(String), 'search for faults; add --budget 435s');
 });
 
 onLinux('a second crash finds a recovery that is not safe itself', async () => {
@@ -230,10 +282,15 @@ onLinux('a project with a set-up signal or test commands is a template', async (
   const withCommands = join(dir, 'with-commands');
   execFileSync('cp', ['-a', root, withCommands]);
   mkdirSync(join(withCommands, 'opt/antithesis/test/v1/main'), { recursive: true });
-  const scenarios = [app(signal), { ...app('save a'), images: [{ image: withCommands }] }, app('save a')];
+  const scenarios = [
+    app(signal),
+    app(`{ sleep 280; ${signal}; } & :`),
+    { ...app('save a'), images: [{ image: withCommands }] },
+    app('save a'),
+  ];
   const arePlain = [];
   for (const scenario of scenarios) arePlain.push(await (await open(scenario)).source.prepare(true));
-  assert.equal(arePlain, [false, false, true]);
+  assert.equal(arePlain, [false, false, false, true]);
   const { source } = await open(app('exit 1'));
   await source.prepare(true);
   assert.match(source.problems()[0].message, /fails without any crash.*test template, pass --crash-budget 0/s);

@@ -5,8 +5,14 @@ import type { ContainerFact } from '../../../cluster/ports.ts';
 import { containersOf, roleOf } from './context.ts';
 import type { KnownContainer } from './context.ts';
 
+type Exit = Pick<ContainerFact, 'name' | 'exitCode'>;
+
+interface EndedRun extends Pick<KnownContainer, 'cause'> {
+  readonly fact: Exit;
+}
+
 /** `killed`: the kubelet stopped it, for example after a failed liveness probe. */
-export function mayRestart(pod: Pod, { fact, cause }: KnownContainer, killed = false): boolean {
+export function mayRestart(pod: Pod, { fact, cause }: EndedRun, killed = false): boolean {
   const failed = fact.exitCode !== 0 || cause !== null || killed;
   const role = roleOf(pod, fact.name);
   if (role === 'ephemeral') return false;
@@ -25,7 +31,7 @@ export const restartPolicyOf = (pod: Pod, container: string): string =>
   containersOf(pod).find(({ name }) => name === container)?.restartPolicy ?? pod.spec.restartPolicy ?? 'Always';
 
 /** The action of the first restart rule that matches an exit. */
-export function ruleAction(pod: Pod, { name, exitCode }: ContainerFact): string | undefined {
+export function ruleAction(pod: Pod, { name, exitCode }: Exit): string | undefined {
   return containersOf(pod)
     .find((container) => container.name === name)
     ?.restartPolicyRules?.find(

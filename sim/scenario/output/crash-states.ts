@@ -22,7 +22,7 @@ function findingLines(finding: CrashFinding, file: string): string[] {
     ['After', crash],
     ['Step', step ?? ''],
     [symptom === 'does not start' ? 'It said' : 'Got', said],
-    ['Takes', needsText[finding.needs]],
+    ['Takes', takesText(finding)],
     ['Window', windowText(finding)],
     ['Repeat', `shoal sim replay ${file}`],
     ['Files', `shoal sim run ${file} --run-images --copy-to FOLDER`],
@@ -39,10 +39,15 @@ const needsText = {
   zeros: 'a power cut on a file system without a data journal',
 } as const;
 
+function takesText({ needs, window }: CrashFinding): string {
+  if (needs === 'kill' || window.isExact) return needsText[needs];
+  return `${needsText[needs]}; the search ended before it had tried milder crashes`;
+}
+
 function windowText({ needs, window: { localMs, replicatedMs, isExact } }: CrashFinding): string {
   if (localMs === null || replicatedMs === null) return 'from then on, on a local and on a replicated claim';
   if (needs === 'kill')
-    return `${isExact ? '' : 'at least '}${lengthOfTime(localMs)}, on a local and on a replicated claim`;
+    return `${lengthOfTime(localMs)}${isExact ? '' : ' as far as it was followed'}, on a local and on a replicated claim`;
   const replicated =
     needs === 'zeros'
       ? 'on a replicated one only with its data journal off'

@@ -57,8 +57,10 @@ export function effectsSection(result: ScenarioResult): string[] {
 export const diagnosisLines = ({ diagnosis }: ScenarioResult): string[] =>
   diagnosis === undefined ? [] : [diagnosisText(diagnosis)];
 
-const diagnosisText = ({ isCause, at, pod, text }: Diagnosis): string =>
-  isCause ? `Cause, in ${pod} at ${at?.toFixed(3)} s: ${text}` : text;
+function diagnosisText({ isCause, at, pod, text }: Diagnosis): string {
+  if (!isCause) return text;
+  return pod === undefined ? `Cause: ${text}` : `Cause, in ${pod} at ${at?.toFixed(3)} s: ${text}`;
+}
 
 /** Such as ", 2 uncaught exceptions". */
 export const exceptionsClause = (count = 0): string => (count === 0 ? '' : `, ${plural(count, 'uncaught exception')}`);

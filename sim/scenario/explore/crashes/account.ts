@@ -1,8 +1,11 @@
 // What a search for crash states reports. This is also its JSON output.
 
+import { isMarked } from '../../../../cluster/objects/records/projects/compose-annotations.ts';
+import { mayExitAnnotation } from '../../../../cluster/objects/records/projects/test-template.ts';
 import type { Course } from '../../runner/crashes/course.ts';
 import { fits } from '../../runner/crashes/answers.ts';
 import { crashText } from '../../runner/crashes/description.ts';
+import type { PlannedPod } from '../../runner/crashes/project.ts';
 import { checkOf } from '../../runner/crashes/services.ts';
 import { phaseOf } from '../../runner/crashes/trial.ts';
 import type { Damage, Symptom } from '../../runner/crashes/trial.ts';
@@ -53,6 +56,11 @@ export interface Tally {
   listed: number;
   covered: number;
   secondCrashes: number;
+  /** How many kinds of states there are, and those of which one was covered. */
+  kinds: number;
+  readonly coveredKinds: Set<string>;
+  /** The pods that came back only at a later start. */
+  readonly restarted: Set<PlannedPod>;
   readonly groups: Group[];
   /** Of the damage that isn't a finding: the first example, and how many states have it. */
   readonly remarks: Map<Symptom, { readonly states: number; readonly damage: Damage; readonly crash: string }>;
@@ -71,7 +79,11 @@ export function accountOf(trials: Trials | undefined, tally: Tally, obstacle: st
     phases: phaseNames(course),
     judgedBy: judgedBy(course),
     findings: findings.sort((a, b) => a.index - b.index),
-    notes: [...remarkNotes(tally), ...(obstacle === undefined ? gapNotes(course, tally) : [])],
+    notes: [
+      ...remarkNotes(tally),
+      ...restartNotes(course, tally),
+      ...(obstacle === undefined ? gapNotes(course, tally) : []),
+    ],
     warnings: [
       ...course.warnings,
       ...(unjudged > 0 ? [`${unjudged} of the states were not judged, the first ${firstObstacle}`] : []),
@@ -119,9 +131,22 @@ function remarkNotes({ remarks }: Tally): string[] {
   });
 }
 
-function* gapNotes({ subject, phases, mapsFiles }: Course, { groups }: Tally): Generator<string> {
+function restartNotes({ subject }: Course, { restarted }: Tally): string[] {
+  if (!subject.isAsUnderDocker) return [];
+  const withoutPolicy = [...restarted].filter(
+    ({ pod, role }) => role === 'service' && !isMarked(pod, mayExitAnnotation),
+  );
+  return [...new Set(withoutPolicy.map(({ service }) => service))].map(
+    (service) =>
+      `after some crashes, ${service} comes back only at a later start. Shoal restarts it, but Docker needs a \`restart\` policy for that`,
+  );
+}
+
+function* gapNotes({ subject, phases, mapsFiles }: Course, { groups, kinds, coveredKinds }: Tally): Generator<string> {
   const steps = phases.filter(({ kind }) => kind === 'step');
   const leftOut = [...new Set(phases.flatMap(({ project }) => project.leftOut))];
+  if (coveredKinds.size < kinds)
+    yield `the search reached only ${coveredKinds.size} of ${kinds} kinds of states, so a longer one may find more`;
   if (steps.length === 0) yield "nothing used the application; add --step 'SERVICE: COMMAND'";
   if (subject.looks.length === 0) yield "nobody looked at the data; add --look 'SERVICE: COMMAND'";
   else if (steps.length > 0 && steps.every(({ answer }) => fits(answer, phases[0]?.answer ?? answer)))

@@ -34,7 +34,7 @@ export interface Window {
   readonly localMs: number | null;
   /** Likewise, and 0 if such a claim never has it. */
   readonly replicatedMs: number | null;
-  /** False if the search ended before it had found the ends, so that it may be longer. */
+  /** False if the search ended before it had found the ends or tried the milder crashes, so that it may be longer. */
   readonly isExact: boolean;
 }
 
@@ -54,15 +54,18 @@ export async function findCause(trials: Trials, found: Tried): Promise<Cause> {
     return tried && tried.isBroken && tried.damage?.symptom === found.damage?.symptom && tried;
   }
 
+  let isLeast = true;
   for (const change of simplerCrashes(course, found)) {
     const simpler = await breaksAlike(change);
+    if (simpler === undefined) isLeast = false;
     if (!simpler) continue;
     example = simpler;
     break;
   }
   if (example.crash.loses !== 'nothing') {
     const needs = severityOf(course, example);
-    return { example, file: fileOf(example), needs, window: windowOfLoss(course, example, needs), lastCount: 0 };
+    const window = { ...windowOfLoss(course, example, needs), isExact: isLeast };
+    return { example, file: fileOf(example), needs, window, lastCount: 0 };
   }
 
   const counts = killCounts(course, example.crash);
@@ -147,7 +150,7 @@ export function fileOf({ crash, lost }: Tried): string {
 }
 
 /** From the oldest lost change until a sync stores it. Without one, the kernel or Shoal writes it back. */
-function windowOfLoss(course: Course, { crash, lost }: Tried, needs: Severity): Window {
+function windowOfLoss(course: Course, { crash, lost }: Tried, needs: Severity): Omit<Window, 'isExact'> {
   const { operations, count } = crash;
   const oldest = lost[0]?.change;
   const made = operations.findLast((each) => changeOf(each) === oldest);
@@ -164,5 +167,5 @@ function windowOfLoss(course: Course, { crash, lost }: Tried, needs: Severity): 
   const { dataMs, namesMs } = writeBackOf(course.subject.settings.model);
   const localMs = Math.min((sync?.atMs ?? Infinity) - (oldest?.atMs ?? 0), waitsForData ? dataMs : namesMs);
   const replicatedMs = needs === 'zeros' ? 0 : Math.min(localMs, volumeEngineLimits.writeBackMs);
-  return { localMs, replicatedMs, isExact: true };
+  return { localMs, replicatedMs };
 }

@@ -18,7 +18,7 @@ import { accountOf } from './account.ts';
 import type { CrashAccount, Group, Tally } from './account.ts';
 import { fileOf, findCause, severities, severityOf } from './causes.ts';
 import { SecondCrashes } from './second-crashes.ts';
-import { showsTemplate, watchForTemplate } from './template-signs.ts';
+import { runThroughSetUp, showsTemplate, watchForTemplate } from './template-signs.ts';
 import { isOver, OutOfTime, Trials } from './trials.ts';
 import type { Budget, Tried } from './trials.ts';
 
@@ -37,19 +37,30 @@ class IsTemplate extends Error {}
 /** While other states are left, one trial in this many is a second crash. */
 const triesPerSecondCrash = 5;
 const property = 'it must survive every crash state that was tried';
-/** A template may give its first sign only after the recording has ended, or has failed. */
+/** Of the budget, for a template's signal that comes late. */
+const signalShare = 1 / 5;
+/** A template may need more real time than that, or a cluster. */
 const templateAdvice = 'if this project is a test template, pass --crash-budget 0 to search it as one';
 
 export class CrashSearch implements RunSource {
   readonly #setup: CrashSearchSetup;
   readonly #patterns = new PathPatterns();
-  readonly #tally: Tally = { listed: 0, covered: 0, secondCrashes: 0, groups: [], remarks: new Map() };
+  readonly #tally: Tally = {
+    listed: 0,
+    covered: 0,
+    secondCrashes: 0,
+    kinds: 0,
+    coveredKinds: new Set(),
+    restarted: new Set(),
+    groups: [],
+    remarks: new Map(),
+  };
   readonly #seconds: SecondCrashes;
   #trials: Trials | undefined;
   /** Why no state could be tried. */
   #obstacle: string | undefined;
   #mayBeTemplate = false;
-  #stage = 'recording a run without a crash';
+  #stage = '';
 
   constructor(setup: CrashSearchSetup) {
     this.#setup = setup;
@@ -74,6 +85,12 @@ export class CrashSearch implements RunSource {
     try {
       const subject = await subjectOf(opened.scenario, seed);
       if (!mayBeTemplate && !hasLastingMounts(subject)) throw new BadInput('no service has a volume');
+      if (mayBeTemplate) {
+        this.#stage = "waiting for a test template's signal";
+        const patienceMs = (this.#setup.deadlineMs - performance.now()) * signalShare;
+        this.#mayBeTemplate = !(await runThroughSetUp(subject, observer, patienceMs));
+      }
+      this.#stage = 'recording a run without a crash';
       const course = await playCourse(subject, observer, () => (this.#stage = 'making the control run'));
       this.#trials = new Trials(course, this.#setup, { onPause });
     } catch (error) {
@@ -121,13 +138,15 @@ export class CrashSearch implements RunSource {
     const spans = phases.map(({ from, to, kind }) => ({ from, to, group: kind === 'step' ? 'use' : kind }));
     const { total, states } = listStates(operations, spans, this.#patterns, this.#setup.seed);
     this.#tally.listed = total;
-    for (const { span, count, loses, victim } of states) {
+    this.#tally.kinds = new Set(states.map(({ kind }) => kind)).size;
+    for (const { span, kind, count, loses, victim } of states) {
       if (!trials.mayGoOn()) return;
       this.#showProgress();
       const state = { phase: span, operations, count, loses, victim };
       const known = this.#tally.groups.find((group) => isInWindow(state, group));
       const tried = known === undefined ? await trials.try(state) : undefined;
       if (tried?.isJudged !== false) this.#tally.covered += 1;
+      this.#tally.coveredKinds.add(kind);
       if (known !== undefined) known.states += 1;
       if (tried === undefined) continue;
       await this.#learn(trials, tried, examination);
@@ -152,6 +171,7 @@ export class CrashSearch implements RunSource {
   async #learn(trials: Trials, tried: Tried, examination: Examination): Promise<void> {
     const { course } = trials;
     const { damage } = tried;
+    if (!tried.isBroken) for (const pod of tried.trial?.restarted ?? []) this.#tally.restarted.add(pod);
     if (damage === undefined) return;
     if (!tried.isBroken) {
       const remark = this.#tally.remarks.get(damage.symptom) ?? {

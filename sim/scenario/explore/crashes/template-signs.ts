@@ -2,8 +2,14 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { Volumes } from '../../../programs/crashes/volumes.ts';
+import { scenarioLimits } from '../../limits.ts';
 import type { Scenario } from '../../load.ts';
+import { fillNewVolumes } from '../../runner/crashes/course.ts';
 import type { Host, HostObserver } from '../../runner/crashes/host.ts';
+import type { PlannedPod } from '../../runner/crashes/project.ts';
+import { withSession } from '../../runner/crashes/session.ts';
+import type { Phase, Subject } from '../../runner/crashes/subject.ts';
 import { templatesFolder } from '../../runner/template/commands.ts';
 
 /** What shows before anything runs: an image with test commands, or a service that mounts them or signals by hand. */
@@ -11,6 +17,36 @@ export function showsTemplate({ manifests, linux }: Scenario): boolean {
   const roots = [...(linux?.images.values() ?? [])].map(({ root }) => root).filter((root) => root !== '');
   if (roots.some((root) => existsSync(join(root, templatesFolder)))) return true;
   return /\/opt\/antithesis\/test|antithesis_setup/.test(JSON.stringify(manifests.map(({ object }) => object)));
+}
+
+class OutOfPatience extends Error {}
+
+/**
+ * Runs the project for as long as a template may take to signal, but for at most `patienceMs` of real time.
+ * Resolves to whether it came up and ran for all that time.
+ */
+export async function runThroughSetUp(subject: Subject, given: HostObserver, patienceMs: number): Promise<boolean> {
+  const deadlineMs = performance.now() + patienceMs;
+  function onPause(): void {
+    given.onPause?.();
+    if (performance.now() >= deadlineMs) throw new OutOfPatience();
+  }
+  const volumes = new Volumes(subject.settings);
+  const observer = { ...given, onPause };
+  const setup = { subject, volumes, seed: subject.seed, startMs: 0, doneJobs: new Set<PlannedPod>(), observer };
+  const firstStart = subject.phases[0] as Phase;
+  subject.folders.fill(volumes);
+  try {
+    return await withSession(setup, async (session) => {
+      await fillNewVolumes(session, firstStart, subject);
+      const trouble = await session.boot(firstStart.project, undefined);
+      await session.host.sleep(scenarioLimits.templateWaitMs);
+      return trouble === undefined;
+    });
+  } catch (error) {
+    if (error instanceof OutOfPatience) return false;
+    throw error;
+  }
 }
 
 /** Calls `onSign` if a running container has test commands, or uses the SDK. */

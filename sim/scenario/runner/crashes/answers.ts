@@ -54,6 +54,15 @@ export function lacksCommonWords(before: Answer, after: Answer, outcome: Outcome
     .some(([word, count]) => Math.min(count, inAfter.get(word) ?? 0) > (inSeen.get(word) ?? 0));
 }
 
+/** Whether a step replaces some words, and the outcome has neither the old ones, nor the new, nor others in their place. */
+export function lacksOldAndNew(before: Answer, after: Answer, outcome: Outcome): boolean {
+  const inBefore = new Set(knownWords(before));
+  const inAfter = new Set(knownWords(after));
+  if (inBefore.isSubsetOf(inAfter) || inAfter.isSubsetOf(inBefore)) return false;
+  if (hasSameShape(before, outcome) || hasSameShape(after, outcome)) return false;
+  return inBefore.symmetricDifference(inAfter).isDisjointFrom(new Set(wordsIn(outcome.text)));
+}
+
 /** Whether both have as many words, so that they can only differ in some of them. */
 export const hasSameShape = (a: Outcome, b: Outcome): boolean =>
   a.isOk === b.isOk && wordsIn(a.text).length === wordsIn(b.text).length;

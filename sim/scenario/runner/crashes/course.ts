@@ -27,6 +27,8 @@ export interface Course {
   readonly lines: readonly PrintedLine[];
   /** The last step succeeds if it is taken again after the last phase. */
   readonly canRepeatLastStep: boolean;
+  /** Without a crash, the services last as long as a trial watches them. */
+  readonly staysUp: boolean;
   /** A program maps files into its memory, so the kernel learns late of its stores. */
   readonly mapsFiles: boolean;
   readonly warnings: readonly string[];
@@ -81,24 +83,17 @@ export async function record(subject: Subject, observer: HostObserver | undefine
       const answeredAt = operations.length;
       await settle(session, phase);
       if (isNewVersion(phase)) habits.set(phase.project, session.services.habits());
-      const to = operations.length;
+      const { seen, to } = await lookAfter(session, phase, phases.at(-1)?.answer, operations);
       if (recording.isFull) warnings.add(`the recording is full in ${phase.title}, so nothing later was crashed`);
       for (const warning of session.host.kernel.warnings) warnings.add(warning);
-      // What a look writes is part of the next phase's disk, but no crash interrupts it.
-      phases.push({
-        ...phase,
-        from,
-        answeredAt: recording.isFull ? Infinity : answeredAt,
-        to,
-        answer: answerOf(await session.look()),
-      });
+      phases.push({ ...phase, from, answeredAt: recording.isFull ? Infinity : answeredAt, to, answer: answerOf(seen) });
       if (recording.isFull) break;
     }
     const { answer, title } = phases.at(-1) as PlayedPhase;
     if (!answer.isOk) throw new BadInput(`the look fails after ${title}, without any crash: ${quoted(answer)}`);
     const lines = session.lines();
     const course = { subject, operations, phases, habits, jobsDoneAt, lines, mapsFiles };
-    return { ...course, canRepeatLastStep: false, warnings: [...warnings] };
+    return { ...course, canRepeatLastStep: false, staysUp: false, warnings: [...warnings] };
   });
 }
 
@@ -111,16 +106,20 @@ async function withControl(recorded: Course, observer: HostObserver | undefined)
   const setup = { subject, volumes, seed: subject.seed + 1, startMs: 0, doneJobs: new Set<PlannedPod>(), observer };
   subject.folders.fill(volumes);
 
-  async function lookAroundRestart(session: Session, phase: Phase): Promise<[live: Outcome, restarted: Outcome]> {
+  async function lookAroundRestart(
+    session: Session,
+    phase: Phase,
+    before: Outcome | undefined,
+  ): Promise<[live: Outcome, restarted: Outcome]> {
     await fillNewVolumes(session, phase, subject);
     await begin(session, phase);
     await settle(session, phase);
     if (isNewVersion(phase))
       habits.set(phase.project, common(session.services.habits(), recorded.habits.get(phase.project)));
     if (subject.looks.length > 0) await session.host.sleep(controlLookPauseMs);
-    const live = await session.look();
-    requireUp(await session.boot(phase.project, habits.get(phase.project)), `a clean restart after ${phase.title}`);
     const played = recorded.phases[phases.length] as PlayedPhase;
+    const { seen: live } = await lookAfter(session, phase, before, []);
+    requireUp(await session.boot(phase.project, habits.get(phase.project)), `a clean restart after ${phase.title}`);
     const expected = allowing(played.answer, live);
     return [live, await lookUntil(session, (seen) => fits(expected, seen))];
   }
@@ -128,14 +127,19 @@ async function withControl(recorded: Course, observer: HostObserver | undefined)
   return withSession(setup, async (session) => {
     let seen: [Outcome, Outcome] | undefined;
     for (const phase of recorded.phases) {
-      if (seen === undefined || phase.kind !== 'restart') seen = await lookAroundRestart(session, phase);
+      if (seen === undefined || phase.kind !== 'restart') seen = await lookAroundRestart(session, phase, seen?.[1]);
       phases.push({ ...phase, answer: agreedAnswer(phase, ...seen, phases.at(-1), warnings) });
     }
     const last = phases.findLast(({ kind }) => kind === 'step')?.action;
     // An upgrade may have renamed or dropped its service.
     const canRepeatLastStep =
       last !== undefined && hasTarget(session.host.project, last) && (await session.step(last)).isOk;
-    return { ...recorded, phases, habits, canRepeatLastStep, warnings: [...warnings] };
+    const late = await session.services.watch(crashLimits.watchMs);
+    if (late !== undefined)
+      warnings.add(
+        `even without a crash, ${late.service} ${late.what}, so only the first seconds of each recovery were judged`,
+      );
+    return { ...recorded, phases, habits, canRepeatLastStep, staysUp: late === undefined, warnings: [...warnings] };
   });
 }
 
@@ -164,6 +168,26 @@ function agreedAnswer(
   return allowing(answer, restarted);
 }
 
+/**
+ * A program may show a step only later, as after indexing it, and the phase lasts until then. What the last look writes
+ * is part of the next phase's disk, but no crash interrupts it.
+ */
+async function lookAfter(
+  session: Session,
+  { kind }: Phase,
+  before: Outcome | undefined,
+  operations: readonly Operation[],
+): Promise<{ seen: Outcome; to: number }> {
+  const first = { to: operations.length, seen: await session.look() };
+  if (kind !== 'step' || !session.hasLooks || first.seen.text !== before?.text) return first;
+  for (const pauseMs of crashLimits.lookPausesMs) {
+    await session.host.sleep(pauseMs);
+    const later = { to: operations.length, seen: await session.look() };
+    if (later.seen.text !== before.text) return later;
+  }
+  return first;
+}
+
 /** A program may answer before it has recovered, so a wrong answer is asked for again. */
 export async function lookUntil(session: Session, isRight: (seen: Outcome) => boolean): Promise<Outcome> {
   let seen = await session.look();
@@ -179,7 +203,7 @@ export async function lookUntil(session: Session, isRight: (seen: Outcome) => bo
 const isNewVersion = ({ kind }: Phase): boolean => kind === 'first start' || kind === 'upgrade';
 
 /** The upgrade's states are those of the new version, so the old one stops first. */
-async function fillNewVolumes(session: Session, phase: Phase, { phases: [first] }: Subject): Promise<void> {
+export async function fillNewVolumes(session: Session, phase: Phase, { phases: [first] }: Subject): Promise<void> {
   if (!isNewVersion(phase)) return;
   const earlier = phase.kind === 'upgrade' ? (first?.project.pods ?? []) : [];
   const seeds = phase.project.pods.filter(

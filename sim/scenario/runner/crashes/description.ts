@@ -5,7 +5,7 @@ import type { Operation } from '../../../programs/crashes/operations.ts';
 import type { LossKind } from '../../../programs/crashes/states.ts';
 import type { PrintedLine } from '../../../world/pods.ts';
 import type { OutputLine } from '../../lines.ts';
-import { nameOfChange } from '../explain/phrases.ts';
+import { counted, nameOfChange } from '../explain/phrases.ts';
 import { toExactSeconds, toSeconds } from '../result.ts';
 import type { ExpectationResult, FaultResult, ScenarioResult } from '../result.ts';
 import type { Course } from './course.ts';
@@ -76,7 +76,8 @@ export function resultOf(course: Course, remains: Remains, trial: Trial): Scenar
     ...plainResult(course, { expected, actual: told ?? 'it does', passed: !isBroken, ...(isBroken && { at }) }),
     durationSeconds: toSeconds(trial.endMs - atMs),
     faults: [fault],
-    effects: [{ fault: 0, at: 0, text: `It is ${crashText(course, state)}.` }],
+    effects: [{ fault: 0, at: 0, text: lossText(remains) }],
+    ...(isBroken && { diagnosis: { isCause: true, at: 0, text: `${crashText(course, state)}.` } }),
     output: {
       pods: pods.map(({ pod: { metadata } }) => `${metadata.namespace}/${metadata.name}`),
       lines,
@@ -85,6 +86,13 @@ export function resultOf(course: Course, remains: Remains, trial: Trial): Scenar
     },
     trace: trial.hash,
   };
+}
+
+function lossText({ lost }: Remains): string {
+  const [first, ...others] = lost;
+  if (first === undefined) return 'All programs stopped at once, and the volumes kept every change.';
+  const more = others.length === 0 ? '' : `, and ${counted(others.length, 'later change')}`;
+  return `All programs stopped at once, and the volumes lost ${first.fate === 'torn' ? 'a part of ' : ''}${nameOfChange(first.change)}${more}.`;
 }
 
 /** A result with nothing but this expectation. */

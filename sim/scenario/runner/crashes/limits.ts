@@ -1,12 +1,14 @@
-// The bounds of a search for crash states. Times are simulated. docs/simulating/crashes.md names those that users meet.
+// The bounds of a search for crash states. Times are simulated. docs/reference/crash-states.md names those that users meet.
 
 export const crashLimits = {
   /** A service gets this long to come up, besides what its probes allow. */
   startMs: 60_000,
   /** Likewise a Job or an init container to end. */
   jobMs: 300_000,
-  /** The pauses before a failed container's further starts. The last outlasts most stale locks. */
-  restartPausesMs: [1_000, 60_000],
+  /** A container is given up if a start fails that began this long after its first failure. It outlasts most stale locks. */
+  retryMs: 60_000,
+  /** A recovery may fail long after the port is open, so a service must have run this long before a state passes. */
+  watchMs: 30_000,
   /** A service counts as up once it has stayed so for this long. Without a health check or a port, it takes longer. */
   steadyMs: 1_000,
   steadyUncheckedMs: 5_000,

@@ -75,7 +75,8 @@ function crashOf(course: Course, saved: SavedCrash, place: Omit<Crash, 'count' |
 export async function replayCrashState(scenario: Scenario, options: ReplayOptions): Promise<ScenarioResult> {
   const { signal, onCall, watcher } = options;
   const onPause = (): void => signal?.throwIfAborted();
-  const { course, state } = await restore(scenario, options.seed, { onPause });
+  const course = await courseOf(scenario, options.seed ?? scenario.seed, { onPause });
+  const state = await savedCrashIn(course, scenario, { onPause });
   const remains = remainsOf(course, state);
   const relay = watcher && new Relay(course, onPause);
   if (relay !== undefined) {
@@ -98,7 +99,10 @@ export async function replayCrashState(scenario: Scenario, options: ReplayOption
 /** Gives each service a folder with its volumes, at their paths in its containers. Returns the number of files. */
 export async function copyCrashState(scenario: Scenario, seed: number | undefined, folder: string): Promise<number> {
   requireEmptyFolder(folder);
-  const { course, state } = await restore(scenario, seed, undefined);
+  // Only a trial needs the control run, and only a second crash needs a trial.
+  const play = scenario.crashStates?.state?.again === undefined ? record : playCourse;
+  const course = await play(await subjectOf(scenario, seed), undefined);
+  const state = await savedCrashIn(course, scenario, undefined);
   const { volumes } = remainsOf(course, state);
   const pods = phaseOf(course, state).project.pods.filter(({ role }) => role !== 'seed');
   let files = 0;
@@ -109,23 +113,22 @@ export async function copyCrashState(scenario: Scenario, seed: number | undefine
   return files;
 }
 
-async function restore(
-  scenario: Scenario,
-  seed: number = scenario.seed,
-  observer: HostObserver | undefined,
-): Promise<{ course: Course; state: Crash }> {
-  const saved = scenario.crashStates?.state;
-  if (saved === undefined)
+async function courseOf(scenario: Scenario, seed: number, observer: HostObserver): Promise<Course> {
+  if (scenario.crashStates?.state === undefined)
     throw new BadInput(
       `${scenario.locate(['nodes'])}: without nodes, it is only for \`shoal sim explore --run-images\``,
     );
   const known = courses.get(scenario);
   const course = known?.subject.seed === seed ? known : await playCourse(await subjectOf(scenario, seed), observer);
   courses.set(scenario, course);
+  return course;
+}
+
+async function savedCrashIn(course: Course, scenario: Scenario, observer: HostObserver | undefined): Promise<Crash> {
+  const saved = present(scenario.crashStates?.state, 'a saved state');
 
   function find(wanted: SavedCrash, operations: readonly Operation[], earlier?: Crash): Crash {
-    const { phase } = present(saved, 'a saved state');
-    const state = crashOf(course, wanted, { phase, operations, earlier });
+    const state = crashOf(course, wanted, { phase: saved.phase, operations, earlier });
     if (state !== undefined) return state;
     const { operation, after, file } = wanted;
     const ofFile = file === undefined ? '' : `, or operation ${file.writtenBy} no longer writes ${file.path}`;
@@ -136,9 +139,9 @@ async function restore(
   }
 
   const first = find(saved, course.operations);
-  if (saved.again === undefined) return { course, state: first };
+  if (saved.again === undefined) return first;
   const { recovery } = await tryState(course, remainsOf(course, first), observer);
-  return { course, state: find(saved.again, recovery, first) };
+  return find(saved.again, recovery, first);
 }
 
 /** Shows a watcher one timeline: the recorded run up to the crash, what that loses, and the boots that follow. */

@@ -12,6 +12,7 @@ import { followedMsMax } from '../start-order.ts';
 import type { Host } from './host.ts';
 import { crashLimits } from './limits.ts';
 import type { PlannedContainer, PlannedPod } from './project.ts';
+import { restartPauseMs } from './restarts.ts';
 
 /** What a project's containers do when nothing goes wrong. */
 export interface Habits {
@@ -36,7 +37,10 @@ interface Slot {
   program?: RunningProgram | undefined;
   /** When it last started, or while it waits, when it may start. */
   sinceMs: number;
+  /** Since when it is awaited: its start, or the last time that it was up. */
+  dueSinceMs: number;
   failures: number;
+  firstFailureMs?: number;
   hasPassedCheck: boolean;
   nextCheckMs: number;
   /** Why it last failed, or last failed its check. */
@@ -48,7 +52,9 @@ const firstCheckMs = 250;
 const checkPauseMsMax = 5_000;
 /** Linux hands out the higher ones at random. */
 const fixedPortMax = 32_767;
-const attemptsMax = crashLimits.restartPausesMs.length + 1;
+const killedExitCode = 137;
+/** Of a container that hangs each time. */
+const slowStartsMax = 3;
 
 export class Services {
   readonly #host: Host;
@@ -77,7 +83,7 @@ export class Services {
       const fresh = { state: 'waiting', sinceMs: 0, failures: 0, hasPassedCheck: false, nextCheckMs: 0 } as const;
       this.#slots.set(
         planned,
-        planned.containers.map((own) => ({ ...fresh, planned, own, complaint: '' })),
+        planned.containers.map((own) => ({ ...fresh, planned, own, dueSinceMs: 0, complaint: '' })),
       );
     }
   }
@@ -88,26 +94,35 @@ export class Services {
     const hasFailed = (): boolean => this.#all().some(({ state }) => state === 'failed');
     const steadyMs = this.isUnchecked() ? crashLimits.steadyUncheckedMs : crashLimits.steadyMs;
     // A port may come and go without end, and so may services that wait for each other.
-    const endMs = this.#host.nowMs() + (this.#all().length + attemptsMax) * crashLimits.jobMs;
+    const endMs = this.#host.nowMs() + (this.#all().length + slowStartsMax) * crashLimits.jobMs;
     while (this.#host.nowMs() < endMs) {
       await this.#poll(() => isUp() || hasFailed(), endMs - this.#host.nowMs());
       if (hasFailed()) break;
-      if (!(await this.#poll(() => !isUp(), steadyMs))) return undefined;
+      // The first restart comes at once, so it may fall between two polls.
+      const before = this.#failureCount();
+      if (!(await this.#poll(() => !isUp() || this.#failureCount() > before, steadyMs))) return undefined;
     }
     return this.#trouble();
   }
 
-  /** Waits as `Host.settle` does, and again after each failure, since a recovery may fail behind an open port. */
-  async stayUp(quietMs: number, ms: number): Promise<Trouble | undefined> {
-    const failureCount = (): number => this.#all().reduce((sum, { failures }) => sum + failures, 0);
-    // It ends, since each container may fail only so often.
-    for (;;) {
-      const before = failureCount();
-      await this.#host.settle(quietMs, ms);
-      if (failureCount() === before) return this.isDown() ? this.comeUp() : undefined;
-      const trouble = await this.comeUp();
-      if (trouble !== undefined) return trouble;
-    }
+  /** Waits as `Host.settle` does, since a recovery may fail behind an open port. */
+  stayUp(quietMs: number, ms: number): Promise<Trouble | undefined> {
+    return this.#outlast(() => this.#host.settle(quietMs, ms));
+  }
+
+  /** Waits until each has run for `ms` on end, and then asks the health checks again. */
+  watch(ms: number): Promise<Trouble | undefined> {
+    return this.#outlast(async () => {
+      const running = this.#all().filter(({ state }) => state === 'running');
+      const untilMs = Math.max(...running.map(({ sinceMs }) => sinceMs + ms));
+      await this.#host.sleep(Math.max(0, untilMs - this.#host.nowMs()));
+      for (const slot of running) slot.hasPassedCheck = false;
+    });
+  }
+
+  /** The pods that have had to start a container again. */
+  restarted(): PlannedPod[] {
+    return this.#all().flatMap(({ failures, planned }) => (failures > 0 ? planned : []));
   }
 
   /** Whether one has gone down since `comeUp`. */
@@ -151,11 +166,25 @@ export class Services {
     }
   }
 
+  /** Repeats `wait` until nothing fails during it. That ends, since each container may fail only for so long. */
+  async #outlast(wait: () => Promise<void>): Promise<Trouble | undefined> {
+    for (;;) {
+      const before = this.#failureCount();
+      await wait();
+      const trouble = this.isDown() ? await this.comeUp() : undefined;
+      if (trouble !== undefined || this.#failureCount() === before) return trouble;
+    }
+  }
+
   /** The conditions are too costly to ask after each of the kernel's events. */
   async #poll(holds: () => boolean, ms: number): Promise<boolean> {
     const endMs = this.#host.nowMs() + ms;
     while (!holds() && this.#host.nowMs() < endMs) await this.#host.sleep(tickMs);
     return holds();
+  }
+
+  #failureCount(): number {
+    return this.#all().reduce((sum, { failures }) => sum + failures, 0);
   }
 
   #all(): Slot[] {
@@ -187,7 +216,8 @@ export class Services {
     if (!this.#begunMs.has(planned)) this.#begunMs.set(planned, this.#host.nowMs());
     for (const slot of slots) {
       if (slot.state === 'waiting' && this.#host.nowMs() >= slot.sinceMs) this.#start(slot);
-      if (slot.state === 'running' && !this.#isUp(slot)) this.#tendStart(slot);
+      if (this.#isUp(slot)) slot.dueSinceMs = this.#host.nowMs();
+      else if (slot.state === 'running') this.#tendStart(slot);
       if (slot.own.isInit && !this.#isUp(slot)) return;
     }
   }
@@ -204,6 +234,7 @@ export class Services {
   #start(slot: Slot): void {
     const nowMs = this.#host.nowMs();
     Object.assign(slot, { state: 'running', sinceMs: nowMs, hasPassedCheck: false, nextCheckMs: nowMs + firstCheckMs });
+    slot.dueSinceMs = nowMs;
     slot.complaint = 'no answer';
     slot.program = this.#host.start(slot.planned, slot.own, (code) => this.#onExit(slot, code));
     const hook = slot.own.container.lifecycle?.postStart;
@@ -214,7 +245,7 @@ export class Services {
     const nowMs = this.#host.nowMs();
     const mustEnd = this.#mustEnd(slot);
     const patienceMs = mustEnd ? crashLimits.jobMs : crashLimits.startMs + allowanceMs(slot.planned.pod);
-    if (nowMs > slot.sinceMs + patienceMs) return this.#onHang(slot, patienceMs);
+    if (nowMs > slot.dueSinceMs + patienceMs) return this.#onHang(slot, patienceMs);
     const check = checkOf(slot);
     const isTooEarly = nowMs < slot.nextCheckMs || this.#closedPort(slot) !== undefined;
     if (check === undefined || mustEnd || isTooEarly) return;
@@ -255,7 +286,7 @@ export class Services {
     }
     this.#host.kill(slot.program);
     slot.program = undefined;
-    this.#retry(slot);
+    this.#retry(slot, killedExitCode);
   }
 
   #onExit(slot: Slot, code: number): void {
@@ -267,29 +298,33 @@ export class Services {
       if (this.#slots.get(slot.planned)?.every(({ state }) => state === 'done')) this.#onDone(slot.planned);
       return;
     }
-    slot.complaint = `exits with code ${code} at every start`;
-    this.#retry(slot);
+    slot.complaint = `exits with code ${code}${slot.failures > 0 ? ' at every start' : ''}`;
+    this.#retry(slot, code);
   }
 
-  /** Ordinary programs exit while their database is away, so none is given up while another may still come up. */
-  #retry(slot: Slot): void {
+  /** Ordinary programs exit while their database is away, so they get longer while another may still come up. */
+  #retry(slot: Slot, exitCode: number): void {
+    const nowMs = this.#host.nowMs();
     slot.failures += 1;
+    slot.firstFailureMs ??= nowMs;
+    const pauseMs = restartPauseMs(slot.planned, slot.own, { exitCode, count: slot.failures });
     const isOtherStarting = this.#all().some(
       (other) => other !== slot && other.state === 'running' && !this.#isUp(other),
     );
-    if (slot.failures >= (isOtherStarting ? 2 * attemptsMax : attemptsMax)) {
+    const patienceMs = isOtherStarting ? crashLimits.jobMs : crashLimits.retryMs;
+    if (pauseMs === undefined) slot.complaint += ', and its restart policy leaves it down';
+    if (pauseMs === undefined || slot.sinceMs >= slot.firstFailureMs + patienceMs) {
       slot.state = 'failed';
       return;
     }
-    const { restartPausesMs } = crashLimits;
     slot.state = 'waiting';
-    slot.sinceMs = this.#host.nowMs() + (restartPausesMs[Math.min(slot.failures, restartPausesMs.length) - 1] ?? 0);
+    slot.sinceMs = nowMs + pauseMs;
   }
 
   /** Where several fail, the one with data is more likely the cause than those that depend on it. */
   #trouble(): Trouble {
     const down = this.#all().filter((slot) => !this.#isUp(slot));
-    const failing = down.filter(({ state, failures }) => state === 'failed' || failures >= attemptsMax - 1);
+    const failing = down.filter(({ state, failures }) => state === 'failed' || failures > 1);
     const hasData = ({ own }: Slot): boolean => own.sources.values().some(({ kind }) => kind === 'claim');
     const slot = failing.find(hasData) ?? failing[0] ?? down[0] ?? (this.#all()[0] as Slot);
     const { pod, name } = slot.own.spec;

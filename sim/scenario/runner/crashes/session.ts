@@ -56,6 +56,10 @@ export class Session {
     return present(this.#boot, 'a boot').services;
   }
 
+  get hasLooks(): boolean {
+    return this.#setup.subject.looks.length > 0;
+  }
+
   /** The last lines of each boot. */
   lines(): PrintedLine[] {
     return [...this.#earlierLines, ...(this.#boot?.host.lines ?? [])];

@@ -30,6 +30,8 @@ export interface Subject {
   readonly phases: readonly Phase[];
   readonly looks: readonly Action[];
   readonly required: NonNullable<CrashSettings['require']>;
+  /** It is a compose project whose pods show whether Docker would restart them. */
+  readonly isAsUnderDocker: boolean;
   /** The service that holds the tests, and only runs as a step. */
   readonly suite: string | undefined;
 }
@@ -72,6 +74,7 @@ export async function subjectOf(scenario: Scenario, seed: number = scenario.seed
     phases,
     looks,
     required,
+    isAsUnderDocker: scenario.project !== undefined && scenario.containerFiles === 'docker',
     suite: suite?.service,
   };
 }

@@ -8,7 +8,7 @@ import { Volumes } from '../../../programs/crashes/volumes.ts';
 import type { LostChange } from '../../../programs/kernel/disk-events.ts';
 import type { PrintedLine } from '../../../world/pods.ts';
 import type { Outcome } from './actions.ts';
-import { fits, lacksCommonWords, quoted } from './answers.ts';
+import { fits, lacksCommonWords, lacksOldAndNew, quoted } from './answers.ts';
 import type { Answer } from './answers.ts';
 import { lookUntil } from './course.ts';
 import type { Course, PlayedPhase } from './course.ts';
@@ -36,6 +36,8 @@ export interface Remains {
   /** Equal for crashes that must be judged alike. */
   readonly key: string;
   readonly digest: string;
+  /** The damage may show only at the next start but one. */
+  readonly mayHideDamage: boolean;
 }
 
 export type Symptom =
@@ -60,6 +62,8 @@ export interface Trial {
   readonly damage: Damage | undefined;
   /** What the programs did to the volumes until they were up. */
   readonly recovery: readonly Operation[];
+  /** The pods that failed at first. */
+  readonly restarted: readonly PlannedPod[];
   readonly lines: readonly PrintedLine[];
   readonly endMs: number;
   readonly hash: string;
@@ -96,8 +100,25 @@ export function remainsOf(course: Course, state: Crash, journalsData = false): R
   if (state.earlier !== undefined) crash(volumes, state.earlier.operations, state.earlier);
   const lost = crash(volumes, state.operations, state);
   const digest = volumes.digest();
-  const key = [digest, state.phase, isAnswered(course, state), doneJobsAt(course, state).size].join(' ');
-  return { crash: state, volumes, lost, atMs: state.operations[state.count - 1]?.atMs ?? 0, key, digest };
+  const hasReturned = isAnswered(course, state);
+  // A program may append behind a torn record, or work from memory while two of its files disagree.
+  const mayHideDamage = lost.some(({ fate }) => fate === 'torn') || endsWithRename(course, state, lost);
+  const key = [digest, state.phase, hasReturned, mayHideDamage, doneJobsAt(course, state).size].join(' ');
+  const atMs = state.operations[state.count - 1]?.atMs ?? 0;
+  return { crash: state, volumes, lost, atMs, key, digest, mayHideDamage };
+}
+
+/** Whether the last change that survives is a rename, and the program had more to do. */
+function endsWithRename(course: Course, state: Crash, lost: readonly LostChange[]): boolean {
+  const { operations, count } = state;
+  const { from, to } = spanOf(course, state);
+  const undone = new Set(lost.map(({ change }) => change));
+  for (let index = count - 1; index >= from; index -= 1) {
+    const change = changeOf(operations[index]);
+    if (change === undefined || undone.has(change)) continue;
+    return change.kind === 'rename' && operations.slice(index + 1, to).some(changeOf);
+  }
+  return false;
 }
 
 function doneJobsAt({ jobsDoneAt }: Course, state: Crash): Set<PlannedPod> {
@@ -116,9 +137,18 @@ export function tryState(course: Course, remains: Remains, observer?: HostObserv
     const atBoot = await session.boot(project, course.habits.get(project));
     volumes.recording = undefined;
     const trouble = atBoot ?? (await session.services.stayUp(crashLimits.steadyMs, crashLimits.settleMs));
-    const damage = trouble === undefined ? await judge(course, state, session) : notStarted(trouble);
-    return { damage, recovery, lines: session.lines(), endMs: session.host.nowMs(), hash: session.host.hash() };
+    const restarted = session.services.restarted();
+    const damage = trouble === undefined ? await judgeAndWatch(course, remains, session) : notStarted(trouble);
+    const { host } = session;
+    return { damage, recovery, restarted, lines: session.lines(), endMs: host.nowMs(), hash: host.hash() };
   });
+}
+
+async function judgeAndWatch(course: Course, remains: Remains, session: Session): Promise<Damage | undefined> {
+  const damage = await judge(course, remains, session);
+  if (!course.staysUp || (damage !== undefined && isFinding(course, damage))) return damage;
+  const trouble = await session.services.watch(crashLimits.watchMs);
+  return trouble === undefined ? damage : notStarted(trouble);
 }
 
 const notStarted = ({ service, what, line }: Trouble, when = ''): Damage => ({
@@ -127,7 +157,8 @@ const notStarted = ({ service, what, line }: Trouble, when = ''): Damage => ({
   said: line,
 });
 
-async function judge(course: Course, state: Crash, session: Session): Promise<Damage | undefined> {
+async function judge(course: Course, remains: Remains, session: Session): Promise<Damage | undefined> {
+  const { crash: state } = remains;
   const phase = phaseOf(course, state);
   // A start that is interrupted is made again, but a step isn't.
   const before = phase.kind === 'step' ? course.phases[state.phase - 1]?.answer : undefined;
@@ -135,14 +166,14 @@ async function judge(course: Course, state: Crash, session: Session): Promise<Da
   const seen = await lookUntil(session, (each) => fits(phase.answer, each) || (mayBeUndone && fits(before, each)));
   const trouble = session.services.isDown() ? await session.services.comeUp() : undefined;
   if (trouble !== undefined) return notStarted(trouble);
-  if (fits(phase.answer, seen)) return judgeWrite(course, state, session, state.phase, seen);
+  if (fits(phase.answer, seen)) return judgeWrite(course, remains, session, state.phase, seen);
   if (before !== undefined && fits(before, seen)) {
     const lostStep = mayBeUndone ? undefined : lostStepDamage(phase, seen);
-    return (await judgeWrite(course, state, session, state.phase - 1, seen)) ?? lostStep;
+    return (await judgeWrite(course, remains, session, state.phase - 1, seen)) ?? lostStep;
   }
   // Where the look also fails before the step, only the step itself can tell whether the program is stuck.
   if (!seen.isOk && !(before ?? phase.answer).isOk)
-    return judgeWrite(course, state, session, before === undefined ? state.phase : state.phase - 1, seen);
+    return judgeWrite(course, remains, session, before === undefined ? state.phase : state.phase - 1, seen);
   return wrongAnswerDamage(course, state, seen);
 }
 
@@ -167,15 +198,25 @@ function wrongAnswerDamage(course: Course, state: Crash, seen: Outcome): Damage 
     return { symptom: 'loses older data', text: 'older data is lost', said };
   // A start has been made again to its end, so what is wrong now stays wrong.
   if (kind !== 'step') return { symptom: 'wrong data', text: `${title} leaves wrong data`, said };
+  if (destroysEarlierStep(earlier, answer, seen))
+    return { symptom: 'loses older data', text: 'older data is lost', said };
   if (isAnswered(course, state))
     return { symptom: 'lost step', text: `a part of ${title} is lost, although it had returned`, said };
   return { symptom: 'half-done step', text: `${title} is left half done`, said };
 }
 
+/** A step may overwrite what an earlier one has stored, but one of the two must remain. */
+function destroysEarlierStep(earlier: readonly PlayedPhase[], after: Answer, seen: Outcome): boolean {
+  const atFirst = earlier[0]?.answer;
+  const before = earlier.at(-1)?.answer;
+  if (atFirst === undefined || !before?.isOk || !after.isOk) return false;
+  return !fits(atFirst, before) && lacksOldAndNew(before, after, seen);
+}
+
 /** `reached` is the last phase whose effects are there, as far as the look can tell. */
 async function judgeWrite(
   course: Course,
-  state: Crash,
+  { crash: state, mayHideDamage }: Remains,
   session: Session,
   reached: number,
   seen: Outcome,
@@ -194,9 +235,11 @@ async function judgeWrite(
     const again = interrupted.kind === 'step' ? [...new Set([interrupted, ...steps])] : steps;
     result = await takeSteps(session, again, seen, expected);
   }
-  if (!result.hasWritten)
-    return { symptom: 'cannot write', text: `${target.title} fails afterwards`, said: result.said };
-  return result.isAsExpected && mayHideDamage(state) ? judgeNextStart(course, session, target) : undefined;
+  if (!result.hasWritten) {
+    const what = result.hasReturned ? "succeeds afterwards, but the look doesn't show it" : 'fails afterwards';
+    return { symptom: 'cannot write', text: `${target.title} ${what}`, said: result.said };
+  }
+  return result.isAsExpected && mayHideDamage ? judgeNextStart(course, session, target) : undefined;
 }
 
 /** The steps up to the first that the look can show. After the last step, that one is taken again if it can be. */
@@ -210,6 +253,7 @@ function stepsAfter(course: Course, state: Crash, reached: number, seen: Outcome
 }
 
 interface Written {
+  readonly hasReturned: boolean;
   readonly hasWritten: boolean;
   readonly isAsExpected: boolean;
   readonly said: string;
@@ -225,17 +269,12 @@ async function takeSteps(
   let last: Outcome = before;
   for (const { action } of steps) if (action !== undefined) last = await session.step(action);
   if (expected === undefined || fits(expected, before))
-    return { hasWritten: last.isOk, isAsExpected: false, said: quoted(last) };
+    return { hasReturned: last.isOk, hasWritten: last.isOk, isAsExpected: false, said: quoted(last) };
   const seen = await lookUntil(session, (each) => fits(expected, each));
   const isAsExpected = fits(expected, seen);
   const hasChanged = last.isOk && seen.isOk && seen.text !== before.text;
   const said = last.isOk ? insteadOf(seen, expected) : quoted(last);
-  return { hasWritten: isAsExpected || hasChanged, isAsExpected, said };
-}
-
-/** A program may append behind a torn record, or work from memory while two of its files disagree. */
-function mayHideDamage({ loses, operations, count }: Crash): boolean {
-  return loses === 'end' || loses === 'sectors' || changeOf(operations[count - 1])?.kind === 'rename';
+  return { hasReturned: last.isOk, hasWritten: isAsExpected || hasChanged, isAsExpected, said };
 }
 
 async function judgeNextStart(course: Course, session: Session, step: PlayedPhase): Promise<Damage | undefined> {

@@ -4,7 +4,13 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../../../../../cluster/random.ts';
 import { parseAction } from '../../../../../../sim/scenario/runner/crashes/actions.ts';
-import { allowing, answerOf, fits, lacksCommonWords } from '../../../../../../sim/scenario/runner/crashes/answers.ts';
+import {
+  allowing,
+  answerOf,
+  fits,
+  lacksCommonWords,
+  lacksOldAndNew,
+} from '../../../../../../sim/scenario/runner/crashes/answers.ts';
 
 const shown = (text) => ({ isOk: true, text });
 
@@ -45,6 +51,15 @@ test('older data is what was there both before and after the step', () => {
   const [before, after] = ['a b old', 'a b c d'].map((text) => answerOf(shown(text)));
   assert.not(lacksCommonWords(before, after, shown('a b c')));
   assert.ok(lacksCommonWords(before, after, shown('b c d')));
+});
+
+test('an overwritten value is lost only if nothing stands in its place', () => {
+  const isLost = (before, after, seen) => lacksOldAndNew(answerOf(shown(before)), answerOf(shown(after)), shown(seen));
+  assert.ok(isLost('page: one', 'page: two', 'page:'));
+  assert.ok(isLost('one', 'two', 'no such page'));
+  assert.not(isLost('count 0', 'count 2', 'count 1'));
+  assert.not(isLost('one', 'two three four', 'two three'));
+  assert.not(isLost('a', 'a b c d', 'a pending'));
 });
 
 test.run();
