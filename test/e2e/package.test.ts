@@ -120,6 +120,23 @@ online('an ordinary user checks piped manifests against the released ones', () =
   assert.is(JSON.parse(readFileSync(join(home, 'check.sarif'))).runs[0].results[0].ruleId, 'refused');
 });
 
+online('an ordinary user without Docker finds the crash of the example, and none in its twin', () => {
+  const home = join(dir, 'home');
+  function explore(name) {
+    const example = join(project, 'node_modules/shoal/examples/crashes', name);
+    return spawnSync(installed, ['sim', 'explore', '--run-images', example, '--runs', '9'], {
+      cwd: home, env: { HOME: home, PATH: `${home}:/usr/bin:/bin` }, encoding: 'utf8',
+      ...process.getuid() === 0 && { uid: 65_534, gid: 65_534 },
+    });
+  }
+  if (process.arch !== 'x64' || !canIsolate) return console.log('SKIP crash states: they need x86-64 and namespaces');
+  const flawed = explore('notes.yaml');
+  assert.is(flawed.status, 1, flawed.stderr);
+  assert.match(flawed.stdout, 'a kill after the truncation of /data/notes.json to 0 bytes, in a restart');
+  const twin = explore('fixed.yaml');
+  assert.is(twin.status, 0, twin.stdout + twin.stderr);
+});
+
 online('every released path exports its released names, and no new module can be imported', async () => {
   const expected = releasedModules().map(({ path, sources }) => [path.replace(/ts$/, 'js'), sources.flatMap(({ values }) => values)])
     .filter(([path, names]) => names.length > 0 && !/^sim\/page\/client\/|^runtime\/dashboard\/bundle/.test(path));
