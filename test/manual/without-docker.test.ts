@@ -20,4 +20,8 @@ test('a scenario finds a bug, and its report names the cause', () =>
 test("the lab's guides show its figures", () =>
   followPages(['docs/simulating/lab.md', 'docs/simulating/job-logs.md'], exactly));
 
+onLinux('the guide to crashes finds its bug, and the fix passes', () =>
+  followPages(['docs/simulating/crashes.md'], withoutFigures),
+);
+
 test.run();
