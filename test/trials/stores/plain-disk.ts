@@ -31,8 +31,9 @@ export async function* cutPlainDisk(tools: string, reports: string, cuts: number
     for (let cut = 0; cut < cuts; cut += 1) {
       await awaitWrites(reports);
       await sleep(3_000 + 5_000 * Math.random());
-      const cutMs = Date.now();
       disk.cutPower();
+      // The program that cuts the power is slow to start, and the stores go on writing until then.
+      const cutMs = Date.now();
       await killProcessesOf(host);
       await until('the disk', () => disk.powerOn() ?? true, 30_000);
       const startMs = Date.now();
