@@ -92,20 +92,22 @@ export async function preparePoint(
     if (error instanceof ApiError) return error.message;
     throw error;
   }
-  let hasToldOfOthers = false;
-  const outcome = await watch(scope, ({ isPreparing, backingUp = [], points }) => {
-    if (isPreparing !== true) {
-      const hasOthers =
-        backingUp.some((claim) => claims.includes(claim)) || points.some(({ phase }) => phase === 'taking');
-      if (!hasOthers) return 'ready';
-      if (!hasToldOfOthers)
-        computer().console.log('Waiting until a backup or an earlier restore point has copied the volumes.');
-      hasToldOfOthers = true;
-    }
-    return computer().nowMs() > deadlineMs ? 'late' : undefined;
-  });
-  return outcome === 'ready' ? null : `it took more than ${goDuration(timeoutMs)}`;
+  function waitUntil(isReady: (list: PointList) => boolean): Promise<'ready' | 'late'> {
+    return watch(scope, (list) => {
+      if (isReady(list)) return 'ready';
+      return computer().nowMs() > deadlineMs ? 'late' : undefined;
+    });
+  }
+  if ((await waitUntil(({ isPreparing }) => isPreparing !== true)) === 'late')
+    return `it took more than ${goDuration(timeoutMs)}`;
+  if (isQuiet(await listPoints(scope))) return null;
+  computer().console.log('Waiting until a backup or an earlier restore point has copied the volumes.');
+  if ((await waitUntil(isQuiet)) === 'ready') return null;
+  return `another copy still runs after ${goDuration(timeoutMs)}, so only the replaced volumes may keep that data`;
 }
+
+const isQuiet = ({ backingUp = [], points }: PointList): boolean =>
+  backingUp.length === 0 && points.every(({ phase }) => phase !== 'taking');
 
 /** Gives the point up, unless it has its full copies by now. */
 export async function abandonPoint(scope: PointScope, name: string): Promise<void> {

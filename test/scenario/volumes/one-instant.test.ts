@@ -258,6 +258,17 @@ test('no lock is taken while a restarted peer repeats its copy', () => {
   assert.ok(Date.parse(said) - point.takenAtMs > 85_000, "a restore states the data's time, and not the request's");
 });
 
+test('a lock ends when its own volume has to be copied again', () => {
+  const shop = openShop({ annotations: { db: lock } });
+  const hooks = shop.watchHooks();
+  shop.takesMs = ({ call }) => (call === 'precopy' ? 30_000 : undefined);
+  shop.replyTo = ({ call, claim }) => (call === 'stage' && claim === 'rows' ? { ok: false, isInterrupted: true } : {});
+  const point = shop.point();
+  assert.equal([point.phase, point.claims.length], ['stored', 2]);
+  assert.is(point.gapCause, 'the copy of rows had to start again');
+  assert.ok(hooks.longestLockMs > 0 && hooks.longestLockMs < 3_000);
+});
+
 test("a lock waits 20 s for another pod's volume to catch up, and without limit for its own", () => {
   const shop = openShop({ annotations: { db: lock } });
   const hooks = shop.watchHooks();
@@ -265,8 +276,8 @@ test("a lock waits 20 s for another pod's volume to catch up, and without limit 
   const point = shop.point();
   assert.equal([point.phase, point.claims.length], ['stored', 2]);
   assert.match(point.gapCause, /^the copy of photos was late, while the hooks of pod db-/);
-  assert.is(Math.round(hooks.longestLockMs / 1_000), 20);
-  shop.takesMs = ({ call, claim }) => (call === 'stage' && claim === 'rows' ? 40_000 : undefined);
+  assert.is(Math.floor(hooks.longestLockMs / 1_000), 20);
+  shop.takesMs = ({ call, claim }) => (call === 'stage' ? { rows: 40_000, photos: 45_000 }[claim] : undefined);
   assert.is(shop.point({ name: 'second' }).gapMs, 0);
 });
 

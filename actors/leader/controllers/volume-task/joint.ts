@@ -61,25 +61,37 @@ export function advanceJoint(state: State, task: BackupTask, joint: Joint, conte
     birth: () => ({ uid: newUid(), nowWallMs }),
     nowWallMs,
   };
-  const lock = waitingLock(group);
-  const cause = failureOf(group) ?? (lock !== null && lock.leftMs <= 0 ? lock.cause : null);
+  const cause = failureOf(group) ?? longLockOf(group);
   const ops = cause === null ? nextStep(group) : giveUp(group, cause);
   if (ops.length > 0) return { steps: [{ ops }] };
-  return lock === null ? nothing : { steps: [], requeueAfterMs: lock.leftMs };
+  if (waitingLock(group) === null) return nothing;
+  if (joint.lockDeadlineMs !== undefined) return { steps: [], requeueAfterMs: joint.lockDeadlineMs - nowWallMs };
+  const lockDeadlineMs = nowWallMs + Math.max(joint.pauseMsMax, volumeTaskLimits.hookLockMsMax);
+  return { steps: [{ ops: enter(group, { lockDeadlineMs }) }] };
 }
 
-/** A hook's lock that waits only for the volumes of other pods. If the claims were taken in turn, it would end now. */
-function waitingLock({ state, joint, members, helpers, nowWallMs }: Group): { leftMs: number; cause: string } | null {
+const lockingPods = ({ helpers }: Group): readonly { uid: string; name: string }[] =>
+  lockingHooks(helpers.flatMap(({ hooks }) => hooks)).map(({ pod }) => pod);
+
+/** Why a hook's lock would last much longer than if the claims were taken in turn. */
+function longLockOf(group: Group): string | null {
+  const { joint, members, nowWallMs } = group;
+  const restarted = members.find(({ precopy }) => precopy === 'wanted');
+  if (restarted !== undefined && lockingPods(group).length > 0)
+    return `the copy of ${restarted.claim.name} had to start again`;
+  return nowWallMs >= (joint.lockDeadlineMs ?? Infinity) ? waitingLock(group) : null;
+}
+
+/** Describes a hook's lock that waits only for the volumes of other pods. */
+function waitingLock(group: Group): string | null {
+  const { state, joint, members } = group;
   const unstaged = members.filter(({ reached }) => reached !== 'staged');
   const [late] = unstaged;
-  if (joint.step !== 'staging' || joint.stagingSinceMs === undefined || late === undefined) return null;
+  if (joint.step !== 'staging' || late === undefined) return null;
   const theirPods = unstaged.flatMap(({ claim }) => podsUsing(state, claim)).map(({ metadata }) => metadata.uid);
-  const lock = lockingHooks(helpers.flatMap(({ hooks }) => hooks)).find(({ pod }) => !theirPods.includes(pod.uid));
-  if (lock === undefined) return null;
-  return {
-    leftMs: joint.stagingSinceMs + Math.max(joint.pauseMsMax, volumeTaskLimits.hookLockMsMax) - nowWallMs,
-    cause: `the copy of ${late.claim.name} was late, while the hooks of pod ${lock.pod.name} may have held a lock`,
-  };
+  const pod = lockingPods(group).find(({ uid }) => !theirPods.includes(uid));
+  if (pod === undefined) return null;
+  return `the copy of ${late.claim.name} was late, while the hooks of pod ${pod.name} may have held a lock`;
 }
 
 function failureOf({ state, joint, members, helpers, pauses }: Group): string | null {
@@ -153,11 +165,7 @@ function runHooks(group: Group): readonly Op[] {
 function stage(group: Group): readonly Op[] {
   const pauses = planPauses(group.state, group.members, group.birth);
   return [
-    ...enter(group, {
-      step: 'staging',
-      stagingSinceMs: group.nowWallMs,
-      pauses: pauses.map(({ metadata }) => metadata.name),
-    }),
+    ...enter(group, { step: 'staging', pauses: pauses.map(({ metadata }) => metadata.name) }),
     ...pauses.map((task) => createOp(volumeTasks, task)),
   ];
 }

@@ -127,8 +127,8 @@ export interface Joint {
   readonly step: 'precopying' | 'hooking' | 'staging' | 'pausing' | 'fixing' | 'resuming' | 'kept';
   /** The names of the quiesce tasks that pause the writers, from `staging` on. */
   readonly pauses?: readonly string[];
-  /** When `staging` began. */
-  readonly stagingSinceMs?: number;
+  /** When a hook's lock stops waiting for the volumes of other pods. */
+  readonly lockDeadlineMs?: number;
   /** The longest pause on any node, once it is `kept`. */
   readonly pausedMs?: number;
 }
@@ -345,7 +345,7 @@ export const isEarlyCopy = ({ point }: BackupTask): boolean => point?.isEarly ==
  * no hook takes its lock.
  */
 export function announcesEachPrecopy(task: Task): boolean {
-  if (task.action === 'backup') return isEarlyCopy(task) || task.joint?.step === 'precopying';
+  if (task.action === 'backup') return task.phase === 'preparing';
   return task.action === 'move';
 }
 

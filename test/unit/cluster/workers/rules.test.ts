@@ -150,15 +150,15 @@ function checkOn(key, object, op) {
   return checkWrite(other, stored('_shoal/workers//a'), { key, ...op });
 }
 
-test('a worker may repeat the precopy of a joint snapshot only in a new attempt, and before the hooks', () => {
-  function repeat(step, attempts) {
-    const fields = { action: 'backup', phase: 'preparing', node: 'a', message: '', repository: null };
-    const task = { ...restore, ...fields, attempts: 1, precopy: 'done', joint: { step } };
+test('a worker may repeat the precopy of a backup only in a new attempt, and before its snapshot', () => {
+  function repeat(phase, attempts) {
+    const fields = { action: 'backup', phase, node: 'a', message: '', repository: null };
+    const task = { ...restore, ...fields, attempts: 1, precopy: 'done' };
     const object = { ...task, attempts, precopy: 'wanted' };
     return checkOn(keyOf('_shoal/volumetasks', task), task, { op: 'update', object }).reason ?? 'allowed';
   }
   assert.equal(
-    [repeat('precopying', 2), repeat('precopying', 1), repeat('staging', 2)],
+    [repeat('preparing', 2), repeat('preparing', 1), repeat('uploading', 2)],
     ['allowed', 'Forbidden', 'Forbidden'],
   );
 });
