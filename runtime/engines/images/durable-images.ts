@@ -15,6 +15,7 @@ import { builtinImages } from './archive.ts';
 import { DamagedImage } from './damaged-image.ts';
 import { openImageJournal } from './image-journal.ts';
 import type { Arrival, ImageJournal } from './image-journal.ts';
+import type { ImageStates } from './image-states.ts';
 import type { StoredImage } from './own-images.ts';
 import type { EngineImages } from './pod-images.ts';
 import type { PulledImage, PulledImages } from './pulled-images.ts';
@@ -50,6 +51,8 @@ export interface DurableParts {
 interface Removal {
   readonly image: StoredImage;
   readonly record: PulledImage | undefined;
+  /** Kept for the case that the image comes back as a suspect. */
+  readonly irreplaceableAs: readonly string[];
   /** Null if the image needs none: it is of no use, or the repair has its files. */
   readonly archive: Archive | null;
 }
@@ -63,6 +66,7 @@ export class DurableImages {
   readonly #pulled: PulledImages;
   readonly #disk: EngineDisk;
   readonly #journal: ImageJournal;
+  readonly #states: ImageStates;
   readonly #boot: string;
   readonly #archivesDir: string;
   /** The arrivals that have ended, and wait for a flush. */
@@ -70,10 +74,6 @@ export class DurableImages {
   /** The built-in images that this process has checked. */
   readonly #checkedBuiltins = new Set<string>();
   readonly #verdicts = new Map<string, Promise<Verdict>>();
-  /** The names of the suspects whose replacement has failed. */
-  readonly #irreplaceable = new Set<string>();
-  /** The unverified images for whose check the disk had no room. */
-  readonly #postponed = new Set<string>();
   #recovery: Promise<void> | null = null;
   #lastFlush: Promise<unknown> = Promise.resolve();
   #nextFlush: Promise<void> | null = null;
@@ -87,6 +87,7 @@ export class DurableImages {
     this.#pulled = pulled;
     this.#disk = disk;
     this.#journal = openImageJournal(dir, ownIds);
+    this.#states = this.#journal.states;
     this.#boot = boot;
     this.#archivesDir = join(dir, 'images-set-aside');
   }
@@ -100,23 +101,22 @@ export class DurableImages {
     } catch (error) {
       const image = error instanceof DamagedImage ? await this.#listed(name) : undefined;
       if (image === undefined || !this.#isOurs(image)) throw error;
-      this.#journal.suspects.add(image.id);
+      this.#states.markSuspect(image.id);
       return null;
     }
   }
 
   /** The id of a suspect that can neither be checked nor replaced, or ''. A pod loses nothing by trying it. */
   async lastResort(name: string): Promise<string> {
-    const image = this.#irreplaceable.has(name) ? await this.#listed(name) : undefined;
+    const image = this.#states.isIrreplaceable(name) ? await this.#listed(name) : undefined;
     // An unused spare isn't for every pod.
-    if (image === undefined || !this.#journal.suspects.has(image.id) || this.#pulled.get(image.id)?.isSpare) return '';
+    if (image === undefined || !this.#states.isSuspect(image.id) || this.#pulled.get(image.id)?.isSpare) return '';
     return (await this.#verdictOn(image.id)) === 'unknown' ? image.id : '';
   }
 
   /** Whether the image is on disk. `image` is the pod's name for it. An unverified one is checked in the background. */
   isFlushed(id: string, image: string): boolean {
-    const isDue = this.#journal.unverified.has(id) && !this.#postponed.has(id);
-    if (isDue && !this.#isVerifying) void this.#verify(id);
+    if (this.#states.kindOf(id) === 'unverified' && !this.#isVerifying) void this.#verify(id);
     const names = [image, ...(this.#pulled.get(id)?.names ?? [])];
     return ![...this.#journal.arrivals].some((arrival) => names.includes(arrival.image) && isNew(arrival, id));
   }
@@ -124,8 +124,8 @@ export class DurableImages {
   /** Runs `fetch`, which puts the image `name` into the engine and returns its id. A repair runs it again. */
   async bring(name: string, image: string, fetch: Fetch): Promise<string> {
     await this.#recovered();
-    const { arrivals, interrupted, suspects, unverified, save } = this.#journal;
-    const trusted = (await this.#prune()).filter((id) => !suspects.has(id));
+    const { arrivals, interrupted, save } = this.#journal;
+    const trusted = (await this.#prune()).filter((id) => !this.#states.isSuspect(id));
     const arrival = { name, image, boot: this.#boot, begunAtMs: Date.now(), before: trusted.map(shortId) };
     arrivals.add(arrival);
     // A pod doesn't wait for this write, which begins before the engine's first.
@@ -133,15 +133,16 @@ export class DurableImages {
     try {
       let id = await this.#fetchOrAdopt(arrival, fetch);
       const wasInterrupted = interrupted.delete(image);
-      if (isNew(arrival, id) && (wasInterrupted || (await this.#suspectsSharing(id)).length > 0)) suspects.add(id);
-      if (suspects.has(id)) id = await this.#repairInTurn(arrival, id, fetch);
+      if (isNew(arrival, id) && (wasInterrupted || (await this.#suspectsSharing(id)).length > 0))
+        this.#states.markSuspect(id);
+      if (this.#states.isSuspect(id)) id = await this.#repairInTurn(arrival, id, fetch);
       else if (!isNew(arrival, id)) arrivals.delete(arrival);
-      else if (interrupted.size > 0) unverified.add(id);
+      else if (interrupted.size > 0) this.#states.markUnverified(id);
       return id;
     } catch (error) {
-      const kept = suspects.size > 0 ? await this.#listed(name) : undefined;
+      const kept = this.#states.idsOf('suspect').length > 0 ? await this.#listed(name) : undefined;
       // Without its source, a repair that fails halfway would lose the only copy.
-      if (kept !== undefined && suspects.has(kept.id)) this.#irreplaceable.add(name);
+      if (kept !== undefined && this.#states.isSuspect(kept.id)) this.#states.markSuspect(kept.id, [name]);
       throw error;
     } finally {
       if (arrivals.has(arrival)) this.#flushSoon(arrival);
@@ -155,7 +156,7 @@ export class DurableImages {
     const found = await this.find(name);
     if ((await this.lastResort(name)) !== '') return load();
     if (found !== null && this.#checkedBuiltins.has(name)) return load();
-    if (found !== null && (await this.#verdictOn(found.id)) === 'damaged') this.#journal.suspects.add(found.id);
+    if (found !== null && (await this.#verdictOn(found.id)) === 'damaged') this.#states.markSuspect(found.id);
     const id = await this.bring(name, name, load);
     this.#checkedBuiltins.add(name);
     return id;
@@ -203,7 +204,7 @@ export class DurableImages {
   }
 
   async #recover(): Promise<void> {
-    const { arrivals, interrupted, suspects, save } = this.#journal;
+    const { arrivals, interrupted, save } = this.#journal;
     await this.#removeArchives();
     for (const arrival of arrivals) {
       const image = await this.#adopt(arrival);
@@ -213,7 +214,7 @@ export class DurableImages {
         continue;
       }
       if (image === null) interrupted.add(arrival.image);
-      else suspects.add(image.id);
+      else this.#states.markSuspect(image.id);
       arrivals.delete(arrival);
       void save();
     }
@@ -247,14 +248,14 @@ export class DurableImages {
     } catch (error) {
       const image = error instanceof DamagedImage ? await this.#adopt(arrival) : null;
       if (image === null) throw error;
-      this.#journal.suspects.add(image.id);
+      this.#states.markSuspect(image.id);
       return image.id;
     }
   }
 
   #repairInTurn(arrival: Arrival, id: string, fetch: Fetch): Promise<string> {
     const repair = this.#lastRepair.then(() => {
-      if (!this.#journal.suspects.has(id)) return fetch();
+      if (!this.#states.isSuspect(id)) return fetch();
       return this.#repair(arrival, id, fetch).finally(() => this.#removeArchives());
     });
     this.#lastRepair = repair.catch(() => undefined);
@@ -266,7 +267,7 @@ export class DurableImages {
     if (!(await this.#isSuspect(suspect))) return suspect;
     const sharers = await this.#suspectsSharing(suspect);
     // The first attempt has replaced the layers that the image has to itself.
-    if (this.#irreplaceable.has(arrival.name)) {
+    if (this.#states.isIrreplaceable(arrival.name)) {
       for (const sharer of sharers)
         if ((await this.#released(sharer)) === null) return this.#keepSuspect(arrival, suspect);
     }
@@ -292,9 +293,9 @@ export class DurableImages {
   }
 
   async #keepSuspect({ name }: Arrival, id: string): Promise<string> {
-    this.#journal.suspects.add(id);
+    this.#states.markSuspect(id);
     if ((await this.#verdictOn(id)) === 'damaged') throw new DamagedImage(name);
-    this.#irreplaceable.add(name);
+    if (this.#states.isSuspect(id)) this.#states.markSuspect(id, [name]);
     return id;
   }
 
@@ -310,25 +311,28 @@ export class DurableImages {
   async #prepareRemoval(id: string, hasFiles: boolean): Promise<Removal | null> {
     const image = await this.#released(id);
     if (image === null) return null;
-    const record = this.#pulled.get(id);
-    if (hasFiles || (await this.#verdictOn(id)) === 'damaged') return { image, record, archive: null };
+    const removal = { image, record: this.#pulled.get(id), irreplaceableAs: this.#states.irreplaceableAs(id) };
+    if (hasFiles || (await this.#verdictOn(id)) === 'damaged') return { ...removal, archive: null };
     const archive = await setAside(this.#disk, image, this.#archivesDir);
-    if (archive !== null) return { image, record, archive };
+    if (archive !== null) return { ...removal, archive };
     // Whatever kept the check from a verdict may pass.
     this.#verdicts.delete(id);
     return null;
   }
 
-  async #putBack({ image: { id, tags }, record, archive }: Removal, isSuspect: boolean): Promise<void> {
+  async #putBack(
+    { image: { id, tags }, record, irreplaceableAs, archive }: Removal,
+    isSuspect: boolean,
+  ): Promise<void> {
     if (archive === null) return;
-    const { arrivals, suspects, save } = this.#journal;
+    const { arrivals, save } = this.#journal;
     const name = tags[0] ?? id;
     const arrival = { name, image: record?.names[0] ?? name, boot: this.#boot, before: [] };
     arrivals.add(arrival);
     void save();
     try {
       await this.#store.load(id, archive(), AbortSignal.timeout(limits.imagePullTimeoutMs));
-      if (isSuspect) suspects.add(id);
+      if (isSuspect) this.#states.markSuspect(id, irreplaceableAs);
       if (record !== undefined) for (const each of record.names) this.#pulled.add(id, each, tags, record.isSpare);
     } finally {
       this.#flushSoon(arrival);
@@ -342,7 +346,7 @@ export class DurableImages {
   /** Layers form chains, so images that share any layer share their first. Only a damaged image has none to show. */
   async #suspectsSharing(id: string): Promise<string[]> {
     const sharers: string[] = [];
-    for (const other of this.#journal.suspects) {
+    for (const other of this.#states.suspects()) {
       if (other === id) continue;
       const [ours, theirs] = await Promise.all(
         [id, other].map((each) => this.#disk.firstLayerOf(each).catch(() => null)),
@@ -355,9 +359,11 @@ export class DurableImages {
 
   /** Clears a suspect that proves intact. */
   async #isSuspect(id: string): Promise<boolean> {
-    const { suspects, save } = this.#journal;
-    if (suspects.has(id) && (await this.#verdictOn(id)) === 'intact' && suspects.delete(id)) void save();
-    return suspects.has(id);
+    if (this.#states.isSuspect(id) && (await this.#verdictOn(id)) === 'intact') {
+      this.#states.clear(id);
+      void this.#journal.save();
+    }
+    return this.#states.isSuspect(id);
   }
 
   /** Callers share a check, which reads the whole image. A suspect is checked only once. */
@@ -367,7 +373,7 @@ export class DurableImages {
         if (error instanceof NoRoom) this.#postpone(id);
         return 'unknown';
       });
-      if (verdict === 'intact' || !this.#journal.suspects.has(id)) this.#verdicts.delete(id);
+      if (verdict === 'intact' || !this.#states.isSuspect(id)) this.#verdicts.delete(id);
       return verdict;
     };
     const verdict = this.#verdicts.get(id) ?? check();
@@ -377,11 +383,12 @@ export class DurableImages {
 
   /** Forgets the images that the engine no longer has. Returns the ids of the others. */
   async #prune(): Promise<string[]> {
-    const lists = [this.#journal.suspects, this.#journal.unverified, this.#verdicts];
-    const known = lists.flatMap((list) => [...list.keys()]);
+    const known = [...this.#states.idsOf('suspect', 'unverified', 'postponed'), ...this.#verdicts.keys()];
     const present = (await this.#store.list()).map(({ id }) => id);
-    for (const gone of known.filter((id) => !present.includes(id))) for (const list of lists) list.delete(gone);
-    if (this.#journal.suspects.size === 0) this.#irreplaceable.clear();
+    for (const gone of known.filter((id) => !present.includes(id))) {
+      this.#states.clear(gone);
+      this.#verdicts.delete(gone);
+    }
     return present;
   }
 
@@ -400,16 +407,16 @@ export class DurableImages {
     this.#isVerifying = true;
     const verdict = await this.#verdictOn(id, true);
     this.#isVerifying = false;
-    if (verdict === 'damaged') this.#journal.suspects.add(id);
-    if (this.#postponed.has(id)) return;
-    this.#journal.unverified.delete(id);
+    if (verdict === 'damaged') this.#states.markSuspect(id);
+    if (this.#states.kindOf(id) === 'postponed') return;
+    if (this.#states.kindOf(id) === 'unverified') this.#states.clear(id);
     await this.#journal.save();
   }
 
   #postpone(id: string): void {
-    if (this.#postponed.has(id)) return;
-    this.#postponed.add(id);
-    setTimeout(() => this.#postponed.delete(id), verifyRetryMs).unref();
+    if (this.#states.kindOf(id) !== 'unverified') return;
+    this.#states.postponeCheck(id);
+    setTimeout(() => this.#states.resumeCheck(id), verifyRetryMs).unref();
   }
 
   #isOurs({ id, tags }: StoredImage): boolean {

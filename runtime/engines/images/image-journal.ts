@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { replacingInBackground } from '../../host/replace-file.ts';
+import { ImageStates } from './image-states.ts';
 
 /** A pull or a load, from its start until it is flushed. */
 export interface Arrival {
@@ -21,10 +22,8 @@ export interface ImageJournal {
   readonly arrivals: Set<Arrival>;
   /** Pods' names for images whose arrival was interrupted. The engine may have kept damaged layers of them. */
   readonly interrupted: Set<string>;
-  /** The ids of images that count as absent until they are replaced. */
-  readonly suspects: Set<string>;
-  /** The ids of images that are usable, but may hold layers that were never flushed. */
-  readonly unverified: Set<string>;
+  /** Of the images that have arrived. Until then, an image's id is unknown. */
+  readonly states: ImageStates;
   /** Never rejects. */
   save(): Promise<void>;
   /** Waits for the last save, and ignores later ones. */
@@ -52,10 +51,12 @@ export function openImageJournal(dir: string, ownIds: readonly string[]): ImageJ
     },
     save() {
       if (isClosed) return written;
-      for (const list of Object.values<Set<unknown>>(lists)) {
+      const { arrivals, interrupted, states } = lists;
+      states.limitTo(entriesMax);
+      for (const list of [arrivals, interrupted] as Set<unknown>[]) {
         for (const oldest of list) if (list.size > entriesMax) list.delete(oldest);
       }
-      written = write(JSON.stringify(lists, (_, value: unknown) => (value instanceof Set ? [...value] : value)));
+      written = write(JSON.stringify({ arrivals: [...arrivals], interrupted: [...interrupted], ...states.stored() }));
       return written;
     },
   };
@@ -72,6 +73,5 @@ function read(path: string): Lists | null {
 const listsOf = ({ arrivals = [], interrupted, suspects, unverified }: Stored): Lists => ({
   arrivals: new Set(arrivals.filter(({ name, before }) => typeof name === 'string' && Array.isArray(before))),
   interrupted: new Set(interrupted),
-  suspects: new Set(suspects),
-  unverified: new Set(unverified),
+  states: new ImageStates({ suspects, unverified }),
 });
