@@ -63,7 +63,10 @@ jobs:
         run: |
           sudo env "PATH=$PATH" .ci/run --install
           sudo apt-get install -y debian-archive-keyring
-      - run: sudo env "PATH=$PATH" DEBIAN_MIRROR=https://deb.debian.org/debian npm run test:newer
+      - run: sudo env "PATH=$PATH" "DEBIAN_MIRROR=$DEBIAN_MIRROR" npm run test:newer
+        env:
+          # Ubuntu's apt knows no mirror of Debian, so set this variable of the repository to one's URL.
+          DEBIAN_MIRROR: ${{ vars.DEBIAN_MIRROR }}
 
   trials:
     if: github.event.schedule != '17 5 * * 0'
