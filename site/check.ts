@@ -1,7 +1,9 @@
-// Checks the built site: each link leads to a file and an anchor that exist, and nothing loads from another host.
+// Checks the built site: each link leads to a file and an anchor that exist, nothing loads from another host,
+// and the bundled packages have their licenses.
 
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { licensesFile } from './licenses.ts';
 
 const origin = 'http://manual.invalid';
 
@@ -27,5 +29,8 @@ export function problemsOfSite(root: string): string[] {
   const inStyles = globSync('**/*.css', { cwd: root })
     .filter((file) => /(url\(|@import\s*)["']?(https?:)?\/\//.test(read(file)))
     .map((file) => `/${file} loads from another host`);
-  return [...new Set(inPages), ...inStyles];
+  const unlicensed = ['mermaid', '@mermaid-js/core', '@vue/runtime-core', 'minisearch']
+    .filter((name) => !read(licensesFile).includes(`== ${name} `))
+    .map((name) => `/${licensesFile} lacks ${name}`);
+  return [...new Set(inPages), ...inStyles, ...unlicensed];
 }

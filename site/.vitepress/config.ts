@@ -2,6 +2,7 @@
 
 import { defineConfig } from 'vitepress';
 import type { DefaultTheme, MarkdownOptions } from 'vitepress';
+import { licensesFile, listLicenses } from '../licenses.ts';
 import { read } from '../pages.ts';
 import { search, searchByPage } from './search.ts';
 
@@ -30,6 +31,15 @@ const markdown: MarkdownOptions = {
   html: false,
   linkify: false,
   attrs: { disable: true },
+  // A long sentence in a command's output wraps, but a table's row keeps its columns.
+  codeTransformers: [
+    {
+      line(node, number) {
+        const isRow = /\S {2}/.test(this.source.split('\n')[number - 1] ?? '');
+        if (this.options.lang === 'console' && !isRow) this.addClassToHast(node, 'sentence');
+      },
+    },
+  ],
   // GitHub's anchors, which the pages' links use.
   anchor: {
     level: [1, 2, 3],
@@ -64,7 +74,7 @@ export default defineConfig({
   ignoreDeadLinks: true,
   head: [['link', { rel: 'icon', href: 'data:,' }]],
   markdown,
-  vite: { plugins: [searchByPage], build: { chunkSizeWarningLimit: 4_000, reportCompressedSize: false } },
+  vite: { plugins: [searchByPage, listLicenses], build: { chunkSizeWarningLimit: 4_000, reportCompressedSize: false } },
   themeConfig: {
     nav: [
       { text: 'Overview', link: '/project/overview' },
@@ -73,7 +83,7 @@ export default defineConfig({
       { text: 'Library', items: library.items },
       { text: 'Changelog', link: '/project/changelog' },
     ],
-    sidebar: [...sidebar(), library],
+    sidebar: [...sidebar(), library, { items: [{ text: 'Licenses of this site', link: `/${licensesFile}` }] }],
     search: { provider: 'local', options: search },
   },
 });

@@ -163,6 +163,7 @@ export const keywords: Readonly<Record<string, string>> = {
   'simulating/training': `gang scheduling, coscheduling, GPU cluster, machine learning, distributed training, job queue,
     backfill, checkpoint, goodput`,
 
+  'reference/deploying': 'compose keys, bind mount, NFS, volume permissions, multi-arch, global service, canary',
   'reference/cli': `KUBECONFIG, kubeconfig location, switch context, multiple clusters`,
   'reference/conformance': `certified, CNCF, Sonobuoy, e2e tests`,
   'reference/kubernetes': `compatibility, Kubernetes version, Helm, Argo CD, Flux, GitOps, Terraform, Gateway API, CRD,

@@ -9,7 +9,7 @@ export function licenses(bundledFiles: readonly string[]): string {
     const read = (file: string): string => readFileSync(join(folder, file), 'utf8');
     const { name, version, license } = JSON.parse(read('package.json')) as Record<string, string>;
     const texts = readdirSync(folder)
-      .filter((file) => /^(licen[cs]e|notice|copyright)/i.test(file))
+      .filter((file) => /^(licen[cs]e|notice|copyright|third.party.notice)/i.test(file))
       .map(read);
     return [`== ${name} ${version} (${license}) ==`, ...texts].join('\n\n');
   });
