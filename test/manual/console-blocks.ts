@@ -8,12 +8,15 @@ export type Mask = (line: string) => string;
 
 export const exactly: Mask = (line) => line;
 
-/** Times, counts, pods' names and columns' widths shift with any change of timing. Exit codes and findings stay. */
+/** Only the group is masked. The other numbers are verdicts: exit codes, releases, tags, and counts of findings and nodes. */
+const numbers = /^\d+$|(?:exits with |code |[Rr]elease |survives |web:)\d+|\d+ (?:finding|node)|(\d+(?:\.\d+)?)/g;
+
+/** Times, counts, pods' names and columns' widths shift with any change of timing. */
 export const withoutFigures: Mask = (line) =>
   line
     .replace(/(-[4-9bcdf]{1,10})?-[b-df-hj-np-tv-xz2-9]{5}\b/g, '')
     .replace(/(under )?-?\d[\d.]* m?s\b/g, 'TIME')
-    .replace(/^\d$|(?:exits with|code) \d+|\d+ finding|(\d+(?:\.\d+)?)/g, (text, figure) => (figure ? 'N' : text))
+    .replace(numbers, (text, figure) => (figure ? 'N' : text))
     .replace(/\b(N [a-z]+)s\b/g, '$1')
     .replace(/\s+/g, ' ')
     .trim();

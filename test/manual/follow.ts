@@ -52,7 +52,12 @@ function openShell(dir: string, run: Run): Shell {
   let folder = dir;
   let lastCode = 0;
   return async (command) => {
-    const setUp = [defineShoal, `export XDG_CACHE_HOME='${dir}/cache'`, `cd '${folder}'`, `(exit ${lastCode})`];
+    const setUp = [
+      defineShoal,
+      `export PATH=/usr/bin:$PATH XDG_CACHE_HOME='${dir}/cache'`,
+      `cd '${folder}'`,
+      `(exit ${lastCode})`,
+    ];
     const { code, stdout, stderr } = await run(['bash', '-c', [...setUp, command].join('\n')]);
     const hasFinding = code === 1 && command.startsWith('shoal sim ') && stdout !== '';
     assert.ok(code === 0 || hasFinding, `${command}\nexited with ${code}: ${stdout}${stderr}`);

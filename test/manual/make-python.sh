@@ -6,7 +6,7 @@ root=$(mktemp -d) library=/usr/lib/$(readlink /usr/bin/python3)
 trap 'rm -rf "$root"' EXIT
 packages=$root/usr/lib/python3/dist-packages
 # shellcheck disable=SC2046 — a list of words
-cp -L --parents /usr/bin/python3 /bin/busybox $(ldd /usr/bin/python3 "$library"/lib-dynload/*.so | grep -o '/[^ ]* ' | sort -u) "$root"
+cp -L --parents /usr/bin/python3 /bin/busybox $(ldd /usr/bin/python3 /bin/busybox "$library"/lib-dynload/*.so 2>/dev/null | grep -o '/[^ ]* ' | sort -u) "$root"
 tar -C / --exclude='config-*' --exclude=test -c "${library#/}" | tar -C "$root" -x
 mkdir -p "$packages"
 cp -a /usr/lib/python3/dist-packages/pip /usr/local/lib/antithesis-sdk/* "$packages"

@@ -6,7 +6,7 @@ import { withoutIds } from './console-blocks.ts';
 import { followPage } from './follow.ts';
 
 /** These need real machines or restic, so their output was copied from test hosts. */
-const needsHosts = /^shoal (add|ingress|notify|backup keygen|backup schedule --repository) /;
+const needsHosts = /^shoal (add|ingress|notify|restore|backup keygen|backup schedule --repository) /;
 
 /** The project of the guides, as `docker compose config` prints it. */
 const shopAt = (tag) => ({

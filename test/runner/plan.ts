@@ -57,7 +57,8 @@ export function jobsFor(files, user) {
 }
 
 function kindOf(file) {
-  if (/^test\/(sim|scenario)\//.test(file) && !served.includes(file)) return 'simulation';
+  if (/^test\/(sim\/|scenario\/|manual\/(owner|without-docker))/.test(file) && !served.includes(file))
+    return 'simulation';
   if (!file.startsWith('test/e2e/') || patient.includes(file)) return 'light';
   // Isolated files share no engine and no port.
   return canIsolate ? 'cluster' : 'exclusive';

@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { excerpt, redraw, withoutEvents, withoutFigures } from '../../manual/console-blocks.ts';
+import { excerpt, redraw, withoutEvents, withoutFigures, withoutIds } from '../../manual/console-blocks.ts';
 
 /** Each letter is a line. A small a, b or c would be taken for a node's name. */
 const cut = (shown, actual) =>
@@ -36,11 +36,13 @@ test('only console blocks run, and a command may continue on the next line', asy
 });
 
 test("figures and pods' names may differ, but no verdict", () => {
-  for (const mask of [withoutFigures, withoutEvents]) {
+  for (const mask of [withoutFigures, withoutEvents, withoutIds]) {
     const line = mask('FAIL  1 run: web-6945b66f96-w4r8x at 501 ms');
     assert.is(mask('FAIL 12 runs: web-7c89b58fd5-c9gh6 at 1.3 s'), line);
     assert.is.not(mask('PASS  1 run: web-6945b66f96-w4r8x at 501 ms'), line);
-    for (const text of ['', 'exits with ', 'exit code ']) assert.is.not(mask(`${text}0`), mask(`${text}1`));
+    for (const text of ['', 'exits with ', 'exit code ', '2', 'Release ', 'shop/web:', 'survives '])
+      assert.is.not(mask(`${text}0`), mask(`${text}1`));
+    assert.is.not(mask('served by 2 nodes'), mask('served by 3 nodes'));
     assert.is.not(mask('0 findings'), mask('1 finding'));
   }
 });
