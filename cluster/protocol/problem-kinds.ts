@@ -306,7 +306,7 @@ export const problemKinds = {
     rest: 'grants reach beyond their namespaces. See `shoal access list`.',
     meaning: 'A grant for one namespace reaches the nodes or other namespaces.',
     fix: 'Run `shoal access grant NAME --confine`, or accept it with `--no-confine`.',
-    page: 'operating/colleagues.md#confinement',
+    page: 'reference/access.md#confinement',
   },
   GrantOutdated: {
     severity: 'warning',
@@ -471,7 +471,7 @@ export const problemKinds = {
     meaning:
       "A ResourceQuota demands limits or requests that a workload's pods lack, so it would refuse a replacement.",
     fix: 'Set them in the workload, or give the namespace a LimitRange with defaults.',
-    page: 'operating/colleagues.md#confinement',
+    page: 'reference/access.md#confinement',
   },
   Pressure: {
     severity: 'fault',

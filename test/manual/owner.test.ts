@@ -2,6 +2,7 @@
 
 import { test } from 'uvu';
 import { withShop } from '../scenario/workloads/deployed-shop.ts';
+import { repository } from '../week/cluster.ts';
 import { withoutIds } from './console-blocks.ts';
 import { followPage } from './follow.ts';
 
@@ -15,7 +16,7 @@ const shopAt = (tag) => ({
     db: {
       image: 'shop/db:1',
       expose: ['5432'],
-      volumes: [{ type: 'volume', source: 'data', target: '/data', volume: {} }],
+      volumes: [{ type: 'volume', source: 'orders', target: '/data', volume: {} }],
     },
     web: {
       image: `shop/web:${tag}`,
@@ -24,7 +25,7 @@ const shopAt = (tag) => ({
       'x-shoal': { domain: 'web.example.com' },
     },
   },
-  volumes: { data: { name: 'shop_data' } },
+  volumes: { orders: { name: 'shop_orders' } },
 });
 
 const consent = (prompt) => /Type (\S+) to continue/.exec(prompt)?.[1] ?? 'y';
@@ -46,7 +47,7 @@ function openShell(shop) {
     if (line === 'status' || line === 'chore') await shop.sleep(settleMs);
     if (remark === 'your laptop dies') return shop.killedOnSaying('rebooting', line);
     const type = line === 'deploy' && tag === 'crashes' ? shop.fails : shop.succeeds;
-    return (await type(line, shopAt(tag), [], consent)).trim();
+    return (await type(line, shopAt(tag), [], consent)).trim().replace(repository.location, 'REPOSITORY');
   };
 }
 
