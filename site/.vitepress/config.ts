@@ -35,8 +35,11 @@ const markdown: MarkdownOptions = {
   codeTransformers: [
     {
       line(node, number) {
-        const isRow = /\S {2}/.test(this.source.split('\n')[number - 1] ?? '');
-        if (this.options.lang === 'console' && !isRow) this.addClassToHast(node, 'sentence');
+        const text = this.source.split('\n')[number - 1] ?? '';
+        const isRow = /\S {2}/.test(text);
+        if (this.options.lang !== 'console' || isRow) return;
+        this.addClassToHast(node, 'sentence');
+        node.properties['style'] = `--indent: ${text.length - text.trimStart().length + 2}ch`;
       },
     },
   ],
