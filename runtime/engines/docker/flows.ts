@@ -29,6 +29,7 @@ import { sandboxFact } from './facts.ts';
 import { messageOf, statusOf } from '../shared/errors.ts';
 import { isInside } from '../shared/container-process.ts';
 import { followCommand } from '../shared/engine-command.ts';
+import { closeIfOrphaned } from './orphaned-exec.ts';
 
 export type DockerFlows = FlowTable;
 
@@ -82,6 +83,7 @@ async function execute(docker: Dockerode, opening: Opening, target: ExecTarget):
       (error: unknown) => outlet.end(failedFlow(messageOf(error))));
   });
   stream.on('end', () => stream.destroy());
+  closeIfOrphaned(stream, docker.getContainer(container));
   return {
     input(given) {
       if (given.type === 'data') give(opening.flow, stdin ? stream : null, given.data, opening.deliver);
