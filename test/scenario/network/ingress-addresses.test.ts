@@ -50,6 +50,25 @@ test('the virtual IP serves Ingresses, and a range that is added takes no addres
   assert.equal(served(), nodes, "the printer's address is not served");
 });
 
+test("the virtual IP serves a compose project's published ports, if any node can pass them on", () => {
+  const { call, configure } = cluster();
+  const path = '/api/v1/namespaces/default/services';
+  const labels = { 'app.kubernetes.io/managed-by': 'shoal-deploy' };
+  for (const [metadata, port, externalTrafficPolicy] of [
+    [{ name: 'git', labels }, 2222, 'Cluster'],
+    [{ name: 'local', labels }, 2223, 'Local'],
+    [{ name: 'manual' }, 2224, 'Cluster'],
+  ]) {
+    const spec = { type: 'LoadBalancer', ports: [{ port }], externalTrafficPolicy };
+    accepted(call('POST', path, { apiVersion: 'v1', kind: 'Service', metadata, spec }), 201);
+  }
+  const addressesOf = (name) => call('GET', `${path}/${name}`).object.status.loadBalancer.ingress.map(({ ip }) => ip);
+  configure({ virtualIP });
+  assert.equal(['git', 'local', 'manual'].map(addressesOf), [[...nodes, virtualIP], nodes, nodes]);
+  configure({ virtualIP: null });
+  assert.equal(addressesOf('git'), nodes);
+});
+
 test('a cluster that had a range first does not open the ports on its nodes', () => {
   const { enable, configure, served } = cluster();
   configure({ virtualIP, loadBalancerRange });

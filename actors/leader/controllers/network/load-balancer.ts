@@ -56,6 +56,7 @@ import { localFallbackAnnotation } from '../../../../cluster/objects/network/ser
 import { unguarded } from '../culprits.ts';
 import type { PerObject } from '../culprits.ts';
 import { isWitnessNode } from '../../../../cluster/objects/records/nodes/witness.ts';
+import { isOfProject } from '../../../../cluster/objects/records/projects/project-runs.ts';
 
 const theKey = 'load-balancer/cluster';
 
@@ -122,7 +123,7 @@ function reconcile(state: State, cleared: ClearedStatuses, nowWallMs: number, ea
       : isIngressService(service)
         ? assignIngress(state, service, allotment, nodes, holders)
         : allotment === undefined
-          ? assign(state, service, nodes, holders)
+          ? assignNodes(state, service, nodes, holders)
           : assignFloating(state, service, allotment, holders);
     if (assignment !== null) steps.push(...publish(state, service, assignment, nowWallMs));
   }
@@ -141,7 +142,7 @@ const backOff = (service: Service): Assignment | null => (ownStatus(service) ===
 
 /**
  * DNS records point at the Ingress controller, so it keeps the nodes' addresses when it gets one of the range.
- * It is also served on the virtual IP, unless that would hide a program of every node.
+ * It is also served on the virtual IP.
  */
 function assignIngress(
   state: State,
@@ -157,21 +158,35 @@ function assignIngress(
     // With `spec.loadBalancerIP` in the range, that is all that it asks for.
     isOnNodes && !(allotment && service.spec.loadBalancerIP) ? assign(state, service, nodes, holders) : null,
   ].filter((part) => part !== null && part !== undefined);
-  const ip = floatingIpSettingsOf(state).virtualIP,
-    access = networkAccessOf(state),
-    slices = slicesOfService(state, service);
-  const hasVirtualIp =
-    ip !== null &&
-    floatingIpAt(state, ip)?.phase === 'active' &&
-    reservedPort(service, nodes, access) === null &&
-    nodes.some((node) => conflictOn(node, service, slices, access) === null) &&
-    holders.take(
-      service,
-      (service.spec.ports ?? []).map((port) => ({ ip, port: nameOfPort(port) })),
-    ) === null;
-  const addresses = [...(hasVirtualIp ? [ip] : []), ...parts.flatMap((part) => part.addresses)];
+  const addresses = [...takeVirtualIp(state, service, nodes, holders), ...parts.flatMap((part) => part.addresses)];
   const outcome = parts.find(({ reason }) => reason !== ensured.reason) ?? parts[0];
   return outcome === undefined ? null : { ...outcome, addresses };
+}
+
+/** A compose project's domain points at the virtual IP, so its published ports are served there too. */
+function assignNodes(state: State, service: Service, nodes: readonly Node[], holders: PortHolders): Assignment {
+  const assignment = assign(state, service, nodes, holders);
+  const { spec, metadata } = service;
+  // The address doesn't follow the Service's pods.
+  const worksOnAnyNode =
+    spec.externalTrafficPolicy !== 'Local' || metadata.annotations?.[localFallbackAnnotation] === 'true';
+  if (!isOfProject(service) || !worksOnAnyNode || spec.loadBalancerIP || assignment.reason !== ensured.reason)
+    return assignment;
+  return { ...assignment, addresses: [...assignment.addresses, ...takeVirtualIp(state, service, nodes, holders)] };
+}
+
+/** Empty if there is none, if another Service has one of the ports there, or if it would hide a program of every node. */
+function takeVirtualIp(state: State, service: Service, nodes: readonly Node[], holders: PortHolders): string[] {
+  const ip = floatingIpSettingsOf(state).virtualIP;
+  if (ip === null || floatingIpAt(state, ip)?.phase !== 'active') return [];
+  const access = networkAccessOf(state);
+  const slices = slicesOfService(state, service);
+  const claims = (service.spec.ports ?? []).map((port) => ({ ip, port: nameOfPort(port) }));
+  const isGranted =
+    reservedPort(service, nodes, access) === null &&
+    nodes.some((node) => conflictOn(node, service, slices, access) === null) &&
+    holders.take(service, claims) === null;
+  return isGranted ? [ip] : [];
 }
 
 /** Null while the address is being checked. The Service stays on the nodes until then, if it was served there. */
