@@ -62,6 +62,17 @@ export function combined(a: Sample | undefined, b: Sample): Sample {
   return sample;
 }
 
+export function addSample(
+  scopes: Map<string, Record<string, Sample>>,
+  scope: string,
+  series: string,
+  sample: Sample,
+): void {
+  const own = scopes.get(scope) ?? {};
+  own[series] = combined(own[series], sample);
+  scopes.set(scope, own);
+}
+
 /** One point for each step. The times that one node has observed add up, but those of several nodes overlap. */
 export function merged(points: readonly Point[], stepMs: number, from: 'one node' | 'several nodes'): Point[] {
   return [...Map.groupBy(points, ({ atMs }) => Math.floor(atMs / stepMs) * stepMs)]

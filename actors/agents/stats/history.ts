@@ -2,7 +2,7 @@
 
 import { usageHistoryLimits } from '../../../cluster/limits/usage-history.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
-import { ingressNames, proxyCountersFlag } from '../../../cluster/objects/network/ingress.ts';
+import { ingressNames, proxyBackendName, proxyCountersFlag } from '../../../cluster/objects/network/ingress.ts';
 import { webPortName } from '../../../cluster/objects/network/site.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { composeServiceOf } from '../../../cluster/objects/records/projects/project-runs.ts';
@@ -10,7 +10,7 @@ import { scheduleOf } from '../../../cluster/objects/records/projects/schedules.
 import type { ContainerStatus, Pod, Service } from '../../../cluster/objects/types.ts';
 import type { PressureReading } from '../../../cluster/ports/pressure.ts';
 import type { UsageReading } from '../../../cluster/ports/usage-history.ts';
-import { combined, historyPagePrefix, isPeriod, nodeScope } from '../../../cluster/protocol/usage-history.ts';
+import { addSample, historyPagePrefix, isPeriod, nodeScope } from '../../../cluster/protocol/usage-history.ts';
 import type { Sample } from '../../../cluster/protocol/usage-history.ts';
 import { namespaceUidOf } from '../../../cluster/state/projects/project-runs.ts';
 import { list, podsOnNode } from '../../../cluster/state/query.ts';
@@ -70,10 +70,7 @@ export function createUsageSampler(
     const scopes = new Map<string, Record<string, Sample>>([[nodeScope, { node: nodeSample(before, now, signals) }]]);
     const add: Add = (namespace, series, sample) => {
       const scope = namespaceUidOf(state, namespace ?? '');
-      if (scope === undefined) return;
-      const own = scopes.get(scope) ?? {};
-      own[series] = combined(own[series], sample);
-      scopes.set(scope, own);
+      if (scope !== undefined) addSample(scopes, scope, series, sample);
     };
     addContainers(add, parts.pods(), before, now);
     addEnds(add, pods, before);
@@ -220,6 +217,5 @@ function sitesIn(state: State): UsageReading['sites'] {
   return new Map(sites.filter(([name]) => claimants.get(name)?.length === 1));
 }
 
-/** As Traefik joins the parts. */
 const proxyServiceName = ({ metadata }: Service, port: string): string =>
-  `${metadata.namespace}-${metadata.name}-${port}`.replaceAll(/-+/g, '-');
+  proxyBackendName(metadata.namespace ?? '', metadata.name, port);

@@ -57,8 +57,7 @@ export interface IngressRoute {
 export const routesOf = memoize((ingress: KubeObject): readonly IngressRoute[] => {
   const route = (host: string, entry: unknown, backend: unknown): IngressRoute => ({
     host,
-    path: textAt(entry, 'path'),
-    pathType: textAt(entry, 'pathType'),
+    ...pathIn(ingress, entry),
     service: textAt(backend, 'service.name'),
     port: textAt(backend, 'service.port.name') || Number(at(backend, 'service.port.number') ?? 0),
   });
@@ -69,6 +68,28 @@ export const routesOf = memoize((ingress: KubeObject): readonly IngressRoute[] =
     listAt(rule, 'http.paths').map((each) => route(textAt(rule, 'host'), each, at(each, 'backend'))),
   );
 });
+
+/** The annotation that an Ingress needs for a `wholeSegmentPath`. */
+export const regexpPaths = { 'traefik.ingress.kubernetes.io/router.pathmatcher': 'PathRegexp' };
+
+/**
+ * Matches `/api` and what is below it. Traefik's own prefixes take `/apiary` too, unless a flag changes that for every
+ * Ingress. The slash before the anchor is there because an Ingress's path must begin with one.
+ */
+export const wholeSegmentPath = (prefix: string): Pick<IngressRoute, 'path' | 'pathType'> => ({
+  path: `/?^${prefix.replaceAll('.', '[.]')}(/|$)`,
+  pathType: 'ImplementationSpecific',
+});
+
+/** A `wholeSegmentPath` reads as the prefix that it stands for. */
+function pathIn(ingress: KubeObject, entry: unknown): Pick<IngressRoute, 'path' | 'pathType'> {
+  const path = textAt(entry, 'path');
+  const pathType = textAt(entry, 'pathType');
+  const isRegexp =
+    pathType === 'ImplementationSpecific' && traefikOption(ingress, 'router.pathmatcher').includes('PathRegexp');
+  const prefix = isRegexp ? /^\/\?\^((?:[\w/~-]|\[\.\])+)\(\/\|\$\)$/.exec(path)?.[1] : undefined;
+  return prefix === undefined ? { path, pathType } : { path: prefix.replaceAll('[.]', '.'), pathType: 'Prefix' };
+}
 
 /** Those of its rules and of `spec.tls`. */
 export const hostsOf = memoize((ingress: KubeObject): readonly string[] => {
@@ -88,18 +109,23 @@ export const traefikOption = ({ metadata }: KubeObject, name: string): readonly 
     key.toLowerCase().startsWith(`traefik.ingress.kubernetes.io/${name}`) ? value : [],
   );
 
+/** Traefik reduces a name to its letters and digits, with a dash for whatever is between them. */
+export const proxyName = (text: string): string => text.match(/[\p{L}\p{N}]+/gu)?.join('-') ?? '';
+
+export const proxyBackendName = (namespace: string, service: string, port: number | string): string =>
+  proxyName(`${namespace}-${service}-${port}`);
+
 /**
  * The names under which Traefik keeps the parts of an Ingress. They are not unique: Service `b-c` of namespace `a`
  * would replace Service `c` of namespace `a-b`, and get its requests.
  */
 export const proxyNamesOf = memoize((ingress: KubeObject): readonly string[] => {
   const { namespace = '', name } = ingress.metadata;
-  const joined = (text: string): string => text.match(/[\p{L}\p{N}]+/gu)?.join('-') ?? '';
   return [
     ...routesOf(ingress).flatMap(({ host, path, service, port }) => [
-      `backend ${joined(`${namespace}-${service}-${port}`)}`,
+      `backend ${proxyBackendName(namespace, service, port)}`,
       // Within one Ingress, Traefik tells equal names apart by appending a hash.
-      `route ${joined(`${namespace}-${name}-${host}${path}`).replace(/-[0-9a-f]{20}$/, '')}`,
+      `route ${proxyName(`${namespace}-${name}-${host}${path}`).replace(/-[0-9a-f]{20}$/, '')}`,
     ]),
     ...tlsEntriesOf(ingress).map(({ secretName }) => `Secret ${namespace}-${secretName}`),
   ];

@@ -6,9 +6,9 @@ import { get } from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { usageHistoryLimits } from '../../../cluster/limits/usage-history.ts';
-import { proxyCountersPort } from '../../../cluster/objects/network/ingress.ts';
+import { proxyCountersPort, proxyName } from '../../../cluster/objects/network/ingress.ts';
 import type { UsageReading } from '../../../cluster/ports/usage-history.ts';
-import { combined } from '../../../cluster/protocol/usage-history.ts';
+import { addSample } from '../../../cluster/protocol/usage-history.ts';
 import type { Sample } from '../../../cluster/protocol/usage-history.ts';
 
 /** Connects to a port in a pod. */
@@ -35,11 +35,8 @@ export function createRequestCounter(
       const before = last.get(sandbox);
       if (counters !== null) latest.set(sandbox, counters);
       if (counters === null || before === undefined) continue;
-      for (const [backend, { scope, series }] of sites) {
-        const own = scopes.get(scope) ?? {};
-        own[series] = combined(own[series], growth(before.get(backend), counters.get(backend)));
-        scopes.set(scope, own);
-      }
+      for (const [backend, { scope, series }] of sites)
+        addSample(scopes, scope, series, growth(before.get(backend), counters.get(backend)));
     }
     last = latest;
     return scopes;
@@ -81,7 +78,7 @@ async function parseCounters(chunks: AsyncIterable<string>): Promise<Counters> {
       const [, code, service, value] =
         /^traefik_service_requests_total\{code="(\d+)".*,service="([^"@]+)@kubernetes"\} (\S+)$/.exec(line) ?? [];
       if (service === undefined) continue;
-      const name = service.replaceAll(/-+/g, '-');
+      const name = proxyName(service);
       const totals = counters.get(name) ?? { ...none };
       totals.requests += Number(value);
       if (Number(code) >= 500) totals.errors += Number(value);

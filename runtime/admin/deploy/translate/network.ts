@@ -31,6 +31,7 @@ import { checkedPathsOf, domainsOf, pathRoutesOf } from './site-paths.ts';
 import { sharedSiteOf, siteKeys, siteOf } from './site.ts';
 import type { Site } from './site.ts';
 import { boundariesOf } from './closed.ts';
+import { regexpPaths, wholeSegmentPath } from '../../../../cluster/objects/network/ingress.ts';
 
 interface PortNumber {
   readonly port: number;
@@ -255,11 +256,10 @@ function backendOf(context: ServiceContext, service: string): { service: { name:
   return { service: { name, port: { name: `web-${hashOf([namespace, name])}x` } } };
 }
 
-/** Traefik prefers the longest rule, so an exact `/api` would lose to the prefix `/`. Its prefixes match within a word. */
+/** Other ingress controllers match a prefix by whole segments anyway. */
 function otherPathsOf(context: ServiceContext, host: string): object[] {
   return pathRoutesOf(context.project, host).map(({ service, path }) => ({
-    path,
-    pathType: 'Prefix',
+    ...(context.surroundings.isPortable ? { path, pathType: 'Prefix' } : wholeSegmentPath(path)),
     backend: backendOf(context, service),
   }));
 }
@@ -269,9 +269,14 @@ function ingressOf(context: ServiceContext, { hosts: domains, ingressAnnotations
   const paths = [{ path: '/', pathType: 'Prefix', backend: backendOf(context, context.name) }];
   const kind = { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress' };
   if (domains.length === 0) return { ...kind, metadata: metadataOf(context), spec: { rules: [{ http: { paths } }] } };
+  const isShared = domains.some((host) => pathRoutesOf(context.project, host).length > 0);
+  const matcher = isShared && !context.surroundings.isPortable ? regexpPaths : {};
   return {
     ...kind,
-    metadata: { ...metadataOf(context), annotations: { [tlsAcmeAnnotation]: 'true', ...ingressAnnotations } },
+    metadata: {
+      ...metadataOf(context),
+      annotations: { [tlsAcmeAnnotation]: 'true', ...ingressAnnotations, ...matcher },
+    },
     spec: {
       tls: domains.map((host) => ({ hosts: [host], secretName: `${host}-tls` })),
       rules: domains.map((host) => ({ host, http: { paths: [...paths, ...otherPathsOf(context, host)] } })),

@@ -6,6 +6,7 @@ import { pageHostsOf } from '../../../../../cluster/objects/network/site.ts';
 import { isPublic } from '../../../../../runtime/admin/deploy/entrances.ts';
 import { withReadOnlyNodeFolders } from '../../../../../runtime/admin/deploy/translate/copies.ts';
 import { objectsOf, translate } from '../../../../../runtime/admin/deploy/translate/translate.ts';
+import { routesOf } from '../../../../../cluster/objects/network/ingress.ts';
 
 function translated(services, changes = {}) {
   const surroundings = { imageOf: () => 'app:1', claims: new Map(), headless: new Map(), level: 10, ...changes };
@@ -76,9 +77,11 @@ test('services that share a domain are behind one Ingress, and so behind its pas
     web: site({ domain: ['example.com', 'example.org'], password: 'ada:sesame' }),
   });
   const [ingress, ...others] = ofKind('Ingress');
-  const routes = ingress.spec.rules.flatMap(({ host, http }) =>
-    http.paths.map(({ path, pathType, backend }) => `${host}${path} ${pathType} ${backend.service.name}`),
-  );
+  const routes = routesOf(ingress).map(({ host, path, pathType, service }) => `${host}${path} ${pathType} ${service}`);
+  const patterns = ingress.spec.rules[0].http.paths.slice(1).map(({ path }) => RegExp(path));
+  const isRouted = (path) => patterns.some((pattern) => pattern.test(path));
+  assert.ok(['/api', '/api/', '/api/a', '/v1.0/hooks'].every(isRouted));
+  assert.equal(['/apiary', '/a/api', '//api', '/v1x0/hooks'].filter(isRouted), []);
   assert.equal([refused, others, pageHostsOf(ingress)], ['', [], ['example.com', 'example.org']]);
   assert.ok(ingress.metadata.annotations['shoal.dev/password-secret']);
   assert.equal(routes, [
