@@ -43,7 +43,8 @@ async function readValue(name: string): Promise<string> {
   const { stdin } = computer().process;
   const bytes = stdin.isTTY ? Buffer.from(await askSecret(`${name}: `)) : await buffer(stdin);
   if (!isUtf8(bytes)) throw new Error(`the value of ${name} is not UTF-8 text; encode it, for example in base64`);
-  const value = bytes.toString().replace(/\r?\n$/, '');
+  // One line loses the line break that `echo` adds. Several are a file, such as an ssh key, which is invalid without it.
+  const value = bytes.toString().replace(/^([^\n]*?)\r?\n$/, '$1');
   // An empty pipe is more likely a command that has failed.
   if (value === '') throw new WrongCall(`got no value for ${name}; to store an empty one, pass ${name}=`);
   return value;
