@@ -27,6 +27,13 @@ const recordKey = objectKey(settings, '', recordName);
 
 export const stateBytes = (state: State): number => contentsOf(state).usage.bytes;
 
+export function namespaceBytes(state: State, namespace: string): number {
+  const { parts } = contentsOf(state).usage;
+  return state.objects
+    .resources()
+    .reduce((sum, resource) => sum + (parts.get(`${resource}/${namespace}`)?.bytes ?? 0), 0);
+}
+
 /** Null until a leader has recorded one, which it does from feature level 4 on. */
 export const stateLimit = (state: State): number | null => get<LimitRecord>(state, recordKey)?.bytes ?? null;
 

@@ -1,6 +1,6 @@
 // Resolves NetworkPolicies for IPv6. Pods talk to each other over IPv4, so only `ipBlock`s and rules without peers count.
 
-import type { PolicyRule, PolicyType } from '../../../cluster/objects/kinds/network-policy.ts';
+import type { NetworkPolicy, PolicyRule, PolicyType } from '../../../cluster/objects/kinds/network-policy.ts';
 import { networkPolicies } from '../../../cluster/objects/kinds/network-policy.ts';
 import { ingressNames } from '../../../cluster/objects/network/ingress.ts';
 import { keyOf } from '../../../cluster/objects/objects.ts';
@@ -10,7 +10,7 @@ import type { IpBlock } from '../../../cluster/objects/values/ipv6.ts';
 import type { AllowRule, NetworkPod, PortRange } from '../../../cluster/ports/pod-network.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { namedPorts, policiesFor } from './policy.ts';
-import { layersOf } from './policy-layers.ts';
+import { allowedByBothOverIpv6, layersOf } from './policy-layers.ts';
 
 type Rules = readonly AllowRule<IpBlock>[];
 
@@ -22,15 +22,15 @@ export function createIpv6PolicyCompiler(
   const results = new Map<string, Rules>();
 
   function allowed(pod: Pod, type: PolicyType, named: ReadonlyMap<string, PortRange>): Rules {
-    // Boundaries keep pods apart, which never talk over IPv6. So they count only where no ordinary policy does.
-    const [layer = []] = layersOf(policiesFor(state, pod, type));
-    const policies = layer.filter((policy) => !leftOut.has(keyOf(networkPolicies, policy)));
+    const policies = policiesFor(state, pod, type);
+    if (policies.length === 0) return [];
     const key = JSON.stringify([type, policies.map(({ metadata }) => metadata.uid), [...named]]);
-    const result =
-      results.get(key) ??
-      policies
+    const allowedBy = (layer: readonly NetworkPolicy[]): Rules =>
+      layer
+        .filter((policy) => !leftOut.has(keyOf(networkPolicies, policy)))
         .flatMap(({ spec }) => (type === 'Ingress' ? spec?.ingress : spec?.egress) ?? [])
         .flatMap((rule) => compileRule(rule, named));
+    const result = results.get(key) ?? layersOf(policies).map(allowedBy).reduce(allowedByBothOverIpv6);
     results.set(key, result);
     return result;
   }

@@ -36,7 +36,7 @@ export function may(state: State, user: UserInfo, verb: string, resource: string
   return authorize(attributes, user, state).allowed;
 }
 
-function isAdministrator({ groups }: UserInfo): boolean {
+export function isAdministrator({ groups }: UserInfo): boolean {
   return groups.includes('system:masters');
 }
 

@@ -38,6 +38,8 @@ import { earlyCopyFor, planEarlyCopies, takingOver } from './early-copies.ts';
 import { withQuiescing } from './task-requests.ts';
 import type { TaskPlan } from './task-requests.ts';
 import { newTask } from './volume-requests.ts';
+import { previewNamed } from '../../../cluster/state/projects/previews.ts';
+import { isAdministrator } from './callers.ts';
 
 export function takePoint(
   state: State,
@@ -56,7 +58,7 @@ export function takePoint(
   const atMs = backupsOf(state)?.completeAtMs ?? null;
   const count = record.sinceBackup.atMs === atMs ? record.sinceBackup.count + 1 : 1;
   const counted = { ...record, sinceBackup: { atMs, count } };
-  const obstacle = pointObstacle(state) ?? exceededLimit(state, counted, request, user);
+  const obstacle = pointObstacle(state, namespace) ?? exceededLimit(state, counted, request, user);
   if (obstacle !== null) return problem(409, 'Conflict', obstacle);
 
   const planned = planPoint(state, namespace, request, birth);
@@ -73,6 +75,7 @@ export function preparePoint(
   birth: () => Birth,
 ): readonly Op[] | Problem {
   if (!areClaimNames(claims)) return badRequest('"claims" must list the names of claims');
+  if (previewNamed(state, namespace) !== null) return [];
   const saved = claims.filter((claim) => whyUnsaved(state, namespace, claim) === '');
   return planEarlyCopies(state, namespace, saved, backupsOf(state)?.schedule?.pauseMsMax ?? 0, birth);
 }
@@ -88,7 +91,9 @@ export function abandonPoint(state: State, namespace: string, name: string, nowW
   return endPoint(state, record, { ...point, phase: 'failed', message: 'its snapshots took too long' }, nowWallMs);
 }
 
-export function pointObstacle(state: State): string | null {
+export function pointObstacle(state: State, namespace: string): string | null {
+  // Their copies, and the volumes that a restore replaces, would take disk space beyond the preview's quota.
+  if (previewNamed(state, namespace) !== null) return 'a preview has no restore points';
   if (!supports(state, 'restore-points')) return `restore points need ${neededLevel('restore-points')}`;
   if (pointRepository(state) !== null) return null;
   if (backupsOf(state)?.paused)
@@ -123,7 +128,7 @@ function exceededLimit(state: State, record: PointRecord, { claims }: PointReque
   if (record.points.filter(isPending).length >= uploadsMax)
     return `${uploadsMax} earlier points are still being stored`;
   if (state.objects.count(volumeTasks) >= volumeTaskLimits.tasksMax / 2) return 'too many volume tasks are under way';
-  if (record.sinceBackup.count > betweenBackupsMax && !user.groups.includes('system:masters'))
+  if (record.sinceBackup.count > betweenBackupsMax && !isAdministrator(user))
     return `the project has taken ${betweenBackupsMax} points since the last complete backup; wait for the next`;
   return null;
 }

@@ -129,7 +129,7 @@ function listPoints(state: State, namespace: string): PointList {
   const record = pointRecordOf(state, namespace);
   return {
     points: pointSummaries(state, namespace),
-    obstacle: pointObstacle(state),
+    obstacle: pointObstacle(state, namespace),
     restore: latestRestore(state, namespace),
     setAside: record?.setAside ?? null,
     volumesSetAside: record === null ? [] : volumesSetAside(state, record).map(({ metadata }) => metadata.name),

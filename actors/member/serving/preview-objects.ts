@@ -95,6 +95,7 @@ function defaultLimitsOf(namespace: string, { cpus, memory, storage }: PreviewTe
   return { apiVersion: 'v1', kind: 'LimitRange', metadata, spec: { limits: [limit] } };
 }
 
+/** It admits no IPv6, where the LAN's addresses look like the internet's. */
 function boundaryOf(state: State, namespace: string): Draft {
   const { inside, outside } = boundaryPeers([...privateRanges, ...podRangeTextsOf(state)]);
   return {

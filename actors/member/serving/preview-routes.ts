@@ -21,7 +21,7 @@ import { supports } from '../../../cluster/state/level.ts';
 import { namespaceNamed, previewNamespaces } from '../../../cluster/state/projects/previews.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
-import { usersWho } from './callers.ts';
+import { isAdministrator, usersWho } from './callers.ts';
 import { json } from './decisions.ts';
 import type { Decision } from './decisions.ts';
 import { holderBindingOf, previewObjectName, previewObjects } from './preview-objects.ts';
@@ -81,7 +81,7 @@ function holderOf(state: State, user: UserInfo): Holder | null {
 
 function mayManage(state: State, user: UserInfo, namespace: KubeObject): boolean {
   const preview = previewOf(namespace);
-  return preview !== null && (user.groups.includes('system:masters') || preview.holder === holderOf(state, user)?.name);
+  return preview !== null && (isAdministrator(user) || preview.holder === holderOf(state, user)?.name);
 }
 
 function summaryOf(namespace: KubeObject): PreviewSummary[] {

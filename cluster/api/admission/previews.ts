@@ -5,7 +5,7 @@ import { previewLimits } from '../../limits/previews.ts';
 import { at, fieldsOf, listAt, numberAt, textsAt } from '../../objects/fields.ts';
 import { keepVolumeAnnotation } from '../../objects/kinds/kept-volumes.ts';
 import { boundaryOf, networkPolicies } from '../../objects/kinds/network-policy.ts';
-import { storage } from '../../objects/kinds/storage.ts';
+import { classKey, classNameOf, storage } from '../../objects/kinds/storage.ts';
 import { hostsOf, ingresses } from '../../objects/network/ingress.ts';
 import { resources } from '../../objects/objects.ts';
 import { parseQuantity } from '../../objects/quantity.ts';
@@ -13,12 +13,16 @@ import { allowsHost, previewOf } from '../../objects/records/previews.ts';
 import type { Preview } from '../../objects/records/previews.ts';
 import type { KubeObject, Pod } from '../../objects/types.ts';
 import type { Problem } from '../../protocol/status.ts';
-import { namespaceNamed } from '../../state/projects/previews.ts';
-import { list } from '../../state/query.ts';
+import { namespaceNamed, previewNamespaces } from '../../state/projects/previews.ts';
+import { get, list } from '../../state/query.ts';
 import { overflowOf } from '../../state/volumes/enforced-sizes.ts';
 import { authorize } from '../access/authorize.ts';
 import { denied } from '../policy/attributes.ts';
 import type { Admission } from '../policy/attributes.ts';
+import type { PersistentVolumeClaim, StorageClass } from '../../objects/kinds/storage.ts';
+import { isDeleting } from '../../objects/finalizers.ts';
+import { mebibytes, namespaceBytes, stateLimit } from '../../state/capacity.ts';
+import { chargeOf } from '../../state/memory/charge.ts';
 
 export function checkPreview(write: Admission): Problem | null {
   const { state, route } = write.writing;
@@ -28,6 +32,7 @@ export function checkPreview(write: Admission): Problem | null {
   const isClosing = namespace?.metadata.deletionTimestamp !== undefined;
   const refusal =
     finalizerRefusal(write) ??
+    sizeRefusal(write) ??
     (route.resourceName === networkPolicies ? boundaryRefusal(write, isClosing) : refusalOf(write, preview));
   return refusal === null ? null : denied(write, `${preview.name} is a preview, so ${refusal}`);
 }
@@ -50,13 +55,43 @@ function refusalOf(write: Admission, preview: Preview): string | null {
     case resources.services:
       return textsAt(object, 'spec.externalIPs').length > 0 ? "it can't have external IPs; use a domain" : null;
     case storage.claims:
-      return object.metadata.annotations?.[keepVolumeAnnotation] === 'true' && !mayChangeNamespace(write)
-        ? "its volumes can't be kept after their deletion; run `shoal compose unprotect` first"
-        : null;
+      return mayChangeNamespace(write) ? null : claimRefusal(write, object as PersistentVolumeClaim);
     default:
       return null;
   }
 }
+
+/** A volume that outlasts its claim would no longer count against the quota. */
+function claimRefusal({ writing: { state }, old }: Admission, claim: PersistentVolumeClaim): string | null {
+  if (claim.metadata.annotations?.[keepVolumeAnnotation] === 'true')
+    return "its volumes can't be kept after their deletion; run `shoal compose unprotect` first";
+  const className = classNameOf(claim);
+  const isNewClass = old === null || classNameOf(old as PersistentVolumeClaim) !== className;
+  return isNewClass && get<StorageClass>(state, classKey(className))?.reclaimPolicy === 'Retain'
+    ? `it can't use the storage class ${className}, which keeps deleted volumes; choose another`
+    : null;
+}
+
+function sizeRefusal({ writing: { state, route }, object, old }: Admission): string | null {
+  // An eviction or a token isn't stored, and deleting must always work.
+  if (object === null || (old === null && route.subresource !== '') || isFinalizing(old, object)) return null;
+  const added = chargeOf(route.resourceName, object) - chargeOf(route.resourceName, old);
+  if (added <= 0) return null;
+  const { stateBytesMax, stateShare } = previewLimits;
+  if (namespaceBytes(state, route.namespace) + added > stateBytesMax)
+    return `its objects may take at most ${mebibytes(stateBytesMax)}; delete some, such as ConfigMaps or Secrets`;
+  const total = previewNamespaces(state).reduce(
+    (sum, { metadata }) => sum + namespaceBytes(state, metadata.name),
+    added,
+  );
+  const totalMax = (stateLimit(state) ?? Infinity) * stateShare;
+  return total > totalMax
+    ? `its objects and those of all other previews may take at most ${mebibytes(totalMax)}; close one`
+    : null;
+}
+
+const isFinalizing = (old: KubeObject | null, { metadata }: KubeObject): boolean =>
+  old !== null && isDeleting(old) && (metadata.finalizers?.length ?? 0) < (old.metadata.finalizers?.length ?? 0);
 
 /** Shoal's controllers remove these. Any other would hold up the expiry. */
 const ownFinalizers = [

@@ -65,6 +65,18 @@ export function ipv6RangesOf(blocks: readonly IpBlock[]): readonly Ipv6Range[] {
   );
 }
 
+/** Blocks that admit exactly the addresses that both lists admit. */
+export const commonIpv6Blocks = (first: readonly IpBlock[], second: readonly IpBlock[]): IpBlock[] =>
+  first.flatMap((a) => second.flatMap((b) => commonBlock(a, b) ?? []));
+
+/** Two CIDR ranges are either apart, or one contains the other. */
+function commonBlock(a: IpBlock, b: IpBlock): IpBlock | null {
+  const [ofA, ofB] = [a, b].map(({ cidr }) => parseIpv6Range(cidr));
+  if (!ofA || !ofB || ofA.last < ofB.first || ofB.last < ofA.first) return null;
+  const { cidr } = ofA.last - ofA.first < ofB.last - ofB.first ? a : b;
+  return { cidr, except: [...(a.except ?? []), ...(b.except ?? [])] };
+}
+
 function merged(ranges: readonly Ipv6Range[]): readonly Ipv6Range[] {
   const result: { first: bigint; last: bigint }[] = [];
   for (const range of ranges.toSorted((a, b) => Number(a.first - b.first))) {

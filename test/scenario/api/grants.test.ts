@@ -4,12 +4,10 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { userNameOf } from '../../../cluster/objects/records/grants.ts';
 import { grantAccess, listAccess } from '../../../runtime/admin/access.ts';
-import { tokenKeysObject } from '../../../runtime/peer/authority.ts';
 import { createClient } from '../../../sdk/client.ts';
-import { simNetworkConfig } from '../../../sim/world/ports/pod-network.ts';
-import { calmPlan, createScene } from '../world.ts';
 import { credentialProblems } from '../../../actors/member/status/credential-problems.ts';
 import { worldEpochMs } from '../../../sim/world/ports/clock.ts';
+import { refused, sceneWithTokens } from './granting.ts';
 
 const namespace = (name) => ({ apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
 const podSpec = (more = {}, image = 'app:1') => ({ containers: [{ name: 'app', image }], ...more });
@@ -29,16 +27,8 @@ const binding = (metadata, role, account) => ({
   subjects: [{ kind: 'ServiceAccount', ...account }],
 });
 
-async function refused(promise, pattern) {
-  const outcome = await promise.then(() => 'it succeeded', String);
-  assert.match(outcome, pattern, outcome);
-}
-
 async function cluster() {
-  const nodes = [{ name: 'peer-1', voter: true, config: { founding: [tokenKeysObject(), simNetworkConfig] } }];
-  const scene = createScene(calmPlan(1, 1, { formed: true }), { nodes });
-  scene.form();
-  scene.pass(3_000);
+  const scene = sceneWithTokens();
   function clientWith(extra) {
     async function request({ method, path: target, body, contentType = 'application/json' }) {
       const [path, query = ''] = target.split('?');

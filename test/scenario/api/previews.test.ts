@@ -8,53 +8,15 @@ import { contains } from '../../../cluster/objects/values/ipv4.ts';
 import { repositoryPath } from '../../../cluster/protocol/image-store.ts';
 import { isOrWasPreview } from '../../../cluster/state/projects/previews.ts';
 import { grantAccess, listAccess, revokeAccess } from '../../../runtime/admin/access.ts';
-import { tokenKeysObject } from '../../../runtime/peer/authority.ts';
 import { createClient } from '../../../sdk/client.ts';
-import { simNetworkConfig } from '../../../sim/world/ports/pod-network.ts';
-import { calmPlan, createScene } from '../world.ts';
-
-const own = 'shop-pr-1';
-const terms = {
-  pattern: 'shop-pr-*',
-  previewsMax: 2,
-  domains: ['*.pr.example.com'],
-  cpus: '2',
-  memory: '1Gi',
-  storage: '1Gi',
-};
-const object = (apiVersion, kind, name, fields = {}, namespace = own) => ({
-  apiVersion,
-  kind,
-  ...fields,
-  metadata: { name, namespace, ...fields.metadata },
-});
-const namespace = (name) => ({ apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
-const pod = (name, container = {}, spec = {}, within = own) =>
-  object('v1', 'Pod', name, { spec: { containers: [{ name: 'app', image: 'app:1', ...container }], ...spec } }, within);
-const limited = (limits) => ({ resources: { limits, requests: { cpu: '0', memory: '0' } } });
-const claim = (name, storage, metadata) =>
-  object('v1', 'PersistentVolumeClaim', name, {
-    metadata,
-    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } },
-  });
-const service = (spec) => object('v1', 'Service', 'web', { spec: { ports: [{ port: 80 }], ...spec } });
-const policy = (name, fields) => object('networking.k8s.io/v1', 'NetworkPolicy', name, fields);
-function ingress(...hosts) {
-  const paths = [{ path: '/', pathType: 'Prefix', backend: { service: { name: 'web', port: { number: 80 } } } }];
-  const rules = hosts.map((host) => ({ host, http: { paths } }));
-  return object('networking.k8s.io/v1', 'Ingress', 'web', { spec: { rules } });
-}
-
-async function refused(promise, pattern) {
-  const outcome = await promise.then(() => 'it succeeded', String);
-  assert.match(outcome, pattern, outcome);
-}
+import { refused, sceneWithTokens } from './granting.ts';
+import { namespaceBytes } from '../../../cluster/state/capacity.ts';
+import { withAt } from '../../../cluster/objects/fields.ts';
+import { createIpv6PolicyCompiler } from '../../../actors/agents/podnetwork/policy-ipv6.ts';
+import { claim, fixed, ingress, namespace, object, own, pod, policy, refusables, terms } from './preview-limits.ts';
 
 async function cluster() {
-  const nodes = [{ name: 'peer-1', voter: true, config: { founding: [tokenKeysObject(), simNetworkConfig] } }];
-  const scene = createScene(calmPlan(1, 1, { formed: true }), { nodes });
-  scene.form();
-  scene.pass(3_000);
+  const scene = sceneWithTokens();
   function send(person, { method, path: target, body, contentType = 'application/json' }) {
     const [path, query = ''] = target.split('?');
     const headers = { 'content-type': contentType, ...(person && { 'impersonate-user': userNameOf(person) }) };
@@ -126,14 +88,6 @@ test('a grant covers only so many namespaces of its pattern, and only those that
 
 test("the holder can't lift a preview's limits, or its expiry", async () => {
   const { owner, holder, grant } = await cluster();
-  const fixed = [
-    namespace(own),
-    object('v1', 'ResourceQuota', 'shoal-preview'),
-    object('v1', 'LimitRange', 'shoal-preview'),
-    object('rbac.authorization.k8s.io/v1', 'RoleBinding', 'shoal-preview'),
-    object('v1', 'ServiceAccount', 'ci', {}, 'shoal-access'),
-    policy('shoal-preview'),
-  ];
   for (const each of fixed) {
     await refused(holder.patch(each, { metadata: { labels: null, annotations: null } }), /forbidden/);
     await refused(holder.delete(each), /forbidden/);
@@ -152,30 +106,7 @@ test('a preview is confined, and gets only its share of CPU, memory, disk, ports
   const { spec } = await holder.create(pod('plain'));
   assert.equal(spec.containers[0].resources.limits, { cpu: '250m', 'ephemeral-storage': '128Mi', memory: '128Mi' });
   await holder.create(claim('first', '600Mi'));
-  const budget = object('policy/v1', 'PodDisruptionBudget', 'all', { spec: { maxUnavailable: 0, selector: {} } });
-  const manyHosts = Array.from({ length: 11 }, (_, at) => `${at}.pr.example.com`);
-  for (const [refusable, pattern] of [
-    [pod('a', {}, { hostNetwork: true }), /confined/],
-    [pod('a', {}, { volumes: [{ name: 'node', hostPath: { path: '/srv' } }] }), /confined/],
-    [pod('a', limited({ cpu: '2' })), /exceeded quota.*limits.cpu/],
-    [pod('a', limited({ memory: '1Gi' })), /exceeded quota.*limits.memory/],
-    [pod('a', limited({ 'ephemeral-storage': '1Gi' })), /exceeded quota.*limits.ephemeral-storage/],
-    [pod('a', limited({ memory: '0' })), /a limit of memory must be above 0/],
-    [pod('a', {}, { priorityClassName: 'system-cluster-critical' }), /priority/],
-    [pod('a', {}, { terminationGracePeriodSeconds: 301 }), /at most 300 s/],
-    [claim('held', '1Mi', { finalizers: ['example.com/never'] }), /add the finalizer/],
-    [claim('second', '600Mi'), /exceeded quota.*requests.storage/],
-    [claim('kept', '1Mi', { annotations: { 'shoal.dev/keep-volume': 'true' } }), /can't be kept/],
-    [service({ type: 'LoadBalancer' }), /exceeded quota/],
-    [service({ type: 'NodePort' }), /exceeded quota/],
-    [service({ externalIPs: ['192.0.2.1'] }), /forbidden/],
-    [budget, /exceeded quota/],
-    [ingress('www.example.com'), /fits \*.pr.example.com/],
-    [ingress('pr.example.com'), /fits \*.pr.example.com/],
-    [ingress('*.pr.example.com'), /wildcard/],
-    [ingress(...manyHosts), /at most 10 hosts/],
-  ])
-    await refused(holder.create(refusable), pattern);
+  for (const [refusable, pattern] of refusables) await refused(holder.create(refusable), pattern);
   await holder.create(ingress('1.pr.example.com'));
 
   const blob = (digit, size) => ({ digest: `sha256:${digit.repeat(64)}`, size });
@@ -186,6 +117,31 @@ test('a preview is confined, and gets only its share of CPU, memory, disk, ports
     });
   await refused(push(2 ** 30), /images of the preview shop-pr-1 would take more than its 1Gi/);
   await push(2 ** 29);
+});
+
+test("previews can't fill the cluster's state, or leave volumes beyond their quota", async () => {
+  const { scene, owner, holder, state, close } = await cluster();
+  const data = { text: 'x'.repeat(1_000_000) };
+  async function fill(within) {
+    for (let count = 0; count < 20; count++)
+      await holder.create(object('v1', 'ConfigMap', `map-${count}`, { data }, within));
+  }
+  await holder.create(object('v1', 'Secret', 'small'));
+  const grow = () => holder.patch(object('v1', 'Secret', 'small'), { stringData: { text: data.text.slice(250_000) } });
+  await refused(fill(own), /its objects may take at most 16 MiB/);
+  assert.is(Math.ceil(namespaceBytes(state(), own) / 2 ** 20), 16);
+  await refused(grow(), /at most 16 MiB/);
+  await holder.delete(object('v1', 'ConfigMap', 'map-0'));
+  await grow();
+
+  const point = { name: 'a', reason: 'deployment', claims: ['data'] };
+  await refused(holder.request('POST', `/shoal/v1/points/${own}/take`, point), /a preview has no restore points/);
+  const keeping = { provisioner: 'example.com/disks', reclaimPolicy: 'Retain' };
+  await owner.create({ apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass', metadata: { name: 'keep' }, ...keeping });
+  await refused(holder.create(withAt(claim('data', '1Mi'), 'spec.storageClassName', 'keep')), /keeps deleted volumes/);
+  await close(own);
+  scene.pass(20_000);
+  assert.is(await owner.get(namespace(own)), null);
 });
 
 test('a preview and other projects are closed to each other, whatever policies the holder adds', async () => {
@@ -208,6 +164,7 @@ test('a preview and other projects are closed to each other, whatever policies t
   await holder.create(policy('open', { spec: everything }));
   await holder.create(policy('also', { spec: everything, metadata: { labels: { 'shoal.dev/boundary': 'project' } } }));
   assert.equal(reach(), ['10100', '10110']);
+  assert.equal(createIpv6PolicyCompiler(state(), new Set())(web).egress, []);
   await holder.patch(policy('open'), { spec: { egress: [{ to: [{ podSelector: {} }] }] } });
   assert.equal(reach(), ['10100', '10000']);
 });

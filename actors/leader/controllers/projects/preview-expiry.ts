@@ -15,26 +15,23 @@ import type { State } from '../../../../cluster/state/state.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
 import { writeOne } from '../steps.ts';
+import { createStepTimers } from '../../../../cluster/stopwatches.ts';
 
 export function createPreviewExpiryController({ nowMs }: { nowMs(): number }): ControllerDefinition {
-  /** By namespace, the age that this leader last saw in it, and since when. */
-  const seen = new Map<string, { readonly uid: string; readonly ageMs: number; readonly sinceMs: number }>();
+  const timers = createStepTimers(nowMs);
 
   function reconcile(state: State, key: string, { nowWallMs }: ReconcileContext): Reconciliation {
     const namespace = get(state, key as ObjectKey);
     const preview = previewOf(namespace);
     if (namespace === null || preview === null || isDeleting(namespace) || isKeptPreview(namespace)) {
-      seen.delete(key);
+      timers.forget(key);
       return nothing;
     }
     const { ageMs, lifetimeMs } = preview;
     if (ageMs >= lifetimeMs) return writeOne(deletion(resources.namespaces, namespace, { nowWallMs }));
     const { uid, annotations } = namespace.metadata;
-    const last = seen.get(key);
-    const sinceMs = last?.uid === uid && last.ageMs === ageMs ? last.sinceMs : nowMs();
-    seen.set(key, { uid, ageMs, sinceMs });
     const stepMs = Math.min(previewLimits.ageStepMs, lifetimeMs - ageMs);
-    const leftMs = sinceMs + stepMs - nowMs();
+    const leftMs = stepMs - timers.elapsedMs(key, `${uid} ${ageMs}`);
     if (leftMs > 0) return { steps: [], requeueAfterMs: leftMs };
     const older = { ...annotations, [previewAnnotation]: JSON.stringify({ ...preview, ageMs: ageMs + stepMs }) };
     return writeOne(updateOp(resources.namespaces, namespace, withAt(namespace, 'metadata.annotations', older)));
@@ -48,6 +45,6 @@ export function createPreviewExpiryController({ nowMs }: { nowMs(): number }): C
     allKeys: (state) => previewNamespaces(state).map((namespace) => keyOf(resources.namespaces, namespace)),
     startsIdle: (state) => previewNamespaces(state).length === 0,
     reconcile,
-    forget: (key) => void seen.delete(key),
+    forget: timers.forget,
   };
 }

@@ -18,6 +18,7 @@ import { nothing } from '../controller.ts';
 import type { ControllerDefinition, Reconciliation } from '../controller.ts';
 import { writeOne } from '../steps.ts';
 import { annotated } from './binding.ts';
+import { createStepTimers } from '../../../../cluster/stopwatches.ts';
 
 const hourMs = 3_600_000;
 const policyPath = 'spec.persistentVolumeReclaimPolicy';
@@ -35,23 +36,19 @@ export function keepVolumeOp(state: State, claim: PersistentVolumeClaim): Op | n
 
 /** Hours are counted by the monotonic clock, so a wall clock that jumps deletes nothing. */
 export function createKeptVolumesController({ nowMs }: { nowMs(): number }): ControllerDefinition {
-  /** By volume, the hours that this leader last saw in it, and since when. */
-  const seen = new Map<string, { readonly hours: number; readonly sinceMs: number }>();
+  const timers = createStepTimers(nowMs);
 
   function reconcile(state: State, key: string): Reconciliation {
     const volume = get<PersistentVolume>(state, key as ObjectKey);
     const keeping = volume && keepingOf(volume);
     if (volume === null || keeping === null) {
-      seen.delete(key);
+      timers.forget(key);
       return nothing;
     }
     const write = (next: PersistentVolume): Reconciliation => writeOne(updateOp(storage.volumes, volume, next));
     const ended = endOf(state, volume, keeping);
     if (ended !== null) return write(ended);
-    const last = seen.get(key);
-    const sinceMs = last?.hours === keeping.hours ? last.sinceMs : nowMs();
-    seen.set(key, { hours: keeping.hours, sinceMs });
-    const leftMs = sinceMs + hourMs - nowMs();
+    const leftMs = hourMs - timers.elapsedMs(key, keeping.hours);
     return leftMs > 0
       ? { steps: [], requeueAfterMs: leftMs }
       : write(withKeeping(volume, { ...keeping, hours: keeping.hours + 1 }));
@@ -64,7 +61,7 @@ export function createKeptVolumesController({ nowMs }: { nowMs(): number }): Con
     allKeys: (state) => keptVolumes(state).map(keyOfVolume),
     startsIdle: (state) => keptVolumes(state).length === 0,
     reconcile,
-    forget: (key) => void seen.delete(key),
+    forget: timers.forget,
   };
 }
 

@@ -32,7 +32,8 @@ export function boundariesOf(context: ServiceContext, published: readonly OpenPo
         podSelector: { matchLabels },
         policyTypes: ['Ingress', 'Egress'],
         ingress: [{ from: inside }, ...open],
-        egress: [{ to: [...inside, ...outside] }],
+        // No pod can be reached over IPv6.
+        egress: [{ to: [...inside, ...outside, { ipBlock: { cidr: '::/0' } }] }],
       },
     };
   }

@@ -9,6 +9,7 @@ import { intersection } from '../../../../cluster/objects/values/subnet-sets.ts'
 import { createRandom } from '../../../../cluster/random.ts';
 import { Objects } from '../../../../cluster/state/objects.ts';
 import { objectsOf, translate } from '../../../../runtime/admin/deploy/translate/translate.ts';
+import { commonIpv6Blocks, ipv6RangesOf } from '../../../../cluster/objects/values/ipv6.ts';
 
 test('the intersection of two sets has exactly the addresses of both', () => {
   const random = createRandom(1);
@@ -20,6 +21,21 @@ test('the intersection of two sets has exactly the addresses of both', () => {
     for (let address = 0; address < 64; address++) {
       const has = (set) => set.some((range) => contains(range, formatAddress(address)));
       assert.is(has(common), sets.every(has), JSON.stringify([sets, address]));
+    }
+  }
+});
+
+test('the common IPv6 blocks of two lists admit exactly the addresses of both', () => {
+  const random = createRandom(1);
+  const some = (draw) => Array.from({ length: random.below(4) }, draw);
+  const cidr = () => `::${random.below(64).toString(16)}/${122 + random.below(7)}`;
+  const draw = () => some(() => ({ cidr: cidr(), except: some(cidr) }));
+  for (let round = 0; round < 300; round++) {
+    const lists = [draw(), draw()];
+    const [common, ...given] = [commonIpv6Blocks(...lists), ...lists].map(ipv6RangesOf);
+    for (let address = 0n; address < 64n; address++) {
+      const has = (ranges) => ranges.some(({ first, last }) => first <= address && address <= last);
+      assert.is(has(common), given.every(has), `${JSON.stringify(lists)} ${address}`);
     }
   }
 });
