@@ -7,6 +7,7 @@ import { drawWeek } from '../week/draw.ts';
 import { namedWeeks } from '../week/named.ts';
 import { runWeek } from '../week/run.ts';
 import { shrinkWeek } from '../week/shrink.ts';
+import { needingCompose } from '../e2e/compose/desk.ts';
 
 async function passes(week) {
   const { violation, story, hash } = await runWeek(week);
@@ -22,6 +23,8 @@ for (const [title, week] of Object.entries(namedWeeks))
   });
 
 for (const seed of [15, 20, 37]) test(`the week of seed ${seed} keeps every rule`, () => passes(drawWeek(seed)));
+
+needingCompose(test)("a team's week keeps every rule", () => passes(drawWeek(3)));
 
 /** What the commands print in a week that begins with a plain release, and that keeps every rule. */
 async function outputOf(...steps) {

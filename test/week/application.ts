@@ -123,7 +123,7 @@ export function createApplication(releases) {
   const hostOf = (number) => ({
     behaviourOf(spec) {
       const plain = behaviourOf(spec);
-      if (spec.pod.namespace !== project || isHelperPod(spec.pod.name)) return plain;
+      if (!spec.pod.namespace.startsWith(project) || isHelperPod(spec.pod.name)) return plain;
       if (isHelper(spec)) return { ...plain, exitAfterMs: 10 };
       if (spec.name === 'job') return { ...plain, exitAfterMs: programOf(spec.image).version * 1_000 };
       mounts.set(spec.pod.uid, spec.mounts?.find(({ target }) => target === '/data')?.source);

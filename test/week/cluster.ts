@@ -17,6 +17,7 @@ import { createWorld } from '../../sim/world/world.ts';
 import { authorities } from './kubeconfigs.ts';
 import { watchCreations } from './loops.ts';
 import { createMachines } from './machines.ts';
+import { userNameOf } from '../../cluster/objects/records/grants.ts';
 
 export const repository = { location: 'rest:https://backups.example.com/', password: 'secret', id: 'f00' };
 
@@ -80,6 +81,18 @@ export function createCluster(week, hostOf) {
     return holds();
   }
 
+  /** Calls `judge` until the week ends, which it does if that throws. */
+  function watch(everyMs, judge) {
+    loop.after(everyMs, () => {
+      try {
+        judge();
+        watch(everyMs, judge);
+      } catch (error) {
+        loop.spawn(Promise.reject(error));
+      }
+    });
+  }
+
   let knownMembers = [];
   /** According to the last leader that was asked. */
   function members() {
@@ -88,10 +101,11 @@ export function createCluster(week, hostOf) {
     return knownMembers;
   }
 
-  /** Passes a request of the client library to a peer. */
-  function deliver(number, { method, path: url, body, contentType }, ears) {
+  /** Passes a request of the client library to a peer. It is an administrator's, unless it names a `grant`. */
+  function deliver(number, { method, path: url, body, contentType, grant }, ears) {
     const [path, query = ''] = url.split('?');
     const headers = { accept: 'application/json', ...(contentType && { 'content-type': contentType }) };
+    if (grant !== undefined) headers['impersonate-user'] = userNameOf(grant);
     world.request(number, { method, path, query, headers, body: body ? Buffer.from(body) : null }, ears);
   }
 
@@ -115,6 +129,12 @@ export function createCluster(week, hostOf) {
     const destination = { key: 'a2V5', repository, directory: null };
     await client.request('PATCH', '/shoal/v1/backup/schedule', { destination });
     await sleep(6_000);
+  }
+
+  /** Previews need this, and a simulated node doesn't report it by itself. */
+  async function reportPodNetworks() {
+    for (const node of list(state, 'core/nodes'))
+      await client.patch(node, { metadata: { annotations: { 'shoal.dev/lans': '10.0.0.0/24' } } });
   }
 
   let calmFromMs = 0;
@@ -173,6 +193,8 @@ export function createCluster(week, hostOf) {
     members,
     sleep,
     within,
+    watch,
+    reportPodNetworks,
     deliver,
     client,
     start,

@@ -8,12 +8,14 @@
 // leaves the project alone until every late request has arrived. `--to -2` means the third entry of the history.
 // A command with a short timeout can be given less time to end, in `endsWithinMs`.
 // A step may be an `event` instead, which events.ts describes. A quarter of the weeks have large data: see draw-large.ts.
+// A quarter of the others are a team's: see draw-team.ts.
 
 import { createRandom, hash32 } from '../../cluster/random.ts';
 import { repository } from './cluster.ts';
 import { episodesFor } from './draw-chores.ts';
 import { drawLargeWeek } from './draw-large.ts';
 import { project } from './shop.ts';
+import { drawTeamWeek } from './draw-team.ts';
 
 export function drawWeek(seed) {
   const random = createRandom(hash32(seed, 0x7765));
@@ -21,6 +23,7 @@ export function drawWeek(seed) {
   const weighted = (weights) => pick(Object.entries(weights).flatMap(([key, weight]) => Array(weight).fill(key)));
   const dice = { random, pick, weighted };
   if (hash32(seed, 0x6c67) % 4 === 0) return drawLargeWeek(seed, dice);
+  if (hash32(seed, 0x746d) % 4 === 1) return drawTeamWeek(seed, dice);
   // Each week leaves some things out, because a frequent fault would otherwise hide the rare ones.
   const hasExtras = random.chance(1, 2);
   const undoes = random.chance(1, 2);

@@ -36,7 +36,11 @@ export function scheduleFaults(faults, strike) {
  * Returns the `exchange` of the command's computer. `strike` carries out the faults that don't concern the network,
  * and `command` is told when the command has locked the project, and when its late requests will have arrived.
  */
-export function createExchange(cluster, command, { faults, wait, strike, faultsAt = scheduleFaults(faults, strike) }) {
+export function createExchange(
+  cluster,
+  command,
+  { faults, wait, grant, strike, faultsAt = scheduleFaults(faults, strike) },
+) {
   const { loop } = cluster;
   let cutUntilMs = 0;
   const delayedByProxy = new Set();
@@ -74,7 +78,7 @@ export function createExchange(cluster, command, { faults, wait, strike, faultsA
   return (endpoint, server, given, options) =>
     wait((waiter) => {
       const { attemptMs = sdkLimits.requestTimeoutMs, connectMs = attemptMs, silenceMs, signal } = options;
-      const request = { ...given, credentials: endpoint.credentials };
+      const request = { ...given, grant, credentials: endpoint.credentials };
       const number = numberAt(server);
       // A machine that is off doesn't even refuse the connection.
       if (cluster.isOff?.(number)) {

@@ -7,6 +7,8 @@ import { jobOn, judgeJobs, largeClaimOf } from './large-data.ts';
 import { layoutOf } from './shop.ts';
 import { adviceIn, hasVerdict, isAlreadyDone, isChore, kindOf, releasesIn, withoutAutomaticRollback } from './told.ts';
 import { Violation } from './violation.ts';
+import { deskOf } from './deployers.ts';
+import { createPreviews } from './previews.ts';
 
 /** How many pieces of advice the owner follows in a row. */
 const advicesMax = 4;
@@ -17,13 +19,17 @@ const returnMsMax = 60_000;
 /** Longer than any command's own timeouts. */
 const commandMsMax = 30 * 60_000;
 
-export function createOwner(cluster, terminal, application, log) {
+/** `team` is the judge of a team's week, whose deployers have their folders in `dir`. */
+export function createOwner(cluster, terminal, application, { log, team, dir }) {
   const { look } = application;
   const judge = createJudge(application);
   const chores = createChoreJudge(cluster, application);
   const events = createEvents(cluster, application, log);
   const { machines } = cluster;
   let release;
+  /** Whoever has typed the step's command also follows its advice. */
+  let deployer;
+  const desk = () => team && deskOf(dir, release, deployer);
 
   const hasGoodPackages = () => machines.newPackagesBreak === undefined;
   /** Whether nothing but a command and its faults can stop a service. */
@@ -47,7 +53,7 @@ export function createOwner(cluster, terminal, application, log) {
       const before = look();
       const answer = line.includes('--yes') ? undefined : answerTo;
       const onFault = (fault) => fault.kind === 'second' && cluster.loop.after(0, () => start(fault));
-      const running = terminal.run({ line, release, faults, answer }, { onLock, onFault });
+      const running = terminal.run({ line, release, faults, answer, ...desk() }, { onLock, onFault });
       const hasQuorum = cluster.hasLeader();
       runs.push(
         inTime(running, line, endsWithinMs).then((record) => ({ ...ended(record, before), ...aim, hasQuorum })),
@@ -80,6 +86,7 @@ export function createOwner(cluster, terminal, application, log) {
     const ofChores = records.filter(({ line }) => isChore(line));
     const turns = (records.length === 1 ? ofProject : inTurns(ofProject)).flatMap(withoutAutomaticRollback);
     for (const turn of turns) judge.judgeTurn(isSteady() ? turn : { ...turn, isDisturbed: true });
+    for (const turn of turns) team?.judgeTurn(turn);
     if (!isSteady()) judge.excuse();
     if (turns.some(({ code }) => code !== 0 || ofChores.length === 0)) chores.excuse();
     for (const record of ofChores)
@@ -89,7 +96,9 @@ export function createOwner(cluster, terminal, application, log) {
 
   /** Looks up the release of a `--to` in the history. `--to -2` stands for the number of the third entry there. */
   async function lookUp(command) {
-    const releases = releasesIn(await terminal.run({ line: 'compose history -o json', release, isQuiet: true }, {}));
+    const releases = releasesIn(
+      await terminal.run({ line: 'compose history -o json', release, isQuiet: true, ...desk() }, {}),
+    );
     const given = Number(/--to (\S+)/.exec(command.line)[1]);
     const chosen = given > 0 ? releases.find(({ number }) => number === given) : (releases[-given] ?? releases.at(-1));
     const line = command.line.replace(/--to \S+/, `--to ${chosen?.number ?? 99}`);
@@ -182,6 +191,8 @@ export function createOwner(cluster, terminal, application, log) {
 
   async function carryOut(step, week) {
     if (step.choose !== undefined) events.choose(step.choose);
+    deployer = step.deployer;
+    if (deployer !== undefined) log(`# as ${deployer}`);
     const record = await typeBesideJob(step, largeClaimOf(week));
     if (kindOf(step.line) === 'backup') chores.noteBackup(record);
     if (isChore(step.line)) {
@@ -199,11 +210,17 @@ export function createOwner(cluster, terminal, application, log) {
     const { code, after } = await type({ line: 'deploy', release: first });
     if (code !== 0 || after.status !== 200) throw new Error('the first deployment failed');
     await pause(false);
+    await team?.start(cluster);
+    const previews = createPreviews(cluster, (command, ...whose) =>
+      terminal.run({ ...command, ...deskOf(dir, first, ...whose) }, { onLock() {}, onFault() {} }),
+    );
     for (const [index, step] of steps.entries()) {
-      if (step.event === undefined) await carryOut(step, week);
+      if (step.preview !== undefined) await pause(true).then(() => previews.play(step));
+      else if (step.event === undefined) await carryOut(step, week);
       else await undergo(step, steps[index - 1]);
     }
     await pause(true);
+    await team?.judgeSchedule();
   }
 
   return { live };

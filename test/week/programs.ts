@@ -1,5 +1,6 @@
 // Stand-ins for the programs that commands run on the owner's computer: Compose, Docker and restic.
 
+import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { stringify } from 'yaml';
 import { repository } from './cluster.ts';
@@ -25,6 +26,17 @@ export function answerProgram([program, ...args], { input, env }, { release, sna
   if (program === 'restic' && args.includes('snapshots'))
     return success(JSON.stringify([...snapshots.repository.keys()].map((id) => ({ id }))));
   throw new Error(`there is no stand-in for \`${program} ${args.join(' ')}\``);
+}
+
+const isInstalled = ([program, ...args]) => spawnSync(program, [...args, 'version']).status === 0;
+let composeCommand;
+
+export function realCompose(args, { input = [], env }) {
+  composeCommand ??= [['docker', 'compose'], ['docker-compose']].find(isInstalled);
+  if (composeCommand === undefined) throw new Error('this needs Docker Compose');
+  const [program, ...prefix] = composeCommand;
+  const result = spawnSync(program, [...prefix, ...args], { input: input.join(''), env, encoding: 'utf8' });
+  return { code: result.status, output: result.stdout, errors: result.stderr, timedOut: false };
 }
 
 function compose(args, input, file) {

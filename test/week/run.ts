@@ -10,12 +10,17 @@ import { createOwner } from './owner.ts';
 import { writeReleases } from './ssh.ts';
 import { createTerminal } from './terminal.ts';
 import { Violation } from './violation.ts';
+import { createTeamJudge } from './team.ts';
+import { tokenKeysObject } from '../../runtime/peer/authority.ts';
+
+const tokenKeys = tokenKeysObject();
 
 /** Resolves with the week's `story`, its `violation` or null, and a `hash` that is the same in every run of it. */
 export async function runWeek(week, onLine = () => {}) {
   const edits = week.steps.flatMap((step) => [step, ...(step.faults ?? [])]);
   const application = createApplication([week.first, ...edits.flatMap(({ release }) => release ?? [])]);
-  const cluster = createCluster(week, application.hostOf);
+  const team = week.team && createTeamJudge(week.team, application);
+  const cluster = createCluster({ ...week, ...(team && { founding: [tokenKeys] }) }, (team ?? application).hostOf);
   application.runOn(cluster);
   slowCopiesDown(cluster, application, week);
   const dir = mkdtempSync(join(tmpdir(), 'shoal-week-'));
@@ -27,7 +32,7 @@ export async function runWeek(week, onLine = () => {}) {
     onLine(story.at(-1));
   }
   const terminal = createTerminal(cluster, { seed: week.seed, dir, look: application.look, log });
-  const owner = createOwner(cluster, terminal, application, log);
+  const owner = createOwner(cluster, terminal, application, { log, team, dir });
   let violation = null;
   try {
     await cluster.loop.drive(owner.live(week), terminal.pace);

@@ -9,6 +9,7 @@
 // A `sideFlaw` leaves `web` alone: the `extra` service crashes, or `admin` crashes or errs.
 // The releases of a week share a `layout`: the number of `sites` (`web`, then `admin`), whether `web` `hasPort`, whether
 // it `isIndependent` of `db` in the file, the class of `storage`, whether it `needsPoint`, and whether it `isMonitored`.
+// If it `isShared`, the file has variables. A release that `isScheduled` runs a command of `web` every minute.
 
 export const project = 'shop';
 export const domains = { web: 'shop.example.com', admin: 'admin.example.com' };
@@ -32,7 +33,7 @@ export function composeFileOf(release) {
       healthcheck: { test: ['CMD', 'true'], interval: '60s' },
       ...(tuning && { environment: { TUNING: tuning } }),
     },
-    web: serverOf('web', release),
+    web: { ...serverOf('web', release), ...teamKeysOf(release) },
     ...(sites === 2 && { admin: serverOf('admin', release) }),
     ...(migration && { migrate: { image: `shop/migrate:${migration.schema}`, restart: 'no', depends_on: needsDb } }),
     ...(extra && {
@@ -50,6 +51,15 @@ export function composeFileOf(release) {
     ...(needsPoint && { restore_point: 'required' }),
   };
   return { name: project, services, volumes, ...(Object.keys(options).length > 0 && { 'x-shoal': options }) };
+}
+
+function teamKeysOf(release) {
+  if (!layoutOf(release).isShared) return {};
+  const schedule = release.isScheduled ? { report: { cron: '* * * * *', command: 'report' } } : undefined;
+  return {
+    environment: { SIGNING_KEY: '${SIGNING_KEY}' },
+    'x-shoal': { domain: `\${DOMAIN:-${domains.web}}`, schedule },
+  };
 }
 
 function serverOf(name, release) {

@@ -16,7 +16,9 @@ export async function shrinkWeek(failing, check, run = runWeek) {
   await keepIfFailing({ ...week, peers: 1, witness: undefined });
   week = { ...week, steps: await ddmin(week.steps, firstFailing, 1) };
   for (const key of ['isOld', 'witness', 'copySeconds']) await keepIfFailing({ ...week, [key]: undefined });
-  for (const key of Object.keys(week.first.layout ?? {})) await keepIfFailing(withoutInLayout(week, key));
+  // Without its variables, a team's week would fail for that reason alone.
+  for (const key of week.team ? [] : Object.keys(week.first.layout ?? {}))
+    await keepIfFailing(withoutInLayout(week, key));
   for (const index of week.steps.keys())
     for (const simplify of simplifications)
       await keepIfFailing({ ...week, steps: week.steps.with(index, simplify(week.steps[index])) });

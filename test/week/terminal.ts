@@ -11,7 +11,7 @@ import { runOn } from '../../runtime/client/computer.ts';
 import { runNested, runTyped } from './commands.ts';
 import { numberAt, ownersKubeconfig } from './kubeconfigs.ts';
 import { createExchange, scheduleFaults } from './network.ts';
-import { answerProgram } from './programs.ts';
+import { answerProgram, realCompose } from './programs.ts';
 import { createSsh } from './ssh.ts';
 import { isChore } from './told.ts';
 
@@ -52,9 +52,9 @@ export function createTerminal(cluster, { seed, dir, look, log }) {
 
   /**
    * Starts a command, in a folder with the compose file of `release`. Resolves with its record once it has ended. The
-   * record's `code` is null if the command was killed.
+   * record's `code` is null if the command was killed. The real Compose reads a `file`, and a `grant` limits the rights.
    */
-  function run({ line, release, faults = [], answer, isQuiet }, { onLock, onFault }) {
+  function run({ line, release, faults = [], answer, isQuiet, file, grant }, { onLock, onFault }) {
     const record = { line, release, said: [], isDisturbed: !cluster.isCalm() || loop.now() < lateUntilMs };
     const ended = Promise.withResolvers();
     const hasEnded = () => !waits.has(record);
@@ -165,7 +165,7 @@ export function createTerminal(cluster, { seed, dir, look, log }) {
         print(`${prompt}${typed}`);
         return typed;
       },
-      exchange: createExchange(cluster, events, { faults, wait, faultsAt }),
+      exchange: createExchange(cluster, events, { faults, wait, faultsAt, grant }),
       async handshake({ url }, authority) {
         await sleep(10);
         return authority === cluster.machines.authority && cluster.world.machine(numberAt(url)).life?.member === true;
@@ -175,9 +175,13 @@ export function createTerminal(cluster, { seed, dir, look, log }) {
       runProgram: async (words, options = {}) =>
         words[0] === execPath
           ? runSelf(words)
-          : answerProgram(words, options, { release, snapshots: cluster.snapshots }),
+          : answerProgram(words, options, {
+              release: file ? { file: realCompose } : release,
+              snapshots: cluster.snapshots,
+            }),
     };
     const words = line.replaceAll('~', dir).split(' ');
+    if (file !== undefined && ['deploy', 'compose'].includes(words[0])) words.splice(1, 0, '-f', file);
     runOn(computer, () => runTyped(words, kubeconfig)).then(
       () => end(process.exitCode ?? 0),
       (error) => {

@@ -1,11 +1,11 @@
 // A compose project on a simulated server, whose files the real Compose reads. Deployers differ in their `.env`.
 
-import { spawnSync } from 'node:child_process';
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { get } from '../../../cluster/state/query.ts';
 import { withShop } from './deployed-shop.ts';
+import { realCompose } from '../../week/programs.ts';
 
 export const shopFile = `name: shop
 services:
@@ -27,11 +27,8 @@ volumes:
   data: {x-shoal: {class: local}}
 `;
 
-const succeeds = ([program, ...args]) => spawnSync(program, [...args, 'version']).status === 0;
-
 /** Deploys `file` with the `.env` of `variables`, and then runs `play`. */
 export async function withTeamShop({ file = shopFile, variables, files = {} }, play) {
-  const [program, ...prefix] = [['docker', 'compose'], ['docker-compose']].find(succeeds);
   const dir = realpathSync(mkdtempSync(join(tmpdir(), 'shoal-team-')));
   const write = (name, text) => writeFileSync(join(dir, name), text);
   const useVariables = (values) =>
@@ -41,10 +38,6 @@ export async function withTeamShop({ file = shopFile, variables, files = {} }, p
         .map(([name, value]) => `${name}=${value}\n`)
         .join(''),
     );
-  function compose(args, { input = [], env }) {
-    const result = spawnSync(program, [...prefix, ...args], { input: input.join(''), env, encoding: 'utf8' });
-    return { code: result.status, output: result.stdout, errors: result.stderr, timedOut: false };
-  }
   const inFolder = (line) => line.replace(/^(deploy|compose)/, `$1 -f ${dir}/compose.yaml`);
   for (const [name, text] of Object.entries({ ...files, 'compose.yaml': file })) write(name, text);
   useVariables(variables);
@@ -73,13 +66,13 @@ export async function withTeamShop({ file = shopFile, variables, files = {} }, p
       secret,
       send,
       environmentOf: (service) => secret(podOf(service).containers[0].envFrom[0].secretRef.name),
-      succeeds: (line, answer) => shop.succeeds(inFolder(line), compose, [], answer),
-      fails: (line, answer) => shop.fails(inFolder(line), compose, [], answer),
-      killedAfter: (match, line) => shop.killedAfter(match, inFolder(line), compose),
+      succeeds: (line, answer) => shop.succeeds(inFolder(line), realCompose, [], answer),
+      fails: (line, answer) => shop.fails(inFolder(line), realCompose, [], answer),
+      killedAfter: (match, line) => shop.killedAfter(match, inFolder(line), realCompose),
     };
   }
   try {
-    await withShop(compose, (shop) => play(teamShopOf(shop)), { firstLine: inFolder('deploy') });
+    await withShop(realCompose, (shop) => play(teamShopOf(shop)), { firstLine: inFolder('deploy') });
   } finally {
     rmSync(dir, { recursive: true });
   }
