@@ -25,6 +25,7 @@ import {
   stickyAnnotation,
 } from '../../../cluster/objects/network/site.ts';
 import { takesConnections } from '../../../cluster/state/projects/handovers.ts';
+import { boundaryOf } from '../../../cluster/objects/kinds/network-policy.ts';
 
 export interface Step {
   readonly workload: string;
@@ -48,6 +49,7 @@ export function stepOf(situation: Situation, unit: Unit, stopping: ReadonlySet<K
     ...pathLines(situation, unit),
     ...siteLines(situation, network),
     ...scheduleLines(situation, unit),
+    ...boundaryLines(situation, unit),
     ...guestLines(workload, live),
     ...sharedNodeLines(situation, workload, node),
     ...placeLines(situation, workload, live),
@@ -188,6 +190,16 @@ function scheduleLines({ before }: Situation, { workload, schedules = [] }: Unit
     ...old
       .filter(({ name }) => !schedules.some((each) => each.name === name))
       .map(({ name }) => `it no longer runs ${name}`),
+  ];
+}
+
+function boundaryLines({ installed }: Situation, { name, network }: Unit): string[] {
+  const isBoundary = (object: KubeObject): boolean => boundaryOf(object) === 'project';
+  const wasClosed = installed.some((each) => isOurs(each) && serviceOf(each) === name && isBoundary(each));
+  const isClosed = (network as readonly KubeObject[]).some(isBoundary);
+  if (isClosed === wasClosed) return [];
+  return [
+    isClosed ? "it is closed to other projects' pods, both ways" : "it is no longer closed to other projects' pods",
   ];
 }
 

@@ -15,8 +15,7 @@ const previewFile = (name, service = web(`web.${name}.pr.example.com`)) => ({ ..
 async function withPreviews(play) {
   async function grantAndPlay(shop) {
     const { cluster } = shop;
-    const node = { apiVersion: 'v1', kind: 'Node', metadata: { name: 'peer-1' } };
-    await cluster.client.patch(node, { metadata: { annotations: { 'shoal.dev/lans': '10.0.0.0/24' } } });
+    await cluster.reportPodNetworks();
     const previews = { pattern: 'shop-pr-*', previewsMax: 2, domains: ['*.pr.example.com'], lifetimeMs: 600_000 };
     await grantAccess(cluster.client, { name: 'ci', previews: { ...previews, storage: '3Gi' } }, 600_000);
     async function asHolder(command) {
@@ -91,8 +90,10 @@ test('a preview expires by the time that has passed, unless an administrator has
     assert.equal(namespaces(), ['shop', 'shop-pr-2', 'shop-pr-manual']);
 
     const closed = composeFile({ web: web('web.example.com') }, { closed: true });
-    assert.match(await shop.succeeds('deploy', closed), /web is unchanged/);
+    assert.match(await shop.succeeds('deploy', closed), /web is unchanged\s+it is closed to other projects/);
     assert.ok(get(shop.cluster.state(), 'networking.k8s.io/networkpolicies/shop/db-closed'));
+    assert.not.match(await shop.succeeds('deploy --dry-run', closed), 'closed');
+    assert.match(await shop.succeeds('deploy --dry-run'), 'it is no longer closed');
   }));
 
 test.run();
