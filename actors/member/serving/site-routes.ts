@@ -26,7 +26,7 @@ export const siteRoutes: readonly Route[] = [
         ...deployFactsOf(core.state, params.namespace),
         user: request.user?.name,
         podRanges: podRangeTextsOf(core.state),
-        scheduleHold: scheduleHold(core.state, params.namespace) ?? undefined,
+        scheduleHold: scheduleHold(core.state, params.namespace, core.ports.clock.wallMs()) ?? undefined,
       }),
     ),
   },

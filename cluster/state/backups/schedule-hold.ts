@@ -6,11 +6,19 @@ import { resources } from '../../objects/objects.ts';
 import { isFinished } from '../../objects/records/backups/volume-task.ts';
 import { releaseListIn, releasesRecordName } from '../../objects/records/projects/releases.ts';
 import { allTasks } from './volume-tasks.ts';
-import { get } from '../query.ts';
+import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
+import type { Deployment } from '../../objects/types.ts';
+import { parseTime } from '../../objects/values/time.ts';
+import { isOfProject } from '../../objects/records/projects/project-runs.ts';
+
+/** How often to look whether a run that is due may start. */
+export const holdReviewMs = 5_000;
+/** Time for a failover or a restart. A service that stays down must not stop every schedule of its project. */
+const serviceWaitMsMax = 5 * 60_000;
 
 /** Why no run may start in the namespace now. Null if one may. */
-export function scheduleHold(state: State, namespace: string): string | null {
+export function scheduleHold(state: State, namespace: string, nowWallMs: number): string | null {
   const task = allTasks(state).find(
     (each) => each.claim.namespace === namespace && each.action !== 'backup' && !isFinished(each),
   );
@@ -18,5 +26,17 @@ export function scheduleHold(state: State, namespace: string): string | null {
     return `the volume ${task.claim.name} is being ${task.action === 'move' ? 'moved' : 'restored'}`;
   // Until it has finished, the CronJob may still have the image of the release whose data was replaced.
   const record = get(state, objectKey(resources.configMaps, namespace, releasesRecordName));
-  return releaseListIn(record)?.operation?.kind === 'dataRollback' ? 'a rollback of the data is unfinished' : null;
+  if (releaseListIn(record)?.operation?.kind === 'dataRollback') return 'a rollback of the data is unfinished';
+  // A command that doesn't find its database exits, and isn't repeated before its next time.
+  const awaited = list<Deployment>(state, resources.deployments, namespace).find((each) =>
+    hasJustGoneDown(each, nowWallMs),
+  );
+  return awaited === undefined ? null : `the service ${awaited.metadata.name} is not ready`;
+}
+
+function hasJustGoneDown(deployment: Deployment, nowWallMs: number): boolean {
+  const { readyReplicas = 0, conditions = [] } = deployment.status ?? {};
+  const available = conditions.find(({ type }) => type === 'Available');
+  if (!isOfProject(deployment) || readyReplicas > 0 || available?.status !== 'False') return false;
+  return Math.abs(nowWallMs - (parseTime(available.lastTransitionTime) ?? 0)) < serviceWaitMsMax;
 }

@@ -1,9 +1,7 @@
 // Finds, suspends and stops a project's scheduled commands in the cluster.
 
-import { endOf } from '../../../cluster/objects/kinds/job.ts';
-import type { CronJob, Job } from '../../../cluster/objects/kinds/job.ts';
-import { scheduleOf } from '../../../cluster/objects/records/projects/schedules.ts';
-import type { KubeObject } from '../../../cluster/objects/types.ts';
+import type { CronJob } from '../../../cluster/objects/kinds/job.ts';
+import { isRunInProgress, scheduleOf } from '../../../cluster/objects/records/projects/schedules.ts';
 import { ApiError } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { isOurs, kinds, serviceOf } from './installed.ts';
@@ -39,9 +37,6 @@ export async function setSuspended(client: Client, cronJobs: readonly CronJob[],
     changed.push((await client.patch(cronJob, { spec: { suspend } })) as CronJob);
   return changed;
 }
-
-export const isRunInProgress = (object: KubeObject): boolean =>
-  object.kind === 'Job' && scheduleOf(object) !== undefined && endOf(object as Job) === null;
 
 /** Suspends them, and waits until their runs have stopped. */
 export async function stopSchedules({ client, namespace }: Scope, cronJobs: readonly CronJob[]): Promise<void> {

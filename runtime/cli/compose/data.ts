@@ -47,7 +47,7 @@ import { createProgress } from '../terminal/progress.ts';
 import { interruption, locked } from './terminal.ts';
 import { messageOf } from '../../../cluster/error-message.ts';
 import type { CronJob } from '../../../cluster/objects/kinds/job.ts';
-import { listSchedules, setSuspended } from '../../admin/deploy/schedules.ts';
+import { listSchedules, setSuspended, stopSchedules } from '../../admin/deploy/schedules.ts';
 
 export interface DataFlags extends ProjectFlags {
   readonly yes?: boolean;
@@ -279,6 +279,8 @@ async function moving(
       if (other !== undefined)
         throw new Error(`the pod ${other.metadata.name} uses the volume; stop it, and try again`);
       await refuseContainerLosses(held, users, 'Then run this command again.');
+      // A run that only talks to the database would go on with other data than it began with.
+      if (verb === 'import') await stopSchedules(held, await listSchedules(held));
       isPaused = true;
       await stopServices(held, users, progress);
     }

@@ -34,7 +34,7 @@ import { describePoint, describePoints, takeUndoPoint } from '../backup/point-re
 import { warn } from './report.ts';
 import { settleDataRollback } from './restore-point.ts';
 import type { Rollback } from './rollback.ts';
-import { isRunInProgress } from '../../admin/deploy/schedules.ts';
+import { isRunInProgress } from '../../../cluster/objects/records/projects/schedules.ts';
 
 export interface DataPlan {
   readonly point: PointSummary;

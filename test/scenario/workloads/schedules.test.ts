@@ -87,7 +87,10 @@ test("runs that leave no gap neither overlap nor hold up a volume's move, and su
       await until(shop, () => cluster.hasAllCopies() && running(shop)[0]?.metadata.name > awaited.metadata.name);
       const [lost] = running(shop);
       const job = () => get(cluster.state(), `batch/jobs/shop/${lost.metadata.ownerReferences[0].name}`);
+      shop.startAs('slow');
       cluster.cutPower(lost.spec.nodeName, 3_600_000);
+      await until(shop, () => running(shop).some(({ spec }) => spec.nodeName !== lost.spec.nodeName), 600_000);
+      assert.is(get(cluster.state(), 'apps/deployments/shop/db').status.readyReplicas, 1, 'it waits for the database');
       await until(shop, () => job().status.conditions?.length > 0, 600_000);
       assert.is(job().status.succeeded, 1);
     },
@@ -111,6 +114,33 @@ test('a rollback of the data stops the run in progress, and none starts until it
     assert.match(running(shop)[0].spec.containers[0].image, 'web:1');
   });
 });
+
+test('a restore stops a run that only talks to the database, before the data changes', () => {
+  const version = (tag) => composeFile({ web: { ...web(tag, often('sleep 600; exit 0')), depends_on: { db: {} } } });
+  return withShop(version(1), async (shop) => {
+    await shop.succeeds('deploy', version(2));
+    await until(shop, () => running(shop).length === 1);
+    const [{ metadata }] = running(shop);
+    const old = shop.volume();
+    const goesOn = () => running(shop).some((pod) => pod.metadata.uid === metadata.uid);
+    shop.cluster.watch(100, () => assert.not(goesOn() && shop.volume() !== old, 'the run sees the restored data'));
+    await shop.succeeds('restore --namespace shop --before 0s --yes');
+    assert.is.not(shop.volume(), old);
+    await until(shop, () => running(shop).length === 1 && !goesOn());
+  });
+});
+
+test('a run waits for a service that is down, but only for five minutes', () =>
+  withShop(composeFile({ web: web(1, often('sleep 1; exit 0')) }), async (shop) => {
+    shop.startAs('never-listens');
+    shop.deletePodOf('db');
+    await shop.sleep(5_000);
+    const last = cronJob(shop).status?.lastScheduleTime;
+    await shop.sleep(280_000);
+    assert.is(cronJob(shop).status?.lastScheduleTime, last);
+    assert.match(await shop.succeeds('compose schedules'), 'because the service db is not ready');
+    await until(shop, () => cronJob(shop).status?.lastScheduleTime !== last, 30_000);
+  }));
 
 needingCompose(test)("a rollback gives a scheduled command today's stored values", () => {
   const schedule = `schedule: {report: {cron: '@daily', command: 'send \${SIGNING_KEY} $$DATABASE $$(date)'}}`;

@@ -29,7 +29,7 @@ import { localTimeAfter, localTimestamp, localTimeUpTo } from './local-times.ts'
 import { noteOf } from '../pod-creation.ts';
 import { warningOf } from '../steps.ts';
 import { isOfProject } from '../../../../cluster/objects/records/projects/project-runs.ts';
-import { scheduleHold } from '../../../../cluster/state/backups/schedule-hold.ts';
+import { holdReviewMs, scheduleHold } from '../../../../cluster/state/backups/schedule-hold.ts';
 
 export const cronJobController: ControllerDefinition = {
   name: 'cronjob',
@@ -40,8 +40,6 @@ export const cronJobController: ControllerDefinition = {
 };
 
 const user = controllerUser('cronjob-controller');
-/** How often to look whether a project's run that is due may start. */
-const holdReviewMs = 5_000;
 
 function concerned(_: State, { key, object }: Change): readonly string[] {
   const { resource, namespace } = splitKey(key);
@@ -63,7 +61,7 @@ export function reconcileCronJob(state: State, key: string, context: ReconcileCo
   const known = lookedAt(cron, jobs), { nowWallMs } = context, { concurrencyPolicy } = cron.spec;
   const { dueMs, nextMs } = timesOf(cron, nowWallMs);
   const waits = dueMs === null || (concurrencyPolicy === 'Forbid' && known.active.length > 0);
-  const isHeld = !waits && isOfProject(cron) && scheduleHold(state, cron.metadata.namespace ?? '') !== null;
+  const isHeld = !waits && isOfProject(cron) && scheduleHold(state, cron.metadata.namespace ?? '', nowWallMs) !== null;
   const start: Start = waits || isHeld ? { notes: [] } : startOf(state, cron, dueMs, context), { made, denied } = start;
   const replaced = made === undefined || concurrencyPolicy !== 'Replace' ? [] : known.active;
   const isReplaced = ({ uid }: { readonly uid: string }): boolean => replaced.some((one) => one.uid === uid);

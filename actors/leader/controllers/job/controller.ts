@@ -30,6 +30,8 @@ import { countsAsFailure, deadlineInMs, endingOf, tallyOf } from './tally.ts';
 import type { Ending, Tally } from './tally.ts';
 import { successorsOf, surplusOf } from './wanted.ts';
 import { creations, noteOf, podsPerCommand } from '../pod-creation.ts';
+import { holdReviewMs, scheduleHold } from '../../../../cluster/state/backups/schedule-hold.ts';
+import { scheduleOf } from '../../../../cluster/objects/records/projects/schedules.ts';
 
 export const jobController: ControllerDefinition = {
   name: 'job',
@@ -52,7 +54,10 @@ export function reconcileJob(state: State, key: string, context: ReconcileContex
   const removed = isLeaving ? [] : ending !== null ? tally.active : surplusOf(job, tally);
   const counted = countedOf(job, tally, ending, removed, context);
   const idle = isLeaving || ending !== null || removed.length > 0 || job.spec.suspend === true;
-  const { indexes, waitMs } = idle ? { indexes: [], waitMs: Infinity }
+  // A scheduled run that has lost its pod waits for the same things as a new run.
+  const isHeld = scheduleOf(job) !== undefined
+    && scheduleHold(state, job.metadata.namespace ?? '', context.nowWallMs) !== null;
+  const { indexes, waitMs } = idle || isHeld ? { indexes: [], waitMs: holdReviewMs }
     : successorsOf(job, tally, podsPerCommand(job.spec.template), context.nowWallMs);
   const made = creations(state, {
     owner: job, template: job.spec.template, user,

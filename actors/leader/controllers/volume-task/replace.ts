@@ -25,13 +25,14 @@ import {
 import type { ReplaceTask } from '../../../../cluster/objects/records/backups/volume-task.ts';
 import { supports } from '../../../../cluster/state/level.ts';
 import { pointRecordOf } from '../../../../cluster/state/backups/restore-points.ts';
-import { get } from '../../../../cluster/state/query.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
 import { recordOf } from '../../../../cluster/state/volumes/replicated-volumes.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import {
   allTasks,
   boundVolumeOf,
   claimOfTask,
+  isNodeReady,
   moveTargetClaim,
   podsUsing,
   unfinishedTask,
@@ -42,6 +43,9 @@ import { separateSteps } from '../steps.ts';
 import { roomProblem } from '../volume/replicated/provisioning.ts';
 import { forceDeletion, ifLost } from './lost-node.ts';
 import { awaitIrreplaceablePod, fail, swapVolumes } from './swap.ts';
+import type { Job } from '../../../../cluster/objects/kinds/job.ts';
+import { isEnded } from '../../../../cluster/objects/kinds/pod-state.ts';
+import { isRunInProgress, scheduleOf } from '../../../../cluster/objects/records/projects/schedules.ts';
 
 export function advanceReplace(state: State, task: ReplaceTask, context: ReconcileContext): Reconciliation {
   if (task.phase === 'holding')
@@ -90,7 +94,11 @@ export function advanceReplace(state: State, task: ReplaceTask, context: Reconci
       stopping: podsUsing(state, each.claim).map(({ metadata }) => metadata.uid),
     }));
   const stranded = tasks.flatMap((each) => strandedPods(state, each));
-  return stopPods(state, tasks, context) ?? swapVolumes(state, tasks, context, removal(stranded, context));
+  return (
+    stopScheduledRuns(state, task.claim.namespace, context) ??
+    stopPods(state, tasks, context) ??
+    swapVolumes(state, tasks, context, removal(stranded, context))
+  );
 }
 
 const membersOf = (state: State, task: ReplaceTask): readonly ReplaceTask[] =>
@@ -172,6 +180,22 @@ const removal = (pods: readonly Pod[], { nowWallMs }: ReconcileContext): Op[] =>
   [...new Map(pods.map((pod) => [pod.metadata.uid, pod])).values()].flatMap(
     (pod) => deletion(resources.pods, pod, { nowWallMs }) ?? [],
   );
+
+/**
+ * A scheduled run that only talks to the database would begin on one state of the data, and end on another. Null once
+ * none is left on a node that is ready.
+ */
+function stopScheduledRuns(state: State, namespace: string, context: ReconcileContext): Reconciliation | null {
+  const jobs = list<Job>(state, resources.jobs, namespace).filter(isRunInProgress);
+  const pods = list<Pod>(state, resources.pods, namespace).filter(
+    (pod) => scheduleOf(pod) !== undefined && !isEnded(pod),
+  );
+  const options = { nowWallMs: context.nowWallMs, propagation: 'Background' } as const;
+  const ofJobs = jobs.flatMap((job) => (isDeleting(job) ? [] : (deletion(resources.jobs, job, options) ?? [])));
+  const steps = separateSteps([...ofJobs, ...removal(pods, context)]);
+  if (steps.length > 0) return { steps };
+  return pods.some(({ spec }) => isNodeReady(state, spec.nodeName ?? null)) ? nothing : null;
+}
 
 /** Null once every pod is gone that may have had an old volume open. */
 function stopPods(state: State, tasks: readonly ReplaceTask[], context: ReconcileContext): Reconciliation | null {
