@@ -21,6 +21,7 @@ import type { ClaimUse } from '../agent.ts';
 import { currentSandbox } from '../pod/context.ts';
 import type { PodContext } from '../pod/context.ts';
 import { readPressure } from '../pressure/measure.ts';
+import { fencedReason } from '../../../cluster/objects/records/nodes/fencing.ts';
 
 export interface UsageSampler {
   start(): void;
@@ -187,6 +188,7 @@ function causeOf({ status }: Pod, { state, lastState }: ContainerStatus): string
   if (status?.reason === 'Evicted') return `evicted: ${status.message ?? ''}`;
   const end = state?.terminated ?? lastState?.terminated;
   if (end === undefined) return 'unknown cause';
+  if (end.reason === fencedReason) return 'stopped, because its node had lost touch with the cluster';
   return end.reason === 'OOMKilled' ? 'out of memory' : `exit code ${end.exitCode}`;
 }
 

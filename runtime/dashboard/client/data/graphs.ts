@@ -16,7 +16,8 @@ export interface Graph {
   format(value: number): string;
 }
 
-export interface End {
+/** Its time is the start of its step. */
+export interface SampledEvent {
   readonly atMs: number;
   readonly text: string;
 }
@@ -40,6 +41,17 @@ const kinds: readonly { title: string; value: Measure; limit?: Measure; isFault?
     format: perMinute,
   },
 ];
+
+const stepsMin = 12;
+
+/** Begins the period just before its first sample or mark, so that a young project's lines aren't squeezed. */
+export function fitted(history: UsageHistory): UsageHistory {
+  const { points, marks, fromMs, toMs, stepMs, missingNodes } = history;
+  if (missingNodes.length > 0) return history;
+  const firstMs = Math.min(points[0]?.atMs ?? toMs, marks[0]?.atMs ?? toMs);
+  const steps = Math.max(stepsMin, Math.ceil((toMs - firstMs) / stepMs) + 1);
+  return { ...history, fromMs: Math.max(fromMs, toMs - steps * stepMs) };
+}
 
 /** Services come before volumes. */
 export const seriesIn = ({ points }: UsageHistory): string[] =>
@@ -89,7 +101,7 @@ export function pathOf(values: Values, top: number, shape: 'line' | 'area'): str
 }
 
 /** Why containers ended. The same cause in steps that follow each other is one entry. */
-export function endsIn({ points, stepMs }: UsageHistory): End[] {
+export function endsIn({ points, stepMs }: UsageHistory): SampledEvent[] {
   const runs: { name: string; cause: string; atMs: number; lastMs: number; count: number }[] = [];
   for (const { atMs, series } of points)
     for (const [name, { cause, restarts = 0 }] of Object.entries(series)) {
@@ -102,6 +114,25 @@ export function endsIn({ points, stepMs }: UsageHistory): End[] {
     }
   return runs.map(({ name, cause, atMs, count }) => ({
     atMs,
-    text: `${name.replace('service/', '')} ended${count > 1 ? ` ${count} times from about this time` : ''}: ${cause}`,
+    text: `${name.replace('service/', '')} ended${count > 1 ? ` ${count} times in a row` : ''}: ${cause}`,
   }));
+}
+
+/** A file system refuses writes a little before its last block. */
+const fullShare = 0.98;
+
+/** When a volume or a node's disk became full. A gap in the samples doesn't end that. */
+export function fillingsIn({ points }: UsageHistory): SampledEvent[] {
+  const full = new Set<string>();
+  const events: SampledEvent[] = [];
+  for (const { atMs, series } of points)
+    for (const [name, { diskBytes, diskLimitBytes }] of Object.entries(series)) {
+      if (diskBytes === undefined || !diskLimitBytes) continue;
+      const isFull = diskBytes >= fullShare * diskLimitBytes;
+      const subject = name === 'node' ? 'The disk' : name.replace('volume/', 'The volume ');
+      if (isFull && !full.has(name)) events.push({ atMs, text: `${subject} was full` });
+      if (isFull) full.add(name);
+      else full.delete(name);
+    }
+  return events;
 }

@@ -7,7 +7,7 @@ import { isPeriod } from '../../../../cluster/protocol/usage-history.ts';
 import type { UsageHistory } from '../../../../cluster/protocol/usage-history.ts';
 import { dashboardPath, getJson } from '../data/api.ts';
 import { clockTime } from '../data/format.ts';
-import { endsIn, graphsOf, pathOf, seriesIn, stretchesOf } from '../data/graphs.ts';
+import { endsIn, fillingsIn, fitted, graphsOf, pathOf, seriesIn, stretchesOf } from '../data/graphs.ts';
 import type { Graph } from '../data/graphs.ts';
 import { usePoll } from '../data/poll.ts';
 import { setQuery } from '../data/route.ts';
@@ -42,14 +42,15 @@ export function Graphs({ path, of, route }: { path: string; of: Record<string, s
   );
   return (
     <Card title="History" tools={picker}>
-      <Loaded from={polled}>{(history) => <AllGraphs history={history} />}</Loaded>
+      <Loaded from={polled}>{(history) => <AllGraphs whole={history} />}</Loaded>
     </Card>
   );
 }
 
-function AllGraphs({ history }: { history: UsageHistory }): VNode {
+function AllGraphs({ whole }: { whole: UsageHistory }): VNode {
   // The page around it is drawn again every second.
   return useMemo(() => {
+    const history = fitted(whole);
     const { missingNodes, toMs } = history;
     const marks = marksOf(history);
     const names = seriesIn(history);
@@ -92,7 +93,7 @@ function AllGraphs({ history }: { history: UsageHistory }): VNode {
         {marks.length > marksListedMax && <small>{marks.length - marksListedMax} earlier events are only drawn.</small>}
       </div>
     );
-  }, [history]);
+  }, [whole]);
 }
 
 function marksOf(history: UsageHistory): Mark[] {
@@ -100,8 +101,12 @@ function marksOf(history: UsageHistory): Mark[] {
     const [tone, text] = describe(entry);
     return { atMs: entry.atMs, tone, text };
   });
-  const ends = endsIn(history).map((end): Mark => ({ ...end, tone: 'warn' }));
-  return [...entries, ...ends].sort((a, b) => a.atMs - b.atMs);
+  const sampled = [...endsIn(history), ...fillingsIn(history)].map(({ atMs, text }): Mark => ({
+    atMs,
+    tone: 'warn',
+    text: `${text} (within ${history.stepMs / 60_000} min of this time)`,
+  }));
+  return [...entries, ...sampled].sort((a, b) => a.atMs - b.atMs);
 }
 
 const dayAndTime = new Intl.DateTimeFormat(undefined, {
@@ -117,9 +122,9 @@ function Chart({ graph, history, marks }: { graph: Graph; history: UsageHistory;
   const [pointed, setPointed] = useState<number | null>(null);
   const peak = Math.max(...values.map((value) => value ?? 0));
   const highestLimit = Math.max(0, ...(limit ?? []).map((value) => value ?? 0));
-  // A limit far above the use would flatten the line.
-  const top = 1.05 * (Math.max(peak, highestLimit <= 4 * peak ? highestLimit : 0) || 1);
-  const timeOf = (step: number): string => dayAndTime.format(fromMs + step * stepMs);
+  // Scaled to its own peak, a nearly empty volume would look full.
+  const top = 1.05 * (Math.max(peak, highestLimit) || 1);
+  const timeOf = (step: number): string => dayAndTime.formatRange(fromMs + step * stepMs, fromMs + (step + 1) * stepMs);
   function readout(): string {
     const step = pointed ?? values.indexOf(peak);
     const value = values[step] ?? null;

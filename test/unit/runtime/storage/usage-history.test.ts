@@ -14,7 +14,7 @@ import { usageHistoryLimits } from '../../../../cluster/limits/usage-history.ts'
 import { keyOf, resources } from '../../../../cluster/objects/objects.ts';
 import { place } from '../../../../cluster/state/indexes.ts';
 import { emptyContents } from '../../../../cluster/state/state.ts';
-import { endsIn, graphsOf, pathOf } from '../../../../runtime/dashboard/client/data/graphs.ts';
+import { endsIn, fillingsIn, fitted, graphsOf, pathOf } from '../../../../runtime/dashboard/client/data/graphs.ts';
 import { createUsageHistory } from '../../../../runtime/storage/usage-history.ts';
 import { createRequestCounter } from '../../../../runtime/storage/usage-history/requests.ts';
 import { openSampleFiles } from '../../../../runtime/storage/usage-history/sample-files.ts';
@@ -82,7 +82,7 @@ test("two nodes' samples add up across a failover and a restart, and a gap stays
     assert.equal(restarts, [0, 0, null, null, 2, 2]);
     assert.is(pathOf([5, null, 10], 10, 'line'), 'M0 50.0V50.0h1M2 0.0V0.0h1');
     assert.equal(endsIn(history), [
-      { atMs: startMs + 20 * minuteMs, text: 'web ended 4 times from about this time: out of memory' },
+      { atMs: startMs + 20 * minuteMs, text: 'web ended 4 times in a row: out of memory' },
     ]);
     assert.is((await gather({ period: 'week' })).points[0].series['service/web'].cpuMs, 12 * 30_000);
     for (const scope of ['books', '..']) assert.equal((await gather({ scope })).points, []);
@@ -180,6 +180,26 @@ test("a reading has each service's CPU time, its largest replica, and why its co
   assert.equal(JSON.parse(JSON.stringify(readings[0].scopes.get('shop-uid'))), {
     'service/web': { cpuMs: 700, memoryBytes: 30, restarts: 1, cause: 'out of memory' },
   });
+});
+
+test('a volume that fills up is one event, also across a gap', () => {
+  const points = [10, 99, undefined, 100, 50, 120].map((diskBytes, atMs) => ({
+    atMs,
+    series: { 'volume/data': { diskBytes, diskLimitBytes: 100 } },
+  }));
+  assert.equal(
+    fillingsIn({ points }),
+    [1, 5].map((atMs) => ({ atMs, text: 'The volume data was full' })),
+  );
+});
+
+test('graphs begin just before the first sample or mark, unless a node has not answered', () => {
+  const history = { fromMs: 0, toMs: 1_000, stepMs: 10, points: [{ atMs: 500 }], marks: [], missingNodes: [] };
+  const variants = [{}, { marks: [{ atMs: 305 }] }, { points: [] }, { points: [{ atMs: 0 }] }, { missingNodes: ['a'] }];
+  assert.equal(
+    variants.map((each) => fitted({ ...history, ...each }).fromMs),
+    [490, 290, 880, 0, 0],
+  );
 });
 
 test.run();
