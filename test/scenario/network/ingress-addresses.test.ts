@@ -64,7 +64,7 @@ test("the virtual IP serves a compose project's published ports, if any node can
   }
   const addressesOf = (name) => call('GET', `${path}/${name}`).object.status.loadBalancer.ingress.map(({ ip }) => ip);
   configure({ virtualIP });
-  assert.equal(['git', 'local', 'manual'].map(addressesOf), [[...nodes, virtualIP], nodes, nodes]);
+  assert.equal(['git', 'local', 'manual'].map(addressesOf), [[virtualIP, ...nodes], nodes, nodes]);
   configure({ virtualIP: null });
   assert.equal(addressesOf('git'), nodes);
 });

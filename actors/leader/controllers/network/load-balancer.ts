@@ -172,7 +172,7 @@ function assignNodes(state: State, service: Service, nodes: readonly Node[], hol
     spec.externalTrafficPolicy !== 'Local' || metadata.annotations?.[localFallbackAnnotation] === 'true';
   if (!isOfProject(service) || !worksOnAnyNode || spec.loadBalancerIP || assignment.reason !== ensured.reason)
     return assignment;
-  return { ...assignment, addresses: [...assignment.addresses, ...takeVirtualIp(state, service, nodes, holders)] };
+  return { ...assignment, addresses: [...takeVirtualIp(state, service, nodes, holders), ...assignment.addresses] };
 }
 
 /** Empty if there is none, if another Service has one of the ports there, or if it would hide a program of every node. */
