@@ -14,6 +14,7 @@ import { namespaceBytes } from '../../../cluster/state/capacity.ts';
 import { withAt } from '../../../cluster/objects/fields.ts';
 import { createIpv6PolicyCompiler } from '../../../actors/agents/podnetwork/policy-ipv6.ts';
 import { claim, fixed, ingress, namespace, object, own, pod, policy, refusables, terms } from './preview-limits.ts';
+import { imagesIn } from '../../../cluster/state/images/images.ts';
 
 async function cluster() {
   const scene = sceneWithTokens();
@@ -102,7 +103,7 @@ test("the holder can't lift a preview's limits, or its expiry", async () => {
 });
 
 test('a preview is confined, and gets only its share of CPU, memory, disk, ports and domains', async () => {
-  const { holder } = await cluster();
+  const { scene, holder, close, state } = await cluster();
   const { spec } = await holder.create(pod('plain'));
   assert.equal(spec.containers[0].resources.limits, { cpu: '250m', 'ephemeral-storage': '128Mi', memory: '128Mi' });
   await holder.create(claim('first', '600Mi'));
@@ -117,6 +118,9 @@ test('a preview is confined, and gets only its share of CPU, memory, disk, ports
     });
   await refused(push(2 ** 30), /images of the preview shop-pr-1 would take more than its 1Gi/);
   await push(2 ** 29);
+  assert.is(imagesIn(state()).length, 1);
+  await close(own);
+  scene.until('the removal of its image', () => imagesIn(state()).length === 0, 90_000);
 });
 
 test("previews can't fill the cluster's state, or leave volumes beyond their quota", async () => {

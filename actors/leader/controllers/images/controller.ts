@@ -1,7 +1,7 @@
 // Assigns each pushed image to nodes, replaces the copies of lost nodes, and removes images that nothing names.
 
 import { sameContent } from '../../../../cluster/canonical.ts';
-import { objectKey, splitKey } from '../../../../cluster/ids.ts';
+import { splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { limits } from '../../../../cluster/limits.ts';
 import { imageStoreLimits } from '../../../../cluster/limits/image-store.ts';
@@ -32,6 +32,8 @@ import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../
 import { place } from './placement.ts';
 import type { Candidate } from './placement.ts';
 import { isWitnessNode } from '../../../../cluster/objects/records/nodes/witness.ts';
+import { previewOf } from '../../../../cluster/objects/records/previews.ts';
+import { namespaceNamed } from '../../../../cluster/state/projects/previews.ts';
 
 const { absenceMsMax, untaggedKeptMs } = imageStoreLimits;
 /** One key for all images, because finding the unused ones reads every pod and workload. */
@@ -40,11 +42,17 @@ const untaggedCheckMs = untaggedKeptMs / 6;
 
 export function createImageController({ nowMs }: Pick<PeerServices, 'nowMs'>): ControllerDefinition {
   const untaggedFor = createStopwatches(nowMs);
+  /** Their images go at once, or opening one preview after another would fill the disks. A new leader forgets them. */
+  const closedPreviews = new Set<string>();
   return {
     name: 'image-store',
     component: 'image-store-controller',
     keysOf(state, change) {
-      const { resource } = splitKey(change.key);
+      const { resource, name } = splitKey(change.key);
+      if (resource === resources.namespaces && change.type === 'DELETED' && previewOf(change.object) !== null) {
+        closedPreviews.add(name);
+        return [untaggedKey];
+      }
       if (resource === storedImages) return isTouched(change) ? [change.key, untaggedKey] : [change.key];
       return resource === resources.nodes && imagesIn(state).length > 0 && affectsPlacement(change)
         ? imageKeys(state)
@@ -52,7 +60,7 @@ export function createImageController({ nowMs }: Pick<PeerServices, 'nowMs'>): C
     },
     allKeys: (state) => (imagesIn(state).length === 0 ? [] : [...imageKeys(state), untaggedKey]),
     reconcile: (state, key, context) =>
-      key === untaggedKey ? removeUnused(state, untaggedFor) : assign(state, key as ObjectKey, context),
+      key === untaggedKey ? removeUnused(state, untaggedFor, closedPreviews) : assign(state, key as ObjectKey, context),
   };
 }
 
@@ -101,21 +109,24 @@ function patienceLeftMs(node: Node, nowWallMs: number): number {
 }
 
 /** An image's time starts again with each use of it, and with each leader. */
-function removeUnused(state: State, untaggedFor: Stopwatches): Reconciliation {
+function removeUnused(state: State, untaggedFor: Stopwatches, closedPreviews: Set<string>): Reconciliation {
+  const isGone = (namespace?: string): boolean => namespace !== undefined && namespaceNamed(state, namespace) === null;
+  for (const name of closedPreviews)
+    if (!isGone(name) || !imagesIn(state).some(({ namespace }) => namespace === name)) closedPreviews.delete(name);
   if (imagesIn(state).length === 0) return nothing;
-  const tagged = new Set(tagsIn(state).map(({ digest }) => digest));
+  const tagged = new Set(tagsIn(state).flatMap(({ namespace, digest }) => (isGone(namespace) ? [] : digest)));
   const untagged = imagesIn(state).filter(({ digest }) => !tagged.has(digest));
   const idOf = ({ digest, touchedAt }: StoredImage): string => `${digest} ${touchedAt}`;
   const agesMs = untaggedFor(untagged.map(idOf));
-  const expired = untagged.filter((image) => (agesMs.get(idOf(image)) ?? 0) >= untaggedKeptMs);
+  const expired = untagged.filter(
+    (image) => closedPreviews.has(image.namespace ?? '') || (agesMs.get(idOf(image)) ?? 0) >= untaggedKeptMs,
+  );
   const pinned = new Set(
     expired.length === 0
       ? []
       : [...usesByPods(state), ...usesByWorkloads(state)].map((use) => digestNeededBy(state, use)),
   );
-  const orphans = tagsIn(state).filter(
-    ({ namespace }) => namespace !== undefined && get(state, objectKey(resources.namespaces, '', namespace)) === null,
-  );
+  const orphans = tagsIn(state).filter(({ namespace }) => isGone(namespace));
   const ops = [
     ...orphans.map((tag) => deleteOp(imageTags, tag)),
     ...expired.filter(({ digest }) => !pinned.has(digest)).map((image) => deleteOp(storedImages, image)),

@@ -14,6 +14,7 @@ import type { Container, Node, Pod } from '../../../../cluster/objects/types.ts'
 import { dependents, get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
+import { overflowOf } from '../../../../cluster/state/volumes/enforced-sizes.ts';
 
 /** The last time that the container ended by itself, or at its node's hand. */
 export function exitOf(pod: Pod, container: Container): ServiceEnd | null {
@@ -44,6 +45,8 @@ export function removalCause(state: State, { type, object, previous }: Change): 
   if (node === null || !isReadyNode(node) || disruption?.reason === 'FencedFailover')
     return `node ${nodeName} was lost`;
   if (disruption?.status === 'True') return `moved off node ${nodeName}`;
+  const overflow = overflowOf(state, pod.metadata.namespace ?? '', pod);
+  if (overflow !== null) return overflow;
 
   const { namespace = '' } = pod.metadata,
     owner = controllerOf(pod),
