@@ -74,7 +74,8 @@ export async function openStage({ names = ['a', 'b', 'c'], deployed = services, 
     await ask(`cp -R ${import.meta.dirname}/project .`);
   }
 
-  async function deploy(prebuilt: Prebuilt): Promise<void> {
+  /** Everything before the first deployment. */
+  async function prepare(prebuilt: Prebuilt): Promise<void> {
     const release = prebuilt.release ?? join(router.dir, 'release');
     await Promise.all([
       prebuilt.release ?? buildRelease(release),
@@ -86,6 +87,10 @@ export async function openStage({ names = ['a', 'b', 'c'], deployed = services, 
     const destinations = names.map((name) => `${name === witness ? '--witness ' : ''}you@${name}`);
     await add(`${destinations.join(' ')} --virtual-ip ${virtualIP}`);
     await type(`shoal ingress enable --acme you@example.com ${pebble.flags.join(' ')}`);
+  }
+
+  async function deploy(prebuilt: Prebuilt): Promise<void> {
+    await prepare(prebuilt);
     await type(deployed === services ? 'shoal deploy' : `shoal deploy ${deployed.join(' ')}`);
   }
 
@@ -146,6 +151,8 @@ export async function openStage({ names = ['a', 'b', 'c'], deployed = services, 
   return {
     servers,
     router,
+    laptop,
+    pebble,
     ask,
     type,
     kill: (command: string, options) => typeKillable(laptop, 'project', command, options),
@@ -155,6 +162,7 @@ export async function openStage({ names = ['a', 'b', 'c'], deployed = services, 
     assertAllCopies,
     curl,
     download,
+    prepare,
     deploy,
     settledHosts,
     cutPower,
