@@ -28,6 +28,8 @@ export interface PointScope {
  * downloading node itself retries forever.
  */
 const downloadAttemptsMax = 3;
+/** A restore may be an emergency, so it waits no longer than this for a backup. */
+const otherCopiesMsMax = 10 * 60_000;
 
 export async function listPoints(scope: PointScope): Promise<PointList> {
   return send<PointList>(scope, 'GET', '').catch((error: unknown) => {
@@ -85,7 +87,7 @@ export async function preparePoint(
   claims: readonly string[],
   timeoutMs = Infinity,
 ): Promise<string | null> {
-  const deadlineMs = computer().nowMs() + timeoutMs;
+  let deadlineMs = computer().nowMs() + timeoutMs;
   try {
     await send(scope, 'POST', '/prepare', { claims });
   } catch (error) {
@@ -102,8 +104,9 @@ export async function preparePoint(
     return `it took more than ${goDuration(timeoutMs)}`;
   if (isQuiet(await listPoints(scope))) return null;
   computer().console.log('Waiting until a backup or an earlier restore point has copied the volumes.');
+  deadlineMs = Math.min(deadlineMs, computer().nowMs() + otherCopiesMsMax);
   if ((await waitUntil(isQuiet)) === 'ready') return null;
-  return `another copy still runs after ${goDuration(timeoutMs)}, so only the replaced volumes may keep that data`;
+  return 'another copy is still running, so only the replaced volumes may keep that data';
 }
 
 const isQuiet = ({ backingUp = [], points }: PointList): boolean =>
