@@ -43,13 +43,15 @@ const probesMax = 5;
 /** The start of the window gets more, since the finding names that operation. */
 const openingProbesMax = 12;
 
-export async function findCause(trials: Trials, found: Tried): Promise<Cause> {
+/** It takes at most `triesMax` restarts. */
+export async function findCause(trials: Trials, found: Tried, triesMax: number): Promise<Cause> {
   const { course } = trials;
+  const countMax = trials.count + triesMax;
   let example = found;
 
   /** Undefined once the budget has ended. */
   async function breaksAlike(change: Partial<Crash>): Promise<Tried | false | undefined> {
-    if (!trials.mayGoOn()) return undefined;
+    if (!trials.mayGoOn() || trials.count >= countMax) return undefined;
     const tried = await trials.try({ ...found.crash, ...change }).catch(ifOutOfTime);
     return tried && tried.isBroken && tried.damage?.symptom === found.damage?.symptom && tried;
   }

@@ -17,6 +17,7 @@ import type { ScenarioInput } from '../../schema.ts';
 import { accountOf } from './account.ts';
 import type { CrashAccount, Group, Tally } from './account.ts';
 import { fileOf, findCause, severities, severityOf } from './causes.ts';
+import type { Cause } from './causes.ts';
 import { SecondCrashes } from './second-crashes.ts';
 import { runThroughSetUp, showsTemplate, watchForTemplate } from './template-signs.ts';
 import { isOver, OutOfTime, Trials } from './trials.ts';
@@ -36,6 +37,8 @@ class IsTemplate extends Error {}
 
 /** While other states are left, one trial in this many is a second crash. */
 const triesPerSecondCrash = 5;
+/** The restarts that may go into the causes of a first start's findings: so many, and this share of all. */
+const firstStartProbes = { initial: 10, share: 1 / 4 };
 const property = 'it must survive every crash state that was tried';
 /** Of the budget, for a template's signal that comes late. */
 const signalShare = 1 / 5;
@@ -60,6 +63,7 @@ export class CrashSearch implements RunSource {
   /** Why no state could be tried. */
   #obstacle: string | undefined;
   #mayBeTemplate = false;
+  #firstStartProbeCount = 0;
   #stage = '';
 
   constructor(setup: CrashSearchSetup) {
@@ -143,7 +147,8 @@ export class CrashSearch implements RunSource {
       if (!trials.mayGoOn()) return;
       this.#showProgress();
       const state = { phase: span, operations, count, loses, victim };
-      const known = this.#tally.groups.find((group) => isInWindow(state, group));
+      // Kills between the two ends of a known window need no trial.
+      const known = this.#tally.groups.find((group) => loses === 'nothing' && isInWindow(state, group));
       const tried = known === undefined ? await trials.try(state) : undefined;
       if (tried?.isJudged !== false) this.#tally.covered += 1;
       this.#tally.coveredKinds.add(kind);
@@ -186,13 +191,23 @@ export class CrashSearch implements RunSource {
     const states = Number(tried.crash.earlier === undefined);
     const known = this.#groupOf(course, tried);
     if (known !== undefined) return void (known.states += states);
-    const cause = await findCause(trials, tried);
+    const cause = await this.#causeOf(trials, tried);
     const same = this.#groupOf(course, cause.example);
     if (same !== undefined) return void (same.states += states);
     const group: Group = { ...cause, states: 1 };
     this.#tally.groups.push(group);
     // A finding of the first start waits, since its cause may turn out to hit the application in use too.
     if (!isFirstStart(cause.example)) await this.#report(trials, group, examination);
+  }
+
+  /** A database's set-up can break in many ways, and explaining them all would leave no time for the application in use. */
+  async #causeOf(trials: Trials, tried: Tried): Promise<Cause> {
+    if (!isFirstStart(tried)) return findCause(trials, tried, Infinity);
+    const before = trials.count;
+    const allowed = firstStartProbes.initial + before * firstStartProbes.share - this.#firstStartProbeCount;
+    const cause = await findCause(trials, tried, Math.max(1, allowed));
+    this.#firstStartProbeCount += trials.count - before;
+    return cause;
   }
 
   async #report(trials: Trials, group: Group, examination: Examination): Promise<void> {
@@ -209,7 +224,9 @@ export class CrashSearch implements RunSource {
     const rank = severities.indexOf(severityOf(course, tried));
     const paths = tried.crash.victim ? [] : tried.lost.map(({ change }) => change.to ?? change.path);
     const files = new Set([fileOf(tried), ...new Set(paths)].map((path) => this.#patterns.of(path)));
-    return groups.find(({ example, file, needs }) => {
+    return groups.find((group) => {
+      const { example, file, needs } = group;
+      if (isInWindow(tried.crash, group) && tried.damage?.symptom === example.damage?.symptom) return true;
       if (severities.indexOf(needs) > rank || (isFirstStart(example) && !isFirstStart(tried))) return false;
       return files.has(this.#patterns.of(file)) || complaintOf(example.damage) === complaintOf(tried.damage);
     });
@@ -249,12 +266,10 @@ export class CrashSearch implements RunSource {
 
 const isFirstStart = ({ crash }: Tried): boolean => crash.phase === 0;
 
-/** Kills between the two ends of a known window need no trial. */
+/** Whether a mere kill at that moment is known to do the group's harm. */
 function isInWindow(state: Crash, { example: { crash }, needs, lastCount }: Group): boolean {
   const isSameRun = state.operations === crash.operations && state.phase === crash.phase;
-  return (
-    needs === 'kill' && isSameRun && state.loses === 'nothing' && state.count >= crash.count && state.count <= lastCount
-  );
+  return needs === 'kill' && isSameRun && state.count >= crash.count && state.count <= lastCount;
 }
 
 /** Without its numbers, which differ from state to state. */

@@ -49,7 +49,7 @@ interface Slot {
 
 const tickMs = 50;
 const firstCheckMs = 250;
-const checkPauseMsMax = 5_000;
+const usualCheckPauseMs = 5_000;
 /** Linux hands out the higher ones at random. */
 const fixedPortMax = 32_767;
 const killedExitCode = 137;
@@ -253,12 +253,12 @@ export class Services {
     slot.nextCheckMs = Infinity;
     this.#ask(slot, check, (check.timeoutSeconds ?? 1) * 1000, ({ outcome, message }) => {
       if (slot.program !== program) return;
-      const ranMs = this.#host.nowMs() - slot.sinceMs;
+      const waitedMs = this.#host.nowMs() - slot.dueSinceMs;
       const otherPorts = check.tcpSocket === undefined ? [] : readyPortsOf(slot.planned.pod);
       const hasOtherPort = otherPorts.some((port) => this.#host.portsOf(slot.planned).includes(port));
       slot.hasPassedCheck = outcome === 'success' || hasOtherPort;
       slot.complaint = message.trim().split('\n').at(-1) ?? '';
-      slot.nextCheckMs = this.#host.nowMs() + Math.min(ranMs, checkPauseMsMax);
+      slot.nextCheckMs = this.#host.nowMs() + checkPauseMs(waitedMs, patienceMs - waitedMs);
     });
   }
 
@@ -337,6 +337,12 @@ export class Services {
 export function checkOf({ own }: Pick<Slot, 'own'>): PlannedContainer['container']['readinessProbe'] {
   const { readinessProbe, startupProbe, livenessProbe } = own.container;
   return readinessProbe ?? startupProbe ?? livenessProbe;
+}
+
+/** Each check may start a program, so they thin out in the middle of a long wait. */
+function checkPauseMs(waitedMs: number, leftMs: number): number {
+  const longMs = Math.min(waitedMs, leftMs) / 2;
+  return Math.min(waitedMs, Math.max(usualCheckPauseMs, longMs));
 }
 
 const keyOf = ({ own: { spec } }: Slot): string => `${spec.pod.uid} ${spec.name}`;
