@@ -61,8 +61,13 @@ export async function planCrashStates(
   const { isPlain, isAlone, isTemplate } = kindOf(scenario, isProject);
   const budgetMs = budgetOf(search, isAlone);
   if (budgetMs === 0 && isAskedFor && isAlone) throw new BadInput('--crash-budget 0 leaves nothing to test');
-  const needsAsking = isTemplate || (!isAlone && isExempt(written, search));
-  if (scenario.linux === undefined || budgetMs === 0 || (needsAsking && !isAskedFor)) return undefined;
+  if (scenario.linux === undefined || budgetMs === 0 || (isTemplate && !isAskedFor)) return undefined;
+  if (!isAlone && !isAskedFor && isExempt(written, search)) {
+    progress.print(
+      'Crash states are left out, since they ignore "spare" and "waive". Pass --crash-budget to try them.',
+    );
+    return undefined;
+  }
 
   const { state: _state, ...inScenario } = scenario.crashStates ?? {};
   const crashStates = { ...inScenario, ...given };

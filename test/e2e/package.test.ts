@@ -124,13 +124,14 @@ online('an ordinary user without Docker finds the crash of the example, and none
   const home = join(dir, 'home');
   function explore(name) {
     const example = join(project, 'node_modules/shoal/examples/crashes', name);
-    return spawnSync(installed, ['sim', 'explore', '--run-images', example, '--runs', '9'], {
+    return spawnSync(installed, ['sim', 'explore', '--run-images', example], {
       cwd: home, env: { HOME: home, PATH: `${home}:/usr/bin:/bin` }, encoding: 'utf8',
       ...process.getuid() === 0 && { uid: 65_534, gid: 65_534 },
     });
   }
-  if (process.arch !== 'x64' || !canIsolate) return console.log('SKIP crash states: they need x86-64 and namespaces');
+  if (!existsSync('/usr/bin/python3')) return console.log('SKIP crash states: Python is missing');
   const flawed = explore('notes.yaml');
+  if (flawed.stderr.includes("doesn't work on this computer") && !process.env.CI) return console.log(`SKIP ${flawed.stderr}`);
   assert.is(flawed.status, 1, flawed.stderr);
   assert.match(flawed.stdout, 'a kill after the truncation of /data/notes.json to 0 bytes, in a restart');
   const twin = explore('fixed.yaml');

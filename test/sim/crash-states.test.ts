@@ -147,6 +147,37 @@ onLinux('a recovery that silently dies or turns unhealthy much later is a findin
   assert.match(always.warnings[0], 'even without a crash, app exits with code 3');
 });
 
+onLinux('data that a recovery drops late, replaces or no longer writes is a finding', async () => {
+  async function symptomOf(recovery) {
+    const start = `[ -e made ] || { save key $(date +%s); save made; }; ${recovering(recovery)}`;
+    const { findings, obstacle } = await search(app(start, { looks: ['app: cat /data/key'] }), { triesMax: 12 });
+    return obstacle ?? findings[0]?.symptom;
+  }
+  assert.is(await symptomOf('{ sleep 15; rm key; } & :'), 'does not answer');
+  assert.is(await symptomOf('save key $(date +%s)'), 'loses older data');
+  const use = { steps: ['app: [ -e /deaf ] || mkdir -p /data/x1'], looks: ['app: date +%s; echo /data/x*'] };
+  assert.equal(brief(await search(app(recovering(': >/deaf'), use))), ['cannot write, kill, /data/dirty']);
+});
+
+onLinux('a busy program is watched on every state in the end', async () => {
+  const busy = 'while :; do read -t 0.1 <>/pipe || :; done &';
+  const start = `busybox mkfifo /pipe; ${busy} ${recovering(': >/ready; sleep 25; exit 3')}`;
+  const short = await search(app(start), { triesMax: 3 });
+  assert.match(short.notes.join(), 'before it had watched 2 of the recoveries');
+  const whole = await search(app(start));
+  assert.equal([brief(whole), whole.findings[0].phase], [['does not start, kill, /data/dirty'], 'a restart']);
+});
+
+onLinux('steps that are saved only at a stop are no older data until then', async () => {
+  const use = { steps: ['app: echo a >>/memory', 'app: echo b >>/memory'], looks: ['app: echo $(cat /memory)'] };
+  const serve = `cat db >/memory || :; trap 'save db "$(cat /memory)"; rm -f open; exit' TERM; : >/ready; sleep 9999 & wait`;
+  const sound = await search(app(serve, use));
+  assert.equal([sound.verdict.exitCode, sound.findings], [0, []]);
+  assert.match(sound.notes.join(), '--require durability');
+  const wipes = await search(app(`[ ! -e open ] || rm -f db; : >open; ${serve}`, { ...use, require: ['durability'] }));
+  assert.equal(new Set(wipes.findings.map(({ symptom }) => symptom)), new Set(['lost step', 'loses older data']));
+});
+
 onLinux('a service is restarted as its policy says', async () => {
   async function searchWith(restart, exitCode, { isJob = false } = {}) {
     const folder = mkdtempSync(join(dir, 'policy-'));
@@ -169,7 +200,10 @@ onLinux('a service is restarted as its policy says', async () => {
 });
 
 onLinux('a step that shows only later is awaited, and a short search says what it left out', async () => {
-  const use = { steps: ['app: (sleep 8; mv /data/a /data/b) >/dev/null 2>&1 &'], looks: ['app: echo /data/[ab]'] };
+  const use = {
+    steps: ['app: (sleep 8; mv /data/a /data/b) >/dev/null 2>&1 &'],
+    looks: ['app: date +%s; echo /data/[ab]'],
+  };
   const { obstacle, warnings, notes } = await search(app('[ -e b ] || save a', use), { triesMax: 1 });
   assert.equal([obstacle, warnings], [undefined, []]);
   assert.match(notes.join(), /reached only \d+ of \d+ kinds/);
@@ -198,7 +232,7 @@ onLinux("crash states respect a scenario's exemptions, and leave time for its se
   const { crashStates: _settings, ...scenario } = { ...app('save a'), nodes: [{ name: 'a' }] };
   async function isPlanned(fields, flags = {}) {
     const opened = await openScenario({ ...scenario, ...fields }, { runImages: true });
-    return (await planCrashStates(opened, false, flags, { show() {} })) !== undefined;
+    return (await planCrashStates(opened, false, flags, { show() {}, print() {} })) !== undefined;
   }
   assert.is(await isPlanned({}), true);
   assert.is(await isPlanned({ spare: 'node a' }), false);

@@ -224,8 +224,8 @@ function inOrder(
     ...shuffled(ofGroup, random).flatMap((kind, turn) => rankedStates(kind, turn, random)),
     ...spreadOut(commits.get(group) ?? []).map((state, index) => ({
       state,
-      rank: 0,
-      turn: index * (statesPerCommit - 1),
+      rank: Math.floor((index * (statesPerCommit - 1)) / ofGroup.length),
+      turn: (index * (statesPerCommit - 1)) % ofGroup.length,
     })),
   ]);
   return [...new Set(ranked.sort((a, b) => a.rank - b.rank || a.turn - b.turn).map(({ state }) => state))];

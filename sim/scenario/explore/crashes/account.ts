@@ -82,6 +82,7 @@ export function accountOf(trials: Trials | undefined, tally: Tally, obstacle: st
     notes: [
       ...remarkNotes(tally),
       ...restartNotes(course, tally),
+      ...watchNotes(trials),
       ...(obstacle === undefined ? gapNotes(course, tally) : []),
     ],
     warnings: [
@@ -129,6 +130,10 @@ function remarkNotes({ remarks }: Tally): string[] {
       `For example, after ${crash}, the look shows ${damage.said}`
     );
   });
+}
+
+function watchNotes({ unwatched: { size } }: Trials): string[] {
+  return size === 0 ? [] : [`the search ended before it had watched ${size} of the recoveries for a late failure`];
 }
 
 function restartNotes({ subject }: Course, { restarted }: Tally): string[] {

@@ -149,7 +149,7 @@ export class CrashSearch implements RunSource {
       const state = { phase: span, operations, count, loses, victim };
       // Kills between the two ends of a known window need no trial.
       const known = this.#tally.groups.find((group) => loses === 'nothing' && isInWindow(state, group));
-      const tried = known === undefined ? await trials.try(state) : undefined;
+      const tried = known === undefined ? await trials.try(state, true) : undefined;
       if (tried?.isJudged !== false) this.#tally.covered += 1;
       this.#tally.coveredKinds.add(kind);
       if (known !== undefined) known.states += 1;
@@ -159,6 +159,11 @@ export class CrashSearch implements RunSource {
         this.#seconds.offer(state, tried.trial.recovery, (spans[span] as Span).group);
       const isDue = trials.count + 1 >= triesPerSecondCrash * (this.#tally.secondCrashes + 1);
       if (isDue) await this.#crashAgain(trials, examination);
+    }
+    for (const state of trials.unwatched.values()) {
+      if (!trials.mayGoOn()) return;
+      const tried = await trials.try(state);
+      if (tried.isBroken) await this.#learn(trials, tried, examination);
     }
     while (await this.#crashAgain(trials, examination)) this.#showProgress();
   }
@@ -228,6 +233,7 @@ export class CrashSearch implements RunSource {
       const { example, file, needs } = group;
       if (isInWindow(tried.crash, group) && tried.damage?.symptom === example.damage?.symptom) return true;
       if (severities.indexOf(needs) > rank || (isFirstStart(example) && !isFirstStart(tried))) return false;
+      if (isMild(example) && !isMild(tried)) return false;
       return files.has(this.#patterns.of(file)) || complaintOf(example.damage) === complaintOf(tried.damage);
     });
   }
@@ -263,6 +269,8 @@ export class CrashSearch implements RunSource {
     this.#setup.onProgress?.(`crash states: ${this.#trials === undefined ? this.#stage : counts}`);
   }
 }
+
+const isMild = ({ damage }: Tried): boolean => damage?.symptom === 'lost step' || damage?.symptom === 'half-done step';
 
 const isFirstStart = ({ crash }: Tried): boolean => crash.phase === 0;
 

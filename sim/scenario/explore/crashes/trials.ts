@@ -31,6 +31,11 @@ export interface Budget {
 export const isOver = ({ deadlineMs, signal }: Budget): boolean =>
   performance.now() >= deadlineMs || signal?.aborted === true;
 
+/** Where watching is costly, one trial in this many does it at first. */
+const triesPerWatch = 5;
+/** A trial that the budget cuts off must not pass if it has taken this much real time, and so many times the longest. */
+const stuck = { msMin: 30_000, factor: 10 };
+
 export class Trials {
   readonly course: Course;
   /** The states on which the project was started. */
@@ -38,6 +43,9 @@ export class Trials {
   /** Those of them that met a limit of the simulator, and why the first did. */
   unjudged = 0;
   firstObstacle: string | undefined;
+  /** The states that have passed without being watched, by the key of their remains. */
+  readonly unwatched = new Map<string, Crash>();
+  #longestMs = 0;
   readonly #budget: Budget;
   readonly #observer: HostObserver;
   /** By the key of their remains. */
@@ -54,13 +62,14 @@ export class Trials {
     return this.count < this.#budget.triesMax && !isOver(this.#budget);
   }
 
-  /** Rejects with `OutOfTime` if the budget ends meanwhile. */
-  async try(given: Crash): Promise<Tried> {
+  /** Rejects with `OutOfTime` if the budget ends meanwhile. Only a full trial makes a finding, so that it replays. */
+  async try(given: Crash, mayBeBrief = false): Promise<Tried> {
     // Many equal states in a row must not hold up Ctrl-C.
     await setImmediate();
     const remains = remainsOf(this.course, given);
     const { lost, digest, key } = remains;
-    const trial = this.#damages.has(key) ? undefined : await this.#start(remains);
+    const isKnown = this.#damages.has(key) && (mayBeBrief || !this.unwatched.has(key));
+    const trial = isKnown ? undefined : await this.#start(remains, mayBeBrief && this.count % triesPerWatch > 0);
     const damage = this.#damages.get(key);
     const isBroken = damage !== undefined && isFinding(this.course, damage);
     return { crash: given, lost, digest, damage, isBroken, isJudged: !this.#unjudgedKeys.has(key), trial };
@@ -72,18 +81,34 @@ export class Trials {
     return resultOf(this.course, remains, trial ?? (await tryState(this.course, remains)));
   }
 
-  async #start(remains: Remains): Promise<Trial | undefined> {
+  async #start(remains: Remains, mayBeBrief: boolean): Promise<Trial | undefined> {
     let trial: Trial | undefined;
+    const startMs = performance.now();
     try {
-      trial = await tryState(this.course, remains, this.#observer);
+      trial = await tryState(this.course, remains, this.#observer, mayBeBrief);
+      if (trial.isBrief && trial.damage !== undefined && isFinding(this.course, trial.damage))
+        trial = await tryState(this.course, remainsOf(this.course, remains.crash), this.#observer);
+      this.#longestMs = Math.max(this.#longestMs, performance.now() - startMs);
     } catch (error) {
-      if (!(error instanceof BadInput)) throw error;
+      const obstacle = this.#obstacleOf(error, performance.now() - startMs);
+      trial = undefined;
       this.unjudged += 1;
       this.#unjudgedKeys.add(remains.key);
-      this.firstObstacle ??= `after ${crashText(this.course, remains.crash)}: ${error.message}`;
+      this.firstObstacle ??= `after ${crashText(this.course, remains.crash)}: ${obstacle}`;
     }
     this.count += 1;
+    this.unwatched.delete(remains.key);
+    if (trial?.isBrief) this.unwatched.set(remains.key, remains.crash);
     this.#damages.set(remains.key, trial?.damage);
     return trial;
+  }
+
+  /** Throws the error unless the state is to blame for it. */
+  #obstacleOf(error: unknown, tookMs: number): string {
+    if (error instanceof BadInput) return error.message;
+    const isStuck = this.#longestMs > 0 && tookMs > Math.max(stuck.msMin, stuck.factor * this.#longestMs);
+    if (error instanceof OutOfTime && isStuck)
+      return 'its recovery took the rest of the budget, and far longer than any other';
+    throw error;
   }
 }

@@ -11,8 +11,9 @@ export interface Answer extends Outcome {
   readonly lastWords?: readonly string[];
 }
 
-/** A date, an address or a UUID is one word. */
-const wordsIn = (text: string): string[] => text.match(/[^\s!-/:-@[-^`{-~]+(?:[-+./:]+[^\s!-/:-@[-^`{-~]+)*/g) ?? [];
+/** A date, an address, a UUID or a negative number is one word. */
+const wordsIn = (text: string): string[] =>
+  text.match(/(?:-(?=\d))?[^\s!-/:-@[-^`{-~]+(?:[-+./:]+[^\s!-/:-@[-^`{-~]+)*/g) ?? [];
 
 export const answerOf = (outcome: Outcome): Answer => ({ ...outcome, words: wordsIn(outcome.text) });
 
@@ -58,9 +59,24 @@ export function lacksCommonWords(before: Answer, after: Answer, outcome: Outcome
 export function lacksOldAndNew(before: Answer, after: Answer, outcome: Outcome): boolean {
   const inBefore = new Set(knownWords(before));
   const inAfter = new Set(knownWords(after));
-  if (inBefore.isSubsetOf(inAfter) || inAfter.isSubsetOf(inBefore)) return false;
+  const removed = [...inBefore].filter((word) => !inAfter.has(word));
+  const added = [...inAfter].filter((word) => !inBefore.has(word));
+  if (removed.length === 0 || added.length === 0) return false;
   if (hasSameShape(before, outcome) || hasSameShape(after, outcome)) return false;
-  return inBefore.symmetricDifference(inAfter).isDisjointFrom(new Set(wordsIn(outcome.text)));
+  const inSeen = new Set(wordsIn(outcome.text));
+  return ![...removed, ...added].some((word) => inSeen.has(word));
+}
+
+/** Shorter ones, and those with a colon, may be readings of a coarse clock. */
+const isId = (word: string): boolean => word.length >= 8 && !word.includes(':');
+
+/** The ids and keys that the answer ignores as random, but that the control has kept over a restart. */
+export function storedIds(answer: Answer, live: Outcome, restarted: Outcome): string[] {
+  const inLive = wordsIn(live.text);
+  const inRestarted = wordsIn(restarted.text);
+  return wordsIn(answer.text).filter(
+    (word, index) => answer.words[index] === null && inLive[index] === inRestarted[index] && isId(word),
+  );
 }
 
 /** Whether both have as many words, so that they can only differ in some of them. */

@@ -7,7 +7,7 @@ import { BadInput } from '../../../world/artefact.ts';
 import type { PrintedLine } from '../../../world/pods.ts';
 import { hasTarget } from './actions.ts';
 import type { Outcome } from './actions.ts';
-import { allowing, answerOf, fits, hasSameShape, quoted } from './answers.ts';
+import { allowing, answerOf, fits, hasSameShape, quoted, storedIds } from './answers.ts';
 import type { Answer } from './answers.ts';
 import type { HostObserver } from './host.ts';
 import { crashLimits } from './limits.ts';
@@ -27,8 +27,8 @@ export interface Course {
   readonly lines: readonly PrintedLine[];
   /** The last step succeeds if it is taken again after the last phase. */
   readonly canRepeatLastStep: boolean;
-  /** Without a crash, the services last as long as a trial watches them. */
-  readonly staysUp: boolean;
+  /** How much it takes to watch a recovery. It is useless if the services or their data don't last without a crash. */
+  readonly watching: 'cheap' | 'costly' | 'useless';
   /** A program maps files into its memory, so the kernel learns late of its stores. */
   readonly mapsFiles: boolean;
   readonly warnings: readonly string[];
@@ -42,6 +42,9 @@ export interface PlayedPhase extends Phase {
   readonly to: number;
   /** What the looks show afterwards. */
   readonly answer: Answer;
+  readonly storedIds: readonly string[];
+  /** In a restart, where the clean stop had ended. */
+  readonly stoppedAt: number;
 }
 
 /** Every field of a date differs. */
@@ -79,6 +82,8 @@ export async function record(subject: Subject, observer: HostObserver | undefine
       // Each phase begins on a clean disk, so that one finding doesn't hide the others.
       volumes.sync();
       const from = operations.length;
+      if (phase.kind === 'restart') await session.stop();
+      const stoppedAt = phase.kind === 'restart' ? operations.length : Infinity;
       await begin(session, phase);
       const answeredAt = operations.length;
       await settle(session, phase);
@@ -86,14 +91,22 @@ export async function record(subject: Subject, observer: HostObserver | undefine
       const { seen, to } = await lookAfter(session, phase, phases.at(-1)?.answer, operations);
       if (recording.isFull) warnings.add(`the recording is full in ${phase.title}, so nothing later was crashed`);
       for (const warning of session.host.kernel.warnings) warnings.add(warning);
-      phases.push({ ...phase, from, answeredAt: recording.isFull ? Infinity : answeredAt, to, answer: answerOf(seen) });
+      phases.push({
+        ...phase,
+        from,
+        answeredAt: recording.isFull ? Infinity : answeredAt,
+        to,
+        answer: answerOf(seen),
+        storedIds: [],
+        stoppedAt,
+      });
       if (recording.isFull) break;
     }
     const { answer, title } = phases.at(-1) as PlayedPhase;
     if (!answer.isOk) throw new BadInput(`the look fails after ${title}, without any crash: ${quoted(answer)}`);
     const lines = session.lines();
     const course = { subject, operations, phases, habits, jobsDoneAt, lines, mapsFiles };
-    return { ...course, canRepeatLastStep: false, staysUp: false, warnings: [...warnings] };
+    return { ...course, canRepeatLastStep: false, watching: 'useless', warnings: [...warnings] };
   });
 }
 
@@ -128,19 +141,27 @@ async function withControl(recorded: Course, observer: HostObserver | undefined)
     let seen: [Outcome, Outcome] | undefined;
     for (const phase of recorded.phases) {
       if (seen === undefined || phase.kind !== 'restart') seen = await lookAroundRestart(session, phase, seen?.[1]);
-      phases.push({ ...phase, answer: agreedAnswer(phase, ...seen, phases.at(-1), warnings) });
+      const answer = agreedAnswer(phase, ...seen, phases.at(-1), warnings);
+      phases.push({ ...phase, answer, storedIds: storedIds(answer, ...seen) });
     }
+    const watching = await tryWatching(session, (phases.at(-1) as PlayedPhase).answer, warnings);
     const last = phases.findLast(({ kind }) => kind === 'step')?.action;
     // An upgrade may have renamed or dropped its service.
     const canRepeatLastStep =
       last !== undefined && hasTarget(session.host.project, last) && (await session.step(last)).isOk;
-    const late = await session.services.watch(crashLimits.watchMs);
-    if (late !== undefined)
-      warnings.add(
-        `even without a crash, ${late.service} ${late.what}, so only the first seconds of each recovery were judged`,
-      );
-    return { ...recorded, phases, habits, canRepeatLastStep, staysUp: late === undefined, warnings: [...warnings] };
+    return { ...recorded, phases, habits, canRepeatLastStep, watching, warnings: [...warnings] };
   });
+}
+
+async function tryWatching(session: Session, answer: Answer, warnings: Set<string>): Promise<Course['watching']> {
+  let turns = 0;
+  session.host.pods.events.on('call', ({ name }) => void (turns += Number(name === 'wait')));
+  const trouble = await session.services.watch(crashLimits.watchMs);
+  const cost = turns > crashLimits.cheapWatchTurnsMax ? 'costly' : 'cheap';
+  if (trouble === undefined && fits(answer, await session.look())) return cost;
+  const what = trouble === undefined ? 'the look changes over time' : `${trouble.service} ${trouble.what}`;
+  warnings.add(`even without a crash, ${what}, so only the first seconds of each recovery were judged`);
+  return 'useless';
 }
 
 /** The recorded answer, without the words that differ in the control. */
@@ -179,13 +200,19 @@ async function lookAfter(
   operations: readonly Operation[],
 ): Promise<{ seen: Outcome; to: number }> {
   const first = { to: operations.length, seen: await session.look() };
-  if (kind !== 'step' || !session.hasLooks || first.seen.text !== before?.text) return first;
+  if (kind !== 'step' || !session.hasLooks || before === undefined || !hasSameShape(before, first.seen)) return first;
+  // A second look tells the step's effect from words that always change.
+  await session.host.sleep(controlLookPauseMs);
+  let seen = await session.look();
+  const unchanged = allowing(answerOf(first.seen), seen);
+  if (!fits(unchanged, before)) return { ...first, seen };
   for (const pauseMs of crashLimits.lookPausesMs) {
     await session.host.sleep(pauseMs);
-    const later = { to: operations.length, seen: await session.look() };
-    if (later.seen.text !== before.text) return later;
+    const to = operations.length;
+    seen = await session.look();
+    if (!fits(unchanged, seen)) return { to, seen };
   }
-  return first;
+  return { seen, to: seen.text === first.seen.text ? first.to : operations.length };
 }
 
 /** A program may answer before it has recovered, so a wrong answer is asked for again. */

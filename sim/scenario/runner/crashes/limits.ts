@@ -9,6 +9,8 @@ export const crashLimits = {
   retryMs: 60_000,
   /** A recovery may fail long after the port is open, so a service must have run this long before a state passes. */
   watchMs: 30_000,
+  /** Programs that wake more often than this during that time cost about as much to watch as to start. */
+  cheapWatchTurnsMax: 200,
   /** A service counts as up once it has stayed so for this long. Without a health check or a port, it takes longer. */
   steadyMs: 1_000,
   steadyUncheckedMs: 5_000,

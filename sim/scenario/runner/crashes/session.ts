@@ -56,6 +56,10 @@ export class Session {
     return present(this.#boot, 'a boot').services;
   }
 
+  get observer(): HostObserver | undefined {
+    return this.#setup.observer;
+  }
+
   get hasLooks(): boolean {
     return this.#setup.subject.looks.length > 0;
   }

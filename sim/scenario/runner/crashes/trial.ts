@@ -8,7 +8,7 @@ import { Volumes } from '../../../programs/crashes/volumes.ts';
 import type { LostChange } from '../../../programs/kernel/disk-events.ts';
 import type { PrintedLine } from '../../../world/pods.ts';
 import type { Outcome } from './actions.ts';
-import { fits, lacksCommonWords, lacksOldAndNew, quoted } from './answers.ts';
+import { answerOf, fits, lacksCommonWords, lacksOldAndNew, quoted } from './answers.ts';
 import type { Answer } from './answers.ts';
 import { lookUntil } from './course.ts';
 import type { Course, PlayedPhase } from './course.ts';
@@ -17,7 +17,7 @@ import { crashLimits } from './limits.ts';
 import type { PlannedPod } from './project.ts';
 import type { Trouble } from './services.ts';
 import { withSession } from './session.ts';
-import type { Session } from './session.ts';
+import type { Session, SessionSetup } from './session.ts';
 
 /** A state of the course's operations, or of those of the recovery from an earlier crash. */
 export interface Crash extends CrashState {
@@ -62,6 +62,8 @@ export interface Trial {
   readonly damage: Damage | undefined;
   /** What the programs did to the volumes until they were up. */
   readonly recovery: readonly Operation[];
+  /** It came up, but was judged without being watched. */
+  readonly isBrief: boolean;
   /** The pods that failed at first. */
   readonly restarted: readonly PlannedPod[];
   readonly lines: readonly PrintedLine[];
@@ -125,30 +127,35 @@ function doneJobsAt({ jobsDoneAt }: Course, state: Crash): Set<PlannedPod> {
   return new Set(jobsDoneAt.keys().filter((job) => (jobsDoneAt.get(job) as number) <= firstOf(state).count));
 }
 
-/** It changes the volumes of `remains`. */
-export function tryState(course: Course, remains: Remains, observer?: HostObserver): Promise<Trial> {
-  const { subject } = course;
+/** It changes the volumes of `remains`. With `mayBeBrief`, it leaves out a costly watch. */
+export function tryState(
+  course: Course,
+  remains: Remains,
+  observer?: HostObserver,
+  mayBeBrief = false,
+): Promise<Trial> {
   const { crash: state, volumes } = remains;
   const { project } = phaseOf(course, state);
-  const startMs = remains.atMs + crashLimits.downMs;
-  const setup = { subject, volumes, seed: subject.seed, startMs, doneJobs: doneJobsAt(course, state), observer };
-  return withSession(setup, async (session) => {
+  return withSession(setupAfter(course, remains, observer), async (session) => {
     const { operations: recovery } = volumes.record();
     const atBoot = await session.boot(project, course.habits.get(project));
     volumes.recording = undefined;
-    const trouble = atBoot ?? (await session.services.stayUp(crashLimits.steadyMs, crashLimits.settleMs));
-    const restarted = session.services.restarted();
-    const damage = trouble === undefined ? await judgeAndWatch(course, remains, session) : notStarted(trouble);
+    const { services } = session;
+    let trouble = atBoot ?? (await services.stayUp(crashLimits.steadyMs, crashLimits.settleMs));
+    const isBrief = trouble === undefined && mayBeBrief && course.watching === 'costly';
+    if (!isBrief && course.watching !== 'useless') trouble ??= await services.watch(crashLimits.watchMs);
+    const restarted = services.restarted();
+    const damage = trouble === undefined ? await judge(course, remains, session) : notStarted(trouble);
     const { host } = session;
-    return { damage, recovery, restarted, lines: session.lines(), endMs: host.nowMs(), hash: host.hash() };
+    return { damage, recovery, isBrief, restarted, lines: session.lines(), endMs: host.nowMs(), hash: host.hash() };
   });
 }
 
-async function judgeAndWatch(course: Course, remains: Remains, session: Session): Promise<Damage | undefined> {
-  const damage = await judge(course, remains, session);
-  if (!course.staysUp || (damage !== undefined && isFinding(course, damage))) return damage;
-  const trouble = await session.services.watch(crashLimits.watchMs);
-  return trouble === undefined ? damage : notStarted(trouble);
+function setupAfter(course: Course, remains: Remains, observer: HostObserver | undefined): SessionSetup {
+  const { subject } = course;
+  const startMs = remains.atMs + crashLimits.downMs;
+  const doneJobs = doneJobsAt(course, remains.crash);
+  return { subject, volumes: remains.volumes, seed: subject.seed, startMs, doneJobs, observer };
 }
 
 const notStarted = ({ service, what, line }: Trouble, when = ''): Damage => ({
@@ -166,6 +173,7 @@ async function judge(course: Course, remains: Remains, session: Session): Promis
   const seen = await lookUntil(session, (each) => fits(phase.answer, each) || (mayBeUndone && fits(before, each)));
   const trouble = session.services.isDown() ? await session.services.comeUp() : undefined;
   if (trouble !== undefined) return notStarted(trouble);
+  if (hasOtherIds(course, state, seen)) return olderDataDamage(insteadOf(seen, phase.answer));
   if (fits(phase.answer, seen)) return judgeWrite(course, remains, session, state.phase, seen);
   if (before !== undefined && fits(before, seen)) {
     const lostStep = mayBeUndone ? undefined : lostStepDamage(phase, seen);
@@ -174,7 +182,60 @@ async function judge(course: Course, remains: Remains, session: Session): Promis
   // Where the look also fails before the step, only the step itself can tell whether the program is stuck.
   if (!seen.isOk && !(before ?? phase.answer).isOk)
     return judgeWrite(course, remains, session, before === undefined ? state.phase : state.phase - 1, seen);
-  return wrongAnswerDamage(course, state, seen);
+  return (await unsavedStepsDamage(course, remains, seen, session.observer)) ?? wrongAnswerDamage(course, state, seen);
+}
+
+const olderDataDamage = (said: string): Damage => ({ symptom: 'loses older data', text: 'older data is lost', said });
+
+/** Whether the data looks right, except that an id or a key from before the phase has been replaced. */
+function hasOtherIds(course: Course, state: Crash, seen: Outcome): boolean {
+  const { answer, storedIds } = phaseOf(course, state);
+  const before = course.phases[state.phase - 1];
+  if (before === undefined || !(fits(answer, seen) || fits(before.answer, seen))) return false;
+  const older = new Set(before.storedIds);
+  return storedIds.some((id) => older.has(id) && !seen.text.includes(id));
+}
+
+/** Some programs save only now and then, or as they stop. Steps that never were on the disk aren't older data. */
+async function unsavedStepsDamage(
+  course: Course,
+  { crash: state, lost }: Remains,
+  seen: Outcome,
+  observer: HostObserver | undefined,
+): Promise<Damage | undefined> {
+  const { kind, answer, stoppedAt } = phaseOf(course, state);
+  const reached = course.phases.slice(0, state.phase).findLast((each) => fits(each.answer, seen));
+  if (reached === undefined || kind === 'upgrade') return undefined;
+  const first = firstOf(state);
+  const firstLost = first === state ? lost : remainsOf(course, first).lost;
+  const stoppedMs = course.operations[stoppedAt - 1]?.atMs ?? 0;
+  const wasSaved = first.count >= stoppedAt && firstLost.every(({ change }) => change.atMs > stoppedMs);
+  if (wasSaved || !fits(reached.answer, await storedBefore(course, state.phase, observer))) return undefined;
+  const text = `the steps after ${reached.title} are lost, since they had not been saved yet`;
+  return { symptom: 'lost step', text, said: insteadOf(seen, answer) };
+}
+
+const storedLooks = new WeakMap<PlayedPhase, Outcome>();
+
+/** What the look shows after a kill just before the phase. */
+async function storedBefore(course: Course, index: number, given: HostObserver | undefined): Promise<Outcome> {
+  const phase = phaseOf(course, { phase: index });
+  const known = storedLooks.get(phase);
+  if (known !== undefined) return known;
+  const remains = remainsOf(course, {
+    phase: index,
+    operations: course.operations,
+    count: phase.from,
+    loses: 'nothing',
+  });
+  const { answer } = phaseOf(course, { phase: index - 1 });
+  const observer = { onPause: () => given?.onPause?.() };
+  const seen = await withSession(setupAfter(course, remains, observer), async (session) => {
+    await session.boot(phase.project, course.habits.get(phase.project));
+    return lookUntil(session, (each) => fits(answer, each));
+  });
+  storedLooks.set(phase, seen);
+  return seen;
 }
 
 const lostStepDamage = ({ title, answer }: PlayedPhase, seen: Outcome): Damage => ({
@@ -192,14 +253,12 @@ function wrongAnswerDamage(course: Course, state: Crash, seen: Outcome): Damage 
   const before = earlier.at(-1)?.answer;
   const said = insteadOf(seen, answer);
   const wentBack = kind !== 'upgrade' && earlier.some((each) => fits(each.answer, seen));
-  if (wentBack) return { symptom: 'loses older data', text: 'older data is lost', said };
+  if (wentBack) return olderDataDamage(said);
   if (!seen.isOk && answer.isOk) return { symptom: 'does not answer', text: 'the look fails', said: quoted(seen) };
-  if (before?.isOk && answer.isOk && lacksCommonWords(before, answer, seen))
-    return { symptom: 'loses older data', text: 'older data is lost', said };
+  if (before?.isOk && answer.isOk && lacksCommonWords(before, answer, seen)) return olderDataDamage(said);
   // A start has been made again to its end, so what is wrong now stays wrong.
   if (kind !== 'step') return { symptom: 'wrong data', text: `${title} leaves wrong data`, said };
-  if (destroysEarlierStep(earlier, answer, seen))
-    return { symptom: 'loses older data', text: 'older data is lost', said };
+  if (destroysEarlierStep(earlier, answer, seen)) return olderDataDamage(said);
   if (isAnswered(course, state))
     return { symptom: 'lost step', text: `a part of ${title} is lost, although it had returned`, said };
   return { symptom: 'half-done step', text: `${title} is left half done`, said };
@@ -225,7 +284,9 @@ async function judgeWrite(
   const target = steps.at(-1);
   if (target === undefined) return undefined;
   const expected = course.phases.indexOf(target) > reached ? target.answer : undefined;
-  let result = await takeSteps(session, steps, seen, expected);
+  const { answer } = phaseOf(course, { phase: reached });
+  const before = fits(answer, seen) ? { ...answer, ...seen } : answerOf(seen);
+  let result = await takeSteps(session, steps, before, expected);
   if (!result.hasWritten) {
     await session.host.sleep(writePauseMs);
     const trouble = session.services.isDown() ? await session.services.comeUp() : undefined;
@@ -233,7 +294,7 @@ async function judgeWrite(
     // The next step may need the interrupted one, whose loss no look need show.
     const interrupted = phaseOf(course, state);
     const again = interrupted.kind === 'step' ? [...new Set([interrupted, ...steps])] : steps;
-    result = await takeSteps(session, again, seen, expected);
+    result = await takeSteps(session, again, before, expected);
   }
   if (!result.hasWritten) {
     const what = result.hasReturned ? "succeeds afterwards, but the look doesn't show it" : 'fails afterwards';
@@ -263,7 +324,7 @@ interface Written {
 async function takeSteps(
   session: Session,
   steps: readonly PlayedPhase[],
-  before: Outcome,
+  before: Answer,
   expected: Answer | undefined,
 ): Promise<Written> {
   let last: Outcome = before;
@@ -272,7 +333,7 @@ async function takeSteps(
     return { hasReturned: last.isOk, hasWritten: last.isOk, isAsExpected: false, said: quoted(last) };
   const seen = await lookUntil(session, (each) => fits(expected, each));
   const isAsExpected = fits(expected, seen);
-  const hasChanged = last.isOk && seen.isOk && seen.text !== before.text;
+  const hasChanged = last.isOk && seen.isOk && !fits(before, seen);
   const said = last.isOk ? insteadOf(seen, expected) : quoted(last);
   return { hasReturned: last.isOk, hasWritten: isAsExpected || hasChanged, isAsExpected, said };
 }

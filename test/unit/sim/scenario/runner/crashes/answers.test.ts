@@ -33,6 +33,7 @@ test('only the words that differ between clean runs are ignored', () => {
   );
   assert.ok(fits(answer, row('e5-f6', '2030-01-01T00:00:00Z', 'x')));
   assert.not(fits(answer, row('a1-b2', '2026-01-01T00:00:01Z', 'y')));
+  assert.not(fits(answerOf(shown('{"sum":5}')), shown('{"sum":-5}')));
   assert.not(fits(answerOf(shown('a')), shown('a\n\0\0')));
   assert.not(fits(answerOf(shown('a')), { isOk: false, text: 'a' }));
 });
