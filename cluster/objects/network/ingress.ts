@@ -69,26 +69,27 @@ export const routesOf = memoize((ingress: KubeObject): readonly IngressRoute[] =
   );
 });
 
-/** The annotation that an Ingress needs for a `wholeSegmentPath`. */
+/** The annotation that an Ingress needs for `wholeSegmentPaths`. */
 export const regexpPaths = { 'traefik.ingress.kubernetes.io/router.pathmatcher': 'PathRegexp' };
 
 /**
- * Matches `/api` and what is below it. Traefik's own prefixes take `/apiary` too, unless a flag changes that for every
- * Ingress. The slash before the anchor is there because an Ingress's path must begin with one.
+ * Match `/api` and what is below it. Traefik's own prefix takes `/apiary` too, unless a flag changes that for every
+ * Ingress. It prefers the longest rule, so an `Exact` path would lose to `/`, and one expression for both would outrank
+ * another Ingress's `/api/admin`. The slash before the anchor is there because an Ingress's path must begin with one.
  */
-export const wholeSegmentPath = (prefix: string): Pick<IngressRoute, 'path' | 'pathType'> => ({
-  path: `/?^${prefix.replaceAll('.', '[.]')}(/|$)`,
-  pathType: 'ImplementationSpecific',
-});
+export const wholeSegmentPaths = (prefix: string): Pick<IngressRoute, 'path' | 'pathType'>[] => [
+  { path: `/?^${prefix.replaceAll('.', '[.]')}$`, pathType: 'ImplementationSpecific' },
+  { path: `${prefix}/`, pathType: 'Prefix' },
+];
 
-/** A `wholeSegmentPath` reads as the prefix that it stands for. */
+/** The expression of `wholeSegmentPaths` reads as the exact path that it stands for. */
 function pathIn(ingress: KubeObject, entry: unknown): Pick<IngressRoute, 'path' | 'pathType'> {
   const path = textAt(entry, 'path');
   const pathType = textAt(entry, 'pathType');
   const isRegexp =
     pathType === 'ImplementationSpecific' && traefikOption(ingress, 'router.pathmatcher').includes('PathRegexp');
-  const prefix = isRegexp ? /^\/\?\^((?:[\w/~-]|\[\.\])+)\(\/\|\$\)$/.exec(path)?.[1] : undefined;
-  return prefix === undefined ? { path, pathType } : { path: prefix.replaceAll('[.]', '.'), pathType: 'Prefix' };
+  const exact = isRegexp ? /^\/\?\^((?:[\w/~-]|\[\.\])+)\$$/.exec(path)?.[1] : undefined;
+  return exact === undefined ? { path, pathType } : { path: exact.replaceAll('[.]', '.'), pathType: 'Exact' };
 }
 
 /** Those of its rules and of `spec.tls`. */

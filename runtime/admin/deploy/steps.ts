@@ -163,7 +163,7 @@ function pathLines({ installed, plan, whole }: Situation, { name, paths = [] }: 
         .filter((each) => each.kind === 'Ingress' && isOurs(each))
         .flatMap((ingress) =>
           routesOf(ingress)
-            .filter(({ service, path }) => service === `${name}-ingress` && path !== '/')
+            .filter(({ service, path }) => service === `${name}-ingress` && !path.endsWith('/'))
             .map(({ host, path }) => [`${host}${path}`, ingress.metadata.name]),
         ),
     );

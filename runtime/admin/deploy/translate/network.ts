@@ -31,7 +31,7 @@ import { checkedPathsOf, domainsOf, pathRoutesOf } from './site-paths.ts';
 import { sharedSiteOf, siteKeys, siteOf } from './site.ts';
 import type { Site } from './site.ts';
 import { boundariesOf } from './closed.ts';
-import { regexpPaths, wholeSegmentPath } from '../../../../cluster/objects/network/ingress.ts';
+import { regexpPaths, wholeSegmentPaths } from '../../../../cluster/objects/network/ingress.ts';
 
 interface PortNumber {
   readonly port: number;
@@ -258,10 +258,10 @@ function backendOf(context: ServiceContext, service: string): { service: { name:
 
 /** Other ingress controllers match a prefix by whole segments anyway. */
 function otherPathsOf(context: ServiceContext, host: string): object[] {
-  return pathRoutesOf(context.project, host).map(({ service, path }) => ({
-    ...(context.surroundings.isPortable ? { path, pathType: 'Prefix' } : wholeSegmentPath(path)),
-    backend: backendOf(context, service),
-  }));
+  return pathRoutesOf(context.project, host).flatMap(({ service, path }) => {
+    const paths = context.surroundings.isPortable ? [{ path, pathType: 'Prefix' }] : wholeSegmentPaths(path);
+    return paths.map((each) => ({ ...each, backend: backendOf(context, service) }));
+  });
 }
 
 /** Each domain has a certificate of its own, so that one with a wrong DNS record doesn't hold up the others. */

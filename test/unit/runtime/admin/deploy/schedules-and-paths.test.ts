@@ -78,16 +78,20 @@ test('services that share a domain are behind one Ingress, and so behind its pas
   });
   const [ingress, ...others] = ofKind('Ingress');
   const routes = routesOf(ingress).map(({ host, path, pathType, service }) => `${host}${path} ${pathType} ${service}`);
-  const patterns = ingress.spec.rules[0].http.paths.slice(1).map(({ path }) => RegExp(path));
+  const patterns = ingress.spec.rules[0].http.paths.flatMap(({ path, pathType }) =>
+    pathType === 'Prefix' ? [] : RegExp(path),
+  );
   const isRouted = (path) => patterns.some((pattern) => pattern.test(path));
-  assert.ok(['/api', '/api/', '/api/a', '/v1.0/hooks'].every(isRouted));
-  assert.equal(['/apiary', '/a/api', '//api', '/v1x0/hooks'].filter(isRouted), []);
+  assert.ok(['/api', '/v1.0/hooks'].every(isRouted));
+  assert.equal(['/apiary', '/api/admin', '/a/api', '//api', '/v1x0/hooks'].filter(isRouted), []);
   assert.equal([refused, others, pageHostsOf(ingress)], ['', [], ['example.com', 'example.org']]);
   assert.ok(ingress.metadata.annotations['shoal.dev/password-secret']);
   assert.equal(routes, [
     'example.com/ Prefix web-ingress',
-    'example.com/api Prefix api-ingress',
-    'example.com/v1.0/hooks Prefix api-ingress',
+    'example.com/api Exact api-ingress',
+    'example.com/api/ Prefix api-ingress',
+    'example.com/v1.0/hooks Exact api-ingress',
+    'example.com/v1.0/hooks/ Prefix api-ingress',
     'example.org/ Prefix web-ingress',
   ]);
   const backend = ofKind('Service').find(({ metadata }) => metadata.name === 'api-ingress');
