@@ -8,14 +8,15 @@ import { releaseListIn, releasesRecordName } from '../../objects/records/project
 import { allTasks } from './volume-tasks.ts';
 import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
-import type { Deployment } from '../../objects/types.ts';
+import type { Deployment, Pod } from '../../objects/types.ts';
 import { parseTime } from '../../objects/values/time.ts';
-import { isOfProject } from '../../objects/records/projects/project-runs.ts';
+import { composeServiceOf, isOfProject } from '../../objects/records/projects/project-runs.ts';
 
 /** How often to look whether a run that is due may start. */
 export const holdReviewMs = 5_000;
 /** Time for a failover or a restart. A service that stays down must not stop every schedule of its project. */
 const serviceWaitMsMax = 5 * 60_000;
+const crashLoopRestartsMin = 3;
 
 /** Why no run may start in the namespace now. Null if one may. */
 export function scheduleHold(state: State, namespace: string, nowWallMs: number): string | null {
@@ -28,8 +29,8 @@ export function scheduleHold(state: State, namespace: string, nowWallMs: number)
   const record = get(state, objectKey(resources.configMaps, namespace, releasesRecordName));
   if (releaseListIn(record)?.operation?.kind === 'dataRollback') return 'a rollback of the data is unfinished';
   // A command that doesn't find its database exits, and isn't repeated before its next time.
-  const awaited = list<Deployment>(state, resources.deployments, namespace).find((each) =>
-    hasJustGoneDown(each, nowWallMs),
+  const awaited = list<Deployment>(state, resources.deployments, namespace).find(
+    (each) => hasJustGoneDown(each, nowWallMs) && !keepsCrashing(state, each, nowWallMs),
   );
   return awaited === undefined ? null : `the service ${awaited.metadata.name} is not ready`;
 }
@@ -39,4 +40,15 @@ function hasJustGoneDown(deployment: Deployment, nowWallMs: number): boolean {
   const available = conditions.find(({ type }) => type === 'Available');
   if (!isOfProject(deployment) || readyReplicas > 0 || available?.status !== 'False') return false;
   return Math.abs(nowWallMs - (parseTime(available.lastTransitionTime) ?? 0)) < serviceWaitMsMax;
+}
+
+/** Each start of such a service would begin the wait anew. */
+function keepsCrashing(state: State, deployment: Deployment, nowWallMs: number): boolean {
+  return list<Pod>(state, resources.pods, deployment.metadata.namespace)
+    .filter((pod) => composeServiceOf(pod) === composeServiceOf(deployment))
+    .flatMap(({ status }) => status?.containerStatuses ?? [])
+    .some(({ restartCount = 0, lastState }) => {
+      const endedMs = parseTime(lastState?.terminated?.finishedAt) ?? 0;
+      return restartCount >= crashLoopRestartsMin && nowWallMs - endedMs < 2 * serviceWaitMsMax;
+    });
 }

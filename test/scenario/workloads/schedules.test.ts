@@ -17,7 +17,7 @@ const web = (tag, schedule) => ({
 });
 function onDatabase(command, className) {
   const file = composeFile({});
-  file.services.db['x-shoal'] = { schedule: often(command) };
+  file.services.db['x-shoal'] = { schedule: { report: { ...often(command).report, timeout: '50s' } } };
   file.volumes.data['x-shoal'] = { class: className, size: '16Mi' };
   return file;
 }
@@ -127,6 +127,10 @@ test('a restore stops a run that only talks to the database, before the data cha
     await shop.succeeds('restore --namespace shop --before 0s --yes');
     assert.is.not(shop.volume(), old);
     await until(shop, () => running(shop).length === 1 && !goesOn());
+    assert.match(
+      await shop.succeeds('compose schedules report'),
+      "failed: stopped, because the project's data was restored",
+    );
   });
 });
 
@@ -140,6 +144,15 @@ test('a run waits for a service that is down, but only for five minutes', () =>
     assert.is(cronJob(shop).status?.lastScheduleTime, last);
     assert.match(await shop.succeeds('compose schedules'), 'because the service db is not ready');
     await until(shop, () => cronJob(shop).status?.lastScheduleTime !== last, 30_000);
+  }));
+
+test('a service that keeps crashing holds no run back', () =>
+  withShop(composeFile({ web: web(1, often('sleep 1; exit 0')) }), async (shop) => {
+    shop.startAs('crashes-soon');
+    shop.deletePodOf('db');
+    await shop.sleep(120_000);
+    assert.not(get(shop.cluster.state(), 'apps/deployments/shop/db').status.readyReplicas);
+    assert.not.match(await shop.succeeds('compose schedules'), 'is not ready');
   }));
 
 needingCompose(test)("a rollback gives a scheduled command today's stored values", () => {

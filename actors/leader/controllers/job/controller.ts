@@ -32,6 +32,7 @@ import { successorsOf, surplusOf } from './wanted.ts';
 import { creations, noteOf, podsPerCommand } from '../pod-creation.ts';
 import { holdReviewMs, scheduleHold } from '../../../../cluster/state/backups/schedule-hold.ts';
 import { scheduleOf } from '../../../../cluster/objects/records/projects/schedules.ts';
+import { parseTime, rfc3339 } from '../../../../cluster/objects/values/time.ts';
 
 export const jobController: ControllerDefinition = {
   name: 'job',
@@ -57,6 +58,12 @@ export function reconcileJob(state: State, key: string, context: ReconcileContex
   // A scheduled run that has lost its pod waits for the same things as a new run.
   const isHeld = scheduleOf(job) !== undefined
     && scheduleHold(state, job.metadata.namespace ?? '', context.nowWallMs) !== null;
+  const waitedMs = context.nowWallMs - (parseTime(job.status?.startTime) ?? Infinity);
+  if (isHeld && !idle && tally.active.length === 0 && waitedMs >= holdReviewMs) {
+    // The wait doesn't count towards its timeout.
+    const status = { ...job.status, startTime: rfc3339(context.nowWallMs) };
+    return { steps: [{ ops: [updateOp(resources.jobs, job, { ...job, status })] }] };
+  }
   const { indexes, waitMs } = idle || isHeld ? { indexes: [], waitMs: holdReviewMs }
     : successorsOf(job, tally, podsPerCommand(job.spec.template), context.nowWallMs);
   const made = creations(state, {

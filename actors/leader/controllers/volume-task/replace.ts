@@ -46,6 +46,9 @@ import { awaitIrreplaceablePod, fail, swapVolumes } from './swap.ts';
 import type { Job } from '../../../../cluster/objects/kinds/job.ts';
 import { isEnded } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { isRunInProgress, scheduleOf } from '../../../../cluster/objects/records/projects/schedules.ts';
+import { withCondition } from '../../../../cluster/objects/conditions.ts';
+import { withAt } from '../../../../cluster/objects/fields.ts';
+import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
 
 export function advanceReplace(state: State, task: ReplaceTask, context: ReconcileContext): Reconciliation {
   if (task.phase === 'holding')
@@ -190,9 +193,16 @@ function stopScheduledRuns(state: State, namespace: string, context: ReconcileCo
   const pods = list<Pod>(state, resources.pods, namespace).filter(
     (pod) => scheduleOf(pod) !== undefined && !isEnded(pod),
   );
-  const options = { nowWallMs: context.nowWallMs, propagation: 'Background' } as const;
-  const ofJobs = jobs.flatMap((job) => (isDeleting(job) ? [] : (deletion(resources.jobs, job, options) ?? [])));
-  const steps = separateSteps([...ofJobs, ...removal(pods, context)]);
+  const message = "stopped, because the project's data was restored";
+  const failure = { type: 'FailureTarget', status: 'True', reason: 'DataRestored', message } as const;
+  // The run fails, because a repeat could run a newer release's code on the older data.
+  const ops = jobs.flatMap((job) => {
+    const conditions = job.status?.conditions ?? [];
+    if (conditions.some(({ type }) => type === 'FailureTarget' || type === 'SuccessCriteriaMet')) return [];
+    const failing = withCondition(conditions, failure, rfc3339(context.nowWallMs));
+    return updateOp(resources.jobs, job, withAt(job, 'status.conditions', failing));
+  });
+  const steps = separateSteps(ops.length > 0 ? ops : removal(pods, context));
   if (steps.length > 0) return { steps };
   return pods.some(({ spec }) => isNodeReady(state, spec.nodeName ?? null)) ? nothing : null;
 }
