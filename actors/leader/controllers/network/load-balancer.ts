@@ -170,9 +170,10 @@ function assignNodes(state: State, service: Service, nodes: readonly Node[], hol
   // The address doesn't follow the Service's pods.
   const worksOnAnyNode =
     spec.externalTrafficPolicy !== 'Local' || metadata.annotations?.[localFallbackAnnotation] === 'true';
-  if (!isOfProject(service) || !worksOnAnyNode || spec.loadBalancerIP || assignment.reason !== ensured.reason)
+  if (!isOfProject(service) || !worksOnAnyNode || spec.loadBalancerIP || assignment.addresses.length === 0)
     return assignment;
-  return { ...assignment, addresses: [...takeVirtualIp(state, service, nodes, holders), ...assignment.addresses] };
+  const addresses = [...takeVirtualIp(state, service, nodes, holders), ...assignment.addresses];
+  return { ...assignment, addresses: addresses.slice(0, podNetworkLimits.ingressAddressesMax) };
 }
 
 /** Empty if there is none, if another Service has one of the ports there, or if it would hide a program of every node. */
