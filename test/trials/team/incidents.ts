@@ -13,7 +13,7 @@ const incidents = {
   birch: {
     begin: inWeb('cat /dev/zero >/data/large'),
     end: inWeb('rm /data/large'),
-    shows: /The volume data was full/,
+    shows: /The volume data reached its size/,
   },
   cedar: {
     begin: 'TABLE=/missing shoal deploy --timeout 30s',

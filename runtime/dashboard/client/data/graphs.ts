@@ -121,18 +121,18 @@ export function endsIn({ points, stepMs }: UsageHistory): SampledEvent[] {
 /** A file system refuses writes a little before its last block. */
 const fullShare = 0.98;
 
-/** When a volume or a node's disk became full. A gap in the samples doesn't end that. */
+/** When a volume or a node's disk filled up. A local volume may work beyond its size, so only the change counts. */
 export function fillingsIn({ points }: UsageHistory): SampledEvent[] {
-  const full = new Set<string>();
+  const wasFull = new Map<string, boolean>();
   const events: SampledEvent[] = [];
   for (const { atMs, series } of points)
     for (const [name, { diskBytes, diskLimitBytes }] of Object.entries(series)) {
       if (diskBytes === undefined || !diskLimitBytes) continue;
       const isFull = diskBytes >= fullShare * diskLimitBytes;
-      const subject = name === 'node' ? 'The disk' : name.replace('volume/', 'The volume ');
-      if (isFull && !full.has(name)) events.push({ atMs, text: `${subject} was full` });
-      if (isFull) full.add(name);
-      else full.delete(name);
+      const text =
+        name === 'node' ? 'The disk filled up' : `${name.replace('volume/', 'The volume ')} reached its size`;
+      if (isFull && wasFull.get(name) === false) events.push({ atMs, text });
+      wasFull.set(name, isFull);
     }
   return events;
 }

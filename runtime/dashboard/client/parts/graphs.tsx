@@ -122,8 +122,9 @@ function Chart({ graph, history, marks }: { graph: Graph; history: UsageHistory;
   const [pointed, setPointed] = useState<number | null>(null);
   const peak = Math.max(...values.map((value) => value ?? 0));
   const highestLimit = Math.max(0, ...(limit ?? []).map((value) => value ?? 0));
-  // Scaled to its own peak, a nearly empty volume would look full.
-  const top = 1.05 * (Math.max(peak, highestLimit) || 1);
+  // A limit far above the use would flatten a leak's line. But without its limit, a nearly empty disk would look full.
+  const showsLimit = title === 'Disk' || highestLimit <= 4 * peak;
+  const top = 1.05 * (Math.max(peak, showsLimit ? highestLimit : 0) || 1);
   const timeOf = (step: number): string => dayAndTime.formatRange(fromMs + step * stepMs, fromMs + (step + 1) * stepMs);
   function readout(): string {
     const step = pointed ?? values.indexOf(peak);

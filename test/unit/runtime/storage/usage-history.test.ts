@@ -189,7 +189,7 @@ test('a volume that fills up is one event, also across a gap', () => {
   }));
   assert.equal(
     fillingsIn({ points }),
-    [1, 5].map((atMs) => ({ atMs, text: 'The volume data was full' })),
+    [1, 5].map((atMs) => ({ atMs, text: 'The volume data reached its size' })),
   );
 });
 
