@@ -10,6 +10,8 @@ export interface PointList {
   readonly points: readonly PointSummary[];
   /** Why no restore point can be taken, and what to do about it. */
   readonly obstacle: string | null;
+  /** It is a preview, so even a compose file that requires restore points is deployed without one. */
+  readonly isDisposable?: boolean;
   /** The latest attempt to restore one of these restore points, unless it has succeeded. */
   readonly restore: PointRestore | null;
   /** Missing before release 0.8.0. */

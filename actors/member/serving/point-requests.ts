@@ -38,7 +38,7 @@ import { earlyCopyFor, planEarlyCopies, takingOver } from './early-copies.ts';
 import { withQuiescing } from './task-requests.ts';
 import type { TaskPlan } from './task-requests.ts';
 import { newTask } from './volume-requests.ts';
-import { previewNamed } from '../../../cluster/state/projects/previews.ts';
+import { isDisposable } from '../../../cluster/state/projects/previews.ts';
 import { isAdministrator } from './callers.ts';
 
 export function takePoint(
@@ -75,7 +75,6 @@ export function preparePoint(
   birth: () => Birth,
 ): readonly Op[] | Problem {
   if (!areClaimNames(claims)) return badRequest('"claims" must list the names of claims');
-  if (previewNamed(state, namespace) !== null) return [];
   const saved = claims.filter((claim) => whyUnsaved(state, namespace, claim) === '');
   return planEarlyCopies(state, namespace, saved, backupsOf(state)?.schedule?.pauseMsMax ?? 0, birth);
 }
@@ -93,7 +92,7 @@ export function abandonPoint(state: State, namespace: string, name: string, nowW
 
 export function pointObstacle(state: State, namespace: string): string | null {
   // Their copies, and the volumes that a restore replaces, would take disk space beyond the preview's quota.
-  if (previewNamed(state, namespace) !== null) return 'a preview has no restore points';
+  if (isDisposable(state, namespace)) return 'a preview has no restore points';
   if (!supports(state, 'restore-points')) return `restore points need ${neededLevel('restore-points')}`;
   if (pointRepository(state) !== null) return null;
   if (backupsOf(state)?.paused)

@@ -22,6 +22,7 @@ import { deciding } from './route.ts';
 import type { Route, RouteCall } from './route.ts';
 import { dismiss, keepUntilSaved, setAside } from './set-aside-requests.ts';
 import { allTasks, transfersOf } from '../../../cluster/state/backups/volume-tasks.ts';
+import { isDisposable } from '../../../cluster/state/projects/previews.ts';
 
 /** A restore replaces claims' data and restarts their pods, so the caller needs permission to do both directly. */
 const claimOwners = usersWho(
@@ -130,6 +131,7 @@ function listPoints(state: State, namespace: string): PointList {
   return {
     points: pointSummaries(state, namespace),
     obstacle: pointObstacle(state, namespace),
+    ...(isDisposable(state, namespace) && { isDisposable: true }),
     restore: latestRestore(state, namespace),
     setAside: record?.setAside ?? null,
     volumesSetAside: record === null ? [] : volumesSetAside(state, record).map(({ metadata }) => metadata.name),

@@ -7,7 +7,7 @@ import { keepVolumeAnnotation } from '../../objects/kinds/kept-volumes.ts';
 import { boundaryOf, networkPolicies } from '../../objects/kinds/network-policy.ts';
 import { classKey, classNameOf, storage } from '../../objects/kinds/storage.ts';
 import { hostsOf, ingresses } from '../../objects/network/ingress.ts';
-import { resources } from '../../objects/objects.ts';
+import { controllerOf, resources } from '../../objects/objects.ts';
 import { parseQuantity } from '../../objects/quantity.ts';
 import { allowsHost, previewOf } from '../../objects/records/previews.ts';
 import type { Preview } from '../../objects/records/previews.ts';
@@ -80,6 +80,8 @@ function sizeRefusal({ writing: { state, route }, object, old }: Admission): str
   const { stateBytesMax, stateShare } = previewLimits;
   if (namespaceBytes(state, route.namespace) + added > stateBytesMax)
     return `its objects may take at most ${mebibytes(stateBytesMax)}; delete some, such as ConfigMaps or Secrets`;
+  // Other previews must not keep a lost pod from being replaced.
+  if (route.resourceName === resources.pods && controllerOf(object) !== null) return null;
   const total = previewNamespaces(state).reduce(
     (sum, { metadata }) => sum + namespaceBytes(state, metadata.name),
     added,

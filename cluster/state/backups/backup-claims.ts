@@ -12,6 +12,7 @@ import { supports } from '../level.ts';
 import { list } from '../query.ts';
 import type { State } from '../state.ts';
 import { boundVolumeOf, isNodeReady, podsUsing, unfinishedTask } from './volume-tasks.ts';
+import { isDisposable } from '../projects/previews.ts';
 
 /** On a claim, "false" excludes it from backups, and "true" includes a hostPath, NFS or CSI volume. */
 export const backupAnnotation = 'shoal.dev/backup';
@@ -29,6 +30,8 @@ export function fateOf(state: State, claim: PersistentVolumeClaim): Pick<Planned
   const volume = boundVolumeOf(state, claim);
   if (claim.metadata.annotations?.[backupAnnotation] === 'false')
     return { fate: 'excluded', reason: `it is annotated ${backupAnnotation}=false` };
+  if (isDisposable(state, claim.metadata.namespace ?? ''))
+    return { fate: 'excluded', reason: 'it belongs to a preview' };
   if (controllerOf(claim)?.kind === 'Pod') return { fate: 'excluded', reason: 'it is ephemeral' };
   // The state holds what such a claim needs, and the restore of a cluster carries that on.
   if (unfinishedTask(state, 'restore', claim.metadata.uid) !== null)

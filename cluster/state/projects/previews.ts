@@ -3,7 +3,7 @@
 import { objectKey } from '../../ids.ts';
 import { resources } from '../../objects/objects.ts';
 import { grantsNamespace } from '../../objects/records/grants.ts';
-import { matchesPattern, previewOf, previewTermsOf } from '../../objects/records/previews.ts';
+import { isKeptPreview, matchesPattern, previewOf, previewTermsOf } from '../../objects/records/previews.ts';
 import type { Preview } from '../../objects/records/previews.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { get, list } from '../query.ts';
@@ -13,6 +13,12 @@ export const namespaceNamed = (state: State, name: string): KubeObject | null =>
   name === '' ? null : get(state, objectKey(resources.namespaces, '', name));
 
 export const previewNamed = (state: State, name: string): Preview | null => previewOf(namespaceNamed(state, name));
+
+/** A preview's data gets no backups or restore points, unless an administrator has protected it. */
+export function isDisposable(state: State, name: string): boolean {
+  const namespace = namespaceNamed(state, name);
+  return namespace !== null && previewOf(namespace) !== null && !isKeptPreview(namespace);
+}
 
 export const previewNamespaces = (state: State): KubeObject[] =>
   list(state, resources.namespaces).filter((namespace) => previewOf(namespace) !== null);

@@ -60,7 +60,7 @@ export async function planPoint(
   }
   const isRequired = requiresPoint(next);
   const needsFullCopy = isRequired || growing.some((claim) => claims.includes(claim));
-  const { obstacle, points, backingUp = [] } = await listPoints({ client, namespace });
+  const { obstacle, points, isDisposable = false, backingUp = [] } = await listPoints({ client, namespace });
   if (obstacle === null) {
     print(`A restore point of ${claims.join(', ')} is taken first, because ${cause}.`);
     const limit = needsFullCopy ? '' : `, for at most ${pointLimits.delayMsMax / 1000} s`;
@@ -69,7 +69,8 @@ export async function planPoint(
     if (points.some(isCopying)) print(`An earlier point is still being copied, so this one may have to wait${limit}.`);
     return { client, namespace, claims, isRequired, needsFullCopy, keep: pointToKeep(next.store.get()), print };
   }
-  if (isRequired) throw new Error(`the project requires a restore point, but ${obstacle}. ${skipAdvice}`);
+  if (isRequired && !isDisposable)
+    throw new Error(`the project requires a restore point, but ${obstacle}. ${skipAdvice}`);
   print(`There will be no way back for the data: ${cause}, and ${obstacle}.`);
   return null;
 }

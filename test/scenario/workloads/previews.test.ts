@@ -8,6 +8,7 @@ import { get, list } from '../../../cluster/state/query.ts';
 import { grantAccess } from '../../../runtime/admin/access.ts';
 import { tokenKeysObject } from '../../../runtime/peer/authority.ts';
 import { composeFile, withShop } from './deployed-shop.ts';
+import { plannedClaims } from '../../../cluster/state/backups/backup-claims.ts';
 
 const web = (domain, more) => ({ image: 'shop/web:1', expose: ['80'], 'x-shoal': { domain }, ...more });
 const previewFile = (name, service = web(`web.${name}.pr.example.com`)) => ({ ...composeFile({ web: service }), name });
@@ -51,6 +52,11 @@ test("the example workflow's commands open, update and close a preview, within i
     assert.match(await holder.succeeds(deployLine, file), 'https://web.shop-pr-1.pr.example.com');
     await holder.succeeds(openLine);
     await holder.succeeds(deployLine, previewFile('shop-pr-1', { ...file.services.web, image: 'shop/web:2' }));
+    const careful = { ...file, 'x-shoal': { restore_point: 'required' } };
+    careful.services = { ...file.services, db: { ...file.services.db, image: 'shop/db:2' } };
+    assert.match(await holder.succeeds('deploy -p shop-pr-1 --dry-run', careful), 'a preview has no restore points');
+    const fates = plannedClaims(shop.cluster.state()).map(({ claim, fate }) => `${claim} ${fate}`);
+    assert.equal(fates, ['shop-pr-1/data excluded', 'shop/data saved']);
 
     const large = { ...file, volumes: { data: { name: 'shop_data', 'x-shoal': { size: '4Gi' } } } };
     const published = web([], { ports: [{ target: 80, published: '8080' }] });
