@@ -149,12 +149,14 @@ onLinux('a recovery that silently dies or turns unhealthy much later is a findin
 
 onLinux('data that a recovery drops late, replaces or no longer writes is a finding', async () => {
   async function symptomOf(recovery) {
-    const start = `[ -e made ] || { save key $(date +%s); save made; }; ${recovering(recovery)}`;
+    const start = `[ -e made ] || { save key k$(date +%s); save made; }; ${recovering(recovery)}`;
     const { findings, obstacle } = await search(app(start, { looks: ['app: cat /data/key'] }), { triesMax: 12 });
     return obstacle ?? findings[0]?.symptom;
   }
   assert.is(await symptomOf('{ sleep 15; rm key; } & :'), 'does not answer');
-  assert.is(await symptomOf('save key $(date +%s)'), 'loses older data');
+  assert.is(await symptomOf('save key k$(date +%s)'), 'loses older data');
+  const renews = '[ -e key ] || save key k$(date +%s); { sleep 20; save key k$(date +%s); } & : >open; rm open';
+  assert.is((await search(app(renews, { looks: ['app: cat /data/key'] }), { triesMax: 4 })).verdict.exitCode, 0);
   const use = { steps: ['app: [ -e /deaf ] || mkdir -p /data/x1'], looks: ['app: date +%s; echo /data/x*'] };
   assert.equal(brief(await search(app(recovering(': >/deaf'), use))), ['cannot write, kill, /data/dirty']);
 });

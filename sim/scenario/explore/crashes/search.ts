@@ -143,6 +143,7 @@ export class CrashSearch implements RunSource {
     const { total, states } = listStates(operations, spans, this.#patterns, this.#setup.seed);
     this.#tally.listed = total;
     this.#tally.kinds = new Set(states.map(({ kind }) => kind)).size;
+    const briefs: Pick<Tried, 'crash' | 'damage'>[] = [];
     for (const { span, kind, count, loses, victim } of states) {
       if (!trials.mayGoOn()) return;
       this.#showProgress();
@@ -154,18 +155,29 @@ export class CrashSearch implements RunSource {
       this.#tally.coveredKinds.add(kind);
       if (known !== undefined) known.states += 1;
       if (tried === undefined) continue;
+      if (tried.trial?.isBrief) briefs.push({ crash: state, damage: tried.damage });
       await this.#learn(trials, tried, examination);
       if (tried.trial !== undefined && tried.damage === undefined)
         this.#seconds.offer(state, tried.trial.recovery, (spans[span] as Span).group);
       const isDue = trials.count + 1 >= triesPerSecondCrash * (this.#tally.secondCrashes + 1);
       if (isDue) await this.#crashAgain(trials, examination);
     }
-    for (const state of trials.unwatched.values()) {
-      if (!trials.mayGoOn()) return;
-      const tried = await trials.try(state);
-      if (tried.isBroken) await this.#learn(trials, tried, examination);
-    }
+    await this.#watch(briefs, trials, examination);
     while (await this.#crashAgain(trials, examination)) this.#showProgress();
+  }
+
+  /** Gives a full trial to the states that have had a brief one. */
+  async #watch(
+    briefs: readonly Pick<Tried, 'crash' | 'damage'>[],
+    trials: Trials,
+    examination: Examination,
+  ): Promise<void> {
+    for (const { crash, damage } of briefs) {
+      if (!trials.mayGoOn()) return;
+      const tried = await trials.try(crash);
+      const isCounted = tried.damage?.symptom === damage?.symptom;
+      await this.#learn(trials, isCounted ? { ...tried, damage: undefined } : tried, examination);
+    }
   }
 
   /** Resolves to false if there was no state or no time for it. */

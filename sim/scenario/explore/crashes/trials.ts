@@ -32,7 +32,7 @@ export const isOver = ({ deadlineMs, signal }: Budget): boolean =>
   performance.now() >= deadlineMs || signal?.aborted === true;
 
 /** Where watching is costly, one trial in this many does it at first. */
-const triesPerWatch = 5;
+const triesPerWatch = 10;
 /** A trial that the budget cuts off must not pass if it has taken this much real time, and so many times the longest. */
 const stuck = { msMin: 30_000, factor: 10 };
 
@@ -43,8 +43,8 @@ export class Trials {
   /** Those of them that met a limit of the simulator, and why the first did. */
   unjudged = 0;
   firstObstacle: string | undefined;
-  /** The states that have passed without being watched, by the key of their remains. */
-  readonly unwatched = new Map<string, Crash>();
+  /** The keys of the remains that have passed without being watched. */
+  readonly unwatched = new Set<string>();
   #longestMs = 0;
   readonly #budget: Budget;
   readonly #observer: HostObserver;
@@ -98,7 +98,7 @@ export class Trials {
     }
     this.count += 1;
     this.unwatched.delete(remains.key);
-    if (trial?.isBrief) this.unwatched.set(remains.key, remains.crash);
+    if (trial?.isBrief) this.unwatched.add(remains.key);
     this.#damages.set(remains.key, trial?.damage);
     return trial;
   }

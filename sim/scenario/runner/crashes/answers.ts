@@ -67,8 +67,8 @@ export function lacksOldAndNew(before: Answer, after: Answer, outcome: Outcome):
   return ![...removed, ...added].some((word) => inSeen.has(word));
 }
 
-/** Shorter ones, and those with a colon, may be readings of a coarse clock. */
-const isId = (word: string): boolean => word.length >= 8 && !word.includes(':');
+/** Other words may be readings of a clock. */
+const isId = (word: string): boolean => word.length >= 8 && /[a-z]/i.test(word) && !word.includes(':');
 
 /** The ids and keys that the answer ignores as random, but that the control has kept over a restart. */
 export function storedIds(answer: Answer, live: Outcome, restarted: Outcome): string[] {

@@ -144,24 +144,33 @@ async function withControl(recorded: Course, observer: HostObserver | undefined)
       const answer = agreedAnswer(phase, ...seen, phases.at(-1), warnings);
       phases.push({ ...phase, answer, storedIds: storedIds(answer, ...seen) });
     }
-    const watching = await tryWatching(session, (phases.at(-1) as PlayedPhase).answer, warnings);
+    const final = phases.at(-1) as PlayedPhase;
+    const { watching, later } = await tryWatching(session, final.answer, warnings);
+    // A program may renew a stored token by itself.
+    const keepsIds = storedIds(final.answer, seen?.[0] ?? later, later).length >= final.storedIds.length;
+    const agreed = keepsIds ? phases : phases.map((phase) => ({ ...phase, storedIds: [] }));
     const last = phases.findLast(({ kind }) => kind === 'step')?.action;
     // An upgrade may have renamed or dropped its service.
     const canRepeatLastStep =
       last !== undefined && hasTarget(session.host.project, last) && (await session.step(last)).isOk;
-    return { ...recorded, phases, habits, canRepeatLastStep, watching, warnings: [...warnings] };
+    return { ...recorded, phases: agreed, habits, canRepeatLastStep, watching, warnings: [...warnings] };
   });
 }
 
-async function tryWatching(session: Session, answer: Answer, warnings: Set<string>): Promise<Course['watching']> {
+async function tryWatching(
+  session: Session,
+  answer: Answer,
+  warnings: Set<string>,
+): Promise<{ watching: Course['watching']; later: Outcome }> {
   let turns = 0;
   session.host.pods.events.on('call', ({ name }) => void (turns += Number(name === 'wait')));
   const trouble = await session.services.watch(crashLimits.watchMs);
   const cost = turns > crashLimits.cheapWatchTurnsMax ? 'costly' : 'cheap';
-  if (trouble === undefined && fits(answer, await session.look())) return cost;
+  const later = await session.look();
+  if (trouble === undefined && fits(answer, later)) return { watching: cost, later };
   const what = trouble === undefined ? 'the look changes over time' : `${trouble.service} ${trouble.what}`;
   warnings.add(`even without a crash, ${what}, so only the first seconds of each recovery were judged`);
-  return 'useless';
+  return { watching: 'useless', later };
 }
 
 /** The recorded answer, without the words that differ in the control. */
@@ -204,6 +213,7 @@ async function lookAfter(
   // A second look tells the step's effect from words that always change.
   await session.host.sleep(controlLookPauseMs);
   let seen = await session.look();
+  if (!hasSameShape(first.seen, seen)) return { seen, to: operations.length };
   const unchanged = allowing(answerOf(first.seen), seen);
   if (!fits(unchanged, before)) return { ...first, seen };
   for (const pauseMs of crashLimits.lookPausesMs) {

@@ -203,7 +203,7 @@ async function unsavedStepsDamage(
   seen: Outcome,
   observer: HostObserver | undefined,
 ): Promise<Damage | undefined> {
-  const { kind, answer, stoppedAt } = phaseOf(course, state);
+  const { kind, title, answer, stoppedAt } = phaseOf(course, state);
   const reached = course.phases.slice(0, state.phase).findLast((each) => fits(each.answer, seen));
   if (reached === undefined || kind === 'upgrade') return undefined;
   const first = firstOf(state);
@@ -211,7 +211,7 @@ async function unsavedStepsDamage(
   const stoppedMs = course.operations[stoppedAt - 1]?.atMs ?? 0;
   const wasSaved = first.count >= stoppedAt && firstLost.every(({ change }) => change.atMs > stoppedMs);
   if (wasSaved || !fits(reached.answer, await storedBefore(course, state.phase, observer))) return undefined;
-  const text = `the steps after ${reached.title} are lost, since they had not been saved yet`;
+  const text = `the steps after ${reached.title} are lost, as they are after a kill before ${title}`;
   return { symptom: 'lost step', text, said: insteadOf(seen, answer) };
 }
 
