@@ -29,6 +29,7 @@ import { get, list } from '../state/query.ts';
 import type { State } from '../state/state.ts';
 import { allTasks, boundVolumeOf } from '../state/backups/volume-tasks.ts';
 import { isHeldByPod } from './restored-state.ts';
+import { isDisposable } from '../state/projects/previews.ts';
 
 /** Objects that take the place of the backup's. Null removes one. */
 export type Replacements = ReadonlyMap<ObjectKey, KubeObject | null>;
@@ -61,8 +62,10 @@ export function restoredClaims(
       isLost = volume !== null && isReplicatedVolume(volume);
     // Its data is elsewhere, and may be newer than the backup.
     if (isForeign(volume)) continue;
-    const source =
-      sources.get(claim.metadata.uid) ?? (isLost && allowsEmpty ? { repository: null, snapshot: null } : null);
+    // No backup has a preview's data, and that must not hold up the restore of production.
+    const startsEmpty =
+      (isLost && allowsEmpty) || (volume !== null && isDisposable(saved, claim.metadata.namespace ?? ''));
+    const source = sources.get(claim.metadata.uid) ?? (startsEmpty ? { repository: null, snapshot: null } : null);
     if (source === null && !isForTask(claim)) continue;
     const isWanted =
       source !== null &&

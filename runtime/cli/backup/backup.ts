@@ -44,6 +44,7 @@ import { scheduledRepository } from '../volume/volume-restore.ts';
 import { describePoints } from './point-restore.ts';
 import type { OutputFlag } from '../../../sdk/output-option.ts';
 import { progressPrinter } from '../../client/progress-lines.ts';
+import { isDisposable } from '../../../cluster/state/projects/previews.ts';
 
 export interface KeyFlags {
   readonly keyFile: string;
@@ -254,7 +255,13 @@ export function describeBackup(file: string, { createdAt, state, contents }: Bac
       'These replicated claims come back without data. Their pods wait, unless you restore with --allow-empty-volumes:',
       ['CLAIM'],
       volumeSummaries(state).flatMap(({ type, claim, temporary }) =>
-        type === 'replicated' && claim !== null && !temporary && !included.has(claim) ? [[claim]] : [],
+        type === 'replicated' &&
+        claim !== null &&
+        !temporary &&
+        !included.has(claim) &&
+        !isDisposable(state, claim.split('/')[0] ?? '')
+          ? [[claim]]
+          : [],
       ),
     ),
     ...(rows.length === 0

@@ -43,9 +43,15 @@ async function keepIfPreview(project: LiveProject, isKept: boolean): Promise<voi
   if (namespace === null || previewOf(namespace) === null || isKeptPreview(namespace) === isKept) return;
   try {
     await client.patch(namespace, { metadata: { annotations: { [keepPreviewAnnotation]: isKept ? 'true' : null } } });
-    computer().console.log(isKept ? `The preview ${name} no longer expires.` : `The preview ${name} expires again.`);
+    computer().console.log(
+      isKept
+        ? `The preview ${name} no longer expires, and backups include its volumes.`
+        : `The preview ${name} expires again, and backups leave its volumes out.`,
+    );
   } catch (error) {
     if (!(error instanceof ApiError && error.code === 403)) throw error;
-    computer().console.error(`warning: only an administrator can change whether the preview ${name} expires`);
+    computer().console.error(
+      `warning: only an administrator can change whether the preview ${name} expires or is backed up`,
+    );
   }
 }

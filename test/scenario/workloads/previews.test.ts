@@ -9,6 +9,7 @@ import { grantAccess } from '../../../runtime/admin/access.ts';
 import { tokenKeysObject } from '../../../runtime/peer/authority.ts';
 import { composeFile, withShop } from './deployed-shop.ts';
 import { plannedClaims } from '../../../cluster/state/backups/backup-claims.ts';
+import { restoredClaims } from '../../../cluster/backup/restored-claims.ts';
 
 const web = (domain, more) => ({ image: 'shop/web:1', expose: ['80'], 'x-shoal': { domain }, ...more });
 const previewFile = (name, service = web(`web.${name}.pr.example.com`)) => ({ ...composeFile({ web: service }), name });
@@ -57,6 +58,10 @@ test("the example workflow's commands open, update and close a preview, within i
     assert.match(await holder.succeeds('deploy -p shop-pr-1 --dry-run', careful), 'a preview has no restore points');
     const fates = plannedClaims(shop.cluster.state()).map(({ claim, fate }) => `${claim} ${fate}`);
     assert.equal(fates, ['shop-pr-1/data excluded', 'shop/data saved']);
+    const birth = () => ({ uid: 'new', nowWallMs: 0 });
+    const restored = [...restoredClaims(shop.cluster.state(), { contents: null, allowsEmpty: false }, birth).values()];
+    const emptied = restored.filter((each) => each?.snapshot === null).map(({ claim }) => claim.namespace);
+    assert.equal(emptied, ['shop-pr-1'], 'in a restored cluster, only the preview starts empty unasked');
 
     const large = { ...file, volumes: { data: { name: 'shop_data', 'x-shoal': { size: '4Gi' } } } };
     const published = web([], { ports: [{ target: 80, published: '8080' }] });
