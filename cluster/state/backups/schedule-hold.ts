@@ -49,6 +49,7 @@ function keepsCrashing(state: State, deployment: Deployment, nowWallMs: number):
     .flatMap(({ status }) => status?.containerStatuses ?? [])
     .some(({ restartCount = 0, lastState }) => {
       const endedMs = parseTime(lastState?.terminated?.finishedAt) ?? 0;
-      return restartCount >= crashLoopRestartsMin && nowWallMs - endedMs < 2 * serviceWaitMsMax;
+      const wasBrief = endedMs - (parseTime(lastState?.terminated?.startedAt) ?? 0) < serviceWaitMsMax;
+      return restartCount >= crashLoopRestartsMin && wasBrief && nowWallMs - endedMs < 2 * serviceWaitMsMax;
     });
 }

@@ -114,8 +114,8 @@ export const outcomeMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'actors/leader/controllers/images/controller.ts',
-        find: '?? 0) >= untaggedKeptMs);',
-        replace: '?? 0) >= 30_000);',
+        find: '?? 0) >= untaggedKeptMs,',
+        replace: '?? 0) >= 30_000,',
       },
       { file: 'actors/leader/controllers/images/controller.ts', find: '!pinned.has(digest)', replace: 'true' },
     ],

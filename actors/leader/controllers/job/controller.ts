@@ -59,8 +59,9 @@ export function reconcileJob(state: State, key: string, context: ReconcileContex
   const isHeld = scheduleOf(job) !== undefined
     && scheduleHold(state, job.metadata.namespace ?? '', context.nowWallMs) !== null;
   const waitedMs = context.nowWallMs - (parseTime(job.status?.startTime) ?? Infinity);
-  if (isHeld && !idle && tally.active.length === 0 && waitedMs >= holdReviewMs) {
-    // The wait doesn't count towards its timeout.
+  const tenthOfTimeoutMs = (job.spec.activeDeadlineSeconds ?? Infinity) * 100;
+  if (isHeld && !idle && tally.active.length === 0 && waitedMs >= Math.max(holdReviewMs, tenthOfTimeoutMs)) {
+    // The wait must not use up its timeout. Each renewal is a write, so they are rare.
     const status = { ...job.status, startTime: rfc3339(context.nowWallMs) };
     return { steps: [{ ops: [updateOp(resources.jobs, job, { ...job, status })] }] };
   }

@@ -140,6 +140,8 @@ function isReason(reason: string, job: Job, pods: readonly Pod[], casualties: re
           sum(statuses.map((each) => each.restartCount)) >= Math.max(1, backoffLimit))
       );
     }
+    case 'DataRestored':
+      return job.metadata.labels?.['shoal.dev/schedule'] !== undefined;
     case 'DeadlineExceeded':
       return wallMs >= timeOf(status.startTime) + (spec.activeDeadlineSeconds ?? Infinity) * 1_000;
     case 'MaxFailedIndexesExceeded':
