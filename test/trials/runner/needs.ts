@@ -25,6 +25,7 @@ const programs = [
   'gcc',
   'gitea',
   'lego',
+  'micromamba',
   'qemu-aarch64-static',
   'tcpdump',
 ];
