@@ -171,6 +171,17 @@ else: print('kept up')`);
   assert.equal((await run([script], { outcomes: 'calm' })).lines, ['kept up']);
 });
 
+onLinux('a woken thread may run before its waker has returned, except in a calm run', async () => {
+  const script = 'sleep 3; /app/awkward overtake';
+  const count = Number((await run([script])).lines[0]);
+  assert.ok(count > 2 && count < 20, `${count} of 40 times`);
+  assert.equal((await run([script], { outcomes: 'calm' })).lines, ['0']);
+});
+
+onLinux('no other thread takes a signal that the main thread sends to its process', async () => {
+  assert.equal((await run(['sleep 3; /app/awkward signal'])).lines, ['40']);
+});
+
 onLinux('stalls spare the set-up, and then take at most half of the time, however many calls there are', async () => {
   const script = python(`
 for _ in range(2):
@@ -197,6 +208,15 @@ print(rounds(lambda: sum(range(2000))) < 300, rounds(int) > 10000)`);
     assert.equal([first.lines, first.trace], [['True True'], second.trace]);
   },
 );
+
+onLinux("the clock doesn't hurry for a program that times its work from many places, as Node.js does", async () => {
+  const script = python(`
+def timed(depth): return sum(map(timed, [depth - 1])) if depth else sum(range(2000)) + time.monotonic()
+start = time.monotonic()
+for count in range(1000): timed(count % 10)
+print(time.monotonic() - start < 0.01)`);
+  assert.equal((await run([script], { outcomes: 'calm' })).lines, ['True']);
+});
 
 onLinux('a crash loses no write, and a power cut only those that were not synced', async () => {
   const writes = python(`

@@ -14,33 +14,15 @@ constexpr Nanoseconds callTime = 2 * microsecond;
 constexpr Nanoseconds leadMax = millisecond;
 /** A thread that could go on gives way at one call in this many. */
 constexpr int switchOdds = 16;
+/** One in this many futex calls that wake another thread hands the CPU to that. */
+constexpr int handOverOdds = 4;
+/** A thread that has lost the CPU that way stalls this many times as often as one that enters a call. */
+constexpr int wakerStallFactor = 20;
 /** While threads are ready, descriptors are polled only once in this many switches. */
 constexpr int switchesPerPoll = 8;
 constexpr int stallDoublings = 6;
 /** A container that has been quiet may stall for this long in a row. */
 constexpr Nanoseconds stallCreditMax = 500 * millisecond;
-
-/** Returns false if the thread is parked. */
-static bool serveCall(Thread &thread) {
-  clockPage->now += callTime;
-  long result = thread.attempt.result ? *thread.attempt.result : handleCall(thread);
-  if (thread.isDead) return false;
-  if (result == parked) {
-    thread.attempt.retries++;
-    return false;
-  }
-  if (result == passThrough && thread.position == Thread::Position::CallExit) result = runOwnCall(thread);
-  traceCall(thread, result);
-  if (result != passThrough) setResult(thread, result);
-  if (thread.registers.orig_rax != SYS_sched_yield) thread.yields = 0;
-  noteCallInTimedLoop(thread);
-  thread.wait = {};
-  makeUnready(thread);
-  if (result == passThrough || (urgentThreads.empty() && !thread.process->isStopped)) return true;
-  thread.position = Thread::Position::InProgram;
-  wake(thread);
-  return false;
-}
 
 /**
  * Stalls are drawn per call, so without a bound a start with a million calls would take minutes. The container earns
@@ -60,13 +42,50 @@ static bool spendStallCredit(Nanoseconds length) {
  * Linux may take the CPU from a thread for long enough that others finish whole transactions. As in outcomes.ts, a
  * stall takes 1 to 64 ms, and each doubling is equally likely. A signal ends it early.
  */
-static bool maybeStall(Thread &thread) {
-  if (setup.stallOdds == 0 || scheduleRandom.next() % setup.stallOdds != 0) return false;
+static bool maybeStall(Thread &thread, long odds) {
+  if (odds == 0 || scheduleRandom.next() % odds != 0) return false;
   Nanoseconds shortest = millisecond << scheduleRandom.next() % stallDoublings;
   Nanoseconds length = shortest + scheduleRandom.next() % shortest;
   if (!spendStallCredit(length)) return false;
   thread.wait.until = now() + length;
   return true;
+}
+
+/**
+ * On Linux, a woken thread often runs before its waker has returned from the call. Many flaky tests fail just then: a
+ * worker signals that it is done, and only afterwards stores its result. Runs without stalls never do this.
+ */
+static bool maybeHandOver(Thread &woken) {
+  if (setup.stallOdds == 0 || scheduleRandom.next() % handOverOdds != 0) return false;
+  wakeFirst(woken);
+  return true;
+}
+
+/** Returns false if the thread is parked. */
+static bool serveCall(Thread &thread) {
+  clockPage->now += callTime;
+  size_t readyBefore = readyThreads.size();
+  long result = thread.attempt.result ? *thread.attempt.result : handleCall(thread);
+  if (thread.isDead) return false;
+  if (result == parked) {
+    thread.attempt.retries++;
+    return false;
+  }
+  if (result == passThrough && thread.position == Thread::Position::CallExit) result = runOwnCall(thread);
+  traceCall(thread, result);
+  if (result != passThrough) setResult(thread, result);
+  if (thread.registers.orig_rax != SYS_sched_yield) thread.yields = 0;
+  noteCallInTimedLoop(thread);
+  thread.wait = {};
+  makeUnready(thread);
+  if (result == passThrough) return true;
+  // A signal wakes threads too, but one that a process sends to itself must reach its sender first.
+  bool hasWoken = thread.registers.orig_rax == SYS_futex && readyThreads.size() > readyBefore;
+  bool hasHandedOver = hasWoken && maybeHandOver(*readyThreads.back());
+  if (urgentThreads.empty() && !thread.process->isStopped) return true;
+  thread.position = Thread::Position::InProgram;
+  if (!hasHandedOver || !maybeStall(thread, setup.stallOdds / wakerStallFactor)) wake(thread);
+  return false;
 }
 
 /** Runs the thread from call to call, until it parks, stalls or is drawn to give way. */
@@ -78,7 +97,7 @@ static void runThread(Thread &thread) {
     if (thread.isInCall() && !serveCall(thread)) return;
     bool isAtCall = runToNextCall(thread);
     spendCpu(thread, now() - before);
-    if (!isAtCall || maybeStall(thread)) return;
+    if (!isAtCall || maybeStall(thread, setup.stallOdds)) return;
   } while (scheduleRandom.next() % switchOdds != 0);
   wake(thread);
 }

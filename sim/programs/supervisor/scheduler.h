@@ -2,7 +2,8 @@
 //
 // A thread is ready, parked or running, and at most one is running. It runs from one trapped system call to the next,
 // and only there can it lose the CPU: because its call has to wait, because it stalls, or because the seed draws a
-// switch. Each call takes two simulated microseconds, and the instructions between calls take none.
+// switch, either before the call or after it has woken another thread. Each call takes two simulated microseconds, and
+// the instructions between calls take none.
 //
 // A parked thread says in its `Wait` what it waits for. Before each switch, the scheduler wakes those whose time has
 // come. It also polls the descriptors that they wait on, but less often, since that takes a real system call.

@@ -118,6 +118,8 @@ struct TimedLoop {
   Nanoseconds endsAt = 0;
   /** How often the thread has yielded for its readings of the clock, since its last timed loop. */
   unsigned long yields = 0;
+  /** The same, but since its last system call that would end such a loop. */
+  int yieldsInRow = 0;
   bool isSampleDue = false;
 };
 

@@ -14,6 +14,10 @@ constexpr int sampledInstructions = 40'000;
 constexpr long sampledReadingsMax = 4;
 /** The first yield after a system call comes early, since each reading of a timed loop may cost much real time. */
 constexpr long readingsBeforeSample = 100;
+/** A loop reads the clock at this many depths of its stack, unless a garbage collector runs in between. */
+constexpr int loopDepthsMax = 3;
+/** After this many yields in a row, a thread is sampled whatever its stack does. */
+constexpr int yieldsOfAnyLoop = 16;
 constexpr Nanoseconds timedReadingTime = millisecond;
 /** This bounds what a loop loses if it doesn't wait for the clock after all. */
 constexpr Nanoseconds timedLoopTimeMax = second;
@@ -24,6 +28,10 @@ Nanoseconds pauseOfTimedLoop(Thread &thread) {
   bool isFromClock = thread.registers.rip - vdsoAddress < clockPageOffset;
   if (!isFromClock) return 0;
   if (isInTimedLoop(thread)) return timedReadingTime;
+  // A runtime that times its own work, as V8 does for each function that it compiles, reads the clock from all over.
+  bool isLoop =
+      std::popcount(thread.registers.rdi) <= loopDepthsMax || ++thread.timedLoop.yieldsInRow >= yieldsOfAnyLoop;
+  if (!isLoop) return 0;
   // Stepping is slow, so a thread whose readings have been close together is sampled ever more rarely.
   thread.timedLoop.isSampleDue = std::has_single_bit(++thread.timedLoop.yields);
   return 0;
@@ -32,7 +40,9 @@ Nanoseconds pauseOfTimedLoop(Thread &thread) {
 void noteCallInTimedLoop(Thread &thread) {
   long call = thread.registers.orig_rax;
   // Runtimes make these on their own, as when Go preempts the loop.
-  if (call != SYS_sched_yield && call != SYS_rt_sigreturn && call != SYS_futex) thread.timedLoop.endsAt = 0;
+  if (call == SYS_sched_yield || call == SYS_rt_sigreturn || call == SYS_futex) return;
+  thread.timedLoop.endsAt = 0;
+  thread.timedLoop.yieldsInRow = 0;
 }
 
 /** A fault ends the sample. The thread meets it again when it runs on. */

@@ -141,6 +141,7 @@ static Thread &adoptChild(const Thread &creator) {
 bool runToNextCall(Thread &thread) {
   thread.position = Thread::Position::InProgram;
   clockPage->readings = 0;
+  clockPage->depths = 0;
   resumeTimedLoop(thread);
   noteProgress();
   for (int signal = 0;;) {

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -53,6 +54,46 @@ static void showChance(void) {
   pread(device, &fromPosition, sizeof fromPosition, 0);
   printf("\n%lx\n%lx\n%lx\n%lx\n", fromCall, fromDevice, fromPosition, *(long *)getauxval(AT_RANDOM));
   printf("%llu %ld %p\n", __builtin_ia32_rdtsc(), clock(), (void *)&other);
+}
+
+static void *postTooEarly(void *done) {
+  usleep(1000);
+  sem_post(done);
+  flag = 1;
+  return 0;
+}
+
+/** Counts how often a woken thread runs before its waker's next instruction. */
+static void countOvertakings(void) {
+  int count = 0;
+  for (int round = 0; round < 40; round++) {
+    sem_t done;
+    pthread_t other;
+    flag = 0;
+    sem_init(&done, 0, 0);
+    pthread_create(&other, 0, postTooEarly, &done);
+    sem_wait(&done);
+    count += !flag;
+    pthread_join(other, 0);
+  }
+  printf("%d\n", count);
+}
+
+static void noteReceiver(int number) { flag = number ? gettid() : 0; }
+
+/** Counts how often the main thread handles a signal that it sends to its own process. */
+static void countOwnSignals(void) {
+  pthread_t other;
+  int count = 0;
+  signal(SIGUSR1, noteReceiver);
+  pthread_create(&other, 0, sleepForEver, 0);
+  for (int round = 0; round < 40; round++) {
+    usleep(70000);
+    flag = 0;
+    kill(getpid(), SIGUSR1);
+    count += flag == gettid();
+  }
+  printf("%d\n", count);
 }
 
 static void ignoreSignal(int number) { (void)number; }
@@ -132,6 +173,8 @@ int main(int count, char **arguments) {
   const char *what = arguments[count - 1];
   pthread_t other;
   if (!strcmp(what, "chance")) showChance();
+  if (!strcmp(what, "overtake")) countOvertakings();
+  if (!strcmp(what, "signal")) countOwnSignals();
   if (!strcmp(what, "arguments")) passBadArguments();
   if (!strcmp(what, "count")) {
     // Only memory changes in this loop, and computing takes no simulated time.

@@ -9,6 +9,8 @@ struct ClockPage {
   long monotonicOffset;
   /** By the running thread, since its last system call. */
   long readings;
+  /** One bit for each depth of its stack at those readings, by a hash. The vDSO passes it on when it yields. */
+  unsigned long depths;
 };
 
 static const long vdsoAddress = 0x6f0000000000;

@@ -10,6 +10,8 @@
 
 static const long second = 1000000000;
 static const long readingNs = 100;
+/** A prime, since frames are aligned. */
+static const int depthBits = 61;
 
 static long systemCall(long number, long first, void *pointer) {
   __asm__ volatile("syscall" : "+a"(number) : "D"(first), "S"(pointer) : "rcx", "r11", "memory");
@@ -17,7 +19,8 @@ static long systemCall(long number, long first, void *pointer) {
 }
 
 static long readClock(int isWall) {
-  if (++PAGE->readings > clockReadingsMax) systemCall(SYS_sched_yield, 0, 0);
+  PAGE->depths |= 1UL << (unsigned long)__builtin_frame_address(0) % depthBits;
+  if (++PAGE->readings > clockReadingsMax) systemCall(SYS_sched_yield, PAGE->depths, 0);
   PAGE->now += readingNs;
   return PAGE->now + (isWall ? PAGE->wallOffset : PAGE->monotonicOffset);
 }
