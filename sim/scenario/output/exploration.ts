@@ -73,7 +73,12 @@ function closingLines(exploration: Exploration): string[] {
 
 /** Shrinking changes a failure's time and details. This table has those of the saved run, which the user will repeat. */
 export function tableOfSavedRuns({ table, findings }: Exploration): PropertyTable {
-  const saved = findings.flatMap(({ failures }) => failures);
+  const saved = findings.flatMap(({ failures, result }) =>
+    failures.map(({ key, message }) => {
+      const failed = result?.expectations.find(({ expected, passed }) => expected === key && !passed);
+      return { key, message: failed?.actual ?? message };
+    }),
+  );
   const properties = table.properties.map((property) => {
     const failure = saved.find(({ key }) => key === property.failure?.key);
     return failure === undefined ? property : { ...property, failure };

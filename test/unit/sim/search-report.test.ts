@@ -20,6 +20,13 @@ test('the table describes a failure as its saved run does', () => {
   ]);
 });
 
+test("the table doesn't name a failed expectation twice", () => {
+  const table = { properties: [{ failure: { key: 'a', message: 'at 42 s' } }] };
+  const failures = [{ key: 'a', message: 'an expectation fails: a (at 30 s)' }];
+  const result = { expectations: [{ expected: 'a', actual: 'at 30 s', passed: false }] };
+  assert.is(tableOfSavedRuns({ table, findings: [{ failures, result }] }).properties[0].failure.message, 'at 30 s');
+});
+
 test('a late failure shows the lines just before an early fault', () => {
   const lines = Array.from({ length: 60 }, (_, at) => ({ at, namespace: 'default', pod: 'client', text: `ack ${at}` }));
   const faults = [{ action: 'crash', target: 'pod db', nodes: ['db'], from: 10.5, to: 10.5 }];
