@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { imageConfigOf, imageConfigsVariable } from '../../cluster/objects/records/images/image-config.ts';
 import type { ImageConfig } from '../../cluster/objects/records/images/image-config.ts';
 import { seedAnnotation } from '../../cluster/objects/records/projects/start-order.ts';
-import { asUnderDockerVariable } from '../../cluster/objects/records/projects/test-template.ts';
+import { asUnderDockerVariable, suiteVariable } from '../../cluster/objects/records/projects/test-template.ts';
 import { BadInput } from '../world/artefact.ts';
 import type { ComposeField } from './compose-schema.ts';
 import { readDocuments } from './file.ts';
@@ -32,6 +32,8 @@ export interface ComposeRequest {
   readonly images: readonly ImageRule[];
   readonly nodeCount: number;
   readonly isAsUnderDocker: boolean;
+  /** The service that is the test, as objects spell it. */
+  readonly suite?: string | undefined;
   /** The field's place, for messages. */
   readonly place: string;
   /** Whether the last answer will do, if the question is the same. */
@@ -54,7 +56,7 @@ export async function loadComposeProject(field: ComposeField, request: ComposeRe
   const { place } = request;
   const { folder, flags } = invocationOf(field, request);
   const sources = request.images.filter(({ image, executable }) => image ?? executable);
-  const key = JSON.stringify([folder, flags, sources, request.isAsUnderDocker]);
+  const key = JSON.stringify([folder, flags, sources, request.isAsUnderDocker, request.suite]);
   const printed = request.mayReuse && last?.key === key ? last.printed : await printWithImages(folder, flags, request);
   last = { key, printed };
   const all = manifestsOf(printed, folder, place).map(({ object }) => ({
@@ -146,7 +148,7 @@ async function configByRule(name: string, { images, baseDir }: ComposeRequest): 
 async function print(
   folder: string,
   flags: readonly string[],
-  { place, isAsUnderDocker }: ComposeRequest,
+  { place, isAsUnderDocker, suite }: ComposeRequest,
   configs: readonly [string, ImageConfig][],
 ): Promise<Printed> {
   const shoal = fileURLToPath(new URL(`../../runtime/cli/shoal${extname(import.meta.url)}`, import.meta.url));
@@ -159,6 +161,7 @@ async function print(
         NO_COLOR: '1',
         [imageConfigsVariable]: JSON.stringify(configs),
         [asUnderDockerVariable]: isAsUnderDocker ? '1' : undefined,
+        [suiteVariable]: suite,
       },
       maxBuffer: scenarioLimits.fileBytesMax,
       timeout: printMsMax,

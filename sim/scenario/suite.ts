@@ -34,7 +34,7 @@ export function withSuite(
   const [sharer] = containersOf(own.object).filter((name) => name !== service);
   if (sharer !== undefined)
     throw new BadInput(
-      `${place}: ${given} shares its network with ${sharer}, so it can't run alone; remove "network_mode"`,
+      `${place}: ${sharer} uses the network of ${given}, which ends with the suite; give ${given} "network_mode: service:${sharer}" instead`,
     );
   const manifests = project.manifests
     .filter((each) => !others.includes(each))
@@ -57,5 +57,10 @@ function jobOf(workload: ObjectInput): ObjectInput {
   return withAt(job, 'spec', { backoffLimit: 0, template });
 }
 
-/** Compose's names may have capitals and underscores, which the objects' names lack. */
-export const objectNameOf = (service: string): string => service.toLowerCase().replaceAll(/[^a-z0-9]/g, '-');
+/** Compose's names may have capitals, underscores and a leading digit, which the objects' names lack. */
+export const objectNameOf = (service: string): string =>
+  service
+    .toLowerCase()
+    .replaceAll(/[^a-z0-9]/g, '-')
+    .replace(/^(?![a-z])/, 'x')
+    .replace(/-$/, '-x');

@@ -3,7 +3,10 @@
 
 import { join } from 'node:path';
 import { at, listAt, textAt, withAt, withoutAt } from '../../cluster/objects/fields.ts';
-import { fixedAddressAnnotation } from '../../cluster/objects/records/projects/test-template.ts';
+import {
+  fixedAddressAnnotation,
+  networkOwnerAnnotation,
+} from '../../cluster/objects/records/projects/test-template.ts';
 import { nameError } from '../../cluster/objects/values/names.ts';
 import { defaultTimings, timingSecondsMax } from '../../cluster/state/nodes/timings.ts';
 import type { ObjectInput } from '../../sdk/client.ts';
@@ -38,8 +41,8 @@ export function layOutTemplate(project: ComposeProject): TemplateLayout {
   const workloads = objects.filter((object) => templateOf(object) !== undefined);
   const nodes = nodesOf(workloads);
   const addresses = addressesOf(workloads);
-  const hostAliases = [...addresses]
-    .map(([workload, ip]) => ({ ip, hostnames: hostNamesOf(workload, objects) }))
+  const hostAliases = [...Map.groupBy(addresses.keys(), (workload) => addresses.get(workload))]
+    .map(([ip, sharers]) => ({ ip, hostnames: sharers.flatMap((workload) => hostNamesOf(workload, objects)) }))
     .filter(({ hostnames }) => hostnames.length > 0);
 
   function adapt(manifest: Manifest): Manifest {
@@ -73,7 +76,7 @@ export function layOutTemplate(project: ComposeProject): TemplateLayout {
 
 /**
  * A service's first replica has the node of the service's name, and its second one such as `db-2`. Those that share a
- * volume or the host's network get the node of the first of them.
+ * volume or the host's network get the node of the first of them, and a suite that of its network's owner.
  */
 function nodesOf(workloads: readonly ObjectInput[]): Map<ObjectInput, string> {
   const taken = new Set([controlNode, ...workloads.map(serviceOf)]);
@@ -85,8 +88,9 @@ function nodesOf(workloads: readonly ObjectInput[]): Map<ObjectInput, string> {
   }
   for (const [index, workload] of workloads.entries()) {
     for (const earlier of workloads.slice(0, index).filter((other) => belongTogether(workload, other))) {
-      const from = nodes.get(workload);
-      const to = nodes.get(earlier) ?? '';
+      const [guest, host] = usesNetworkOf(earlier, workload) ? [earlier, workload] : [workload, earlier];
+      const from = nodes.get(guest);
+      const to = nodes.get(host) ?? '';
       for (const [each, node] of nodes) if (node === from) nodes.set(each, to);
     }
   }
@@ -107,9 +111,13 @@ function hostnameOf(workload: ObjectInput): { hostname?: string } {
 
 /** Each node can have its own copy of what is only read. */
 function belongTogether(one: ObjectInput, other: ObjectInput): boolean {
+  if (usesNetworkOf(one, other) || usesNetworkOf(other, one)) return true;
   const overlap = (a: Use, b: Use): boolean => a.path.startsWith(b.path) || b.path.startsWith(a.path);
   return usesOf(one).some((a) => usesOf(other).some((b) => overlap(a, b) && !(a.onlyReads && b.onlyReads)));
 }
+
+const usesNetworkOf = (guest: ObjectInput, owner: ObjectInput): boolean =>
+  templateOf(guest)?.metadata?.annotations?.[networkOwnerAnnotation] === serviceOf(owner) && replicaOf(owner) === 1;
 
 interface Use {
   /** It ends with a slash. */
@@ -141,6 +149,9 @@ function addressesOf(workloads: readonly ObjectInput[]): Map<ObjectInput, string
     const given = replicaOf(workload) === 1 ? metadata?.annotations?.[fixedAddressAnnotation] : undefined;
     addresses.set(workload, given ?? serviceAddressOf(addresses.size));
   }
+  // Pods with one address also share their ports and their loopback.
+  for (const [owner, address] of addresses)
+    for (const guest of workloads.filter((each) => usesNetworkOf(each, owner))) addresses.set(guest, address);
   return addresses;
 }
 

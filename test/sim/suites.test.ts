@@ -7,8 +7,10 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parse } from 'yaml';
+import { createRandom } from '../../cluster/random.ts';
 import { explore, runScenario } from '../../sim/index.ts';
 import { requireSupervisor } from '../../sim/programs/linux/computer.ts';
+import { templateMoves } from '../../sim/scenario/explore/template-plans.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-suites-'));
 process.env.XDG_CACHE_HOME = join(dir, 'cache');
@@ -74,6 +76,46 @@ onLinux('on even seeds, a suite races with a service that only has to have start
   writeFileSync(file, JSON.stringify({ name: 'demo', services }));
   assert.ok((await run(racing, { seed: 2 })).passed);
 });
+
+onLinux(
+  "a suite that shares a service's network reaches it on localhost, through a partition and after a crash",
+  async () => {
+    const scenario = project('echo ok', asks.replace('store', '127.0.0.1'));
+    const file = join(scenario.compose, 'compose.yaml');
+    const compose = JSON.parse(readFileSync(file, 'utf8'));
+    compose.services.my_tests.network_mode = 'service:store';
+    writeFileSync(file, JSON.stringify(compose));
+    const store = 'pod demo/app.kubernetes.io/name=store';
+    const faults = [
+      { at: '0.2s', isolate: store, for: '9s' },
+      { at: '2.5s', crash: store, aim: 'none' },
+    ];
+    const result = await run({ ...scenario, faults, mustPass: 'twice' });
+    assert.equal(
+      [result.faults.length, failuresOf(result), exitsOf(result)],
+      [2, [], ['exits with 0', 'exits with 0']],
+    );
+  },
+);
+
+onLinux(
+  "a suite gets the node and the hosts of its network's last owner, and no faults that can't matter",
+  async () => {
+    const scenario = project('echo ok', asks.replace('store', 'extra'));
+    const file = join(scenario.compose, 'compose.yaml');
+    const { store, my_tests: tests } = JSON.parse(readFileSync(file, 'utf8')).services;
+    const services = {
+      store: { ...store, extra_hosts: ['extra:127.0.0.1'] },
+      side: { image: 'busybox', entrypoint: ['sleep', '999'], network_mode: 'service:store' },
+      my_tests: { ...tests, network_mode: 'service:side' },
+    };
+    writeFileSync(file, JSON.stringify({ name: 'demo', services }));
+    const result = await run(scenario);
+    assert.equal([exitsOf(result), result.services.map(({ node }) => node)], [['exits with 0'], ['store', 'store']]);
+    const kinds = new Set(templateMoves(result, createRandom(1)).map(({ kind }) => kind));
+    assert.equal([...kinds], ['crashes', 'pauses', 'mixed faults']);
+  },
+);
 
 onLinux('under faults, the suite only has to pass afterwards, unless more is asked', async () => {
   const scenario = { ...project('echo ok', asks), faults: cut };

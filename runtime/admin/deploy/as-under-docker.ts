@@ -6,23 +6,52 @@ import {
   containerStemAnnotation,
   fixedAddressAnnotation,
   mayExitAnnotation,
+  networkOwnerAnnotation,
   sharedAliasesAnnotation,
 } from '../../../cluster/objects/records/projects/test-template.ts';
+import { objectName } from './translate/context.ts';
+import { networkOwnerOf } from './translate/project.ts';
 import type { ComposeService, Mount, Project } from './translate/project.ts';
 
-export function asUnderDocker(project: Project, warn: (text: string) => void): Project {
+/** Docker gives a guest the hosts file and the resolver of its network's owner. */
+const resolverKeys = ['extra_hosts', 'dns', 'dns_search', 'dns_opt'];
+
+export function asUnderDocker(project: Project, warn: (text: string) => void, suite?: string): Project {
+  const hasPublishedPorts = Object.values(project.services).some(publishesPorts);
   for (const [name, service] of Object.entries(project.services)) {
     if (service.post_start?.some((hook) => 'user' in hook))
       warn(`services.${name}.post_start.user: ignored: the hook runs as the service's user`);
+    if (service.network_mode === 'host' && hasPublishedPorts)
+      warn(
+        `services.${name}.network_mode: no ports are published here; to reach a service on localhost, use service:NAME`,
+      );
     const [first, second] = addressesOf(service);
     if (second !== undefined) warn(`services.${name}.networks: only one ipv4_address works, which is ${first}`);
   }
   const networks = Object.entries(project.networks ?? {}).map(([name, each]) => [name, withoutAt(each, 'ipam')]);
   const services = Object.entries(project.services).map(([name, service]) => [
     name,
-    adapted(named(project, name, service)),
+    adapted(named(project, name, objectName(name) === suite ? inOwnPod(project, service) : service)),
   ]);
   return { ...project, services: Object.fromEntries(services), networks: Object.fromEntries(networks) };
+}
+
+const publishesPorts = ({ ports = [], network_mode: mode }: ComposeService): boolean =>
+  ports.length > 0 && mode !== 'host';
+
+/** A suite ends and runs again, so it can't join another service's pod. The simulator gives both pods one address instead. */
+function inOwnPod({ services }: Project, service: ComposeService): ComposeService {
+  const given = networkOwnerOf(service);
+  if (given === undefined) return service;
+  // A longer chain is refused for the services in its middle.
+  const ownerName = networkOwnerOf(services[given]) ?? given;
+  const owner = services[ownerName];
+  if (owner === undefined) return service;
+  const { network_mode: _mode, ...own } = service;
+  const shared = Object.entries(owner).filter(([key]) => resolverKeys.includes(key));
+  const guest: ComposeService = { ...own, ...Object.fromEntries(shared) };
+  if (owner.network_mode === 'host') return { ...guest, network_mode: 'host' };
+  return { ...guest, annotations: { ...service.annotations, [networkOwnerAnnotation]: objectName(ownerName) } };
 }
 
 const addressesOf = ({ networks = {} }: ComposeService): string[] =>

@@ -4,7 +4,7 @@
 import { replicatedClassName } from '../../../cluster/objects/kinds/replicated-class.ts';
 import { thisRelease } from '../../../cluster/release.ts';
 import { imageConfigsVariable } from '../../../cluster/objects/records/images/image-config.ts';
-import { asUnderDockerVariable } from '../../../cluster/objects/records/projects/test-template.ts';
+import { asUnderDockerVariable, suiteVariable } from '../../../cluster/objects/records/projects/test-template.ts';
 import { asUnderDocker } from '../../admin/deploy/as-under-docker.ts';
 import type { Compose } from '../../admin/deploy/compose.ts';
 import { imageNameOf } from '../../admin/deploy/images.ts';
@@ -29,7 +29,7 @@ export async function objectsForNewCluster(
 ): Promise<Manifest[]> {
   const { project: written, services } = await selectServices(compose, flags);
   const isAsUnderDocker = Boolean(process.env[asUnderDockerVariable]);
-  const project = isAsUnderDocker ? asUnderDocker(written, warn) : written;
+  const project = isAsUnderDocker ? asUnderDocker(written, warn, process.env[suiteVariable]) : written;
   const namespace = objectName(project.name);
   const hasOneNode = nodes === 1;
   const choice = hasOneNode ? { whyNot: 'the cluster has only one server' } : { className: replicatedClassName };

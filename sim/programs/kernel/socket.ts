@@ -47,17 +47,21 @@ const keepAlivePauseSeconds = 1;
 /** Node reads at most this much at once. */
 const segmentBytesMax = 65_536;
 
+/** A suite may have the address of the service whose network it shares. No fault comes between the two. */
+const shareNetwork = (from: Endpoint, to: Partial<Endpoint>): boolean =>
+  from.ip === to.ip && from.pod !== to.pod && from.ip !== from.machine.hostIP && from.isUp() && to.isUp?.() === true;
+
 const pathBetween = ({ world }: KernelWorld, from: Endpoint, to: PathEnd & Partial<Endpoint>): PathState =>
-  from.isKubelet === true || to.isKubelet === true ? clearPath : world.pods.path(from, to);
+  from.isKubelet === true || to.isKubelet === true || shareNetwork(from, to) ? clearPath : world.pods.path(from, to);
 
 /** Loopback neither splits a segment nor lets one connection's packets overtake another's. */
-const isWithinPod = ({ outcomes }: KernelWorld, from: PathEnd, to: PathEnd): boolean =>
-  from.pod !== undefined && from.pod === to.pod && !outcomes.followsRelease08;
+const isOnLoopback = ({ outcomes }: KernelWorld, from: Endpoint, to: PathEnd): boolean =>
+  from.pod !== undefined && (from.pod === to.pod || shareNetwork(from, to)) && !outcomes.followsRelease08;
 const loopbackMs = 0.02;
 
 /** Most packets take under a millisecond, and one in a hundred up to 30. */
 export function delayMs(kernel: KernelWorld, from: Endpoint, to: PathEnd): number {
-  if (isWithinPod(kernel, from, to)) return loopbackMs;
+  if (isOnLoopback(kernel, from, to)) return loopbackMs;
   const { random } = from;
   const usualMs = random.chance(1, 100) ? random.between(1, 30) : random.between(100, 1_000) / 1_000;
   return usualMs + pathBetween(kernel, from, to).delayMs;
@@ -98,7 +102,7 @@ export class Socket {
     this.#kernel.watcher?.onActivity({ kind: 'send', socket: this, data });
     const { random } = this.end;
     this.unreadBytes += data.length;
-    const maySplit = this.peer === undefined || !isWithinPod(this.#kernel, this.end, this.peer.end);
+    const maySplit = this.peer === undefined || !isOnLoopback(this.#kernel, this.end, this.peer.end);
     const cut = maySplit && data.length > 1 && random.chance(1, 20) ? random.between(1, data.length - 1) : 0;
     for (const [index, part] of [data.subarray(0, cut), data.subarray(cut)].entries()) {
       for (let start = 0; start < part.length; start += segmentBytesMax) {

@@ -50,7 +50,8 @@ function targetsOf(services: readonly TemplateService[]): Record<Family, string[
   const mortal = services.filter(({ isTester, isSpared }) => !isTester && !isSpared);
   const safeNodes = services.filter((each) => !mortal.includes(each)).map(({ node }) => node);
   const nodes = new Set(mortal.map(({ node }) => node).filter((node) => !safeNodes.includes(node)));
-  const connected = services.length > 1 ? named(services.filter(({ isSpared }) => !isSpared)) : [];
+  const networks = services.filter(({ isNetworkGuest }) => !isNetworkGuest).length;
+  const connected = networks > 1 ? named(services.filter(({ isSpared }) => !isSpared)) : [];
   return {
     partitions: connected,
     'bad networks': connected,

@@ -43,7 +43,10 @@ import { answerWebhook } from './webhook-server.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { findPod } from './select.ts';
 import { dockersFirstRestartMs, nodeAddressOf } from '../template-layout.ts';
-import { fixedAddressAnnotation } from '../../../cluster/objects/records/projects/test-template.ts';
+import {
+  fixedAddressAnnotation,
+  networkOwnerAnnotation,
+} from '../../../cluster/objects/records/projects/test-template.ts';
 
 export interface InspectedSpec extends ClusterSpec {
   /** This run is the one that tries Node's bindings. */
@@ -142,6 +145,7 @@ function createCluster(
     wallMs: () => Math.floor(epochMs + nowMs()),
     ...(spec.testTemplate && {
       fixedAddressOf: (pod) => findPod(state(), pod)?.metadata.annotations?.[fixedAddressAnnotation],
+      isNetworkGuest: (pod) => findPod(state(), pod)?.metadata.annotations?.[networkOwnerAnnotation] !== undefined,
     }),
   };
   const { laterNodes = [], hasPressure = false } = spec;

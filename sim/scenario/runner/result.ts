@@ -323,4 +323,6 @@ export interface TemplateService {
   readonly isTester: boolean;
   /** By the scenario's `spare`. */
   readonly isSpared: boolean;
+  /** It uses the network of another service. */
+  readonly isNetworkGuest?: boolean;
 }

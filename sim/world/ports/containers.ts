@@ -62,6 +62,8 @@ export interface SimHostOptions {
   /** Draws pod addresses from the pod network instead. Null if it has none to give. */
   readonly podAddress?: (inUse: ReadonlySet<string>) => string | null;
   readonly fixedAddressOf?: (pod: SandboxSpec['pod']) => string | undefined;
+  /** Whether it only uses the fixed address of another pod, and so neither holds that nor waits for it. */
+  readonly isNetworkGuest?: (pod: SandboxSpec['pod']) => boolean;
   readonly faults?: Partial<ContainerFaults>;
   /** The images that it starts with, and when each was last used. */
   readonly images?: ReadonlyMap<string, number>;
@@ -312,8 +314,9 @@ export function createSimHost(options: SimHostOptions): SimHost {
   function addressFor(pod: SandboxSpec['pod']): string | null {
     const fixed = options.fixedAddressOf?.(pod);
     if (!fixed) return podAddress();
-    const isHeld = sandboxes.values().some((each) => each.running && each.ip === fixed && each.pod.uid !== pod.uid);
-    return isHeld ? null : fixed;
+    if (options.isNetworkGuest?.(pod)) return fixed;
+    const others = sandboxes.values().filter((each) => each.running && each.ip === fixed && each.pod.uid !== pod.uid);
+    return others.every((each) => options.isNetworkGuest?.(each.pod)) ? fixed : null;
   }
 
   function createSandbox(spec: SandboxSpec, answer: Answer): void {

@@ -5,6 +5,12 @@ import { shoalKey } from '../../keys.ts';
 
 export const asUnderDockerVariable = 'SHOAL_AS_UNDER_DOCKER';
 
+/** Names the service that is the test, as objects spell it. It always gets a pod of its own. */
+export const suiteVariable = 'SHOAL_SUITE_SERVICE';
+
+/** The service whose network the suite shares, with `network_mode: service:NAME`. */
+export const networkOwnerAnnotation = shoalKey('test-network-owner');
+
 export const fixedAddressAnnotation = shoalKey('test-address');
 
 /** With "true", the compose file has the service restarted, so its program may exit on purpose. */

@@ -1,6 +1,7 @@
 // The phases of a test template's run: set-up, a first command, drivers under faults, and a last check.
 
 import { resources } from '../../../../cluster/objects/objects.ts';
+import { networkOwnerAnnotation } from '../../../../cluster/objects/records/projects/test-template.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { createRandom, hash32, hashText } from '../../../../cluster/random.ts';
 import { list } from '../../../../cluster/state/query.ts';
@@ -150,17 +151,22 @@ export function templateServices(
   const services = servicesOf(lasting, testers, sparedPods(cluster, scenario.spare ?? []));
   for (const [node, sharers] of Map.groupBy(services, (service) => service.node)) {
     if (sharers.some(({ isTester }) => isTester) && !sharers.every(({ isTester }) => isTester))
-      cluster.notes.add(`node ${node} gets no power cuts: its services share a writable mount with the tests`);
+      cluster.notes.add(
+        `node ${node} gets no power cuts: its services share a writable mount or a network with the tests`,
+      );
   }
+  if (services.some(({ isNetworkGuest }) => isNetworkGuest))
+    cluster.notes.add('no network fault comes between the suite and the service whose network it shares');
   return services;
 }
 
 function servicesOf(pods: readonly Pod[], testerUids: readonly string[], spared: readonly string[]): TemplateService[] {
-  return pods.map(({ metadata: { uid, namespace, name, labels }, spec }) => ({
+  return pods.map(({ metadata: { uid, namespace, name, labels, annotations }, spec }) => ({
     target: `pod ${namespace}/${selectorOf(labels)}`,
     node: spec.nodeName ?? '',
     isTester: testerUids.includes(uid),
     isSpared: spared.includes(`${namespace}/${name}`),
+    ...(annotations?.[networkOwnerAnnotation] !== undefined && { isNetworkGuest: true }),
   }));
 }
 

@@ -1,13 +1,16 @@
 // The phases of a run whose test is one service. The suite starts with the project, and the faults begin with it.
 // Ordinary suites don't expect outages, so by default it only has to pass when it runs again after the faults.
 
-import { controllerOf } from '../../../../cluster/objects/objects.ts';
+import { controllerOf, resources } from '../../../../cluster/objects/objects.ts';
+import { list } from '../../../../cluster/state/query.ts';
 import { BadInputAtSeed } from '../../../world/artefact.ts';
 import { scenarioLimits } from '../../limits.ts';
 import type { Scenario } from '../../load.ts';
 import type { Manifest } from '../../manifests.ts';
 import type { Suite } from '../../suite.ts';
 import type { AnyCluster } from '../any-cluster.ts';
+import { missingReason } from '../applications.ts';
+import type { Workload } from '../applications.ts';
 import { writeManifest } from '../apply.ts';
 import type { Checks } from '../checks/checks.ts';
 import type { Life } from '../checks/history.ts';
@@ -60,7 +63,11 @@ export function suitePhases(cluster: AnyCluster, scenario: Scenario, suite: Suit
       await Promise.race([new Promise<void>((resolve) => (onStart = resolve)), cluster.sleep(waitMs)]);
     const attempt = attempts.get(job);
     if (attempt !== undefined) return attempt;
-    throw new BadInputAtSeed(`seed ${cluster.spec.seed}: ${service} had not started after ${waitMs / 60_000} minutes`);
+    const live = list<Workload>(cluster.state(), resources.jobs).find(({ metadata }) => metadata.name === job);
+    const why = live === undefined ? 'it was deleted' : missingReason(cluster, live);
+    throw new BadInputAtSeed(
+      `seed ${cluster.spec.seed}: ${service} had not started after ${waitMs / 60_000} minutes: ${why}`,
+    );
   }
 
   async function runAgain(): Promise<Attempt> {
