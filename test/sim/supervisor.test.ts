@@ -178,6 +178,14 @@ onLinux('a woken thread may run before its waker has returned, except in a calm 
   assert.equal((await run([script], { outcomes: 'calm' })).lines, ['0']);
 });
 
+onLinux('data may arrive before its sender has returned, except in a calm run', async () => {
+  const script = 'sleep 3; /app/awkward arrive';
+  const seed = [1, 3, 5, 7, 9].find((each) => outcomesOf(each).stallOdds === 100);
+  const count = Number((await run([script], {}, seed)).lines[0]);
+  assert.ok(count > 0 && count < 30, `${count} of 1,000 times`);
+  assert.equal((await run([script], { outcomes: 'calm' })).lines, ['0']);
+});
+
 onLinux('no other thread takes a signal that the main thread sends to its process', async () => {
   assert.equal((await run(['sleep 3; /app/awkward signal'])).lines, ['40']);
 });

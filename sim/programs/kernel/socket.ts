@@ -58,10 +58,12 @@ const pathBetween = ({ world }: KernelWorld, from: Endpoint, to: PathEnd & Parti
 const isOnLoopback = ({ outcomes }: KernelWorld, from: Endpoint, to: PathEnd): boolean =>
   from.pod !== undefined && (from.pod === to.pod || shareNetwork(from, to)) && !outcomes.followsRelease08;
 const loopbackMs = 0.02;
+/** Computing takes no time, so this includes what a client and its database spend on a small request under Docker. */
+const sharedNetworkMs = 0.1;
 
 /** Most packets take under a millisecond, and one in a hundred up to 30. */
 export function delayMs(kernel: KernelWorld, from: Endpoint, to: PathEnd): number {
-  if (isOnLoopback(kernel, from, to)) return loopbackMs;
+  if (isOnLoopback(kernel, from, to)) return from.pod === to.pod ? loopbackMs : sharedNetworkMs;
   const { random } = from;
   const usualMs = random.chance(1, 100) ? random.between(1, 30) : random.between(100, 1_000) / 1_000;
   return usualMs + pathBetween(kernel, from, to).delayMs;

@@ -61,6 +61,13 @@ static bool maybeHandOver(Thread &woken) {
   return true;
 }
 
+/** The answer may reach another thread of the process before the sender has noted in memory what it sent. */
+static bool maybeStallAfterSending(Thread &thread) {
+  long call = thread.registers.orig_rax;
+  bool hasSent = call == SYS_write || call == SYS_writev || call == SYS_sendto || call == SYS_sendmsg;
+  return hasSent && thread.process->threads.size() > 1 && maybeStall(thread, setup.stallOdds);
+}
+
 /** Returns false if the thread is parked. */
 static bool serveCall(Thread &thread) {
   clockPage->now += callTime;
@@ -82,9 +89,10 @@ static bool serveCall(Thread &thread) {
   // A signal wakes threads too, but one that a process sends to itself must reach its sender first.
   bool hasWoken = thread.registers.orig_rax == SYS_futex && readyThreads.size() > readyBefore;
   bool hasHandedOver = hasWoken && maybeHandOver(*readyThreads.back());
-  if (urgentThreads.empty() && !thread.process->isStopped) return true;
+  bool stalls = hasHandedOver ? maybeStall(thread, setup.stallOdds / wakerStallFactor) : maybeStallAfterSending(thread);
+  if (!stalls && urgentThreads.empty() && !thread.process->isStopped) return true;
   thread.position = Thread::Position::InProgram;
-  if (!hasHandedOver || !maybeStall(thread, setup.stallOdds / wakerStallFactor)) wake(thread);
+  if (!stalls) wake(thread);
   return false;
 }
 

@@ -79,6 +79,27 @@ static void countOvertakings(void) {
   printf("%d\n", count);
 }
 
+enum { sentCount = 1000 };
+
+static void *sendBeforeNoting(void *fd) {
+  for (long number = 1; number <= sentCount; number++) {
+    write(*(int *)fd, &number, sizeof number);
+    flag = number;
+  }
+  return 0;
+}
+
+/** Counts how often data arrives before its sender's next instruction. */
+static void countEarlyArrivals(void) {
+  int ends[2];
+  int count = 0;
+  pthread_t other;
+  pipe(ends);
+  pthread_create(&other, 0, sendBeforeNoting, &ends[1]);
+  for (long number = 0; number < sentCount; count += flag < number) read(ends[0], &number, sizeof number);
+  printf("%d\n", count);
+}
+
 static void noteReceiver(int number) { flag = number ? gettid() : 0; }
 
 /** Counts how often the main thread handles a signal that it sends to its own process. */
@@ -175,6 +196,7 @@ int main(int count, char **arguments) {
   if (!strcmp(what, "chance")) showChance();
   if (!strcmp(what, "overtake")) countOvertakings();
   if (!strcmp(what, "signal")) countOwnSignals();
+  if (!strcmp(what, "arrive")) countEarlyArrivals();
   if (!strcmp(what, "arguments")) passBadArguments();
   if (!strcmp(what, "count")) {
     // Only memory changes in this loop, and computing takes no simulated time.
