@@ -62,17 +62,26 @@ onLinux('the suite runs once without faults or stalls, and the run ends with it'
 });
 
 onLinux('on even seeds, a suite races with a service that only has to have started', async () => {
-  const racing = project('echo ok', '[ "$(timeout 2 nc store 80)" = ok ]', 'sleep 5', 'service_started');
+  const racing = project(
+    'echo ok',
+    '[ "$(timeout 2 nc store 80)" = ok ]',
+    'busybox httpd -p 127.0.0.1:81; sleep 5',
+    'service_started',
+  );
   assert.ok((await run(racing)).passed);
   const lost = await run(racing, { seed: 2 });
   assert.equal(exitsOf(lost), ['exits with 1']);
   assert.match(lost.notes.join(), 'this seed did not wait for store');
 
-  // A migration between the two still waits.
+  // A migration between the two still waits, even if only a port tells that the store is ready.
   const file = join(racing.compose, 'compose.yaml');
   const { store, my_tests: migrate } = JSON.parse(readFileSync(file, 'utf8')).services;
   const tests = { ...migrate, depends_on: { migrate: { condition: 'service_completed_successfully' } } };
-  const services = { store, migrate: { ...migrate, restart: 'no' }, my_tests: tests };
+  const services = {
+    store: { ...store, healthcheck: undefined },
+    migrate: { ...migrate, restart: 'no' },
+    my_tests: tests,
+  };
   writeFileSync(file, JSON.stringify({ name: 'demo', services }));
   assert.ok((await run(racing, { seed: 2 })).passed);
 });

@@ -27,6 +27,8 @@ export interface Network {
   /** Port 0 takes a free one. Throws a `CallFailure` if the port is in use. */
   listen(listener: Listener, port: number): { readonly port: number; close(): void };
   listens(ip: string): boolean;
+  /** Likewise, but not on loopback, where databases listen while they are being initialized. */
+  serves(ip: string): boolean;
   /** Who has this address, whether or not it listens. */
   ownerOf(ip: string, asker: Endpoint): Endpoint | undefined;
   /** `done` gets an error code or null, and is never called from inside this call. */
@@ -154,5 +156,6 @@ export function createNetwork(kernel: KernelWorld, onStandIn: (pod: string) => v
     serveOnNodes: (port, server) => void nodeServers.set(port, server),
     listen: (listener, port) => listeners.bind(listener.end.ip, { ip: listener.ip, port }, listener),
     listens: (ip) => listeners.hasAny(ip),
+    serves: (ip) => listeners.hasReachable(ip),
   };
 }

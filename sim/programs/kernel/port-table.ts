@@ -40,6 +40,11 @@ export class PortTable<Holder> {
     return holders?.get(ip) ?? holders?.get(anyIp);
   }
 
+  hasReachable(podIp: string): boolean {
+    const ports = this.#pods.get(podIp)?.values() ?? [];
+    return [...ports].some((holders) => holders.has(anyIp) || holders.has(podIp));
+  }
+
   hasAny(podIp: string): boolean {
     return this.#pods.has(podIp);
   }

@@ -60,7 +60,7 @@ export async function startInOrder(
     const { object } = manifest;
     const query = { ...object, namespace: namespaceOf(object), name: object.metadata.name ?? '' };
     const live = selectObjects<Workload>(cluster.state(), query)?.[0];
-    if (live !== undefined && isUp(live)) {
+    if (live !== undefined && isUp(live) && (isNeeded || !isYetToListen(cluster, live))) {
       done.add(manifest);
       if (object.metadata.annotations?.[seedAnnotation] === 'true') await write(manifest, 'delete');
       return true;
@@ -105,6 +105,14 @@ export async function startInOrder(
  */
 const startsAtOnce = ({ object }: Manifest, { suite, seed, outcomes }: ClusterSpec): boolean =>
   object.kind === 'Job' && object.metadata.name === suite?.job && seed % 2 === 0 && !isCalm(seed, outcomes);
+
+/** Without a health check, a service is ready as soon as it runs. A suite's project waits for its first port instead. */
+function isYetToListen(cluster: AnyCluster, workload: Workload): boolean {
+  if (cluster.spec.suite === undefined || workload.kind === 'Job') return false;
+  return podsOf(cluster.state(), workload)
+    .filter(({ spec }) => spec.containers.every(({ readinessProbe }) => readinessProbe === undefined))
+    .some(({ status }) => cluster.kernel?.serves(status?.podIP ?? '') === false);
+}
 
 function hasStarted(cluster: AnyCluster, workload: Workload): boolean {
   const containers = podsOf(cluster.state(), workload).flatMap(({ status }) => status?.containerStatuses ?? []);
