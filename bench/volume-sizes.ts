@@ -72,6 +72,12 @@ async function measure(root: string, sizeBytes: number): Promise<Map<string, str
     await work();
     figures.set(`${name}, s`, ((performance.now() - startMs) / 1000).toFixed(1));
   }
+  const table = { id: 'bench', unreadable: [] };
+  const ranges = { kind: 'tables', table, isDisputed: false, hasAbsentCopy: false, sendsDoubtful: false } as const;
+  async function catchUp(): Promise<void> {
+    await c.run({ call: 'publish', since: null, hashes: true, table });
+    await a.run({ call: 'resync', target: await c.target(), key, ranges, bytesPerSecond: null, stallMs: 60_000 });
+  }
   delay.enable();
   try {
     await time('create, format and mount', async () => {
@@ -103,23 +109,23 @@ async function measure(root: string, sizeBytes: number): Promise<Map<string, str
     figures.set('memory of store, writer and front, MB', count(residentMegabytes(pids, 'Rss')));
     await a.run({ call: 'detach', force: false });
     await a.run({ call: 'mark', mark: 'full' });
-    await time('rebuild a copy, at no limit', async () => {
-      await c.run({ call: 'publish', since: null, hashes: true });
-      await a.run({
-        call: 'resync',
-        target: await c.target(),
-        key,
-        ranges: { kind: 'hashes' },
-        bytesPerSecond: null,
-        stallMs: 60_000,
-      });
-    });
+    await time('rebuild a copy, at no limit', catchUp);
     await time('compare two copies', async () => {
-      await Promise.all([a, c].map(({ run }) => run({ call: 'publish', since: null, hashes: true })));
-      const electorate = { node: 'a', targets: [await c.target()], abstaining: [], key };
+      await Promise.all(
+        [a, c].map(({ run }) => run({ call: 'publish', since: null, hashes: true, table: { ...table, round: 'all' } })),
+      );
+      const electorate = { node: 'a', targets: [await c.target()], abstaining: [], key, table };
       const { verdict } = await a.run({ call: 'compare', ...electorate, witnesses: [], since: 'full' });
       if (verdict?.blocks.length !== 0) throw new Error('the rebuilt copy differs');
     });
+    for (const isClean of [true, false]) {
+      await (isClean ? stopReplicatedVolumes(c.dir, console.log) : c.run({ call: 'close-store' }));
+      await time(`catch up after a ${isClean ? 'clean stop' : 'crash'}`, async () => {
+        await c.run({ call: 'open-store', copy: 'copy', sizeBytes, create: false });
+        await c.run({ call: 'serve', export: 'e1', key, sizeBytes });
+        await catchUp();
+      });
+    }
     return figures.set('longest delay of the event loop, ms', count(delay.max / 1e6));
   } finally {
     delay.disable();

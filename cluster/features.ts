@@ -23,6 +23,10 @@ export const features = {
     level: 10,
     help: "Repairing [unreadable sectors](../guides/replicated-volumes.md#unreadable-sectors) of a volume's copies, and dropping a copy whose disk is slow.",
   },
+  'block-hashes': {
+    level: 10,
+    help: "[Stored hashes](../guides/replicated-volumes.md#stored-hashes) of a volume's blocks, by which two copies can tell which of them is damaged.",
+  },
   'ca-rotation': { level: 3, help: 'Replacing the certificate authority.' },
   'checked-copies': { level: 4, help: 'Votes and scrubs among the copies of a volume, salvage and prune.' },
   chores: { level: 9, help: 'The lock and the records of [chores](../operating/chores.md#unfinished-chores).' },

@@ -46,6 +46,12 @@ export const replicatedLimits = {
   /** How often a volume looks whether its scrub can start, and the pause after one that has failed. */
   scrubCheckMs: 600_000,
   scrubRetryMs: 3_600_000,
+  /** A scrub clears the notice of a doubtful resync, so it waits this long after one. */
+  noticeMsMin: 3 * 86_400_000,
+  /** After a failed comparison, the pause before the tables of hashes are searched for a copy's damage. */
+  locateRetryMs: 10_000,
+  /** The pause between refreshes of a table of hashes. A block is hashed once it has gone unwritten for a whole pause. */
+  tableRefreshMs: 120_000,
   /** Writes wait about a tenth of a second for each block that is repaired. A copy with more damage is resynced. */
   repairBlocksMax: 64,
   /** How long a resync or a scan that has met unreadable sectors waits to try again. Each try reads the whole disk. */

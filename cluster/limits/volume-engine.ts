@@ -56,8 +56,23 @@ export const volumeEngineLimits = {
   unreadablePartsMax: 1_024,
   /** A copy that is outvoted in more blocks than this takes no part in the vote. Writes would wait half a minute. */
   outvotedBlocksMax: 256,
-  /** What votes have overwritten is kept for this many of them. */
+  /** What votes have overwritten is kept for this many of them, and likewise for resyncs. */
   savedVotesMax: 4,
+  /** A resync saves at most this many of the blocks that it overwrites in doubt, which is 1 GiB. */
+  savedBlocksMax: 256,
+  /** It may take room for this many from the share of the disk that copies leave free. */
+  savedBlocksMin: 16,
+  /** A node refreshes one table of hashes at a time, at this speed. One refresh reads for about two minutes at most. */
+  refreshBytesPerSecond: 16 * 2 ** 20,
+  refreshBlocksMax: 512,
+  /** The rounds of reading that a table remembers: enough for a scrub, and a resync to each other copy. */
+  tableRoundsMax: 8,
+  /** The rows of a table that the peer handles at once, in a few milliseconds. */
+  tableSliceRows: 1_024,
+  /** A hasher is started once this many blocks wait for it, which bounds their list. */
+  hasherBlocksMax: 4_096,
+  /** Time to load a saved table, or to seal it at a shutdown. If either fails, the copy is read again. */
+  tableTimeoutMs: 10_000,
   /** A transfer shows its progress once it has run for this long. */
   progressAfterMs: 2_000,
   /** Copies leave this share of the peer's own disk free, below which the kubelet would evict pods. */

@@ -15,12 +15,14 @@ import type {
   ComparisonResult,
   CopyFile,
   FilesystemLayout,
+  Mismatch,
   Progress,
   StoreAddress,
   Tick,
   Verdict,
   Vote,
 } from '../objects/records/volumes/replicated-volume.ts';
+import type { TableUse } from '../objects/records/volumes/hash-table.ts';
 import type { VolumeUse } from '../objects/records/volumes/volume-use.ts';
 
 /**
@@ -105,6 +107,7 @@ export type TransferCall =
   | ResyncCall
   | CompareCall
   | VoteCall
+  | RefreshCall
   /** Reads the whole copy, replies with its `unreadable` blocks, and clears `hasReadError`. `serve` doesn't abort it. */
   | { readonly call: 'scan' }
   /** Succeeds if a store's port greets a new connection within `timeoutMs`, whatever it serves. */
@@ -133,6 +136,24 @@ export interface PublishCall {
   readonly blocks?: readonly number[];
   /** Offers the parts that can't be read, instead of failing, unless there are too many. */
   readonly listsUnreadable?: boolean;
+  /** Offers the hashes as the copy's table, and reads only `blocks`, or else what the table lacks. */
+  readonly table?: TableUse;
+}
+
+/**
+ * Makes entries where the targets' tables agree with the local one, and saves that. Replies with the blocks that it knows
+ * to be `unreadable`. `publish` aborts it too.
+ */
+export interface RefreshCall {
+  readonly call: 'refresh-table';
+  readonly table: TableUse;
+  /** All other current copies. */
+  readonly targets: readonly StoreTarget[];
+  readonly key: string;
+  /** The volume has no further copy. */
+  readonly isComplete: boolean;
+  /** First hashes, slowly, some of the blocks that have not been written since the last refresh. */
+  readonly reads: boolean;
 }
 
 export interface Electorate {
@@ -142,11 +163,13 @@ export interface Electorate {
   /** The nodes whose copies have no vote. */
   readonly abstaining: readonly string[];
   readonly key: string;
+  /** Set if the copies have published their tables. */
+  readonly table?: TableUse;
 }
 
 /**
  * Judges the hashes that this store and the others have published, and replies with a `verdict` and `results`. Leaves
- * out what has changed here since the mark, and the ranges that the others have published. Changes nothing.
+ * out what has changed here since the mark, and the ranges that the others have published. Changes no copy.
  */
 export interface CompareCall extends Electorate {
   readonly call: 'compare';
@@ -202,7 +225,18 @@ export interface UnreadableRules {
   readonly zeroed: readonly number[];
 }
 
+/** Where the local table differs from the one that the target has published, as `planBlock` decides. */
+export interface TableRanges {
+  readonly kind: 'tables';
+  readonly table: TableUse;
+  readonly isDisputed: boolean;
+  readonly hasAbsentCopy: boolean;
+  /** Without it, a resync that has doubtful blocks copies nothing, and fails as `doubtful`. Either way it saves them. */
+  readonly sendsDoubtful: boolean;
+}
+
 export type ResyncRanges =
+  | TableRanges
   /** What changed here since the mark. */
   | { readonly kind: 'ours'; readonly since: string }
   /** That, and the ranges that the target has published. */
@@ -375,6 +409,7 @@ export interface StorageResult {
   readonly unreadable?: readonly number[];
   /** From a resync: how many unreadable blocks of the target it has rewritten, and read back. */
   readonly rewrittenBlocks?: number;
+  readonly mismatch?: Mismatch;
   readonly verdict?: Verdict;
   readonly results?: readonly ComparisonResult[];
   readonly cleanEpoch?: number;
@@ -385,7 +420,9 @@ export interface StorageFailure {
   /** Shown to users, so it never holds a key. */
   readonly message: string;
   /** `source`: a transfer could not read the local copy. */
-  readonly reason?: 'missing' | 'busy' | 'source' | 'aborted' | 'damaged' | 'unreadable';
+  readonly reason?: 'missing' | 'busy' | 'source' | 'aborted' | 'damaged' | 'unreadable' | 'doubtful';
+  /** With the reason `doubtful`. */
+  readonly mismatch?: Mismatch;
   /** With the reason `unreadable`: the blocks of the local copy. */
   readonly unreadable?: readonly number[];
   /** The node whose store has failed a vote or a comparison. */

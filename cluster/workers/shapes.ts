@@ -7,15 +7,34 @@ import { jointProgress } from '../objects/records/backups/volume-task.ts';
 import { progressSteps } from '../objects/records/backups/task-progress.ts';
 import { isSnapshotRoom } from '../objects/records/backups/backup-margins.ts';
 
+const blocks = listOf(count);
+const byNode =
+  (shape: Shape): Shape =>
+  (value) =>
+    having({})(value) && Object.values(value as object).every((each) => shape(each));
+const mismatch = having({
+  isDamaged: flag,
+  doubtfulBlocks: count,
+  saved: optional(having({ blocks: count, directory: text })),
+});
+
 const transfer: Shape = (value) =>
-  having({ node: text, export: text })(value) &&
-  (having({ outcome: oneOf('synced'), bytes: count })(value) ||
+  having({ node: text, export: text, unreadable: optional(blocks), mismatch: optional(mismatch) })(value) &&
+  (having({ outcome: oneOf('synced'), bytes: count, rewrittenBlocks: optional(count) })(value) ||
     having({ outcome: oneOf('failed'), blame: oneOf('source', 'target', null), message: text })(value));
 
 const finding = having({
   id: text,
   verdict: orNull(
-    having({ outvoted: listOf(text), undecidedBytes: count, blocks: listOf(count), savedIn: orNull(text) }),
+    having({
+      outvoted: listOf(text),
+      undecidedBytes: count,
+      blocks,
+      savedIn: orNull(text),
+      unreadable: optional(byNode(blocks)),
+      rewritten: optional(byNode(count)),
+      isDecidedByEntries: optional(flag),
+    }),
   ),
   failure: orNull(having({ node: orNull(text), message: text })),
 });
@@ -46,6 +65,8 @@ export const isCopyReport = orNull(
         blamedNode: optional(text),
       }),
     ),
+    hasReadError: optional(flag),
+    scan: optional(having({ id: text, unreadable: blocks })),
     finding: optional(orNull(finding)),
     progress: optional(
       listOf(
@@ -66,7 +87,7 @@ export const isAttachmentReport = orNull(
     message: text,
     epoch: count,
     needsEpoch: flag,
-    faults: listOf(having({ node: text, message: text, isUnreachable: optional(flag) })),
+    faults: listOf(having({ node: text, message: text, isUnreachable: optional(flag), isSlow: optional(flag) })),
     flushed: count,
     cleanEpoch: optional(count),
     roundTripUs: optional(count),

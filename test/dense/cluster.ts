@@ -120,6 +120,7 @@ export function createCluster({ shape, random, hashMs, pauseMsMax, latePercent }
     requestedBytes: firstSizeBytes,
     copyingPoints: 0,
     recoveries: 0,
+    keepsHashes: true,
   };
   let waits = new Map<string, number>();
   let requeue: SimTask | null = null;
@@ -229,6 +230,7 @@ export function createCluster({ shape, random, hashMs, pauseMsMax, latePercent }
     countsDaemonTime: true,
     hasLastingSnapshots: true,
     repairsBlocks: true,
+    keepsHashes: cluster.keepsHashes,
     isCopyingPoint: () => cluster.copyingPoints > 0,
     wallMs: nowMs(),
     requestedBytes: cluster.requestedBytes,

@@ -1,5 +1,6 @@
 // What can happen to the cluster and its disks. Each seed draws a few of the ordinary faults, and has one theme.
 
+import { blankRow } from '../../cluster/objects/records/volumes/hash-table.ts';
 import { isOpen } from '../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Copy } from '../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Random } from '../../cluster/random.ts';
@@ -76,6 +77,20 @@ const power = stopping('off');
 export const ordinaryFaults: Readonly<Record<string, Fault>> = {
   power,
   blackout: (stage) => stage.cluster.hosts.forEach((host) => power(stage, host)),
+  reboot(stage, host) {
+    host.engine.sealStores();
+    power(stage, host);
+  },
+  /** The saved table loses some of its rows, or all. */
+  'lost-table'(stage, host) {
+    power(stage, host);
+    const lostPercent = pick(stage.random, [30, 100]);
+    for (const file of host.engine.files.values()) {
+      const rows = file.table?.rows.map((row) => (stage.random.chance(lostPercent, 100) ? blankRow : row)) ?? [];
+      file.table &&= { id: file.table.id, rows };
+    }
+    stage.oracle.lostTable();
+  },
   crash: stopping('crashed'),
   restart(stage, host) {
     if (!stage.cluster.follows(host)) return;
@@ -136,8 +151,8 @@ function damage(stage: Stage, block: number, value: number): void {
   // A sector that was never written is never read.
   if (file === undefined || file.durable[block] <= 0) return;
   stage.trace(`  block ${block} on ${copy.node} gets ${value}`);
+  stage.oracle.damages(block, value);
   file.blocks[block] = file.durable[block] = value;
-  stage.oracle.damaged(block, value);
 }
 
 const isIntact = ({ cluster, oracle }: Stage, block: number): boolean =>

@@ -1,8 +1,9 @@
 // The dense test of the replicated volumes' protocol. See docs/internals/volumes.md.
 //
-//     npm run dense -- [--seeds 1..20] [--shape three,witness,five] [--theme rot,sector,…] [--mutant NAME] [--trace]
+//     npm run dense -- [--seeds 1..20] [--shape three,witness,five] [--theme rot,sector,…] [--once] [--mutant NAME] [--trace]
 //
-// Each seed runs with every shape and theme. With a mutant, the first failure ends the run.
+// Each seed runs with every shape and theme, or `--once` with the next in turn.
+// With a mutant, the first failure ends the run.
 
 import { parseArgs } from 'node:util';
 import { install } from '../../sim/swarm/mutants/hook.ts';
@@ -15,6 +16,7 @@ const { values: flags } = parseArgs({
     seeds: { type: 'string', default: '1..20' },
     shape: { type: 'string' },
     theme: { type: 'string' },
+    once: { type: 'boolean' },
     trace: { type: 'boolean' },
     mutant: { type: 'string' },
   },
@@ -41,9 +43,11 @@ function chosen<Name extends string>(flag: 'shape' | 'theme', known: readonly Na
 function* runs(): Generator<Run> {
   const [, first, last = first] = /^(\d+)(?:\.\.(\d+))?$/.exec(flags.seeds) ?? [];
   if (!(Number(first) <= Number(last))) refuse('--seeds takes a number, or a range such as 1..20');
+  const kinds = chosen('shape', Object.keys(shapes) as Run['shape'][]).flatMap((shape) =>
+    chosen('theme', themes).map((theme) => ({ shape, theme })),
+  );
   for (let seed = Number(first); seed <= Number(last); seed += 1)
-    for (const shape of chosen('shape', Object.keys(shapes) as Run['shape'][]))
-      for (const theme of chosen('theme', themes)) yield { seed, shape, theme };
+    for (const kind of flags.once ? [kinds[seed % kinds.length]] : kinds) yield { seed, ...kind };
 }
 
 const tally = newTally();

@@ -5,6 +5,8 @@ import { volumeMutants } from '../../sim/swarm/mutants/volumes.ts';
 
 const leader = 'actors/leader/controllers/volume/replicated';
 const agent = 'actors/agents/replicated';
+const table = 'cluster/objects/records/volumes/hash-table.ts';
+const noDoubts = { file: table, find: 'return matchesEntry || isDisputed', replace: 'return false' };
 
 export const denseMutants: readonly Pick<Mutant, 'name' | 'edits'>[] = [
   ...volumeMutants,
@@ -16,8 +18,19 @@ export const denseMutants: readonly Pick<Mutant, 'name' | 'edits'>[] = [
         find: "currentSince: resync === 'caughtUp' ? copy.caughtUp : mark,",
         replace: 'currentSince: checkpointMark(record.checkpoint),',
       },
+      // Otherwise a false alarm would end the run before any write is lost.
+      noDoubts,
     ],
   },
+  {
+    name: 'outdated-entry-is-trusted',
+    edits: [{ file: table, find: "entry === null ? state : 'unproven'", replace: "entry === null ? state : 'valid'" }],
+  },
+  {
+    name: 'write-keeps-entry',
+    edits: [{ file: table, find: "state: state === 'none' ? 'none' : 'written',", replace: 'state, entry,' }],
+  },
+  { name: 'doubt-goes-unreported', edits: [noDoubts] },
   {
     name: 'zeros-unasked',
     edits: [

@@ -1,11 +1,11 @@
 // Judges what the pod reads, and what Shoal overwrites or deletes. Writes are numbered in order, so a block is good if
 // it holds at least the last write that was synced.
 
-import { copyOn, writeSet } from '../../cluster/objects/records/volumes/replicated-volume.ts';
+import { copyOn, voters, writeSet } from '../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Copy, VolumeRecord } from '../../cluster/objects/records/volumes/replicated-volume.ts';
 import { superblock } from '../../sim/world/ports/replicated/file-system.ts';
 import type { DiskWitness } from '../../sim/world/ports/replicated/file-system.ts';
-import { allBlocks, badSector, coldBlock } from '../../sim/world/ports/replicated/store.ts';
+import { allBlocks, badSector, coldBlock, hashOf } from '../../sim/world/ports/replicated/store.ts';
 import type { CopyFile } from '../../sim/world/ports/replicated/store.ts';
 import { volume } from './cluster.ts';
 import type { Cluster } from './cluster.ts';
@@ -18,6 +18,8 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
   /** By block: the last write that was synced, and the last one that was synced or that a mount has found. */
   const synced = allBlocks.map(() => 0);
   const floor = allBlocks.map(() => 0);
+  /** By block, the last write, which may still be on its way. */
+  const issued = allBlocks.map(() => 0);
   /** By block, the last rot, which may be zeros. */
   const rots = new Map<number, { readonly value: number; readonly atMs: number }>();
   const hadBadSector = new Set<number>();
@@ -25,6 +27,12 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
   const givenUp = new Map<number, number>();
   /** When each resync began, by its export. */
   const sessionsMs = new Map<string, number>();
+  /** The blocks that had an entry beside every copy when they rotted, and that the pod has not written since. */
+  const guarded = new Set<number>();
+  /** The blocks whose good version has been saved, or whose doubt has been reported, since they rotted. */
+  const announced = new Set<number>();
+  /** The blocks whose rot has been copied to a new or stale copy after a notice. */
+  const warned = new Set<number>();
   let lastValue = superblock;
   let fronts = 0;
   /** The order of the latest front that has been mounted. */
@@ -82,7 +90,12 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
         for (const block of allBlocks) floor[block] = Math.max(floor[block], blocks[block]);
         known = allBlocks.map(() => 0);
       },
-      writes: () => (lastValue += 1),
+      writes(block) {
+        guarded.delete(block);
+        lastValue += 1;
+        issued[block] = lastValue;
+        return lastValue;
+      },
       caches: () => (lastValue += 1),
       requests: () => () => {},
       acknowledged(block, value) {
@@ -127,6 +140,28 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
     return block === coldBlock && isEarlier && !isKnown ? null : 'rot-copied-despite-comparison';
   }
 
+  /** How the owner learns that rot overwrites this copy's good block, if they do. */
+  function announcement(record: VolumeRecord, copy: Copy, block: number, isSaved: boolean): Exception | null {
+    const isReported =
+      Boolean(copy.takesDoubtfulFrom) &&
+      !cluster()
+        .hostOf(record.primary ?? copy.node)
+        .engine.hasRoomToSave();
+    if (!isSaved && !isReported) return announced.has(block) ? 'rot-spread-after-notice' : null;
+    announced.add(block);
+    if (!isSaved) return 'no-room-to-save';
+    return record.phase === 'comparing' ? 'saved-by-vote' : 'saved-by-resync';
+  }
+
+  /** Whether the block is cold on this copy, and its saved entry matches it. A repair warms a block as any write does. */
+  function hasEntry(copy: Copy, block: number): boolean {
+    const file = cluster().fileOf(copy);
+    const store = cluster().hostOf(copy.node).engine.stores.get(volume);
+    const isRecent = [...(store?.marks.values() ?? []), store?.table?.written].some((written) => written?.has(block));
+    const tables = [file?.table, store?.table ?? file?.table];
+    return !isRecent && tables.every((table) => table?.rows[block].entry === hashOf(synced[block]));
+  }
+
   function overwrites(file: CopyFile, block: number, value: number, isSaved: boolean): void {
     const { record, fileOf } = cluster();
     const copy = record.copies.find((each) => fileOf(each) === file);
@@ -134,7 +169,11 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
       givenUp.delete(block);
       except('loss-accepted-despite-stale-copy');
     }
-    if (isRot(file.blocks[block], block) && value >= synced[block]) count(tally.judged, 'good-copies-win');
+    if (isRot(file.blocks[block], block) && value >= synced[block]) {
+      count(tally.judged, 'good-copies-win');
+      if (guarded.has(block)) count(tally.judged, 'entries-guard-cold-blocks');
+    }
+    if (copy?.takesDoubtfulFrom && isRot(value, block)) warned.add(block);
     if (copy === undefined || !isGood(file, block)) return;
     const isLast = !files().some((other) => other !== file && isGood(other, block));
     const what = (): string => `block ${block} on ${copy.node} got ${value} while ${record.phase}`;
@@ -142,8 +181,11 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
       // A resync may send a block that has been written again since it was read.
       return judge('last-version-survives', value >= synced[block] || !isLast, what);
     }
-    const isTie = writeSet(record).filter((each) => isGood(fileOf(each), block)).length < 2;
-    const reason = isSaved && isTie ? 'saved-by-vote' : reasonForRot(record, copy, block);
+    // After a power cut, two good copies may hold different writes.
+    const independent = voters(record).filter(({ suspect }) => suspect !== 'copied');
+    const isTie = independent.filter((each) => fileOf(each)?.blocks[block] === file.blocks[block]).length < 2;
+    const reason = announcement(record, copy, block, isSaved && isTie) ?? reasonForRot(record, copy, block);
+    if (guarded.has(block)) judge('entries-guard-cold-blocks', announced.has(block), what);
     if (reason !== null) except(reason);
     judge(isLast ? 'last-version-survives' : 'good-copies-win', reason !== null, what);
   }
@@ -156,6 +198,12 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
         const value = cluster().fileOf(copy)?.blocks[block] ?? 0;
         return copy.inSync && (isRot(value, block) || (value === badSector && !copy.unreadable?.includes(block)));
       });
+    for (const block of last.filter((each) => guarded.has(each)))
+      judge(
+        'entries-guard-cold-blocks',
+        announced.has(block) || warned.has(block),
+        () => `a deleted copy had the last good block ${block}`,
+      );
     if (last.some(isHidden)) except('good-copy-deleted');
     judge('last-version-survives', last.every(isHidden), () => `a deleted copy had the last good block ${last}`);
   }
@@ -171,12 +219,28 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
     judge('copies-are-equal', block === undefined, () => `block ${block} holds ${valuesIn(block ?? 0)}`);
   }
 
+  /** Without rot, a resync may have doubts only if its source can't know what was written while the target was away. */
+  function judgeAlarms(record: VolumeRecord, before: VolumeRecord): void {
+    const report = copyOn(record, record.primary)?.report;
+    if (rots.size > 0 || !report || report.transfers === copyOn(before, record.primary)?.report?.transfers) return;
+    for (const { node, export: name, mismatch } of report.transfers) {
+      const { session, agreed } = copyOn(record, node) ?? {};
+      if (session?.export !== name || session.resync !== 'hashes') continue;
+      const isTracked = agreed && agreed.since === agreed.base && report.marks.includes(agreed.since);
+      const isExcused = mismatch?.isDamaged === false && !isTracked;
+      if (isExcused) except('doubt-without-damage');
+      judge('catch-ups-are-quiet', mismatch === undefined || isExcused, () => `the resync of ${node} raised an alarm`);
+    }
+  }
+
   const oracle = {
     failure: null as string | null,
     /** When a flush was last acknowledged. */
     syncedMs: -1,
     /** How often writes have been given up. */
     losses: 0,
+    /** Without those that replace a checkpoint, which a busy writer fails now and then. */
+    epochs: 0,
     judge,
     except,
     isGood,
@@ -188,11 +252,26 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
     committed(record: VolumeRecord, before: VolumeRecord): void {
       for (const { session } of record.copies)
         if (session?.resync === 'hashes' && !sessionsMs.has(session.export)) sessionsMs.set(session.export, nowMs());
+      judgeAlarms(record, before);
+      const writer = before.attachment?.report;
+      const wasBusy = before.phase === 'checkpointing' && writer?.needsEpoch === true && writer.isStalled !== true;
+      if (record.epoch > before.epoch && !wasBusy) oracle.epochs += 1;
       if (record.phase === 'open' && before.phase === 'marking') judgeOpening(record);
     },
-    damaged(block: number, value: number): void {
-      if (value === badSector) hadBadSector.add(block);
-      else rots.set(block, { value, atMs: nowMs() });
+    damages(block: number, value: number): void {
+      if (value === badSector) return void hadBadSector.add(block);
+      rots.set(block, { value, atMs: nowMs() });
+      announced.delete(block);
+      warned.delete(block);
+      guarded.delete(block);
+      if (issued[block] <= synced[block] && cluster().record.copies.every((copy) => hasEntry(copy, block)))
+        guarded.add(block);
+      count(tally.work, guarded.has(block) ? 'rots with entries' : 'rots without');
+    },
+    /** One table is enough to raise a doubt, if its copy is the good one. */
+    lostTable(): void {
+      for (const block of guarded)
+        if (files().some((file) => isGood(file, block) && !file.table?.rows[block].entry)) guarded.delete(block);
     },
     /** The volume goes on from this file. */
     giveUp(file: CopyFile, why: Exception): void {

@@ -57,6 +57,9 @@ export function runSeed({ seed, shape, theme }: Run, tally: Tally, print?: (line
   const hashMs = pick(random, [0, 0, 2_000, 15_000]);
   const pace = { hashMs, pauseMsMax: pick(random, [2_000, 10_000]), latePercent: pick(random, [0, 1, 5]) };
   const cluster = createCluster({ shape: shapes[shape], random, ...pace }, observer);
+  // Some volumes get their tables in the middle of the faults, as in an upgrade.
+  cluster.keepsHashes = random.chance(7, 8);
+  cluster.later(random.below(5 * minute), () => void (cluster.keepsHashes = true));
   const stage: Stage = { cluster, oracle, random, trace, isStormy: () => isStormy };
 
   function strike(): void {
@@ -110,9 +113,9 @@ function expectWithOwner(stage: Stage, check: Check, what: string, isDone: () =>
     expect(stage, check, what, () => isDone() || isLost());
     if (oracle.failure !== null || isDone()) return;
     pass(stage, 2 * minute);
-    const { epoch } = cluster.record;
+    const before = oracle.epochs;
     if (pass(stage, 3 * minute, () => !isLost())) continue;
-    const epochs = cluster.record.epoch - epoch;
+    const epochs = oracle.epochs - before;
     oracle.judge('losses-are-quiet', epochs <= 2, () => `${epochs} epochs in three minutes`);
     stage.trace(`the owner gives up the blocks ${lost()}`);
     lost().forEach(oracle.acceptLoss);

@@ -4,6 +4,8 @@ export const checks = {
   'synced-writes-survive': 'the pod and its snapshots read no older data than was synced or read, and no zeros instead',
   'last-version-survives': 'Shoal never silently destroys the last good version of a block',
   'good-copies-win': 'rot overwrites no good copy while a good one takes writes',
+  'entries-guard-cold-blocks': 'rot in a block that has been cold since its entry never silently replaces a good copy',
+  'catch-ups-are-quiet': 'an ordinary catch-up raises no alarm',
   'copies-are-equal': 'an epoch opens on copies that differ only by damage',
   'writes-resume': 'writes resume while enough good disks are left',
   'copies-heal': 'after the faults, every copy is in sync, has the requested size, and can read all of its blocks',
@@ -11,7 +13,7 @@ export const checks = {
   'salvage-has-data': 'a copy without a file system is not salvaged beside a good one',
 } as const;
 
-/** Those marked with * are for lack of stored hashes. */
+/** Those marked with * are for blocks without a valid entry. */
 export const exceptions = {
   'rot-was-read': 'reads are not checked, so the pod or a snapshot read a rotten block',
   'rot-copied-unchecked': '* a resync took rot from a primary that had no second copy to be compared with',
@@ -19,8 +21,13 @@ export const exceptions = {
   'rot-among-recent-writes': "the primary's recent writes win unchecked",
   'rot-won-vote': '* copies that had taken rot from each other outvoted a good one',
   'saved-by-vote': 'the good block lost a vote, and was saved',
+  'saved-by-resync': "a resync couldn't tell rot from a write, so it saved the good block and said so",
+  'no-room-to-save': 'the same on a full disk, so it only said so',
+  'rot-spread-after-notice': 'rot reached a further copy after one of those three',
+  'doubt-without-damage':
+    "a resync reported a write as doubtful, because its source hadn't tracked the target's absence",
   'rot-stays-disputed': '* the copies differ without a majority, and say so',
-  'good-copy-deleted': '* a stale copy was deleted while every current one held rot',
+  'good-copy-deleted': 'a stale copy was deleted while every current one held rot; with an entry, only after a notice',
   'loss-accepted': 'the owner gave up a block that no disk held any more',
   'loss-accepted-despite-stale-copy': '* the owner gave up a block that a stale copy held, which Shoal could not prove',
   'unsynced-write-undone': 'a bad sector was rewritten with the last synced write, after a later one had been read',

@@ -42,6 +42,8 @@ export interface HostClusterOptions extends HostsOptions {
   readonly runtime?: 'containerd' | 'docker';
   /** How many of the last hosts join as workers. */
   readonly workers?: number;
+  /** The last host joins as a witness. */
+  readonly hasWitness?: boolean;
   /** Further flags for every peer. */
   readonly flags?: readonly string[];
   /** The command to found the cluster with, such as that of an older release. */
@@ -97,12 +99,14 @@ export async function startHostCluster(options: HostClusterOptions): Promise<Hos
     const workers = peers.slice(peers.length - (options.workers ?? 0));
     const token = await newToken(),
       workerToken = workers.length > 0 ? await newToken('--worker') : '';
+    const tokens = new Map(workers.map((worker) => [worker, workerToken]));
+    if (options.hasWitness === true) tokens.set(peer(peers.length), await newToken('--witness'));
     const joining = (peer: HostPeer): string[] => [
       ...shoal,
       'join',
       `${first.ip}:7443`,
       '--token',
-      workers.includes(peer) ? workerToken : token,
+      tokens.get(peer) ?? token,
       ...flags,
     ];
     await Promise.all(

@@ -25,6 +25,7 @@ for (const [mutant, flags, check] of [
   ['survivors-not-resynced', '--shape three --theme wipe', 'copies-are-equal'],
   ['stale-copy-is-trusted', '--shape witness --theme sector', 'synced-writes-survive'],
   ['zeros-unasked', '--shape witness --theme sector', '(synced-writes-survive|last-version-survives)'],
+  ['outdated-entry-is-trusted', '--shape witness --theme wipe', '(catch-ups-are-quiet|copies-are-equal)'],
   ['slow-copy-stays', '--shape three --theme lasting', 'writes-resume'],
 ]) {
   test(`the mutant ${mutant} is caught`, () => {

@@ -31,6 +31,7 @@ import type {
   VoteCall,
 } from '../../../cluster/ports/replicated-storage.ts';
 import { isPrepared } from './store-tasks.ts';
+import { tableField } from './table-tasks.ts';
 import { copyHere, haveHashed, targetOf } from './view.ts';
 import type { Memory, Task, View } from './view.ts';
 
@@ -78,7 +79,7 @@ function resyncTasks(
   const { rebuildBytesPerSecond, laterPassSpeedup, resyncStallMs: stallMs } = replicatedLimits;
   // While writes wait, the resync competes with nothing.
   const bytesPerSecond = isOpen(record) ? rebuildBytesPerSecond * (session.pass > 0 ? laterPassSpeedup : 1) : null;
-  const ranges: ResyncRanges = ownHashes === null ? rangesOf(record, memory, copy, session) : { kind: 'published' };
+  const ranges = rangesOf(record, memory, own, copy, session);
   const rules = unreadableRules(record, copy, session);
   return [
     { key, done, command: { call: 'resync', target, key: record.key, ranges, bytesPerSecond, stallMs, ...rules } },
@@ -98,22 +99,33 @@ function unreadableRules(record: VolumeRecord, copy: Copy, { resync }: Session):
   };
 }
 
-function rangesOf(record: VolumeRecord, { hashed }: Memory, copy: Copy, session: Session): ResyncRanges {
+function rangesOf(record: VolumeRecord, { hashed }: Memory, own: Copy, copy: Copy, session: Session): ResyncRanges {
   const { resync } = session;
   if (typeof resync === 'number') return { kind: 'both', since: checkpointMark(resync) };
   if (resync === 'caughtUp') return { kind: 'ours', since: copy.caughtUp ?? '' };
+  const { table } = tableField(record, own, `resync-${copy.id}-${copy.lastMark}`);
+  if (table !== undefined) {
+    const isDisputed = Boolean(own.suspect);
+    const hasAbsentCopy = record.copies.some(
+      (other) => other !== copy && other.role !== 'member' && other.lastMark > 0,
+    );
+    return { kind: 'tables', table, isDisputed, hasAbsentCopy, sendsDoubtful: copy.takesDoubtfulFrom === own.run };
+  }
+  if (record.phase === 'blocked' && hashRun(record, own) !== null) return { kind: 'published' };
   const comparison = comparisonBefore(record, copy);
   if (comparison === null || hashed !== runOf(comparison)) return { kind: 'hashes' };
   return { kind: 'compared', since: checkpointMark(comparison.since), passMark: passMark(session) };
 }
 
 function transferOf({ node, address, export: name }: StoreTarget, reply: StorageReply): Transfer {
-  const about = { node, export: name, ...(reply.unreadable && { unreadable: reply.unreadable }) };
+  const { unreadable, mismatch } = reply;
+  const about = { node, export: name, ...(unreadable && { unreadable }), ...(mismatch && { mismatch }) };
   if (reply.ok) {
     const { bytes = 0, rewrittenBlocks } = reply;
     return { ...about, outcome: 'synced', bytes, ...(rewrittenBlocks !== undefined && { rewrittenBlocks }) };
   }
-  if (reply.reason === 'unreadable') return { ...about, outcome: 'failed', blame: null, message: reply.message };
+  if (reply.reason === 'unreadable' || reply.reason === 'doubtful')
+    return { ...about, outcome: 'failed', blame: null, message: reply.message };
   const blame = reply.reason === 'source' ? 'source' : 'target';
   const message =
     blame === 'source' ? reply.message : `can't resync it at TCP ${addressText(address)}: ${reply.message}`;
@@ -177,7 +189,7 @@ function electorateOf(record: VolumeRecord, own: Copy): Electorate | null {
   const targets = others.flatMap((copy) => targetOf(copy) ?? []);
   if (!needsBallots(record) || targets.length < others.length) return null;
   const abstaining = record.copies.filter(({ suspect }) => suspect === 'copied').map(({ node }) => node);
-  return { node: own.node, targets, abstaining, key: record.key };
+  return { node: own.node, targets, abstaining, key: record.key, ...tableField(record, own) };
 }
 
 function findingOf(id: string, self: string, reply: StorageReply): Finding {

@@ -16,7 +16,8 @@ import type {
   Progress,
   VolumeRecord,
 } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
-import { lostBlocks } from '../../../cluster/objects/records/volumes/unreadable-blocks.ts';
+import { awaitsLostBlock } from '../../../cluster/objects/records/volumes/unreadable-blocks.ts';
+import type { StoreStatus } from '../../../cluster/ports/replicated-storage.ts';
 import { isPrepared, neededMarks } from './store-tasks.ts';
 import { attachmentHere } from './view.ts';
 import type { Memory, View } from './view.ts';
@@ -68,10 +69,7 @@ function copyReport(view: View, record: VolumeRecord, copy: Copy): CopyReport | 
   const isSame =
     held.every((mark) => known.includes(mark)) &&
     known.every((mark) => held.includes(mark) || !needed.includes(checkpointMark(mark)));
-  const isOutgrown =
-    record.primary === copy.node &&
-    isOpen(record) &&
-    (store?.marks[checkpointMark(record.checkpoint)] ?? 0) >= replicatedLimits.checkpointBytes;
+  const isOutgrown = record.primary === copy.node && store !== null && wantsCheckpoint(record, store, view.memory);
   const progress = (store?.progress ?? []).map((each) => inSteps(view, copy, each));
   return {
     store: store && {
@@ -90,10 +88,20 @@ function copyReport(view: View, record: VolumeRecord, copy: Copy): CopyReport | 
     compared,
     ...(isChecked(record) && { finding, progress }),
     ...silentField(view, record, copy.report?.silent),
-    ...(record.repairsBlocks && store?.hasReadError && { hasReadError: true }),
+    ...(record.repairsBlocks && store && failsReads(record, store, view.memory) && { hasReadError: true }),
     ...(scan?.copy === copy.id && { scan: { id: scan.id, unreadable: scan.unreadable } }),
   };
 }
+
+/** Writes since the checkpoint are resynced unchecked. So a few of them get a checkpoint too, before they get entries. */
+function wantsCheckpoint(record: VolumeRecord, { marks }: StoreStatus, { refreshed }: Memory): boolean {
+  const changedBytes = marks[checkpointMark(record.checkpoint)] ?? 0;
+  const isOld = refreshed?.checkpoint === record.checkpoint && !awaitsLostBlock(record);
+  return isOpen(record) && changedBytes >= (isOld ? 1 : replicatedLimits.checkpointBytes);
+}
+
+const failsReads = ({ copies }: VolumeRecord, { hasReadError, run }: StoreStatus, { refreshed }: Memory): boolean =>
+  hasReadError === true || (refreshed?.failedRun === run && copies.length > 1);
 
 function attachmentReport(view: View, record: VolumeRecord): AttachmentReport {
   const {
@@ -137,9 +145,6 @@ function attachmentReport(view: View, record: VolumeRecord): AttachmentReport {
     ...(isChecked(record) && state === 'released' && cleanEpoch !== undefined && { cleanEpoch }),
   };
 }
-
-const awaitsLostBlock = (record: VolumeRecord): boolean =>
-  lostBlocks(record).length > 0 && record.copies.some(({ report }) => report?.hasReadError);
 
 /** Each change is a write to the log, so the amount changes only with the rounded percentage. */
 function inSteps({ reportsAmounts }: View, { report }: Copy, { target, percent: exact, amount }: Progress): Progress {

@@ -10,6 +10,7 @@ import { primaryTasks } from './primary-tasks.ts';
 import { withoutOutdated, withOwnReports } from './reports.ts';
 import { flushProbeTasks, withSlowCopies } from './slow-copies.ts';
 import { scanTasks, storeTasks } from './store-tasks.ts';
+import { tableTasks, withRefreshTime } from './table-tasks.ts';
 import { attachmentHere, involves } from './view.ts';
 import type { Memory, Task, View } from './view.ts';
 import { withWriteObservations, writeCheckTasks } from './write-checks.ts';
@@ -35,11 +36,12 @@ export function review(agenda: Agenda, seen: Omit<View, 'memory'>): Decision | n
   const { node, record, nowMs } = seen;
   const observed = withObservations({ ...seen, memory: withoutOutdated(agenda.memory, record) });
   const checked = withWriteObservations({ ...seen, memory: observed });
-  const memory = withSlowCopies({ ...seen, memory: checked });
+  const memory = withRefreshTime(withSlowCopies({ ...seen, memory: checked }), nowMs);
   const view = { ...seen, memory };
   const tasks = [
     ...storeTasks(view),
     ...scanTasks(view),
+    ...tableTasks(view),
     ...primaryTasks(view),
     ...attachmentTasks(view),
     ...writeCheckTasks(view),

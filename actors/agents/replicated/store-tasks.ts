@@ -11,6 +11,7 @@ import {
 } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Copy, VolumeRecord } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { PublishCall, StoreCall, TransferCall } from '../../../cluster/ports/replicated-storage.ts';
+import { roundAfterFailure, tableField } from './table-tasks.ts';
 import { copyHere } from './view.ts';
 import type { Memory, Task, View } from './view.ts';
 import { blamesNode } from '../../../cluster/protocol/old-peers.ts';
@@ -160,7 +161,8 @@ function publishTasks(view: View, record: VolumeRecord, copy: Copy): readonly Ta
   const since = typeof session.resync === 'number' ? checkpointMark(session.resync) : null;
   const tolerance = record.repairsBlocks && { listsUnreadable: true };
   if (!isPrepared(view, copy)) {
-    const command = { call: 'publish', since, hashes: since === null, ...tolerance } as const;
+    const table = since === null && tableField(record, copy, roundAfterFailure(copy));
+    const command = { call: 'publish', since, hashes: since === null, ...tolerance, ...table } as const;
     return [reported(`publish ${session.export}`, session.export, command, { published: session.export })];
   }
   if (run === null || view.memory.hashed === run) return [];
@@ -170,9 +172,16 @@ function publishTasks(view: View, record: VolumeRecord, copy: Copy): readonly Ta
     hashes: true,
     since: comparison && checkpointMark(comparison.since),
     ...tolerance,
+    ...tableField(record, copy, roundOf(record, copy)),
     // This replaces the ranges that the copy has published for the resync after the vote, so it repeats them.
     ...(record.phase === 'comparing' && record.vote?.blocks && { blocks: record.vote.blocks, since }),
     ...(comparison?.origin === 'scrub' && { bytesPerSecond: replicatedLimits.scrubBytesPerSecond }),
   };
   return [reported(`hash ${run}`, session.export, command, { hashed: run })];
+}
+
+/** A scrub, or a comparison that a user has asked for, looks for new damage. So it trusts no earlier read. */
+function roundOf({ phase, comparison }: VolumeRecord, copy: Copy): string | undefined {
+  if (phase === 'comparing') return roundAfterFailure(copy);
+  return comparison?.state === 'running' && comparison.origin !== 'resync' ? comparison.id : undefined;
 }

@@ -61,6 +61,11 @@ export interface Memory {
   /** The last scan, unless it has failed. */
   readonly scan?: (Scan & { readonly copy: string }) | undefined;
   readonly scanAgainMs?: number;
+  /** When the table of hashes is refreshed next, and the id of the comparison before its last refresh. */
+  readonly refreshAtMs?: number | undefined;
+  readonly refreshedAfter?: string | undefined;
+  /** The checkpoint at the last refresh, if it read blocks, and the store's run if its disk failed that as a whole. */
+  readonly refreshed?: { readonly checkpoint: number; readonly failedRun: string | null } | undefined;
   /** By node, how its store has answered flushes during the writer's present stall. */
   readonly flushSpeeds?: Readonly<Record<string, 'quick' | 'slow'>>;
   /** The latest epoch for which a writer may have been started. An epoch never gets a second one. */

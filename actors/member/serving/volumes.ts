@@ -237,9 +237,9 @@ function compare(core: Core, name: string): Decision {
   const record = recordOf(core.state, name);
   if (record === null) return { response: failure(404, 'NotFound', `there is no replicated volume "${name}"`) };
   const { comparison } = record;
-  // A scrub is slow on purpose, so it gives way.
-  if (comparison !== null && isComparing(record) && comparison.origin !== 'scrub')
-    return { response: json({ id: comparison.id }) };
+  // A scrub is slow on purpose, so it gives way. So does a comparison that takes its hashes from the tables.
+  const givesWay = comparison?.origin === 'scrub' || (comparison?.origin === 'resync' && record.tables !== undefined);
+  if (comparison !== null && isComparing(record) && !givesWay) return { response: json({ id: comparison.id }) };
   const id = uuid(core.random);
   return { ops: [updateOp(volumeRecords, record, withComparison(record, id))], response: json({ id }) };
 }

@@ -109,7 +109,7 @@ export interface CopyHealth {
 }
 
 export const suspicions = {
-  damaged: 'it differs from the other copies, and waits for three to be in sync to be repaired; check its disk',
+  damaged: 'it differs from the other copies or its hashes, and is repaired once enough are in sync; check its disk',
   disputed: 'the copies differ without a majority, so none is overwritten; pick one with `shoal volume salvage`',
   copied: 'it was made from a suspect copy',
 } as const;

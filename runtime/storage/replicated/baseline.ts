@@ -1,7 +1,7 @@
 // Checks a resync against the hashes of the comparison before it, to find damage that has struck since.
 
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
-import { unreadableHash } from '../../../cluster/objects/records/volumes/volume-votes.ts';
+import { unreadableHash } from '../../../cluster/objects/records/volumes/hash-table.ts';
 import type { Hashes } from '../../../cluster/objects/records/volumes/volume-votes.ts';
 import type { ResyncCall } from '../../../cluster/ports/replicated-storage.ts';
 import type { VolumePaths } from './paths.ts';

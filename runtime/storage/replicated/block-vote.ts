@@ -3,10 +3,13 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
+import { unreadableHash } from '../../../cluster/objects/records/volumes/hash-table.ts';
 import {
   decideBlock,
   lostWriteMessage,
+  mayUseEntries,
   stillUnreadableMessage,
+  withEntries,
 } from '../../../cluster/objects/records/volumes/volume-votes.ts';
 import type { Ballot, BlockOutcome } from '../../../cluster/objects/records/volumes/volume-votes.ts';
 import type { VoteCall } from '../../../cluster/ports/replicated-storage.ts';
@@ -16,10 +19,14 @@ import { readRange, request } from './nbd.ts';
 import type { Remote } from './nbd.ts';
 import { cut, merged, overlaps, within, without } from './ranges.ts';
 import type { Range } from './ranges.ts';
+import { hashOfBlock } from './survey.ts';
+import { readRow } from './table-file.ts';
 
 /** Its value is how to reach the copy. */
 export interface Voter extends Ballot<Remote> {
   readonly unreadable: readonly Range[];
+  /** The path of its table, if the volume has tables. */
+  readonly table: string | undefined;
 }
 
 export interface BlockRules {
@@ -64,7 +71,7 @@ export async function voteOnBlock(
     ),
   );
   const { outvoted, undecidedBytes } = countVotes(copies, subject, call, rules);
-  const mustSave = call.blocks !== null || (call.isFinal && undecidedBytes > 0);
+  const mustSave = call.blocks !== null || (call.isFinal && (undecidedBytes > 0 || outvoted.length > 0));
   const rewritten: string[] = [];
   const unreadable: string[] = [];
   let isSaved = false;
@@ -92,9 +99,11 @@ export async function voteOnBlock(
 function countVotes(
   copies: readonly Held[],
   { block, range }: Block,
-  { isFinal, onlyUnreadable, repairs }: VoteCall,
+  call: VoteCall,
   rules: BlockRules,
 ): Pick<BlockOutcome, 'outvoted' | 'undecidedBytes'> {
+  const { isFinal, onlyUnreadable, repairs } = call;
+  const voters = weighVoters(copies, { block, range });
   const recent = rules.recent.filter((each) => overlaps(each, range));
   const recentOnOthers = rules.recentOnOthers.filter((each) => overlaps(each, range));
   const outvoted = new Set<string>();
@@ -102,7 +111,7 @@ function countVotes(
   for (const part of cut(range, voteBlockBytes)) {
     const touches = (ranges: readonly Range[]): boolean => ranges.some((each) => overlaps(each, part));
     const parts = copies.map(({ found }) => slice(found, range, part));
-    const ballots = copies.map(({ voter }, at) => ({
+    const ballots = voters.map((voter, at) => ({
       ...voter,
       value: parts.find((each) => parts[at]?.equals(each)),
       isUnreadable: touches(voter.unreadable),
@@ -111,7 +120,11 @@ function countVotes(
     if (onlyUnreadable === true && !hasUnreadable) continue;
     // A write that was under way must not pass for a dispute, which would leave the part unreadable.
     const isRecent = touches(recent) || (hasUnreadable && touches(recentOnOthers));
-    const { winner, isUndecided, unreadable } = decideBlock(ballots, { isRecent, isFinal });
+    const { winner, isUndecided, unreadable } = decideBlock(ballots, {
+      isRecent,
+      isFinal,
+      usesEntries: mayUseEntries(call),
+    });
     if (unreadable === 'recent-write') throw new EngineError(null, lostWriteMessage, ballots[0]?.node);
     if (isUndecided) undecidedBytes += part.length;
     const contents = unreadable === 'everywhere' && repairs?.zeroed.includes(block) ? zeros : winner?.value;
@@ -125,6 +138,17 @@ function countVotes(
     }
   }
   return { outvoted: [...outvoted], undecidedBytes };
+}
+
+/** Entries are checked against what the vote has just read, and not against the tables' older reads. */
+function weighVoters(copies: readonly Held[], { block, range }: Block): readonly Voter[] {
+  const rows = copies.flatMap(({ voter: { table, unreadable }, found }) => {
+    if (table === undefined) return [];
+    const isWhole = !unreadable.some((each) => overlaps(each, range));
+    return { ...readRow(table, block), found: isWhole ? hashOfBlock(found) : unreadableHash };
+  });
+  const voters = copies.map(({ voter }) => voter);
+  return withEntries(voters, rows);
 }
 
 async function read(voter: Voter, block: Range, scratch: string, timeoutMs: number): Promise<Held> {

@@ -13,7 +13,7 @@ import type { Remote } from './nbd.ts';
 import { namesIn } from './paths.ts';
 import type { VolumePaths } from './paths.ts';
 import type { Monitor } from './qmp.ts';
-import { bytesIn, cut } from './ranges.ts';
+import { bytesIn } from './ranges.ts';
 import type { Range } from './ranges.ts';
 import { requireStore } from './store.ts';
 import { readOnlyFile } from './survey.ts';
@@ -68,10 +68,9 @@ export async function copyRanges(
     );
     await awaitMonitor(daemon);
     await withMonitor(daemon, async (monitor) => {
-      const pieces = ranges.flatMap((range) => cut(range, volumeEngineLimits.pieceBytes));
-      const totalBytes = bytesIn(pieces);
+      const totalBytes = bytesIn(ranges);
       let doneBytes = 0;
-      for (const piece of pieces) {
+      for (const piece of piecesOf(ranges)) {
         advance(doneBytes, totalBytes);
         doneBytes += piece.length;
         const dueMs = performance.now() + (bytesPerSecond === null ? 0 : (1_000 * piece.length) / bytesPerSecond);
@@ -89,6 +88,14 @@ export async function copyRanges(
     clearTimeout(timer);
     signal.removeEventListener('abort', kill);
     await removeDaemon(daemon);
+  }
+}
+
+function* piecesOf(ranges: readonly Range[]): Generator<Range> {
+  const { pieceBytes } = volumeEngineLimits;
+  for (const { start, length } of ranges) {
+    for (let done = 0; done < length; done += pieceBytes)
+      yield { start: start + done, length: Math.min(pieceBytes, length - done) };
   }
 }
 

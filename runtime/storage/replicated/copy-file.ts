@@ -17,6 +17,9 @@ export interface CopyState {
 
 const stateFile = (file: string): string => file.replace(/img$/, 'state');
 export const savedDirectory = (file: string): string => file.replace(/img$/, 'saved');
+export const tableFile = (file: string): string => file.replace(/img$/, 'hashes');
+const sealFile = (file: string): string => file.replace(/img$/, 'seal');
+const tableFiles = (file: string): string[] => [tableFile(file), `${tableFile(file)}~`, sealFile(file)];
 
 /** The record's first line is the `CopyState`. Its second, which the store writes, is the last tick. */
 const stateBytes = 64,
@@ -44,16 +47,46 @@ export async function addTickLine(file: string): Promise<void> {
   await tool('sh', '-c', script, stateFile(file));
 }
 
-/** Durably copies a block into the directory of one vote, and removes the directories of the oldest votes. */
+/** Durably copies a block into the directory of one vote or resync, and removes the oldest such directories. */
 export async function saveBlock(source: string, target: string): Promise<void> {
   const vote = dirname(target),
     saved = dirname(vote);
   await tool(...mkdirCommand(0o700, vote));
   const votes = (await tool('ls', '-t', saved)).split('\n').map((name) => join(saved, name));
-  const oldest = votes.filter((each) => each !== vote).slice(volumeEngineLimits.savedVotesMax - 1);
+  const isOfResync = (path: string): boolean => basename(path).startsWith('resync');
+  const oldest = votes
+    .filter((each) => each !== vote && isOfResync(each) === isOfResync(vote))
+    .slice(volumeEngineLimits.savedVotesMax - 1);
   if (oldest.length > 0) await tool('rm', '-rf', ...oldest);
-  await tool('cp', source, target);
-  await flushPaths([target, vote, saved, dirname(saved)]);
+  await tool('sh', '-c', 'cp "$0" "$1" || { rm -f "$1"; exit 1; }', source, `${target}~`);
+  await flushPaths([`${target}~`]);
+  await tool('mv', `${target}~`, target);
+  await flushPaths([vote, saved, dirname(saved)]);
+}
+
+/** Notes that the saved table with this name describes the copy as it is now. */
+export async function writeSeal(file: string, name: string): Promise<void> {
+  await tool('sh', '-c', 'printf "%s\\n" "$1" >"$0"', sealFile(file), `${name} ${await fingerprintOf(file)}`);
+  await flushPaths([sealFile(file), dirname(file)]);
+}
+
+/** Durably removes the seal, before anything writes to the copy. Resolves to its name if the copy is still as it was. */
+export async function breakSeal(file: string): Promise<string | null> {
+  if ((await sizeOf(sealFile(file))) === null) return null;
+  const { output } = await runTool('cat', [sealFile(file)]);
+  const [name = ''] = output.split(' ');
+  const isIntact = output === `${name} ${await fingerprintOf(file)}`;
+  // Something else has changed the copy, so its entries count for nothing. An empty seal was only cut short.
+  if (!isIntact && output !== '') await tool('rm', '-f', tableFile(file));
+  await tool('rm', sealFile(file));
+  await flushPaths([dirname(file)]);
+  return isIntact ? name : null;
+}
+
+/** Changes when the copy is restored from elsewhere, or is used by a release that knows no seals. */
+async function fingerprintOf(file: string): Promise<string> {
+  const text = await tool('sh', '-c', 'TZ=UTC stat -L -c "%s %z" "$0" && cat "$1"', file, stateFile(file));
+  return text.replace(/\s+/g, ' ');
 }
 
 /** Fails as `missing` only if the disk is there and answers, so that a sick disk never looks like an empty one. */
@@ -112,7 +145,7 @@ export async function renameCopy(from: string, to: string): Promise<void> {
   if ((await sizeOf(savedDirectory(from))) !== null) await tool('mv', savedDirectory(from), savedDirectory(to));
   await tool('mv', '-n', from, to);
   await flushPaths([dirname(to)]);
-  await tool('rm', '-f', stateFile(from));
+  await tool('rm', '-f', stateFile(from), ...tableFiles(from));
 }
 
 /** Leaves the file's length alone, which a failure halfway would otherwise change. */
@@ -123,7 +156,7 @@ export async function reserve(file: string, sizeBytes: number): Promise<void> {
 export async function deleteCopy(home: string, file: string): Promise<void> {
   // Otherwise the copy would count as deleted, and stay on the absent disk.
   await requireDiskOf(home, file);
-  await tool('rm', '-rf', file, `${file}~`, stateFile(file), savedDirectory(file));
+  await tool('rm', '-rf', file, `${file}~`, stateFile(file), savedDirectory(file), ...tableFiles(file));
 }
 
 /** `volumes` may be a link to another disk. */

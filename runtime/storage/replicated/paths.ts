@@ -2,7 +2,9 @@
 //
 //     volumes/VOLUME.COPY.img          a copy
 //     volumes/VOLUME.COPY.state        its size, its serial number and its last tick
-//     volumes/VOLUME.COPY.saved/       the blocks that votes on this node have overwritten, by epoch
+//     volumes/VOLUME.COPY.hashes       its table of hashes, as last saved
+//     volumes/VOLUME.COPY.seal         from a clean stop until the next start: that table is current
+//     volumes/VOLUME.COPY.saved/       the blocks that this node's votes and resyncs have overwritten
 //     attachments/VOLUME.ID/disk       the mount point of the FUSE export, where there is no /dev/nbd
 //     attachments/VOLUME.ID/mount      the mount point of the file system; pods get its `data` directory
 //

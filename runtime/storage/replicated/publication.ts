@@ -8,12 +8,14 @@ import { imageArguments } from './nbd.ts';
 import type { Remote } from './nbd.ts';
 import type { VolumePaths } from './paths.ts';
 import type { Range } from './ranges.ts';
-import { publicationExport } from './store.ts';
+import { fileExport } from './store.ts';
+import type { ServedFile } from './store.ts';
 import { toolWithin } from './tools.ts';
 
 export interface Publication {
   readonly sizeBytes: number;
   readonly ranges?: readonly Range[];
+  /** Unset if the store serves its table instead. */
   readonly hashes?: Hashes;
   /** Found while hashing. */
   readonly unreadable?: readonly Range[];
@@ -32,13 +34,18 @@ export function writePublication({ run }: VolumePaths, publication: Publication)
 export const ownPublication = ({ run }: VolumePaths): Publication => read(join(run, 'published'));
 
 export async function fetchPublication(target: Remote, sizeBytes: number, timeoutMs: number): Promise<Publication> {
-  const path = join(target.keys, 'published'),
-    image = imageArguments({ ...target, export: publicationExport(target.export) });
-  await toolWithin(timeoutMs, 'qemu-img', 'convert', '-O', 'raw', ...image, path);
-  const publication = read(path);
+  const publication = read(await fetchFile(target, 'published', 'published', timeoutMs));
   if (publication.sizeBytes !== sizeBytes)
     throw new Error(`the other copy has ${publication.sizeBytes} bytes, and this one ${sizeBytes}`);
   return publication;
+}
+
+/** Copies a file that the target serves into the directory of its key, and resolves to its path there. */
+export async function fetchFile(target: Remote, id: ServedFile, name: string, timeoutMs: number): Promise<string> {
+  const path = join(target.keys, name);
+  const image = imageArguments({ ...target, export: fileExport(target.export, id) });
+  await toolWithin(timeoutMs, 'qemu-img', 'convert', '-O', 'raw', ...image, path);
+  return path;
 }
 
 export function partOf<Part extends 'ranges' | 'hashes'>(

@@ -32,6 +32,16 @@ export function blocksOf(ranges: readonly Range[], blockBytes: number): Set<numb
   return blocks;
 }
 
+/** Returns a test of whether the sorted `ranges` touch a block. Call it with blocks in ascending order. */
+export function touchesAny(ranges: readonly Range[], blockBytes: number): (block: number) => boolean {
+  let at = 0;
+  const endOf = (range: Range | undefined): number => (range === undefined ? Infinity : range.start + range.length);
+  return (block) => {
+    while (endOf(ranges[at]) <= block * blockBytes) at += 1;
+    return (ranges[at]?.start ?? Infinity) < (block + 1) * blockBytes;
+  };
+}
+
 export const blockRange = (block: number, blockBytes: number, sizeBytes: number): Range => ({
   start: block * blockBytes,
   length: Math.min(blockBytes, sizeBytes - block * blockBytes),

@@ -1,5 +1,6 @@
 // Ends the daemons and mounts of a stopped peer's replicated volumes. Their copies stay.
 
+import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -10,6 +11,7 @@ import { recordedDaemons, removeDaemon } from './daemon.ts';
 import { attachmentPaths, namesIn, runDirectory, startedVolumes, volumePaths } from './paths.ts';
 import type { VolumePaths } from './paths.ts';
 import { removeScopeFiles } from './scope.ts';
+import { sealTable } from './table.ts';
 import { runningWriter } from './writer.ts';
 
 export async function stopVolumes(dir: string, writeOutMs: number = volumeEngineLimits.writeOutMs): Promise<void> {
@@ -31,6 +33,8 @@ async function stopVolume(paths: VolumePaths, writeOutMs: number): Promise<void>
   await killFront(paths);
   await gently;
   await detach(paths);
+  const deadline = AbortSignal.timeout(volumeEngineLimits.tableTimeoutMs);
+  await Promise.race([sealTable(paths, deadline).catch(() => undefined), once(deadline, 'abort')]);
   await Promise.all(recordedDaemons(paths.run).map(removeDaemon));
   rmSync(paths.run, { recursive: true, force: true });
 }

@@ -13,7 +13,7 @@ import { isAlive } from '../../host/proc.ts';
 import type { ProcessIdentity } from '../../host/proc.ts';
 import { hasNode, nodesOf } from './block-nodes.ts';
 import type { Bitmap } from './block-nodes.ts';
-import { addTickLine, openCopy, renameCopy, readTick, reserve, tickImage, writeState } from './copy-file.ts';
+import { addTickLine, breakSeal, openCopy, renameCopy, readTick, reserve, tickImage, writeState } from './copy-file.ts';
 import type { CopyState } from './copy-file.ts';
 import {
   awaitMonitor,
@@ -47,6 +47,8 @@ export interface Store extends CopyState {
   /** Unset if release 0.3.0 has started the store. */
   readonly tick?: Tick;
   readonly writeThroughProblem?: string | null;
+  /** The seal that it found at its start. `tableBitmap(0)` has then tracked all of its writes. */
+  readonly seal?: string | null;
 }
 
 type Call<Name> = Extract<StoreCall, { call: Name }>;
@@ -91,6 +93,7 @@ export async function openStore(
   if (takenFrom !== undefined) await renameCopy(copyFile(volumePaths(paths.home, takenFrom), copy), file);
   const state = await openCopy(paths.home, file, create ? sizeBytes : null);
   const tick = await readTick(file);
+  const seal = await breakSeal(file);
   writeKey(keysOf(paths), randomBytes(32).toString('hex'));
   writeDhParameters(keysOf(paths));
   async function start(isDirect: boolean): Promise<void> {
@@ -131,7 +134,8 @@ export async function openStore(
     if (!/O_DIRECT|AIO|Invalid argument/.test(error.message)) throw error;
     return start(false);
   });
-  updateRecord<Store>(daemon, { isStarted: true });
+  if (seal !== null) await addTableBitmap(paths, tableBitmap(0));
+  updateRecord<Store>(daemon, { isStarted: true, seal });
 }
 
 /**
@@ -173,6 +177,14 @@ export async function serve(
     return serveDurably(monitor, store.file, name, forOlderWriters === true ? olderDurableNode : durableNode);
   });
   updateRecord<Store>(daemon, { export: name, writeThroughProblem, tick: await readTick(store.file) });
+}
+
+/** Resolves once no write can reach the copy any more. */
+export async function stopServing(paths: VolumePaths): Promise<void> {
+  updateRecord<Store>(daemonOf(paths), { export: null });
+  await withMonitor(daemonOf(paths), async (monitor) => {
+    for (const id of await exportsOf(monitor)) await removeExport(monitor, id);
+  });
 }
 
 /** The export beside `name` that answers a write only once it is on stable storage. */
@@ -261,9 +273,28 @@ export async function removeMarks(paths: VolumePaths, removed: readonly string[]
   const marks = requireStore(paths).marks.filter((mark) => !removed.includes(mark));
   updateRecord<Store>(daemonOf(paths), { marks });
   await withMonitor(daemonOf(paths), async (monitor) => {
-    for (const { name } of await bitmapsOf(monitor)) if (!marks.includes(name)) await dropMark(monitor, name);
+    for (const { name } of await bitmapsOf(monitor))
+      if (!marks.includes(name) && !isTableBitmap(name)) await dropMark(monitor, name);
   });
 }
+
+/** The table of hashes has bitmaps of its own. They are read like marks, but the protocol doesn't see them. */
+export const tableBitmap = (generation: number): string => `table-${generation}`;
+const isTableBitmap = (name: string): boolean => name.startsWith('table-');
+
+export const addTableBitmap = (paths: VolumePaths, name: string): Promise<void> =>
+  withMonitor(daemonOf(paths), async (monitor) => {
+    if ((await bitmapsOf(monitor)).some((bitmap) => bitmap.name === name)) return;
+    const granularity = volumeEngineLimits.hashBlockBytes;
+    await monitor.execute('block-dirty-bitmap-add', { node: 'disk', name, granularity });
+  });
+
+/** Removes the table's other bitmaps. */
+export const keepTableBitmap = (paths: VolumePaths, kept: string): Promise<void> =>
+  withMonitor(daemonOf(paths), async (monitor) => {
+    for (const { name } of await bitmapsOf(monitor))
+      if (isTableBitmap(name) && name !== kept) await dropMark(monitor, name);
+  });
 
 /** By mark, the bytes that have changed since. */
 export const changedBytes = (paths: VolumePaths): Promise<Map<string, number>> =>
@@ -273,17 +304,27 @@ export const changedBytes = (paths: VolumePaths): Promise<Map<string, number>> =
   );
 
 const markExport = (mark: string): string => `mark-${safeName(mark)}`;
-export const publicationExport = (name: string): string => `${name}.published`;
+export type ServedFile = 'published' | 'table';
+export const fileExport = (name: string, id: ServedFile): string => `${name}.${id}`;
 
-/** Serves a file beside the export `name`, in place of the one before. Fails if the store no longer serves that export. */
-export async function servePublication(paths: VolumePaths, name: string, filename: string): Promise<void> {
-  if (requireStore(paths).export !== name) throw new Error('the store has moved on to another export');
+/** Serves a file beside the export `name`. Fails if the store no longer serves that export. */
+export async function serveFile(
+  paths: VolumePaths,
+  name: string,
+  id: ServedFile,
+  filename: string,
+  { replaces }: { readonly replaces: boolean },
+): Promise<void> {
   await withMonitor(daemonOf(paths), async (monitor) => {
-    const node = { 'node-name': 'published' };
-    if ((await exportsOf(monitor)).includes('published')) await removeExport(monitor, 'published');
-    if (await hasNode(monitor, 'published')) await monitor.execute('blockdev-del', node);
+    if (requireStore(paths).export !== name) throw new Error('the store has moved on to another export');
+    const node = { 'node-name': id };
+    if ((await exportsOf(monitor)).includes(id)) {
+      if (!replaces) return;
+      await removeExport(monitor, id);
+    }
+    if (await hasNode(monitor, id)) await monitor.execute('blockdev-del', node);
     await monitor.execute('blockdev-add', { ...node, driver: 'file', filename, 'read-only': true });
-    await monitor.execute('block-export-add', { ...node, type: 'nbd', id: 'published', name: publicationExport(name) });
+    await monitor.execute('block-export-add', { ...node, type: 'nbd', id, name: fileExport(name, id) });
   });
 }
 
@@ -328,7 +369,8 @@ async function cancelSnapshot(monitor: Monitor): Promise<void> {
 export function exportMark(paths: VolumePaths, mark: string): Promise<Remote> {
   const name = markExport(mark);
   return withMonitor(daemonOf(paths), async (monitor) => {
-    if (!requireStore(paths).marks.includes(mark)) throw new Error(`the store has no mark ${mark}`);
+    if (!requireStore(paths).marks.includes(mark) && !isTableBitmap(mark))
+      throw new Error(`the store has no mark ${mark}`);
     if (!(await exportsOf(monitor)).includes(name))
       await addWritableExport(monitor, { id: name, name, bitmaps: [mark] });
     return ownExport(paths, name);

@@ -5,14 +5,14 @@ import { availableParallelism } from 'node:os';
 import { extname, join } from 'node:path';
 import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
-import { unreadableHash } from '../../../cluster/objects/records/volumes/volume-votes.ts';
+import { unreadableHash, zerosHash } from '../../../cluster/objects/records/volumes/hash-table.ts';
 import type { Hashes } from '../../../cluster/objects/records/volumes/volume-votes.ts';
 import { EngineError } from './failure.ts';
 import type { HasherOptions } from './hasher-main.ts';
 import { linesOf } from './lines.ts';
 import { imageArguments } from './nbd.ts';
 import type { VolumePaths } from './paths.ts';
-import { blockRange, blocksOf, bytesIn, merged } from './ranges.ts';
+import { blockRange, blocksOf, bytesIn, merged, touchesAny } from './ranges.ts';
 import type { Range } from './ranges.ts';
 import { changedBytes, exportMark, requireStore } from './store.ts';
 import type { Store } from './store.ts';
@@ -44,8 +44,10 @@ export interface HashOptions {
   readonly blocks?: Iterable<number> | undefined;
   /** Otherwise one unreadable part is a failure. */
   readonly listsUnreadable?: boolean | undefined;
-  /** It reads only a few blocks, for which writes may be waiting, so it doesn't queue behind whole copies. */
-  readonly isUrgent?: boolean;
+  /** For a few blocks that writes may be waiting for, and for a caller that has a queue of its own. */
+  readonly skipsQueue?: boolean;
+  /** Gets the hash of each block that was ever written, in place of the result's `hashes`. */
+  readonly onHash?: (block: number, hash: string) => Promise<void> | void;
 }
 
 export interface Hashed {
@@ -56,13 +58,10 @@ export interface Hashed {
 /** Reads only what was ever written, so an empty copy takes no time. */
 export async function hashCopy(paths: VolumePaths, work: Work, options: HashOptions): Promise<Hashed> {
   const store = requireStore(paths);
-  const wanted = options.blocks === undefined ? null : new Set(options.blocks);
-  const takesTurn = options.isUrgent !== true;
+  const takesTurn = options.skipsQueue !== true;
   if (takesTurn) await takeTurn();
   try {
-    const image = [`json:${JSON.stringify(readOnlyFile(store))}`];
-    const allocated = await mapImage(image, store.sizeBytes, ({ zero }) => !zero, work.signal);
-    const blocks = [...blocksOf(allocated, hashBlockBytes)].filter((block) => wanted?.has(block) ?? true);
+    const blocks = await allocatedBlocks(store, options.blocks, work.signal);
     return blocks.length === 0 ? { hashes: {}, unreadable: [] } : await runHasher(store, blocks, work, options);
   } catch (error) {
     throw new EngineError('source', `can't read ${store.file}: ${messageOf(error)}`);
@@ -71,11 +70,26 @@ export async function hashCopy(paths: VolumePaths, work: Work, options: HashOpti
   }
 }
 
+/** Those of `among`, or of all blocks, that were ever written. Sorted. */
+export async function allocatedBlocks(
+  store: Store,
+  among: HashOptions['blocks'],
+  signal: AbortSignal,
+): Promise<number[]> {
+  const wanted = among && [...among].sort((a, b) => a - b);
+  if (wanted?.length === 0) return [];
+  const start = (wanted?.[0] ?? 0) * hashBlockBytes;
+  const length = Math.min(store.sizeBytes, ((wanted?.at(-1) ?? Infinity) + 1) * hashBlockBytes) - start;
+  const image = [`--start-offset=${start}`, `--max-length=${length}`, `json:${JSON.stringify(readOnlyFile(store))}`];
+  const allocated = await mapImage(image, length, ({ zero }) => !zero, signal);
+  return wanted?.filter(touchesAny(allocated, hashBlockBytes)) ?? [...blocksOf(allocated, hashBlockBytes)];
+}
+
 async function runHasher(
   { file, isDirect, sizeBytes }: Store,
   blocks: readonly number[],
   work: Work,
-  { bytesPerSecond, listsUnreadable }: HashOptions,
+  { bytesPerSecond, listsUnreadable, onHash }: HashOptions,
 ): Promise<Hashed> {
   const options: HasherOptions = {
     file,
@@ -100,7 +114,9 @@ async function runHasher(
     }
     const block = Number(number);
     const hash = word === 'none' ? unreadableHash : word.slice(0, hashDigits);
-    if (hash !== hashOfZeros(blockRange(block, hashBlockBytes, sizeBytes).length)) hashes[block] = hash;
+    const isZeros = hash === hashOfZeros(blockRange(block, hashBlockBytes, sizeBytes).length);
+    if (onHash !== undefined) await onHash(block, isZeros ? zerosHash : hash);
+    else if (!isZeros) hashes[block] = hash;
     done += 1;
     work.advance(done * hashBlockBytes, blocks.length * hashBlockBytes);
   }
@@ -158,10 +174,17 @@ async function mapImage(
   return merged(found, 0);
 }
 
+/** As a table has it. */
+export function hashOfBlock(contents: Buffer): string {
+  const hash = digestOf(contents);
+  return hash === hashOfZeros(contents.length) ? zerosHash : hash;
+}
+
+const digestOf = (bytes: Buffer): string => createHash('blake2b512').update(bytes).digest('hex').slice(0, hashDigits);
+
 let zeros = { length: -1, hash: '' };
 
 function hashOfZeros(length: number): string {
-  if (zeros.length !== length)
-    zeros = { length, hash: createHash('blake2b512').update(Buffer.alloc(length)).digest('hex').slice(0, hashDigits) };
+  if (zeros.length !== length) zeros = { length, hash: digestOf(Buffer.alloc(length)) };
   return zeros.hash;
 }

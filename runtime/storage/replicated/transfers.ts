@@ -22,6 +22,7 @@ import type { Range } from './ranges.ts';
 import { requireStore, servedExport } from './store.ts';
 import { changedRanges, hashCopy } from './survey.ts';
 import type { Hashed } from './survey.ts';
+import { planByTables } from './table-resync.ts';
 import type { Work } from './transfer-list.ts';
 import { copyReadable, unreadableIn } from './unreadable-source.ts';
 import type { ResyncPlan } from './unreadable-source.ts';
@@ -51,8 +52,10 @@ export function resync(paths: VolumePaths, call: ResyncCall, work: Work): Promis
       }),
     ]);
     await readBack(target, unreadableOnTarget, call);
+    const mismatch = await plan.recheck?.();
     return {
       bytes: bytesIn(ranges),
+      ...(mismatch && { mismatch }),
       ...(unreadable.length > 0 && { unreadable: [...blocksOf(unreadable, hashBlockBytes)] }),
       ...(unreadableOnTarget.length > 0 && { rewrittenBlocks: blocksOf(unreadableOnTarget, hashBlockBytes).size }),
     };
@@ -78,10 +81,11 @@ async function readBack(target: Remote, ranges: readonly Range[], { stallMs }: R
 async function planResync(
   paths: VolumePaths,
   target: Remote,
-  { ranges, stallMs, ifUnreadable }: ResyncCall,
+  call: ResyncCall,
   work: Work,
   baseline: Baseline | null,
 ): Promise<ResyncPlan> {
+  const { ranges, stallMs, ifUnreadable } = call;
   const { sizeBytes } = requireStore(paths);
   const fetched = (): Promise<Publication> => fetchPublication(target, sizeBytes, stallMs);
   if (ranges.kind === 'ours' || ranges.kind === 'both') {
@@ -93,6 +97,9 @@ async function planResync(
     return { ranges: both, unreadable: [], changedOnTarget, unreadableOnTarget: [] };
   }
   const theirs = await fetched();
+  const ofTarget = { changedOnTarget: [], unreadableOnTarget: theirs.unreadable ?? [] };
+  if (ranges.kind === 'tables')
+    return { ...(await planByTables(paths, target, { ...call, ranges }, work)), ...ofTarget };
   async function ownHashes(): Promise<Hashed> {
     // A repair may have followed the comparison, so what that could not read is tried again.
     if (baseline !== null) return { hashes: baseline.hashes, unreadable: [] };
@@ -105,7 +112,7 @@ async function planResync(
   const { hashes, unreadable } = await ownHashes();
   const blocks = [...differingBlocks([hashes, theirHashes]), ...(baseline?.written ?? [])];
   const differing = blocks.map((block) => blockRange(block, hashBlockBytes, sizeBytes));
-  return { ranges: merged(differing, 0), unreadable, changedOnTarget: [], unreadableOnTarget: theirs.unreadable ?? [] };
+  return { ranges: merged(differing, 0), unreadable, ...ofTarget };
 }
 
 /** qemu-io flushes what it has opened for writing, so a probe that only reads must say so. */

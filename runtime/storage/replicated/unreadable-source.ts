@@ -1,6 +1,7 @@
 // Lets a resync go on past the parts that this node's copy can't read, where that leaves its target with the right data.
 
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
+import type { Mismatch } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { ResyncCall } from '../../../cluster/ports/replicated-storage.ts';
 import { copyRanges, UnreadablePiece } from './copier.ts';
 import { UnreadableError } from './failure.ts';
@@ -20,6 +21,8 @@ export interface ResyncPlan {
   readonly unreadable: readonly Range[];
   readonly changedOnTarget: readonly Range[];
   readonly unreadableOnTarget: readonly Range[];
+  /** With tables, for after the copying: reads the sent blocks again, and resolves to all that the resync has found. */
+  recheck?(): Promise<Mismatch | undefined>;
 }
 
 const { hashBlockBytes, voteBlockBytes } = volumeEngineLimits;
@@ -64,7 +67,7 @@ export async function unreadableIn(
 ): Promise<readonly Range[]> {
   if (ranges.length === 0) return [];
   const blocks = blocksOf(ranges, hashBlockBytes);
-  return (await hashCopy(paths, work, { blocks, listsUnreadable: true, isUrgent: true })).unreadable;
+  return (await hashCopy(paths, work, { blocks, listsUnreadable: true, skipsQueue: true })).unreadable;
 }
 
 /** Applies the call's `UnreadableRules`. Resolves to false, and changes nothing, if they don't cover all of `ranges`. */

@@ -20,7 +20,8 @@ import { longestRoundTripUs } from './latency.ts';
 import { copyFile, namesIn } from './paths.ts';
 import type { VolumePaths } from './paths.ts';
 import { writePublication } from './publication.ts';
-import { unreadableAmong } from '../../../cluster/objects/records/volumes/volume-votes.ts';
+import type { Publication } from './publication.ts';
+import { blocksOf } from './ranges.ts';
 import { completedWrites, createStallMeter } from './stall.ts';
 import {
   addMark,
@@ -34,9 +35,12 @@ import {
   runningStore,
   serve,
   servedExport,
-  servePublication,
+  serveFile,
 } from './store.ts';
 import { changedRanges, hashCopy } from './survey.ts';
+import { completeTable } from './table-reads.ts';
+import { refreshTable } from './table-refresh.ts';
+import { serveTable } from './table.ts';
 import { createTransferList } from './transfer-list.ts';
 import type { Work } from './transfer-list.ts';
 import { greet, probe, resync } from './transfers.ts';
@@ -69,6 +73,8 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
   const transfers = createTransferList();
   /** A scan has nothing to do with an export, so it outlasts `serve`. */
   const scans = createTransferList();
+  /** Nothing waits for a refresh, so it shows no progress. */
+  const refreshes = createTransferList();
   const storeStatus = createStoreWatch(paths, host, transfers.progress),
     writerStatus = createWriterWatch(paths, (epoch) =>
       ticking?.epoch === epoch ? performance.now() - ticking.sinceMs : 0,
@@ -78,6 +84,7 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
 
   async function endTransfers(): Promise<void> {
     transfers.abort();
+    refreshes.abort();
     await removeCopiers(paths);
   }
 
@@ -88,21 +95,29 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
   }
 
   async function scan(work: Work): Promise<StorageResult> {
-    const { hashes } = await hashCopy(paths, work, { listsUnreadable: true });
+    const { unreadable } = await hashCopy(paths, work, { listsUnreadable: true, onHash() {} });
     forgetReadErrors(paths);
-    return { unreadable: unreadableAmong(hashes) };
+    return { unreadable: [...blocksOf(unreadable, volumeEngineLimits.hashBlockBytes)] };
   }
 
-  async function publish({ since, hashes, ...options }: PublishCall, work: Work): Promise<void> {
+  async function hash(call: PublishCall, work: Work): Promise<Partial<Publication>> {
+    if (call.table === undefined) return hashCopy(paths, work, { ...call, skipsQueue: call.blocks !== undefined });
+    return { unreadable: await completeTable(paths, call.table, call, work) };
+  }
+
+  async function publish(call: PublishCall, work: Work): Promise<void> {
+    const { since, hashes, table } = call;
+    refreshes.abort();
     const { export: name } = await storeLane(async () => servedExport(paths));
     const { sizeBytes } = requireStore(paths);
     const found = {
-      ...(hashes && (await hashCopy(paths, work, { ...options, isUrgent: options.blocks !== undefined }))),
+      ...(hashes && (await hash(call, work))),
       ...(since !== null && { ranges: await changedRanges(paths, since, work) }),
     };
-    await storeLane(() => {
+    await storeLane(async () => {
       work.signal.throwIfAborted();
-      return servePublication(paths, name, writePublication(paths, { sizeBytes, ...found }));
+      if (table !== undefined) await serveTable(paths, name, { replaces: true });
+      await serveFile(paths, name, 'published', writePublication(paths, { sizeBytes, ...found }), { replaces: true });
     });
   }
 
@@ -137,6 +152,8 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
         return storeLane(async () => {
           if (runningStore(paths)?.export !== command.export) await endTransfers();
           await serve(paths, command);
+          // Only the others' refreshes need it this early, so the epoch doesn't wait.
+          serveTable(paths, command.export, { replaces: false }).catch(() => undefined);
         });
       case 'mark':
         return storeLane(() => addMark(paths, command));
@@ -159,6 +176,8 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
         return transfers.run('vote', null, (work) => vote(paths, command, work));
       case 'scan':
         return scans.run('scan', null, scan);
+      case 'refresh-table':
+        return refreshes.run('refresh', null, (work) => refreshTable(paths, command, work));
       case 'probe':
         return probe(paths, command);
       case 'greet':
@@ -223,6 +242,7 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
     close() {
       transfers.abort();
       scans.abort();
+      refreshes.abort();
     },
     removeIfUnused() {
       if (calls > 0 || namesIn(paths.run).some((name) => name.endsWith('.json'))) return false;

@@ -2,11 +2,15 @@
 
 import { join } from 'node:path';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
+import { afterAgreement, allAgree } from '../../../cluster/objects/records/volumes/hash-table.ts';
+import type { Row } from '../../../cluster/objects/records/volumes/hash-table.ts';
 import {
   decideBlock,
   differingBlocks,
+  hashesAmong,
   judgeSurvey,
   verdictOf,
+  withEntries,
 } from '../../../cluster/objects/records/volumes/volume-votes.ts';
 import type { Ballot, BlockOutcome, Hashes } from '../../../cluster/objects/records/volumes/volume-votes.ts';
 import type { CompareCall, Electorate, StorageResult, VoteCall } from '../../../cluster/ports/replicated-storage.ts';
@@ -22,30 +26,35 @@ import type { Publication } from './publication.ts';
 import { blockRange, blocksOf } from './ranges.ts';
 import { requireStore, servedExport } from './store.ts';
 import { changedRanges } from './survey.ts';
+import { allOf, visitRows } from './table-file.ts';
+import { fetchTable, tablePath } from './table.ts';
 import type { Work } from './transfer-list.ts';
 
 const { hashBlockBytes, outvotedBlocksMax, commandTimeoutMs } = volumeEngineLimits;
 
 /** Its value is how to reach the copy. This node's comes first. */
 type Voter = Ballot<Remote>;
+type Rows = ReadonlyMap<number, readonly Row[]>;
+
+/** Takes the place of the rows of a block that has been written since a member read it. */
+const unhashed: readonly Row[] = [];
 
 export function compare(paths: VolumePaths, call: CompareCall, work: Work): Promise<StorageResult> {
   return withKey(paths, call.key, async (keys) => {
     const { sizeBytes } = requireStore(paths);
-    const members = await publicationsOf(paths, votersOf(paths, call, keys));
-    const witnesses: Hashes[] = [];
-    for (const witness of call.witnesses) {
-      const published = await attributeErrorsTo(
-        witness.node,
-        fetchPublication({ ...witness, keys }, sizeBytes, commandTimeoutMs),
-      );
-      witnesses.push(partOf(published, 'hashes'));
-    }
-    const written = [await changedRanges(paths, call.since, work), ...members.map(({ value }) => value.ranges ?? [])];
+    const voters = votersOf(paths, call, keys);
+    const all = votersOf(paths, { ...call, targets: [...call.targets, ...call.witnesses] }, keys);
+    const published = await publicationsOf(paths, all);
+    const rows = await differingRows(paths, await tablesOf(paths, call, all), voters.length, work);
+    const ballots = withHashes(published, rows);
+    const written = [await changedRanges(paths, call.since, work), ...published.map(({ value }) => value.ranges ?? [])];
+    const skipped = blocksOf(written.flat(), hashBlockBytes);
+    for (const [block, each] of rows ?? []) if (each === unhashed) skipped.add(block);
     return judgeSurvey({
-      members: members.map(withHashes),
-      witnesses,
-      skipped: blocksOf(written.flat(), hashBlockBytes),
+      members: ballots.slice(0, voters.length),
+      witnesses: ballots.slice(voters.length).map(({ value }) => value),
+      skipped,
+      ...(rows && { rows }),
       bytesIn: (block) => blockRange(block, hashBlockBytes, sizeBytes).length,
     });
   });
@@ -56,11 +65,13 @@ export function vote(paths: VolumePaths, call: VoteCall, work: Work): Promise<St
     const { sizeBytes, file, export: epoch } = requireStore(paths);
     const remotes = votersOf(paths, call, keys);
     const published = call.blocks === null || call.repairs ? await publicationsOf(paths, remotes) : [];
-    const blocks = call.blocks ?? contestedBlocks(published.map(withHashes));
+    const tables = await tablesOf(paths, call, remotes);
+    const blocks = call.blocks ?? contestedBlocks(published, await differingRows(paths, tables, tables.length, work));
     const voters = remotes.map((voter, at) => ({
       ...voter,
       hasRestarted: call.repairs?.restarted.includes(voter.node) === true,
       unreadable: published[at]?.value.unreadable ?? [],
+      table: tables[at],
     }));
     const rules: BlockRules = {
       recent: call.since === null || blocks.length === 0 ? [] : await changedRanges(paths, call.since, work),
@@ -83,11 +94,13 @@ export function vote(paths: VolumePaths, call: VoteCall, work: Work): Promise<St
 }
 
 /** Writes wait for a vote, so a copy with widespread damage is left out, and is resynced in the background. */
-function contestedBlocks(members: readonly Ballot<Hashes>[]): number[] {
-  const blocks = differingBlocks(members.map(({ value }) => value));
+function contestedBlocks(published: readonly Ballot<Publication>[], rows: Rows | null): number[] {
+  const members = withHashes(published, rows);
+  const blocks = rows === null ? differingBlocks(members.map(({ value }) => value)) : [...rows.keys()];
   const defeats = new Map<string, number>();
   for (const block of blocks) {
-    const ballots = members.map((member) => ({ ...member, value: member.value[block] }));
+    const cast = members.map((member) => ({ ...member, value: member.value[block] }));
+    const ballots = withEntries(cast, rows?.get(block) ?? []);
     const { winner } = decideBlock(ballots, { isRecent: false, isFinal: false });
     for (const { node, value } of ballots)
       if (winner !== undefined && value !== winner.value) defeats.set(node, (defeats.get(node) ?? 0) + 1);
@@ -115,7 +128,38 @@ async function publicationsOf(paths: VolumePaths, voters: readonly Voter[]): Pro
   return found;
 }
 
-const withHashes = (ballot: Ballot<Publication>): Ballot<Hashes> => ({
-  ...ballot,
-  value: partOf(ballot.value, 'hashes'),
-});
+/** The paths of the voters' tables. Empty if the volume has none. */
+async function tablesOf(paths: VolumePaths, { table }: Electorate, voters: readonly Voter[]): Promise<string[]> {
+  if (table === undefined) return [];
+  const tables = [tablePath(paths)];
+  for (const { node, value } of voters.slice(1))
+    tables.push(await attributeErrorsTo(node, fetchTable(paths, value, tables.length)));
+  return tables;
+}
+
+/**
+ * The rows of the blocks in which the first `members` tables differ, or null without tables. Where they agree, this
+ * node's table gets entries, against which a resync then checks what it sends.
+ */
+async function differingRows(
+  paths: VolumePaths,
+  [own, ...tables]: readonly string[],
+  members: number,
+  work: Work,
+): Promise<Rows | null> {
+  if (own === undefined) return null;
+  const rows = new Map<number, readonly Row[]>();
+  await visitRows([own, ...tables], allOf(requireStore(paths)), work.signal, (row, block, others) => {
+    const current = others.slice(0, members - 1);
+    if ([row, ...current].some(({ found }) => found === null)) rows.set(block, unhashed);
+    else if (!allAgree([row, ...current])) rows.set(block, [row, ...others]);
+    return afterAgreement(row, current, false);
+  });
+  return rows;
+}
+
+const withHashes = (published: readonly Ballot<Publication>[], rows: Rows | null): Ballot<Hashes>[] =>
+  published.map((ballot, at) => ({
+    ...ballot,
+    value: rows === null ? partOf(ballot.value, 'hashes') : hashesAmong(rows, at),
+  }));

@@ -60,9 +60,9 @@ const byExcuse: Partial<Record<ExcuseName, Omit<Mutant, 'area'>>> = {
     edits: [
       {
         file: votes,
-        find: 'const winner = majorityOf(ballots);',
+        find: 'const winner = majorityOf(ballots) ??',
         replace:
-          'const most = majorityOf(ballots), winner = most && ballots.find(({ value }) => value !== most.value);',
+          'const most = majorityOf(ballots), winner = (most && ballots.find(({ value }) => value !== most.value)) ??',
       },
     ],
   },

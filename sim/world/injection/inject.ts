@@ -242,7 +242,10 @@ function shutDown(world: World, peer: number): End {
   const { heap } = world, machine = world.machine(peer), release = hold(world, peer);
   let isOff = false;
   const powerOff = (): void => {
-    if (!isOff && world.machine(peer) === machine) world.crash(peer, true);
+    if (!isOff && world.machine(peer) === machine) {
+      if (machine.life === null) machine.engine.sealStores();
+      world.crash(peer, true);
+    }
     isOff = true;
   };
   const look = (): void => (machine.life === null || isOff ? powerOff() : void heap.at(heap.nowMs() + 500, look));

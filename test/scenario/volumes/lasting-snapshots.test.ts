@@ -133,7 +133,9 @@ for (const [title, strike] of Object.entries(losses))
       await shop.reaches('failed');
       await shop.sleep(10_000);
       assert.equal(shop.calls, ['capture', 'finish-snapshot']);
-      assert.match(shop.problem('RestorePointLost'), 'its snapshot was lost');
+      // The leader may notice a restart before the peer reports it.
+      const cause = title === 'its peer restarts' ? /its snapshot was lost|is not ready/ : 'its snapshot was lost';
+      assert.match(shop.problem('RestorePointLost'), cause);
       assert.match(await shop.fails('deploy --rollback --data --yes'), 'has failed or is gone');
     }));
 

@@ -1,10 +1,10 @@
-// A database on a replicated volume whose disks have bad sectors, are slow, or die.
+// A database on a replicated volume whose disks have bad sectors, rot, are slow, or die.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { badSector, coldBlock } from '../../../sim/world/ports/replicated/store.ts';
+import { badSector, coldBlock, writeBlock } from '../../../sim/world/ports/replicated/store.ts';
 import { accepted } from '../world.ts';
-import { database } from './replicated.ts';
+import { database, podPath } from './replicated.ts';
 
 const twoServers = { plan: { witnessPeer: 3 }, node: 1 };
 
@@ -34,6 +34,12 @@ function start(options) {
     primary,
     others: holders.filter((peer) => peer !== primary),
     spoil: (peer, block = coldBlock) => void (file(peer).blocks[block] = file(peer).durable[block] = badSector),
+    /** The comparison at the start has made the entries by then. */
+    rot(peer) {
+      scene.until('the entries', () => holders.every((each) => file(each).table?.rows[coldBlock].entry), 10_000);
+      file(peer).blocks[coldBlock] = file(peer).durable[coldBlock] = -1;
+    },
+    hashingTakes: (ms) => holders.forEach((peer) => (engine(peer).hashMs = ms)),
     power: (peers, forMs) => scene.strike({ kind: 'power', peers, forMs }),
     problem: (wanted) => ask('GET', 'status').object.problems.find(({ reason }) => reason === wanted)?.message,
     repaired() {
@@ -48,6 +54,9 @@ test('with two servers, a bad sector is repaired from the copy that returns from
   const running = scene.running();
   scene.spoil(scene.primary);
   scene.power(scene.others, 15_000);
+  scene.pass(15_000);
+  scene.healthy();
+  scene.compare();
   scene.repaired();
   assert.equal(scene.running(), running);
   assert.match(scene.problem('VolumeDiskRepaired'), `had unreadable sectors on peer-${scene.primary}, which`);
@@ -97,7 +106,9 @@ test('a block that no copy can give stays unreadable until its owner gives it up
   assert.match(scene.problem('VolumeDegraded'), '`shoal volume repair default/data-db-0 --accept-loss`');
   accepted(accept([lost, lost + 1]), 409);
   scene.world.replication.accepted(`peer-${scene.primary}`, scene.volume);
-  accepted(accept([lost, coldBlock]), 200);
+  accepted(accept([lost]), 200);
+  scene.healthy(90_000);
+  scene.compare();
   scene.repaired();
   assert.equal([scene.file(scene.primary).blocks[lost], scene.file(other).blocks[lost]], [0, 0]);
 });
@@ -127,6 +138,99 @@ test('retries of a dead disk do not interrupt the resync of a copy that has fail
   scene.engine(dying).faults['bad-disk'] += 1;
   scene.until('the outage', () => scene.record().phase === 'blocked', 20_000);
   scene.writes(90_000);
+});
+
+test('with two servers, rot survives no comparison, and overwrites no copy that returns from a reboot', () => {
+  const scene = start(twoServers);
+  const { scrubAtMs } = scene.record();
+  scene.rot(scene.primary);
+  scene.power(scene.others, 15_000);
+  scene.pass(15_000);
+  scene.healthy();
+  assert.equal([scene.file(scene.others[0]).blocks[coldBlock], scene.record().scrubAtMs], [1, scrubAtMs]);
+  scene.compare();
+  scene.repaired();
+  assert.match(scene.events(), `CopyRepaired: The copy on node peer-${scene.primary}`);
+  assert.not.match(scene.events(), 'CopyOverruled');
+});
+
+test('rot that a rebuild would copy is found first, and is repaired from the second copy', () => {
+  const scene = start();
+  const [learner] = scene.others;
+  scene.rot(scene.primary);
+  scene.power([learner], 10_000);
+  scene.pass(1_000);
+  scene.file(learner).blocks[coldBlock] = scene.file(learner).durable[coldBlock] = 0;
+  scene.repaired();
+  assert.match(scene.events(), `CopySuspect: The copy on node peer-${scene.primary}`);
+});
+
+test('on a quiet volume, a write stops being recent before it gets its entry', () => {
+  const scene = start(twoServers);
+  const store = (peer) => scene.engine(peer).stores.get(scene.volume);
+  const [other] = scene.others;
+  scene.world.replication.writeUntil(0);
+  scene.pass(3_000);
+  scene.compare();
+  scene.pass(1_000);
+  for (const peer of [scene.primary, other]) writeBlock(store(peer), coldBlock, 1);
+  scene.pass(370_000);
+  scene.rot(scene.primary);
+  const { epoch } = scene.record();
+  scene.engine(Number(scene.record().attachment.node.at(-1))).kill('writer');
+  scene.until('a new epoch', () => scene.record().openedEpoch > epoch, 20_000);
+  assert.is(scene.file(other).blocks[coldBlock], 1);
+});
+
+test('after an uneven power cut, the copy that matches its entry beats the primary', () => {
+  const scene = start();
+  const [first, second] = scene.others;
+  const { scrubAtMs } = scene.record();
+  scene.rot(scene.primary);
+  scene.power([first], 25_000);
+  scene.pass(15_000);
+  scene.power([scene.primary, second], 10_000);
+  scene.repaired();
+  assert.is(scene.record().scrubAtMs, scrubAtMs, 'a comparison of tables is no scrub');
+});
+
+test("a lone primary that can't tell rot from a write says so before it overwrites the other copy", () => {
+  const scene = start(twoServers);
+  const [other] = scene.others;
+  scene.rot(scene.primary);
+  scene.power([other], 40_000);
+  scene.pass(15_000);
+  scene.power([scene.primary], 2_000);
+  scene.until('the resync', () => scene.file(other).blocks[coldBlock] === -1, 90_000);
+  assert.match(scene.record().overruled, /may be damaged on peer-\d\. .* is saved on peer-\d in /);
+});
+
+test('a copy catches up although the volume is mounted more often than it can be hashed', () => {
+  const scene = start();
+  scene.hashingTakes(60_000);
+  scene.power([scene.others[0]], 15_000);
+  for (let mounts = 0; mounts < 5; mounts += 1) {
+    scene.pass(25_000);
+    scene.call(scene.leader().number, 'DELETE', podPath);
+  }
+  assert.is(scene.inSync().length, 3);
+});
+
+test('a server that boots late after a power cut does not prolong the outage', () => {
+  const scene = start();
+  scene.hashingTakes(60_000);
+  scene.power([scene.primary, scene.others[0]], 2_000);
+  scene.power([scene.others[1]], 55_000);
+  scene.writes(90_000);
+  scene.healthy(120_000);
+});
+
+test('a server that was shut down in good order does not read its copy again', () => {
+  const scene = start(twoServers);
+  scene.hashingTakes(600_000);
+  scene.strike({ kind: 'shutdown', peer: scene.others[0], forMs: 40_000 });
+  scene.until('its absence', () => scene.inSync().length === 1, 40_000);
+  scene.healthy(120_000);
 });
 
 test.run();

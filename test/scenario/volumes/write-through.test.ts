@@ -7,7 +7,7 @@ import { supports } from '../../../cluster/state/level.ts';
 import { volumeHealth } from '../../../cluster/state/volumes/replicated-volumes.ts';
 import { releases } from '../../../sim/world/upgrade.ts';
 import { accepted } from '../world.ts';
-import { claims, database, podPath } from './replicated.ts';
+import { claims, database, podPath, onLevel } from './replicated.ts';
 
 const choiceOf = (scene) => volumeHealth(scene.state(), scene.record()).writeThrough;
 
@@ -98,15 +98,6 @@ function awaitFlushMode(scene) {
   );
   scene.writes();
 }
-
-/**
- * Plan options that start the cluster at an older feature level. The `upgrade` fault is listed only so that peers start
- * on the older release; these tests never inject it.
- */
-const onLevel = (previousLevel) => ({
-  faults: [{ kind: 'upgrade', atMs: 0, forMs: 1, order: [1], everyMs: 1, to: 'current' }],
-  setup: { previousLevel },
-});
 
 function upgrade(scene, n) {
   scene.world.crash(n);

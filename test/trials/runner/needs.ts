@@ -26,6 +26,7 @@ const programs = [
   'gitea',
   'lego',
   'micromamba',
+  'mkfs.btrfs',
   'qemu-aarch64-static',
   'tcpdump',
 ];

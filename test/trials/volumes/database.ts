@@ -57,7 +57,7 @@ const patienceMs = 300_000;
 /** `prepare` gets each peer before its first start. `founding` is the command of the first. */
 export async function startDatabaseCluster(
   prepare?: (peer: HostPeer) => unknown,
-  { shoal = shoalCommand, founding = ['start'], lan = 0, workers = 0 } = {},
+  { shoal = shoalCommand, founding = ['start'], lan = 0, workers = 0, hasWitness = false } = {},
 ): Promise<DatabaseCluster> {
   const problem = engineProblem() ?? (postgresBin === '' ? 'install the package postgresql' : null);
   if (problem !== null) throw new Error(problem);
@@ -65,6 +65,7 @@ export async function startDatabaseCluster(
   const cluster = await startHostCluster({
     lans: Array.from({ length: 3 + workers }, () => lan),
     workers,
+    hasWitness,
     docker: false,
     flags,
     shoal,

@@ -143,7 +143,12 @@ export function createFaults({ cluster, database, load, disks, patienceMs }, see
     "the primary's copy is damaged, and all hosts lose power": ({ primary }) =>
       whileDamaged(primary, () => whileOff(peers, () => undefined)),
     "the primary's copy is damaged, and a replica reboots": ({ primary, replica }) =>
-      whileDamaged(primary, () => whileOff([replica], () => undefined)),
+      whileDamaged(primary, async () => {
+        await whileOff([replica], goesOn);
+        await until('three good copies', async () => (await database.volume()).health === 'Healthy', patienceMs);
+        assert(isRepaired(replica), 'the damage has reached the replica');
+        await cluster.shoal('volume', 'compare', 'data-db-0');
+      }),
     'a copy is damaged, and the copies are compared': () =>
       whileDamaged(pick(peers), () =>
         cluster

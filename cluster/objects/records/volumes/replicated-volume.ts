@@ -72,9 +72,13 @@ export interface VolumeRecord extends KubeObject {
   readonly unrepaired?: { readonly blocks: readonly number[]; readonly voters: readonly string[] } | null;
   /** The owner has agreed that zeros replace the parts of these blocks that no current copy can read. */
   readonly acceptedLoss?: readonly number[];
+  /** Names the copies' tables of hashes, from feature level 10. A salvage discards them, since it makes a new record. */
+  readonly tables?: string;
+  /** Entries have decided some of `damagedBlocks`, so two copies are enough for their repair. */
+  readonly isDecidedByEntries?: boolean;
   /** When the next scrub is due, by the wall clock. */
   readonly scrubAtMs?: number;
-  /** Tells of the last vote that the primary won without a majority, until the next scrub. */
+  /** Tells of the last vote or resync in which the primary won without proof, until the next scrub. */
   readonly overruled?: string | null;
   /** What is wrong with the file system, until it is mounted again. */
   readonly damage?: string | null;
@@ -152,6 +156,10 @@ export interface Copy {
   readonly lastScan?: string;
   /** How many unreadable blocks have been rewritten since a scrub last found none. */
   readonly rewrittenBlocks?: number;
+  /** How often its disk has been found rolled back. Each time, it gets a new table of hashes. */
+  readonly rollbacks?: number;
+  /** The owner has been told that its resync has doubtful blocks, so the store with this run may send them. */
+  readonly takesDoubtfulFrom?: string | null;
   /** The last mark that it was asked to take. */
   readonly lastMark: number;
   /** It differs from the primary only in what has changed there since this mark of the primary's store. */
@@ -232,7 +240,7 @@ export interface CopyReport {
   readonly finding?: Finding | null;
   readonly progress?: readonly Progress[];
   readonly silent?: SilentStores;
-  /** Its store has failed a read, and the node is scanning the copy for the cause. */
+  /** Its store has failed a read, and the node is scanning the copy for the cause. Or its disk has failed a refresh. */
   readonly hasReadError?: true;
   readonly scan?: Scan;
 }
@@ -264,6 +272,16 @@ export interface Verdict {
   readonly unreadable?: Readonly<Record<string, readonly number[]>>;
   /** From a vote: by node, how many blocks had unreadable parts rewritten. */
   readonly rewritten?: Readonly<Record<string, number>>;
+  /** From a comparison: entries have settled some of `blocks`, and none has needed a third copy. */
+  readonly isDecidedByEntries?: true;
+}
+
+/** What a resync has found by the tables of hashes. See `BlockPlan`. */
+export interface Mismatch {
+  readonly isDamaged: boolean;
+  readonly doubtfulBlocks: number;
+  /** The target's versions of doubtful blocks, on the primary's node. */
+  readonly saved?: { readonly blocks: number; readonly directory: string };
 }
 
 export type Transfer = {
@@ -271,9 +289,10 @@ export type Transfer = {
   readonly export: string;
   /** The blocks that the primary could not read. */
   readonly unreadable?: readonly number[];
+  readonly mismatch?: Mismatch;
 } & (
   | { readonly outcome: 'synced'; readonly bytes: number; readonly rewrittenBlocks?: number }
-  /** `blame` is null if the transfer was only interrupted, or has failed for `unreadable`. */
+  /** `blame` is null if the transfer was only interrupted, or has failed for `unreadable` or `mismatch`. */
   | (CopyFailure & { readonly outcome: 'failed'; readonly blame: 'source' | 'target' | null })
 );
 

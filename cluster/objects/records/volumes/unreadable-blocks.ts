@@ -18,6 +18,10 @@ export function lostBlocks(record: VolumeRecord): readonly number[] {
   return unreadableOn(first).filter(isLost);
 }
 
+/** Whether a read is waiting for a block that no in-sync copy can give. */
+export const awaitsLostBlock = (record: VolumeRecord): boolean =>
+  lostBlocks(record).length > 0 && record.copies.some(({ report }) => report?.hasReadError);
+
 /** The lost blocks, unless a copy that is catching up may yet turn out to hold them. */
 export function blocksToGiveUp(record: VolumeRecord): readonly number[] {
   const mayHoldThem = ({ inSync, role }: Copy): boolean => !inSync && role !== 'idle';

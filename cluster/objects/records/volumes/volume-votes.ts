@@ -1,7 +1,9 @@
 // How the copies of a replicated volume decide a block in which they differ.
 
 import { replicatedLimits } from '../../../limits/replicated-volumes.ts';
-import type { ComparisonResult, Verdict } from './replicated-volume.ts';
+import { blankRow, favouredHash, isCopiedDamage, unreadableHash, zerosHash } from './hash-table.ts';
+import type { Row } from './hash-table.ts';
+import type { ComparisonResult, Verdict, Vote } from './replicated-volume.ts';
 
 /** What one copy holds, as anything that is equal exactly if the contents are. */
 export interface Ballot<Value> {
@@ -13,6 +15,8 @@ export interface Ballot<Value> {
   readonly isUnreadable?: boolean;
   /** Its store has restarted under the mounted file system, so it may lack writes that were not yet flushed. */
   readonly hasRestarted?: boolean;
+  /** The entries favour what it holds in this block. */
+  readonly matchesEntry?: boolean;
 }
 
 export interface VoteRules {
@@ -20,6 +24,8 @@ export interface VoteRules {
   readonly isRecent: boolean;
   /** Without a majority, the primary wins. */
   readonly isFinal: boolean;
+  /** Without a majority, a copy that matches its entry wins. That comes before `isFinal`. */
+  readonly usesEntries?: boolean;
 }
 
 export interface Decision<Value> {
@@ -32,11 +38,15 @@ export interface Decision<Value> {
 
 export const unreadableSourceMessage =
   "this node's copy has unreadable sectors, and the other may be out of date there";
+export const doubtfulBlocksMessage = "this node's copy may be damaged in blocks that the other needs";
 export const stillUnreadableMessage = "its disk can't read back the sectors that were just rewritten";
 export const lostWriteMessage = "its disk can't read a recent write, which the other copies may have lost";
 
 /** The primary's ballot comes first. If it can't read the block, the next copy that can takes its place. */
-export function decideBlock<Value>(all: readonly Ballot<Value>[], { isRecent, isFinal }: VoteRules): Decision<Value> {
+export function decideBlock<Value>(
+  all: readonly Ballot<Value>[],
+  { isRecent, isFinal, usesEntries }: VoteRules,
+): Decision<Value> {
   const ballots = all.filter(({ isUnreadable }) => isUnreadable !== true);
   const [primary] = ballots;
   if (primary === undefined) return { winner: undefined, isUndecided: false, unreadable: 'everywhere' };
@@ -45,8 +55,24 @@ export function decideBlock<Value>(all: readonly Ballot<Value>[], { isRecent, is
     return { winner, isUndecided: false, ...(winner === undefined && { unreadable: 'recent-write' }) };
   }
   if (isRecent || ballots.every(({ value }) => value === primary.value)) return { winner: primary, isUndecided: false };
-  const winner = majorityOf(ballots);
+  const winner = majorityOf(ballots) ?? ballots.find(({ matchesEntry }) => usesEntries && matchesEntry);
   return { winner: winner ?? (isFinal ? primary : undefined), isUndecided: winner === undefined };
+}
+
+/** After an unclean stop, entries wait for the final vote, because an absent copy may yet make a majority. */
+export const mayUseEntries = ({ blocks, isFinal }: Vote): boolean => blocks !== null || isFinal;
+
+/** Adds what the copies' rows say about one block. Against an entry, damage that was copied abstains. */
+export function withEntries<Each extends Ballot<unknown>>(
+  ballots: readonly Each[],
+  rows: readonly Row[],
+): readonly Each[] {
+  const hash = favouredHash(rows);
+  if (hash === null) return ballots;
+  return ballots.map((ballot, at) => {
+    if (rows[at]?.found === hash) return { ...ballot, matchesEntry: true };
+    return isCopiedDamage(rows[at] ?? blankRow, rows) ? { ...ballot, abstains: true } : ballot;
+  });
 }
 
 /** What a vote has done about one block. The lists hold nodes. */
@@ -88,8 +114,12 @@ function majorityOf<Value>(ballots: readonly Ballot<Value>[]): Ballot<Value> | u
 /** By the number of a block. Blocks of zeros are left out. */
 export type Hashes = Readonly<Record<number, string>>;
 
-/** Takes the place of the hash of a block that has an unreadable part. Release 0.9.0 would mistake it for a hash. */
-export const unreadableHash = 'unreadable';
+/** The hashes of the copy whose rows are at this index. */
+export function hashesAmong(rows: ReadonlyMap<number, readonly Row[]>, index: number): Hashes {
+  const hashes: Record<number, string> = {};
+  for (const [block, { [index]: row }] of rows) if (row?.found && row.found !== zerosHash) hashes[block] = row.found;
+  return hashes;
+}
 
 export const unreadableAmong = (hashes: Hashes): number[] =>
   Object.keys(hashes)
@@ -116,10 +146,12 @@ export interface Survey {
   readonly witnesses: readonly Hashes[];
   /** The blocks that were written while the hashes were taken. */
   readonly skipped: ReadonlySet<number>;
+  /** By block, the rows of the members' tables, and then any others. */
+  readonly rows?: ReadonlyMap<number, readonly Row[]>;
   bytesIn(block: number): number;
 }
 
-export function judgeSurvey({ members, witnesses, skipped, bytesIn }: Survey): {
+export function judgeSurvey({ members, witnesses, skipped, rows, bytesIn }: Survey): {
   readonly verdict: Verdict;
   readonly results: readonly ComparisonResult[];
 } {
@@ -128,10 +160,13 @@ export function judgeSurvey({ members, witnesses, skipped, bytesIn }: Survey): {
   const outvoted = new Set<string>();
   const undecided: number[] = [];
   const contested: number[] = [];
+  let hasMatch = false;
+  let needsThirdCopy = false;
   for (const block of differing) {
-    const ballots = members
-      .map((member) => ({ ...member, value: member.value[block] }))
-      .filter(({ value }) => value !== unreadableHash);
+    const cast = members.map((member) => ({ ...member, value: member.value[block] }));
+    const ballots = withEntries(cast, rows?.get(block)?.slice(0, members.length) ?? []).filter(
+      ({ value }) => value !== unreadableHash,
+    );
     if (ballots.every(({ value }) => value === ballots[0]?.value)) continue;
     contested.push(block);
     // A new copy is all zeros, which says nothing about the block.
@@ -140,7 +175,10 @@ export function judgeSurvey({ members, witnesses, skipped, bytesIn }: Survey): {
       value,
       abstains: value === undefined || value === unreadableHash,
     }));
-    const winner = majorityOf(ballots) ?? majorityOf([...ballots, ...heard]);
+    const amongMembers = decideBlock(ballots, { isRecent: false, isFinal: false, usesEntries: true }).winner;
+    const winner = amongMembers ?? majorityOf([...ballots, ...heard]);
+    hasMatch ||= amongMembers?.matchesEntry === true;
+    needsThirdCopy ||= winner !== undefined && amongMembers?.matchesEntry !== true;
     if (winner === undefined) undecided.push(block);
     else for (const { node, value } of ballots) if (value !== winner.value) outvoted.add(node);
   }
@@ -155,6 +193,7 @@ export function judgeSurvey({ members, witnesses, skipped, bytesIn }: Survey): {
       undecidedBytes: sizeOf(undecided),
       blocks: contested.slice(0, replicatedLimits.repairBlocksMax + 1),
       savedIn: null,
+      ...(hasMatch && !needsThirdCopy && { isDecidedByEntries: true }),
       ...(unreadable.length > 0 && { unreadable: Object.fromEntries(unreadable) }),
     },
     results: others.map(({ node, value }) => ({

@@ -18,6 +18,7 @@ import type { DiskWitness, FileSystem } from './file-system.ts';
 import type { StorageFabric, StorageHost } from './network.ts';
 import { blockBytes, cutPower, flushFile, newCopyFile } from './store.ts';
 import type { CopyFile, Store } from './store.ts';
+import { sealTable } from './table.ts';
 import { transfer } from './transfers.ts';
 
 export interface SimEngine extends StorageHost {
@@ -57,6 +58,8 @@ export interface SimEngine extends StorageHost {
   oldestRequest(volume: string, attachment: string): object | undefined;
   /** The volumes that have a process here. */
   volumes(): readonly string[];
+  /** Ends the stores in good order, as a shutdown does before the power goes. */
+  sealStores(): void;
   powerOff(): void;
 }
 
@@ -128,6 +131,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
       case 'compare':
       case 'vote':
       case 'scan':
+      case 'refresh-table':
       case 'probe':
       case 'greet':
         return transfer({ fabric, host: engine, volume: call.volume, reply }, call);
@@ -256,7 +260,9 @@ export function createSimEngine(options: EngineOptions): SimEngine {
       offersWriteThrough: false,
       marks: new Map(),
       published: null,
+      ...(file.table?.sealed && { table: structuredClone(file.table.sealed) }),
     });
+    file.table &&= { id: file.table.id, rows: file.table.rows };
     return ok;
   }
 
@@ -397,6 +403,10 @@ export function createSimEngine(options: EngineOptions): SimEngine {
       return isUsed ? device.front.oldestRequest() : undefined;
     },
     volumes: () => [...new Set([...stores.keys(), ...writers.keys(), ...devices.keys()])].sort(),
+    sealStores() {
+      if (engine.faults['bad-disk'] + engine.faults.paused === 0 && engine.hasRoomToSave()) stores.forEach(sealTable);
+      engine.kill('store');
+    },
     powerOff() {
       boots += 1;
       for (const part of ['store', 'writer', 'front'] as const) engine.kill(part);

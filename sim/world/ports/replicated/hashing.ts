@@ -1,14 +1,14 @@
-// Simulated hashing. It takes time, a new export interrupts it, and its work is then lost.
+// Simulated hashing. It takes time, and a new export interrupts it. Without a table, its work is then lost.
 
+import { needsRead, unreadableHash } from '../../../../cluster/objects/records/volumes/hash-table.ts';
 import { unreadableAmong } from '../../../../cluster/objects/records/volumes/volume-votes.ts';
 import type { Hashes } from '../../../../cluster/objects/records/volumes/volume-votes.ts';
 import type { PublishCall } from '../../../../cluster/ports/replicated-storage.ts';
 import type { TransferContext } from './network.ts';
-import { hashesOf } from './store.ts';
+import { allBlocks, diskBytesPerSecond, hashesOf } from './store.ts';
 import type { Store } from './store.ts';
+import { foldTable, readIntoTable, rowOf } from './table.ts';
 
-/** The speed to which a host's `hashMs` refers. */
-const diskBytesPerSecond = 150e6;
 const stepsMax = 20;
 
 interface Hashing extends Pick<PublishCall, 'blocks' | 'bytesPerSecond' | 'listsUnreadable'> {
@@ -61,7 +61,17 @@ export function publish(context: TransferContext, store: Store, call: PublishCal
   if (!call.hashes) return offer();
   const isWanted = (): boolean => store.export === session && store.survey === survey;
   const advance = (percent: number): void => void (survey.percent = percent);
-  hashCopy({ ...context, reply }, store, { ...call, isWanted, advance }, offer);
+  const { table: use } = call;
+  if (use === undefined) return hashCopy({ ...context, reply }, store, { ...call, isWanted, advance }, offer);
+  const table = foldTable(store, use);
+  const blocks =
+    call.blocks ?? allBlocks.filter((block) => needsRead(rowOf(table.rows, block), block, use, table.rounds));
+  const bytesPerSecond = call.blocks === undefined ? call.bytesPerSecond : Infinity;
+  readIntoTable({ ...context, reply }, store, table, { blocks, bytesPerSecond, isWanted, advance }, () => {
+    // The table holds the hashes, so the publication lists only what can't be read.
+    const unreadable = blocks.filter((block) => rowOf(table.rows, block).found === unreadableHash);
+    offer(Object.fromEntries(unreadable.map((block) => [block, unreadableHash])));
+  });
 }
 
 export function scan(context: TransferContext, store: Store): void {

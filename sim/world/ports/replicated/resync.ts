@@ -1,10 +1,10 @@
 // The simulated resync. It copies one block at a time, so that faults can interrupt it.
 
+import { unreadableHash } from '../../../../cluster/objects/records/volumes/hash-table.ts';
 import {
   damageMessage,
   differingBlocks,
   unreadableAmong,
-  unreadableHash,
   unreadableSourceMessage,
 } from '../../../../cluster/objects/records/volumes/volume-votes.ts';
 import type { Hashes } from '../../../../cluster/objects/records/volumes/volume-votes.ts';
@@ -14,6 +14,9 @@ import { ask } from './network.ts';
 import type { TransferContext } from './network.ts';
 import { badSector, blockBytes, flushFile, hashesOf, writeBlock } from './store.ts';
 import type { Store } from './store.ts';
+import { planByTables } from './table-resync.ts';
+import type { TablePlan } from './table-resync.ts';
+import { rowOf, rowsAt } from './table.ts';
 
 /** Copying a block takes this long without a limit. */
 const blockMs = 40;
@@ -31,13 +34,14 @@ export function resync(context: TransferContext, source: Store, call: ResyncCall
   const baseline = ranges.kind === 'compared' && ours !== undefined ? source.published?.hashes : undefined;
   const unreadable: number[] = [];
   let theirs: Store['published'] = null;
+  let tablePlan: TablePlan | undefined;
 
   function atTarget<T>(perform: (target: Store) => T, next: (result: T) => void, isDurable = false): void {
     ask(context, { ...call, isDurable }, stallMs, isAlive, perform, next);
   }
 
   function overwrite(target: Store, block: number, value: number): void {
-    fabric.overwrites(volume, target.file, block, value);
+    fabric.overwrites(volume, target.file, block, value, tablePlan?.saved.includes(block));
     writeBlock(target, block, value);
   }
 
@@ -87,7 +91,10 @@ export function resync(context: TransferContext, source: Store, call: ResyncCall
         for (const each of damaged) writeBlock(target, each, 0);
         flushFile(target.file);
       },
-      () => reply(damaged.length > 0 ? damageFound : result),
+      () => {
+        if (tablePlan === undefined) reply(damaged.length > 0 ? damageFound : result);
+        else tablePlan.recheck((mismatch) => reply({ ...result, ...(mismatch && { mismatch }) }));
+      },
       true,
     );
   }
@@ -115,15 +122,22 @@ export function resync(context: TransferContext, source: Store, call: ResyncCall
     settle(baseline === undefined ? stillUnreadable : [], () => copy(blocks, 0));
   }
 
+  function copyPlanned(plan: TablePlan): void {
+    tablePlan = plan;
+    const known = plan.blocks.filter((block) => rowOf(source.table?.rows, block).found === unreadableHash);
+    settle(known, () => copy(plan.blocks, 0));
+  }
+
   atTarget(
-    ({ published }) => published,
-    (published) => {
+    (target) => ({ published: target.published, rows: rowsAt(target) }),
+    ({ published, rows }) => {
       if (ranges.kind === 'ours') return copy([...(ours ?? [])], 0);
       theirs = published;
       if (ranges.kind === 'both') {
         if (published?.changed === undefined) return reply({ ok: false, message: 'nothing is published' });
         return copy([...new Set([...(ours ?? []), ...published.changed])], 0);
       }
+      if (ranges.kind === 'tables') return planByTables(context, source, { ...call, ranges }, rows, copyPlanned);
       if (ranges.kind === 'published') return copyDifferences(source.published?.hashes);
       if (baseline !== undefined) return copyDifferences(baseline);
       hashCopy(context, source, { listsUnreadable: rules !== undefined, isWanted: isAlive }, copyDifferences);

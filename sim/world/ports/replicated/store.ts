@@ -2,13 +2,16 @@
 // filled it. Writes are volatile until they are flushed, and marks live only as long as their store.
 
 import type { Tick } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
-import { unreadableHash } from '../../../../cluster/objects/records/volumes/volume-votes.ts';
+import { unreadableHash, zerosHash } from '../../../../cluster/objects/records/volumes/hash-table.ts';
+import type { Rounds, Row } from '../../../../cluster/objects/records/volumes/hash-table.ts';
 import type { Hashes } from '../../../../cluster/objects/records/volumes/volume-votes.ts';
 import type { Random } from '../../../../cluster/random.ts';
 
 export const blockCount = 16;
 /** What a block counts for, whatever the volume's size. Four changed blocks call for a checkpoint. */
 export const blockBytes = 8 * 2 ** 20;
+/** The speed to which a host's `hashMs` refers. */
+export const diskBytesPerSecond = 150e6;
 export const allBlocks: readonly number[] = Array.from({ length: blockCount }, (_, block) => block);
 /** Only the format writes it, so that damage to it stays. */
 export const coldBlock = blockCount - 1;
@@ -32,6 +35,18 @@ export interface CopyFile {
   tick: Tick;
   /** Its disk has been put back, and no epoch has opened on it since. */
   isRolledBack: boolean;
+  /** The table of hashes as it was last saved. The next store takes a `sealed` one, and removes the seal. */
+  table: { readonly id: string; readonly rows: readonly Row[]; readonly sealed?: Table } | null;
+}
+
+export interface Table {
+  readonly id: string;
+  readonly rows: Row[];
+  /** The blocks that have been written since the last fold. */
+  readonly written: Set<number>;
+  generation: number;
+  refreshedAt: number;
+  rounds: Rounds;
 }
 
 export interface Store {
@@ -49,6 +64,7 @@ export interface Store {
   /** The file's tick at the store's start or last fence. */
   tick: Tick;
   hasReadError?: boolean;
+  table?: Table;
   /** The hashing that the next publication waits for. */
   survey?: { percent: number } | null;
   published: { readonly changed?: readonly number[]; readonly hashes?: Hashes } | null;
@@ -61,18 +77,24 @@ export const newCopyFile = (sizeBytes: number): CopyFile => ({
   lastSerial: 0,
   tick: { epoch: 0, count: 0 },
   isRolledBack: false,
+  table: null,
 });
+
+export function hashOf(value: number): string {
+  if (value === 0) return zerosHash;
+  return value === badSector ? unreadableHash : String(value);
+}
 
 export function hashesOf({ blocks }: CopyFile, only?: readonly number[]): Hashes {
   const hashes: Record<number, string> = {};
   for (const [block, value] of blocks.entries()) {
-    if (value !== 0 && (only?.includes(block) ?? true))
-      hashes[block] = value === badSector ? unreadableHash : String(value);
+    if (value !== 0 && (only?.includes(block) ?? true)) hashes[block] = hashOf(value);
   }
   return hashes;
 }
 
-export function writeBlock({ file, marks }: Store, block: number, value: number): void {
+export function writeBlock({ file, marks, table }: Store, block: number, value: number): void {
+  table?.written.add(block);
   file.blocks[block] = value;
   for (const changed of marks.values()) changed.add(block);
 }

@@ -5,6 +5,7 @@ import { publish, scan } from './hashing.ts';
 import { ask, isReachable } from './network.ts';
 import type { TransferContext } from './network.ts';
 import { resync } from './resync.ts';
+import { refreshTable } from './table.ts';
 import { compare, vote } from './votes.ts';
 
 export function transfer(context: TransferContext, call: Exclude<TransferCall, { call: 'time-round-trip' }>): void {
@@ -28,6 +29,7 @@ export function transfer(context: TransferContext, call: Exclude<TransferCall, {
   if (store === undefined) return reply({ ok: false, reason: 'source', message: 'the store does not run' });
   if (call.call === 'resync') return resync(context, store, call);
   if (call.call === 'scan') return scan(context, store);
+  if (call.call === 'refresh-table') return refreshTable(context, store, call);
   const since = call.since === null ? [] : store.marks.get(call.since);
   if (since === undefined) return reply({ ok: false, reason: 'source', message: `there is no mark ${call.since}` });
   if (call.call === 'compare') return compare(context, store, call, since);

@@ -19,6 +19,7 @@ import type {
   Verdict,
   VolumeRecord,
 } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { awaitsLostBlock } from '../../../../../cluster/objects/records/volumes/unreadable-blocks.ts';
 import { withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
 import { withFault } from './reports.ts';
@@ -37,12 +38,23 @@ export function requestComparison(record: VolumeRecord, facts: VolumeFacts): Vol
   const awaitsTieBreaker = record.copies.some((copy) => breaksTie(copy) && !wasCompared(record, copy));
   if (isFree && awaitsTieBreaker && !members.some(isDamaged)) return request('resync');
   if (isComparing(record) || members.length < 2) return record;
-  // A resync reports that its source is damaged, but not where.
-  const hasUnlocatedDamage = members.some(isDamaged) && (record.damagedBlocks ?? []).length === 0;
-  if (hasUnlocatedDamage && canOutvote(members) && comparison?.state === 'done') return request('resync');
+  if (shouldLocateDamage(record, members, facts)) return request('resync');
   if (facts.wallMs >= scrubAtMs && !members.some(({ node }) => facts.isScrubbing(node))) return request('scrub');
   facts.reviewAfter(replicatedLimits.scrubCheckMs);
   return record;
+}
+
+/** A resync reports that its source is damaged, but not where. Tables also make it cheap to clear what it has made. */
+function shouldLocateDamage(
+  { damagedBlocks = [], tables, comparison }: VolumeRecord,
+  members: readonly Copy[],
+  facts: VolumeFacts,
+): boolean {
+  const isUnlocated = members.some(isDamaged) && damagedBlocks.length === 0;
+  if (tables === undefined) return isUnlocated && canOutvote(members) && comparison?.state === 'done';
+  const mayBeCleared = members.some(({ suspect }) => suspect === 'copied') && members.some(({ suspect }) => !suspect);
+  if (!isUnlocated && !(mayBeCleared && damagedBlocks.length === 0)) return false;
+  return comparison?.state !== 'failed' || facts.hasWaited(`${comparison.id} failed`, replicatedLimits.locateRetryMs);
 }
 
 export function startComparison(record: VolumeRecord): VolumeRecord {
@@ -73,10 +85,11 @@ export function finishComparison(record: VolumeRecord, facts: VolumeFacts): Volu
   const results = reported.map(({ node, differingBytes, skippedBytes }) => ({ node, differingBytes, skippedBytes }));
   const verdict = finding?.id === comparisonRun(record) ? finding.verdict : null;
   if (!verdict) return { ...record, comparison: { ...comparison, state: 'done', results } };
+  const hasReadAll = record.tables === undefined || comparison.origin !== 'resync';
   return {
     ...withVerdict(withUnreadableCompared(record, comparison, verdict), verdict),
     comparison: { ...comparison, state: 'done', results, verdict },
-    scrubAtMs: facts.wallMs + replicatedLimits.scrubIntervalMs,
+    ...(hasReadAll && { scrubAtMs: facts.wallMs + replicatedLimits.scrubIntervalMs }),
     ...(comparison.origin !== 'resync' && { overruled: null }),
   };
 }
@@ -92,34 +105,44 @@ function failed(record: VolumeRecord, comparison: Comparison, message: string, f
   };
 }
 
-function withVerdict(record: VolumeRecord, { outvoted, undecidedBytes, blocks }: Verdict): VolumeRecord {
+function withVerdict(record: VolumeRecord, verdict: Verdict): VolumeRecord {
+  const { outvoted, undecidedBytes, blocks, isDecidedByEntries = false } = verdict;
   const members = writeSet(record);
-  const isWidespread = blocks.length > replicatedLimits.repairBlocksMax;
   const hasSoundMember = undecidedBytes === 0 && members.some(({ node }) => !outvoted.includes(node));
+  // If entries show damage on every copy, none can be a source, so votes repair one batch after another.
+  const takesBatches = isDecidedByEntries && undecidedBytes === 0 && !hasSoundMember;
+  const isWidespread = blocks.length > replicatedLimits.repairBlocksMax && !takesBatches;
   // Blocks are large, so a closer look may find a majority for each of their parts.
-  const mayBeRepaired = !isWidespread && (undecidedBytes === 0 || canOutvote(members));
+  const mayBeRepaired = !isWidespread && (undecidedBytes === 0 || isDecidedByEntries || canOutvote(members));
   const next = withCopies(record, (copy): Copy => {
     if (copy.role !== 'member') return copy;
     if (undecidedBytes === 0 && !outvoted.includes(copy.node)) return { ...copy, suspect: null };
     // Writes would wait too long for a repair, so the copy is resynced in the background instead.
     if (isWidespread && hasSoundMember)
       return { ...withoutAgreement(copy), suspect: 'damaged', inSync: false, session: null, base: null };
-    if (copy.suspect === 'copied') return copy;
+    if (copy.suspect === 'copied' && !isDecidedByEntries) return copy;
     return { ...copy, suspect: mayBeRepaired ? 'damaged' : 'disputed' };
   });
-  return { ...next, damagedBlocks: mayBeRepaired ? blocks : [] };
+  return {
+    ...next,
+    damagedBlocks: mayBeRepaired ? blocks : [],
+    ...(record.tables !== undefined && { isDecidedByEntries }),
+  };
 }
 
 /**
- * Lets a learner be overwritten once it has had its say, and the primary is the best source. That resync may erase
- * blocks of the learner, which is then no earlier state of the volume.
+ * Lets a learner be overwritten once it has had its say, and the primary is the best source. Without tables, that
+ * resync may erase blocks of the learner, which is then no earlier state of the volume.
  */
 export function releaseTieBreakers(record: VolumeRecord): VolumeRecord {
   const members = writeSet(record);
   if (hasBetterSource(record) || blocksToRewrite(record, members).length > 0) return record;
+  // A read that waits for a lost block also holds up the checkpoint at which a comparison would start.
+  const skipsComparison = members.some(isDamaged) || awaitsLostBlock(record);
+  const released = (copy: Copy): Copy => (record.tables === undefined ? withoutAgreement(copy) : copy);
   return withCopies(record, (copy) =>
-    copy.session?.isWitness === true && (wasCompared(record, copy) || members.some(isDamaged))
-      ? { ...withoutAgreement(copy), session: { ...copy.session, isWitness: false } }
+    copy.session?.isWitness === true && (wasCompared(record, copy) || skipsComparison)
+      ? { ...released(copy), session: { ...copy.session, isWitness: false } }
       : copy,
   );
 }
@@ -128,8 +151,10 @@ export const hasBetterSource = (record: VolumeRecord): boolean =>
   Boolean(copyOn(record, record.primary)?.suspect) && writeSet(record).some(({ suspect }) => !suspect);
 
 /** Whether a vote among these copies should repair the blocks that a comparison has found. */
-export const canRepair = ({ damagedBlocks = [] }: VolumeRecord, copies: readonly Copy[]): boolean =>
-  damagedBlocks.length > 0 && copies.some(isDamaged) && canOutvote(copies);
+export function canRepair({ damagedBlocks = [], isDecidedByEntries }: VolumeRecord, copies: readonly Copy[]): boolean {
+  if (damagedBlocks.length === 0 || !copies.some(isDamaged)) return false;
+  return isDecidedByEntries === true ? copies.length > 1 : canOutvote(copies);
+}
 
 const canOutvote = (copies: readonly Copy[]): boolean =>
   copies.filter(({ inSync, suspect }) => inSync && suspect !== 'copied').length >= 3;

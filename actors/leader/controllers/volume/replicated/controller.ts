@@ -202,6 +202,7 @@ function factsOf(
     countsDaemonTime: supports(state, 'lan-write-through'),
     hasLastingSnapshots: supports(state, 'lasting-snapshots'),
     repairsBlocks: supports(state, 'block-repairs'),
+    keepsHashes: supports(state, 'block-hashes'),
     isCopyingPoint: () => isCopyingPoint(state, claim),
     wallMs: nowWallMs,
     redundancy:

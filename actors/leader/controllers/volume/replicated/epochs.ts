@@ -10,6 +10,7 @@ import {
   inSyncSet,
   isChecked,
   isOpen,
+  needsBallots,
   writeSet,
 } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type {
@@ -23,8 +24,10 @@ import { canRepair, hasBetterSource } from './comparison.ts';
 import { isCutFrom } from './cut-off.ts';
 import { failuresOf, hasSounderLearner, isUsable, rankedBy, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
+import { lacksTables } from './tables.ts';
 import { agreeingAt, blocksToRewrite, blocksToZero } from './unreadable.ts';
 import { isUnverified } from './votes.ts';
+import type { Absence } from './votes.ts';
 import { hasOlderStores, mayWriteThrough } from './write-mode.ts';
 import { crowdingOf } from './spread.ts';
 
@@ -68,12 +71,8 @@ export function isImprovement(record: VolumeRecord, plan: EpochPlan, facts: Volu
     const isSame = members.length === plan.members.size && members.every(({ node }) => plan.members.has(node));
     // An epoch can't open without the peers of its members, nor get a writer without that of its attachment.
     const involved = [...members, ...(record.attachment === null ? [] : [record.attachment])];
-    const mendsCopies =
-      plan.vote !== null ||
-      hasOlderStores(record, facts) ||
-      (hasBetterSource(record) && !plan.primary?.suspect) ||
-      (facts.checksCopies && !isChecked(record));
-    if ((isSame && !mendsCopies) || involved.some(({ node }) => presenceOf(node) === 'restarting')) return false;
+    if ((isSame && !mendsCopies(record, plan, facts)) || involved.some(({ node }) => presenceOf(node) === 'restarting'))
+      return false;
   }
   const isComing = ({ node, report, role, session }: Copy): boolean =>
     presenceOf(node) === 'up' &&
@@ -82,12 +81,27 @@ export function isImprovement(record: VolumeRecord, plan: EpochPlan, facts: Volu
   return !record.copies.some(isComing) || facts.hasWaited(`epoch ${record.epoch} gathers`, replicatedLimits.gatherMs);
 }
 
+const mendsCopies = (record: VolumeRecord, plan: EpochPlan, facts: VolumeFacts): boolean =>
+  plan.vote !== null ||
+  hasOlderStores(record, facts) ||
+  lacksTables(record, facts) ||
+  (hasBetterSource(record) && !plan.primary?.suspect) ||
+  (facts.checksCopies && !isChecked(record));
+
 /** Whether an in-sync copy has appeared that should take part in the vote. One that keeps failing doesn't hold it up. */
 export const hasLateVoter = (record: VolumeRecord, plan: EpochPlan): boolean =>
   record.vote?.blocks === null &&
   inSyncSet(record).some(
     ({ node, role, fault }) => role !== 'member' && plan.members.has(node) && (fault?.count ?? 0) < 2,
   );
+
+/** A copy that returns this late would have to be read from the start. It is called only if the others tie. */
+export const isTooLateToVote = (record: VolumeRecord, absence: Absence): boolean =>
+  record.tables !== undefined &&
+  absence === 'long' &&
+  needsBallots(record) &&
+  !record.vote?.isFinal &&
+  !record.vote?.isRunoff;
 
 /** Failures are forgiven only while writes work, so they may be long past. Such a copy gets one try at breaking a tie. */
 export const canHoldRunoff = (record: VolumeRecord, plan: EpochPlan): boolean =>
@@ -228,6 +242,7 @@ export function startEpoch(record: VolumeRecord, plan: EpochPlan, facts: VolumeF
     ...(facts.checksCopies && { openedEpoch: record.openedEpoch ?? 0, vote: isWritable ? vote : null }),
     ...(facts.writeThrough && { offersWriteThrough: mayWriteThrough(attachment, facts) }),
     ...(facts.syncsAfterWrite && { syncsAfterWrite: true }),
+    ...(lacksTables(record, facts) && { tables: facts.suffix() }),
     comparison: comparison?.state === 'running' ? { ...comparison, state: 'requested', results: [] } : comparison,
   };
 }

@@ -23,6 +23,8 @@ export interface VolumeFacts {
   readonly hasLastingSnapshots?: boolean;
   /** Whether the cluster's feature level lets single blocks be unreadable, and be repaired. */
   readonly repairsBlocks?: boolean;
+  /** Whether the cluster's feature level lets copies keep tables of hashes. */
+  readonly keepsHashes?: boolean;
   /** Whether a restore point's snapshot of it is still being copied. Growing would lose that for good. */
   isCopyingPoint?(): boolean;
   readonly wallMs: number;

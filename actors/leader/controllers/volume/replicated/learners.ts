@@ -12,7 +12,7 @@ import {
 import type { Copy, Session, VolumeRecord } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { hasBadSectors } from '../../../../../cluster/objects/records/volumes/unreadable-blocks.ts';
 import { sharedCheckpoint } from './epochs.ts';
-import { failuresOf, isUsable, withCopies } from './facts.ts';
+import { failuresOf, isUsable, rankedBy, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
 import { transferTo } from './reports.ts';
 import { afterFullResync } from './unreadable.ts';
@@ -35,6 +35,7 @@ export function advanceLearners(record: VolumeRecord, facts: VolumeFacts): Volum
     return {
       ...(copy.session.resync === 'hashes' ? afterFullResync(copy, transfer.rewrittenBlocks) : copy),
       ...(isChecked(record) && { suspect: suspicionAfter(record, copy) }),
+      ...(copy.takesDoubtfulFrom && { takesDoubtfulFrom: null }),
       caughtUp: passMark(copy.session),
       session: isReady ? null : sessionOf(record, copy, serial, 'caughtUp', pass),
     };
@@ -55,9 +56,10 @@ export function startLearners(record: VolumeRecord, facts: VolumeFacts): VolumeR
   const serial = record.serial + 1;
   // An in-sync copy keeps its contents for the vote.
   const mayLearn = ({ role, inSync }: Copy): boolean => role === 'idle' && !(inSync && isChecked(record));
-  const starting = record.copies.filter(
+  const ready = record.copies.filter(
     (copy) => mayLearn(copy) && isUsable(copy, facts) && hasTurn(record, primary, copy, facts),
   );
+  const starting = record.acceptedLoss?.length ? fewestLearners(record, ready) : ready;
   if (starting.length === 0) return record;
   const next = withCopies(record, (copy) => {
     if (!starting.includes(copy)) return copy;
@@ -68,6 +70,13 @@ export function startLearners(record: VolumeRecord, facts: VolumeFacts): VolumeR
     return { ...copy, role: 'learner', session };
   });
   return { ...next, serial };
+}
+
+/** One copy may keep a block that was given up while another gets zeros, so the most recent one settles that first. */
+function fewestLearners(record: VolumeRecord, ready: readonly Copy[]): readonly Copy[] {
+  const needed = Math.max(1, record.requiredCopies - writeSet(record).length);
+  const learning = record.copies.filter(({ role }) => role === 'learner').length;
+  return rankedBy(ready, ({ lastMark }) => [-lastMark]).slice(0, Math.max(0, needed - learning));
 }
 
 function firstResync(primary: Copy, copy: Copy): Session['resync'] {

@@ -29,6 +29,7 @@ import {
   hasLateVoter,
   isBroken,
   isImprovement,
+  isTooLateToVote,
   openEpoch,
   planEpoch,
   startEpoch,
@@ -110,7 +111,8 @@ export const volumeMachine = setup({
     hasBetterPrimary: and([not('allowsWrites'), 'isImprovement']),
     allFenced: ({ context: { record } }) => writeSet(record).every(isServing),
     hasVote: ({ context: { record } }) => Boolean(record.vote),
-    hasLateVoter: ({ context: { record, plan } }) => allowsWrites(record, plan) && hasLateVoter(record, plan),
+    hasLateVoter: ({ context: { record, plan, absence } }) =>
+      allowsWrites(record, plan) && hasLateVoter(record, plan) && !isTooLateToVote(record, absence),
     canHoldRunoff: ({ context: { record, plan } }) => canHoldRunoff(record, plan),
     isVoteOver: ({ context: { record, absence } }) => isVoteOver(record, absence),
     isDeadlocked: ({ context: { record, absence } }) => isDeadlocked(record, absence),

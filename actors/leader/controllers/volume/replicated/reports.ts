@@ -12,12 +12,17 @@ import { damageMessage } from '../../../../../cluster/objects/records/volumes/vo
 import { backoffMs } from '../../../../core/backoff.ts';
 import { hasSounderLearner, isUsable, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
-import { mayHaveSource, withoutAgreement, withoutSource, withUnreadableFound } from './unreadable.ts';
+import { asRolledBack, withMismatch } from './tables.ts';
+import { mayHaveSource, withoutSource, withUnreadableFound } from './unreadable.ts';
 import { outcomeOfVote, withoutRolledBack } from './votes.ts';
 
 export function absorbReports(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const transfers = record.copies.flatMap((copy) => transferTo(record, copy) ?? []);
-  const current = withoutRolledBack(withStoreRuns(withNewerData(withUnreadableFound(record, transfers))));
+  const informed = transfers.reduce(
+    (now, transfer) => withMismatch(now, transfer, facts),
+    withUnreadableFound(record, transfers),
+  );
+  const current = withoutRolledBack(withStoreRuns(withNewerData(informed)));
   return withCopies(current, (copy) => {
     const failure = failureOf(current, copy, facts);
     if (failure?.message === damageMessage)
@@ -87,7 +92,7 @@ function withStoreRun(record: VolumeRecord, copy: Copy): Copy {
     store.lastMark < record.checkpoint && record.copies.some((other) => other !== copy && other.inSync);
   const hasLostAgreement = isRolledBack && copy.inSync;
   return {
-    ...(hasLostAgreement || store.lastMark < (copy.agreed?.base ?? 0) ? withoutAgreement(copy) : copy),
+    ...(hasLostAgreement || store.lastMark < (copy.agreed?.base ?? 0) ? asRolledBack(record, copy) : copy),
     run: store.run,
     inSync: copy.inSync && !isRolledBack,
     restarted: !record.identical && record.attachment !== null,
@@ -111,7 +116,7 @@ function withNewerData(record: VolumeRecord): VolumeRecord {
   const mark = markOf(newest);
   return {
     ...withCopies(record, (copy) => ({
-      ...withoutAgreement(copy),
+      ...asRolledBack(record, copy),
       inSync: copy === newest,
       base: null,
       caughtUp: null,

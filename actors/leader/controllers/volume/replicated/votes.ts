@@ -12,7 +12,8 @@ import {
 import type { Copy, Finding, VolumeRecord } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { isUsable, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
-import { withoutAgreement, withUnreadableVoted } from './unreadable.ts';
+import { asRolledBack } from './tables.ts';
+import { withUnreadableVoted } from './unreadable.ts';
 
 /** Its store has restarted since a writer could last run, so its disk may have been rolled back meanwhile. */
 export const isUnverified = (record: VolumeRecord, { inSync, base }: Copy): boolean =>
@@ -30,7 +31,7 @@ export function withoutRolledBack(record: VolumeRecord): VolumeRecord {
   const newest = Math.max(0, ...inSyncSet(record).map(ticksOf));
   return withCopies(record, (copy) => {
     const isBehind = isUnverified(record, copy) && Boolean(copy.report?.store) && ticksOf(copy) < newest - 1;
-    return isBehind ? { ...withoutAgreement(copy), inSync: false, session: null } : copy;
+    return isBehind ? { ...asRolledBack(record, copy), inSync: false, session: null } : copy;
   });
 }
 
@@ -83,8 +84,15 @@ export function closeVote(given: VolumeRecord): VolumeRecord {
   const record = withUnreadableVoted(given, verdict);
   // Such a vote has not looked at what made any copy suspect.
   if (record.vote?.onlyUnreadable === true) return { ...record, vote: null };
-  const { undecidedBytes, savedIn } = verdict;
+  const { undecidedBytes, outvoted, savedIn } = verdict;
   const isFinal = record.vote?.isFinal === true;
+  // The list was cut short, so the copies stay suspect until another comparison has found the rest.
+  if (
+    record.vote?.blocks &&
+    undecidedBytes === 0 &&
+    (record.damagedBlocks ?? []).length > replicatedLimits.repairBlocksMax
+  )
+    return { ...record, vote: null, damagedBlocks: [] };
   const voted = voters(record);
   const next = withCopies(record, (copy) => {
     if (!voted.includes(copy)) return copy;
@@ -94,10 +102,14 @@ export function closeVote(given: VolumeRecord): VolumeRecord {
   const overruled =
     `The copies on ${voted.map(({ node }) => node).join(' and ')} differed in ${undecidedBytes} bytes without a ` +
     `majority after an unclean stop, so that on ${record.primary} won. What the others held is saved there in ${savedIn}`;
+  const settled =
+    `After an unclean stop, blocks on ${outvoted.join(' and ')} differed from another copy and from their stored ` +
+    `hashes, and were replaced. What they held is saved on ${record.primary} in ${savedIn}`;
   return {
     ...next,
     vote: null,
     damagedBlocks: next.copies.some(({ suspect }) => suspect === 'damaged') ? (record.damagedBlocks ?? []) : [],
+    ...(isFinal && outvoted.length > 0 && record.tables !== undefined && { overruled: settled }),
     ...(isFinal && undecidedBytes > 0 && { overruled }),
   };
 }

@@ -236,6 +236,20 @@ test('when a vote finds no majority, it is repeated and the primary wins', () =>
   assert.match(decided.overruled, 'so that on a won');
 });
 
+test('damage on both copies that is too much for one vote is repaired in batches', () => {
+  const blocks = [...Array(65).keys()];
+  const verdict = { outvoted: ['a', 'b'], undecidedBytes: 0, blocks, savedIn: null, isDecidedByEntries: true };
+  const compared = [{ id: 'c/5', node: 'b', failure: null }];
+  const found = (id) => ({ compared, finding: { id, verdict, failure: null } });
+  const comparison = { id: 'c', since: 5, state: 'running' };
+  const record = { ...recordWith(member('a', found('c/5')), member('b')), tables: 't', wantedCopies: 2, comparison };
+  const started = review(record, { checksCopies: true, redundancy: { copies: 2, minCopies: 1 } });
+  assert.equal(started.vote.blocks, blocks);
+  const primary = { ...started.copies[0], report: { ...report, ...found('e4/first') } };
+  const voted = review({ ...started, phase: 'comparing', copies: started.copies.with(0, primary) });
+  assert.equal([voted.phase, voted.damagedBlocks, voted.copies[1].suspect], ['syncing', [], 'damaged']);
+});
+
 test("a complaint about a copy's port ends when a store restarts or either node is down, but its back-off stays", () => {
   const fault = { message: 'node a gets no answer from it', isUnreachable: true, count: 2, waiting: true };
   function faultAfter(run, down) {
