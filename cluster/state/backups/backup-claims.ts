@@ -28,11 +28,8 @@ export const plannedClaims = (state: State): PlannedClaim[] =>
 
 export function fateOf(state: State, claim: PersistentVolumeClaim): Pick<PlannedClaim, 'fate' | 'reason'> {
   const volume = boundVolumeOf(state, claim);
-  if (claim.metadata.annotations?.[backupAnnotation] === 'false')
-    return { fate: 'excluded', reason: `it is annotated ${backupAnnotation}=false` };
-  if (isDisposable(state, claim.metadata.namespace ?? ''))
-    return { fate: 'excluded', reason: 'it belongs to a preview' };
-  if (controllerOf(claim)?.kind === 'Pod') return { fate: 'excluded', reason: 'it is ephemeral' };
+  const exclusion = exclusionOf(state, claim);
+  if (exclusion !== null) return { fate: 'excluded', reason: exclusion };
   // The state holds what such a claim needs, and the restore of a cluster carries that on.
   if (unfinishedTask(state, 'restore', claim.metadata.uid) !== null)
     return { fate: 'skipped', reason: 'it is still being restored' };
@@ -50,6 +47,12 @@ export function fateOf(state: State, claim: PersistentVolumeClaim): Pick<Planned
   return readerOf(state, claim) === null
     ? { fate: 'skipped', reason: 'no running pod mounts it' }
     : { fate: 'saved', reason: '' };
+}
+
+function exclusionOf(state: State, claim: PersistentVolumeClaim): string | null {
+  if (claim.metadata.annotations?.[backupAnnotation] === 'false') return `it is annotated ${backupAnnotation}=false`;
+  if (isDisposable(state, claim.metadata.namespace ?? '')) return 'it belongs to a preview';
+  return controllerOf(claim)?.kind === 'Pod' ? 'it is ephemeral' : null;
 }
 
 /** A pod on whose node a foreign volume can be read. */

@@ -8,6 +8,7 @@ import type { Audit, AuditContext, Commit } from './audit.ts';
 import { conditionOf, isDeleting, nameOf, ownerOf, podsOwnedBy, sum, timeOf } from '../facts/objects.ts';
 import { judgePods } from './owned-pods.ts';
 import type { View } from '../facts/view.ts';
+import { scheduleOf } from '../../../../cluster/objects/records/projects/schedules.ts';
 
 const oracle = 'job-policies-hold';
 
@@ -141,7 +142,7 @@ function isReason(reason: string, job: Job, pods: readonly Pod[], casualties: re
       );
     }
     case 'DataRestored':
-      return job.metadata.labels?.['shoal.dev/schedule'] !== undefined;
+      return scheduleOf(job) !== undefined;
     case 'DeadlineExceeded':
       return wallMs >= timeOf(status.startTime) + (spec.activeDeadlineSeconds ?? Infinity) * 1_000;
     case 'MaxFailedIndexesExceeded':
