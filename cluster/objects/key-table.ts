@@ -479,6 +479,10 @@ export const keyTable = {
     is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'Likewise: its compose file has it restarted, so an exit is no finding.',
   },
+  'test-network-owner': {
+    is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
+    help: 'Likewise: the service whose network this suite shares.',
+  },
   'test-replica': {
     is: 'label', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'Likewise: its number among the replicas of its service.',

@@ -126,6 +126,16 @@ onLinux(
   },
 );
 
+onLinux('a suite starts although a worker that it depends on never listens', async () => {
+  const scenario = project('', 'true', 'sleep 999', 'service_started');
+  const file = join(scenario.compose, 'compose.yaml');
+  const compose = JSON.parse(readFileSync(file, 'utf8'));
+  delete compose.services.store.healthcheck;
+  writeFileSync(file, JSON.stringify(compose));
+  const result = await run(scenario);
+  assert.equal([result.passed, exitsOf(result)], [true, ['exits with 0']]);
+});
+
 onLinux('under faults, the suite only has to pass afterwards, unless more is asked', async () => {
   const scenario = { ...project('echo ok', asks), faults: cut };
   const lenient = await run(scenario);

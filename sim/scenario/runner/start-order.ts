@@ -53,6 +53,9 @@ export async function startInOrder(
     return true;
   }
 
+  const isServing = (live: Workload, isNeeded: boolean): boolean =>
+    isUp(live) && (isNeeded || !isYetToListen(cluster, live));
+
   async function hasSucceeded(manifest: Manifest, follower: Manifest, isNeeded: boolean): Promise<boolean> {
     if (done.has(manifest)) return true;
     const sinceMs = writtenMs.get(manifest);
@@ -60,7 +63,7 @@ export async function startInOrder(
     const { object } = manifest;
     const query = { ...object, namespace: namespaceOf(object), name: object.metadata.name ?? '' };
     const live = selectObjects<Workload>(cluster.state(), query)?.[0];
-    if (live !== undefined && isUp(live) && (isNeeded || !isYetToListen(cluster, live))) {
+    if (live !== undefined && isServing(live, isNeeded)) {
       done.add(manifest);
       if (object.metadata.annotations?.[seedAnnotation] === 'true') await write(manifest, 'delete');
       return true;
