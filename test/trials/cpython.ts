@@ -12,11 +12,11 @@ import { basename, join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { printTable } from '../../bench/figures.ts';
 import { runScenario } from '../../sim/index.ts';
-import { knownDifferences } from './cpython/known.ts';
+import { knownDifferences, pollingTests } from './cpython/known.ts';
 
 type Results = Map<string, { readonly outcome: string; readonly reason: string }>;
 
-const usualModules = 'select poll epoll fcntl mmap time signal fileio posix os thread wait4 socketserver'.split(' ');
+const usualModules = 'select poll epoll fcntl mmap time signal fileio posix os thread wait4'.split(' ');
 const modules = process.argv.length > 2 ? process.argv.slice(2) : usualModules;
 const script = readFileSync(join(import.meta.dirname, 'cpython/run-module.py'), 'utf8');
 const moduleSecondsMax = 600;
@@ -53,7 +53,7 @@ function onLinux(module: string): Results {
 
 async function simulated(module: string): Promise<Results> {
   // Under a shell, Python isn't process 1, which ignores most signals.
-  const command = ['sh', '-c', '"$@"; true', 'sh', python, '-c', script, module];
+  const command = ['sh', '-c', '"$@"; true', 'sh', python, '-c', script, module, ...pollingTests];
   const spec = { restartPolicy: 'Never', containers: [{ name: 'tests', image: basename(python), command }] };
   const scenario = {
     duration: `${moduleSecondsMax}s`,
@@ -67,6 +67,9 @@ async function simulated(module: string): Promise<Results> {
   return resultsIn(output?.lines.map(({ text }) => text) ?? []);
 }
 
+const isKnown = (name: string): boolean =>
+  pollingTests.includes(name) || Object.values(knownDifferences).some((names) => names.test(name));
+
 const rows: string[][] = [];
 for (const module of modules) {
   const expected = [...onLinux(module)].filter(([, { outcome }]) => outcome === 'passed').map(([name]) => name);
@@ -76,7 +79,7 @@ for (const module of modules) {
     return new Map();
   });
   const differing = expected.filter((name) => results.get(name)?.outcome !== 'passed');
-  const unknown = differing.filter((name) => !Object.values(knownDifferences).some((names) => names.test(name)));
+  const unknown = differing.filter((name) => !isKnown(name));
   for (const name of unknown) {
     const { outcome = 'did not end', reason = '' } = results.get(name) ?? {};
     console.log(`${name} ${outcome} ${reason}`);

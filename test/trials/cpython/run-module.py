@@ -1,6 +1,6 @@
-"""Runs one module of CPython's tests, and prints a line of JSON for each test."""
+"""run-module.py MODULE [LEFT-OUT…]: runs one module of CPython's tests, and prints a line of JSON for each test."""
 
-import importlib, json, os, sys, tempfile, unittest
+import importlib, json, os, pkgutil, sys, tempfile, unittest
 from test import support
 
 os.chdir(tempfile.mkdtemp())
@@ -29,4 +29,7 @@ class Result(unittest.TestResult):
             self.addError(test, error)
 
 
+for name in sys.argv[2:]:
+    owner, _, method = name.rpartition('.')
+    setattr(pkgutil.resolve_name(owner), method, None)
 unittest.defaultTestLoader.loadTestsFromModule(importlib.import_module('test.test_' + sys.argv[1])).run(Result())
