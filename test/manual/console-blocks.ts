@@ -27,9 +27,11 @@ export const withoutEvents: Mask = (line) => {
   return isEvent ? '' : withoutFigures(line.replace(/^(Cause, .*: The power cut) .*? (\/[\w/.-]+).*/, '$1 $2'));
 };
 
-/** Also hides digests, the names of restore points and chores, and which of the nodes a, b and c a line is about. */
+/** Also hides digests, the names of restore points and chores, and which of the nodes a, b and c is meant or leads. */
 export const withoutIds: Mask = (line) =>
-  withoutFigures(line.replace(/(@|Z-|reboot-|cluster )[\da-f]{4,}/g, '$1').replace(/\b[abc]\b/g, 'NODE'));
+  withoutFigures(
+    line.replace(/(@|Z-|reboot-|cluster )[\da-f]{4,}/g, '$1').replace(/\b[abc]\b( +(leader|voter))?/g, 'NODE'),
+  );
 
 /** Resolves with a command's output, or with null to leave the page's as it is. */
 export type Shell = (command: string) => Promise<string | null>;
