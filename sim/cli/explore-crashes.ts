@@ -152,6 +152,7 @@ export async function exploreCrashStates(
   const lines = crashStatesLines(crashStates, files);
   if (report.output === 'json') console.log(crashStatesJson(verdict, crashStates, files));
   else if (crashStates.obstacle === undefined) console.log(lines.join('\n'));
+  else if (signal.aborted) console.log('Interrupted before any crash state was judged.');
   const exampleOf = fileOfProperty(verdict, files);
   const summary = html`<h2>Crash states</h2><pre>${lines.join('\n')}</pre>`;
   const replayer = new Replayer({ linux: scenario.linux, jobs: 1, usesThisThread: true });
