@@ -25,6 +25,7 @@ import { volumePaths } from '../../runtime/storage/replicated/paths.ts';
 import { servedExport } from '../../runtime/storage/replicated/store.ts';
 import { readRow } from '../../runtime/storage/replicated/table-file.ts';
 import { tablePath } from '../../runtime/storage/replicated/table.ts';
+import { tool } from '../../runtime/storage/replicated/tools.ts';
 import { beforeAll } from '../before-all.ts';
 import { until } from '../until.ts';
 import { obstacle } from './lone-volume.ts';
@@ -84,6 +85,12 @@ function newNode(name) {
       await must('serve', { export: `e${epoch}`, key, sizeBytes: contents.length });
     },
     shutDown: () => stopReplicatedVolumes(dir, console.log),
+    /** From a network namespace that can't reach the store. */
+    shutDownOffline() {
+      const module = import.meta.resolve('../../runtime/storage/replicated.ts');
+      const script = `await (await import('${module}')).stopReplicatedVolumes('${dir}', console.log)`;
+      return tool('unshare', '--net', process.execPath, '--input-type=module', '--eval', script);
+    },
     target: () => ({ ...servedExport(paths), node: name }),
     rot: (block) => overwrite(file, block * blockBytes + 5_000, randomBytes(8)),
     async write(block, value) {
@@ -217,7 +224,7 @@ step('a sealed table has the last writes, and is trusted once, if the copy is un
   const load = () => b.publish({}, { blocks: [] }).then(b.states);
   await makeEntries();
   await Promise.all([a.write(1, 6), b.write(1, 6)]);
-  await b.shutDown().then(b.start);
+  await b.shutDownOffline().then(b.start);
   await Promise.all([a.write(2, 7), b.write(2, 7)]);
   assert.is(await load(), 'valid written written valid');
   await crash(b);

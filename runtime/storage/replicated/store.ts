@@ -49,6 +49,8 @@ export interface Store extends CopyState {
   readonly writeThroughProblem?: string | null;
   /** The seal that it found at its start. `tableBitmap(0)` has then tracked all of its writes. */
   readonly seal?: string | null;
+  /** Where it listens since `stopServing`, in place of its address. */
+  readonly socket?: string;
 }
 
 type Call<Name> = Extract<StoreCall, { call: Name }>;
@@ -88,7 +90,7 @@ export async function openStore(
   const daemon = daemonOf(paths),
     running = runningStore(paths),
     file = copyFile(paths, copy);
-  if (running?.copy === copy && running.address.host === host) return;
+  if (running?.copy === copy && running.address.host === host && running.socket === undefined) return;
   await closeStore(paths);
   if (takenFrom !== undefined) await renameCopy(copyFile(volumePaths(paths.home, takenFrom), copy), file);
   const state = await openCopy(paths.home, file, create ? sizeBytes : null);
@@ -179,11 +181,17 @@ export async function serve(
   updateRecord<Store>(daemon, { export: name, writeThroughProblem, tick: await readTick(store.file) });
 }
 
-/** Resolves once no write can reach the copy any more. */
+/**
+ * Takes the store off the network for good, and resolves once no write can reach the copy any more. Its bitmaps are then
+ * read through a Unix socket, because a host that is shutting down may have lost the store's address.
+ */
 export async function stopServing(paths: VolumePaths): Promise<void> {
-  updateRecord<Store>(daemonOf(paths), { export: null });
+  const socket = join(paths.run, 'store.sock');
+  updateRecord<Store>(daemonOf(paths), { export: null, socket });
   await withMonitor(daemonOf(paths), async (monitor) => {
     for (const id of await exportsOf(monitor)) await removeExport(monitor, id);
+    await monitor.execute('nbd-server-stop');
+    await monitor.execute('nbd-server-start', { addr: { type: 'unix', data: { path: socket } } });
   });
 }
 

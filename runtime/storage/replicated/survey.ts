@@ -30,9 +30,13 @@ const hasher = join(import.meta.dirname, `hasher-main${extname(import.meta.filen
 const hashDigits = 32;
 
 export async function changedRanges(paths: VolumePaths, mark: string, { signal }: Work): Promise<Range[]> {
-  const { sizeBytes } = requireStore(paths);
+  const { sizeBytes, socket } = requireStore(paths);
   if ((await changedBytes(paths)).get(mark) === 0) return [];
-  const image = imageArguments(await exportMark(paths, mark), { 'x-dirty-bitmap': `qemu:dirty-bitmap:${mark}` });
+  const route = socket !== undefined && { server: { type: 'unix', path: socket }, 'tls-creds': undefined };
+  const image = imageArguments(await exportMark(paths, mark), {
+    ...route,
+    'x-dirty-bitmap': `qemu:dirty-bitmap:${mark}`,
+  });
   // The bitmap takes the place of the allocation map, and shows its set bits as holes.
   return mapImage(image, sizeBytes, ({ data }) => !data, signal);
 }

@@ -301,7 +301,7 @@ function createStoreWatch(
       address,
       lastSerial,
       tick: store.tick ?? noTick,
-      hasMoved: address.host !== host(),
+      hasMoved: address.host !== host() || store.socket !== undefined,
       ...(hasReadError(paths) && { hasReadError: true }),
       progress: progress(),
       export: store.export,
