@@ -2,6 +2,7 @@
 // tables of hashes, cold files rot and lose sectors on both disks, before a reboot of each server and a power cut of all.
 // Every file must keep its checksum, no row may be lost, and pg_amcheck must pass. Needs root, QEMU, PostgreSQL and
 // mkfs.btrfs. SHOAL_PREVIOUS names a checkout of an earlier release, with its dependencies installed.
+//   --compare  makes the tables with `shoal volume compare`, instead of waiting some minutes for them
 
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -72,6 +73,7 @@ try {
   }
   await until('the upgrade', async () => (await cluster.shoal('upgrade', 'finish')).code === 0, patienceMs);
   await check('the upgrade');
+  if (process.argv.includes('--compare')) await cluster.shoal('volume', 'compare', 'data-db-0');
   // A file in several pieces may share its marker's block with the database's writes.
   const guarded = (): ColdFile[] => files.filter((file) => servers.every((server) => disks.get(server).hasEntry(file)));
   await until('the tables', () => guarded().length >= damagedFiles, 2 * patienceMs);

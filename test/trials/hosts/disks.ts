@@ -22,8 +22,8 @@ export const mountDisk = (peer, size = '1G') =>
 export function mountNewDisk(image: string, dir: string, size: string) {
   const { cache, files } = mountsOf(image);
   const mount = () => execute(['sh', '-ec', mountCachedScript('"$0"', '"$1"'), image, dir]);
-  function unmount() {
-    execFileSync('umount', ['--recursive', dir]);
+  function unmount(flags: readonly string[] = []) {
+    execFileSync('umount', ['--recursive', ...flags, dir]);
     execFileSync('umount', ['--lazy', files, cache]);
   }
   mkdirSync(dir, { recursive: true });
@@ -32,14 +32,14 @@ export function mountNewDisk(image: string, dir: string, size: string) {
   mount();
   return {
     dir,
-    unmount,
+    unmount: () => unmount(),
     freeze: () => execFileSync('fsfreeze', ['--freeze', dir]),
     thaw: () => spawnSync('fsfreeze', ['--unfreeze', dir]),
     /** Whatever was not flushed is lost or torn. */
     cutPower: () => cutPowerOf([dir]),
-    /** Whatever used the disk must have exited. */
-    powerOn() {
-      unmount();
+    /** Whatever used the disk must have exited, unless `isBusy` is set. */
+    powerOn({ isBusy = false } = {}) {
+      unmount(isBusy ? ['--lazy'] : []);
       // Other mount namespaces may keep the dead file system, and with it the loop device of this file.
       execFileSync('cp', ['--sparse=always', image, `${image}~`]);
       renameSync(`${image}~`, image);

@@ -46,7 +46,8 @@ export function mountFailingDisk(peer: HostPeer) {
   return {
     dir: disk.dir,
     powerOn(): void {
-      disk.powerOn();
+      // The other hosts' mount namespaces keep the dead btrfs, and with it its image.
+      disk.powerOn({ isBusy: true });
       mount();
     },
     rot: ({ offset }: ColdFile): void => overwrite(copy(), offset),
