@@ -15,6 +15,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { startMirror } from '../../runtime/storage/tasks/mirror.ts';
@@ -44,7 +45,7 @@ async function withTree(body) {
       from,
       to,
       sh: (text) => execFileSync('sh', ['-ec', text], { cwd: from }),
-      replaceCp: (text) => writeFileSync(join(dir, 'cp'), `#!/bin/sh\n${text}`, { mode: 0o755 }),
+      replace: (program, text) => writeFileSync(join(dir, program), `#!/bin/sh\n${text}`, { mode: 0o755 }),
       /** `begin` is called between a pass's listing and its copying. */
       start: ({ verifies = true, begin = () => {} } = {}) =>
         startMirror({ from, to, verifies, meter: { begin, reach() {} } }, signal),
@@ -61,10 +62,27 @@ async function withTree(body) {
   }
 }
 
+/** Those of the folders that something opens during `work`. */
+async function openedBy(work, folders) {
+  const code = `import ctypes, os, struct, sys
+libc = ctypes.CDLL(None); events = libc.inotify_init1(os.O_NONBLOCK); IN_OPEN = 0x20
+folders = {libc.inotify_add_watch(events, path.encode(), IN_OPEN): path for path in sys.argv[1:]}
+print(flush=True); input(); data = os.read(events, 1 << 16); opened = set()
+while data:
+    watch, _, _, length = struct.unpack_from('iIII', data); data = data[16 + length:]
+    if length == 0: opened.add(folders[watch])
+print(*sorted(opened), sep='\\n')`;
+  const watcher = spawn('python3', ['-c', code, ...folders], { stdio: ['pipe', 'pipe', 2] });
+  const lines = createInterface(watcher.stdout)[Symbol.asyncIterator]();
+  await lines.next();
+  await work().finally(() => watcher.stdin.end('\n'));
+  return Array.fromAsync(lines);
+}
+
 for (let seed = 1; seed <= Number(process.env.SHOAL_MIRROR_SEEDS ?? 4); seed += 1) {
   onDisk(`the copy equals the tree at the pause, whatever changed during the passes (seed ${seed})`, () =>
-    withTree(async ({ from, to, start, replaceCp }) => {
-      if (seed % 3 === 0) replaceCp('exit 1');
+    withTree(async ({ from, to, start, replace }) => {
+      if (seed % 3 === 0) replace('cp', 'exit 1');
       const writer = spawn('python3', [changer, 'change', from, String(seed)], { stdio: ['ignore', 'pipe', 2] });
       const exited = once(writer, 'exit');
       try {
@@ -115,6 +133,33 @@ onDisk('a folder that vanishes during the last pass costs none of the earlier co
   }),
 );
 
+onDisk('the pause opens no small folder that is unchanged, and still sees each change in one', () =>
+  withTree(async ({ from, sh, start, complete }) => {
+    sh(`mkdir -p -- idle edited added removed moved/inner swapped other '-x *' large
+      for folder in idle edited removed moved/inner swapped other '-x *'; do echo "$folder" >"./$folder/a b"; done
+      ln -s /nowhere idle/link; mkfifo idle/pipe; for n in $(seq 20); do echo $n >large/$n; done`);
+    const mirror = await start();
+    await mirror.catchUp(signal);
+    sh(`echo >>'edited/a b'; echo >added/new; rm removed/*; echo >>large/3
+      mv moved away; ln -s away moved; mv swapped old; mv other swapped`);
+    const opened = await openedBy(() => mirror.finish(signal), [join(from, 'idle'), join(from, 'added')]);
+    // Btrfs doesn't count subdirectories.
+    if (statSync(from).nlink > 2) assert.equal(opened, [join(from, 'added')]);
+    await complete(mirror);
+  }),
+);
+
+onDisk('a listing that find could not complete says nothing about what a folder holds', () =>
+  withTree(async ({ sh, start, replace, complete }) => {
+    sh('mkdir folder; echo 1 >folder/file');
+    const mirror = await start({ verifies: false });
+    replace('find', `root=$1; shift; PATH=\${PATH#*:} find "$root" -name file -o "$@"; exit 1`);
+    await mirror.catchUp(signal);
+    replace('find', 'PATH=${PATH#*:} exec find "$@"');
+    await complete(mirror);
+  }),
+);
+
 onDisk('a tree that takes several batches, and several reads of its listing, is copied whole', () =>
   withTree(async ({ sh, start, complete }) => {
     const long = 'n'.repeat(250);
@@ -138,18 +183,18 @@ page[0] = 1; print(flush=True); input(); page[0] = 2`;
 );
 
 onDisk('a path that leads elsewhere only while it is copied brings no other file into the copy', () =>
-  withTree(async ({ sh, start, complete, replaceCp, from }) => {
+  withTree(async ({ sh, start, complete, replace, from }) => {
     sh('mkdir a ../outside; echo ours >a/file; echo else >../outside/file; touch other');
-    replaceCp(`/bin/cp "$@"; cd ${from}; [ "$1" = --version ] || [ ! -L a ] || { rm a; mv away a; }`);
+    replace('cp', `/bin/cp "$@"; cd ${from}; [ "$1" = --version ] || [ ! -L a ] || { rm a; mv away a; }`);
     const swaps = ['mv a away; ln -s ../outside a'];
     await complete(await start({ verifies: false, begin: () => sh(swaps.pop() ?? ':') }));
   }),
 );
 
 onDisk('a copy that differs from its original fails the passes', () =>
-  withTree(async ({ to, sh, start, replaceCp }) => {
+  withTree(async ({ to, sh, start, replace }) => {
     sh('echo good >file');
-    replaceCp(`/bin/cp "$@"; [ "$1" = --version ] || for f in ${to}.passes/[0-9]*; do echo evil >$f; done`);
+    replace('cp', `/bin/cp "$@"; [ "$1" = --version ] || for f in ${to}.passes/[0-9]*; do echo evil >$f; done`);
     assert.match(await start().then(String, String), 'Contents differ');
   }),
 );
@@ -221,8 +266,8 @@ onDisk('the pause reads only the directories that have changed', () =>
 );
 
 onDisk('empty files keep their attributes without GNU cp', () =>
-  withTree(async ({ sh, start, complete, replaceCp }) => {
-    replaceCp('exit 1');
+  withTree(async ({ sh, start, complete, replace }) => {
+    replace('cp', 'exit 1');
     sh(`mkdir a; touch a/early; ln a/early twin; ${setAttribute('user.a', "b'1'", 'twin')}`);
     const mirror = await start();
     sh(`touch late; ${setAttribute('user.b', "b'2'", 'late')}`);
@@ -231,8 +276,8 @@ onDisk('empty files keep their attributes without GNU cp', () =>
 );
 
 onDisk('a verified copy fails if an attribute does not fit, but not if it belongs to one file system', () =>
-  withTree(async ({ sh, start, replaceCp }) => {
-    const warnOf = (text) => replaceCp(`/bin/cp "$@"; [ "$1" = --version ] || echo "cp: ${text}" >&2`);
+  withTree(async ({ sh, start, replace }) => {
+    const warnOf = (text) => replace('cp', `/bin/cp "$@"; [ "$1" = --version ] || echo "cp: ${text}" >&2`);
     sh('echo 1 >file');
     warnOf("setting attribute 'user.stream' for '3': No space left on device");
     assert.match(await start().then(String, String), 'no room for the extended attribute "user.stream"');
@@ -242,12 +287,12 @@ onDisk('a verified copy fails if an attribute does not fit, but not if it belong
 );
 
 onDisk('a sparse file is compared in its data and in its holes', () =>
-  withTree(async ({ to, sh, start, complete, replaceCp }) => {
+  withTree(async ({ to, sh, start, complete, replace }) => {
     sh('echo 1 >file; truncate -s 33333333 file; echo 2 >>file');
     await complete(await start());
     for (const offset of [0, 20_000_000]) {
       const damage = `echo x | dd of=$f bs=1 seek=${offset} conv=notrunc status=none; touch -r ${to}/../from/file $f`;
-      replaceCp(`/bin/cp "$@"; [ "$1" = --version ] || for f in ${to}.passes/[0-9]*; do ${damage}; done`);
+      replace('cp', `/bin/cp "$@"; [ "$1" = --version ] || for f in ${to}.passes/[0-9]*; do ${damage}; done`);
       assert.match(await start().then(String, String), /Content mismatch|Contents differ/);
     }
   }),

@@ -72,6 +72,8 @@ export const only = (words: readonly string[]): string[] => words.flatMap((word)
 const engineTests = [
   ...['containers', 'docker', 'large-logs', 'mounts', 'watchdog'].map((name) => `contract/${name}.`),
   ...[
+    'bad-sectors',
+    'hash-tables',
     'local-flushes',
     'local-reads',
     'power-cuts',

@@ -9,8 +9,10 @@ import { hasGnuCp, pack, runKeepingAttributes, unpack } from './copy-scripts.ts'
 import type { Meter } from './meter.ts';
 import { batchesOf, copyBatch } from './mirror/batch.ts';
 import { hasReliableChangeTimes, settleFiles } from './mirror/change-times.ts';
-import { listTree, parseVersion, pathIn, sizeIn, TooManyFiles } from './mirror/listing.ts';
-import type { ListedFile, Listing } from './mirror/listing.ts';
+import { smallLeaves } from './mirror/leaves.ts';
+import type { Leaves } from './mirror/leaves.ts';
+import { listLiveTree, listStillTree, parseVersion, pathIn, sizeIn, TooManyFiles } from './mirror/listing.ts';
+import type { ListedFile, Listing, ListingOptions } from './mirror/listing.ts';
 import { createPackedDirectories } from './mirror/packed-directories.ts';
 import { forAll } from './mirror/pinned.ts';
 import { readStillTree, TreeChanged } from './mirror/still-tree.ts';
@@ -76,6 +78,7 @@ function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string
   const heldFiles = new Map<string, { readonly version: string; seenIn: number }>();
   /** What the last `finish` copied. It didn't settle these files, so a later write may have left their versions alone. */
   let unsettled: readonly ListedFile[] = [];
+  let leaves: Leaves = new Map();
   let surveys = 0;
   let listedAtMs = 0;
 
@@ -85,17 +88,27 @@ function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string
     return paths;
   }
 
+  async function listLive(options: ListingOptions, signal: AbortSignal): Promise<Listing> {
+    const listing = await listLiveTree(options, signal);
+    const { directories, files, skeleton, isComplete } = listing;
+    // A packed directory was settled by an earlier pass.
+    if (isComplete) leaves = smallLeaves(directories, [...skeleton, ...files], packed.has);
+    return listing;
+  }
+
   /** Lists the tree, gives the copy its directories, and drops outdated files. Returns what the copy then lacks. */
   async function survey(isLive: boolean, signal: AbortSignal): Promise<ListedFile[]> {
     const missing: ListedFile[] = [];
     for (const { path } of unsettled) if (heldFiles.has(path)) heldFiles.set(path, { version: '', seenIn: surveys });
     unsettled = [];
     surveys += 1;
-    const listing = await listTree(from, listingFile, isLive, signal, (path, version) => {
+    function visit(path: string, version: string): void {
       const file = heldFiles.get(path);
       if (file?.version === version) file.seenIn = surveys;
       else missing.push({ path, version, ...parseVersion(version) });
-    });
+    }
+    const options = { root: from, file: listingFile, visit };
+    const listing = await (isLive ? listLive(options, signal) : listStillTree(options, leaves, signal));
     listedAtMs = performance.now();
     async function inTurn(paths: Iterable<string>, act: (path: Buffer) => Promise<unknown>): Promise<void> {
       for (const path of paths) {
@@ -211,11 +224,12 @@ function createMirror({ from, to, verifies, meter }: MirrorOptions, work: string
   async function requireSameEntries(skeletonSize: number, signal: AbortSignal): Promise<void> {
     surveys += 1;
     let count = 0;
-    const { skeleton } = await listTree(to, listingFile, false, signal, (path, version) => {
+    function visit(path: string, version: string): void {
       const file = heldFiles.get(path);
       if (file !== undefined && sizeIn(file.version) === sizeIn(version)) file.seenIn = surveys;
       count += 1;
-    });
+    }
+    const { skeleton } = await listStillTree({ root: to, file: listingFile, visit }, new Map(), signal);
     const [lost] = unseenFiles();
     if (lost !== undefined) throw new Error(`the copy of ${shown(lost)} is missing or incomplete`);
     if (count !== heldFiles.size || skeleton.length !== skeletonSize)
