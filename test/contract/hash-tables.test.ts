@@ -22,10 +22,11 @@ import { tableFile } from '../../runtime/storage/replicated/copy-file.ts';
 import { openEngine } from '../../runtime/storage/replicated/engine.ts';
 import { request } from '../../runtime/storage/replicated/nbd.ts';
 import { volumePaths } from '../../runtime/storage/replicated/paths.ts';
-import { servedExport } from '../../runtime/storage/replicated/store.ts';
-import { readRow } from '../../runtime/storage/replicated/table-file.ts';
+import { addTableBitmap, exportMark, servedExport, tableBitmap } from '../../runtime/storage/replicated/store.ts';
+import { readHeader, readRow } from '../../runtime/storage/replicated/table-file.ts';
 import { tablePath } from '../../runtime/storage/replicated/table.ts';
 import { tool } from '../../runtime/storage/replicated/tools.ts';
+import { takeLiveSnapshot } from '../../runtime/storage/tasks/live-snapshot.ts';
 import { beforeAll } from '../before-all.ts';
 import { until } from '../until.ts';
 import { obstacle } from './lone-volume.ts';
@@ -72,6 +73,7 @@ function newNode(name) {
   const rows = () => [0, 1, 2, 3].map((block) => readRow(tablePath(paths), block));
   return {
     file,
+    paths,
     call,
     must,
     rows,
@@ -163,6 +165,31 @@ step('a refresh makes entries only where the copies agree, and hashes a written 
   assert.is(a.states(), 'valid valid written valid');
   await a.refresh(b, true);
   assert.is(a.states(), 'valid valid valid valid');
+});
+
+step('a refresh does not end the snapshot of a backup that has no room for a copy', async () => {
+  const scratch = join(root, 'live');
+  const snapshot = await takeLiveSnapshot(a.paths, scratch, contents.length, () => true);
+  try {
+    await Promise.all([a.write(0, 8), b.write(0, 8)]);
+    await a.refresh(b, true);
+    assert.is(a.states(), 'written valid valid valid');
+    await snapshot.confirm();
+  } finally {
+    await snapshot.close();
+    await tool('umount', '--lazy', '--no-canonicalize', `${scratch}.img`);
+  }
+});
+
+step('a fold that is repeated has the writes since its first attempt', async () => {
+  const { bitmap, generation } = readHeader(tablePath(a.paths));
+  await Promise.all([a.write(1, 9), b.write(1, 9)]);
+  await addTableBitmap(a.paths, tableBitmap(generation + 1));
+  await exportMark(a.paths, bitmap);
+  await Promise.all([a.write(2, 9), b.write(2, 9)]);
+  await a.publish({}, { blocks: [] });
+  assert.is(a.states(), 'written written written valid');
+  await makeEntries();
 });
 
 step('a new export keeps what has been read, and a write during a read voids its hash', async () => {

@@ -288,6 +288,7 @@ export async function removeMarks(paths: VolumePaths, removed: readonly string[]
 
 /** The table of hashes has bitmaps of its own. They are read like marks, but the protocol doesn't see them. */
 export const tableBitmap = (generation: number): string => `table-${generation}`;
+const frozenTableBitmap = 'table-frozen';
 const isTableBitmap = (name: string): boolean => name.startsWith('table-');
 
 export const addTableBitmap = (paths: VolumePaths, name: string): Promise<void> =>
@@ -373,16 +374,33 @@ async function cancelSnapshot(monitor: Monitor): Promise<void> {
   await poll(async () => !(await isRunning()), volumeEngineLimits.commandTimeoutMs);
 }
 
-/** Only an NBD client can read a bitmap, and QEMU exports one that is still recording only for writing. */
-export function exportMark(paths: VolumePaths, mark: string): Promise<Remote> {
-  const name = markExport(mark);
+/**
+ * Only an NBD client can read a bitmap, and QEMU exports one that is still recording only for writing. Such an export
+ * cancels a snapshot that isn't lasting. A table's bitmap is read every few minutes, so it is exported as a frozen copy.
+ */
+export function exportMark(paths: VolumePaths, mark: string): Promise<{ remote: Remote; bitmap: string }> {
+  const bitmap = isTableBitmap(mark) ? frozenTableBitmap : mark;
+  const name = markExport(bitmap);
+  const options = { id: name, name, bitmaps: [bitmap] };
   return withMonitor(daemonOf(paths), async (monitor) => {
-    if (!requireStore(paths).marks.includes(mark) && !isTableBitmap(mark))
-      throw new Error(`the store has no mark ${mark}`);
-    if (!(await exportsOf(monitor)).includes(name))
-      await addWritableExport(monitor, { id: name, name, bitmaps: [mark] });
-    return ownExport(paths, name);
+    if (isTableBitmap(mark)) {
+      await freezeTableBitmap(monitor, mark);
+      await monitor.execute('block-export-add', { ...options, type: 'nbd', 'node-name': 'disk' });
+    } else {
+      if (!requireStore(paths).marks.includes(mark)) throw new Error(`the store has no mark ${mark}`);
+      if (!(await exportsOf(monitor)).includes(name)) await addWritableExport(monitor, options);
+    }
+    return { remote: ownExport(paths, name), bitmap };
   });
+}
+
+/** The original goes on recording, so that a fold that is cut short misses no write when it is repeated. */
+async function freezeTableBitmap(monitor: Monitor, original: string): Promise<void> {
+  const name = frozenTableBitmap;
+  const granularity = volumeEngineLimits.hashBlockBytes;
+  await dropMark(monitor, name);
+  await monitor.execute('block-dirty-bitmap-add', { node: 'disk', name, granularity, disabled: true });
+  await monitor.execute('block-dirty-bitmap-merge', { node: 'disk', target: name, bitmaps: [original] });
 }
 
 /** Waits for the writes in flight, which marks record only when they end. QEMU does that before any transaction. */

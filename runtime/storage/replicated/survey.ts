@@ -33,10 +33,8 @@ export async function changedRanges(paths: VolumePaths, mark: string, { signal }
   const { sizeBytes, socket } = requireStore(paths);
   if ((await changedBytes(paths)).get(mark) === 0) return [];
   const route = socket !== undefined && { server: { type: 'unix', path: socket }, 'tls-creds': undefined };
-  const image = imageArguments(await exportMark(paths, mark), {
-    ...route,
-    'x-dirty-bitmap': `qemu:dirty-bitmap:${mark}`,
-  });
+  const { remote, bitmap } = await exportMark(paths, mark);
+  const image = imageArguments(remote, { ...route, 'x-dirty-bitmap': `qemu:dirty-bitmap:${bitmap}` });
   // The bitmap takes the place of the allocation map, and shows its set bits as holes.
   return mapImage(image, sizeBytes, ({ data }) => !data, signal);
 }
