@@ -1,7 +1,7 @@
 // The engine of replicated volumes on a disk whose sectors fail. Two nodes share it, and the tests play the protocol.
 
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { mkdir, open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,6 +14,7 @@ import { request } from '../../runtime/storage/replicated/nbd.ts';
 import { volumePaths } from '../../runtime/storage/replicated/paths.ts';
 import { servedExport } from '../../runtime/storage/replicated/store.ts';
 import { hashCopy } from '../../runtime/storage/replicated/survey.ts';
+import { snapshotStore } from '../../runtime/storage/tasks/store-snapshot.ts';
 import { beforeAll } from '../before-all.ts';
 import { obstacle } from './lone-volume.ts';
 import { mountVolatileDisk } from './volatile-disk.ts';
@@ -114,6 +115,17 @@ step('a store that has failed a read says so, until a scan has found the block',
   assert.is((await a.call('publish', { since: null, hashes: true })).reason, 'source', 'as below feature level 10');
   assert.not.ok((await a.store()).hasReadError);
   assert.instance(await a.ask(`read ${sector} 4096`).catch((error) => error), Error);
+  assert.ok((await a.store()).hasReadError);
+  assert.equal((await a.must('scan')).unreadable, [1]);
+  assert.not.ok((await a.store()).hasReadError);
+});
+
+step('a snapshot that meets a bad sector counts as a failed read', async () => {
+  const image = join(root, 'snapshot.img');
+  writeFileSync(image, Buffer.alloc(sizeBytes));
+  const { signal } = new AbortController();
+  const failure = await snapshotStore(volumePaths(a.dir, volume), image, signal).catch((error) => error);
+  assert.match(failure.message, 'Input/output error');
   assert.ok((await a.store()).hasReadError);
   assert.equal((await a.must('scan')).unreadable, [1]);
   assert.not.ok((await a.store()).hasReadError);

@@ -4,7 +4,7 @@
 // Callers make one change at a time. A change that the peer's death interrupts is completed by repeating it.
 
 import { randomBytes } from 'node:crypto';
-import { truncateSync } from 'node:fs';
+import { existsSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import type { Tick } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
@@ -56,6 +56,7 @@ export interface Store extends CopyState {
 type Call<Name> = Extract<StoreCall, { call: Name }>;
 
 const daemonOf = ({ run }: VolumePaths): string => join(run, 'store');
+const readErrorOf = ({ run }: VolumePaths): string => join(run, 'read-error');
 const keysOf = ({ run }: VolumePaths): string => join(run, 'store-key');
 
 export function runningStore(paths: VolumePaths): (Store & ProcessIdentity) | null {
@@ -145,11 +146,20 @@ export async function openStore(
  * writer connects again and repeats the read.
  */
 export const hasReadError = (paths: VolumePaths): boolean =>
-  tailOf(`${daemonOf(paths)}.log`).includes('reading from file failed');
+  tailOf(`${daemonOf(paths)}.log`).includes('reading from file failed') || existsSync(readErrorOf(paths));
 
-export const forgetReadErrors = (paths: VolumePaths): void => truncateSync(`${daemonOf(paths)}.log`);
+/** For a read that the store doesn't log, such as a snapshot's. */
+export const noteReadError = (paths: VolumePaths): void => writeFileSync(readErrorOf(paths), '');
 
-export const closeStore = (paths: VolumePaths): Promise<void> => removeDaemon(daemonOf(paths));
+export function forgetReadErrors(paths: VolumePaths): void {
+  truncateSync(`${daemonOf(paths)}.log`);
+  rmSync(readErrorOf(paths), { force: true });
+}
+
+export async function closeStore(paths: VolumePaths): Promise<void> {
+  await removeDaemon(daemonOf(paths));
+  rmSync(readErrorOf(paths), { force: true });
+}
 
 /** Resolves once no write to an earlier export can reach the copy any more. */
 export async function serve(

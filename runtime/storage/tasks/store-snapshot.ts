@@ -7,7 +7,7 @@ import { guardAgainstLivelock } from '../replicated/livelock.ts';
 import type { VolumePaths } from '../replicated/paths.ts';
 import { openMonitor } from '../replicated/qmp.ts';
 import type { Monitor } from '../replicated/qmp.ts';
-import { lastingFilter, requireStore } from '../replicated/store.ts';
+import { lastingFilter, noteReadError, requireStore } from '../replicated/store.ts';
 import { runChecked } from './programs.ts';
 import { plainTarget, shieldedTarget } from './snapshot-target.ts';
 
@@ -41,6 +41,10 @@ export async function startSnapshot(
   const monitor = await openBackupMonitor(paths);
   // Direct I/O shows errors at once, and leaves no backlog for the store to flush at the end.
   const target = isLasting ? shieldedTarget(monitor, image, isDirect) : plainTarget(image);
+  let hasFailedRead = false;
+  monitor.on<{ operation: string }>('BLOCK_JOB_ERROR', ({ operation }) => {
+    hasFailedRead ||= operation === 'read';
+  });
 
   async function close(): Promise<void> {
     await clearSnapshot(monitor).catch(() => {});
@@ -50,6 +54,8 @@ export async function startSnapshot(
   const copied: StoreSnapshot['copied'] = async (onProgress) => {
     for (;;) {
       const job = await jobOf(monitor).catch(() => undefined);
+      // The node then scans its copy for bad sectors. Otherwise every later backup would fail at the same one.
+      if (hasFailedRead) noteReadError(paths);
       target.check();
       if (job === undefined || job.error === cancelledText)
         throw new SnapshotInterrupted('the snapshot of the copy was ended');
