@@ -180,6 +180,39 @@ onLinux('steps that are saved only at a stop are no older data until then', asyn
   assert.equal(new Set(wipes.findings.map(({ symptom }) => symptom)), new Set(['lost step', 'loses older data']));
 });
 
+onLinux('equal files are judged apart before and after a stop has saved the steps', async () => {
+  const use = { steps: ['app: echo a >>/memory', 'app: echo b >>/memory'], looks: ['app: echo $(cat /memory)'] };
+  const store = 'save db "$(cat /memory)"';
+  const load = `: >/memory; if [ -e db ]; then cat db >/memory; rm db; ${store}; fi`;
+  const serve = `trap '[ ! -s /memory ] || { : >new; rm new; ${store}; }; exit' TERM; : >/ready; sleep 9999 & wait`;
+  const { findings } = await search(app(`${load}; ${serve}`, use));
+  assert.equal(
+    findings.map(({ symptom, crash }) => `${symptom}: ${crash}`),
+    ['loses older data: a kill after the removal of /data/db, in a restart'],
+  );
+});
+
+onLinux('what a worker does to the data while a recovery is watched is no damage', async () => {
+  const worker = '{ while sleep 8; do [ ! -e job ] || save job done; done; } & :';
+  const add = (file, word) => `cd /data; echo ${word} >next; sync next; mv next ${file}; sync .`;
+  const steps = [add('job', 'pending'), add('more', 'b'), `sleep 10; ${add('most', 'c')}`].map(
+    (each) => `app: ${each}`,
+  );
+  const use = { steps, looks: ['app: cat /data/job /data/mo* 2>&- || :'], require: ['durability', 'atomicity'] };
+  const { findings, verdict } = await search(app(worker, use), { triesMax: 10 });
+  assert.equal([findings, verdict.exitCode], [[], 0]);
+});
+
+onLinux('a service is not given up while another one waits for its next start', async () => {
+  const lastsAMinute = 'echo >>tries; [ $(wc -l <tries) = 5 ] || { sleep 2; exit 1; }; rm tries';
+  const scenario = app(`[ -e made ] || { ${lastsAMinute}; save made; }; httpd -p 80 -h /data; save index.html`);
+  const [{ spec }] = scenario.manifests;
+  const command = ['sh', '-ec', `wget -qO- http://127.0.0.1/; ${idle}`];
+  spec.containers.push({ name: 'web', image: 'busybox', command, readinessProbe: spec.containers[0].readinessProbe });
+  const { obstacle, verdict } = await search(scenario, { triesMax: 1 });
+  assert.equal([obstacle, verdict.exitCode], [undefined, 0]);
+});
+
 onLinux('a service is restarted as its policy says', async () => {
   async function searchWith(restart, exitCode, { isJob = false } = {}) {
     const folder = mkdtempSync(join(dir, 'policy-'));

@@ -173,6 +173,44 @@ async function tryWatching(
   return { watching: 'useless', later };
 }
 
+const laterLooks = new WeakMap<PlayedPhase, Outcome>();
+
+/**
+ * Whether the look also comes to show this without a crash, if no step follows the phase. A worker may finish a job
+ * while a recovery is watched. The control has watched only the last phase, and this takes another run.
+ */
+export async function showsLater(
+  course: Course,
+  index: number,
+  seen: Outcome,
+  observer: HostObserver | undefined,
+): Promise<boolean> {
+  const isLast = course.phases.slice(index + 1).every(({ kind }) => kind === 'restart');
+  if (isLast || course.watching === 'useless' || !seen.isOk) return false;
+  const phase = course.phases[index] as PlayedPhase;
+  const later = laterLooks.get(phase) ?? (await lookLater(course, index, { onPause: () => observer?.onPause?.() }));
+  laterLooks.set(phase, later);
+  return hasSameShape(later, seen) && fits(allowing(phase.answer, later), seen);
+}
+
+function lookLater({ subject, phases, habits }: Course, last: number, observer: HostObserver): Promise<Outcome> {
+  const volumes = new Volumes(subject.settings);
+  const setup = { subject, volumes, seed: subject.seed, startMs: 0, doneJobs: new Set<PlannedPod>(), observer };
+  const { project } = phases[last] as PlayedPhase;
+  subject.folders.fill(volumes);
+  return withSession(setup, async (session) => {
+    for (const [index, phase] of phases.slice(0, last + 1).entries()) {
+      await fillNewVolumes(session, phase, subject);
+      await begin(session, phase);
+      await settle(session, phase);
+      await lookAfter(session, phase, phases[index - 1]?.answer, []);
+    }
+    await session.boot(project, habits.get(project));
+    await session.services.watch(crashLimits.watchMs);
+    return session.look();
+  });
+}
+
 /** The recorded answer, without the words that differ in the control. */
 function agreedAnswer(
   { answer: recorded, title, kind }: PlayedPhase,

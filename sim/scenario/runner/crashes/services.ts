@@ -41,6 +41,8 @@ interface Slot {
   dueSinceMs: number;
   failures: number;
   firstFailureMs?: number;
+  /** It has failed, and gets another start whatever the others do. */
+  hasChancesLeft?: boolean;
   hasPassedCheck: boolean;
   nextCheckMs: number;
   /** Why it last failed, or last failed its check. */
@@ -308,17 +310,22 @@ export class Services {
     slot.failures += 1;
     slot.firstFailureMs ??= nowMs;
     const pauseMs = restartPauseMs(slot.planned, slot.own, { exitCode, count: slot.failures });
-    const isOtherStarting = this.#all().some(
-      (other) => other !== slot && other.state === 'running' && !this.#isUp(other),
-    );
+    const isOtherStarting = this.#all().some((other) => other !== slot && this.#isStarting(other));
     const patienceMs = isOtherStarting ? crashLimits.jobMs : crashLimits.retryMs;
+    const failingMs = slot.sinceMs - slot.firstFailureMs;
+    slot.hasChancesLeft = failingMs < crashLimits.retryMs;
     if (pauseMs === undefined) slot.complaint += ', and its restart policy leaves it down';
-    if (pauseMs === undefined || slot.sinceMs >= slot.firstFailureMs + patienceMs) {
+    if (pauseMs === undefined || failingMs >= patienceMs) {
       slot.state = 'failed';
       return;
     }
     slot.state = 'waiting';
     slot.sinceMs = nowMs + pauseMs;
+  }
+
+  #isStarting(slot: Slot): boolean {
+    if (slot.state === 'waiting') return slot.hasChancesLeft === true;
+    return slot.state === 'running' && !this.#isUp(slot);
   }
 
   /** Where several fail, the one with data is more likely the cause than those that depend on it. */

@@ -10,7 +10,7 @@ import type { PrintedLine } from '../../../world/pods.ts';
 import type { Outcome } from './actions.ts';
 import { answerOf, fits, lacksCommonWords, lacksOldAndNew, quoted } from './answers.ts';
 import type { Answer } from './answers.ts';
-import { lookUntil } from './course.ts';
+import { lookUntil, showsLater } from './course.ts';
 import type { Course, PlayedPhase } from './course.ts';
 import type { HostObserver } from './host.ts';
 import { crashLimits } from './limits.ts';
@@ -38,6 +38,8 @@ export interface Remains {
   readonly digest: string;
   /** The damage may show only at the next start but one. */
   readonly mayHideDamage: boolean;
+  /** It comes after a clean stop, and has lost nothing that was written until then. */
+  readonly keepsStop: boolean;
 }
 
 export type Symptom =
@@ -99,15 +101,19 @@ export function isFinding({ subject: { required } }: Course, { symptom }: Damage
 
 export function remainsOf(course: Course, state: Crash, journalsData = false): Remains {
   const volumes = new Volumes({ ...course.subject.settings, journalsData });
-  if (state.earlier !== undefined) crash(volumes, state.earlier.operations, state.earlier);
+  const lostEarlier = state.earlier && crash(volumes, state.earlier.operations, state.earlier);
   const lost = crash(volumes, state.operations, state);
   const digest = volumes.digest();
   const hasReturned = isAnswered(course, state);
   // A program may append behind a torn record, or work from memory while two of its files disagree.
   const mayHideDamage = lost.some(({ fate }) => fate === 'torn') || endsWithRename(course, state, lost);
-  const key = [digest, state.phase, hasReturned, mayHideDamage, doneJobsAt(course, state).size].join(' ');
+  const { stoppedAt } = phaseOf(course, state);
+  const stoppedMs = course.operations[stoppedAt - 1]?.atMs ?? 0;
+  const keepsStop =
+    firstOf(state).count >= stoppedAt && (lostEarlier ?? lost).every(({ change }) => change.atMs > stoppedMs);
+  const key = [digest, state.phase, hasReturned, mayHideDamage, keepsStop, doneJobsAt(course, state).size].join(' ');
   const atMs = state.operations[state.count - 1]?.atMs ?? 0;
-  return { crash: state, volumes, lost, atMs, key, digest, mayHideDamage };
+  return { crash: state, volumes, lost, atMs, key, digest, mayHideDamage, keepsStop };
 }
 
 /** Whether the last change that survives is a rename, and the program had more to do. */
@@ -174,15 +180,29 @@ async function judge(course: Course, remains: Remains, session: Session): Promis
   const trouble = session.services.isDown() ? await session.services.comeUp() : undefined;
   if (trouble !== undefined) return notStarted(trouble);
   if (hasOtherIds(course, state, seen)) return olderDataDamage(insteadOf(seen, phase.answer));
-  if (fits(phase.answer, seen)) return judgeWrite(course, remains, session, state.phase, seen);
-  if (before !== undefined && fits(before, seen)) {
-    const lostStep = mayBeUndone ? undefined : lostStepDamage(phase, seen);
-    return (await judgeWrite(course, remains, session, state.phase - 1, seen)) ?? lostStep;
+  const reached = await phaseShown(course, state, seen, session.observer);
+  if (reached !== undefined) {
+    const lostStep = reached === state.phase || mayBeUndone ? undefined : lostStepDamage(phase, seen);
+    return (await judgeWrite(course, remains, session, reached, seen)) ?? lostStep;
   }
   // Where the look also fails before the step, only the step itself can tell whether the program is stuck.
   if (!seen.isOk && !(before ?? phase.answer).isOk)
     return judgeWrite(course, remains, session, before === undefined ? state.phase : state.phase - 1, seen);
   return (await unsavedStepsDamage(course, remains, seen, session.observer)) ?? wrongAnswerDamage(course, state, seen);
+}
+
+/** The interrupted phase, or the one before an interrupted step, if the look shows what that leaves without a crash. */
+async function phaseShown(
+  course: Course,
+  state: Crash,
+  seen: Outcome,
+  observer: HostObserver | undefined,
+): Promise<number | undefined> {
+  const candidates = phaseOf(course, state).kind === 'step' ? [state.phase, state.phase - 1] : [state.phase];
+  const exact = candidates.find((phase) => fits(phaseOf(course, { phase }).answer, seen));
+  if (exact !== undefined) return exact;
+  for (const phase of candidates) if (await showsLater(course, phase, seen, observer)) return phase;
+  return undefined;
 }
 
 const olderDataDamage = (said: string): Damage => ({ symptom: 'loses older data', text: 'older data is lost', said });
@@ -199,18 +219,14 @@ function hasOtherIds(course: Course, state: Crash, seen: Outcome): boolean {
 /** Some programs save only now and then, or as they stop. Steps that never were on the disk aren't older data. */
 async function unsavedStepsDamage(
   course: Course,
-  { crash: state, lost }: Remains,
+  { crash: state, keepsStop }: Remains,
   seen: Outcome,
   observer: HostObserver | undefined,
 ): Promise<Damage | undefined> {
-  const { kind, title, answer, stoppedAt } = phaseOf(course, state);
+  const { kind, title, answer } = phaseOf(course, state);
   const reached = course.phases.slice(0, state.phase).findLast((each) => fits(each.answer, seen));
-  if (reached === undefined || kind === 'upgrade') return undefined;
-  const first = firstOf(state);
-  const firstLost = first === state ? lost : remainsOf(course, first).lost;
-  const stoppedMs = course.operations[stoppedAt - 1]?.atMs ?? 0;
-  const wasSaved = first.count >= stoppedAt && firstLost.every(({ change }) => change.atMs > stoppedMs);
-  if (wasSaved || !fits(reached.answer, await storedBefore(course, state.phase, observer))) return undefined;
+  if (reached === undefined || kind === 'upgrade' || keepsStop) return undefined;
+  if (!fits(reached.answer, await storedBefore(course, state.phase, observer))) return undefined;
   const text = `the steps after ${reached.title} are lost, as they are after a kill before ${title}`;
   return { symptom: 'lost step', text, said: insteadOf(seen, answer) };
 }
