@@ -82,7 +82,8 @@ export function rolloutVerdict(
   const running = wanted - finished.length;
   if (running >= 0 && [updatedReplicas, replicas, availableReplicas].every((count) => count === running))
     return { state: 'done', text: running === 0 && wanted > 0 ? 'finished' : `${running} of ${wanted} ready` };
-  const refusal = conditionOf(status.conditions, 'ReplicaFailure');
+  // The Deployment's own condition may be that of an earlier template, which lasts until the new pods are ready.
+  const refusal = conditionOf(newest?.status?.conditions, 'ReplicaFailure');
   if (refusal?.status === 'True') return { state: 'stuck', text: refusal.message ?? "its pods can't be created" };
   const fresh = own.filter(isActive),
     neighbours =

@@ -85,6 +85,28 @@ test("the example workflow's commands open, update and close a preview, within i
     assert.is(shop.tagsOf('web'), '1');
   }));
 
+test("a deployment beyond a preview's limits names the limit, and succeeds once it is corrected", () =>
+  withPreviews(async ({ shop, holder }) => {
+    await holder.succeeds(openLine);
+    const keeping = { provisioner: 'example.com/disks', reclaimPolicy: 'Retain' };
+    const metadata = { name: 'keep' };
+    await shop.cluster.client.create({ apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass', metadata, ...keeping });
+    const withWeb = (more, domain = 'web.pr.example.com') => previewFile('shop-pr-1', web(domain, more));
+    const manyHosts = Array.from({ length: 11 }, (_, at) => `${at}.pr.example.com`);
+    const kept = { data: { name: 'shop_data', 'x-shoal': { class: 'keep' } } };
+    for (const [wrong, pattern] of [
+      [withWeb({}, manyHosts), /at most 10 hosts/],
+      [{ ...withWeb(), volumes: kept }, /keeps deleted volumes/],
+      [withWeb({ stop_grace_period: '10m0s' }), /at most 300 s/],
+      [withWeb({ cpus: 5 }), /exceeded quota.*limits.cpu/],
+      [withWeb({ mem_limit: `${5 * 2 ** 30}` }), /exceeded quota.*limits.memory/],
+    ]) {
+      const output = await holder.fails(`${deployLine} --timeout 20s`, wrong);
+      assert.match(output, pattern, output);
+    }
+    await holder.succeeds(deployLine, withWeb({ image: 'shop/web:slow' }));
+  }));
+
 test('a preview expires by the time that has passed, unless an administrator has protected it', () =>
   withPreviews(async ({ shop, holder, namespaces }) => {
     await shop.cluster.client.create({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'shop-pr-manual' } });
