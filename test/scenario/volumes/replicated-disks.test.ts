@@ -194,6 +194,33 @@ test('after an uneven power cut, the copy that matches its entry beats the prima
   assert.is(scene.record().scrubAtMs, scrubAtMs, 'a comparison of tables is no scrub');
 });
 
+test('rot that a copy takes over after a long absence is repaired before a power cut gives it a majority', () => {
+  const scene = start();
+  const podPeer = Number(scene.record().attachment.node.at(-1));
+  const absent = scene.others.findLast((peer) => peer !== podPeer);
+  const members = [1, 2, 3].filter((peer) => peer !== absent);
+  const held = () => [1, 2, 3].map((peer) => scene.file(peer).blocks[coldBlock]);
+  scene.strike({ kind: 'crash', peers: [absent], forMs: 160_000 });
+  scene.until('its absence', () => scene.inSync().length === 2, 30_000);
+  // The checks take any data in this block for good, so the absent copy must have none.
+  writeBlock(scene.engine(absent).stores.get(scene.volume), coldBlock, 0);
+  for (const peer of members) writeBlock(scene.engine(peer).stores.get(scene.volume), coldBlock, 2);
+  scene.compare();
+  scene.until(
+    'the entries',
+    () => members.every((peer) => scene.file(peer).table.rows[coldBlock].entry === '2'),
+    10_000,
+  );
+  scene.file(scene.primary).blocks[coldBlock] = scene.file(scene.primary).durable[coldBlock] = -1;
+  scene.until('its return', () => scene.inSync().length === 3, 200_000);
+  assert.is(scene.file(absent).blocks[coldBlock], -1);
+  scene.pass(10_000);
+  scene.power([1, 2, 3], 2_000);
+  scene.pass(3_000);
+  scene.writes(60_000);
+  assert.equal(held(), [2, 2, 2]);
+});
+
 test("a lone primary that can't tell rot from a write says so before it overwrites the other copy", () => {
   const scene = start(twoServers);
   const [other] = scene.others;

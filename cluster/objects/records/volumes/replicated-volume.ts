@@ -160,6 +160,8 @@ export interface Copy {
   readonly rollbacks?: number;
   /** The owner has been told that its resync has doubtful blocks, so the store with this run may send them. */
   readonly takesDoubtfulFrom?: string | null;
+  /** It has been away for long, so the tables are compared once it has joined. */
+  readonly needsComparison?: boolean;
   /** The last mark that it was asked to take. */
   readonly lastMark: number;
   /** It differs from the primary only in what has changed there since this mark of the primary's store. */

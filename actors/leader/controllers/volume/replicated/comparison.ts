@@ -39,10 +39,16 @@ export function requestComparison(record: VolumeRecord, facts: VolumeFacts): Vol
   if (isFree && awaitsTieBreaker && !members.some(isDamaged)) return request('resync');
   if (isComparing(record) || members.length < 2) return record;
   if (shouldLocateDamage(record, members, facts)) return request('resync');
+  if (members.some(({ needsComparison }) => needsComparison)) return withMembersCompared(request('resync'));
   if (facts.wallMs >= scrubAtMs && !members.some(({ node }) => facts.isScrubbing(node))) return request('scrub');
   facts.reviewAfter(replicatedLimits.scrubCheckMs);
   return record;
 }
+
+const withMembersCompared = (record: VolumeRecord): VolumeRecord =>
+  withCopies(record, (copy) =>
+    copy.role === 'member' && copy.needsComparison ? { ...copy, needsComparison: false } : copy,
+  );
 
 /** A resync reports that its source is damaged, but not where. Tables also make it cheap to clear what it has made. */
 function shouldLocateDamage(

@@ -43,6 +43,7 @@ import { advanceLearners, startLearners } from './learners.ts';
 import { retire, reviewPlacement } from './placement.ts';
 import { withRecoveries } from './recovery.ts';
 import { absorbReports, transferTo, withFault } from './reports.ts';
+import { withLongAbsences } from './tables.ts';
 import { withoutSettledBlocks, withRepairsAllowed } from './unreadable.ts';
 import { absenceOf, closeVote, isDeadlocked, isVoteOver, withFinalVote } from './votes.ts';
 import type { Absence } from './votes.ts';
@@ -58,6 +59,7 @@ export function reviewVolume(before: VolumeRecord, facts: VolumeFacts): VolumeRe
     withTimeouts,
     finishComparison,
     advanceLearners,
+    withLongAbsences,
     withoutSettledBlocks,
     withDamage,
     reviewReach,

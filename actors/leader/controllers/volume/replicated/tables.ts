@@ -1,7 +1,7 @@
 // The leader's part in the copies' tables of hashes: it names them, and acts on what a resync finds with them.
 
 import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
-import { copyOn } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { copyOn, writeSet } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type {
   Copy,
   Mismatch,
@@ -19,6 +19,17 @@ export const lacksTables = (record: VolumeRecord, facts: VolumeFacts): boolean =
 /** For a copy whose disk is not in the state in which the record left it. Its table no longer counts. */
 export function asRolledBack(record: VolumeRecord, copy: Copy): Copy {
   return { ...withoutAgreement(copy), ...(record.tables !== undefined && { rollbacks: (copy.rollbacks ?? 0) + 1 }) };
+}
+
+/**
+ * A copy whose store has kept running gets what it has missed unchecked. If the members have had time to make entries
+ * for that, it may take over damage that they can still prove. After a power cut, that damage would have a majority.
+ */
+export function withLongAbsences(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
+  if (record.tables === undefined || writeSet(record).length < 2) return record;
+  const hasMissedEntries = ({ id, inSync, base, caughtUp }: Copy): boolean =>
+    !inSync && (base ?? caughtUp) !== null && facts.hasWaited(`${id} is behind`, replicatedLimits.tableRefreshMs);
+  return withCopies(record, (copy) => (hasMissedEntries(copy) ? { ...copy, needsComparison: true } : copy));
 }
 
 /** A resync sends no doubtful block until the record tells the owner so. A comparison then locates any damage. */
