@@ -21,7 +21,7 @@ import type { SimScheduler } from './ports/heap.ts';
 import { createSimEngine } from './ports/replicated/engine.ts';
 import type { SimEngine } from './ports/replicated/engine.ts';
 import type { StorageFabric } from './ports/replicated/network.ts';
-import { coldBlock, dataBlocks } from './ports/replicated/store.ts';
+import { coldBlock, dataBlocks, hashOf } from './ports/replicated/store.ts';
 import type { CopyFile } from './ports/replicated/store.ts';
 
 interface Home {
@@ -210,10 +210,20 @@ export function createReplication({
       // The program soon writes over any block but the last.
       const block = quiet.at(random.chance(1, 2) ? -1 : random.below(Math.max(1, quiet.length)));
       if (block === undefined) continue;
+      const entry = hashOf(file.blocks[block] ?? 0);
+      const hasEntries = record.copies.every((copy) => working.includes(copy) && entryOn(name, copy, block) === entry);
       damages += 1;
       file.blocks[block] = file.durable[block] = -damages;
-      check.damaged(name, block, hasMajority);
+      check.damaged(name, block, hasMajority, hasEntries);
     }
+  }
+
+  /** The entry that the copy's store holds and has saved, if the block has not been written since. */
+  function entryOn(volume: string, { node }: Copy, block: number): string | null {
+    const { table, file } = fabric.host(node)?.stores.get(volume) ?? {};
+    if (table === undefined || table.id !== file?.table?.id || table.written.has(block)) return null;
+    const entry = table.rows[block]?.entry ?? null;
+    return entry === file.table.rows[block]?.entry ? entry : null;
   }
 
   /** Ticks give a long rollback away, unless the writer or its peer was down. Only a majority can undo a short one. */

@@ -120,7 +120,7 @@ export const oracles = {
   'unsynced-writes-survive': 'a replicated volume that keeps up also keeps every write that is two seconds old',
   'promotes-in-sync-only': 'a copy counts as in sync, or becomes the primary, only if its disk holds every synced write',
   'copies-are-equal': 'writes resume only on enough copies, which a resync has made equal',
-  'good-copies-win': 'a damaged block never overwrites a good copy while another good one is at hand',
+  'good-copies-win': 'damage overwrites no good block while another copy has it, nor an unsaved one with an entry',
   'formatted-once': 'a replicated volume that has been mounted is never formatted',
   'healthy-takes-writes': 'a replicated volume on which a request keeps waiting is neither Healthy nor Degraded',
   'volumes-heal': 'after the faults, a replicated volume has all its copies in sync, and a deleted one has none',

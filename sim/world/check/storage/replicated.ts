@@ -29,15 +29,15 @@ export interface ReplicationCheck extends Pick<Salvages, 'hasLostOnlyCopy'> {
   rollsBack(record: VolumeRecord, isShort: boolean): () => void;
   /** A user has forced the deletion of the volume's last copy. That excuses one such deletion. */
   givenUp(volume: string): void;
-  /** A fault has just damaged this block of one copy. */
-  damaged(volume: string, block: number, hasMajority: boolean): void;
+  /** A fault has just damaged this block of one copy. `hasEntries`: every copy had saved an entry for what it held. */
+  damaged(volume: string, block: number, hasMajority: boolean, hasEntries: boolean): void;
   /** Whether damage has struck while too few copies were there to outvote it. */
   isDisputed(volume: string): boolean;
   /** The owner has given up the writes that this copy lacks. */
   accepted(volume: string, file: CopyFile | undefined): void;
   /** By block, the last write that was synced or read. */
   synced(volume: string): readonly number[];
-  overwrites(volume: string, file: CopyFile, block: number, value: number): void;
+  overwrites(volume: string, file: CopyFile, block: number, value: number, isSaved?: boolean): void;
   committed(changes: readonly Change[]): void;
   /** How many writes to the volume have been acknowledged. */
   acknowledged(volume: string): number;
@@ -86,6 +86,10 @@ interface Ledger {
 /** A damaged block doesn't count as an old one. */
 const lacks = (found = 0, wanted = 0): boolean => !isDamage(found) && found < wanted;
 
+const hasDiscardedTable = ({ tables, copies }: VolumeRecord, before: VolumeRecord): boolean =>
+  tables !== before.tables ||
+  before.copies.some(({ id, rollbacks }) => copies.some((copy) => copy.id === id && copy.rollbacks !== rollbacks));
+
 export function createReplicationCheck(
   report: Report,
   { excuse, fileOf, filesOf, reachableMs, nowMs, later }: Disks,
@@ -97,6 +101,8 @@ export function createReplicationCheck(
   /** The copies whose files have existed. Only a fault can take one away unreported. */
   const created = new Set<string>();
   const disputed = new Set<string>();
+  /** The volumes whose entries can show the damage to their cold block, and whose good version has not been saved. */
+  const guarded = new Set<string>();
   const forced = new Set<string>();
   /** Epochs whose opening was under way when a rollback cut the power. The next one is judged in their place. */
   const overtaken = new Set<string>();
@@ -291,6 +297,7 @@ export function createReplicationCheck(
     const hasOpened = record.phase === 'open' && before?.phase === 'marking' && !overtaken.has(`${name}/${epoch}`);
     for (const copy of record.copies) if (fileOf(name, copy) !== undefined) created.add(`${name}/${copy.id}`);
     if (hasOpened) checkOpening(record);
+    if (before !== null && hasDiscardedTable(record, before)) guarded.delete(name);
     if (before !== null) followUndo(record, before);
     if (before !== null) beginSalvage(record, before);
     salvages.committed(record);
@@ -353,7 +360,9 @@ export function createReplicationCheck(
     acknowledged: (volume) => ledgerOf(volume).acknowledged,
     isBehind: (volume, file) => file !== undefined && !file.isRolledBack && !isWhole(volume, file),
     synced: (volume) => [...ledgerOf(volume).floor],
-    damaged(volume, block, hasMajority) {
+    damaged(volume, block, hasMajority, hasEntries) {
+      if (block === coldBlock) guarded.delete(volume);
+      if (block === coldBlock && hasEntries) guarded.add(volume);
       ledgerOf(volume).rewritten.delete(block);
       if (!hasMajority) disputed.add(volume);
     },
@@ -364,6 +373,7 @@ export function createReplicationCheck(
     rollsBack({ metadata: { name: volume }, phase, epoch }, isShort) {
       const ledger = ledgerOf(volume);
       const current = currentFiles(filesOf(volume));
+      guarded.delete(volume);
       if (phase === 'marking') overtaken.add(`${volume}/${epoch}`);
       return () => {
         ledger.rollback = {
@@ -384,10 +394,14 @@ export function createReplicationCheck(
         report('volumes-are-kept', `${node} deleted its copy of volume ${volume}, which the cluster still counts on`);
       }
     },
-    overwrites(volume, file, block, value) {
+    overwrites(volume, file, block, value, isSaved = false) {
       allowTie(volume, file, block, value);
       const isGood = ({ blocks }: CopyFile): boolean => (blocks[block] ?? 0) > 0;
       if (!isDamage(value) || !isGood(file)) return;
+      const isCold = block === coldBlock && !ledgerOf(volume).rewritten.has(block);
+      // Once the good version has been saved, the damage may spread further.
+      if (isCold && guarded.delete(volume) && !isSaved)
+        return report('good-copies-win', `damage to volume ${volume} replaced a block that matched its entry, unsaved`);
       const voters = filesAtHand(file, circumstancesOf(volume));
       const seconder = voters.find((other) => other.file !== file && isGood(other.file));
       const damaged = voters.filter((other) => isDamage(other.file.blocks[block]));

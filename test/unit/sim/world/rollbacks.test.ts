@@ -66,7 +66,7 @@ for (const [what, victims, options, verdict] of [
 }
 
 /** The damage of copy a overwrites b. The options describe c, which has the good block. No record is at hand. */
-function afterDamage({ key, waitedMs = 60_000, reachableMs = 0, behind = '' }) {
+function afterDamage({ key, waitedMs = 60_000, reachableMs = 0, behind = '', hasEntries = false, isSaved = false }) {
   const verdicts: string[] = [];
   const files = ['a', 'b', 'c'].map((node) => ({
     node,
@@ -81,7 +81,8 @@ function afterDamage({ key, waitedMs = 60_000, reachableMs = 0, behind = '' }) {
     nowMs: () => waitedMs,
     excuse: (name) => verdicts.push(name),
   });
-  check.overwrites('v', files[1].file, coldBlock, -1);
+  check.damaged('v', coldBlock, true, hasEntries);
+  check.overwrites('v', files[1].file, coldBlock, -1, isSaved);
   return verdicts;
 }
 
@@ -97,6 +98,11 @@ for (const [what, options, isWrong] of [
   test(`damage ${isWrong ? 'must not' : 'may'} spread if a second good copy ${what}`, () =>
     assert.equal(afterDamage(options), [isWrong ? 'good-copies-win' : 'damage-without-majority']));
 }
+
+test('without a second good copy, damage replaces a block that has an entry only if that is saved', () => {
+  assert.equal(afterDamage({ hasEntries: true }), ['good-copies-win']);
+  assert.equal(afterDamage({ hasEntries: true, isSaved: true }), ['damage-without-majority']);
+});
 
 test('a crash puts only its own node out of reach', () => {
   const scene = createScene(calmPlan(1, 3));
