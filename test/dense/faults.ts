@@ -14,6 +14,8 @@ export interface Stage {
   readonly cluster: Cluster;
   readonly oracle: Oracle;
   readonly random: Random;
+  /** When the last fault that has begun will end. */
+  calmAtMs: number;
   /** Whether faults may still begin. */
   isStormy(): boolean;
   trace(text: string): void;
@@ -22,23 +24,30 @@ export interface Stage {
 type Fault = (stage: Stage, host: Host) => void;
 
 export const pick = <T>(random: Random, items: readonly T[]): T => items[random.below(items.length)];
-export const faultMsMax = 45_000;
+const shortFaultMsMax = 45_000;
+const absenceMs = 270_000;
 
 /** Calls `change` with 1 now, and with -1 when the fault ends. */
-function forAWhile({ cluster, random, trace }: Stage, change: (by: number) => void): void {
-  const ms = random.between(200, pick(random, [3_000, 15_000, faultMsMax]));
+function forAWhile(stage: Stage, change: (by: number) => void, forMs?: number): void {
+  const { cluster, random, trace } = stage;
+  const ms = forMs ?? random.between(200, pick(random, [3_000, 15_000, shortFaultMsMax]));
+  stage.calmAtMs = Math.max(stage.calmAtMs, cluster.clock.nowMs() + ms);
   trace(`  for ${ms} ms`);
   change(1);
   cluster.later(ms, () => change(-1));
 }
 
 const stopping =
-  (kind: 'off' | 'crashed'): Fault =>
+  (kind: 'off' | 'crashed', forMs?: number): Fault =>
   (stage, host) =>
-    forAWhile(stage, (by) => {
-      host.faults[kind] += by;
-      stage.cluster.applyFaults(host);
-    });
+    forAWhile(
+      stage,
+      (by) => {
+        host.faults[kind] += by;
+        stage.cluster.applyFaults(host);
+      },
+      forMs,
+    );
 
 const ofEngine =
   (kind: keyof Host['engine']['faults']): Fault =>
@@ -92,6 +101,11 @@ export const ordinaryFaults: Readonly<Record<string, Fault>> = {
     stage.oracle.lostTable();
   },
   crash: stopping('crashed'),
+  /** Long enough for the other copies to make entries for what this one misses. */
+  absence(stage, host) {
+    if (stage.cluster.hosts.some(({ faults }) => faults.crashed > 0)) return;
+    stopping('crashed', absenceMs)(stage, host);
+  },
   restart(stage, host) {
     if (!stage.cluster.follows(host)) return;
     host.presence = 'restarting';

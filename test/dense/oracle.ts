@@ -182,7 +182,9 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
       return judge('last-version-survives', value >= synced[block] || !isLast, what);
     }
     // After a power cut, two good copies may hold different writes.
-    const independent = voters(record).filter(({ suspect }) => suspect !== 'copied');
+    const independent = voters(record).filter(
+      ({ suspect, needsComparison }) => suspect !== 'copied' && !needsComparison,
+    );
     const isTie = independent.filter((each) => fileOf(each)?.blocks[block] === file.blocks[block]).length < 2;
     const reason = announcement(record, copy, block, isSaved && isTie) ?? reasonForRot(record, copy, block);
     if (guarded.has(block)) judge('entries-guard-cold-blocks', announced.has(block), what);
@@ -264,7 +266,8 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
       announced.delete(block);
       warned.delete(block);
       guarded.delete(block);
-      if (issued[block] <= synced[block] && cluster().record.copies.every((copy) => hasEntry(copy, block)))
+      const holders = cluster().record.copies.filter((copy) => copy.inSync || isWhole(cluster().fileOf(copy)));
+      if (issued[block] <= synced[block] && holders.length > 1 && holders.every((copy) => hasEntry(copy, block)))
         guarded.add(block);
       count(tally.work, guarded.has(block) ? 'rots with entries' : 'rots without');
     },

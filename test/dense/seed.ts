@@ -7,7 +7,7 @@ import { createRandom } from '../../cluster/random.ts';
 import { allBlocks, badSector } from '../../sim/world/ports/replicated/store.ts';
 import { createCluster, shapes } from './cluster.ts';
 import type { Observer } from './cluster.ts';
-import { diskFaults, faultMsMax, isHealthy, isSound, ordinaryFaults, pick, someCopy, stopPod } from './faults.ts';
+import { diskFaults, isHealthy, isSound, ordinaryFaults, pick, someCopy, stopPod } from './faults.ts';
 import type { Stage } from './faults.ts';
 import { createOracle } from './oracle.ts';
 import { carryOut, compare, healthOf, lossPlan, salvagePlan } from './owner.ts';
@@ -60,7 +60,7 @@ export function runSeed({ seed, shape, theme }: Run, tally: Tally, print?: (line
   // Some volumes get their tables in the middle of the faults, as in an upgrade.
   cluster.keepsHashes = random.chance(7, 8);
   cluster.later(random.below(5 * minute), () => void (cluster.keepsHashes = true));
-  const stage: Stage = { cluster, oracle, random, trace, isStormy: () => isStormy };
+  const stage: Stage = { cluster, oracle, random, trace, calmAtMs: 0, isStormy: () => isStormy };
 
   function strike(): void {
     if (!isStormy) return;
@@ -99,6 +99,8 @@ function pass({ cluster: { clock }, oracle }: Stage, ms: number, isDone = (): bo
   return isDone();
 }
 
+const outwaitFaults = (stage: Stage): void => void pass(stage, stage.calmAtMs + 5_000 - stage.cluster.clock.nowMs());
+
 function expect(stage: Stage, check: Check, what: string, isDone: () => boolean): void {
   stage.oracle.judge(check, pass(stage, 15 * minute, isDone), () => `waited in vain for ${what}`);
 }
@@ -127,7 +129,7 @@ function expectWithOwner(stage: Stage, check: Check, what: string, isDone: () =>
 function heal(stage: Stage): void {
   const { cluster, oracle } = stage;
   const filesOf = (copies: readonly Copy[]) => copies.flatMap((copy) => cluster.fileOf(copy) ?? []);
-  pass(stage, faultMsMax);
+  outwaitFaults(stage);
   stage.trace('calm');
   const calmMs = cluster.clock.nowMs();
   const hasLostSuperblock = (): boolean => oracle.losses > 0 && filesOf(inSyncSet(cluster.record))[0]?.blocks[0] === 0;
@@ -156,7 +158,8 @@ function outlast(stage: Stage): void {
   if (kind === 'off') host.faults.off += 1;
   else host.engine.faults[kind] += 1;
   cluster.applyFaults(host);
-  pass(stage, 5 * minute);
+  outwaitFaults(stage);
+  pass(stage, 4 * minute);
   if (inSyncSet(cluster.record).every(({ node }) => node === host.name)) return oracle.except('last-current-copy-away');
   let waitedSeconds = 0;
   for (let second = 0; second < 200; second += 1) {
@@ -179,7 +182,8 @@ function recover(stage: Stage): void {
   lost.engine.files.clear();
   cluster.recoveries += 1;
   cluster.reconcile();
-  pass(stage, 2 * faultMsMax);
+  outwaitFaults(stage);
+  pass(stage, minute);
   const { unconfirmed, copies } = cluster.record;
   const source = copies.find(({ node }) => unconfirmed?.kept.includes(node)) ?? copies.find(({ lastMark }) => lastMark);
   const file = source && cluster.fileOf(source);

@@ -13,7 +13,7 @@ export const checks = {
   'salvage-has-data': 'a copy without a file system is not salvaged beside a good one',
 } as const;
 
-/** Those marked with * are for blocks without a valid entry. */
+/** Those marked with * are for blocks that had no valid entry on two or more copies, and on all current ones. */
 export const exceptions = {
   'rot-was-read': 'reads are not checked, so the pod or a snapshot read a rotten block',
   'rot-copied-unchecked': '* a resync took rot from a primary that had no second copy to be compared with',

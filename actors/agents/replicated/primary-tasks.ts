@@ -172,9 +172,12 @@ function voteTasks({ node, memory }: View, record: VolumeRecord, own: Copy): rea
   if (!haveHashed(record, voters(record))) return [];
   const since = own.base === null ? null : checkpointMark(own.base);
   const restarted = record.copies.filter((copy) => copy.restarted).map((copy) => copy.node);
+  // What such a copy has caught up on may be the primary's damage, which must not get a second vote.
+  const unchecked = record.copies.filter(({ needsComparison }) => needsComparison).map((copy) => copy.node);
   const command: VoteCall = {
     call: 'vote',
     ...electorate,
+    abstaining: [...electorate.abstaining, ...unchecked],
     ...record.vote,
     since,
     stallMs: replicatedLimits.resyncStallMs,

@@ -194,7 +194,8 @@ test('after an uneven power cut, the copy that matches its entry beats the prima
   assert.is(scene.record().scrubAtMs, scrubAtMs, 'a comparison of tables is no scrub');
 });
 
-test('rot that a copy takes over after a long absence is repaired before a power cut gives it a majority', () => {
+/** Ends as the absent copy has joined, with the primary's rot in a block that has entries on the other two. */
+function rotDuringAbsence() {
   const scene = start();
   const podPeer = Number(scene.record().attachment.node.at(-1));
   const absent = scene.others.findLast((peer) => peer !== podPeer);
@@ -214,6 +215,19 @@ test('rot that a copy takes over after a long absence is repaired before a power
   scene.file(scene.primary).blocks[coldBlock] = scene.file(scene.primary).durable[coldBlock] = -1;
   scene.until('its return', () => scene.inSync().length === 3, 200_000);
   assert.is(scene.file(absent).blocks[coldBlock], -1);
+  return { scene, held };
+}
+
+test('rot that a copy has just taken over gets no second vote in a power cut', () => {
+  const { scene, held } = rotDuringAbsence();
+  scene.power([1, 2, 3], 2_000);
+  scene.pass(3_000);
+  scene.writes(60_000);
+  assert.equal(held(), [2, 2, 2]);
+});
+
+test('rot that a copy takes over after a long absence is repaired before a power cut gives it a majority', () => {
+  const { scene, held } = rotDuringAbsence();
   scene.pass(10_000);
   scene.power([1, 2, 3], 2_000);
   scene.pass(3_000);

@@ -160,7 +160,7 @@ export interface Copy {
   readonly rollbacks?: number;
   /** The owner has been told that its resync has doubtful blocks, so the store with this run may send them. */
   readonly takesDoubtfulFrom?: string | null;
-  /** It has been away for long, so the tables are compared once it has joined. */
+  /** It has been away for long, so the tables are compared once it has joined. Until then it abstains from votes. */
   readonly needsComparison?: boolean;
   /** The last mark that it was asked to take. */
   readonly lastMark: number;

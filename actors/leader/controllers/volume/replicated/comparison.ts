@@ -39,7 +39,6 @@ export function requestComparison(record: VolumeRecord, facts: VolumeFacts): Vol
   if (isFree && awaitsTieBreaker && !members.some(isDamaged)) return request('resync');
   if (isComparing(record) || members.length < 2) return record;
   if (shouldLocateDamage(record, members, facts)) return request('resync');
-  if (members.some(({ needsComparison }) => needsComparison)) return withMembersCompared(request('resync'));
   if (facts.wallMs >= scrubAtMs && !members.some(({ node }) => facts.isScrubbing(node))) return request('scrub');
   facts.reviewAfter(replicatedLimits.scrubCheckMs);
   return record;
@@ -58,7 +57,9 @@ function shouldLocateDamage(
 ): boolean {
   const isUnlocated = members.some(isDamaged) && damagedBlocks.length === 0;
   if (tables === undefined) return isUnlocated && canOutvote(members) && comparison?.state === 'done';
-  const mayBeCleared = members.some(({ suspect }) => suspect === 'copied') && members.some(({ suspect }) => !suspect);
+  const mayBeCleared =
+    members.some(({ needsComparison }) => needsComparison) ||
+    (members.some(({ suspect }) => suspect === 'copied') && members.some(({ suspect }) => !suspect));
   if (!isUnlocated && !(mayBeCleared && damagedBlocks.length === 0)) return false;
   return comparison?.state !== 'failed' || facts.hasWaited(`${comparison.id} failed`, replicatedLimits.locateRetryMs);
 }
@@ -90,10 +91,11 @@ export function finishComparison(record: VolumeRecord, facts: VolumeFacts): Volu
   if (failure) return failed(record, { ...comparison, ...(blamedNode && { blamedNode }) }, failure, facts);
   const results = reported.map(({ node, differingBytes, skippedBytes }) => ({ node, differingBytes, skippedBytes }));
   const verdict = finding?.id === comparisonRun(record) ? finding.verdict : null;
-  if (!verdict) return { ...record, comparison: { ...comparison, state: 'done', results } };
+  const checked = withMembersCompared(record);
+  if (!verdict) return { ...checked, comparison: { ...comparison, state: 'done', results } };
   const hasReadAll = record.tables === undefined || comparison.origin !== 'resync';
   return {
-    ...withVerdict(withUnreadableCompared(record, comparison, verdict), verdict),
+    ...withVerdict(withUnreadableCompared(checked, comparison, verdict), verdict),
     comparison: { ...comparison, state: 'done', results, verdict },
     ...(hasReadAll && { scrubAtMs: facts.wallMs + replicatedLimits.scrubIntervalMs }),
     ...(comparison.origin !== 'resync' && { overruled: null }),
