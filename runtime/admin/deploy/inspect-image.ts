@@ -33,6 +33,8 @@ export interface Inspection {
   readonly timeoutMs: number;
 }
 
+const noPod = 'the cluster creates no pod to read it';
+
 /** A string says why there is no answer. */
 export async function inspectOnNode(client: Client, inspection: Inspection): Promise<InspectedImage | string> {
   const { namespace, retry, timeoutMs } = inspection;
@@ -48,13 +50,14 @@ export async function inspectOnNode(client: Client, inspection: Inspection): Pro
       const obstacle = stuckReasons.test(reason)
         ? message
         : pod === undefined
-          ? 'the cluster creates no pod to read it'
+          ? noPod
           : scheduled?.status === 'False'
             ? (scheduled.message ?? 'no node can run it')
             : undefined;
       stuckSinceMs = obstacle === undefined ? undefined : (stuckSinceMs ?? waitedMs());
       const waitMs = retry || pod === undefined ? patienceMs : 0;
-      if (obstacle !== undefined && waitedMs() - (stuckSinceMs ?? 0) >= waitMs) return obstacle;
+      if (obstacle !== undefined && waitedMs() - (stuckSinceMs ?? 0) >= waitMs)
+        return obstacle === noPod ? explainNoPod(client, job, namespace) : obstacle;
       return waitedMs() > timeoutMs ? 'no node has pulled it in time' : undefined;
     });
   } catch (error) {
@@ -62,6 +65,19 @@ export async function inspectOnNode(client: Client, inspection: Inspection): Pro
     throw error;
   } finally {
     await client.delete(job).catch(() => undefined);
+  }
+}
+
+/** A dry run meets the refusal that the Job's controller has met. */
+async function explainNoPod(client: Client, job: Manifest, namespace: string): Promise<string> {
+  const pod = { ...podKind, metadata: { name: job.metadata.name }, spec: at(job, 'spec.template.spec') };
+  try {
+    await client.request('POST', `/api/v1/namespaces/${namespace}/pods?dryRun=All`, pod);
+    return noPod;
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    const advice = error.message.includes('exceeded quota') ? '; make room with `shoal compose stop SERVICE`' : '';
+    return `${noPod}: ${error.message}${advice}`;
   }
 }
 
