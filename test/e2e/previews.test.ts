@@ -2,10 +2,14 @@
 // network and the disks need test hosts, and are in the trial `upgrade-team`.
 
 import { spawnSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { hash, randomBytes } from 'node:crypto';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { pack } from 'tar-stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { withAt } from '../../cluster/objects/fields.ts';
 import { claim, fixed, namespace, object, own, pod, refusables, terms } from '../scenario/api/preview-limits.ts';
 import { clusterTests, command, shoalCommand, until } from './cluster.ts';
 
@@ -77,6 +81,52 @@ step('a preview is confined, and gets only its share', async (cluster) => {
     many(17, (name) => object('v1', 'ConfigMap', name, { data })),
     [/at most 16 MiB/],
   );
+});
+
+step("a preview can't leave volumes behind, or store more images than its grant allows", async (cluster) => {
+  const peer = cluster.peer(1);
+  const flags = [`--previews=${terms.pattern}`, '--max-previews=2', '--preview-storage=64Mi'];
+  rmSync(join(dir, 'grant'));
+  await shoalCommand(
+    'access',
+    'grant',
+    'ci',
+    ...flags,
+    `--output=${join(dir, 'grant')}`,
+    '--kubeconfig',
+    peer.kubeconfig,
+  );
+  const small = 'shop-pr-2';
+  assert.is((await open(small)).stderr, '');
+
+  const keeping = { provisioner: 'example.com/disks', reclaimPolicy: 'Retain' };
+  writeFileSync(join(dir, 'class.json'), JSON.stringify(object('storage.k8s.io/v1', 'StorageClass', 'keep', keeping)));
+  await peer.kubectlOk(...create, '-f', join(dir, 'class.json'));
+  const kept = withAt(claim('kept', '1Mi', { namespace: small }), 'spec.storageClassName', 'keep');
+  await expectErrors(create, [kept], [/keeps deleted volumes/]);
+
+  // kubectl can't push an image.
+  const archive = pack();
+  const layer = randomBytes(65 * 2 ** 20);
+  const rootfs = { type: 'layers', diff_ids: [`sha256:${hash('sha256', layer)}`] };
+  archive.entry({ name: 'config.json' }, JSON.stringify({ os: 'linux', architecture: 'amd64', rootfs }));
+  archive.entry({ name: 'layer.tar' }, layer);
+  archive.entry(
+    { name: 'manifest.json' },
+    JSON.stringify([{ Config: 'config.json', RepoTags: ['app:1'], Layers: ['layer.tar'] }]),
+  );
+  archive.finalize();
+  writeFileSync(join(dir, 'image.tar'), await buffer(archive));
+  const pushed = await shoalCommand(
+    'image',
+    'push',
+    join(dir, 'image.tar'),
+    '-n',
+    small,
+    '--kubeconfig',
+    join(dir, 'grant'),
+  );
+  assert.match(pushed.stderr, 'would take more than its 64Mi', pushed.stderr);
 });
 
 test.run();

@@ -79,14 +79,16 @@ function quotaOf(namespace: string, { cpus, memory, storage }: PreviewTerms): Dr
 }
 
 function defaultLimitsOf(namespace: string, { cpus, memory, storage }: PreviewTerms): Draft {
-  const { containerShare } = previewLimits;
-  const shareOf = (size: string): string => `${Math.floor(((quantityValue(size) ?? 0) * containerShare) / 2 ** 20)}Mi`;
+  const { containerShare, podsMax } = previewLimits;
+  const shareOf = (size: string, share: number): string =>
+    `${Math.floor(((quantityValue(size) ?? 0) * share) / 2 ** 20)}Mi`;
   const limit = {
     type: 'Container',
     default: {
       cpu: `${Math.floor((quantityMilli(cpus) ?? 0) * containerShare)}m`,
-      memory: shareOf(memory),
-      'ephemeral-storage': shareOf(storage),
+      memory: shareOf(memory, containerShare),
+      // A compose file can't lower this one, so it must leave room for all pods.
+      'ephemeral-storage': shareOf(storage, 1 / podsMax),
     },
     // Otherwise an idle preview would reserve its whole limit.
     defaultRequest: { cpu: '0', memory: '0', 'ephemeral-storage': '0' },

@@ -11,9 +11,9 @@ export async function refused(promise, pattern) {
 }
 
 /** One peer that can issue tokens. */
-export function sceneWithTokens() {
+export function sceneWithTokens(plan) {
   const nodes = [{ name: 'peer-1', voter: true, config: { founding: [tokenKeysObject(), simNetworkConfig] } }];
-  const scene = createScene(calmPlan(1, 1, { formed: true }), { nodes });
+  const scene = createScene(calmPlan(1, 1, { formed: true, ...plan }), { nodes });
   scene.form();
   scene.pass(3_000);
   return scene;

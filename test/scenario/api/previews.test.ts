@@ -10,14 +10,14 @@ import { isOrWasPreview } from '../../../cluster/state/projects/previews.ts';
 import { grantAccess, listAccess, revokeAccess } from '../../../runtime/admin/access.ts';
 import { createClient } from '../../../sdk/client.ts';
 import { refused, sceneWithTokens } from './granting.ts';
-import { namespaceBytes } from '../../../cluster/state/capacity.ts';
+import { namespaceBytes, stateLimit } from '../../../cluster/state/capacity.ts';
 import { withAt } from '../../../cluster/objects/fields.ts';
 import { createIpv6PolicyCompiler } from '../../../actors/agents/podnetwork/policy-ipv6.ts';
 import { claim, fixed, ingress, namespace, object, own, pod, policy, refusables, terms } from './preview-limits.ts';
 import { imagesIn } from '../../../cluster/state/images/images.ts';
 
-async function cluster() {
-  const scene = sceneWithTokens();
+async function cluster(plan) {
+  const scene = sceneWithTokens(plan);
   function send(person, { method, path: target, body, contentType = 'application/json' }) {
     const [path, query = ''] = target.split('?');
     const headers = { 'content-type': contentType, ...(person && { 'impersonate-user': userNameOf(person) }) };
@@ -105,7 +105,7 @@ test("the holder can't lift a preview's limits, or its expiry", async () => {
 test('a preview is confined, and gets only its share of CPU, memory, disk, ports and domains', async () => {
   const { scene, holder, close, state } = await cluster();
   const { spec } = await holder.create(pod('plain'));
-  assert.equal(spec.containers[0].resources.limits, { cpu: '250m', 'ephemeral-storage': '128Mi', memory: '128Mi' });
+  assert.equal(spec.containers[0].resources.limits, { cpu: '250m', 'ephemeral-storage': '34Mi', memory: '128Mi' });
   await holder.create(claim('first', '600Mi'));
   for (const [refusable, pattern] of refusables) await refused(holder.create(refusable), pattern);
   await holder.create(ingress('1.pr.example.com'));
@@ -146,6 +146,18 @@ test("previews can't fill the cluster's state, or leave volumes beyond their quo
   await close(own);
   scene.pass(20_000);
   assert.is(await owner.get(namespace(own)), null);
+});
+
+test("all previews together get a quarter of the state's limit", async () => {
+  const { owner, holder, open, state } = await cluster({ setup: { budgetBytes: 2 ** 24 } });
+  await open('shop-pr-2');
+  const data = { text: 'x'.repeat(Math.round(stateLimit(state()) / 14)) };
+  for (const name of ['a', 'b', 'c']) await holder.create(object('v1', 'ConfigMap', name, { data }));
+  await refused(
+    holder.create(object('v1', 'ConfigMap', 'd', { data }, 'shop-pr-2')),
+    /all other previews .* close one/,
+  );
+  await owner.create(object('v1', 'ConfigMap', 'd', { data }, 'default'));
 });
 
 test('a preview and other projects are closed to each other, whatever policies the holder adds', async () => {

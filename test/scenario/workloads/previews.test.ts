@@ -94,17 +94,37 @@ test("a deployment beyond a preview's limits names the limit, and succeeds once 
     const withWeb = (more, domain = 'web.pr.example.com') => previewFile('shop-pr-1', web(domain, more));
     const manyHosts = Array.from({ length: 11 }, (_, at) => `${at}.pr.example.com`);
     const kept = { data: { name: 'shop_data', 'x-shoal': { class: 'keep' } } };
+    const names = Array.from({ length: 21 }, (_, at) => `part-${at}`);
+    const each = (make) => Object.fromEntries(names.map((name) => [name, make(name)]));
+    const manyVolumes = {
+      ...withWeb({ volumes: names.map((source) => ({ type: 'volume', source, target: `/${source}`, volume: {} })) }),
+      volumes: { ...withWeb().volumes, ...each((name) => ({ name, 'x-shoal': { class: 'local', size: '1Mi' } })) },
+    };
+    const manyFiles = {
+      name: 'shop-pr-1',
+      services: each(() => ({ image: 'shop/web:1', configs: [{ source: 'large' }] })),
+      configs: { large: { content: 'x'.repeat(700_000) } },
+    };
     for (const [wrong, pattern] of [
       [withWeb({}, manyHosts), /at most 10 hosts/],
       [{ ...withWeb(), volumes: kept }, /keeps deleted volumes/],
       [withWeb({ stop_grace_period: '10m0s' }), /at most 300 s/],
       [withWeb({ cpus: 5 }), /exceeded quota.*limits.cpu/],
       [withWeb({ mem_limit: `${5 * 2 ** 30}` }), /exceeded quota.*limits.memory/],
+      [manyVolumes, /persistentvolumeclaims=20/],
     ]) {
       const output = await holder.fails(`${deployLine} --timeout 20s`, wrong);
       assert.match(output, pattern, output);
     }
-    await holder.succeeds(deployLine, withWeb({ image: 'shop/web:slow' }));
+    const tooMany = withWeb({ deploy: { replicas: 31 } });
+    assert.match(await holder.fails(deployLine, tooMany), /failed: .*exceeded quota.*limits.cpu/);
+    const corrected = withWeb({ image: 'shop/web:slow' });
+    assert.match(await holder.fails(deployLine, corrected), /no pod to read it: .*exceeded quota.*shoal compose stop/);
+    await holder.succeeds('compose -p shop-pr-1 stop web', corrected);
+    await holder.succeeds(deployLine, corrected);
+    const manyPods = withWeb({ cpus: 0.01, mem_limit: `${2 ** 24}`, deploy: { replicas: 31 } });
+    assert.match(await holder.fails(deployLine, manyPods), /failed: .*limited: .*pods=30/);
+    assert.match(await holder.fails(deployLine, manyFiles), /at most 16 MiB/);
   }));
 
 test('a preview expires by the time that has passed, unless an administrator has protected it', () =>
