@@ -226,6 +226,17 @@ print(time.monotonic() - start < 0.01)`);
   assert.equal((await run([script], { outcomes: 'calm' })).lines, ['True']);
 });
 
+onLinux('the clock hurries soon for a loop that follows readings from many places', async () => {
+  const script = python(`
+def timed(depth): return sum(map(timed, [depth - 1])) if depth else time.monotonic()
+time.sleep(0.01)
+for depth in range(10): timed(depth)
+count, end = 0, time.monotonic() + 0.1
+while time.monotonic() < end: count += 1; sum(range(2000))
+print(count < 400 or count)`);
+  assert.equal((await run([script], { outcomes: 'calm' })).lines, ['True']);
+});
+
 onLinux('a crash loses no write, and a power cut only those that were not synced', async () => {
   const writes = python(`
 create = lambda name, flags=0: os.open(name, os.O_CREAT | os.O_RDWR | flags)

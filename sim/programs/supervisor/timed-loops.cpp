@@ -71,7 +71,9 @@ static void sample(Thread &thread) {
 
 void resumeTimedLoop(Thread &thread) {
   if (std::exchange(thread.timedLoop.isSampleDue, false)) sample(thread);
+  // Readings from just before a loop may have hidden it at the first yield, so the second then comes early too.
+  bool yieldsEarly = thread.yields == 0 || (thread.yields == 1 && thread.timedLoop.yieldsInRow == 1);
   // The vDSO yields once its count exceeds the maximum, so a head start makes it yield sooner.
   if (isInTimedLoop(thread)) clockPage->readings = clockReadingsMax;
-  else if (thread.yields == 0) clockPage->readings = clockReadingsMax - readingsBeforeSample;
+  else if (yieldsEarly) clockPage->readings = clockReadingsMax - readingsBeforeSample;
 }
