@@ -1,11 +1,14 @@
 // `exitCodeFrom`: one service of a compose project is the test, as with Compose's `--exit-code-from`.
 
 import { withAt, withoutAt } from '../../cluster/objects/fields.ts';
+import { followsAnnotation, needsAnnotation } from '../../cluster/objects/records/projects/start-order.ts';
 import type { ObjectInput } from '../../sdk/client.ts';
 import { BadInput } from '../world/artefact.ts';
 import type { ComposeProject } from './compose.ts';
+import type { Manifest } from './manifests.ts';
 import type { MustPass } from './must-pass.ts';
-import { templateOf } from './surroundings/objects.ts';
+import { annotationOf, templateOf } from './surroundings/objects.ts';
+import { serviceOf } from './template-replicas.ts';
 
 export interface Suite {
   /** As objects spell it. It is also the name of its container. */
@@ -39,7 +42,40 @@ export function withSuite(
   const manifests = project.manifests
     .filter((each) => !others.includes(each))
     .map((each) => (each === own ? { ...own, object: jobOf(own.object) } : each));
-  return { project: { ...project, manifests }, suite: { service, mustPass, job: own.object.metadata.name ?? '' } };
+  const suite = { service, mustPass, job: own.object.metadata.name ?? '' };
+  return { project: withoutWaitingFor(suite, { ...project, manifests }), suite };
+}
+
+/** The run ends with the suite, so what waits for that end is left out. What only follows its start doesn't wait. */
+function withoutWaitingFor({ service, job }: Suite, project: ComposeProject): ComposeProject {
+  const suiteId = `Job/${job}`;
+  const all = [...project.manifests, ...project.seeds];
+  const listedIn = ({ object }: Manifest, key: string): string[] => annotationOf(object, key)?.split(',') ?? [];
+  const leftOut = new Set(all.filter((each) => listedIn(each, needsAnnotation).includes(suiteId)));
+  // The loop also visits those that it adds.
+  for (const { object } of leftOut) {
+    const id = `${object.kind}/${object.metadata.name}`;
+    for (const each of all)
+      if ([needsAnnotation, followsAnnotation].some((key) => listedIn(each, key).includes(id))) leftOut.add(each);
+  }
+
+  function kept(manifest: Manifest): Manifest[] {
+    if (leftOut.has(manifest)) return [];
+    const followed = listedIn(manifest, followsAnnotation);
+    if (!followed.includes(suiteId)) return [manifest];
+    const { [followsAnnotation]: _, ...others } = manifest.object.metadata.annotations ?? {};
+    const rest = followed.filter((id) => id !== suiteId).join();
+    const annotations = rest === '' ? others : { ...others, [followsAnnotation]: rest };
+    return [{ ...manifest, object: withAt(manifest.object, 'metadata.annotations', annotations) }];
+  }
+
+  const names = new Set([...leftOut].map(({ object }) => serviceOf(object)));
+  return {
+    ...project,
+    manifests: project.manifests.flatMap(kept),
+    seeds: project.seeds.flatMap(kept),
+    notes: [...project.notes, ...[...names].map((name) => `${name} doesn't run, since it waits for ${service} to end`)],
+  };
 }
 
 /** Its exit code is the whole verdict on the suite, so these built-in checks leave it alone. */

@@ -37,7 +37,7 @@ export async function applyManifests(
   verb: 'apply' | 'create' = 'apply',
 ): Promise<void> {
   const stages = Object.groupBy(
-    manifests.filter((each) => !isSkipped(each) && !isOrdered(each)),
+    manifests.filter((each) => !isSkipped(each) && !isOrdered(each, cluster.spec)),
     ({ object }) => {
       if (object.kind === 'Namespace' || object.kind === 'CustomResourceDefinition') return 'definitions';
       return isWorkload(object) ? 'workloads' : 'others';

@@ -8,7 +8,7 @@ import {
   seedAnnotation,
 } from '../../../cluster/objects/records/projects/start-order.ts';
 import { isCalm } from '../../programs/protocol/outcomes.ts';
-import { BadInput } from '../../world/artefact.ts';
+import { BadInput, BadInputAtSeed } from '../../world/artefact.ts';
 import type { ClusterSpec } from '../load.ts';
 import type { Manifest } from '../manifests.ts';
 import { idOf, namespaceOf } from '../surroundings/objects.ts';
@@ -25,8 +25,8 @@ const neededMsMax = 600_000;
 export const followedMsMax = 30_000;
 
 /** Whether it has to wait for others, or to be cleared away. */
-export const isOrdered = ({ object: { metadata } }: Manifest): boolean =>
-  orderAnnotations.some((key) => metadata.annotations?.[key] !== undefined);
+export const isOrdered = (manifest: Manifest, spec: ClusterSpec): boolean =>
+  isSuite(manifest, spec) || orderAnnotations.some((key) => manifest.object.metadata.annotations?.[key] !== undefined);
 
 /** Writes those of `manifests` that `isOrdered`, after the caller has written the others. Rejects if a needed one fails. */
 export async function startInOrder(
@@ -34,7 +34,7 @@ export async function startInOrder(
   manifests: readonly Manifest[],
   write: (manifest: Manifest, verb: 'apply' | 'delete') => Promise<void>,
 ): Promise<void> {
-  const pending = new Set(manifests.filter(isOrdered));
+  const pending = new Set(manifests.filter((each) => isOrdered(each, cluster.spec)));
   if (pending.size === 0) return;
   const byId = new Map(manifests.map((each) => [idOf(each.object), each]));
   const writtenMs = new Map(manifests.filter((each) => !pending.has(each)).map((each) => [each, cluster.nowMs()]));
@@ -74,7 +74,10 @@ export async function startInOrder(
     if (failure === null && waitedMs < neededMsMax) return false;
     const why = failure?.message ?? (live === undefined ? 'it was deleted' : missingReason(cluster, live));
     const what = failure === null ? `was not ready after ${neededMsMax / 60_000} minutes` : 'has failed';
-    throw new BadInput(`${manifest.locate([])} ${what}, so the services that need it can't start: ${why}`);
+    const message = `${manifest.locate([])} ${what}, so the services that need it can't start: ${why}`;
+    // A program's failure may depend on the seed, and only its output explains it.
+    if (cluster.spec.linux !== undefined) throw new BadInputAtSeed(`seed ${cluster.spec.seed}: ${message}`);
+    throw new BadInput(message);
   }
 
   async function mayStart(manifest: Manifest): Promise<boolean> {
@@ -82,7 +85,8 @@ export async function startInOrder(
       if (!(await hasSucceeded(other, manifest, true))) return false;
     for (const other of listedIn(manifest, followsAnnotation))
       if (!(await hasSucceeded(other, manifest, false))) return false;
-    return true;
+    // The faults begin once all have started, and would miss a suite that had gone ahead.
+    return !isSuite(manifest, cluster.spec) || pending.size === 1 || startsAtOnce(manifest, cluster.spec);
   }
 
   // Without a cycle, the workloads start or fail one after the other at worst.
@@ -106,8 +110,11 @@ export async function startInOrder(
  * how long each computes, which takes no time here. So the seed decides, and a calm one lets the database win.
  * Other services always wait: a migration that lost its race would end the run without a verdict.
  */
-const startsAtOnce = ({ object }: Manifest, { suite, seed, outcomes }: ClusterSpec): boolean =>
-  object.kind === 'Job' && object.metadata.name === suite?.job && seed % 2 === 0 && !isCalm(seed, outcomes);
+const startsAtOnce = (manifest: Manifest, spec: ClusterSpec): boolean =>
+  isSuite(manifest, spec) && spec.seed % 2 === 0 && !isCalm(spec.seed, spec.outcomes);
+
+const isSuite = ({ object }: Manifest, { suite }: ClusterSpec): boolean =>
+  suite !== undefined && object.kind === 'Job' && object.metadata.name === suite.job;
 
 /** Without a health check, a service is ready as soon as it runs. A suite's project waits for its first port instead. */
 function isYetToListen(cluster: AnyCluster, workload: Workload): boolean {
