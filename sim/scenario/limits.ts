@@ -46,6 +46,8 @@ export const scenarioLimits = {
   /** Lines of that output in a result, and the characters of each. */
   outputLinesMax: 2_000,
   outputLineCharactersMax: 2_000,
+  /** A suite's last lines, which a result and a report keep however much the other services print. */
+  suiteLinesMax: 20,
   /** Assertions with different messages, in a run or over all runs. Each keeps a few kilobytes at most. */
   assertionsMax: 20_000,
   /** Calls of programs that are kept, to be compared with those of a second run. Each takes about 80 bytes. */

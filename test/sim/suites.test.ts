@@ -11,6 +11,7 @@ import { createRandom } from '../../cluster/random.ts';
 import { explore, runScenario } from '../../sim/index.ts';
 import { requireSupervisor } from '../../sim/programs/linux/computer.ts';
 import { templateMoves } from '../../sim/scenario/explore/template-plans.ts';
+import { outputSection } from '../../sim/scenario/output/pod-output.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-suites-'));
 process.env.XDG_CACHE_HOME = join(dir, 'cache');
@@ -46,6 +47,16 @@ function project(serve, suite, start = '', condition = 'service_healthy') {
   return { nodes: [], compose: folder, exitCodeFrom: 'my_tests', images: [{ image: root }] };
 }
 
+/** Adds or changes services. `change` gets the present ones. */
+function withServices(scenario, change) {
+  const file = join(scenario.compose, 'compose.yaml');
+  const { services } = JSON.parse(readFileSync(file, 'utf8'));
+  writeFileSync(file, JSON.stringify({ name: 'demo', services: { ...services, ...change(services) } }));
+  return scenario;
+}
+
+const service = (script, needs = {}) => ({ image: 'busybox', entrypoint: ['sh', '-c', script], depends_on: needs });
+const completed = { condition: 'service_completed_successfully' };
 const asks = 'for i in 1 2 3; do [ "$(timeout 2 nc store 80)" = ok ] || exit 3; sleep 1; done';
 const run = (scenario, options) => runScenario(scenario, { runImages: true, ...options });
 const failuresOf = ({ expectations }) =>
@@ -142,6 +153,45 @@ onLinux('under faults, the suite only has to pass afterwards, unless more is ask
   assert.equal([failuresOf(lenient), exitsOf(lenient)], [[], ['exits with 3', 'exits with 0']]);
   const strict = await run(scenario, { mustPass: 'under-faults' });
   assert.match(failuresOf(strict).join(), /^always: my-tests exits with 0 under faults: .*exit code 3/);
+});
+
+onLinux('faults meet the suite although other services start late, or wait for its end', async () => {
+  const scenario = withServices(project('echo ok', asks), () => ({
+    queue: service('sleep 999'),
+    worker: service('sleep 999', ['queue']),
+    watcher: service('sleep 999', ['my_tests']),
+    report: service('true', { my_tests: completed }),
+    upload: service('true', ['report']),
+  }));
+  const result = await run({ ...scenario, faults: cut, mustPass: 'under-faults' });
+  assert.match(failuresOf(result).join(), /^always: my-tests exits with 0 under faults: .*exit code 3/);
+  assert.equal(
+    result.notes.filter((note) => note.includes("doesn't run")),
+    ['report', 'upload'].map((name) => `${name} doesn't run, since it waits for my-tests to end`),
+  );
+  assert.ok(result.output.pods.some((pod) => pod.startsWith('demo/watcher')));
+});
+
+onLinux("a report has the suite's last lines among many others, and says that no fault met it", async () => {
+  const chatter = '(while sleep 1; do busybox seq 1500; done) &';
+  const faults = [{ at: '2s', pause: 'pod demo/app.kubernetes.io/name=store', for: '0.1s' }];
+  const result = await run({ ...project('', 'echo FAILED test_x; exit 1', chatter), faults });
+  assert.match(outputSection(result).join('\n'), /FAILED test_x\n.*\[my-tests exits with 1\]/);
+  assert.ok(result.notes.includes('my-tests had ended before the first fault began'));
+});
+
+onLinux('a migration that fails is reported with its seed and its output', async () => {
+  const scenario = withServices(project('', ''), () => ({
+    migrate: service('echo no such table; exit 3'),
+    my_tests: service('true', { migrate: completed }),
+  }));
+  assert.match(await run(scenario).catch(String), /seed 0: .*Job migrate has failed.*migrate-\w+  no such table/s);
+});
+
+onLinux('a waiver names a service as the compose file does', async () => {
+  const scenario = withServices(project('', 'sleep 2'), () => ({ Side_car: service('sleep 3; exit 9') }));
+  const result = await run({ ...scenario, waive: ['exits/Side_car', 'recovery/Side_car'] });
+  assert.equal([failuresOf(result), result.notes.includes('side-car exited with code 9')], [[], true]);
 });
 
 onLinux('a suite that hangs under faults is stopped, and runs again', async () => {

@@ -185,7 +185,9 @@ export class Examination {
   #untested({ properties }: PropertyTable): Problem[] {
     if (this.#scenario.testTemplate === undefined) return [];
     if (properties.some(({ kind, reachedIn }) => reachedIn > 0 && kind !== 'check')) return [];
-    const message = `nothing was tested: no command under ${templatesFolder} ended, and no assertion was reached`;
+    const { suite } = this.#scenario;
+    const lack = suite ? `no run of ${suite.service} was judged` : `no command under ${templatesFolder} ended`;
+    const message = `nothing was tested: ${lack}, and no assertion was reached`;
     return [{ kind: 'error', name: 'something is tested', message }];
   }
 

@@ -1,5 +1,6 @@
 // What the pods printed, on one timeline with the faults.
 
+import { lastLinesOfSuite } from '../runner/output.ts';
 import { displayName, faultTitle, firstFailureAt, toExactSeconds } from '../runner/result.ts';
 import type { OutputLine, ScenarioResult } from '../runner/result.ts';
 import { html } from './html.ts';
@@ -12,6 +13,7 @@ interface Entry {
   readonly source: string;
   readonly text: string;
   readonly kind: 'line' | 'forbidden' | 'fault' | 'event';
+  readonly line?: OutputLine;
 }
 
 /** In the terminal: printed lines up to the first failure, or the last ones; and those after a failure. */
@@ -34,7 +36,7 @@ function entriesOf(result: ScenarioResult, lines: readonly OutputLine[]): Entry[
   const printed = lines.map((line): Entry => {
     const { at, namespace, pod, container, text } = line;
     const source = displayName({ namespace, name: shared.has(`${namespace}/${pod}`) ? `${pod}/${container}` : pod });
-    return { at, source, text, kind: isForbidden(line) ? 'forbidden' : 'line' };
+    return { at, source, text, kind: isForbidden(line) ? 'forbidden' : 'line', line };
   });
   const mark = (at: number, text: string): Entry => ({ at, source: 'FAULT', text, kind: 'fault' });
   const begins = faults.map((fault, index) => mark(result.output?.faultsAt?.[index] ?? fault.from, faultTitle(fault)));
@@ -76,7 +78,9 @@ export function outputSection(result: ScenarioResult): string[] {
   const beforeFaults = faults
     .slice(-faultsWithLines)
     .flatMap((fault) => printed.filter(({ at }) => at <= fault.at).slice(-linesBeforeFault));
-  const shown = [...new Set([...recent, ...(result.passed ? [] : beforeFaults)])];
+  const lastOfSuite = lastLinesOfSuite(lines, result.suite?.service);
+  const ofSuite = printed.filter(({ line }) => line !== undefined && lastOfSuite.includes(line));
+  const shown = [...new Set([...recent, ...ofSuite, ...(result.passed ? [] : beforeFaults)])];
   const entries = all
     .filter((entry) => shown.includes(entry) || faults.includes(entry))
     .map((entry) =>

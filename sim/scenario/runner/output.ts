@@ -96,20 +96,27 @@ function withoutProgramNote(names: readonly string[]): string {
   return `no program ran in these containers, so their code was not tested: ${names.slice(0, containersNamedMax).join(', ')}${more}`;
 }
 
-/** The part of the output that a result carries: the end, or the lines around the first failure. */
+/** The part of the output that a result carries: the end, or the lines around the first failure, and a suite's end. */
 export function excerptOf(
   { lines, printers }: RunOutput,
   failedAt: number | undefined,
   faultsAt: readonly number[] = [],
+  suite?: string,
 ): Pick<ScenarioResult, 'output'> {
   if (printers.length === 0) return {};
   const { outputLinesMax, outputLineCharactersMax } = scenarioLimits;
   const failed = lines.findLastIndex(({ at }) => at < (failedAt ?? Infinity)) + 1;
   const end = Math.min(lines.length, Math.max(outputLinesMax, failed + outputLinesMax / 4));
-  const kept = lines.slice(Math.max(0, end - outputLinesMax), end).map(({ labels: _, ...line }): OutputLine => {
+  const ofSuite = new Set(lastLinesOfSuite(lines, suite));
+  const chosen = lines.filter((line, index) => (index >= end - outputLinesMax && index < end) || ofSuite.has(line));
+  const kept = chosen.map(({ labels: _, ...line }): OutputLine => {
     const isLong = line.text.length > outputLineCharactersMax;
     return isLong ? { ...line, text: `${line.text.slice(0, outputLineCharactersMax)}…` } : line;
   });
   const pods = new Set(printers.map(({ namespace, pod }) => `${namespace}/${pod}`));
   return { output: { pods: [...pods].sort(), lines: kept, linesLeftOut: lines.length - kept.length, faultsAt } };
 }
+
+/** They say which tests failed. */
+export const lastLinesOfSuite = (lines: readonly OutputLine[], service: string | undefined): OutputLine[] =>
+  lines.filter(({ container }) => container === service).slice(-scenarioLimits.suiteLinesMax);

@@ -96,6 +96,8 @@ export interface Diagnosis {
 }
 
 export interface SuiteResult {
+  /** It is also the name of its container. */
+  readonly service: string;
   /** How long its first run took. */
   readonly seconds: number;
   /** Only if it failed although no fault had begun. */

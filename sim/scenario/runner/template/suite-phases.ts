@@ -118,6 +118,7 @@ export function suitePhases(cluster: AnyCluster, scenario: Scenario, suite: Suit
       (metFaults()
         ? judge(first, 'exits with 0 under faults', 'under faults')
         : judge(first, 'exits with 0', 'without any fault'));
+    if (hasFaults() && !metFaults()) cluster.notes.add(`${service} had ended before the first fault began`);
     stop(first);
     await healFaults(cluster, heal);
     await checks.awaitRecovery(heal);
@@ -146,7 +147,7 @@ export function suitePhases(cluster: AnyCluster, scenario: Scenario, suite: Suit
       );
       const fails = await judgeAll(heal);
       const services = templateServices(cluster, scenario, checks, [...others, tester], [tester.metadata.uid]);
-      return { services, suite: { seconds, ...(fails && { fails }) }, warnings: [], symptoms: [] };
+      return { services, suite: { service, seconds, ...(fails && { fails }) }, warnings: [], symptoms: [] };
     },
   };
 }
