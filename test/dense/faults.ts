@@ -170,7 +170,7 @@ function damage(stage: Stage, block: number, value: number): void {
 }
 
 const isIntact = ({ cluster, oracle }: Stage, block: number): boolean =>
-  cluster.record.copies.every((copy) => oracle.isGood(cluster.fileOf(copy), block));
+  cluster.record.copies.every((copy) => oracle.isCurrent(cluster.fileOf(copy), block));
 
 /** The themes `lasting` and `recovery` have their fault after the others. */
 export const diskFaults: Readonly<Record<string, Fault>> = {

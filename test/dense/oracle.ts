@@ -43,6 +43,8 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
     value !== badSector && (value < 0 || rots.get(block)?.value === value);
   const isGood = (file: CopyFile | undefined, block: number): boolean => (file?.blocks[block] ?? -1) >= synced[block];
   const isWhole = (file: CopyFile | undefined): boolean => allBlocks.every((block) => isGood(file, block));
+  /** Also counts the writes that only a mount has found. */
+  const isCurrent = (file: CopyFile | undefined, block: number): boolean => (file?.blocks[block] ?? -1) >= floor[block];
   const files = (): CopyFile[] => cluster().servers.flatMap(({ engine }) => [...engine.files.values()]);
 
   function except(name: Exception): void {
@@ -212,7 +214,8 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
 
   function judgeOpening(record: VolumeRecord): void {
     const held = writeSet(record).flatMap((copy) => cluster().fileOf(copy) ?? []);
-    if (held.length > 0 && held.every(({ isRolledBack }) => isRolledBack) && !isWhole(held[0]))
+    const isOld = allBlocks.some((block) => !isCurrent(held[0], block));
+    if (held.length > 0 && held.every(({ isRolledBack }) => isRolledBack) && isOld)
       oracle.giveUp(held[0], 'rolled-back-copy-alone');
     for (const file of held) file.isRolledBack = false;
     const valuesIn = (block: number): number[] =>
@@ -246,6 +249,7 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
     judge,
     except,
     isGood,
+    isCurrent,
     isWhole,
     witness,
     overwrites,
