@@ -177,7 +177,8 @@ function container(options: ManifestOptions): object {
     volumeMounts: [{ name: 'routes', mountPath: routesPath, readOnly: true }],
     ports: Object.entries(ports).map(([entryPoint, containerPort]) => ({ name: entryPoint, containerPort })),
     env: quickPings,
-    readinessProbe: { httpGet, initialDelaySeconds: 2, periodSeconds: 2, timeoutSeconds: 2 },
+    // Traefik answers the ping before it has read the Ingresses, and has no page that tells when it has.
+    readinessProbe: { httpGet, initialDelaySeconds: 6, periodSeconds: 2, timeoutSeconds: 2 },
     livenessProbe: { httpGet, initialDelaySeconds: 30, timeoutSeconds: 5 },
     // Keeps serving until the node's rules no longer lead to this pod.
     lifecycle: { preStop: { sleep: { seconds: 3 } } },
