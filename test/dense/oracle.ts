@@ -246,6 +246,8 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
     losses: 0,
     /** Without those that replace a checkpoint, which a busy writer fails now and then. */
     epochs: 0,
+    /** The current epoch is one of those. */
+    replacesCheckpoint: false,
     judge,
     except,
     isGood,
@@ -261,6 +263,7 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
       judgeAlarms(record, before);
       const writer = before.attachment?.report;
       const wasBusy = before.phase === 'checkpointing' && writer?.needsEpoch === true && writer.isStalled !== true;
+      if (record.epoch > before.epoch) oracle.replacesCheckpoint = wasBusy;
       if (record.epoch > before.epoch && !wasBusy) oracle.epochs += 1;
       if (record.phase === 'open' && before.phase === 'marking') judgeOpening(record);
     },

@@ -162,10 +162,14 @@ function outlast(stage: Stage): void {
   pass(stage, 4 * minute);
   if (inSyncSet(cluster.record).every(({ node }) => node === host.name)) return oracle.except('last-current-copy-away');
   let waitedSeconds = 0;
+  let excusedSeconds = 0;
   for (let second = 0; second < 200; second += 1) {
     pass(stage, 1_000);
     const report = cluster.record.attachment?.report;
-    if (!isOpen(cluster.record) || report?.state !== 'mounted' || report.isStalled === true) waitedSeconds += 1;
+    if (!isOpen(cluster.record) && oracle.replacesCheckpoint && excusedSeconds < 20) {
+      excusedSeconds += 1;
+      oracle.except('waited-for-checkpoint');
+    } else if (!isOpen(cluster.record) || report?.state !== 'mounted' || report.isStalled === true) waitedSeconds += 1;
   }
   oracle.judge('writes-resume', waitedSeconds <= 20, () => `writes waited ${waitedSeconds} of 200 s beside ${kind}`);
 }

@@ -33,6 +33,8 @@ export const exceptions = {
   'unsynced-write-undone': 'a bad sector was rewritten with the last synced write, after a later one had been read',
   'rolled-back-copy-alone': 'an epoch opened on rolled-back disks while the others were away',
   'salvaged-stale-copy': 'after a recovery, the owner had only a stale copy to start from',
+  'waited-for-checkpoint':
+    'seconds, up to 20 a run, that writes waited beside a lasting fault because a checkpoint had failed',
   'last-current-copy-away': 'the only current copy was on the node whose fault never ends',
 } as const;
 
