@@ -105,8 +105,8 @@ function obstacleOf(pod: Pod | undefined): string | null {
 
 function failureOf(job: Job, pod: Pod | undefined): string {
   const end = endOf(job);
-  if (textAt(end, 'reason') === 'DeadlineExceeded')
-    return `stopped at its timeout of ${job.spec.activeDeadlineSeconds} s`;
+  if ([textAt(end, 'reason'), textAt(pod, 'status.reason')].includes('DeadlineExceeded'))
+    return `stopped at its timeout of ${job.spec.template.spec.activeDeadlineSeconds} s`;
   const exit = pod && terminationOf(pod);
   if (!exit) return textAt(end, 'message');
   return exit.reason === 'OOMKilled' ? 'out of memory' : `exit code ${exit.exitCode}`;

@@ -134,6 +134,19 @@ test('a restore stops a run that only talks to the database, before the data cha
   });
 });
 
+test('a run that hangs is stopped at its timeout, and keeps its output', () => {
+  const schedule = { report: { cron: '@every 60s', command: 'sleep 600; exit 0', timeout: '15s' } };
+  return withShop(composeFile({ web: web(1, schedule) }), async (shop) => {
+    await until(shop, () => runs(shop).filter(({ status }) => status.phase === 'Failed').length === 2, 180_000);
+    await shop.sleep(5_000);
+    assert.match(JSON.stringify(shop.status().problems), 'it was stopped after 15 s');
+    assert.match(
+      await shop.succeeds('compose schedules report'),
+      /failed: stopped at its timeout of 15 s[^]*Output of .*\nversion 1/,
+    );
+  });
+});
+
 test('a run waits for a service that is down, but only for five minutes', () =>
   withShop(composeFile({ web: web(1, often('sleep 1; exit 0')) }), async (shop) => {
     shop.startAs('never-listens');

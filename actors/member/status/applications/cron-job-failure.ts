@@ -30,7 +30,7 @@ export function cronJobFailure(state: State, object: KubeObject, nowMs: number, 
   const zone = cronZone(spec.timeZone);
   if (spec.suspend === true || metadata.deletionTimestamp !== undefined || zone === null) return null;
   const runs = owned(state, object, 'Job').flatMap((job) =>
-    jobOutcome(job) === null ? (stuckRun(state, job, nowMs) ?? []) : runOf(job),
+    jobOutcome(job) === null ? (stuckRun(state, job, nowMs) ?? []) : endedRun(state, job),
   );
   const last = [...runs, ...(deleted ? [deleted] : [])].toSorted((a, b) => a.createdAtMs - b.createdAtMs).at(-1);
   const sinceMs = parseTime(status?.lastSuccessfulTime ?? metadata.creationTimestamp) ?? 0;
@@ -55,6 +55,13 @@ export const runOf = (job: KubeObject): Run => ({
   hasSucceeded: jobOutcome(job) === 'Completed',
   cause: workloadCause(job) || 'it did not finish',
 });
+
+/** A Job blames its backoff limit even if its pod has run out of time. */
+function endedRun(state: State, job: KubeObject): Run {
+  const run = runOf(job);
+  const late = (owned(state, job, 'Pod') as Pod[]).find(({ status }) => status?.reason === 'DeadlineExceeded');
+  return late === undefined ? run : { ...run, cause: `it was stopped after ${late.spec.activeDeadlineSeconds} s` };
+}
 
 function stuckRun(state: State, job: KubeObject, nowMs: number): Run | null {
   const run = runOf(job);

@@ -34,6 +34,8 @@ interface Scheduled {
 /** A run that hangs keeps all later ones from starting. This ends it before the next night's. */
 const defaultTimeout = '12h';
 const timeoutSecondsMax = 30 * 86_400;
+/** For a run's pod to start. The Job's deadline deletes the pod with its output, so the pod's own must come first. */
+const startSecondsMax = 60;
 /** Of each outcome, so that a failure stays visible among later successes. */
 const keptRuns = 3;
 
@@ -96,6 +98,7 @@ export const cronJobNameOf = (service: string, { name }: Schedule): string => ob
 
 function cronJobOf(unit: Scheduled, schedule: Schedule): Manifest {
   const name = cronJobNameOf(unit.name, schedule);
+  const stopSecondsMax = Number(at(unit.workload, 'spec.template.spec.terminationGracePeriodSeconds') ?? 0);
   const spec = {
     schedule: schedule.cron,
     timeZone: schedule.timeZone,
@@ -107,13 +110,13 @@ function cronJobOf(unit: Scheduled, schedule: Schedule): Manifest {
     jobTemplate: {
       metadata: { labels: { [scheduleLabel]: name, [runOfLabel]: unit.name } },
       spec: {
-        activeDeadlineSeconds: schedule.timeoutSeconds,
+        activeDeadlineSeconds: startSecondsMax + schedule.timeoutSeconds + stopSecondsMax,
         // A command that fails isn't repeated, but one that is lost with its node is.
         backoffLimit: 0,
         podFailurePolicy: {
           rules: [{ action: 'Ignore', onPodConditions: [{ type: 'DisruptionTarget', status: 'True' }] }],
         },
-        template: podTemplateOf(unit, name, schedule.command),
+        template: podTemplateOf(unit, name, schedule),
       },
     },
   };
@@ -123,7 +126,8 @@ function cronJobOf(unit: Scheduled, schedule: Schedule): Manifest {
 }
 
 /** Without the service's label, so that the pod gets no requests, and without what belongs to the service's server. */
-function podTemplateOf({ name: service, workload }: Scheduled, cronJob: string, command: readonly string[]): object {
+function podTemplateOf({ name: service, workload }: Scheduled, cronJob: string, schedule: Schedule): object {
+  const { command, timeoutSeconds } = schedule;
   const annotations = Object.entries(fieldsOf(at(workload, 'spec.template.metadata.annotations'))).filter(
     ([key]) => key !== finishOnSuccessAnnotation && !key.includes('.hook.backup.'),
   );
@@ -143,6 +147,7 @@ function podTemplateOf({ name: service, workload }: Scheduled, cronJob: string, 
       ...fieldsOf(at(workload, 'spec.template.spec')),
       hostname: undefined,
       restartPolicy: 'Never',
+      activeDeadlineSeconds: timeoutSeconds,
       containers: [container],
     },
   };

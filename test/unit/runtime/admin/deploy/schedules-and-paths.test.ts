@@ -26,8 +26,8 @@ test("a run has the service's variables, but gets no requests and runs none of i
   const { template, activeDeadlineSeconds } = spec.jobTemplate.spec;
   const { name, image, envFrom } = units[0].workload.spec.template.spec.containers[0];
   assert.equal(
-    [refused, metadata.name, spec.timeZone, activeDeadlineSeconds],
-    ['', 'web-nightly', 'Europe/Berlin', 300],
+    [refused, metadata.name, spec.timeZone, template.spec.activeDeadlineSeconds, activeDeadlineSeconds],
+    ['', 'web-nightly', 'Europe/Berlin', 300, 375],
   );
   assert.equal(template.spec.containers, [{ name, image, envFrom, command: ['/bin/sh', '-c', 'clean'] }]);
   assert.not.ok('app.kubernetes.io/name' in template.metadata.labels);
