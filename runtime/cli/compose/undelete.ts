@@ -5,6 +5,7 @@ import { nameProject } from '../../admin/compose/project.ts';
 import type { ProjectFlags } from '../../admin/compose/project.ts';
 import type { Deletion } from '../../admin/deploy/choices.ts';
 import { computer } from '../../client/computer.ts';
+import { warn } from '../deploy/report.ts';
 import { locked } from './terminal.ts';
 
 export interface UndeleteFlags extends ProjectFlags {
@@ -30,15 +31,21 @@ export async function undelete(flags: UndeleteFlags): Promise<void> {
       else gone.push(claim.metadata.name);
     }
     if (gone.length > 0) throw new Error(`the cluster no longer has ${gone.join(', ')}; restore a backup instead`);
+    // An interrupted `down` and its repetition are two deletions, and `up` would create the other's volumes empty.
+    for (const other of await recentDeletions(client, namespace))
+      if ((await successorsOf(client, namespace, other.claims)).length === 0)
+        warn(
+          `still deleted: ${namesIn(other)}. If the services need that data, first run \`shoal compose data undelete --at ${other.at}\``,
+        );
   });
   computer().console.log('Start the services with `shoal compose up`.');
 }
 
+const namesIn = ({ claims }: Deletion): string => claims.map(({ metadata }) => metadata.name).join(', ');
+
 function choose(deletions: readonly Deletion[], time: string | undefined): Deletion {
   const [only, other] = deletions.filter(({ at }) => time === undefined || at === time);
   if (only !== undefined && other === undefined) return only;
-  const choices = deletions.map(
-    ({ at, claims }) => `  --at ${at}   ${claims.map(({ metadata }) => metadata.name).join(', ')}`,
-  );
+  const choices = deletions.map((each) => `  --at ${each.at}   ${namesIn(each)}`);
   throw new Error(['choose the deletion to undo:', ...choices].join('\n'));
 }

@@ -60,6 +60,21 @@ test('volumes that `down -v` removes from a protected project come back, but nev
     assert.equal([policyOf(first), policyOf(second)], ['Delete', 'Retain']);
   }));
 
+test('an undelete names the volumes that the other half of an interrupted `down -v` has removed', () => {
+  const file = composeFile({});
+  file.services.db.volumes.push({ type: 'volume', source: 'files', target: '/files' });
+  file.volumes.files = { ...file.volumes.data, name: 'shop_files' };
+  return withShop(file, async (shop) => {
+    await shop.succeeds('compose protect');
+    await shop.killedAfter('DELETE .*/persistentvolumeclaims/data', 'compose down -v --confirm shop');
+    await shop.sleep(5_000);
+    await shop.succeeds('compose down -v --confirm shop');
+    const [first] = /--at \S+/.exec(await shop.fails('compose data undelete'));
+    const [, second] = /still deleted: files.*`shoal (.*)`/.exec(await shop.succeeds(`compose data undelete ${first}`));
+    assert.match(await shop.succeeds(second), /^volume files: back\nStart/);
+  });
+});
+
 test('a volume whose deletion has not finished is not called back', () =>
   withShop(composeFile({}), async (shop) => {
     const first = shop.volume();
