@@ -235,7 +235,7 @@ export function addCompose(program: Command, clientFlags: (command: Command) => 
     .argument('<name=value...>', 'a name alone takes its value from the standard input')
     .action(async (words: string[], flags: ProjectFlags) => (await import('./compose/env.ts')).set(words, flags));
   command('import', 'store the variables of an env file', env)
-    .argument('[file]', 'default: the .env that Compose reads')
+    .argument('[file]', '- for the standard input; default: the .env that Compose reads')
     .option('--replace', 'also replace stored values that differ')
     .action(async (file: string | undefined, flags: ImportFlags) =>
       (await import('./compose/env.ts')).importFile(file, flags),

@@ -58,17 +58,21 @@ export function blankVariablesIn(warnings: string): string[] {
  * Calls `work` with env files in which `values` take precedence over those of `files`. In a file, unlike in the
  * environment, they don't configure Docker or any other program.
  */
-export async function withValuesOver<T>(
+export const withValuesOver = <T>(
   files: readonly string[],
   values: Values,
   work: (files: readonly string[]) => Promise<T>,
-): Promise<T> {
+): Promise<T> =>
+  // It also comes first, so that the user's files can build values from it.
+  withEnvFile(envFileText(values), (file) => work([file, ...files, file]));
+
+/** Calls `work` with a temporary file that only this user can read. */
+export async function withEnvFile<T>(text: string, work: (file: string) => Promise<T>): Promise<T> {
   const folder = mkdtempSync(join(tmpdir(), 'shoal-variables-'));
   try {
     const file = join(folder, 'stored.env');
-    writeFileSync(file, envFileText(values), { mode: 0o600 });
-    // It also comes first, so that the user's files can build values from it.
-    return await work([file, ...files, file]);
+    writeFileSync(file, text, { mode: 0o600 });
+    return await work(file);
   } finally {
     eraseFolder(folder, [{ name: /^stored\.env$/, holds: 'file' }]);
   }

@@ -1,12 +1,12 @@
 // `shoal compose env`: sets, imports, lists and removes the variables that the cluster stores for a project.
 
 import { isUtf8 } from 'node:buffer';
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { nameProject } from '../../admin/compose/project.ts';
 import type { LiveProject, ProjectFlags } from '../../admin/compose/project.ts';
 import { findCompose, openCompose } from '../../admin/deploy/compose.ts';
-import { envFilesOf, envFileText, readEnvFile } from '../../admin/deploy/env-files.ts';
+import { envFilesOf, envFileText, readEnvFile, withEnvFile } from '../../admin/deploy/env-files.ts';
 import { valueIn } from '../../admin/deploy/translate/interpolation.ts';
 import type { Values } from '../../admin/deploy/translate/interpolation.ts';
 import { compare } from '../../admin/deploy/variables/differences.ts';
@@ -65,18 +65,32 @@ export async function importFile(file: string | undefined, flags: ImportFlags): 
 }
 
 async function valuesIn(path: string): Promise<Values> {
-  const bytes = readFileSync(path);
+  const bytes = await bytesOf(path);
   if (!isUtf8(bytes) || bytes.includes(0))
     throw new Error(`${path} is not UTF-8 text, which Compose needs; save it as UTF-8`);
   if (/\r(?!\n)/.test(bytes.toString()))
     throw new Error(`${path} has lines that end in CR alone; save it with LF or CRLF`);
-  const { values, blank } = await readEnvFile(await findCompose(), path);
+  const program = await findCompose();
+  // Compose gets a copy, because a pipe can be read only once.
+  const { values, blank } = await withEnvFile(bytes.toString(), (copy) =>
+    readEnvFile(program, copy).catch((error: Error) => {
+      throw new Error(error.message.replaceAll(copy, () => path));
+    }),
+  );
   // The name may be a piece of a password, so it isn't printed.
   if (blank.length > 0)
     throw new Error(
       `nothing was stored, because a value in ${path} uses a variable that is not set. If a $ is part of a value, put that value in single quotes`,
     );
   return values;
+}
+
+async function bytesOf(path: string): Promise<Buffer> {
+  if (path === '-') return buffer(computer().process.stdin);
+  const stats = statSync(path, { throwIfNoEntry: false });
+  if (stats === undefined) throw new Error(`there is no file ${path}`);
+  if (stats.isDirectory()) throw new Error(`${path} is a folder; name an env file`);
+  return readFileSync(path);
 }
 
 async function store(project: LiveProject, values: Values, mayReplace: boolean): Promise<void> {

@@ -1,5 +1,6 @@
 // The variables that the cluster stores for a project, in deployments and rollbacks.
 
+import { execFileSync, spawn } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { test } from 'uvu';
@@ -27,6 +28,12 @@ withCompose('stored variables serve a deployer who has none, and count more than
       /DOCKER_HOST is left out[^]*Stored for shop: DB_PASSWORD, SIGNING_KEY/,
     );
     assert.is(await shop.succeeds('compose env ls'), 'DB_PASSWORD\nSIGNING_KEY');
+    assert.match(await shop.fails(`compose env import ${shop.dir}/none.env`), /there is no file/);
+    shop.write('broken.env', 'A="open\n');
+    assert.match(await shop.fails(`compose env import ${shop.dir}/broken.env`), /broken\.env: .*unterminated/);
+    execFileSync('mkfifo', [`${shop.dir}/pipe`]);
+    spawn('sh', ['-c', 'echo DB_PASSWORD=hunter2 >pipe'], { cwd: shop.dir });
+    assert.match(await shop.succeeds(`compose env import ${shop.dir}/pipe`), /already has these values/);
     assert.match(await shop.fails('compose env set PATH=/tmp'), /would configure programs/);
     shop.useVariables({});
     assert.match(
