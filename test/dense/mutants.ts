@@ -7,6 +7,8 @@ const leader = 'actors/leader/controllers/volume/replicated';
 const agent = 'actors/agents/replicated';
 const table = 'cluster/objects/records/volumes/hash-table.ts';
 const noDoubts = { file: table, find: 'return matchesEntry || isDisputed', replace: 'return false' };
+/** For bugs in what a volume does below feature level 10. */
+const noTables = { file: 'test/dense/cluster.ts', find: 'keepsHashes: cluster.keepsHashes,', replace: '' };
 
 export const denseMutants: readonly Pick<Mutant, 'name' | 'edits'>[] = [
   ...volumeMutants,
@@ -29,6 +31,21 @@ export const denseMutants: readonly Pick<Mutant, 'name' | 'edits'>[] = [
   {
     name: 'write-keeps-entry',
     edits: [{ file: table, find: "state: state === 'none' ? 'none' : 'written',", replace: 'state, entry,' }],
+  },
+  {
+    name: 'no-runoff',
+    edits: [{ file: `${leader}/epochs.ts`, find: 'record.vote?.isRunoff !== true &&', replace: 'false &&' }, noTables],
+  },
+  {
+    name: 'comparison-is-forgotten',
+    edits: [
+      {
+        file: `${agent}/primary-tasks.ts`,
+        find: 'comparison === null || hashed !== runOf(comparison)',
+        replace: 'true',
+      },
+      noTables,
+    ],
   },
   { name: 'doubt-goes-unreported', edits: [noDoubts] },
   {

@@ -1,7 +1,13 @@
 // Judges what the pod reads, and what Shoal overwrites or deletes. Writes are numbered in order, so a block is good if
 // it holds at least the last write that was synced.
 
-import { copyOn, voters, writeSet } from '../../cluster/objects/records/volumes/replicated-volume.ts';
+import {
+  comparisonBefore,
+  copyOn,
+  runOf,
+  voters,
+  writeSet,
+} from '../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Copy, VolumeRecord } from '../../cluster/objects/records/volumes/replicated-volume.ts';
 import { superblock } from '../../sim/world/ports/replicated/file-system.ts';
 import type { DiskWitness } from '../../sim/world/ports/replicated/file-system.ts';
@@ -33,6 +39,10 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
   const announced = new Set<number>();
   /** The blocks whose rot has been copied to a new or stale copy after a notice. */
   const warned = new Set<number>();
+  /** The in-sync copies that were ready, but had no say, when the last tie was given to the primary. */
+  let unheard: readonly Copy[] = [];
+  /** By export, the resyncs that have sent rot which the comparison before them can show. */
+  const doomed = new Set<string>();
   let lastValue = superblock;
   let fronts = 0;
   /** The order of the latest front that has been mounted. */
@@ -46,6 +56,13 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
   /** Also counts the writes that only a mount has found. */
   const isCurrent = (file: CopyFile | undefined, block: number): boolean => (file?.blocks[block] ?? -1) >= floor[block];
   const files = (): CopyFile[] => cluster().servers.flatMap(({ engine }) => [...engine.files.values()]);
+
+  const isReady = ({ inSync, role, fault, report, node }: Copy): boolean =>
+    inSync &&
+    role !== 'member' &&
+    !fault?.waiting &&
+    Boolean(report?.store) &&
+    cluster().hostOf(node).presence === 'up';
 
   function except(name: Exception): void {
     trace(`exception: ${name}`);
@@ -139,6 +156,9 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
     if (!members.some((file) => isGood(file, block))) return 'rot-copied-unchecked';
     const isEarlier = (rots.get(block)?.atMs ?? 0) < (sessionsMs.get(copy.session.export) ?? 0);
     const isKnown = writeSet(record).some(({ suspect }) => suspect);
+    const comparison = record.tables === undefined ? comparisonBefore(record, copy) : null;
+    if (block === coldBlock && !isKnown && comparison !== null && primary?.report?.hashed === runOf(comparison))
+      doomed.add(copy.session.export);
     return block === coldBlock && isEarlier && !isKnown ? null : 'rot-copied-despite-comparison';
   }
 
@@ -188,7 +208,8 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
       ({ suspect, needsComparison }) => suspect !== 'copied' && !needsComparison,
     );
     const isTie = independent.filter((each) => fileOf(each)?.blocks[block] === file.blocks[block]).length < 2;
-    const reason = announcement(record, copy, block, isSaved && isTie) ?? reasonForRot(record, copy, block);
+    const isFair = record.phase !== 'comparing' || !unheard.some((each) => isGood(fileOf(each), block));
+    const reason = announcement(record, copy, block, isSaved && isTie && isFair) ?? reasonForRot(record, copy, block);
     if (guarded.has(block)) judge('entries-guard-cold-blocks', announced.has(block), what);
     if (reason !== null) except(reason);
     judge(isLast ? 'last-version-survives' : 'good-copies-win', reason !== null, what);
@@ -261,6 +282,10 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
       for (const { session } of record.copies)
         if (session?.resync === 'hashes' && !sessionsMs.has(session.export)) sessionsMs.set(session.export, nowMs());
       judgeAlarms(record, before);
+      for (const { export: name, outcome } of copyOn(record, record.primary)?.report?.transfers ?? [])
+        if (doomed.delete(name)) judge('good-copies-win', outcome !== 'synced', () => `the resync ${name} kept rot`);
+      if (record.vote?.isFinal !== true) unheard = [];
+      else if (before.vote?.isFinal !== true && before.vote?.isRunoff !== true) unheard = record.copies.filter(isReady);
       const writer = before.attachment?.report;
       const wasBusy = before.phase === 'checkpointing' && writer?.needsEpoch === true && writer.isStalled !== true;
       if (record.epoch > before.epoch) oracle.replacesCheckpoint = wasBusy;

@@ -27,6 +27,7 @@ for (const [mutant, flags, check] of [
   ['zeros-unasked', '--shape witness --theme sector', '(synced-writes-survive|last-version-survives)'],
   ['outdated-entry-is-trusted', '--shape witness --theme wipe', '(catch-ups-are-quiet|copies-are-equal)'],
   ['slow-copy-stays', '--shape three --theme lasting', 'writes-resume'],
+  ['comparison-is-forgotten', '--shape three --theme rot', 'good-copies-win'],
 ]) {
   test(`the mutant ${mutant} is caught`, () => {
     const { stdout, stderr } = dense(`--mutant ${mutant} --seeds 1..60 ${flags}`);
