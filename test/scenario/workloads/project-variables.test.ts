@@ -165,4 +165,13 @@ withCompose(
   },
 );
 
+withCompose('a plan names a variable that a command gains or loses', () => {
+  const file = shopFile.replace('expose: [80]', "expose: [80]\n    command: [serve, '${LEVEL:-info}']");
+  return withTeamShop({ file, variables }, async (shop) => {
+    shop.useVariables({ ...variables, LEVEL: 'debug' });
+    assert.match(await shop.succeeds('deploy'), /web restarts\n +new variables: LEVEL\n/);
+    assert.match(await shop.succeeds('deploy --rollback'), /web restarts\n +removed variables: LEVEL\n/);
+  });
+});
+
 test.run();

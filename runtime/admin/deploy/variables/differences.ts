@@ -25,8 +25,12 @@ export function variableLines({ plan, installed, before }: Situation, unit: Unit
     const inputs = inputsOf([unit], service, objects);
     if (oldInputs !== undefined && inputs !== undefined) {
       // These reach the service in another way, such as a file or the site's password.
-      const shown = Object.values(inputs.environment).flatMap(namesIn);
-      changed.push(...compare(oldInputs.values, inputs.values).changed.filter((name) => !shown.includes(name)));
+      const shown = [oldInputs, inputs].flatMap(({ environment }) => Object.values(environment).flatMap(namesIn));
+      const isUnshown = (name: string): boolean => !shown.includes(name);
+      const others = compare(oldInputs.values, inputs.values);
+      changed.push(...others.changed.filter(isUnshown));
+      added.push(...others.added.filter(isUnshown));
+      removed.push(...others.removed.filter(isUnshown));
     }
     const whose = service === unit.name ? '' : ` of ${service}`;
     return Object.entries({ changed, new: added, removed })
