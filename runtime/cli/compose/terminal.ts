@@ -71,7 +71,11 @@ export async function withOwnNamespace<T>(
   work: (locked: LiveProject) => Promise<T>,
 ): Promise<T> {
   const { client, name, namespace } = project;
-  if ((await client.get(namespaceOf(project))) === null) await client.apply(namespaceOf(project));
+  if ((await client.get(namespaceOf(project))) === null) {
+    await client.apply(namespaceOf(project));
+    // A mistyped name would otherwise look like a success.
+    computer().console.error(`The project ${name} didn't exist, so it was created. Nothing is deployed in it yet.`);
+  }
   return locked(project, command, 'copy', async (held) => {
     if ((await namespaceFor(held.client, name)) !== namespace)
       throw new Error(`another project has just taken the namespace ${namespace}; run this again`);

@@ -17,7 +17,8 @@ const preview = composeFile({ web: web({ domain: 'web.preview.example.com' }), w
 test("dropping a protected project's domain, password or service needs its name", () =>
   withShop(production, async (shop) => {
     assert.match(await shop.declines('deploy', preview), /the domain web.example.com would no longer be served/);
-    await shop.succeeds('compose protect');
+    assert.match(await shop.succeeds('compose -p shpo protect'), "The project shpo didn't exist");
+    assert.not.match(await shop.succeeds('compose protect'), "didn't exist");
     for (const [line, file, loss] of [
       ['deploy --yes', preview, 'the domain web.example.com would no longer be served'],
       ['deploy', composeFile({ web: web(), worker }), 'web.example.com would no longer ask for a password'],
