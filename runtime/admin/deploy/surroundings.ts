@@ -141,6 +141,7 @@ export async function surroundingsOf(compose: Compose, project: Project, facts: 
     headless: byName(kinds.service.kind, (service) => textAt(service, 'spec.clusterIP') === 'None'),
     original: facts.original,
     isRelayed: facts.isRelayed,
+    isPreview: facts.isPreview,
     podRanges: facts.podRanges,
     isPortable: choice.isOldRelease === true,
     ingressHasPort80,

@@ -67,7 +67,7 @@ test("the example workflow's commands open, update and close a preview, within i
     const published = web([], { ports: [{ target: 80, published: '8080' }] });
     for (const [wrong, pattern] of [
       [previewFile('shop-pr-1', web('shop.example.com')), /fits \*.pr.example.com/],
-      [previewFile('shop-pr-1', published), /exceeded quota/],
+      [previewFile('shop-pr-1', published), /services.web.ports: a preview can't publish ports/],
       [previewFile('shop-pr-1', { ...file.services.web, privileged: true }), /confined/],
       [large, /exceeded quota/],
     ])

@@ -54,6 +54,7 @@ export interface Surroundings {
   /** Some node has no pod network, so its peer relays connections. */
   readonly isRelayed?: boolean | undefined;
   readonly hasOneNode?: boolean;
+  readonly isPreview?: boolean | undefined;
   readonly podRanges?: readonly string[] | undefined;
   isFolder?(path: string): boolean;
   /** Whether this folder is to be a volume, whatever it holds. */

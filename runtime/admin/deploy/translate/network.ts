@@ -143,6 +143,8 @@ export function networkObjectsOf(context: ServiceContext, reach: Reach): Manifes
     return service({ ...metadataOf(context), name, annotations }, spec);
   });
   if (published.length > 0) {
+    if (context.surroundings.isPreview === true)
+      context.refuse('ports', "a preview can't publish ports; add a second file with `ports: !reset []` through -f");
     const ports = published.map((each) => ({ name: portName(each), ...each }));
     const metadata = metadataOf(context, '-published'),
       { annotations, externalTrafficPolicy } = clientAddressOf(context);
