@@ -71,7 +71,8 @@ function parseSchedule(name: string, settings: unknown, findings: Findings): Sch
   const keys = ['cron', 'command', 'timezone', 'timeout'];
   const { cron, command, timezone, timeout = defaultTimeout } = extensionOf(settings, keys, findings);
   if (!/^[a-z\d][\w-]*$/i.test(name)) findings.refuse('x-shoal', 'expected a name of letters, digits, - and _');
-  const cronError = typeof cron === 'string' ? scheduleError(cron) : 'it is missing, or not in quotes';
+  const cronError =
+    typeof cron === 'string' ? scheduleError(withSundayAsZero(cron)) : 'it is missing, or not in quotes';
   if (cronError !== null)
     findings.refuse('x-shoal.cron', `expected a time such as '0 3 * * *' or @daily: ${cronError}`);
   const timeZone = timezone === undefined ? undefined : String(timezone);
@@ -81,7 +82,20 @@ function parseSchedule(name: string, settings: unknown, findings: Findings): Sch
     findings.refuse('x-shoal.timeout', `expected a duration such as 30m, of at most ${timeoutSecondsMax / 3600}h`);
   const words = wordsOf(command);
   if (words.length === 0) findings.refuse('x-shoal.command', 'expected a command, as text or as a list of words');
-  return { name, cron: String(cron), timeZone, command: words.map(literal), timeoutSeconds };
+  return { name, cron: withSundayAsZero(String(cron)), timeZone, command: words.map(literal), timeoutSeconds };
+}
+
+/** A crontab also takes 7 for Sunday, but a CronJob doesn't. */
+function withSundayAsZero(cron: string): string {
+  const fields = cron.trim().split(/\s+/);
+  if (fields.length !== 5 || !fields[4]?.includes('7')) return cron;
+  const days = fields[4].split(',').flatMap((part) => {
+    const [, first, step = '1'] = /^([0-7])-7(?:\/([1-9]))?$/.exec(part === '7' ? '7-7' : part) ?? [];
+    if (first === undefined) return [part];
+    const count = Math.floor((7 - Number(first)) / Number(step)) + 1;
+    return Array.from({ length: count }, (_, index) => String((Number(first) + index * Number(step)) % 7));
+  });
+  return [...fields.slice(0, 4), days.join(',')].join(' ');
 }
 
 /** Empty if it is no command. */

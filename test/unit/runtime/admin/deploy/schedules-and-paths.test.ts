@@ -34,6 +34,20 @@ test("a run has the service's variables, but gets no requests and runs none of i
   assert.equal(units[0].workload, translated({ web: site({}, service) }).units[0].workload);
 });
 
+test('as in a crontab, 7 is Sunday', () => {
+  for (const [given, days] of Object.entries({
+    7: '0',
+    '5-7': '5,6,0',
+    '2,7': '2,0',
+    '1-7/2': '1,3,5,0',
+    '*/7': '*/7',
+  }))
+    assert.is(
+      translated(scheduled({ cron: `7 7 * * ${given}` })).ofKind('CronJob')[0].spec.schedule,
+      `7 7 * * ${days}`,
+    );
+});
+
 test('a wrong schedule is refused by its key', () => {
   const wrong = {
     cron: [undefined, 3, '', '0 3 * *', '61 * * * *', 'nightly'],
