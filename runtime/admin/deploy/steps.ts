@@ -3,7 +3,7 @@
 import { at, textAt, textsAt } from '../../../cluster/objects/fields.ts';
 import { replicatedClassName } from '../../../cluster/objects/kinds/replicated-class.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
-import { hostsOf, routesOf } from '../../../cluster/objects/network/ingress.ts';
+import { hostsOf } from '../../../cluster/objects/network/ingress.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { changedExternals } from './externals.ts';
 import { findIn, isOurs, serviceOf } from './installed.ts';
@@ -13,6 +13,7 @@ import type { Manifest } from './translate/context.ts';
 import { claimsNamedBy, dataMountsOf, imageIn, notesOf, viewsOf } from './translate/deployed.ts';
 import type { DataMount } from './translate/deployed.ts';
 import { spelled } from './translate/paths.ts';
+import { sharedAddressesOf } from './shared-addresses.ts';
 import type { Unit } from './translate/workload.ts';
 import { canGrow, claimOf, claimsIn, isShort, isStillRunning, liveOf } from './situation.ts';
 import type { Situation } from './situation.ts';
@@ -156,28 +157,21 @@ function passwordLines(site: Manifest, installed: readonly KubeObject[]): string
 }
 
 /** A route is part of the Ingress of the domain's main service, so it changes only when that is deployed. */
-function pathLines({ installed, plan, whole }: Situation, { name, paths = [] }: Unit): string[] {
-  const routesIn = (objects: readonly (KubeObject | Manifest)[]): Map<string, string> =>
-    new Map(
-      (objects as readonly KubeObject[])
-        .filter((each) => each.kind === 'Ingress' && isOurs(each))
-        .flatMap((ingress) =>
-          routesOf(ingress)
-            .filter(({ service, path }) => service === `${name}-ingress` && !path.endsWith('/'))
-            .map(({ host, path }) => [`${host}${path}`, ingress.metadata.name]),
-        ),
-    );
-  const before = routesIn(installed);
-  const owners = new Map([...before, ...routesIn(whole.units.flatMap(({ network }) => network))]);
-  const after = paths.map(({ host, path }) => `${host}${path}`);
+function pathLines({ installed, plan, whole }: Situation, { name }: Unit): string[] {
+  const before = sharedAddressesOf(name, installed);
+  const after = sharedAddressesOf(
+    name,
+    whole.units.flatMap(({ network }) => network),
+  );
+  const owners = new Map([...before, ...after]);
   function describe(verb: string, address: string): string {
     const owner = owners.get(address);
     const waits = whole.units.some((each) => each.name === owner) && !plan.units.some((each) => each.name === owner);
     return `it ${verb} serving ${address}${waits ? ` once you deploy ${owner} too` : ''}`;
   }
   return [
-    ...after.filter((address) => !before.has(address)).map((address) => describe('starts', address)),
-    ...[...before.keys()].filter((address) => !after.includes(address)).map((address) => describe('stops', address)),
+    ...[...after.keys()].filter((address) => !before.has(address)).map((address) => describe('starts', address)),
+    ...[...before.keys()].filter((address) => !after.has(address)).map((address) => describe('stops', address)),
   ];
 }
 

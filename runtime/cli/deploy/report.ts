@@ -6,8 +6,10 @@ import { conditionOf } from '../../../cluster/objects/conditions.ts';
 import { listAt, textAt } from '../../../cluster/objects/fields.ts';
 import type { KubeObject, Pod, Service } from '../../../cluster/objects/types.ts';
 import type { Client } from '../../../sdk/client.ts';
+import { kinds } from '../../admin/deploy/installed.ts';
 import { listIfAllowed } from '../../admin/deploy/preflight.ts';
 import type { Failure } from '../../admin/deploy/rollout.ts';
+import { sharedAddressesOf } from '../../admin/deploy/shared-addresses.ts';
 import type { Manifest } from '../../admin/deploy/translate/context.ts';
 import type { Plan } from '../../admin/deploy/translate/translate.ts';
 import { laggardOf } from '../../admin/deploy/verdict.ts';
@@ -114,14 +116,16 @@ export async function lastLinesOf(
   return lines === '' ? [] : [`Last lines of ${name}:`, ...lines.split('\n').map((line) => `  | ${line}`)];
 }
 
-export async function addressLines(client: Client, { units }: Plan): Promise<string[]> {
+export async function addressLines(client: Client, { units, namespace }: Plan): Promise<string[]> {
   const width = Math.max(...units.map(({ name }) => name.length));
-  async function linesOf({ name, network, paths = [] }: Plan['units'][number]): Promise<string[]> {
+  // A path is served only once the service that has its domain is deployed too.
+  const { items: ingresses } = await client.list(kinds.ingress, { namespace });
+  async function linesOf({ name, network }: Plan['units'][number]): Promise<string[]> {
     const hosts = network.flatMap((object) => listAt(object, 'spec.rules').map((rule) => textAt(rule, 'host')));
     const domains = hosts.map((host) => (host === '' ? 'port 80 of every node' : `https://${host}`));
     const balancer = network.find((object) => textAt(object, 'spec.type') === 'LoadBalancer');
     const ports = balancer === undefined ? [] : await publishedAt(client, name, balancer);
-    const shared = paths.map(({ host, path }) => `https://${host}${path}`);
+    const shared = [...sharedAddressesOf(name, ingresses).keys()].map((address) => `https://${address}`);
     return [...domains, ...shared, ...ports].map((address) => `${name.padEnd(width)}  ${address}`);
   }
   const [lines, classes] = await Promise.all([

@@ -181,4 +181,18 @@ needingCompose(test)("a rollback gives a scheduled command today's stored values
   });
 });
 
+test('a path is reported only where the Ingress leads to it, also after its service was deployed alone', () => {
+  const site = (options) => ({ ...web(1), 'x-shoal': { domain: 'web.example.com', ...options } });
+  const withPath = (path) => composeFile({ web: site(), api: site({ path }) });
+  return withShop(withPath('/api'), async (shop) => {
+    const alone = await shop.succeeds('deploy api', withPath('/v1'));
+    assert.match(alone, /starts serving web.example.com\/v1 once you deploy web too[^]*api +https:\S+\/api$/m);
+    assert.match(await shop.succeeds('deploy', withPath('/v1')), /^api +https:\S+\/v1$/m);
+    assert.match(
+      await shop.succeeds('deploy --rollback'),
+      /starts serving web.example.com\/api[^]*api +https:\S+\/api$/m,
+    );
+  });
+});
+
 test.run();
