@@ -109,6 +109,7 @@ function failureOf(job: Job, pod: Pod | undefined): string {
     return `stopped at its timeout of ${job.spec.template.spec.activeDeadlineSeconds} s`;
   const exit = pod && terminationOf(pod);
   if (!exit) return textAt(end, 'message');
+  if (exit.reason === 'ContainerCannotRun' && exit.message) return `it could not start: ${exit.message.trim()}`;
   return exit.reason === 'OOMKilled' ? 'out of memory' : `exit code ${exit.exitCode}`;
 }
 
@@ -148,6 +149,7 @@ function details(schedule: Listed): string {
 async function outputOf(job: Job, pod: Pod | undefined, flags: ProjectFlags): Promise<string> {
   const { name } = job.metadata;
   if (pod === undefined) return `\n${name} has no pod, and so no log.`;
+  if (terminationOf(pod)?.reason === 'ContainerCannotRun') return `\n${name} did not start, and so has no log.`;
   const { namespace, pod: podName, container } = containerOf(pod);
   const query = `container=${container}&tailLines=${logLinesMax}&limitBytes=${logBytesMax}`;
   const { status, body } = await openClient(flags).send(

@@ -147,6 +147,19 @@ test('a run that hangs is stopped at its timeout, and keeps its output', () => {
   });
 });
 
+test("a run that can't start says why", () => {
+  const job = {
+    ...web(1, often(['/none'])),
+    environment: { SIM_START_ERROR: 'no such file' },
+    deploy: { replicas: 0 },
+  };
+  return withShop(composeFile({ web: job }), async (shop) => {
+    await until(shop, () => runs(shop).some(({ status }) => status.phase === 'Failed'));
+    await shop.sleep(3_000);
+    assert.match(await shop.succeeds('compose schedules report'), /could not start: .*no such file[^]*has no log/);
+  });
+});
+
 test('a run waits for a service that is down, but only for five minutes', () =>
   withShop(composeFile({ web: web(1, often('sleep 1; exit 0')) }), async (shop) => {
     shop.startAs('never-listens');
