@@ -157,6 +157,8 @@ test("a run that can't start says why", () => {
     await until(shop, () => runs(shop).some(({ status }) => status.phase === 'Failed'));
     await shop.sleep(3_000);
     assert.match(await shop.succeeds('compose schedules report'), /could not start: .*no such file[^]*has no log/);
+    await until(shop, () => shop.problem('CronJobFailing') !== undefined);
+    assert.match(shop.problem('CronJobFailing'), /exited with code 128: .*no such file/);
   });
 });
 

@@ -4,6 +4,7 @@
 import { cronZone, parseSchedule } from '../../../../cluster/api/resources/shared/cron.ts';
 import { at } from '../../../../cluster/objects/fields.ts';
 import type { CronJob } from '../../../../cluster/objects/kinds/job.ts';
+import { scheduleOf } from '../../../../cluster/objects/records/projects/schedules.ts';
 import { parseTime } from '../../../../cluster/objects/values/time.ts';
 import type { KubeObject, Pod } from '../../../../cluster/objects/types.ts';
 import { dependents } from '../../../../cluster/state/query.ts';
@@ -56,11 +57,19 @@ export const runOf = (job: KubeObject): Run => ({
   cause: workloadCause(job) || 'it did not finish',
 });
 
-/** A Job blames its backoff limit even if its pod has run out of time. */
+/** A scheduled command's Job blames its backoff limit, whatever has happened to its pod. */
 function endedRun(state: State, job: KubeObject): Run {
   const run = runOf(job);
-  const late = (owned(state, job, 'Pod') as Pod[]).find(({ status }) => status?.reason === 'DeadlineExceeded');
-  return late === undefined ? run : { ...run, cause: `it was stopped after ${late.spec.activeDeadlineSeconds} s` };
+  if (scheduleOf(job) === undefined) return run;
+  const pod = (owned(state, job, 'Pod') as Pod[])
+    .toSorted((a, b) => (parseTime(a.metadata.creationTimestamp) ?? 0) - (parseTime(b.metadata.creationTimestamp) ?? 0))
+    .at(-1);
+  if (pod?.status?.phase !== 'Failed') return run;
+  const isLate = pod.status.reason === 'DeadlineExceeded';
+  return {
+    ...run,
+    cause: isLate ? `it was stopped after ${pod.spec.activeDeadlineSeconds} s` : podCause(pod) || run.cause,
+  };
 }
 
 function stuckRun(state: State, job: KubeObject, nowMs: number): Run | null {
