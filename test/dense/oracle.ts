@@ -154,12 +154,33 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
     }
     if (copy.session?.resync !== 'hashes') return 'rot-among-recent-writes';
     if (!members.some((file) => isGood(file, block))) return 'rot-copied-unchecked';
-    const isEarlier = (rots.get(block)?.atMs ?? 0) < (sessionsMs.get(copy.session.export) ?? 0);
     const isKnown = writeSet(record).some(({ suspect }) => suspect);
+    const isAvoidable = block === coldBlock && !isKnown && followsRot(record, copy, copy.session.export);
+    return isAvoidable ? null : 'rot-copied-despite-comparison';
+  }
+
+  /** Whether this resync began after the cold block's rot. Without tables, it must notice later rot too, and fail. */
+  function followsRot(record: VolumeRecord, copy: Copy, name: string): boolean {
     const comparison = record.tables === undefined ? comparisonBefore(record, copy) : null;
-    if (block === coldBlock && !isKnown && comparison !== null && primary?.report?.hashed === runOf(comparison))
-      doomed.add(copy.session.export);
-    return block === coldBlock && isEarlier && !isKnown ? null : 'rot-copied-despite-comparison';
+    if (comparison !== null && copyOn(record, record.primary)?.report?.hashed === runOf(comparison)) doomed.add(name);
+    return (rots.get(coldBlock)?.atMs ?? 0) < (sessionsMs.get(name) ?? 0);
+  }
+
+  /** Whether no other copy that could vote backs this file's block. After a power cut, two good copies may differ. */
+  function standsAlone(record: VolumeRecord, file: CopyFile, block: number): boolean {
+    const { fileOf } = cluster();
+    if (record.phase === 'comparing' && unheard.some((each) => isGood(fileOf(each), block))) return false;
+    const independent = voters(record).filter(
+      ({ suspect, needsComparison }) => suspect !== 'copied' && !needsComparison,
+    );
+    return independent.filter((each) => fileOf(each)?.blocks[block] === file.blocks[block]).length < 2;
+  }
+
+  function followRepairs(record: VolumeRecord, before: VolumeRecord): void {
+    for (const { export: name, outcome } of copyOn(record, record.primary)?.report?.transfers ?? [])
+      if (doomed.delete(name)) judge('good-copies-win', outcome !== 'synced', () => `the resync ${name} kept rot`);
+    if (record.vote?.isFinal !== true) unheard = [];
+    else if (before.vote?.isFinal !== true && before.vote?.isRunoff !== true) unheard = record.copies.filter(isReady);
   }
 
   /** How the owner learns that rot overwrites this copy's good block, if they do. */
@@ -203,13 +224,9 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
       // A resync may send a block that has been written again since it was read.
       return judge('last-version-survives', value >= synced[block] || !isLast, what);
     }
-    // After a power cut, two good copies may hold different writes.
-    const independent = voters(record).filter(
-      ({ suspect, needsComparison }) => suspect !== 'copied' && !needsComparison,
-    );
-    const isTie = independent.filter((each) => fileOf(each)?.blocks[block] === file.blocks[block]).length < 2;
-    const isFair = record.phase !== 'comparing' || !unheard.some((each) => isGood(fileOf(each), block));
-    const reason = announcement(record, copy, block, isSaved && isTie && isFair) ?? reasonForRot(record, copy, block);
+    const reason =
+      announcement(record, copy, block, isSaved && standsAlone(record, file, block)) ??
+      reasonForRot(record, copy, block);
     if (guarded.has(block)) judge('entries-guard-cold-blocks', announced.has(block), what);
     if (reason !== null) except(reason);
     judge(isLast ? 'last-version-survives' : 'good-copies-win', reason !== null, what);
@@ -282,10 +299,7 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
       for (const { session } of record.copies)
         if (session?.resync === 'hashes' && !sessionsMs.has(session.export)) sessionsMs.set(session.export, nowMs());
       judgeAlarms(record, before);
-      for (const { export: name, outcome } of copyOn(record, record.primary)?.report?.transfers ?? [])
-        if (doomed.delete(name)) judge('good-copies-win', outcome !== 'synced', () => `the resync ${name} kept rot`);
-      if (record.vote?.isFinal !== true) unheard = [];
-      else if (before.vote?.isFinal !== true && before.vote?.isRunoff !== true) unheard = record.copies.filter(isReady);
+      followRepairs(record, before);
       const writer = before.attachment?.report;
       const wasBusy = before.phase === 'checkpointing' && writer?.needsEpoch === true && writer.isStalled !== true;
       if (record.epoch > before.epoch) oracle.replacesCheckpoint = wasBusy;

@@ -101,13 +101,13 @@ export function excerptOf(
   { lines, printers }: RunOutput,
   failedAt: number | undefined,
   faultsAt: readonly number[] = [],
-  suite?: string,
+  suite?: { readonly service: string },
 ): Pick<ScenarioResult, 'output'> {
   if (printers.length === 0) return {};
   const { outputLinesMax, outputLineCharactersMax } = scenarioLimits;
   const failed = lines.findLastIndex(({ at }) => at < (failedAt ?? Infinity)) + 1;
   const end = Math.min(lines.length, Math.max(outputLinesMax, failed + outputLinesMax / 4));
-  const ofSuite = new Set(lastLinesOfSuite(lines, suite));
+  const ofSuite = new Set(lastLinesOfSuite(lines, suite?.service));
   const chosen = lines.filter((line, index) => (index >= end - outputLinesMax && index < end) || ofSuite.has(line));
   const kept = chosen.map(({ labels: _, ...line }): OutputLine => {
     const isLong = line.text.length > outputLineCharactersMax;

@@ -168,7 +168,7 @@ export async function play(
     ...(unready.length > 0 && { unready }),
     ...(timeline.isUnsettled && { isUnsettled: true }),
     ...(notes.length > 0 && { notes }),
-    ...excerptOf(output, firstFailureAt(ofOutput), timeline.faultsAt, scenario.suite?.service),
+    ...excerptOf(output, firstFailureAt(ofOutput), timeline.faultsAt, scenario.suite),
     log: log.map(({ atMs, message }) => ({ at: toSeconds(atMs - originMs), message })),
     ...placed,
   };

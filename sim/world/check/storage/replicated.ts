@@ -297,9 +297,11 @@ export function createReplicationCheck(
     const hasOpened = record.phase === 'open' && before?.phase === 'marking' && !overtaken.has(`${name}/${epoch}`);
     for (const copy of record.copies) if (fileOf(name, copy) !== undefined) created.add(`${name}/${copy.id}`);
     if (hasOpened) checkOpening(record);
-    if (before !== null && hasDiscardedTable(record, before)) guarded.delete(name);
-    if (before !== null) followUndo(record, before);
-    if (before !== null) beginSalvage(record, before);
+    if (before !== null) {
+      if (hasDiscardedTable(record, before)) guarded.delete(name);
+      followUndo(record, before);
+      beginSalvage(record, before);
+    }
     salvages.committed(record);
     for (const copy of record.copies.filter(({ inSync, node }) => inSync || node === primary)) {
       if (fileOf(name, copy) === undefined && ledgerOf(name).owner !== null) {
