@@ -76,8 +76,7 @@ async function explainNoPod(client: Client, job: Manifest, namespace: string): P
     return noPod;
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    const advice = error.message.includes('exceeded quota') ? '; make room with `shoal compose stop SERVICE`' : '';
-    return `${noPod}: ${error.message}${advice}`;
+    return `${noPod}: ${error.message}. If a quota is full, make room with \`shoal compose stop SERVICE\``;
   }
 }
 
