@@ -119,4 +119,6 @@ export function excerptOf(
 
 /** They say which tests failed. */
 export const lastLinesOfSuite = (lines: readonly OutputLine[], service: string | undefined): OutputLine[] =>
-  lines.filter(({ container }) => container === service).slice(-scenarioLimits.suiteLinesMax);
+  service === undefined
+    ? []
+    : lines.filter(({ container }) => container === service).slice(-scenarioLimits.suiteLinesMax);
