@@ -180,10 +180,11 @@ test('a disk can be slow or full, and a replicated claim takes every synced writ
   assert.ok(lines.some(([word]) => word === 'ENOSPC'));
   const restart = lines.findLastIndex(([word]) => word === 'found');
   const [, synced, unsynced] = lines[restart];
-  const [, acknowledged] = lines.slice(0, restart).findLast(([word]) => word === 'wrote');
+  const [, acknowledged, tookMs] = lines.slice(0, restart).findLast(([word]) => word === 'wrote');
   assert.is.not(output.lines[restart].node, output.lines[0].node);
   // The next write may have got through, but the cut-off pod must not have heard so.
-  assert.ok(synced - acknowledged >= 0 && synced - acknowledged < 300, `${synced} after ${acknowledged}`);
+  const nextMs = Number(acknowledged) + Number(tookMs) + 250;
+  assert.ok(synced === acknowledged || Math.abs(synced - nextMs) < 10, `${synced} after ${acknowledged}`);
   assert.ok(acknowledged - unsynced < 2_000);
 });
 
