@@ -35,7 +35,7 @@ export function ingressCluster() {
       );
       assert.ok([201, 409].includes(answer.status), `${kind}: ${answer.object.message}`);
     }
-    scene.pass(6_000);
+    scene.pass(10_000);
   }
   const enable = (acme) => install(ingressManifest({ image: 'traefik:1', isDefault: true, extraArgs: [], acme }));
   return { scene, call, callAs, enable, install };
