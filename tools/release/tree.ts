@@ -22,8 +22,10 @@ export interface TreeOptions {
 
 export const licensesFile = 'THIRD-PARTY-LICENSES';
 
-/** Only compilers and programs that import the library read these. They have the npm package. */
 const unneeded = [
+  // Native code for the Bare runtime, which tar-stream supports beside Node.
+  'node_modules/bare-*/prebuilds',
+  // Only compilers and programs that import the library read these. They have the npm package.
   'dist',
   'package-lock.json',
   'node_modules/.package-lock.json',

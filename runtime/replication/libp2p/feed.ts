@@ -118,8 +118,8 @@ function bound(registrar: Registrar): Registrar {
     register: (...args) => registrar.register(...args),
     unregister: (id) => registrar.unregister(id),
     getTopologies: (protocol) => registrar.getTopologies(protocol),
-    use: (protocol, middleware) => registrar.use(protocol, middleware),
-    unuse: (protocol) => registrar.unuse(protocol),
+    use: registrar.use.bind(registrar),
+    unuse: registrar.unuse.bind(registrar),
     getMiddleware: (protocol) => registrar.getMiddleware(protocol),
   };
 }
