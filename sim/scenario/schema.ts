@@ -291,6 +291,7 @@ export const scenarioSchema = z
     recorded: z
       .strictObject({
         release: z.string().optional().describe('The release of Shoal that saved it.'),
+        node: z.string().optional().describe('With JavaScript programs, the version of Node.js.'),
         violation: z.string().optional().describe('The property that failed.'),
         isSymptom: z.boolean().optional().describe('It is a symptom, which fails a run only with --strict.'),
         computer: z.string().optional().describe('With --run-images, the kernel and the processor.'),

@@ -46,7 +46,7 @@ test("a search names a finding's cause, and the saved file replays and has a pag
   assert.match(found.stdout, /^Cause, in forgets at .*power cut/m);
   assert.match(read('search.html'), /id="cause".*findings\/1.yaml/s);
   const { recorded } = parse(read('findings/1.yaml'));
-  assert.equal(recorded, { release: thisRelease.version, violation: 'no pod prints "LOST"' });
+  assert.equal(recorded, { release: thisRelease.version, node: process.version, violation: 'no pod prints "LOST"' });
   const replayed = sim('replay', 'findings/1.yaml');
   assert.equal([replayed.status, /^Cause, in forgets/m.test(replayed.stdout)], [1, true], replayed.stderr);
   assert.is(sim('report', 'findings/1.yaml', '--out=one.html').status, 0);

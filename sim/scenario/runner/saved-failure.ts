@@ -11,12 +11,12 @@ const releaseBeforeRecords = '0.9.0';
 
 /** What a run depends on besides its scenario. */
 export function recordOf(scenario: Scenario): Pick<ScenarioInput, 'cpus' | 'holds' | 'recorded'> {
-  const { linux, cpus, holds, isOldFailure } = scenario;
-  const release = thisRelease.version;
-  if (linux === undefined) return { recorded: { release } };
+  const { linux, cpus, holds, isOldFailure, runsPrograms } = scenario;
+  const versions = { release: thisRelease.version, ...(runsPrograms && { node: process.version }) };
+  if (linux === undefined) return { recorded: versions };
   const images = Object.fromEntries([...linux.images].map(([name, { digest }]) => [name, digest]));
   // The lack of `cpus` is what keeps an old failure's programs in their old surroundings.
-  return { ...(!isOldFailure && { cpus, holds }), recorded: { release, computer: linux.computer, images } };
+  return { ...(!isOldFailure && { cpus, holds }), recorded: { ...versions, computer: linux.computer, images } };
 }
 
 /** Records the main one of the failures with these keys. A run that ended early has no result. */
@@ -54,16 +54,18 @@ function differencesOf({ linux, recorded }: Scenario): string[] {
   return differences;
 }
 
-/** Another release draws other timings from the same seed, so a pass under it proves no fix. */
+/** Another release or Node.js draws other timings from the same seed, so a pass under it proves no fix. */
 function missingViolation({ recorded, seed }: Scenario, result: Omit<ScenarioResult, 'trace'>): string[] {
   if (recorded === undefined || result.seed !== seed) return [];
-  const { release = releaseBeforeRecords, violation } = recorded;
-  if (release === thisRelease.version) return [];
+  const { release = releaseBeforeRecords, node = process.version, violation } = recorded;
+  const isSameRelease = release === thisRelease.version;
+  if (isSameRelease && node === process.version) return [];
   const keys = failuresOf(result).map(({ key }) => key);
   if (violation === undefined ? !result.passed : keys.includes(violation)) return [];
   const what =
     violation === undefined ? 'a failure here, but this run passes' : `"${violation}" here, but this run does not`;
-  return [
-    `release ${release} found ${what}; a seed runs differently in ${thisRelease.version}, so search again before you trust that`,
-  ];
+  const change = isSameRelease
+    ? `a run on Node.js ${node} found ${what}; a seed may run differently on ${process.version}`
+    : `release ${release} found ${what}; a seed runs differently in ${thisRelease.version}`;
+  return [`${change}, so search again before you trust that`];
 }

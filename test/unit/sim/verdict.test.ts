@@ -110,4 +110,12 @@ test("another release's failure warns if it passes, unless the seed is another",
   assert.is(warningsOf({ release: thisRelease.version, violation: 'outage web' }, resultOf(1, true)), '');
 });
 
+test('a failure that was saved on another Node.js warns if it passes', () => {
+  const warningsOf = (node, result) =>
+    replayWarnings({ seed: 1, recorded: { release: thisRelease.version, node } }, result).join();
+  assert.match(warningsOf('v24.0.0', resultOf(1, true)), 'a run on Node.js v24.0.0 found a failure here, but this run');
+  assert.is(warningsOf('v24.0.0', resultOf(1, false)), '');
+  assert.is(warningsOf(process.version, resultOf(1, true)), '');
+});
+
 test.run();
