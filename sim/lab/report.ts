@@ -30,7 +30,7 @@ export const writeReport = (experiment: Study, results: readonly RunResult[], di
 
 /** Returns the report's tables, plots and warnings. */
 export function writeResults(experiment: Study, results: readonly RunResult[], dir: string): Block[] {
-  const { name, source, spec, traces, notes } = experiment,
+  const { name, source, spec, traces, policyFiles, notes } = experiment,
     comparisons = compare(results);
   const write = (file: string, text: string): void => writeWhole(join(dir, file), text);
   const record = {
@@ -39,6 +39,7 @@ export function writeResults(experiment: Study, results: readonly RunResult[], d
     source,
     seeds: spec.seeds,
     traces,
+    policyFiles,
     notes,
     confidence,
     comparisons,

@@ -207,6 +207,52 @@ test('a scheduling policy that proposes malformed pod moves fails the run, and o
   assert.match(result.warnings[0], 'allowed none of the moves');
 });
 
+test("a policy's plan is called again when it depends on the time, or on the failure of an empty node", async () => {
+  const module = resolve('test/sim/timed-policy.mts');
+  const movesOf = async (parameters, faults) =>
+    timesOf(await play({ faults, policy: { scheduler: { ties: 'name', module, parameters } } }), 'moving');
+  assert.equal(await movesOf({ afterMs: 600_000 }, []), [600]);
+  assert.equal(await movesOf({}, [kill('node node-2', undefined, '301s')]), [310]);
+});
+
+test('the outages of a run replay it as a file of outages', async () => {
+  const cluster = { nodes: [{ count: 4, zones: ['a', 'b'] }], rackSize: 1, voters: 'external' };
+  const random = [{ uptime: { exponential: '200s' }, downtime: '70s', permanent: '20%' }];
+  const first = await play({ cluster, workload: everywhere(2), failures: { random } });
+  const ofFirstNode = first.outages.find(({ node }) => node === 'node-1');
+  assert.equal([ofFirstNode.zone, ofFirstNode.rack, ofFirstNode.action], ['a', 'a-1', 'kill']);
+  const rows = [Object.keys(ofFirstNode), ...first.outages.map(Object.values)];
+  const files = { 'outages.csv': rows.map((row) => row.join()).join('\n') };
+  const failures = { trace: { format: 'csv', file: 'outages.csv' } };
+  const again = await play({ cluster, workload: everywhere(2), failures, files });
+  assert.ok(first.podsMoved > 0 && first.outages.some(({ end }) => end === null));
+  assert.equal(again.events, first.events);
+});
+
+test('a study takes a range of seeds, records the hashes of its policies, and suggests the full name of a label', () => {
+  assert.equal(load({ seeds: '101..103' }).spec.seeds, [101, 102, 103]);
+  for (const seeds of ['3..1', '1..999999999', '1-3']) assert.throws(() => load({ seeds }), /seeds: .*101\.\.160/);
+  const { policyFiles } = load({ policy: { scheduler: { module: 'p.mts' } }, files: { 'p.mts': '' } });
+  assert.equal(policyFiles, { 'p.mts': 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855' });
+  const racks = { cluster: { nodes: [{ count: 3 }], rackSize: 2 }, policy: { spread: 'rack' } };
+  assert.throws(() => load(racks), /did you mean topology.kubernetes.io\/rack\?/);
+});
+
+test('a verdict names who beats a policy if the table does not show it', () => {
+  const downtimes = { first: [0, 40, 10], good: [5, 6, 7], bad: [15, 16, 17] };
+  const runs = Object.entries(downtimes).flatMap(([policy, values]) =>
+    values.map((downtime, seed) => ({
+      cluster: 'c',
+      workload: 'w',
+      failures: 'f',
+      policy,
+      seed,
+      metrics: { downtime },
+    })),
+  );
+  assert.match(comparisonText(compare(runs)[0]), 'No clear winner. Unbeaten: first, good. bad loses to good.');
+});
+
 test('tasks that each need the whole node run one after another', async () => {
   const run = await play({ nodes: [{}], workload: { tasks: [{ count: 4, work: '395s', cpu: 4 }] } });
   assert.equal(

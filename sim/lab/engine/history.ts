@@ -10,7 +10,13 @@ export class FailureHistory implements LabView {
   /** Frozen copies, so that a policy which sorts or reverses a list in place can't corrupt the record. */
   readonly #shown = new Map<string, readonly NodeFailure[]>();
 
-  readonly nowMs = (): number => this.clock.nowMs;
+  /** How often the policy has asked for the time. */
+  clockReads = 0;
+
+  readonly nowMs = (): number => {
+    this.clockReads += 1;
+    return this.clock.nowMs;
+  };
 
   readonly failuresOf = (node: string): readonly NodeFailure[] => {
     let shown = this.#shown.get(node);

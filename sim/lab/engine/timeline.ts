@@ -17,7 +17,7 @@ import { learnedPeaks } from './timeline/estimates.ts';
 import { Evictions } from './timeline/evictions.ts';
 import { NodeSampler } from './timeline/node-sampler.ts';
 import { Nodes } from './timeline/nodes.ts';
-import { addFinalRows, metricsOf, priorityMetrics } from './timeline/outcome.ts';
+import { addFinalRows, addOutageRows, metricsOf, priorityMetrics } from './timeline/outcome.ts';
 import { Pods } from './timeline/pods.ts';
 import { Queue } from './timeline/queue.ts';
 import { Repairs } from './timeline/repairs.ts';
@@ -97,7 +97,7 @@ export class Timeline {
     this.#runUntil(0);
     pods.hasBegun = true;
     const current = outages.filter(({ untilMs }) => untilMs > 0);
-    for (const outage of current) clock.at(Math.max(0, outage.fromMs), () => this.#nodes.fail(outage));
+    for (const outage of current) clock.at(Math.max(0, outage.fromMs), () => this.#beginOutage(outage));
     for (const outage of current) clock.at(outage.untilMs, () => this.#endOutage(outage));
 
     const [unit, unitMs] = timeUnitFor(durationMs);
@@ -110,6 +110,7 @@ export class Timeline {
     }
 
     const nodeChart = this.#sampler?.finish(outages, drains, clock.nowMs);
+    addOutageRows(pods, outages, clock.nowMs);
     const measured = this.#finish(priorities.length > 1);
     const curve =
       stopsWhenDone || replicas.some(({ logged }) => logged !== undefined)
@@ -236,6 +237,13 @@ export class Timeline {
     } else if (exceedsRequest) {
       this.#repairs.wakeForRunningPods();
     }
+  }
+
+  #beginOutage(outage: Outage): void {
+    this.#nodes.fail(outage);
+    // A policy may react to the failure of an empty node, which causes no pod event.
+    const { detectionMs, timings } = this.#options;
+    if (this.#cluster.policy.plan) this.#repairs.wakeAfter(Math.max(detectionMs, timings.nodeGraceSeconds * 1000));
   }
 
   #endOutage(outage: Outage): void {

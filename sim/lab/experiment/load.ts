@@ -1,7 +1,7 @@
 // Reads an experiment with its traces and manifests, and lists its runs. The result is plain data for the workers.
 
 import { existsSync, readFileSync, statSync } from 'node:fs';
-import { basename, dirname, extname, isAbsolute, join, resolve } from 'node:path';
+import { basename, dirname, extname, isAbsolute, join, relative, resolve } from 'node:path';
 import { z } from 'zod';
 import { gpuResource } from '../../../actors/leader/scheduler/policies.ts';
 import { assert } from '../../../cluster/assert.ts';
@@ -45,6 +45,8 @@ export interface Experiment {
   readonly workloads: ReadonlyMap<string, Workload>;
   readonly failures: ReadonlyMap<string, Failures>;
   readonly traces: readonly Provenance[];
+  /** The SHA-256 of the policies' modules and programs, by their paths from the experiment's folder. */
+  readonly policyFiles?: Readonly<Record<string, string>>;
   /** What a reader of the results must know about the inputs. */
   readonly notes: readonly string[];
   readonly runs: readonly Run[];
@@ -125,6 +127,7 @@ export function loadExperiment(file: string, dataDir = dirname(file)): Experimen
     runs,
     points,
     traces: [...new Map(all.flatMap(({ traces }) => traces).map((each) => [JSON.stringify(each), each])).values()],
+    policyFiles: Object.assign({}, ...all.map((each) => each.policyFiles)),
     notes: [...new Set(all.flatMap(({ notes }) => notes))],
   };
 }
@@ -178,13 +181,18 @@ function build(
     return { ...(loaded.get(key) as Workload), sample: workload.sample };
   });
   const failures = loadEach('failures', spec.failures, loadFailures);
+  const policyHashes: Record<string, string> = {};
   const policies = loadEach('policies', spec.policies, (policy, section) => {
     for (const nodes of clusters.values()) checkDomain(section, ['spread'], policy.spread, nodes);
     const learns = policy.requests?.cpu === 'learned' || policy.requests?.memory === 'learned';
     if (learns && ![...workloads.values()].flatMap(templatesOf).some(({ use }) => use)) {
       throw mistake(section, ['requests'], 'no workload has a "use" to learn from');
     }
-    return [policy, policyFiles(policy, section.baseDir).map((path) => sha256(readFileSync(path)))];
+    const hashes = policyFiles(policy, section.baseDir).map(
+      (path) => [relative(section.baseDir, path), sha256(readFileSync(path))] as const,
+    );
+    for (const [path, hash] of hashes) policyHashes[path] = hash;
+    return [policy, hashes.map(([, hash]) => hash)];
   });
   const fills = [...workloads.values()].some(({ fill }) => fill !== undefined);
   for (const [name, each] of failures) checkFailures(each, [...clusters.values()], fills, sectionAt('failures', name));
@@ -210,6 +218,7 @@ function build(
     workloads,
     failures,
     traces: [...traces.values()],
+    policyFiles: policyHashes,
     notes: [...notes],
     runs: listRuns(spec, [
       withVoters,

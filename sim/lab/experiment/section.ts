@@ -28,5 +28,7 @@ export function checkDomain(
   nodes: readonly ScenarioNode[],
 ): void {
   if (label === undefined || nodes.some(({ labels }) => Object.hasOwn(labels, label))) return;
-  throw mistake(section, path, `no node has the label ${label}; add "zones" or "labels" to each cluster's nodes`);
+  const fullName = nodes.flatMap(({ labels }) => Object.keys(labels)).find((key) => key.endsWith(`/${label}`));
+  const advice = fullName ? `did you mean ${fullName}?` : `add "zones" or "labels" to each cluster's nodes`;
+  throw mistake(section, path, `no node has the label ${label}; ${advice}`);
 }

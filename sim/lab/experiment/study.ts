@@ -19,7 +19,10 @@ import { loadExperiment, namesScenario, policyFiles } from './load.ts';
 import type { Experiment, SweepPoint } from './load.ts';
 import { dotted, numberOf, withValue } from './sweep.ts';
 
-export interface ScenarioStudy extends Pick<Experiment, 'name' | 'source' | 'traces' | 'notes' | 'runs'> {
+export interface ScenarioStudy extends Pick<
+  Experiment,
+  'name' | 'source' | 'traces' | 'policyFiles' | 'notes' | 'runs'
+> {
   readonly spec: z.output<typeof scenarioStudySchema>;
   readonly points?: ReadonlyMap<string, Omit<SweepPoint, 'experiment'>>;
   /** By the id of the run. */

@@ -1,4 +1,4 @@
-// The tables with a row for each service, task, gang and pod event of a run. Times are in seconds.
+// The tables with a row for each service, task, gang, outage and pod event of a run. Times are in seconds.
 
 import type { Cell } from '../../scenario/output/csv.ts';
 
@@ -32,6 +32,7 @@ export const detailColumns = {
   ],
   events: ['time', 'event', 'name', 'replica', 'node', 'reason'],
   gangs: ['name', 'replica', 'size', 'ettr', 'failures', 'useful', 'lost', 'checkpoints', 'restarts', 'waiting'],
+  outages: ['node', 'zone', 'rack', 'start', 'end', 'action'],
 } as const;
 
 export type DetailTable = keyof typeof detailColumns;
@@ -46,11 +47,12 @@ export type Details = Partial<Record<DetailTable, readonly (readonly Cell[])[]>>
 /** Collects one run's rows. A table over `rowsMax` is dropped entirely, because a partial table would mislead. */
 export class DetailRows {
   readonly #rowsMax: Readonly<Record<DetailTable, number>>;
-  readonly #rows: Record<DetailTable, Cell[][]> = { services: [], tasks: [], events: [], gangs: [] };
-  readonly #counts: Record<DetailTable, number> = { services: 0, tasks: 0, events: 0, gangs: 0 };
+  readonly #rows: Record<DetailTable, Cell[][]> = { services: [], tasks: [], events: [], gangs: [], outages: [] };
+  readonly #counts: Record<DetailTable, number> = { services: 0, tasks: 0, events: 0, gangs: 0, outages: 0 };
 
   constructor(max: RowsMax) {
-    this.#rowsMax = typeof max === 'number' ? { services: max, tasks: max, events: max, gangs: max } : max;
+    this.#rowsMax =
+      typeof max === 'number' ? { services: max, tasks: max, events: max, gangs: max, outages: max } : max;
   }
 
   add<T extends DetailTable>(

@@ -305,6 +305,15 @@ const name = z
 const named = <T extends z.ZodType>(item: T): z.ZodRecord<typeof name, T> =>
   z.record(name, item).refine((items) => Object.keys(items).length > 0, 'give at least one');
 
+const rangeExpected = `expected a range such as 101..160, of at most ${labLimits.runsMax} seeds`;
+
+const seedRange = z
+  .string()
+  .regex(/^\d{1,15}\.\.\d{1,15}$/, rangeExpected)
+  .transform((text) => text.split('..').map(Number))
+  .refine(([first = 0, last = 0]) => first <= last && last - first < labLimits.runsMax, rangeExpected)
+  .transform(([first = 0, last = 0]) => Array.from({ length: last - first + 1 }, (_, i) => first + i));
+
 const seeds = z.union(
   [
     z
@@ -316,8 +325,9 @@ const seeds = z.union(
       .array(count)
       .min(1)
       .refine((list) => new Set(list).size === list.length, 'a seed appears twice'),
+    seedRange,
   ],
-  'expected a number of seeds, or a list of seeds',
+  'expected a number of seeds, or a list of seeds, or a range such as 101..160',
 );
 
 const metric = z.enum(metricNames);
@@ -348,11 +358,20 @@ const logScale = z
 
 const rowsPerRun = z
   .union(
-    [rowsMax, z.strictObject({ services: tableRows, tasks: tableRows, events: tableRows, gangs: tableRows })],
+    [
+      rowsMax,
+      z.strictObject({
+        services: tableRows,
+        tasks: tableRows,
+        events: tableRows,
+        gangs: tableRows,
+        outages: tableRows,
+      }),
+    ],
     'expected a number, or one for each table, as in {tasks: 50000, events: 0}',
   )
   .default(labLimits.rowsPerRunDefault)
-  .describe('The most rows that a run adds to each of services.csv, tasks.csv and events.csv. 0 turns them off.');
+  .describe('The most rows that a run adds to events.csv, and to each of the other tables of rows. 0 turns them off.');
 
 const variants = named(
   z.record(z.string(), z.unknown()).describe('New values by their paths in the scenario.'),

@@ -1,4 +1,4 @@
-// Writes services.csv, tasks.csv and events.csv. It reads the saved runs one by one, since all may not fit in memory.
+// Writes events.csv and the other tables of rows. It reads the saved runs one by one, since all may not fit in memory.
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';

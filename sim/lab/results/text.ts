@@ -58,7 +58,19 @@ export function verdictText({ metric, winner, unserved, policies, differences }:
     better === null ? [] : [policy, baseline].filter((name) => name !== better),
   );
   const unbeaten = policies.map(({ policy }) => policy).filter((name) => !beaten.includes(name));
-  return `No clear winner. Unbeaten: ${unbeaten.join(', ')}.`;
+  return [`No clear winner. Unbeaten: ${unbeaten.join(', ')}.`, ...hiddenDefeats(policies, differences)].join(' ');
+}
+
+/** The table compares each policy only with the first, so it doesn't show why these are beaten. Sweeps have too many. */
+function hiddenDefeats(policies: Comparison['policies'], differences: readonly Difference[]): string[] {
+  const [first = '', ...others] = policies.map(({ policy }) => policy);
+  if (first.includes('@')) return [];
+  return others.flatMap((name) => {
+    const winners = differences
+      .filter(({ policy, baseline }) => policy === name || baseline === name)
+      .flatMap(({ better }) => (better === null || better === name ? [] : better));
+    return winners.length === 0 || winners.includes(first) ? [] : `${name} loses to ${winners.join(', ')}.`;
+  });
 }
 
 function differenceText({ policy, baseline, better, unserved }: Difference): string {

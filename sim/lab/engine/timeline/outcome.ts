@@ -1,6 +1,9 @@
-// Computes a finished run's metrics, and its detail rows for services and tasks.
+// Computes a finished run's metrics, and its detail rows for services, tasks and outages.
 
+import { zoneLabel } from '../../../scenario/nodes.ts';
 import type { Measurement } from '../../model/metrics.ts';
+import { rackLabel } from '../../model/types.ts';
+import type { Outage } from '../../model/types.ts';
 import { requested } from '../../model/use.ts';
 import { meanOf } from '../../results/statistics.ts';
 import type { Amounts } from '../cluster.ts';
@@ -55,6 +58,23 @@ export function priorityMetrics({ groups, availability, totals }: Pods): Metrics
     .filter((group) => priorityOf(group) === highest)
     .map(({ service }) => availability.downtimeOf(service.name));
   return { preemptions: totals.preempted, ...(downtimes.length > 0 && { priorityDowntime: meanOf(downtimes) }) };
+}
+
+/** The columns are those of a study's own file of outages, so that another study can replay them. */
+export function addOutageRows(pods: Pods, outages: readonly Outage[], endMs: number): void {
+  const begun = outages.filter(({ fromMs }) => fromMs < endMs).sort((a, b) => a.fromMs - b.fromMs);
+  for (const { node, fromMs, untilMs, action = 'kill' } of begun) {
+    const { labels } = pods.host(node).node;
+    const end = Number.isFinite(untilMs) ? untilMs / 1000 : null;
+    pods.rows.add('outages', {
+      node,
+      zone: labels[zoneLabel],
+      rack: labels[rackLabel],
+      start: fromMs / 1000,
+      end,
+      action,
+    });
+  }
 }
 
 /** Adds a detail row for each service and task. Call `metricsOf` first, which finalizes the downtimes. */

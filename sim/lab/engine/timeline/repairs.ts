@@ -1,6 +1,7 @@
 // Periodically runs the planner, which moves or stops pods to improve their placement, and applies its plans. A policy
 // may supply its own `plan`. Each call is a round. Planners are pure functions, so once the whole cluster has been
-// examined without finding a plan, the rounds pause until something changes.
+// examined without finding a plan, the rounds pause until something changes. For a plan that reads the clock, the time
+// is such a change.
 
 import type { Application, Plan } from '../../../../actors/leader/planner/plan.ts';
 import { plannerLimits } from '../../../../cluster/limits/planner.ts';
@@ -8,6 +9,7 @@ import type { Pod } from '../../../../cluster/objects/types.ts';
 import { repairIntervalSeconds } from '../../../../cluster/state/applications/repair.ts';
 import type { Template } from '../../model/types.ts';
 import type { Binding, LabCluster } from '../cluster.ts';
+import type { FailureHistory } from '../history.ts';
 import type { Clock } from './clock.ts';
 import type { Pods } from './pods.ts';
 import { neededBy } from './types.ts';
@@ -19,6 +21,7 @@ export class Repairs {
   readonly #pods: Pods;
   readonly #intervalMs: number;
   readonly #preempts: boolean;
+  readonly #history: FailureHistory | undefined;
   #state: 'paused' | 'waiting' | 'due' = 'paused';
   #roundsLeft = 0;
   /** How many of the remaining planner runs (`#roundsLeft`) also try to make room for pending pods. */
@@ -26,12 +29,13 @@ export class Repairs {
   #turn = 0;
   #eventsSeen = 0;
 
-  constructor(cluster: LabCluster, clock: Clock, pods: Pods, { timings, preemption = true }: TimelineOptions) {
+  constructor(cluster: LabCluster, clock: Clock, pods: Pods, { timings, preemption = true, history }: TimelineOptions) {
     this.#cluster = cluster;
     this.#clock = clock;
     this.#pods = pods;
     this.#intervalMs = repairIntervalSeconds(timings, cluster.policy) * 1000;
     this.#preempts = preemption;
+    this.#history = history;
   }
 
   /**
@@ -49,8 +53,10 @@ export class Repairs {
   review(): boolean {
     const { groups, totals } = this.#pods;
     if (this.#intervalMs === 0 || groups.size === 0) return false;
+    const clockReads = this.#history?.clockReads;
     const hasPlanned = this.#state === 'due' && this.#runRound();
-    if (hasPlanned || totals.events !== this.#eventsSeen) this.#wake();
+    const dependsOnTime = this.#cluster.policy.plan !== undefined && this.#history?.clockReads !== clockReads;
+    if (hasPlanned || dependsOnTime || totals.events !== this.#eventsSeen) this.#wake();
     this.#eventsSeen = totals.events;
     if (this.#state === 'paused' && this.#roundsLeft > 0) {
       this.#state = 'waiting';
