@@ -9,7 +9,7 @@ import { localWorker } from './kubeconfig-choice.ts';
 import type { KubeconfigFlags } from './kubeconfig-choice.ts';
 import { endpointOf } from './kubeconfig.ts';
 import { createOnce, errorOf, sendPatiently } from './repeats.ts';
-import { openStream, sendRequest } from './transport.ts';
+import { failoverMs, openStream, sendRequest } from './transport.ts';
 import type { Answer, WriteGuard } from './transport.ts';
 
 export type ClientFlags = KubeconfigFlags;
@@ -30,9 +30,6 @@ export interface RawClient {
   /** The body of a GET as it arrives. Fails like `json`. */
   stream(path: string): Promise<AsyncIterable<Uint8Array>>;
 }
-
-/** How long a member has to accept the connection before the next one is tried. */
-const failoverMs = 3_000;
 
 /** Tries the cluster's members in turn, unless `flags` names a context or a server. */
 export function openClient(flags: ClientFlags, guard?: WriteGuard): Client {

@@ -20,6 +20,9 @@ export interface TransportOptions extends ExchangeOptions {
   readonly guard?: WriteGuard | undefined;
 }
 
+/** How long a member has to accept the connection before the next one is tried. */
+export const failoverMs = 3_000;
+
 /** Sends a request to one server, once. */
 export type Attempt = (request: HttpRequest) => Promise<Answer>;
 
@@ -102,11 +105,13 @@ async function tryServers<T>(
   const failures: string[] = [];
   let wasSent = false;
   let isRefused = false;
-  for (const server of Array.from(order)) {
+  for (const [index, server] of Array.from(order).entries()) {
+    // A machine that is off doesn't even refuse the connection.
+    const limits = index < order.size - 1 ? { connectMs: failoverMs, ...options } : options;
     await options.guard?.prepare(request);
     try {
       return await ask(async (sent) => {
-        const response = await computer().exchange(endpoint, server, sent, options);
+        const response = await computer().exchange(endpoint, server, sent, limits);
         if (response.statusCode === 503) moveToEnd(server);
         return response;
       });

@@ -54,6 +54,7 @@ export async function failureText(
     // Don't print the reason twice: for an unschedulable pod, its last warning event is the same as `verdict.text`.
     ...details.filter((line) => line !== verdict.text),
     ...(readyReplicas > 0 && replicas > updatedReplicas ? [`The previous version of ${service} keeps serving.`] : []),
+    ...(readyReplicas === 0 && replicas > 0 ? [`${service} is down: none of its replicas is ready.`] : []),
     ...(skipped.length > 0 ? [`Not deployed: ${skipped.join(', ')}.`] : []),
     ...(stopped.length > 0 ? [`Stopped, and not started again: ${stopped.join(', ')}.`] : []),
   ].join('\n');
