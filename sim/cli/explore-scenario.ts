@@ -69,7 +69,8 @@ export async function exploreScenario(file: string | undefined, flags: ExploreFl
     const isNew = files[index] === undefined;
     saveScenario(scenario, (files[index] ??= reserveFile(flags.out)));
     const { key, wording } = failures[0] ?? {};
-    if (isNew) progress.print(printable(`Saved ${files[index]}: ${key}${wording ? ` (${wording} …)` : ''}`));
+    if (isNew)
+      progress.print(printable(`Saved ${files[index]}, which violates: ${key}${wording ? ` (${wording} …)` : ''}`));
   }
 
   const interrupt = new AbortController();

@@ -48,6 +48,12 @@ test('the report names the lost rename, and proves that it is the cause', () => 
   );
 });
 
+test('the report lists the fault that is the cause, however many came after it', () => {
+  const later = [1, 2, 3, 4, 5, 6].map((n) => ({ ...failure.faults[0], action: 'pause', from: 3 + n / 100 }));
+  const text = scenarioText({ ...failure, faults: [...failure.faults, ...later] });
+  assert.match(text, /What the faults did \(6 of 7; --page shows all\):\n +3.000 s {2}kill node server\n/);
+});
+
 test('recording changes nothing, opens at the forbidden line, and has payloads only on request', async () => {
   for (const hasPayloads of [false, true]) {
     const { recording, ...result } = await withRecording(

@@ -33,6 +33,13 @@ test('a list or a share of pods hits different ones', async () => {
   assert.match(scenarioText(result), 'Note: no program ran in these containers, so their code was not tested: web');
 });
 
+test('a fault that names the wrong namespace gets a warning with the target to write', async () => {
+  const faults = [{ at: '1s', crash: 'pod shop/app=web' }];
+  const { misses, warnings } = await run({ manifests: [workload('web', 1)], faults });
+  const expected = ['there was no running pod shop/app=web to crash at 1 s; did you mean "pod default/app=web"?'];
+  assert.equal([misses, warnings], [expected, expected]);
+});
+
 test("a rule that lacks the image's registry gets a warning with the pattern to write", async () => {
   const { warnings } = await run({
     duration: '1s',

@@ -95,6 +95,8 @@ export class Examination {
   #shown: { readonly run: Run; readonly rank: number } | undefined;
   #runs = 0;
   #mindsBreakpoints = false;
+  #hasStruck = false;
+  #firstMiss: string | undefined;
 
   constructor(scenario: Scenario, options: ExamineOptions) {
     this.#scenario = scenario;
@@ -113,7 +115,7 @@ export class Examination {
     }
     await this.#options.replayer?.threads.close();
     const table = this.#properties.table(isComplete);
-    const untested = isComplete ? this.#untested(table) : [];
+    const untested = isComplete ? [...this.#untested(table), ...this.#unstruck()] : [];
     return this.#verdict(table, [...(source.problems?.(table) ?? []), ...untested], error);
   }
 
@@ -129,6 +131,8 @@ export class Examination {
     // A real run on a computer that was too busy says nothing about the application.
     const counts = !judged.real?.doubts.length;
     this.#runs += 1;
+    this.#hasStruck ||= judged.faults.length > 0;
+    this.#firstMiss ??= judged.misses?.[0];
     if (counts) this.#properties.add(judged);
     if (counts && isFailed) this.#failedSeeds.push(judged.seed);
     const rank = 2 * Number(isFailed) + Number(counts);
@@ -223,6 +227,12 @@ export class Examination {
     const lack = suite ? `no run of ${suite.service} was judged` : `no command under ${templatesFolder} ended`;
     const message = `nothing was tested: ${lack}, and no assertion was reached`;
     return [{ kind: 'error', name: 'something is tested', message }];
+  }
+
+  /** A mistake in a fault's target must not pass for surviving the fault. */
+  #unstruck(): Problem[] {
+    if (this.#hasStruck || this.#firstMiss === undefined) return [];
+    return [{ kind: 'error', name: 'a fault strikes', message: `no fault struck: ${this.#firstMiss}` }];
   }
 
   #verdict(table: PropertyTable, ofSource: readonly Problem[], error?: unknown): Verdict {

@@ -47,6 +47,8 @@ export interface Finding {
   readonly scenario: ScenarioInput;
   /** Its run, if that had programs. */
   readonly result?: ScenarioResult;
+  /** The time or the runs for shrinking it ran out, so it may have faults that it doesn't need. */
+  readonly mayShrinkFurther?: true;
 }
 
 export type { Failure };
@@ -178,8 +180,9 @@ function replayerFor(
 const hasFunctions = ({ expect = [], controllers = [] }: ScenarioInput): boolean =>
   [...expect, ...controllers].some((each) => 'module' in each && !['string', 'undefined'].includes(typeof each.module));
 
-const findingOf = ({ scenario, failures, result }: Found): Finding => ({
+const findingOf = ({ scenario, failures, result, shrunk }: Found): Finding => ({
   scenario,
   failures,
   ...(result?.output && { result }),
+  ...(shrunk?.isCutShort && { mayShrinkFurther: true }),
 });

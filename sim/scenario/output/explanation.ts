@@ -24,8 +24,10 @@ interface ExplainedFault {
   readonly effects: readonly FaultEffect[];
 }
 
-/** In the terminal: the last ones before the failure. */
+/** In the terminal: the last ones before the failure, and the one that is its cause. */
 const faultsShownMax = 5;
+/** Times are rounded in several ways. */
+const sameInstantSeconds = 0.001;
 
 function explainedFaults({ faults, effects = [], output }: ScenarioResult): ExplainedFault[] {
   const byFault = Map.groupBy(effects, ({ fault }) => fault);
@@ -41,7 +43,9 @@ export function effectsSection(result: ScenarioResult): string[] {
   if (result.effects === undefined || (result.passed && result.symptoms.length === 0)) return [];
   const failedAt = firstFailureAt(result.expectations) ?? Infinity;
   const earlier = explainedFaults(result).filter(({ at }) => at <= failedAt);
-  const shown = earlier.slice(-faultsShownMax);
+  const causeAt = result.diagnosis?.at ?? -Infinity;
+  const culprit = earlier.findLast(({ at }) => at <= causeAt + sameInstantSeconds);
+  const shown = earlier.filter((fault, index) => fault === culprit || index >= earlier.length - faultsShownMax);
   if (shown.length === 0) return [];
   const part =
     shown.length < result.faults.length ? ` (${shown.length} of ${result.faults.length}; --page shows all)` : '';

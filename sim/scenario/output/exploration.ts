@@ -19,13 +19,16 @@ export function explorationText(exploration: Exploration, files: readonly string
   return [
     ...exploration.findings
       .slice(told)
-      .flatMap(({ failures, result, scenario }, i) => [
+      .flatMap(({ failures, result, scenario, mayShrinkFurther }, i) => [
         `Finding ${told + i + 1}. Repeat it with \`shoal sim run ${files[told + i]}${replayFlagOf(scenario)} --strict\`.`,
         ...symptomSections(failures).flat(),
         ...(result === undefined
           ? []
           : [...outputSection(result), ...effectsSection(result), ...holdsSection(result), ...diagnosisLines(result)]),
         ...(result === undefined ? [] : warningsOfFinding(result, exploration).map((warning) => `Warning: ${warning}`)),
+        ...(mayShrinkFurther
+          ? [`Shrinking stopped early. To go on, run \`shoal sim shrink ${files[told + i]}${replayFlagOf(scenario)}\`.`]
+          : []),
         '',
       ]),
     ...closingLines(exploration),

@@ -186,6 +186,7 @@ export async function play(
       ...last.unready.map(({ warning }) => warning),
     ],
     ...(asserted.warnings.length > 0 && { programWarnings: asserted.warnings }),
+    ...(timeline.misses.length > 0 && { misses: timeline.misses }),
     ...(unready.length > 0 && { unready }),
     ...(timeline.isUnsettled && { isUnsettled: true }),
     ...(notes.length > 0 && { notes }),

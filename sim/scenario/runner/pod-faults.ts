@@ -19,6 +19,15 @@ export function podsNamedBy(cluster: AnyCluster, target: string): Pod[] {
   );
 }
 
+/** For a target that matches nothing: the same target in a namespace where it would match, if there is one. */
+export function targetElsewhere(cluster: AnyCluster, target: string): string | undefined {
+  const query = parsePodTarget(withoutAmount(target));
+  if (query === null) return undefined;
+  const pods = selectObjects<Pod>(cluster.state(), { apiVersion: 'v1', kind: 'Pod', ...query, namespace: undefined });
+  const other = pods?.find(({ metadata }) => metadata.namespace !== query.namespace);
+  return other && `pod ${other.metadata.namespace}/${'name' in query ? query.name : query.selector}`;
+}
+
 /** The pods of each target. */
 export const findPods = (cluster: AnyCluster, targets: readonly string[]): Pod[][] =>
   choosePods(targets, (target) => podsNamedBy(cluster, target), cluster.spec.seed, cluster.nowMs());

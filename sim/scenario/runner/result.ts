@@ -39,6 +39,8 @@ export interface ScenarioResult {
   readonly assumptions?: readonly string[];
   readonly notChecked?: readonly NotChecked[];
   readonly warnings: readonly string[];
+  /** The warnings that say that a fault found no pod, if there are any. */
+  readonly misses?: readonly string[];
   /** The warnings that are about an application's missing replicas, if there are any. */
   readonly unready?: readonly Unready[];
   /** The run was to last until the cluster had settled, but reached its time limit first. */

@@ -18,7 +18,7 @@ import { watchMoments } from './moments.ts';
 import { recordOutput } from './output.ts';
 import type { OutputRecord } from './output.ts';
 import type { Undo } from './overlap.ts';
-import { findPods, injectPodFault, podsNamedBy } from './pod-faults.ts';
+import { findPods, injectPodFault, podsNamedBy, targetElsewhere } from './pod-faults.ts';
 import type { PodFault } from './pod-faults.ts';
 import { createProgramFaults } from './program-faults.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
@@ -32,6 +32,8 @@ interface Played extends Pick<ScenarioResult, 'faults' | 'expectations' | 'warni
   readonly ofPrograms: Pick<ScenarioResult, 'crashPoints' | 'chaos'>;
   /** Ends the faults that are still in force. No fault or step begins after that. */
   heal(): void;
+  /** Those of the warnings that say that a fault found no pod. */
+  readonly misses: readonly string[];
   readonly isUnsettled: boolean;
   /** It has ended because of `violated`. */
   readonly isCutShort: boolean;
@@ -77,6 +79,7 @@ export async function playTimeline(
   const inject = createInjector(cluster);
   const faults: FaultResult[] = [];
   const warnings: string[] = [];
+  const misses: string[] = [];
   const active = new Set<FaultResult>();
   const undos = new Map<FaultResult, Undo>();
   let isHealed = false;
@@ -184,7 +187,14 @@ export async function playTimeline(
   }
 
   function warnOfMiss(action: string, target: string, at: number): void {
-    warnings.push(`there was no running ${withoutAmount(target)} to ${action} at ${at} s`);
+    noteMiss(`there was no running ${withoutAmount(target)} to ${action} at ${at} s`, target);
+  }
+
+  function noteMiss(text: string, target: string): void {
+    const elsewhere = targetElsewhere(cluster, target);
+    const warning = elsewhere === undefined ? text : `${text}; did you mean "${elsewhere}"?`;
+    warnings.push(warning);
+    misses.push(warning);
   }
 
   function hitPods(action: PodFault, targets: readonly string[], at: number): void {
@@ -208,7 +218,7 @@ export async function playTimeline(
   function finish(fault: FaultResult): void {
     active.delete(fault);
     if (missed.get(fault)?.every((target) => podsNamedBy(cluster, target).length === 0)) {
-      warnings.push(`there was no ${fault.target} to ${fault.action} at ${fault.from} s`);
+      noteMiss(`there was no ${fault.target} to ${fault.action} at ${fault.from} s`, fault.target);
       faults.splice(faults.indexOf(fault), 1);
     }
     for (const node of fault.action === 'drain' ? fault.nodes : []) {
@@ -291,6 +301,7 @@ export async function playTimeline(
   const crashPoints = aiming.passedPoints();
   return {
     faults,
+    misses,
     durationSeconds,
     ofPrograms: { ...(crashPoints.length > 0 && { crashPoints }), ...(player && { chaos: player.result() }) },
     faultsAt: faults.map((fault) => beginnings.get(fault) ?? fault.from),

@@ -18,6 +18,8 @@ function resultOf(seed, passed, more) {
 
 const outage = { kind: 'outage', subject: 'web', message: 'web is down', story: [] };
 const unreached = { assertions: [{ kind: 'sometimes', name: 'a retry' }] };
+const missed = { misses: ['there was no running pod typo to crash at 1 s'] };
+const crash = { action: 'crash', target: 'pod web', nodes: ['a'], from: 1, to: 1 };
 const spins = new BadInput('it spins');
 
 /** An item is a result, an error that ends one run, or a function that throws. */
@@ -46,6 +48,8 @@ const cases = [
   ['a Linux program that meets a limit', 2, [resultOf(1, true), spins], { scenario: { linux: {} } }],
   ['that and a failure', 1, [resultOf(1, false), spins], { scenario: { linux: {} } }],
   ['a template that tests nothing', 2, [resultOf(1, true, { expectations: [] })], { scenario: { testTemplate: true } }],
+  ['faults that all miss their pods', 2, [resultOf(1, true, missed), resultOf(2, true, missed)]],
+  ['faults that miss in one run only', 0, [resultOf(1, true, missed), resultOf(2, true, { faults: [crash] })]],
   ['an error in the first run', 2, [throws]],
   ['an error after a pass', 2, [resultOf(1, true), throws]],
   ['Ctrl-C', 130, [resultOf(1, true)], { signal: AbortSignal.abort() }],

@@ -279,7 +279,7 @@ export class CrashSearch implements RunSource {
 
   #showProgress(): void {
     const { covered, listed, groups } = this.#tally;
-    const counts = `${covered} of ${listed} covered, ${this.#trials?.count} tried, ${groups.length} found`;
+    const counts = `${covered} of ${listed} covered in ${this.#trials?.count} restarts, ${groups.length} found`;
     this.#setup.onProgress?.(`crash states: ${this.#trials === undefined ? this.#stage : counts}`);
   }
 }
