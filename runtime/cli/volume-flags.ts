@@ -61,7 +61,7 @@ export function addVolumeCommands(program: Command, clientFlags: AddFlags): void
       (await import('./volume/volume-salvage.ts')).prune(names, flags),
     );
   withClaim(volume.command('move'), '<claim>')
-    .description('move a local claim to a replicated volume; its pods stop meanwhile')
+    .description('move a local claim to a replicated volume; its pods stop for the last part of the copy')
     .option('--class <name>', 'the StorageClass to move it to (default: replicated)')
     .option('--size <quantity>', "the size of the new volume (default: the claim's)")
     .option('--cancel', 'stop a move that is under way, and keep the old volume')

@@ -59,9 +59,15 @@ export function messageOf(
     }));
   const lines = only !== undefined && notices.length === 1 ? [lineOf(only, current)] : summaryOf(notices, current);
   lines[0] = preamble.text + (lines[0] ?? '');
+  if (lines.some(hasUnsafeCommand)) lines.push(alteredCommandsNote);
   const omitted = all.length - problems.length;
   return { text: textOf(cluster, lines), cluster, problems, ...(omitted > 0 && { omitted }) };
 }
+
+const alteredCommandsNote = 'A command here is altered, so that it makes no link. Copy it from `shoal status`.';
+
+const hasUnsafeCommand = (line: string): boolean =>
+  (line.match(/`[^`]*`/g) ?? []).some((command) => inert(command) !== command);
 
 export function releasesMessage(cluster: string, notices: readonly ReleaseNotice[]): Message {
   const short = (text: string | undefined): string | undefined => text && shortened(text, messageCharsMax);

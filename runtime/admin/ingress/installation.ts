@@ -100,8 +100,10 @@ export async function obstacleOf(client: Client): Promise<string | null> {
   return isUpdated ? null : 'the pods are being updated';
 }
 
-export function reasonOf({ status }: Pod): string {
+export function reasonOf({ metadata, status }: Pod): string {
   const waiting = status?.containerStatuses?.[0]?.state?.waiting;
+  if (waiting?.reason === 'CrashLoopBackOff')
+    return `it keeps crashing; see \`kubectl -n ${metadata.namespace} logs ${metadata.name} --previous\``;
   return (
     status?.message ||
     waiting?.message ||

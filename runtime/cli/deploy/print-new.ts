@@ -59,7 +59,7 @@ export async function objectsForNewCluster(
         `services.${name}: your Docker lacks ${image}, so its volumes and health check are left out; run \`${remedy}\``,
       );
     } else if (isBuilt && !given.has(image)) {
-      warn(`services.${name}.build: nothing is built, so ${image} is as \`docker compose build\` last made it`);
+      warn(`services.${name}.build: using ${image} as it is; after a change, run \`docker compose build\``);
     }
   }
   return orderedObjectsOf(plan);

@@ -27,6 +27,12 @@ test('mentions and links are broken up, and commands stay as they are', () => {
     assert.is(inert(text), expected);
 });
 
+test('a message says so if breaking up a link has altered a command', () => {
+  const textOf = (message) => messageOf('', [firing('claim', message)]).text;
+  assert.match(textOf('Run `kubectl annotate pvc a shoal.dev/single-copy=true`.'), 'Copy it from `shoal status`');
+  assert.is(textOf('example.com is down. Run `shoal doctor`.'), 'Shoal: example(.)com is down. Run `shoal doctor`.');
+});
+
 test('no mix of markup leaves a mention or a link in a message', () => {
   const random = createRandom(1);
   const pieces = [...'<>[]()!@&#~:/\\.|`; \n\u200b\u202e。a1é', 'https', 'www', 'mailto', 'channel', 'com', 'commat'];
