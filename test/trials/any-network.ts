@@ -217,8 +217,9 @@ const networks: Readonly<Record<string, { start(): Promise<HostCluster>; run(clu
           await isolate('on');
           await expectMesh(pods);
           await eventually('exec', () => peer(2).kubectl('exec', 'web-3', '--', 'busybox', 'hostname'), 'web-3');
-          await expectProblems(peer(2), []);
+          await expectProblems(peer(2), ['VotersRelayed']);
           await isolate('off');
+          await expectProblems(peer(2), []);
         });
         await step('a switch to wireguard while pods run', async () => {
           await assert.rejects(setBackend(cluster, 'wiregaurd'), /backend must be one of/);
