@@ -47,7 +47,9 @@ function openShell(shop) {
     if (line === 'status' || line === 'chore') await shop.sleep(settleMs);
     if (remark === 'your laptop dies') return shop.killedOnSaying('rebooting', line);
     const type = line === 'deploy' && tag === 'crashes' ? shop.fails : shop.succeeds;
-    return (await type(line, shopAt(tag), [], consent)).trim().replace(repository.location, 'REPOSITORY');
+    const output = await type(line, shopAt(tag), [], consent);
+    // Simulated peers listen on another port than real ones.
+    return output.trim().replace(repository.location, 'REPOSITORY').replaceAll(':7400', ':7443');
   };
 }
 

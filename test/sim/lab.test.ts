@@ -391,7 +391,7 @@ test('a resumed run and the shards of a Job write the same files as one run', ()
   assert.match(lab([file, '--out', out, '--workers=2']).stdout, 'Winner: own.');
   const whole = files(out),
     { runs } = loadExperiment(file);
-  assert.is(whole.length, 11);
+  assert.is(whole.length, 12);
   assert.not.match(whole.join(), /NaN|undefined|Infinity/);
   write(`out/runs/${runs[0].id}.json`, '{"id": "torn');
   assert.match(lab([file, '--out', out]).stderr, 'Reusing 7 finished runs');
