@@ -1,7 +1,7 @@
-// `npm run pictures`: runs the manual's examples, and takes its pictures of the debugger. Needs Chromium.
+// `npm run pictures`: runs the manual's examples, and takes its pictures of the debugger and of the lab's plots. Needs Chromium.
 
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -43,17 +43,31 @@ const browser = await chromium.launch({ executablePath: '/usr/bin/chromium' });
 try {
   cpSync('examples', join(dir, 'examples'), { recursive: true });
   for (const picture of pictures) await take(picture);
+  await takeSweep('docs/sweep.png');
 } finally {
   await browser.close();
   rmSync(dir, { recursive: true });
 }
 
+function shoal(command: string, expectedStatus: number): void {
+  const args = [resolve('runtime/cli/shoal.ts'), ...command.split(' ')];
+  const { status, stderr } = spawnSync(process.execPath, args, { cwd: dir, encoding: 'utf8' });
+  if (status !== expectedStatus) throw new Error(`shoal ${command} exited with ${status}: ${stderr}`);
+}
+
+async function takeSweep(path: string): Promise<void> {
+  shoal('lab examples/lab/toleration.yaml --out sweep', 0);
+  const plots = ['short_needlessEvictions', 'long_downtime'].map((name) =>
+    readFileSync(join(dir, `sweep/ten_shop_${name}.svg`), 'utf8'),
+  );
+  const page = await browser.newPage({ offline: true });
+  await page.setContent(`<main style="display: inline-grid">${plots.join('')}</main>`);
+  await page.locator('main').screenshot({ path });
+  console.log(`Wrote ${path}`);
+}
+
 async function take({ path, commands, arrange }: Picture): Promise<void> {
-  for (const command of commands) {
-    const args = [resolve('runtime/cli/shoal.ts'), ...command.split(' ')];
-    const { status, stderr } = spawnSync(process.execPath, args, { cwd: dir, encoding: 'utf8' });
-    if (status !== 1) throw new Error(`shoal ${command} should find a failure, but exited with ${status}: ${stderr}`);
-  }
+  for (const command of commands) shoal(command, 1);
   const page = await browser.newPage({ viewport, offline: true });
   await page.goto(pathToFileURL(join(dir, 'why.html')).href);
   // A shorter list of events keeps the picture within one screen.
