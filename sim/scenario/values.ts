@@ -73,6 +73,10 @@ export const labelSelector = checkedString((text) =>
 );
 export const count = z.int().min(0);
 
+/** As a scenario writes a field that takes one name or several. */
+export const oneOrList = (names: readonly string[]): string | string[] =>
+  names.length === 1 ? names.join() : [...names];
+
 const wholeSeconds = duration
   .refine((ms) => ms % 1000 === 0 && ms <= timingSecondsMax * 1000, 'must be whole seconds, and at most 1d')
   .transform((ms) => ms / 1000);

@@ -8,6 +8,7 @@ import type { FaultRule, TimedFault } from '../faults.ts';
 import { loadVariant } from '../load.ts';
 import type { ScenarioResult } from '../runner/result.ts';
 import type { ScenarioInput, WrittenFault } from '../schema.ts';
+import { oneOrList } from '../values.ts';
 import { failuresOf } from '../runner/failures.ts';
 import type { Failure } from '../runner/failures.ts';
 import { excerptsOf } from './excerpts.ts';
@@ -140,7 +141,6 @@ const isFixed = ({ everyMs, forMsMax, afterMsMax, targets, apartFrom }: FaultRul
 function asWritten({ atMs, action, targets, apartFrom, forMs, afterMs }: TimedFault, rule: WrittenFault): WrittenFault {
   const { at: _at, every: _every, until: _until, ...rest } = rule;
   const time = (ms: number): string => `${ms / 1000}s`;
-  const oneOrList = (all: readonly string[]): string | string[] => (all.length === 1 ? all.join() : [...all]);
   return {
     at: time(atMs),
     ...rest,

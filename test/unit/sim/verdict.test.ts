@@ -104,6 +104,32 @@ test('a finding is handed over before the next run, with its violation', async (
   ]);
 });
 
+test('shrinking keeps the wording of a finding, and each later long run gets half the time', async () => {
+  const printing = (seed, wording) => {
+    const expectations = [{ expected: 'no pod prints "LOST"', actual: wording, wording, passed: false }];
+    return { scenario: {}, result: resultOf(seed, false, { expectations }), isDrawn: true };
+  };
+  const asked = [];
+  const replayer = {
+    threads: { close() {} },
+    withoutUnsafeBreakpoints: async () => undefined,
+    async shrink(smallest, _keys, { seconds, counts }) {
+      asked.push([seconds, ['LOST a row', 'LOST a file'].filter((wording) => counts({ wording }))]);
+      return { smallest, runs: 1, isCutShort: false };
+    },
+  };
+  async function play(examination) {
+    await examination.take(printing(1, 'LOST a row'));
+    await examination.take(printing(2, 'LOST a file'));
+    return true;
+  }
+  await new Examination({}, { finds: 'each', replayer, shrinks: { runs: 40, seconds: 60 } }).run({ play });
+  assert.equal(asked, [
+    [60, ['LOST a row']],
+    [30, ['LOST a file']],
+  ]);
+});
+
 test("another release's failure warns if it passes, unless the seed is another", () => {
   const warningsOf = (recorded, result) => replayWarnings({ seed: 1, recorded }, result).join();
   const unnamed = { computer: 'any', images: {} };

@@ -3,6 +3,7 @@
 import type { Random } from '../../../../cluster/random.ts';
 import type { ChaosKind } from '../../chaos-kinds.ts';
 import type { WrittenFault } from '../../schema.ts';
+import { oneOrList } from '../../values.ts';
 import type { Target, Targets } from './targets.ts';
 
 export interface DrawnFault {
@@ -66,7 +67,6 @@ function drawGroup(first: Target, candidates: readonly Target[], random: Random)
   return pick([[first], [first], some, alike], random);
 }
 
-const oneOrList = (names: readonly string[]): string | string[] => (names.length === 1 ? names.join() : [...names]);
 const namesOf = (targets: readonly Target[]): string | string[] =>
   oneOrList([...new Set(targets.map(({ name }) => name))]);
 
