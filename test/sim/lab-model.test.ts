@@ -253,6 +253,33 @@ test('a verdict names who beats a policy if the table does not show it', () => {
   assert.match(comparisonText(compare(runs)[0]), 'No clear winner. Unbeaten: first, good. bad loses to good.');
 });
 
+test('a sweep of several policies has a verdict for each value', () => {
+  const downtimes = { 'a@1': [1, 3, 2], 'a@20': [90, 91, 92], 'b@1': [2, 1, 3], 'b@20': [50, 52, 51] };
+  const runs = Object.entries(downtimes).flatMap(([policy, values]) =>
+    values.map((downtime, seed) => ({
+      cluster: 'c',
+      workload: 'w',
+      failures: 'f',
+      policy,
+      seed,
+      metrics: { downtime },
+    })),
+  );
+  assert.match(comparisonText(compare(runs)[0]), 'No clear winner at 1. b wins at 20.');
+});
+
+test('a sweep of a parameter that the policy does not list gets a note', () => {
+  const policy = { scheduler: { module: 'p.mts', parameters: { weight: 1 } } };
+  const notesOf = (name) =>
+    load({
+      policy,
+      files: { 'p.mts': '' },
+      sweep: { setting: `policies.p.scheduler.parameters.${name}`, values: [1, 2] },
+    }).notes;
+  assert.equal(notesOf('wieght'), ['the sweep sets the parameter wieght, but p lists only weight; check the spelling']);
+  assert.equal(notesOf('weight'), []);
+});
+
 test('tasks that each need the whole node run one after another', async () => {
   const run = await play({ nodes: [{}], workload: { tasks: [{ count: 4, work: '395s', cpu: 4 }] } });
   assert.equal(

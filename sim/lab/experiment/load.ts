@@ -31,7 +31,7 @@ import type { Failures } from './failures.ts';
 import { checkGangs, checkQueue, noteRevealedWork } from './gangs.ts';
 import { checkDomain, mistake } from './section.ts';
 import type { Section } from './section.ts';
-import { numberOf, sweptSpec } from './sweep.ts';
+import { numberOf, sweepNotes, sweptSpec } from './sweep.ts';
 import { checkWindows } from './windows.ts';
 import { loadWorkload, templatesOf } from './workload.ts';
 import type { Workload } from './workload.ts';
@@ -128,7 +128,7 @@ export function loadExperiment(file: string, dataDir = dirname(file)): Experimen
     points,
     traces: [...new Map(all.flatMap(({ traces }) => traces).map((each) => [JSON.stringify(each), each])).values()],
     policyFiles: Object.assign({}, ...all.map((each) => each.policyFiles)),
-    notes: [...new Set(all.flatMap(({ notes }) => notes))],
+    notes: [...new Set(all.flatMap(({ notes }) => notes)), ...sweepNotes(spec, sweep.setting)],
   };
 }
 

@@ -40,6 +40,15 @@ export function sweptSpec(
   return swept;
 }
 
+/** A policy may take a parameter that the study leaves out, so an unknown name is only suspicious. */
+export function sweepNotes({ policies }: ExperimentSpec, setting: string): string[] {
+  const [, policy = '', name = ''] = /^policies\.(.+)\.scheduler\.parameters\.([^.]+)$/.exec(setting) ?? [];
+  const scheduler = policies[policy]?.scheduler;
+  const known = typeof scheduler === 'object' ? Object.keys(scheduler.parameters ?? {}) : [];
+  if (known.length === 0 || known.includes(name)) return [];
+  return [`the sweep sets the parameter ${name}, but ${policy} lists only ${known.join(', ')}; check the spelling`];
+}
+
 export const dotted = (setting: string): string => setting.replaceAll(/\[(\d+|\*)\]/g, '.$1');
 
 /** Copies instead of changing, because YAML anchors share objects. Keys may contain dots. */

@@ -50,6 +50,7 @@ export function metricTitle({ metric }: Comparison): string {
 export function verdictText({ metric, winner, unserved, policies, differences }: Comparison): string {
   if (metrics[metric].better === null) return 'Neither more nor less is better in itself.';
   if (differences.length === 0) return 'Only one policy, so nothing to compare.';
+  if (sweepsSeveral(policies) && policies[0]?.interval !== null) return verdictsByValue(policies, differences);
   if (unserved)
     return `Winner: ${winner}, but it left out ${plural(unserved, 'task')} that another policy started or completed.`;
   if (winner !== null) return `Winner: ${winner}.`;
@@ -59,6 +60,27 @@ export function verdictText({ metric, winner, unserved, policies, differences }:
   );
   const unbeaten = policies.map(({ policy }) => policy).filter((name) => !beaten.includes(name));
   return [`No clear winner. Unbeaten: ${unbeaten.join(', ')}.`, ...hiddenDefeats(policies, differences)].join(' ');
+}
+
+/** A sweep names its variants POLICY@VALUE. */
+function sweepsSeveral(policies: Comparison['policies']): boolean {
+  const names = policies.map(({ policy }) => policy.split('@')[0]);
+  return policies[0]?.policy.includes('@') === true && new Set(names).size > 1;
+}
+
+/** A sweep may change the failures or the load, so only variants with the same value are rivals. */
+function verdictsByValue(policies: Comparison['policies'], differences: readonly Difference[]): string {
+  const byValue = Map.groupBy(policies, ({ policy }) => policy.slice(policy.indexOf('@') + 1));
+  const verdicts = [...byValue].map(([value, variants]) => {
+    const names = variants.map(({ policy }) => policy);
+    const duels = differences.filter(({ policy, baseline }) => names.includes(policy) && names.includes(baseline));
+    const winner = names.find((name) => duels.filter(({ better }) => better === name).length === names.length - 1);
+    const caveat = duels.some(({ better, unserved }) => better === winner && unserved) ? ', leaving out tasks,' : '';
+    return { value, text: winner === undefined ? 'No clear winner' : `${winner.split('@')[0]} wins${caveat}` };
+  });
+  return [...Map.groupBy(verdicts, ({ text }) => text)]
+    .map(([text, own]) => `${text} at ${own.map(({ value }) => value).join(', ')}.`)
+    .join(' ');
 }
 
 /** The table compares each policy only with the first, so it doesn't show why these are beaten. Sweeps have too many. */
@@ -84,9 +106,9 @@ export const comparisonText = (comparison: Comparison): string => tableText(comp
 export function comparisonTable(comparison: Comparison): Table {
   const { policies, differences } = comparison;
   const first = policies[0]?.policy ?? '';
-  // A sweep names its variants POLICY@VALUE. Compare each variant with the first policy at the same swept value.
+  // Compare each variant of a sweep with the first policy at the same swept value.
   const [firstName = ''] = first.split('@');
-  const isByValue = first !== firstName && policies.some(({ policy }) => !policy.startsWith(`${firstName}@`));
+  const isByValue = sweepsSeveral(policies);
   const seeds = policies[0]?.n ?? 0;
   const rows = policies.map(({ policy, ...own }) => {
     const baseline = isByValue ? policy.replace(/^[^@]*/, firstName) : first;
