@@ -32,7 +32,24 @@ export function checkLinearizable(history: readonly Timed[], initial: Value = nu
   const used = new Set(history.map((each) => each.operation.op));
   if (initial === null && used.has('write') && !used.has('create'))
     throw new BadInput(`checkLinearizable: "write" needs a register that exists; pass its initial value, such as ''`);
-  return search(history.map(withOpenEnd), initial);
+  const whole = history.map(withOpenEnd);
+  const verdict = search(withoutUnseenWrites(whole), initial);
+  // Nobody saw those writes, but one of them may still explain why a swap was refused.
+  const hasConflict = history.some(({ operation: each }) => each.op === 'swap' && each.answer === 'conflict');
+  return verdict.linearizable === false && hasConflict ? search(whole, initial) : verdict;
+}
+
+/** A write that timed out may never have happened. Each one that is kept doubles the orders to try. */
+function withoutUnseenWrites(history: readonly Timed[]): Timed[] {
+  const seen = new Set<Value>();
+  for (const { operation: each } of history) {
+    if (each.op === 'read') seen.add(each.value);
+    if (each.op === 'swap') seen.add(each.from);
+  }
+  return history.filter(({ operation: each }) => {
+    const isUnknownWrite = (each.op === 'write' || each.op === 'swap') && each.answer === 'unknown';
+    return !isUnknownWrite || seen.has(each.value);
+  });
 }
 
 /** An operation that timed out may take effect after its client has given up. */

@@ -9,6 +9,7 @@ import { createRandom } from '../../cluster/random.ts';
 import type { Random } from '../../cluster/random.ts';
 import { checkLinearizable } from '../../sim/world/check/api/linearizability.ts';
 import type { Operation, Timed, Value } from '../../sim/world/check/api/linearizability.ts';
+import { checkLinearizable as checkForScenario } from '../../sim/scenario/linearizability.ts';
 import { createClientsOracle } from '../../sim/world/check/api/clients.ts';
 import { stage } from './stage.ts';
 
@@ -104,6 +105,21 @@ test('random histories: the same answer as by trying every order', () => {
     seen[`${expected}`] += 1;
   }
   assert.ok(seen.true > 300 && seen.false > 300, JSON.stringify(seen));
+});
+
+test("the scenarios' checker leaves out unseen writes, and still agrees with trying every order", () => {
+  const random = createRandom(8);
+  for (let n = 0; n < 5_000; n += 1) {
+    const history = drawHistory(random);
+    assert.is(checkForScenario(history, 'a').linearizable, bruteForce(history, 'a'), JSON.stringify(history));
+  }
+  const timeouts = Array.from({ length: 200 }, (_, n) => [
+    at(4 * n, Infinity, write(`v${n}`, 'unknown')),
+    at(4 * n + 2, 4 * n + 3, read('initial')),
+  ]).flat();
+  assert.is(checkForScenario(timeouts, 'initial').linearizable, true);
+  const stale = [at(900, 901, write('new')), at(902, 903, read('initial'))];
+  assert.equal(checkForScenario([...timeouts, ...stale], 'initial'), { linearizable: false, stuckAt: stale[1] });
 });
 
 test('a long history is checked soon; one that would take too long is given up, not condemned', () => {

@@ -44,6 +44,26 @@ function sim(...args) {
   });
 }
 
+test("the manual's check of linearizability runs outside the checkout, and points at a stale read", async () => {
+  writeFileSync(join(root, 'linearizable.mjs'), readFileSync('examples/assertions/linearizable.mjs'));
+  writeFileSync(
+    join(root, 'register.mjs'),
+    `const say = (calledMs, operation) => console.log(JSON.stringify({ who: 'a', calledMs, returnedMs: calledMs + 1, operation }));
+    say(0, { op: 'write', value: 'x', answer: 'ok' });
+    setTimeout(() => say(8000, { op: 'read', value: process.env.HOSTNAME === 'stale-0' ? 'initial value' : 'x' }), 8000);
+    setInterval(() => {}, 60_000);`,
+  );
+  async function verdictOn(name) {
+    const manifests = [workload(name, 1, {}, { kind: 'StatefulSet', serviceName: name })];
+    const expect = [{ module: 'linearizable.mjs' }];
+    const { expectations } = await runScenario({ ...base, manifests, images: [{ program: 'register.mjs' }], expect });
+    return expectations.find(({ expected }) => expected.includes('linearizable'));
+  }
+  assert.is((await verdictOn('sound')).passed, true);
+  const { actual, at } = await verdictOn('stale');
+  assert.equal([actual, at > 0 && at <= 8], ['no order explains {"op":"read","value":"initial value"}', true]);
+});
+
 test('a fault hits the pod that printed a line, and a module sees the true times', async () => {
   let seen = [];
   const result = await runScenario({

@@ -67,7 +67,7 @@ export function reportText(result: ScenarioResult, table: PropertyTable): string
     result.applications.length === 0 ? [] : textTable(measureRows(result, (title) => title.toUpperCase())).split('\n'),
     result.traffic ? textTable(clientRows(result.traffic, (title) => title.toUpperCase())).split('\n') : [],
     result.traffic ? outageLines(result.traffic) : [],
-    [`Time without a quorum: ${seconds(result.secondsWithoutQuorum)}`],
+    [`Time without a quorum: ${seconds(result.secondsWithoutQuorum)}${result.output ? " (Shoal's own)" : ''}`],
     controllerLines(result).map((line) => `Controller ${line}`),
     caveatsOf(result),
     (result.notes ?? []).map((note) => `Note: ${note}`),

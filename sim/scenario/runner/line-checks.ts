@@ -1,5 +1,6 @@
 // Judges what the pods of a run have printed. Nothing here depends on the simulated world.
 
+import { checkLinearizable } from '../linearizability.ts';
 import { messageOf } from '../../../sdk/environment.ts';
 import { describePattern, lineMatcher, podMatcher } from '../lines.ts';
 import type { LabelledLine, LinePattern, Printer } from '../lines.ts';
@@ -100,13 +101,13 @@ export function quote({ at, namespace, pod, text }: Pick<LabelledLine, 'at' | 'n
 export function runOutputCheck(
   { name, check }: NamedOutputCheck,
   { lines, printers }: RunOutput,
-  run: Parameters<OutputCheck>[1],
+  run: Omit<Parameters<OutputCheck>[1], 'checkLinearizable'>,
 ): ExpectationResult {
   const expected = `the output passes ${name}`;
   const failure = (actual: string): ExpectationResult => ({ expected, actual, passed: false });
   if (printers.length === 0) return failure('no pod ran a program');
   try {
-    const outcome: unknown = check([...lines], structuredClone(run));
+    const outcome: unknown = check([...lines], { ...structuredClone(run), checkLinearizable });
     if (outcome === true || outcome === undefined) return { expected, actual: 'held', passed: true };
     if (typeof outcome === 'string') return failure(outcome);
     if (outcome instanceof Error) return failure(outcome.message);

@@ -17,6 +17,11 @@ export function mountsOf(context: ServiceContext): Mounted {
   for (const { type, target } of volumes) {
     if (!['bind', 'volume', 'tmpfs', 'node', 'empty'].includes(type))
       context.refuse('volumes', `${target} has the type ${type}; use a named volume, or copy the files into the image`);
+    if (/^[a-z]:\//i.test(target))
+      context.warn(
+        'volumes',
+        `Compose reads "${target}" as a Windows path, so no volume is mounted; give it a longer name`,
+      );
   }
   const scratch = [
     ...inMemory(context).map(({ target, size }) => ({ target, emptyDir: { medium: 'Memory', sizeLimit: size } })),

@@ -95,6 +95,11 @@ test('port 80 goes through the Ingress controller if that has it', () => {
   assert.equal(container('app').ports, [{ name: 'web', containerPort: 8080, protocol: 'TCP' }]);
 });
 
+test('a volume with a name of one letter, which Compose takes for a drive, gets a warning', () => {
+  const { warnings } = alone({ volumes: [{ type: 'volume', target: 'a:/data' }] });
+  assert.match(warnings.join(), 'services.app.volumes: Compose reads "a:/data" as a Windows path');
+});
+
 test('whatever differs from Compose is said', () => {
   assert.equal(
     translated(shop).warnings.map((line) => line.split(/[,;]/)[0]),
