@@ -166,6 +166,6 @@ const retained = (node: string, kind: Dependency['kind'], name: string): Depende
   subject: `volume/${name}`,
   volume: { name, copiesElsewhere: 0 },
   message: `The retained volume ${name}, which no claim uses, has its only copy on ${node}.`,
-  fix: 'Bind a claim to it, so that it can be replicated or backed up.',
+  fix: 'Bind a claim to it, so that it can be replicated or backed up, or delete it if you no longer need it.',
   isChosen: true,
 });

@@ -25,6 +25,11 @@ export function isOwnedVolume(claim: KubeObject, file: Project | null, removed: 
   return declared.length > 0 && declared.every(([, { external }]) => external !== true);
 }
 
+export function isFolderVolume(claim: KubeObject): boolean {
+  const { name, annotations } = claim.metadata;
+  return isOurs(claim) && (annotations?.[sourceAnnotation]?.startsWith('folder:') ?? name.startsWith('folder-'));
+}
+
 /** Records that the file has made a volume external, so that a `down` without the file keeps it too. */
 export async function disown(client: Client, claim: KubeObject): Promise<void> {
   const source = claim.metadata.annotations?.[sourceAnnotation];

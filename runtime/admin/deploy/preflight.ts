@@ -72,7 +72,7 @@ export async function tryPlan(
       addressesTakenBy(object).includes(each) && !addressesTakenBy(existing ?? {}).includes(each);
     const [port, user] = Object.entries(takenPorts).find(([each]) => isAdded(`port ${each}`)) ?? [];
     if (port !== undefined && !(usesHosts && user === hostProgram))
-      return `port ${port} on the nodes is used by ${user}; publish another port`;
+      return `port ${port} on the nodes is used by ${user}; publish another port${user === hostProgram ? ', or stop that program first' : ''}`;
     const share = exportOf(plan, object);
     if (share !== undefined && existing === undefined && !(await mayCreate(client, share)))
       return `only an administrator can give a namespace an NFS export; ask one to deploy this file once, with --project-name ${plan.namespace}`;

@@ -11,7 +11,7 @@ import { keepVolumeOf } from '../../admin/compose/deleted-volumes.ts';
 import { prepareFreshFiles } from '../../admin/compose/fresh-files.ts';
 import { startServices, stopServices, withDependencies, withFollowers } from '../../admin/compose/lifecycle.ts';
 import { listOneOffs, removePod } from '../../admin/compose/one-off-pod.ts';
-import { isOwnedVolume } from '../../admin/compose/owned-volumes.ts';
+import { isFolderVolume, isOwnedVolume } from '../../admin/compose/owned-volumes.ts';
 import { labelsOf, openProject, refuseUnfinishedImports, servicesOf } from '../../admin/compose/project.ts';
 import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
 import { readChoices } from '../../admin/deploy/choices.ts';
@@ -200,7 +200,19 @@ async function takeDown(project: LiveProject, names: readonly string[], flags: D
       `Still there, but not in the file or not in an active profile: ${staying.map(({ name }) => name).join(', ')}. ` +
         'Pass --remove-orphans or --profile.',
     );
-  if (flags.volumes === true) await deleteClaims(project, claims, staying, keepsVolumes);
+  if (flags.volumes !== true) return;
+  await deleteClaims(project, claims, staying, keepsVolumes);
+  if (staying.length === 0) mentionKeptFolders(namespace, installed);
+}
+
+/** Compose leaves a mounted folder alone too, but here its data is out of sight. */
+function mentionKeptFolders(namespace: string, installed: readonly KubeObject[]): void {
+  for (const claim of installed.filter((each) => each.kind === kinds.claim.kind && isFolderVolume(each))) {
+    const { name } = claim.metadata;
+    computer().console.error(
+      `The volume ${name} stays, because it holds a mounted folder. To delete it, run \`kubectl -n ${namespace} delete pvc ${name}\`.`,
+    );
+  }
 }
 
 interface Removal {

@@ -17,6 +17,19 @@ test('a failed deployment says whether the service is down', () =>
     assert.match(await shop.fails('deploy', stopsFirst), /3 times\nweb is down: none of its replicas is ready\.\nFix/);
   }));
 
+test('`down -v` names the volumes of mounted folders, which it keeps', () => {
+  const uploads = {
+    type: 'bind',
+    source: '/shop/uploads',
+    target: '/uploads',
+    'x-shoal': { kind: 'data', class: 'local' },
+  };
+  return withShop(shopAt(1, { volumes: [uploads] }), async (shop) => {
+    const output = await shop.succeeds('compose down -v');
+    assert.match(output, /volume data: deleted\nThe volume (folder-\S*uploads) stays.*`kubectl -n shop delete pvc \1`/);
+  });
+});
+
 test('commands move on within seconds from a member that is off', () => {
   async function play({ cluster, sleep, succeeds }) {
     cluster.cutPower('a', 600_000);
