@@ -17,7 +17,7 @@ import { describeInputs, inputLines, writeResults } from '../lab/report.ts';
 import { reportText } from '../lab/results/blocks.ts';
 import type { Run } from '../lab/results/compare.ts';
 import { writeDetails } from '../lab/results/details.ts';
-import { setAsideEarlier } from '../lab/results/earlier.ts';
+import { refuseForeignTables, setAsideEarlier } from '../lab/results/earlier.ts';
 import { studyPage } from '../lab/report/page.ts';
 import { forgetResult, parseResult, savedResult, saveResult } from '../lab/results/store.ts';
 import { compareRankings, fullRun } from '../lab/verify/verify.ts';
@@ -166,6 +166,7 @@ function report(experiment: Study, dir: string, page: string | undefined): void 
         'collect the other shards, or finish them here with `shoal lab run`',
     );
   }
+  refuseForeignTables(dir);
   const earlier = setAsideEarlier(dir, runs);
   if (earlier !== null) console.error(`Moved the tables and plots of other inputs to ${earlier}`);
   writeDetails(runs, dir);

@@ -219,13 +219,13 @@ test('the outages of a run replay it as a file of outages', async () => {
   const cluster = { nodes: [{ count: 4, zones: ['a', 'b'] }], rackSize: 1, voters: 'external' };
   const random = [{ uptime: { exponential: '200s' }, downtime: '70s', permanent: '20%' }];
   const first = await play({ cluster, workload: everywhere(2), failures: { random } });
-  const ofFirstNode = first.outages.find(({ node }) => node === 'node-1');
+  const ofFirstNode = first.nodeOutages.find(({ node }) => node === 'node-1');
   assert.equal([ofFirstNode.zone, ofFirstNode.rack, ofFirstNode.action], ['a', 'a-1', 'kill']);
-  const rows = [Object.keys(ofFirstNode), ...first.outages.map(Object.values)];
+  const rows = [Object.keys(ofFirstNode), ...first.nodeOutages.map(Object.values)];
   const files = { 'outages.csv': rows.map((row) => row.join()).join('\n') };
   const failures = { trace: { format: 'csv', file: 'outages.csv' } };
   const again = await play({ cluster, workload: everywhere(2), failures, files });
-  assert.ok(first.podsMoved > 0 && first.outages.some(({ end }) => end === null));
+  assert.ok(first.podsMoved > 0 && first.nodeOutages.some(({ end }) => end === null));
   assert.equal(again.events, first.events);
 });
 

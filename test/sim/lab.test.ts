@@ -378,6 +378,21 @@ function lab(args, { status = 0, ...options } = {}) {
   return result;
 }
 
+test("results beside a study leave its inputs alone, and never replace a file of the user's", () => {
+  const outages = 'node,start,end\nnode-1,10,20\n';
+  write('beside/outages.csv', outages);
+  const file = write('beside/s.yaml', specOf({ failures: { trace: { format: 'csv', file: 'outages.csv' } } }));
+  const args = [file, '--out', join(dir, 'beside'), '--jobs=1'];
+  lab(args);
+  lab(args);
+  const tasks = write('beside/tasks.csv', 'name,cpu\n');
+  assert.match(lab(args, { status: 2 }).stderr, /would replace .*tasks.csv, which the lab didn't write/);
+  assert.equal(
+    [readFileSync(join(dir, 'beside/outages.csv'), 'utf8'), readFileSync(tasks, 'utf8')],
+    [outages, 'name,cpu\n'],
+  );
+});
+
 test('a resumed run and the shards of a Job write the same files as one run', () => {
   const failures = { random: [{ uptime: { exponential: '5m' }, downtime: '2m' }] };
   write('policies/p.mts', 'export default { score: (_, node) => -node.used.pods };');

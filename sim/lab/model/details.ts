@@ -32,7 +32,8 @@ export const detailColumns = {
   ],
   events: ['time', 'event', 'name', 'replica', 'node', 'reason'],
   gangs: ['name', 'replica', 'size', 'ettr', 'failures', 'useful', 'lost', 'checkpoints', 'restarts', 'waiting'],
-  outages: ['node', 'zone', 'rack', 'start', 'end', 'action'],
+  // A study's own input is often called outages.csv.
+  nodeOutages: ['node', 'zone', 'rack', 'start', 'end', 'action'],
 } as const;
 
 export type DetailTable = keyof typeof detailColumns;
@@ -47,12 +48,12 @@ export type Details = Partial<Record<DetailTable, readonly (readonly Cell[])[]>>
 /** Collects one run's rows. A table over `rowsMax` is dropped entirely, because a partial table would mislead. */
 export class DetailRows {
   readonly #rowsMax: Readonly<Record<DetailTable, number>>;
-  readonly #rows: Record<DetailTable, Cell[][]> = { services: [], tasks: [], events: [], gangs: [], outages: [] };
-  readonly #counts: Record<DetailTable, number> = { services: 0, tasks: 0, events: 0, gangs: 0, outages: 0 };
+  readonly #rows: Record<DetailTable, Cell[][]> = { services: [], tasks: [], events: [], gangs: [], nodeOutages: [] };
+  readonly #counts: Record<DetailTable, number> = { services: 0, tasks: 0, events: 0, gangs: 0, nodeOutages: 0 };
 
   constructor(max: RowsMax) {
     this.#rowsMax =
-      typeof max === 'number' ? { services: max, tasks: max, events: max, gangs: max, outages: max } : max;
+      typeof max === 'number' ? { services: max, tasks: max, events: max, gangs: max, nodeOutages: max } : max;
   }
 
   add<T extends DetailTable>(

@@ -365,7 +365,7 @@ const rowsPerRun = z
         tasks: tableRows,
         events: tableRows,
         gangs: tableRows,
-        outages: tableRows,
+        nodeOutages: tableRows,
       }),
     ],
     'expected a number, or one for each table, as in {tasks: 50000, events: 0}',

@@ -1,6 +1,6 @@
-// Keeps the tables and plots of another study, or of other inputs, from being overwritten in a results folder.
+// Keeps the user's files, and the tables and plots of another study, from being overwritten in a results folder.
 
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, readSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { messageOf } from '../../../cluster/error-message.ts';
@@ -14,6 +14,27 @@ const record = z.object({
 });
 
 const tables = ['runs', 'summary', 'differences', 'outcomes', ...detailTables].map((name) => `${name}.csv`);
+
+/** Throws `BadInput` if a file that the lab didn't write has the name of one of its tables, as an input may. */
+export function refuseForeignTables(dir: string): void {
+  const foreign = tables.map((name) => join(dir, name)).find((path) => existsSync(path) && !isOurTable(path));
+  if (foreign !== undefined)
+    throw new BadInput(
+      `the results would replace ${foreign}, which the lab didn't write; choose another folder with --out`,
+    );
+}
+
+/** A spreadsheet may have saved it again, with other separators and quotes. */
+function isOurTable(path: string): boolean {
+  const head = Buffer.alloc(64);
+  const descriptor = openSync(path, 'r');
+  try {
+    readSync(descriptor, head);
+  } finally {
+    closeSync(descriptor);
+  }
+  return /^\W*cluster\W+workload\W+failures\W/.test(head.toString());
+}
 
 /**
  * Moves the folder's tables and plots to a new subfolder, unless `runs` includes every run that they show. Returns that

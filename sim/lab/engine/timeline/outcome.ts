@@ -66,7 +66,7 @@ export function addOutageRows(pods: Pods, outages: readonly Outage[], endMs: num
   for (const { node, fromMs, untilMs, action = 'kill' } of begun) {
     const { labels } = pods.host(node).node;
     const end = Number.isFinite(untilMs) ? untilMs / 1000 : null;
-    pods.rows.add('outages', {
+    pods.rows.add('nodeOutages', {
       node,
       zone: labels[zoneLabel],
       rack: labels[rackLabel],
