@@ -102,12 +102,13 @@ async function tryServers<T>(
   }
   const isRead = request.method === 'GET';
   const mayRepeat = options.repeatsWrites === true ? isIdempotent(request) : isRead;
-  const failures: string[] = [];
+  const failures = new Map<string, string>();
   let wasSent = false;
   let isRefused = false;
-  for (const [index, server] of Array.from(order).entries()) {
-    // A machine that is off doesn't even refuse the connection.
-    const limits = index < order.size - 1 ? { connectMs: failoverMs, ...options } : options;
+  // A machine that is off doesn't even refuse the connection, so each gets a short try first.
+  const tries = Array.from(order, (server) => ({ server, isHasty: order.size > 1 && options.connectMs === undefined }));
+  for (const { server, isHasty } of tries) {
+    const limits = isHasty ? { ...options, connectMs: failoverMs } : options;
     await options.guard?.prepare(request);
     try {
       return await ask(async (sent) => {
@@ -123,8 +124,10 @@ async function tryServers<T>(
       wasSent ||= error.wasSent;
       isRefused ||= error.isRefused;
       if (wasSent && !mayRepeat) throw new NoAnswer(`${failure}; the request may have taken effect`, true);
-      failures.push(failure);
+      failures.set(server, failure);
+      // It may only be slow.
+      if (isHasty && !error.wasSent && !error.isRefused) tries.push({ server, isHasty: false });
     }
   }
-  throw new NoAnswer(`no peer answers: ${failures.join('; ')}`, wasSent, isRefused);
+  throw new NoAnswer(`no peer answers: ${[...failures.values()].join('; ')}`, wasSent, isRefused);
 }

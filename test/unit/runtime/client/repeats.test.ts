@@ -2,6 +2,7 @@
 
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { Readable } from 'node:stream';
 import { json, text } from 'node:stream/consumers';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -10,6 +11,7 @@ import { startRestore } from '../../../../runtime/admin/backup/claim-restore.ts'
 import { drain } from '../../../../runtime/admin/chores/drain.ts';
 import { withProjectLock } from '../../../../runtime/admin/deploy/lock.ts';
 import { releaseDomain } from '../../../../runtime/admin/ingress/release.ts';
+import { computer, runOn } from '../../../../runtime/client/computer.ts';
 import { requestLeave } from '../../../../runtime/client/leave.ts';
 import { sendWithPrecondition } from '../../../../runtime/client/preconditions.ts';
 import { createOnce, NoAnswer, sendPatiently } from '../../../../runtime/client/repeats.ts';
@@ -247,6 +249,19 @@ test("a deletion's options reach the server", async () => {
   } finally {
     server.close().closeAllConnections();
   }
+});
+
+test('each member gets a short try, and one that is only slow then gets the full time', async () => {
+  const tries = [];
+  async function exchange(_endpoint, server, _request, { connectMs }) {
+    tries.push(`${new URL(server).host} ${connectMs ?? 'full'}`);
+    if (server.includes('stopped')) throw new NoAnswer('refused', false, true);
+    if (connectMs !== undefined) throw new NoAnswer('timed out', false);
+    return Object.assign(Readable.from(['{}']), { statusCode: 200, headers: {} });
+  }
+  const transport = createHttpTransport({ servers: ['https://stopped', 'https://slow'] });
+  const answer = await runOn({ ...computer(), exchange }, () => transport.request({ method: 'POST', path: pods }));
+  assert.equal([answer.status, tries], [200, ['stopped 3000', 'slow 3000', 'slow full']]);
 });
 
 test("a deletion that gets a precondition keeps its query's options", async () => {
