@@ -33,10 +33,13 @@ export function checkLinearizable(history: readonly Timed[], initial: Value = nu
   if (initial === null && used.has('write') && !used.has('create'))
     throw new BadInput(`checkLinearizable: "write" needs a register that exists; pass its initial value, such as ''`);
   const whole = history.map(withOpenEnd);
-  const verdict = search(withoutUnseenWrites(whole), initial);
+  // A refused swap changes nothing, so a violation among the other operations is one of the whole history.
+  const unrefused = whole.filter(({ operation: each }) => each.op !== 'swap' || each.answer !== 'conflict');
+  const ofOthers = search(withoutUnseenWrites(unrefused), initial);
+  if (ofOthers.linearizable === false || unrefused.length === whole.length) return ofOthers;
   // Nobody saw those writes, but one of them may still explain why a swap was refused.
-  const hasConflict = history.some(({ operation: each }) => each.op === 'swap' && each.answer === 'conflict');
-  return verdict.linearizable === false && hasConflict ? search(whole, initial) : verdict;
+  const verdict = search(withoutUnseenWrites(whole), initial);
+  return verdict.linearizable === false ? search(whole, initial) : verdict;
 }
 
 /** A write that timed out may never have happened. Each one that is kept doubles the orders to try. */

@@ -265,6 +265,7 @@ test('`damage` inverts the byte that it names, and warns if there is none', asyn
   const result = await run(alone({ args: ['neverSyncs'] }, { duration: '4s', faults }));
   assert.equal(textsOf(result), ['kept', 'lost', 'kept']);
   assert.equal(result.warnings, ['there was no running pod server with such a file to damage at 1 s']);
+  assert.equal(result.misses, result.warnings);
 });
 
 onLinux('$ANTITHESIS_STOP_FAULTS ends the faults in force, and holds off written and drawn ones', async () => {

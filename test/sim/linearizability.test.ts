@@ -120,6 +120,9 @@ test("the scenarios' checker leaves out unseen writes, and still agrees with try
   assert.is(checkForScenario(timeouts, 'initial').linearizable, true);
   const stale = [at(900, 901, write('new')), at(902, 903, read('initial'))];
   assert.equal(checkForScenario([...timeouts, ...stale], 'initial'), { linearizable: false, stuckAt: stale[1] });
+  const refused = at(850, 851, swap('other', 'x', 'conflict'));
+  assert.is(checkForScenario([...timeouts, refused], 'initial').linearizable, true);
+  assert.is(checkForScenario([...timeouts, refused, ...stale], 'initial').linearizable, false);
 });
 
 test('a long history is checked soon; one that would take too long is given up, not condemned', () => {

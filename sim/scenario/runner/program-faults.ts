@@ -23,6 +23,8 @@ interface VolumeFile {
 interface Timeline {
   readonly warnings: string[];
   elapsedMs(): number;
+  /** Warns that a fault found nothing to strike. */
+  noteMiss(text: string, target: string): void;
   add(fault: FaultResult, source: string | undefined): void;
 }
 
@@ -37,7 +39,10 @@ export function describeHold({ thread, forMs, place, caller }: HeldThread): stri
   return `thread ${thread} stood for ${Math.round(forMs)} ms at ${place}${origin && `, after a call from ${origin}`}`;
 }
 
-export function createProgramFaults(cluster: AnyCluster, { warnings, elapsedMs, add }: Timeline): ProgramFaults {
+export function createProgramFaults(
+  cluster: AnyCluster,
+  { warnings, elapsedMs, add, noteMiss }: Timeline,
+): ProgramFaults {
   const { kernel, loop, events } = cluster;
 
   function report({ action, source }: Blow, pod: Pod, how: string, forMs: number): void {
@@ -91,9 +96,8 @@ export function createProgramFaults(cluster: AnyCluster, { warnings, elapsedMs, 
         .filter((pod) => beginOn(blow, pod, onHeld));
       if (struck.length > 0 || onHeld !== undefined) return;
       const lack = blow.action === 'hold' ? 'whose functions are known' : 'with such a file';
-      warnings.push(
-        `there was no running ${blow.targets.join(', ')} ${lack} to ${blow.action} at ${toSeconds(elapsedMs())} s`,
-      );
+      const target = blow.targets.join(', ');
+      noteMiss(`there was no running ${target} ${lack} to ${blow.action} at ${toSeconds(elapsedMs())} s`, target);
     },
   };
 }

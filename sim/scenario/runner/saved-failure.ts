@@ -11,8 +11,9 @@ const releaseBeforeRecords = '0.9.0';
 
 /** What a run depends on besides its scenario. */
 export function recordOf(scenario: Scenario): Pick<ScenarioInput, 'cpus' | 'holds' | 'recorded'> {
-  const { linux, cpus, holds, isOldFailure, runsPrograms } = scenario;
-  const versions = { release: thisRelease.version, ...(runsPrograms && { node: process.version }) };
+  const { linux, cpus, holds, isOldFailure } = scenario;
+  const hasJavaScript = scenario.images.some(({ program }) => program !== undefined);
+  const versions = { release: thisRelease.version, ...(hasJavaScript && { node: process.version }) };
   if (linux === undefined) return { recorded: versions };
   const images = Object.fromEntries([...linux.images].map(([name, { digest }]) => [name, digest]));
   // The lack of `cpus` is what keeps an old failure's programs in their old surroundings.

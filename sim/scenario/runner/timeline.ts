@@ -96,7 +96,7 @@ export async function playTimeline(
   const aiming = createAiming(cluster, { durationMs: scenario.durationMs, moments, warnings, begin, slackMs });
   const triggers = createFaultTriggers(cluster, output, aiming.begin);
 
-  const programFaults = createProgramFaults(cluster, { elapsedMs, warnings, add });
+  const programFaults = createProgramFaults(cluster, { elapsedMs, warnings, add, noteMiss });
   cluster.pods.events.on('sdk', ({ message }) => {
     if (message.type === 'stop faults') loop.after(0, () => keepQuiet(message.ms));
   });
