@@ -293,7 +293,7 @@ onLinux('a state on which a program meets a limit of the simulator does not pass
   let calls = 0;
   // A real spin takes seconds to detect. The second call comes from within the first trial, and ends it likewise.
   function onProgress(text) {
-    if (text.includes(' 0 tried') && ++calls === 2) throw new BadInput('app spins');
+    if (text.includes(' in 0 restarts') && ++calls === 2) throw new BadInput('app spins');
   }
   const { exitCode, problems } = await new Examination(opened.scenario, { finds: 'each' }).run(source);
   assert.equal([exitCode, problems.map(({ name }) => name)], [2, ['every state is judged']]);
