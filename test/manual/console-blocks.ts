@@ -15,7 +15,6 @@ const numbers = /^\d+$|(?:exits with |code |[Rr]elease |survives |web:)\d+|\d+ (
 export const withoutFigures: Mask = (line) =>
   line
     .replace(/(-[4-9bcdf]{1,10})?-[b-df-hj-np-tv-xz2-9]{5}\b/g, '')
-    .replace(/ \(\d+ times\)/g, '')
     .replace(/(under )?-?\d[\d.]* m?s\b/g, 'TIME')
     .replace(numbers, (text, figure) => (figure ? 'N' : text))
     .replace(/\b(N [a-z]+)s\b/g, '$1')
