@@ -9,6 +9,7 @@ import {
   install,
   installedAcme,
   obstacleOf,
+  reasonOf,
   uninstall,
 } from '../../runtime/admin/ingress/installation.ts';
 import {
@@ -58,6 +59,14 @@ test('it is installed on every node, updated, and removed without its Ingresses'
     for (const object of clusterScoped) assert.is(await client.get(object), null);
     assert.equal((await client.get(ingress)).status, { loadBalancer: {} });
   }));
+
+test('a pod that keeps crashing is explained by the command for its log', () => {
+  const status = {
+    containerStatuses: [{ state: { waiting: { reason: 'CrashLoopBackOff', message: 'back-off 40s' } } }],
+  };
+  const reason = reasonOf({ metadata: { namespace: 'shoal-ingress', name: 'traefik-a' }, status });
+  assert.is(reason, 'it keeps crashing; see `kubectl -n shoal-ingress logs traefik-a --previous`');
+});
 
 test("it leaves another controller's class and ports alone", () =>
   withRestored(snapshot, async ({ client, sleep }) => {

@@ -238,8 +238,8 @@ test('a study takes a range of seeds, records the hashes of its policies, and su
   assert.throws(() => load(racks), /did you mean topology.kubernetes.io\/rack\?/);
 });
 
-test('a verdict names who beats a policy if the table does not show it', () => {
-  const downtimes = { first: [0, 40, 10], good: [5, 6, 7], bad: [15, 16, 17] };
+/** `downtimes` has each policy's values by seed. */
+function reportOf(downtimes) {
   const runs = Object.entries(downtimes).flatMap(([policy, values]) =>
     values.map((downtime, seed) => ({
       cluster: 'c',
@@ -250,22 +250,17 @@ test('a verdict names who beats a policy if the table does not show it', () => {
       metrics: { downtime },
     })),
   );
-  assert.match(comparisonText(compare(runs)[0]), 'No clear winner. Unbeaten: first, good. bad loses to good.');
+  return comparisonText(compare(runs)[0]);
+}
+
+test('a verdict names who beats a policy if the table does not show it', () => {
+  const downtimes = { first: [0, 40, 10], good: [5, 6, 7], bad: [15, 16, 17] };
+  assert.match(reportOf(downtimes), 'No clear winner. Unbeaten: first, good. bad loses to good.');
 });
 
 test('a sweep of several policies has a verdict for each value', () => {
   const downtimes = { 'a@1': [1, 3, 2], 'a@20': [90, 91, 92], 'b@1': [2, 1, 3], 'b@20': [50, 52, 51] };
-  const runs = Object.entries(downtimes).flatMap(([policy, values]) =>
-    values.map((downtime, seed) => ({
-      cluster: 'c',
-      workload: 'w',
-      failures: 'f',
-      policy,
-      seed,
-      metrics: { downtime },
-    })),
-  );
-  assert.match(comparisonText(compare(runs)[0]), 'No clear winner at 1. b wins at 20.');
+  assert.match(reportOf(downtimes), 'No clear winner at 1. b wins at 20.');
 });
 
 test('a sweep of a parameter that the policy does not list gets a note', () => {

@@ -242,8 +242,7 @@ export class Timeline {
   #beginOutage(outage: Outage): void {
     this.#nodes.fail(outage);
     // A policy may react to the failure of an empty node, which causes no pod event.
-    const { detectionMs, timings } = this.#options;
-    if (this.#cluster.policy.plan) this.#repairs.wakeAfter(Math.max(detectionMs, timings.nodeGraceSeconds * 1000));
+    if (this.#cluster.policy.plan) this.#repairs.wakeAfter(this.#nodes.notReadyAfterMs);
   }
 
   #endOutage(outage: Outage): void {

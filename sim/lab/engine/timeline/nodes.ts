@@ -47,6 +47,12 @@ export class Nodes {
     this.quorum = new Quorum(options.voters ?? [], cluster.isKubernetes ? [] : membersOf(cluster.nodes));
   }
 
+  /** From a node's failure until it is NotReady, if there is a quorum. */
+  get notReadyAfterMs(): number {
+    const { detectionMs, timings } = this.#options;
+    return Math.max(detectionMs, timings.nodeGraceSeconds * 1000);
+  }
+
   fail(outage: Outage): void {
     const pods = this.#pods;
     const host = pods.host(outage.node);
@@ -115,10 +121,9 @@ export class Nodes {
   }
 
   #detectLater(host: Host): void {
-    const { detectionMs, timings } = this.#options;
     const { epoch } = host;
-    this.#clock.after(detectionMs, () => this.quorum.review());
-    this.#clock.after(Math.max(detectionMs, timings.nodeGraceSeconds * 1000), () => {
+    this.#clock.after(this.#options.detectionMs, () => this.quorum.review());
+    this.#clock.after(this.notReadyAfterMs, () => {
       if (host.epoch !== epoch || host.readySinceMs === null || !this.quorum.holds) return;
       this.#setReady(host, false);
       this.#options.history?.note(host.node.name, host.silentSinceMs, null);
