@@ -89,9 +89,9 @@ jobs:
           npm install --prefix ../drivers pg
           micromamba create --yes --quiet --prefix "$RUNNER_TEMP/gitea" --channel conda-forge --no-deps gitea
           sudo install "$RUNNER_TEMP/gitea/bin/gitea" /usr/local/bin/
-      - name: Check out 0.9.0, for the rolling upgrades
+      - name: Check out 0.10.0, for the rolling upgrades
         run: |
-          git worktree add --detach ../previous 0edc1b57
+          git worktree add --detach ../previous 5701831d
           cd ../previous && npm ci
       - name: Take external-dns out of its pinned image
         run: |
