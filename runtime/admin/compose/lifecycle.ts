@@ -10,7 +10,7 @@ import { until, within } from '../../client/waiting.ts';
 import { kinds, podKind, replicaSetKind, write } from '../deploy/installed.ts';
 import { hasOneOff } from '../deploy/migrations.ts';
 import { readReleases } from '../deploy/release-store.ts';
-import { currentUnits, releaseAt } from '../deploy/releases.ts';
+import { codeOrderOf, currentUnits, releaseAt } from '../deploy/releases.ts';
 import type { Releases } from '../deploy/releases.ts';
 import { mayRun, podsOf, startWorkload, stopWorkload } from '../deploy/stop.ts';
 import type { Manifest } from '../deploy/translate/context.ts';
@@ -166,7 +166,8 @@ export function whyNotRun(workload: KubeObject, all: Releases): string | undefin
   if (target !== undefined)
     return isCurrent && hasOneOff(target.units, workload) ? undefined : 'a deployment that changes it is unfinished';
   if (isCurrent) return undefined;
-  const isNewer = all.releases.some(({ number, units }) => number > (all.current ?? 0) && hasOneOff(units, workload));
+  const order = codeOrderOf(all, all.current);
+  const isNewer = all.releases.some(({ number, units }) => number > order && hasOneOff(units, workload));
   return isNewer ? 'its version was rolled back' : 'it is not part of the current release';
 }
 

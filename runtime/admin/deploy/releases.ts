@@ -204,18 +204,42 @@ export interface Success {
 
 export function operationSucceeded(all: Releases, { units, inFile, now }: Success): Releases {
   const { operation, current } = all;
-  const number = operation?.target ?? current;
-  let next = units === undefined ? all : changed(all, number, { units: withoutSecrets(units) });
+  const target = operation?.target ?? current;
+  const { releases, number } = withUnitsRun(all, target, units, now);
+  let next = releases;
   if (number !== current) {
     next = changed(next, number, { outcome: 'succeeded', failure: undefined, deployedAt: now });
-    if (operation?.kind !== 'deploy') next = changed(next, current, { outcome: 'rolledBack' });
-    next = { ...next, current: number, previous: current };
+    if (operation?.kind !== 'deploy' && target !== current) next = changed(next, current, { outcome: 'rolledBack' });
+    next = { ...next, current: number, previous: target === current ? all.previous : current };
   }
   // The release runs on its restored data, so its other point is no longer a way back.
-  if (operation?.kind === 'dataRollback') next = changed(next, number, { points: [] });
+  if (operation?.kind === 'dataRollback') next = changed(next, target, { points: [] });
   const takenDown = missingFrom(currentUnits(next), all.takenDown).filter(({ name }) => inFile?.includes(name) ?? true);
   return { ...next, operation: undefined, takenDown };
 }
+
+/**
+ * Finds the release that `units` are. A release's objects never change, so a rollback that has given its target other
+ * values makes a new one, unless the current release has exactly those.
+ */
+function withUnitsRun(
+  all: Releases,
+  target: number | undefined,
+  given: readonly Unit[] | undefined,
+  now: string,
+): { releases: Releases; number: number | undefined } {
+  const base = releaseAt(all, target);
+  if (given === undefined || base === undefined) return { releases: all, number: target };
+  const units = withoutSecrets(given);
+  if (isSame(base.units, units)) return { releases: changed(all, target, { units }), number: target };
+  if (isSame(currentUnits(all), units)) return { releases: all, number: all.current };
+  const { user, commit } = base;
+  const added = withRelease(all, units, { user, commit, startedAt: now, basedOn: codeOrderOf(all, base.number) });
+  return { releases: added, number: added.lastNumber };
+}
+
+/** Orders releases by the age of their code. One that a rollback has made is as old as the release that it is based on. */
+export const codeOrderOf = (all: Releases, number = 0): number => releaseAt(all, number)?.basedOn ?? number;
 
 /** Records how the operation under way has ended. Call it before the operation is closed. */
 export function withEvent(all: Releases, event: Pick<ReleaseEvent, 'at' | 'user' | 'failure'>): Releases {
@@ -313,7 +337,12 @@ export function dataSwitched(all: Releases, { orphans, resumes, isUndoable, now 
     }
     const outcome = each.number === current ? 'rolledBack' : each.outcome;
     const undo = undoPoint === undefined ? [] : [{ name: undoPoint, migrated: [], orphans }];
-    return { ...each, outcome, isDataUndone: each.number > target, points: each === from ? undo : each.points };
+    return {
+      ...each,
+      outcome,
+      isDataUndone: each.number > codeOrderOf(all, target),
+      points: each === from ? undo : each.points,
+    };
   });
   const leadsBack = isUndoable && from !== undefined && from.number !== target && from.units.length > 0;
   const replaced = target === current ? all.previous : current;
@@ -333,7 +362,7 @@ export function dataRollbackCancelled(all: Releases, before: Releases): Releases
   return { ...before, operation: { ...operation, phase: phaseAfter(all.operation, 'cancelled', operation.kind) } };
 }
 
-/** `down --volumes` has removed the Secrets and the data that the releases need. Their numbers aren't used again. */
+/** `down --volumes` has removed the data that the releases need. Their numbers aren't used again. */
 export const projectRemoved = (all: Releases): Releases => ({
   releases: [],
   lastNumber: all.lastNumber,
@@ -342,8 +371,10 @@ export const projectRemoved = (all: Releases): Releases => ({
 });
 
 /** The releases whose migrations are in the data, although they are newer than `target`. */
-export const migrationsCrossed = ({ releases }: Releases, target: number): Release[] =>
-  releases.filter((each) => each.number > target && each.migrations.length > 0 && each.isDataUndone !== true);
+export const migrationsCrossed = (all: Releases, target: number): Release[] =>
+  all.releases.filter(
+    (each) => each.number > codeOrderOf(all, target) && each.migrations.length > 0 && each.isDataUndone !== true,
+  );
 
 /** Drops the oldest releases until the list is within its limits. `bytesOf` measures a list as it would be stored. */
 export function bounded(all: Releases, bytesOf: (all: Releases) => number): Releases {

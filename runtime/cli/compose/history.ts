@@ -27,6 +27,7 @@ export async function history(flags: HistoryFlags): Promise<void> {
       deployedAt: release.deployedAt ?? null,
       user: release.user ?? null,
       commit: release.commit ?? null,
+      basedOn: release.basedOn ?? null,
       failure: release.failure ?? null,
       images: release.images,
       migrations: release.migrations,
@@ -60,6 +61,9 @@ export async function history(flags: HistoryFlags): Promise<void> {
   const lines = [
     table(['RELEASE', 'TIME', 'STATUS', 'MAY MIGRATE', 'POINT WHEN LEFT', 'IMAGES', 'USER', 'COMMIT'], rows),
     ...releases.flatMap(({ number, failure }) => (failure === null ? [] : `Release ${number}: ${failure}`)),
+    ...releases.flatMap(({ number, basedOn }) =>
+      basedOn === null ? [] : `Release ${number} is release ${basedOn} with newer stored values.`,
+    ),
     ...(all.operation === undefined ? [] : [describeOperation(all.operation)]),
     ...(rollbackTarget === null ? [] : [`\`shoal deploy --rollback\` leads to release ${rollbackTarget}.`]),
   ];

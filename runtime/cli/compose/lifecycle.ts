@@ -169,10 +169,13 @@ async function takeDown(project: LiveProject, names: readonly string[], flags: D
     staying = all.filter(({ label }) => !isRemoved(label));
   const [mate] = podMatesOf(services);
   if (mate !== undefined) throw new Error(`${mate} shares a pod with these services; name it too`);
-  // A rollback may need the Secrets. The next deployment deletes those that nothing names.
-  const keepsSecrets = flags.volumes !== true || staying.length > 0;
+  const removesAll = flags.volumes === true && staying.length === 0;
+  const { isProtected = false } = await readChoices(client, namespace);
+  // A rollback may need the Secrets, and they tell a protected project's next deployment which values it lacks. That
+  // deployment deletes those that nothing names.
+  const keepsSecrets = !removesAll || isProtected;
   const store = await openReleases(client, namespace, project.name);
-  if (flags.volumes === true) checkAllowed(store.get(), keepsSecrets ? 'replaceData' : 'remove');
+  if (flags.volumes === true) checkAllowed(store.get(), removesAll ? 'remove' : 'replaceData');
   const labels = new Set([...asked, ...services.map(({ label }) => label)]);
   const theirs = services.flatMap(({ workloads }) => workloads.flatMap(claimsNamedBy));
   const claims = installed.filter(
@@ -182,12 +185,12 @@ async function takeDown(project: LiveProject, names: readonly string[], flags: D
       isOwnedVolume(each, file, labels) &&
       (names.length === 0 || theirs.includes(each.metadata.name)),
   );
-  const keepsVolumes = await confirmDown(project, { services, installed, claims }, flags);
+  const keepsVolumes = await confirmDown(project, { services, installed, claims, isProtected }, flags);
 
   const schedules = (await listSchedules(project)).filter((each) => isRemoved(serviceOf(each) ?? ''));
   await halt(project, services, flags, schedules, () => undefined);
   for (const cronJob of schedules) await client.delete(cronJob);
-  if (!keepsSecrets) await forgetReleases(project, store);
+  if (removesAll) await forgetReleases(project, store);
   if (staying.length === 0) for (const pod of await listOneOffs(client, namespace)) await removePod(client, pod);
   for (const object of installed) {
     const label = serviceOf(object);
@@ -219,16 +222,16 @@ interface Removal {
   readonly services: readonly LiveService[];
   readonly installed: readonly KubeObject[];
   readonly claims: readonly KubeObject[];
+  readonly isProtected: boolean;
 }
 
 /** Rejects without consent. Resolves with whether the cluster is to keep the claims' volumes for a day. */
 async function confirmDown(
   project: LiveProject,
-  { services, installed, claims }: Removal,
+  { services, installed, claims, isProtected }: Removal,
   flags: DownFlags,
 ): Promise<boolean> {
   const { client, namespace, name } = project;
-  const { isProtected = false } = await readChoices(client, namespace);
   const keepsVolumes = isProtected && levelSupports((await askDeployFacts(client, namespace)).level, 'kept-volumes');
   const sites = installed.filter(
     (each) =>

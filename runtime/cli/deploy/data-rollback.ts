@@ -13,6 +13,7 @@ import { orphansIn, projectClaims, versionOf } from '../../admin/deploy/migratio
 import { timeNow } from '../../admin/deploy/release-store.ts';
 import {
   changed,
+  codeOrderOf,
   currentUnits,
   dataRollbackBegun,
   dataRollbackCancelled,
@@ -89,11 +90,11 @@ export async function planDataRollback(
 
 /** After a rollback of only the services, `--rollback` leads forward again, which is rarely what `--data` is meant for. */
 function dataOfCurrent(all: Releases, target: number, points: readonly PointSummary[]): string[] {
-  const current = releaseAt(all, all.current);
+  const current = releaseAt(all, codeOrderOf(all, all.current));
   if (current === undefined || current.number === target) return [];
   if (!current.points.some(({ name }) => points.some((each) => each.name === name))) return [];
   const command = rollbackCommand(all, current.number, '--data');
-  return [`To give the current release, ${current.number}, the data that it was left with, run ${command}.`];
+  return [`To give the current release, ${all.current}, the data that it was left with, run ${command}.`];
 }
 
 export function describeDataRollback(rollback: Rollback, plan: DataPlan): string {

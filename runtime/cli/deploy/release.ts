@@ -181,7 +181,6 @@ export async function release(client: Client, next: NextRelease, flags: DeployFl
   if (failure !== null) return fail(await symptomOf(failure, namespace, flags));
   await forgetPulledImages(client, next);
   await writeSchedules(client, next);
-  // A rollback may have given its release other values, which are now the ones that last worked.
   const own = { units, inFile: isDeployment(next) ? inFile : undefined };
   const verdicts: SiteVerdict[] = [];
   const succeeded = (): Releases =>
@@ -199,9 +198,15 @@ export async function release(client: Client, next: NextRelease, flags: DeployFl
     return null;
   }
   // Say so first: once the operation has ended, another `--rollback` undoes this one instead of finishing it.
-  if (next.rollbackTo !== undefined) computer().console.log(`Release ${next.rollbackTo} runs again.`);
-  await store.save(succeeded());
+  const ended = succeeded();
+  if (next.rollbackTo !== undefined) announceReturn(next.rollbackTo, ended);
+  await store.save(ended);
   return null;
+}
+
+function announceReturn(target: number, { current }: Releases): void {
+  const renewal = current === target ? '' : ` With today's values, it is release ${current}.`;
+  computer().console.log(`Release ${target} runs again.${renewal}`);
 }
 
 const withEnd = ({ facts }: NextRelease, all: Releases, failure?: string): Releases =>

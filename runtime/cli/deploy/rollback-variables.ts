@@ -39,7 +39,9 @@ export function withChosenValues(next: NextRelease, choice: { keeps: boolean; re
     return next;
   }
   if (renewed.length > 0)
-    log(`It keeps today's stored values of ${names}. For those that it had, pass --release-variables.`);
+    log(
+      `It keeps today's stored values of ${names}. For those that it had, pass --to ${rollbackTo} --release-variables.`,
+    );
   if (pinned.length > 0) log(`It gets its own values of ${pinned.join(', ')}, which select images, domains or ports.`);
   if (unrecorded.length > 0)
     warn(

@@ -12,7 +12,7 @@ import { hasSwitched } from '../../admin/deploy/operation.ts';
 import { preflight } from '../../admin/deploy/preflight.ts';
 import { openReleases } from '../../admin/deploy/release-store.ts';
 import type { ReleaseStore } from '../../admin/deploy/release-store.ts';
-import { migrationsCrossed } from '../../admin/deploy/releases.ts';
+import { codeOrderOf, migrationsCrossed } from '../../admin/deploy/releases.ts';
 import type { Release } from '../../admin/deploy/releases.ts';
 import { refuse } from '../../admin/deploy/request.ts';
 import { checkDirection, missingParts } from '../../admin/deploy/rollback-checks.ts';
@@ -111,9 +111,10 @@ const isBackAt = (operation: Operation, point: string | undefined): boolean =>
   hasSwitched(operation) && (point === undefined || point === operation.point);
 
 function announceDirection({ store, target }: Rollback): void {
-  const { current = 0 } = store.get();
+  const all = store.get();
+  const { current = 0 } = all;
   computer().console.log(
-    target.number > current
+    codeOrderOf(all, target.number) > codeOrderOf(all, current)
       ? `Going forward to release ${target.number}, which is newer than the current release ${current}.`
       : `Going back to release ${target.number}.`,
   );

@@ -34,6 +34,19 @@ withCompose('a missing variable stops a deployment that would blank a value or o
   }),
 );
 
+withCompose('a protected project still misses its values after `down -v`', () =>
+  withTeamShop({ variables }, async (shop) => {
+    await shop.succeeds('compose protect');
+    await shop.succeeds('compose down -v --confirm shop');
+    await shop.succeeds('compose data undelete');
+    shop.useVariables({});
+    const refusal = await shop.fails('deploy');
+    for (const name of Object.keys(variables)) assert.match(refusal, `  ${name} had a value`);
+    shop.useVariables(variables);
+    await shop.succeeds('deploy');
+  }),
+);
+
 withCompose('without a record of its variables, a release is judged by its values', () =>
   withTeamShop({ variables }, async (shop) => {
     const { units } = shop.object('core/configmaps', 'shoal-deploy.releases').data;

@@ -108,7 +108,7 @@ withCompose("a rollback by hand keeps today's stored values, and an automatic on
     assert.is(running(), '1 1 old second-key second-key second');
 
     await shop.succeeds('compose env set SIGNING_KEY=third-key TAG=crashes');
-    assert.match(await shop.fails('deploy --rollback-on-failure'), /Rolled back: release 1 serves again/);
+    assert.match(await shop.fails('deploy --rollback-on-failure'), /Rolled back: release 3 serves again/);
     assert.is(running(), '1 1 old second-key second-key second');
 
     await shop.succeeds('deploy --rollback --to 2 --yes --release-variables');
@@ -116,8 +116,24 @@ withCompose("a rollback by hand keeps today's stored values, and an automatic on
     await shop.killedAfter('PATCH .*/deployments/web[?](?!.*dryRun)', 'deploy --rollback');
     await shop.succeeds('deploy --rollback');
     assert.is(running(), '1 1 old third-key third-key second');
+
+    assert.match(await shop.succeeds('compose history'), /Release 5 is release 1 with newer stored values/);
+    assert.match(await shop.succeeds('deploy --rollback --to 2 --dry-run'), /Going forward to release 2/);
+    await shop.succeeds('deploy --rollback --to 1 --yes --release-variables');
+    assert.is(running(), '1 1 old first-key first-key first');
   });
 });
+
+withCompose('a key that was replaced by mistake returns, also after a rollback that kept the mistake', () =>
+  withTeamShop({ variables }, async (shop) => {
+    await shop.succeeds('compose env set SIGNING_KEY=a-slip');
+    await shop.succeeds('deploy');
+    const [, flags] = /For those that it had, pass (.*)\./.exec(await shop.succeeds('deploy --rollback'));
+    assert.is(shop.environmentOf('web').SIGNING_KEY, 'a-slip');
+    await shop.succeeds(`deploy --rollback ${flags} --yes`);
+    assert.is(shop.environmentOf('web').SIGNING_KEY, 'first-key');
+  }),
+);
 
 withCompose('a data rollback warns of a password that the data may hold', () =>
   withTeamShop({ variables }, async (shop) => {
@@ -129,6 +145,8 @@ withCompose('a data rollback warns of a password that the data may hold', () =>
       /warning: if the data itself holds a password from DB_PASSWORD/,
     );
     assert.equal([shop.tagsOf('db'), shop.environmentOf('db').PASSWORD], ['1', 'rotated']);
+    await shop.succeeds('deploy --rollback --data --yes');
+    assert.is(shop.tagsOf('db'), '2');
   }),
 );
 

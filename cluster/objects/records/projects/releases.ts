@@ -34,6 +34,8 @@ export interface ReleaseSummary {
   /** Who first deployed it, and from which Git commit, as the command reported. Unknown before release 0.10.0. */
   readonly user?: string | undefined;
   readonly commit?: string | undefined;
+  /** A rollback made it from that release, with newer values of stored variables. */
+  readonly basedOn?: number | undefined;
   readonly outcome: 'unfinished' | 'failed' | 'succeeded' | 'rolledBack';
   readonly failure?: string | undefined;
   readonly images: readonly { readonly service: string; readonly image: string }[];
@@ -144,6 +146,7 @@ const isReleaseList = having({
       deployedAt: optional(text),
       user: optional(text),
       commit: optional(text),
+      basedOn: optional(count),
       outcome: oneOf('unfinished', 'failed', 'succeeded', 'rolledBack'),
       failure: optional(text),
       images: listOf(having({ service: text, image: text })),
