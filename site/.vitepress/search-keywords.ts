@@ -41,6 +41,8 @@ export const keywords: Readonly<Record<string, string>> = {
     redirect HTTP to HTTPS, www, basic auth, path routing, headers, WebSocket, gRPC, sticky sessions, upload size,
     Cloudflare tunnel, X-Forwarded-For, proxy protocol, port 80, port 443, access log, expose a website, URL, FQDN,
     hostname routing, TLS termination, disable Traefik, middleware, certificate not issued`,
+  'guides/isolation': `noisy neighbour, multi-tenant, tenants, customers, fair share, fork bomb, disk full, inodes,
+    io.cost, cgroups`,
   'guides/ipv6': `dual stack, IPv6 only, AAAA`,
   'guides/logs': `view logs, application logs, tail, follow, stdout, log history, previous container, crash reason,
     exit code 137, OOM killed, keeps restarting, docker logs, service logs, kubectl logs, error output,
