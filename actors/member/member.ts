@@ -24,6 +24,7 @@ import { memberServices } from './services.ts';
 import { createApiServer } from './serving/api-server.ts';
 import { createWorkerServer } from './worker-serving/server.ts';
 import type { WorkerServer } from './worker-serving/server.ts';
+import { refreshGroupings } from '../../cluster/state/grouping.ts';
 
 export { toldReason };
 
@@ -39,6 +40,7 @@ export function createPeer(
   const replication: Replication = createReplication(core, recovery, {
     membership: () => membership.listener,
     applied(applied) {
+      refreshGroupings(core.state);
       workers.applied(applied);
       api.applied(applied);
       agents.applied(applied);

@@ -33,6 +33,9 @@ export const leaderLimits = {
   /** Objects that a new leader takes in, and keys reconciled, in one event: heartbeats wait for no more. */
   looksPerTurn: 512,
   controllerKeysPerTurn: 128,
+  /** A controller's turn also ends once it has read this many objects: about 20 ms. A write counts as many reads. */
+  visitsPerTurn: 10_000,
+  visitsPerWrite: 100,
   /** Pods scheduled in one event, for the same reason, and bindings that share one command. */
   podsScheduledPerTurn: 32,
   bindingsPerCommand: 32,

@@ -3,6 +3,11 @@
 export const spareLimits = {
   /** Holders for each workload, beside the nodes that run it. The status never promises more than two failures. */
   holders: 2,
+  /** In a cluster of up to this many nodes, all are compared as holders, whenever one of them changes. */
+  comparedNodesMax: 32,
+  /** Nodes that a review compares in a larger cluster, and how many more it tries if those that suit are full. */
+  candidates: 8,
+  fullCandidatesMax: 32,
   /** Holders that may fail before no others are tried, because the cause then lies elsewhere. */
   failuresMax: 4,
   /** Of one workload. Together they bound its record. */

@@ -5,6 +5,8 @@
 // lowest of its children's. What always holds: keys are in order by code unit; no node but the root of an
 // empty tree is empty; all leaves are equally deep.
 
+import { countVisits } from './work.ts';
+
 /** Wider nodes are quicker to read and slower to write: a write copies one of each depth. */
 const widest = 32;
 /** A node that has fewer entries left joins its neighbour, if there is room. */
@@ -37,6 +39,7 @@ export class Tree<V> {
   get size(): number { return this.#root.size; }
 
   get(key: string): V | undefined {
+    countVisits(1);
     let node = this.#root;
     while (node.nodes.length > 0) node = node.nodes[childFor(node, key)] as Node<V>;
     const at = position(node.keys, key);
@@ -65,14 +68,22 @@ export class Tree<V> {
 
   /** In order of their keys. */
   values(): readonly V[] {
+    countVisits(this.size);
     return this.#all ??= joined(this.#root, '');
+  }
+
+  /** Every value once, from this key to the end and then from the beginning. It costs only what is taken. */
+  *around(key: string): Generator<V, void, void> {
+    yield* within(this.#root, key, null);
+    yield* within(this.#root, '', key);
   }
 
   /** Those whose keys begin so, in order. */
   under(prefix: string): readonly V[] {
     const known = this.#parts?.get(prefix);
+    const found = known ?? joined(this.#root, prefix);
+    countVisits(found.length);
     if (known !== undefined) return known;
-    const found = joined(this.#root, prefix);
     // A reader may ask for anything: what is not there is not remembered.
     if (found.length > 0) (this.#parts ??= new Map()).set(prefix, found);
     return found;
@@ -89,6 +100,20 @@ export class Tree<V> {
 
   keys(): readonly string[] {
     return (none as readonly string[]).concat(...leavesOf(this.#root).map(({ keys }) => keys));
+  }
+}
+
+/** The values whose keys are at least `from`, and lower than `to` if there is one. */
+function* within<V>(node: Node<V>, from: string, to: string | null): Generator<V, void, void> {
+  const { keys, values, nodes } = node;
+  const end = to === null ? keys.length : position(keys, to);
+  if (nodes.length > 0) {
+    for (let at = childFor(node, from); at < end; at += 1) yield* within(nodes[at] as Node<V>, from, to);
+    return;
+  }
+  for (let at = position(keys, from); at < end; at += 1) {
+    countVisits(1);
+    yield values[at] as V;
   }
 }
 

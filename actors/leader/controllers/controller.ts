@@ -41,6 +41,7 @@ import { createCulprits } from './culprits.ts';
 import type { PerObject } from './culprits.ts';
 import { controllerManager } from '../../../cluster/api/internal/write.ts';
 import type { Author } from '../../../cluster/api/internal/write.ts';
+import { countVisits, objectsVisited } from '../../../cluster/state/work.ts';
 
 /** Something to say of an object once (and if) what it is about has been written. */
 export interface Note {
@@ -325,7 +326,8 @@ function createWorker(
   function work(context: ControllerContext): void {
     const { queue } = context;
     walkOn(context);
-    for (let turns = 0; turns < limits.controllerKeysPerTurn; turns++) {
+    const visitsMax = objectsVisited() + limits.visitsPerTurn;
+    for (let turns = 0; turns < limits.controllerKeysPerTurn && objectsVisited() < visitsMax; turns++) {
       if (context.inFlight >= limits.controllerCommandsInFlightMax) return;
       const key = take(queue, services.nowMs());
       if (key === null) return;
@@ -382,6 +384,7 @@ function createWorker(
     steps.forEach(({ ops, denied, independent }, step) => {
       const settled = (outcome: SubmitOutcome | Thrown): void => send({ type: 'outcome', key, step, outcome });
       if (denied !== undefined) return settled(refusalOf(denied));
+      countVisits(ops.length * limits.visitsPerWrite);
       const ordered = key in context.refusals ? deletionsFirst(ops) : ops;
       writer.submit(ordered, settled, independent, (error) => settled(threw(key, error)));
     });

@@ -8,8 +8,9 @@ import type { MissingImage, SpareImages } from '../../objects/records/images/spa
 import type { Node, Pod } from '../../objects/types.ts';
 import { pushedImage } from './images.ts';
 import { supports } from '../level.ts';
-import { get, list, podsOnNode } from '../query.ts';
+import { get, podsOnNode } from '../query.ts';
 import type { State } from '../state.ts';
+import { createGrouping } from '../grouping.ts';
 
 /** Null if a replacement of the pod would need nothing from a registry on this node. */
 export function missingImageOn(state: State, pod: Pod, node: string): MissingImage | null {
@@ -36,8 +37,9 @@ export function hasSparesOnItsNode(state: State, pod: Pod): boolean {
   return record !== null && record.holders.some(({ node, isReady }) => isReady && node === pod.spec.nodeName);
 }
 
-export const sparesOnNode = (state: State, node: string): SpareImages[] =>
-  list<SpareImages>(state, spareImages).filter(({ holders }) => holders.some((holder) => holder.node === node));
+const byHolder = createGrouping<SpareImages>(spareImages, ({ holders }) => holders.map(({ node }) => node));
+
+export const sparesOnNode = (state: State, node: string): readonly SpareImages[] => byHolder(state, node).values();
 
 export const imagesToStart = ({ spec }: Pod): string[] => imagesOfSpec({ ...spec, ephemeralContainers: [] });
 

@@ -13,15 +13,17 @@ import type { State } from '../../../../cluster/state/state.ts';
 import { holdsPort } from '../../../agents/kubelet/admit.ts';
 import { affinityTermsOf } from '../../../../cluster/objects/kinds/affinity-terms.ts';
 import type { AffinityTerm } from '../../../../cluster/objects/kinds/affinity-terms.ts';
+import { createGrouping } from '../../../../cluster/state/grouping.ts';
+import { podsMatching } from '../../../../cluster/state/pods-by-label.ts';
+import { demandedLabels, labelTexts } from '../../../../cluster/objects/label-groups.ts';
 
 /** The pods on the pod's own node don't count, because they are lost with it. */
 export function neighboursAllow(state: State, pod: Pod): (node: Node) => boolean {
-  const pods = list<Pod>(state, resources.pods);
   const survives = (other: Pod): boolean =>
     Boolean(other.spec.nodeName) && other.spec.nodeName !== pod.spec.nodeName && isActive(other);
   const rules = [
-    ...requiredTerms(pod).map((term) => ({ term, others: pods.filter((other) => selects(state, term, other)) })),
-    ...repellingTerms(pods).filter(({ term }) => selects(state, term, pod)),
+    ...requiredTerms(pod).map((term) => ({ term, others: podsSelectedBy(state, term) })),
+    ...termsRepelling(state, pod),
   ].map(({ term, others }) => {
     const nodes = others
       .filter(survives)
@@ -41,11 +43,35 @@ export function neighboursAllow(state: State, pod: Pod): (node: Node) => boolean
 
 const requiredTerms = (pod: Pod): AffinityTerm[] => affinityTermsOf(pod).filter(({ required }) => required);
 
-const repellingTerms = memoize((pods: readonly Pod[]) =>
-  pods
-    .filter(({ spec }) => spec.affinity?.podAntiAffinity !== undefined)
-    .flatMap((pod) => requiredTerms(pod).flatMap((term) => (term.weight < 0 ? { term, others: [pod] } : []))),
+const repellingTerms = memoize((pod: Pod) => requiredTerms(pod).filter(({ weight }) => weight < 0));
+
+function podsSelectedBy(state: State, term: AffinityTerm): Pod[] {
+  const selected = term.namespaceSelector === undefined ? [] : list(state, resources.namespaces);
+  const names = selected.flatMap(({ metadata }) =>
+    matchesSelector(term.namespaceSelector, metadata.labels) ? metadata.name : [],
+  );
+  return [...new Set([...term.namespaces, ...names])].flatMap((name) => podsMatching(state, name, term.selector));
+}
+
+/** Pods with a required anti-affinity, by one label that its selector demands. Without such a label, under `*`. */
+const repellers = createGrouping<Pod>(resources.pods, (pod) =>
+  pod.spec.affinity?.podAntiAffinity === undefined
+    ? []
+    : repellingTerms(pod).flatMap(({ selector }) => demandedLabels(selector) ?? '*'),
 );
+
+function termsRepelling(state: State, pod: Pod): { term: AffinityTerm; others: Pod[] }[] {
+  const groups = ['*', ...labelTexts(pod.metadata.labels)];
+  const others = new Set(groups.flatMap((group) => repellers(state, group).values()));
+  const rules = [...others].flatMap((other) => repellingTerms(other).map((term) => ({ term, other })));
+  const byTopology = Map.groupBy(
+    rules.filter(({ term }) => selects(state, term, pod)),
+    ({ term }) => term.topologyKey,
+  );
+  return [...byTopology.values()].flatMap((alike) =>
+    alike.slice(0, 1).map(({ term }) => ({ term, others: alike.map(({ other }) => other) })),
+  );
+}
 
 const domainOf = (node: Node | null, { topologyKey }: AffinityTerm): string | undefined =>
   labelOf(node?.metadata.labels, topologyKey);

@@ -17,45 +17,62 @@ import { recordOf } from '../../../../cluster/state/volumes/replicated-volumes.t
 import type { State } from '../../../../cluster/state/state.ts';
 import { shortageFor, whyNeverRuns } from '../../../agents/pod/node-fit.ts';
 import { neighboursAllow } from './neighbours.ts';
+import { architectureOf, candidatesFor, lendersFor } from './spare-candidates.ts';
+import { memoize } from '../../../../cluster/memoize.ts';
 
-/** `pods` are running. A node that stays a holder keeps its report. */
+export interface Workload {
+  /** Those that run. */
+  readonly pods: readonly [Pod, ...Pod[]];
+  readonly needsPullSecret: boolean;
+}
+
+/** A node that stays a holder keeps its report. */
 export function chooseHolders(
   state: State,
-  pods: readonly [Pod, ...Pod[]],
-  nodes: readonly Node[],
+  { pods, needsPullSecret }: Workload,
   before: readonly SpareHolder[],
+  nowWallMs: number,
 ): SpareHolder[] {
-  const [pod] = pods,
-    reports = new Map(before.map((holder) => [holder.node, holder])),
-    running = new Set(pods.map(({ spec }) => spec.nodeName));
-  const hasFailed = (node: Node): boolean => reports.get(nameOf(node))?.failure !== undefined;
-  const mayTryOthers = before.filter(({ failure }) => failure !== undefined).length < spareLimits.failuresMax;
-  const used = new Set(nodes.filter((node) => running.has(nameOf(node))).flatMap(domainsOf));
+  const [pod] = pods;
+  const reports = new Map(before.map((holder) => [holder.node, holder]));
+  const running = new Set(pods.map(({ spec }) => spec.nodeName ?? ''));
+  const copies = new Set(pods.flatMap((each) => copyNodesOf(state, each)));
   const repository = hashText(parseImageName(pod.spec.containers[0]?.image ?? '')?.repository ?? '');
-  const ranked = nodes
-    .filter(isReadyNode)
-    .map((node) => ({
-      node,
-      rank: [
-        domainsOf(node).filter((domain) => used.has(domain)).length,
-        Number(!reports.has(nameOf(node))),
-        // Rendezvous hashing: the workloads and versions of one repository share their holders, and so their layers.
-        hash32(repository, hashText(nameOf(node))),
-        nameOf(node),
-      ],
-    }))
-    .sort((a, b) => compareRanks(a.rank, b.rank))
-    .map(({ node }) => node);
+  const isAllowed = neighboursAllow(state, pod);
+  const mayTryOthers = before.filter(({ failure }) => failure !== undefined).length < spareLimits.failuresMax;
+  const hasFailed = (node: Node): boolean => reports.get(nameOf(node))?.failure !== undefined;
+  const isUntried = (node: Node): boolean => !hasFailed(node) && (mayTryOthers || reports.has(nameOf(node)));
+  const couldTakeOver = memoize(
+    (node: Node) => !running.has(nameOf(node)) && isReadyNode(node) && canTake(state, pod, node) && isAllowed(node),
+  );
+  const fits = memoize((node: Node) => hasRoom(state, pod, node));
 
-  const others = ranked
-      .filter((node) => !running.has(nameOf(node)) && canTake(state, pod, node))
-      .filter(neighboursAllow(state, pod)),
-    copies = new Set(pods.flatMap((each) => copyNodesOf(state, each)));
+  const nodes = candidatesFor(state, pod, {
+    involved: [...reports.keys(), ...copies, ...running],
+    repository,
+    nowWallMs,
+    suits: (node) => isUntried(node) && couldTakeOver(node),
+    hasRoom: fits,
+  });
+  const used = new Set(nodes.filter((node) => running.has(nameOf(node))).flatMap(domainsOf));
+  const rankOf = (node: Node): (number | string)[] => [
+    domainsOf(node).filter((domain) => used.has(domain)).length,
+    Number(!reports.has(nameOf(node))),
+    // Rendezvous hashing: the workloads and versions of one repository share their holders, and so their layers.
+    hash32(repository, hashText(nameOf(node))),
+    nameOf(node),
+  ];
+  const ranked = (some: readonly Node[]): Node[] =>
+    some
+      .map((node) => ({ node, rank: rankOf(node) }))
+      .sort((a, b) => compareRanks(a.rank, b.rank))
+      .map(({ node }) => node);
+
+  const others = ranked(nodes.filter(couldTakeOver));
   const chosen = new Set(others.filter((node) => copies.has(nameOf(node))));
-  const untried = others.filter((node) => !hasFailed(node) && (mayTryOthers || reports.has(nameOf(node))));
-  for (const suits of [(node: Node) => hasRoom(state, pod, node), () => true]) {
+  for (const suits of [fits, () => true]) {
     let count = [...chosen].filter((node) => !hasFailed(node) && suits(node)).length;
-    for (const node of untried) {
+    for (const node of others.filter(isUntried)) {
       if (count >= spareLimits.holders || chosen.has(node) || !suits(node)) continue;
       chosen.add(node);
       count += 1;
@@ -64,9 +81,11 @@ export function chooseHolders(
   // A failed holder keeps trying, and stays on record, so that it isn't chosen again as if it were new.
   for (const node of others.filter(hasFailed)) chosen.add(node);
 
-  // A worker has no pull secret, so it fetches from a member of its architecture.
-  for (const worker of [...chosen].filter(isWorkerNode)) {
-    const members = ranked.filter((node) => !isWorkerNode(node) && architectureOf(node) === architectureOf(worker));
+  // A worker has no pull secret, so it fetches such an image from a member of its architecture.
+  for (const worker of needsPullSecret ? [...chosen].filter(isWorkerNode) : []) {
+    const canLend = (node: Node): boolean =>
+      isReadyNode(node) && !isWorkerNode(node) && architectureOf(node) === architectureOf(worker);
+    const members = ranked([...nodes.filter(canLend), ...lendersFor(state, worker, repository)]);
     const lender = members.find((node) => chosen.has(node) || running.has(nameOf(node))) ?? members[0];
     if (lender !== undefined) chosen.add(lender);
   }
@@ -77,7 +96,6 @@ export function chooseHolders(
 }
 
 const nameOf = ({ metadata }: Node): string => metadata.name;
-const architectureOf = ({ status }: Node): string | undefined => status?.nodeInfo?.['architecture'];
 const domainsOf = ({ metadata }: Node): string[] => domainLabels.map((label) => `${label}=${metadata.labels?.[label]}`);
 
 const copyNodesOf = (state: State, pod: Pod): string[] =>

@@ -1,10 +1,9 @@
 // Keeps one record of spare images for each workload that runs, and names the nodes that are to hold them.
 
 import { sameContent } from '../../../../cluster/canonical.ts';
-import { resourceName, splitKey } from '../../../../cluster/ids.ts';
+import { objectKey, resourceName, splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { spareLimits } from '../../../../cluster/limits/spare-images.ts';
-import { memoize } from '../../../../cluster/memoize.ts';
 import { isReadyNode } from '../../../../cluster/objects/conditions.ts';
 import { listAt, numberAt, textAt } from '../../../../cluster/objects/fields.ts';
 import { containersOf } from '../../../../cluster/objects/kinds/pod-containers.ts';
@@ -24,8 +23,8 @@ import type { SpareImage, SpareImages } from '../../../../cluster/objects/record
 import type { Node, Pod, Secret } from '../../../../cluster/objects/types.ts';
 import { supports } from '../../../../cluster/state/level.ts';
 import { mobilityOf } from '../../../../cluster/state/mobility.ts';
-import { begunWith, dependents, get, list } from '../../../../cluster/state/query.ts';
-import { imagesToStart, isBuiltIn, pullsImages } from '../../../../cluster/state/images/spare-images.ts';
+import { begunWith, dependents, get, list, podsOnNode } from '../../../../cluster/state/query.ts';
+import { imagesToStart, isBuiltIn, sparesOnNode } from '../../../../cluster/state/images/spare-images.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
 import { accessOf, pullSecretNames, readSecretsNamed } from '../../../agents/pod/pull-secrets.ts';
@@ -36,7 +35,9 @@ import { writeOne } from '../steps.ts';
 import { chooseHolders } from './spare-holders.ts';
 import { writesDns } from '../../../../cluster/objects/network/zone.ts';
 import { zoneSettingsOf } from '../../../../cluster/state/ingress/zone.ts';
-import { serversIn } from '../../../../cluster/state/nodes/servers.ts';
+import { takesPods } from '../../../../cluster/state/nodes/servers.ts';
+import { hasEngines, isLargeCluster } from './spare-candidates.ts';
+import { createSubset } from '../../../../cluster/state/grouping.ts';
 
 export const spareImageController: ControllerDefinition = {
   name: 'spare-images',
@@ -45,13 +46,14 @@ export const spareImageController: ControllerDefinition = {
     const { resource, namespace } = splitKey(change.key),
       { type, object, previous } = change;
     if (resource === spareImages) return [change.key];
-    if (resource === resources.pods && engineNodes(state).length > 0 && alters(change, podTraits))
+    if (resource === resources.pods && hasEngines(state) && alters(change, podTraits))
       return [object, previous].flatMap((pod) => (pod && sparesKeyOf(pod as Pod)) ?? []);
-    if (resource === resources.nodes && (type !== 'MODIFIED' || alters(change, nodeTraits))) return recordKeys(state);
+    if (resource === resources.nodes && (type !== 'MODIFIED' || alters(change, nodeTraits)))
+      return isLargeCluster(state) ? keysAffectedBy(state, change) : recordKeys(state);
     const isLogin = resource === resources.secrets && (object as Secret).type?.startsWith('kubernetes.io/docker');
     return isLogin ? recordKeys(state, `${namespace}.`) : [];
   },
-  startsIdle: (state) => engineNodes(state).length === 0 && recordKeys(state).length === 0,
+  startsIdle: (state) => !hasEngines(state) && state.objects.count(spareImages) === 0,
   *allKeys(state) {
     yield* recordKeys(state);
     for (const pod of list<Pod>(state, resources.pods)) yield sparesKeyOf(pod) ?? '';
@@ -64,8 +66,19 @@ const later: Reconciliation = { steps: [], requeueAfterMs: spareLimits.reviewMs 
 const recordKeys = (state: State, prefix: string = ''): ObjectKey[] =>
   begunWith(state, spareImages, '', prefix).map((record) => keyOf(spareImages, record));
 
-const withEngines = memoize((nodes: readonly Node[]) => nodes.filter(({ status }) => pullsImages(status?.nodeInfo)));
-const engineNodes = (state: State): readonly Node[] => withEngines(serversIn(state));
+const shortOfHolders = createSubset<SpareImages>(
+  spareImages,
+  ({ holders }) => holders.filter(({ failure }) => failure === undefined).length < spareLimits.holders,
+);
+
+/** The workloads on the node, and those that lack a holder if it could be one. Others wait for their next review. */
+function keysAffectedBy(state: State, { type, object }: Change): ObjectKey[] {
+  const { name } = object.metadata;
+  const mayHelp = type !== 'DELETED' && takesPods(object as Node);
+  const records = [...sparesOnNode(state, name), ...(mayHelp ? shortOfHolders(state).values() : [])];
+  const running = podsOnNode(state, name).flatMap((pod) => sparesKeyOf(pod) ?? []);
+  return [...records.map((record) => keyOf(spareImages, record)), ...running];
+}
 
 const alters = <T>({ type, object, previous }: Change, traits: (object: T) => unknown): boolean =>
   type !== 'MODIFIED' || !sameContent(traits(object as T), traits(previous as T));
@@ -97,11 +110,9 @@ function reconcile(state: State, key: ObjectKey, { newUid, nowWallMs }: Reconcil
 
   const isSame = sameContent(images, stored?.images),
     before = (stored?.holders ?? []).map((holder) => (isSame ? holder : { node: holder.node, isReady: false }));
-  const fields = {
-    images,
-    pullSecrets,
-    holders: chooseHolders(state, [pod, ...pods.slice(1)], engineNodes(state), before),
-  };
+  const needsPullSecret = images.some(({ secretsId }) => secretsId !== undefined);
+  const holders = chooseHolders(state, { pods: [pod, ...pods.slice(1)], needsPullSecret }, before, nowWallMs);
+  const fields = { images, pullSecrets, holders };
   if (stored !== null) {
     const next = { ...stored, ...fields };
     return sameContent(next, stored) ? later : writeOne(updateOp(spareImages, stored, next));
@@ -116,8 +127,8 @@ const newestFirst = ({ metadata: a }: Pod, { metadata: b }: Pod): number =>
 
 function wantsPods(state: State, { namespace, owner }: SpareImages, uid: string): boolean {
   const resource = owner.kind === 'StatefulSet' ? resourceName('apps/statefulsets') : resources.replicaSets,
-    workload = list(state, resource, namespace).find(({ metadata }) => metadata.uid === uid);
-  return (numberAt(workload, 'spec.replicas') ?? 0) > 0;
+    workload = get(state, objectKey(resource, namespace, owner.name));
+  return workload?.metadata.uid === uid && (numberAt(workload, 'spec.replicas') ?? 0) > 0;
 }
 
 function imagesOf(state: State, pods: readonly Pod[], pullSecrets: readonly string[]): SpareImage[] {

@@ -1,0 +1,99 @@
+// The nodes that are compared as holders of a workload's spares. In a small cluster these are all nodes. In a large one
+// they are the nodes involved already, and a few others that could run the pod.
+
+import { objectKey } from '../../../../cluster/ids.ts';
+import { spareLimits } from '../../../../cluster/limits/spare-images.ts';
+import { isReadyNode } from '../../../../cluster/objects/conditions.ts';
+import { resources } from '../../../../cluster/objects/objects.ts';
+import type { NodeSelectorTerm } from '../../../../cluster/objects/placement-types.ts';
+import { isWitnessNode } from '../../../../cluster/objects/records/nodes/witness.ts';
+import { isWorkerNode } from '../../../../cluster/objects/records/nodes/workers.ts';
+import type { Node, Pod } from '../../../../cluster/objects/types.ts';
+import { hash32, hashText } from '../../../../cluster/random.ts';
+import { createGrouping } from '../../../../cluster/state/grouping.ts';
+import { pullsImages } from '../../../../cluster/state/images/spare-images.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import type { Tree } from '../../../../cluster/state/tree.ts';
+
+export interface Search {
+  /** The nodes that run the workload, hold its spares or have copies of its volumes. */
+  readonly involved: readonly string[];
+  /** A hash of the image's repository, which decides where the search begins. */
+  readonly repository: number;
+  readonly nowWallMs: number;
+  /** Whether the node could become a holder. */
+  suits(node: Node): boolean;
+  hasRoom(node: Node): boolean;
+}
+
+export function candidatesFor(state: State, pod: Pod, search: Search): readonly Node[] {
+  if (!isLargeCluster(state)) return list<Node>(state, resources.nodes).filter(keepsImages);
+  const { involved, repository, nowWallMs, suits, hasRoom } = search;
+  const named = [...new Set(involved)].flatMap((name) => get<Node>(state, objectKey(resources.nodes, '', name)) ?? []);
+  const pools = poolsFor(state, pod);
+  const nearest = around(pools, repository).take(spareLimits.candidates);
+  const found = new Set([...named.filter(keepsImages), ...nearest]);
+  let missing = spareLimits.holders - [...found].filter((node) => suits(node) && hasRoom(node)).length;
+  if (missing <= 0) return [...found];
+
+  // Each review looks somewhere else, so that the last room in a full cluster is found in the end.
+  const start = hash32(repository, Math.floor(nowWallMs / spareLimits.reviewMs));
+  const others = around(pools, start).filter((node) => !found.has(node) && suits(node));
+  for (const node of others.take(spareLimits.fullCandidatesMax)) {
+    found.add(node);
+    if (hasRoom(node)) missing -= 1;
+    if (missing === 0) break;
+  }
+  return [...found];
+}
+
+/** Some of the ready members that could lend an image to this worker. */
+export const lendersFor = (state: State, worker: Node, repository: number): Node[] => [
+  ...around([ring(state, lenderGroup(worker))], repository).take(spareLimits.candidates),
+];
+
+export const isLargeCluster = ({ objects }: State): boolean =>
+  objects.count(resources.nodes) > spareLimits.comparedNodesMax;
+
+export const hasEngines = (state: State): boolean => ring(state, 'engines').size > 0;
+
+export const architectureOf = ({ status }: Node): string | undefined => status?.nodeInfo?.['architecture'];
+
+const keepsImages = (node: Node): boolean => pullsImages(node.status?.nodeInfo) && !isWitnessNode(node);
+const lenderGroup = (node: Node): string => `lenders ${architectureOf(node)}`;
+const labelGroup = (label: string, value: string): string => `label ${label}=${value}`;
+const positionOf = (hash: number): string => hash.toString(16).padStart(8, '0');
+
+/** Consistent hashing: a repository keeps its neighbours on the ring when other nodes come and go. */
+const ring = createGrouping<Node>(resources.nodes, groupsOf, (key) => positionOf(hash32(hashText(key))) + key);
+
+function groupsOf(node: Node): string[] {
+  if (!keepsImages(node)) return [];
+  if (!isReadyNode(node)) return ['engines'];
+  const labels = Object.entries(node.metadata.labels ?? {}).map(([label, value]) => labelGroup(label, value));
+  return ['engines', 'ready', ...labels, ...(isWorkerNode(node) ? [] : [lenderGroup(node)])];
+}
+
+function* around(pools: readonly Tree<Node>[], start: number): Generator<Node, void, void> {
+  const first = start % Math.max(1, pools.length);
+  for (const pool of [...pools.slice(first), ...pools.slice(0, first)]) yield* pool.around(positionOf(start));
+}
+
+/** The smallest set of groups that holds every ready node which the pod's selector and required affinity match. */
+function poolsFor(state: State, { spec }: Pod): readonly Tree<Node>[] {
+  const everywhere = [ring(state, 'ready')];
+  const sizeOf = (pools: readonly Tree<Node>[]): number => pools.reduce((sum, { size }) => sum + size, 0);
+  const smallest = (choices: readonly Tree<Node>[][]): Tree<Node>[] =>
+    choices.reduce((best, each) => (sizeOf(each) < sizeOf(best) ? each : best), everywhere);
+  const labelled = (label: string, values: readonly string[] = []): Tree<Node>[] =>
+    values.map((value) => ring(state, labelGroup(label, value)));
+  const ofTerm = ({ matchExpressions = [] }: NodeSelectorTerm): Tree<Node>[] =>
+    smallest(
+      matchExpressions.filter(({ operator }) => operator === 'In').map(({ key, values }) => labelled(key, values)),
+    );
+
+  const selected = Object.entries(spec.nodeSelector ?? {}).map(([label, value]) => labelled(label, [value]));
+  const terms = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
+  return smallest(terms === undefined ? selected : [...selected, terms.flatMap(ofTerm)]);
+}

@@ -1,0 +1,105 @@
+// Indexes that are not part of the state: the objects of one resource, in groups that a function of each object names.
+//
+// An index is built on its first use. After that it catches up at a cost that follows the number of changed objects.
+
+import type { ResourceName } from '../ids.ts';
+import { keyOf } from '../objects/objects.ts';
+import type { KubeObject } from '../objects/types.ts';
+import type { State } from './state.ts';
+import { Tree } from './tree.ts';
+import { uncounted } from './work.ts';
+
+/** Returns the objects in a group. Its `values` are the same array until one of them changes. */
+export type Grouping<T> = (state: State, group: string) => Tree<T>;
+
+interface Version<T> {
+  readonly objects: Tree<T>;
+  readonly groups: Tree<Tree<T>>;
+}
+
+/** An index that nobody uses holds old versions of objects, so it catches up after this many log entries anyway. */
+const idleEntriesMax = 256;
+
+const refreshers: ((state: State) => void)[] = [];
+const refreshedAt = new WeakMap<State, number>();
+
+/**
+ * Call this once for each index, at the top level of a module. `groupsOf` must read nothing but the object. A group is
+ * sorted by key, or by what `orderOf` makes of the key, which must be unique too.
+ */
+export function createGrouping<T extends KubeObject>(
+  resource: ResourceName,
+  groupsOf: (object: T) => readonly string[],
+  orderOf: (key: string) => string = (key) => key,
+): Grouping<T> {
+  const versions = new WeakMap<Tree<T>, Version<T>>();
+  /** Where to catch up from. Simulated peers share this module, and their states may have little in common. */
+  const latest = new WeakMap<State, Version<T>>();
+  let recent: Version<T> | undefined;
+
+  function regrouped(groups: Tree<Tree<T>>, key: string, before: T | undefined, after: T | undefined): Tree<Tree<T>> {
+    const joined = after === undefined ? [] : groupsOf(after);
+    const left = before === undefined ? [] : groupsOf(before).filter((name) => !joined.includes(name));
+    let result = groups;
+    for (const name of left) {
+      const rest = result.get(name)?.without(orderOf(key));
+      result = rest === undefined || rest.size === 0 ? result.without(name) : result.with(name, rest);
+    }
+    for (const name of joined) {
+      const members: Tree<T> = result.get(name) ?? Tree.empty;
+      result = result.with(name, members.with(orderOf(key), after as T));
+    }
+    return result;
+  }
+
+  function build(objects: Tree<T>, base: Version<T> | undefined): Version<T> {
+    let groups: Tree<Tree<T>> = base?.groups ?? Tree.empty;
+    if (base === undefined) {
+      for (const object of objects.values()) groups = regrouped(groups, keyOf(resource, object), undefined, object);
+    } else {
+      for (const [key, before, after] of objects.changesFrom(base.objects))
+        groups = regrouped(groups, key, before, after);
+    }
+    const version = { objects, groups };
+    versions.set(objects, version);
+    return version;
+  }
+
+  function versionOf(state: State): Version<T> {
+    const objects = state.objects.tree(resource) as Tree<T>;
+    const known = latest.get(state);
+    if (known?.objects === objects) return known;
+    recent = versions.get(objects) ?? uncounted(() => build(objects, known ?? recent));
+    latest.set(state, recent);
+    return recent;
+  }
+
+  refreshers.push((state) => {
+    try {
+      if (latest.has(state)) versionOf(state);
+    } catch {
+      // The index's next user meets the same error, under its own supervisor.
+      latest.delete(state);
+      recent = undefined;
+    }
+  });
+  return (state, group) => versionOf(state).groups.get(group) ?? Tree.empty;
+}
+
+/** The objects that pass a test, sorted by key. */
+export function createSubset<T extends KubeObject>(
+  resource: ResourceName,
+  belongs: (object: T) => boolean,
+): (state: State) => Tree<T> {
+  const grouping = createGrouping<T>(resource, (object) => (belongs(object) ? theOnlyGroup : []));
+  return (state) => grouping(state, '');
+}
+
+const theOnlyGroup = [''];
+
+/** A peer calls this as its state moves on. */
+export function refreshGroupings(state: State): void {
+  if (state.revision - (refreshedAt.get(state) ?? 0) < idleEntriesMax) return;
+  refreshedAt.set(state, state.revision);
+  for (const refresh of refreshers) refresh(state);
+}
