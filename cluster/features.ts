@@ -52,6 +52,10 @@ export const features = {
   'domain-checks': { level: 5, help: 'The record of domains, and their checks through each node.' },
   drills: { level: 5, help: '[Drills](../operating/drills.md).' },
   'exclusive-claims': { level: 4, help: 'Pods that take turns on a replicated claim.' },
+  'fenced-runs': {
+    level: 11,
+    help: 'A [scheduled run](../guides/schedules.md#when-a-node-is-lost) that loses its node starts elsewhere.',
+  },
   fencing: { level: 2, help: 'Fenced failover.' },
   'file-owners': { level: 7, help: "The owners of a deployed service's private files." },
   'foreign-volume-backups': { level: 5, help: 'Backups of hostPath, NFS and CSI claims.' },

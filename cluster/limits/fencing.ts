@@ -13,6 +13,8 @@ export const fencingLimits = {
   restartLeaseSeconds: 60,
   /** A stopping peer waits this long for that lease to commit: enough for an election. Without a quorum it never would. */
   restartLeaseWaitMs: 4_000,
+  /** The lease of a scheduled run. It outlasts a voter's reboot, and the run starts elsewhere after four minutes. */
+  runLeaseSeconds: 180,
   /** Leaves at least four fifths of a lease for a peer restart or an election. */
   renewalsPerLease: 5,
   /** Longest time between renewals, so that a pod with a long lease doesn't wait minutes after a failed one. */

@@ -331,6 +331,10 @@ export const keyTable = {
     is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'It has only a loopback interface.',
   },
+  'not-fenced': {
+    is: 'annotation', on: ['Lease'], setBy: 'node', restore: 'keep', needs: null,
+    help: "Why the node can't fence this [scheduled run](../guides/schedules.md#when-a-node-is-lost).",
+  },
   'one-off': {
     is: 'label', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'It belongs to `shoal compose run` or `data`, or to a scheduled command.',
@@ -398,6 +402,10 @@ export const keyTable = {
   'restored-at': {
     is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'node', restore: 'keep', needs: null,
     help: 'When its restore ended.',
+  },
+  'rescheduled-at': {
+    is: 'annotation', on: ['CronJob'], setBy: 'shoal', restore: 'drop', needs: null,
+    help: "When the times of this [scheduled command](../guides/schedules.md) last changed. Earlier times aren't made up for.",
   },
   'restoring': {
     is: 'annotation', on: ['Namespace'], setBy: 'shoal', restore: 'keep', needs: null,

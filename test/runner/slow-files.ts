@@ -39,6 +39,7 @@ const scenarios = [
   'lost-connections',
   'lost-disks',
   'lost-ends',
+  'lost-runs',
   'machines',
   'many-members',
   'memory-leak',

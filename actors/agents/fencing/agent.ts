@@ -1,5 +1,5 @@
-// The node's side of fenced failover: holds a lease for each pod with the annotation or a replicated volume, and
-// starts its containers only under that lease. docs/internals/fencing.md has the safety argument.
+// The node's side of fenced failover: holds a lease for each pod with the annotation or a replicated volume, and for
+// each scheduled run, and starts its containers only under that lease. docs/internals/fencing.md has the safety argument.
 //
 // Each lease has a supervisor of its own. A holder that fails is replaced within a second, and its pod keeps running.
 

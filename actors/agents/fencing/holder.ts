@@ -153,6 +153,15 @@ export function createLeaseHolder(
       starts.delete(id);
       if (problem === null) services.runtime({ call: 'start-container', id }, done);
       else done(refusal(problem));
+      if (problem !== null) waive(problem);
+    });
+  }
+
+  /** Tells the leader never to fail the pod over. The kubelet's next attempt then starts it without a fence. */
+  function waive(problem: string): void {
+    if (terms.isOptional !== true || isReleased) return;
+    services.submit([renewalOp(services, pod, terms, problem)], null, (outcome) => {
+      if (outcome.ok) recorder.event(pod, 'Normal', 'NotFenced', `The run will not fail over: ${problem}`);
     });
   }
 
@@ -165,7 +174,8 @@ export function createLeaseHolder(
   }
 
   function fail(problem: string): void {
-    recorder.event(pod, 'Warning', 'FencingFailed', problem);
+    if (terms.isOptional !== true) recorder.event(pod, 'Warning', 'FencingFailed', problem);
+    else if (starts.size > 0) waive(problem);
     refuseStarts(problem);
   }
 

@@ -1,6 +1,6 @@
 // The write that renews a fenced pod's Lease, and the rule for when it counts.
 
-import { fenceLeaseKey, newFenceLease } from '../../../cluster/objects/records/nodes/fencing.ts';
+import { fenceLeaseKey, newFenceLease, notFencedAnnotation } from '../../../cluster/objects/records/nodes/fencing.ts';
 import type { LeaseTerms } from '../../../cluster/objects/records/nodes/fencing.ts';
 import { keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
@@ -12,17 +12,23 @@ import type { PeerServices, SubmitOutcome } from '../../core/services.ts';
 
 /**
  * A lease of fixed length expects no revision, so that a slow renewal doesn't make the next one conflict. That of a
- * replicated volume must, or a late renewal could replace the longer lease of a restart.
+ * replicated volume must, or a late renewal could replace the longer lease of a restart. So must an optional one, or it
+ * could undo the waiver. `waiver` says why the node can't fence the pod.
  */
-export function renewalOp(services: PeerServices, pod: Pod, terms?: LeaseTerms): Op {
+export function renewalOp(services: PeerServices, pod: Pod, terms?: LeaseTerms, waiver?: string): Op {
   const key = fenceLeaseKey(pod.metadata.uid),
     stored = get<Lease>(services.state(), key);
   const birth = { uid: stored?.metadata.uid ?? services.newUid(), nowWallMs: services.wallMs() };
   const lease = newFenceLease(pod, birth, terms);
-  if (stored === null) return { op: 'create', key, object: lease };
-  const annotations = { ...stored.metadata.annotations, ...lease.metadata.annotations };
-  const object = { ...lease, metadata: { ...stored.metadata, annotations } };
-  return (terms?.volumes.length ?? 0) > 0 ? updateOp(resources.leases, stored, object) : { op: 'update', key, object };
+  const annotations = {
+    ...stored?.metadata.annotations,
+    ...lease.metadata.annotations,
+    ...(waiver !== undefined && { [notFencedAnnotation]: waiver }),
+  };
+  const object = { ...lease, metadata: { ...(stored ?? lease).metadata, annotations } };
+  if (stored === null) return { op: 'create', key, object };
+  const expectsRevision = (terms?.volumes.length ?? 0) > 0 || terms?.isOptional === true;
+  return expectsRevision ? updateOp(resources.leases, stored, object) : { op: 'update', key, object };
 }
 
 /**

@@ -14,6 +14,8 @@ import {
   fencedPodAnnotation,
   fenceLeaseKey,
   fenceLeaseNamespace,
+  isLeasedRun,
+  isWaivedLease,
   leasedVolumesOf,
   leaseSecondsOf,
   newFenceLease,
@@ -52,7 +54,7 @@ export function createFencingController(
       holdsVolumes = leasedVolumesOf(lease).length > 0;
     const seconds = Math.max((pod && leaseSecondsOf(pod)) ?? 0, lease.spec?.leaseDurationSeconds ?? 0);
     const leftMs = failoverWaitMs(seconds) - ages.unchangedMs(key as ObjectKey, lease);
-    if (pod === null || isEnded(pod) || (leaseSecondsOf(pod) === null && !holdsVolumes)) {
+    if (pod === null || isEnded(pod) || !(holdsVolumes || needsLease(state, pod, lease))) {
       // A pod that was deleted by force may still run, so no other node gets its volumes until the lease has expired.
       const isOver = leftMs <= 0 || !holdsVolumes;
       return isOver ? { steps: [{ ops: [deleteOp(resources.leases, lease)] }] } : { steps: [], requeueAfterMs: leftMs };
@@ -60,6 +62,8 @@ export function createFencingController(
     const node = nodeOf(state, pod);
     // The scheduler could put the replacement right back on a node that still counts as ready.
     if (node !== null && isReadyNode(node)) return nothing;
+    // Nothing stops a run whose node can't fence it.
+    if (isWaivedLease(lease)) return nothing;
     // The node may have been rolled back since it took the lease, and run the pod unguarded.
     if (!supports(state, 'fencing') && releaseOfNode(node) !== null) return nothing;
     const stays = node !== null && !isTerminating(pod) && !failsOver(pod);
@@ -78,8 +82,16 @@ const isFenceLease = ({ metadata }: KubeObject): boolean =>
 const nodeOf = (state: State, pod: Pod): Node | null =>
   get<Node>(state, objectKey(resources.nodes, '', pod.spec.nodeName ?? ''));
 
+/** A run without a fence gives up its Lease once its node is removed, and is then collected like any other pod. */
+function needsLease(state: State, pod: Pod, lease: Lease): boolean {
+  if (isWaivedLease(lease)) return nodeOf(state, pod) !== null;
+  return leaseSecondsOf(pod) !== null || isLeasedRun(pod);
+}
+
 const keysOfPod = (state: State, pod: Pod): readonly string[] =>
-  leaseTermsOf(state, pod) === null ? [] : [keyOf(resources.pods, pod), fenceLeaseKey(pod.metadata.uid)];
+  leaseTermsOf(state, pod) === null && !isLeasedRun(pod)
+    ? []
+    : [keyOf(resources.pods, pod), fenceLeaseKey(pod.metadata.uid)];
 
 function* allKeys(state: State): Iterable<string> {
   yield* list(state, resources.leases, fenceLeaseNamespace)

@@ -27,6 +27,7 @@ import { checkPodResize } from './pod-resize.ts';
 import { podSecurity } from './podsecurity/podsecurity.ts';
 import { checkPreview, checkVolumeSizes } from './previews.ts';
 import { oneDefault, ranked } from './priority.ts';
+import { noteRescheduling } from './rescheduling.ts';
 import { checkServiceAddresses, reserveBalancerPorts } from './service-addresses.ts';
 import { warnOfSharedClaims } from './shared-claims.ts';
 import { withServiceAccount } from './serviceaccount.ts';
@@ -72,6 +73,7 @@ const builtIn: readonly Plugin[] = [
   { name: 'SharedClaims', validate: warnOfSharedClaims },
   { name: 'SingleNodeClaims', validate: warnOfSingleNodeClaim },
   { name: 'NodeAddress', mutate: keepOwnAddress },
+  { name: 'Rescheduling', mutate: noteRescheduling },
   { name: 'UndoneImages', mutate: restoreImages },
   { name: 'RelaxedValidation', mutate: withShortestGrace, validate: checkRelaxedValidation },
   { name: 'VersionSkew', validate: checkVersionSkew },

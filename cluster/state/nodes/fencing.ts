@@ -1,8 +1,11 @@
 // Which pods run under a lease, and which replicated volumes those leases still hold.
 
+import { fencingLimits } from '../../limits/fencing.ts';
 import {
   fenceLeaseKey,
   fenceLeaseNamespace,
+  isLeasedRun,
+  isWaivedLease,
   leasedVolumesOf,
   leaseSecondsOf,
   volumeLeaseSeconds,
@@ -11,15 +14,21 @@ import type { LeaseTerms } from '../../objects/records/nodes/fencing.ts';
 import { resources } from '../../objects/objects.ts';
 import { isReplicatedVolume } from '../../objects/kinds/replicated-class.ts';
 import type { Lease, Pod } from '../../objects/types.ts';
-import { persistentVolumesOf } from '../mobility.ts';
+import { mobilityOf, persistentVolumesOf } from '../mobility.ts';
 import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
 
-/** Null if the pod has neither the annotation nor a replicated volume. The annotation sets the length in any case. */
+/** Null unless the pod has the annotation or a replicated volume, or is a scheduled run. The first of these sets the length. */
 export function leaseTermsOf(state: State, pod: Pod, electionTimeoutMs?: number): LeaseTerms | null {
   const volumes = replicatedHandlesOf(state, pod);
   const seconds = leaseSecondsOf(pod) ?? (volumes.length > 0 ? volumeLeaseSeconds(electionTimeoutMs) : null);
-  return seconds === null ? null : { seconds, volumes };
+  return seconds === null ? runTermsOf(state, pod) : { seconds, volumes };
+}
+
+function runTermsOf(state: State, pod: Pod): LeaseTerms | null {
+  if (!isLeasedRun(pod) || mobilityOf(state, pod) === 'local') return null;
+  if (isWaivedLease(get<Lease>(state, fenceLeaseKey(pod.metadata.uid)))) return null;
+  return { seconds: fencingLimits.runLeaseSeconds, volumes: [], isOptional: true };
 }
 
 /** Whether a pod on the node may still use the volume, even one that has been deleted by force. */

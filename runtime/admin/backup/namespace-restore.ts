@@ -10,6 +10,7 @@ import type { KubeObject, Node } from '../../../cluster/objects/types.ts';
 import { claimText, isFinished } from '../../../cluster/objects/records/backups/volume-task.ts';
 import { createIn } from '../../client/requests.ts';
 import { refuseNewerWorkloads, switchClaims } from './namespace-switch.ts';
+import { removeNewerSchedules } from './newer-schedules.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { GroupRequest, RestoreRequest } from '../../../cluster/state/volumes/volume-listing.ts';
 import { boundVolumeOf, substituteAmong } from '../../../cluster/state/backups/volume-tasks.ts';
@@ -53,6 +54,7 @@ export async function restoreInto(restore: Restore, beforeChanges: () => Promise
   const group = restore.isOwn ? null : await planInPlace(restore, objects, claims);
   await beforeChanges();
   async function putObjects(): Promise<KubeObject[]> {
+    if (!restore.isOwn) await removeNewerSchedules(client, target, opened.backup.state, restore.print);
     const stored = await putBack(restore, objects, claims, failures);
     const isMissing = ({ saved }: RestoredObject): boolean =>
       saved.apiVersion === 'apps/v1' && !stored.has(saved.metadata.uid);

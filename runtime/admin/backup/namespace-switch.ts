@@ -4,11 +4,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { objectKey, resourceName } from '../../../cluster/ids.ts';
 import { at, withoutAt } from '../../../cluster/objects/fields.ts';
-import { controllerOf } from '../../../cluster/objects/objects.ts';
+import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
 import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import { awaitedPodText, claimText } from '../../../cluster/objects/records/backups/volume-task.ts';
 import type { GroupedTask } from '../../../cluster/objects/records/backups/volume-task.ts';
+import { isOfProject } from '../../../cluster/objects/records/projects/project-runs.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { volumesPath } from '../../../cluster/state/volumes/volume-listing.ts';
@@ -83,6 +84,8 @@ export async function refuseNewerWorkloads(
     const path = `/apis/${resource.replace('/', `/v1/namespaces/${namespace}/`)}`;
     for (const workload of (await client.json<{ items: KubeObject[] }>('GET', path)).items) {
       const { name } = workload.metadata;
+      // The restore removes a project's newer schedules itself.
+      if (resource === resources.cronJobs && isOfProject(workload)) continue;
       const isStopped = at(workload, 'spec.replicas') === 0 || at(workload, 'spec.suspend') === true;
       if (isStopped || get(saved, objectKey(resourceName(resource), namespace, name)) !== null) continue;
       if (claims.some((claim) => claimNamesOf(podOf(workload, claim)).includes(claim)))

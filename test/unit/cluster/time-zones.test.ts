@@ -7,7 +7,7 @@ import {
   localTimestamp,
   localTimeUpTo,
 } from '../../../actors/leader/controllers/cronjob/local-times.ts';
-import { parseSchedule } from '../../../cluster/api/resources/shared/cron.ts';
+import { parseCrontab, parseSchedule } from '../../../cluster/api/resources/shared/cron.ts';
 import { createRandom } from '../../../cluster/random.ts';
 import data from '../../../cluster/timezones/data.json' with { type: 'json' };
 import { timeZoneNamed } from '../../../cluster/timezones/zones.ts';
@@ -102,6 +102,34 @@ test('around a clock change, both searches agree with checking every quarter of 
       assert.is(localTimeUpTo(schedule, zone, due[previous], ms - 1), null);
     }
   }
+});
+
+test("a crontab's fixed time is due once a day, when the clock first shows it or a later time", () => {
+  const random = createRandom(3);
+  for (let n = 0; n < 100; n++) {
+    const zone = timeZoneNamed(names[n % names.length]);
+    const minutes = 15 * random.below(16);
+    const schedule = parseCrontab(`${minutes % 60} ${Math.floor(minutes / 60)} * * *`);
+    const startMs = (Math.floor(Math.max(0, zone(drawInstant(random)).fromMs) / dayMs) - 2) * dayMs;
+    const dayOf = (ms) => Math.floor((ms + zone(ms).offsetMs - minutes * minuteMs) / dayMs);
+    const quarters = Array.from({ length: 5 * 96 }, (_, step) => startMs + step * 15 * minuteMs);
+    const steps = quarters.flatMap((ms) => (zone(ms).untilMs < ms + 15 * minuteMs ? [ms, zone(ms).untilMs] : ms));
+    const due = [...Map.groupBy(steps, dayOf).values()].slice(1).map(([first]) => first);
+    for (const ms of steps.filter((each) => each >= due[0] && each < due.at(-1))) {
+      const last = due.findLast((each) => each <= ms);
+      assert.is(
+        localTimeAfter(schedule, zone, ms),
+        due.find((each) => each > ms),
+      );
+      assert.is(localTimeUpTo(schedule, zone, startMs, ms), last);
+      assert.is(localTimeUpTo(schedule, zone, last, ms), null);
+    }
+  }
+});
+
+test('a crontab with a star for its hour follows the clock through a repeated hour', () => {
+  const firstMs = Date.parse('2026-10-25T00:00Z');
+  assert.is(localTimeAfter(parseCrontab('@hourly'), timeZoneNamed('Europe/Berlin'), firstMs), firstMs + 60 * minuteMs);
 });
 
 test.run();

@@ -12,7 +12,7 @@ import {
   controllerOf, createOp, keyOf, newborn, ownerReference, resources, updateOp,
 } from '../../../../cluster/objects/objects.ts';
 import { job as jobResource } from '../../../../cluster/api/resources/batch.ts';
-import { cronZone, parseSchedule } from '../../../../cluster/api/resources/shared/cron.ts';
+import { cronZone } from '../../../../cluster/api/resources/shared/cron.ts';
 import { isProblem } from '../../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../../cluster/protocol/status.ts';
 import { isAhead, parseTime, rfc3339 } from '../../../../cluster/objects/values/time.ts';
@@ -26,6 +26,7 @@ import type { Change } from '../../../../cluster/state/types.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, Note, ReconcileContext, Reconciliation, Step } from '../controller.ts';
 import { localTimeAfter, localTimestamp, localTimeUpTo } from './local-times.ts';
+import { rescheduledMs, scheduleIn } from './schedule.ts';
 import { noteOf } from '../pod-creation.ts';
 import { warningOf } from '../steps.ts';
 import { isOfProject } from '../../../../cluster/objects/records/projects/project-runs.ts';
@@ -163,12 +164,12 @@ const sinceMs = ({ status, metadata }: CronJob): number =>
 interface Times { readonly dueMs: number | null; readonly nextMs: number | null }
 
 function timesOf(cron: CronJob, nowMs: number): Times {
-  const { spec, metadata } = cron, lastMs = sinceMs(cron);
+  const { spec, metadata } = cron, lastMs = Math.max(sinceMs(cron), rescheduledMs(cron, nowMs));
   const zone = cronZone(spec.timeZone);
   if (spec.suspend === true || metadata.deletionTimestamp !== undefined || zone === null) {
     return { dueMs: null, nextMs: null };
   }
-  const schedule = parseSchedule(spec.schedule);
+  const schedule = scheduleIn(cron);
   const deadlineMs = (spec.startingDeadlineSeconds ?? Infinity) * 1000;
   // `@every` counts from the last one, however long ago that was.
   const dueMs = localTimeUpTo(schedule, zone, lastMs, nowMs);

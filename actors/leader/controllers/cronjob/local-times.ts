@@ -1,5 +1,6 @@
 // When a schedule is due in a time zone: whenever the local clock shows a matching time. So, as in Kubernetes, a
-// time that daylight saving skips is not run, and a time that it repeats is run twice.
+// time that daylight saving skips is not run, and a time that it repeats is run twice. A crontab's fixed time runs once
+// instead: at the change if it is skipped, and the first time if it is repeated.
 
 import type { Schedule } from '../../../../cluster/api/resources/shared/cron.ts';
 import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
@@ -13,10 +14,10 @@ const periodsMax = 40;
 export function localTimeAfter(schedule: Schedule, zone: TimeZone, ms: number): number | null {
   if ('everyMs' in schedule) return timeAfter(schedule, ms);
   for (let periods = 0, afterMs = ms; periods < periodsMax; periods++) {
-    const { offsetMs, untilMs } = zone(afterMs + 1);
-    const localMs = timeAfter(schedule, afterMs + offsetMs);
+    const { offsetMs, fromMs, untilMs } = zone(afterMs + 1);
+    const localMs = timeAfter(schedule, localTimePassed(schedule, zone, fromMs, afterMs));
     if (localMs === null) return null;
-    if (localMs - offsetMs < untilMs) return localMs - offsetMs;
+    if (localMs - offsetMs < untilMs) return Math.max(fromMs, localMs - offsetMs);
     afterMs = untilMs - 1;
   }
   return null;
@@ -27,11 +28,20 @@ export function localTimeUpTo(schedule: Schedule, zone: TimeZone, afterMs: numbe
   if ('everyMs' in schedule) return timeUpTo(schedule, afterMs, ms);
   for (let periods = 0, upToMs = ms; periods < periodsMax && upToMs > afterMs; periods++) {
     const { offsetMs, fromMs } = zone(upToMs);
-    const localMs = timeUpTo(schedule, Math.max(afterMs, fromMs - 1) + offsetMs, upToMs + offsetMs);
-    if (localMs !== null) return localMs - offsetMs;
+    const localMs = timeUpTo(schedule, localTimePassed(schedule, zone, fromMs, afterMs), upToMs + offsetMs);
+    if (localMs !== null) return Math.max(fromMs, localMs - offsetMs);
     upToMs = fromMs - 1;
   }
   return null;
+}
+
+/** The local time up to which nothing is due after `afterMs`, in the period that begins at `fromMs`. */
+function localTimePassed(schedule: Schedule, zone: TimeZone, fromMs: number, afterMs: number): number {
+  const { offsetMs } = zone(Math.max(afterMs, fromMs));
+  const isFixedTime = 'fields' in schedule && schedule.isFixedTime === true;
+  if (!isFixedTime || fromMs === -Infinity) return Math.max(afterMs, fromMs - 1) + offsetMs;
+  const beforeChangeMs = fromMs - 1 + zone(fromMs - 1).offsetMs;
+  return afterMs < fromMs ? beforeChangeMs : Math.max(beforeChangeMs, afterMs + offsetMs);
 }
 
 /** RFC 3339 with the zone's offset, such as `2026-07-01T09:00:00+02:00`. */

@@ -24,6 +24,7 @@ import { claim, ownersOf } from '../claim.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, Note, ReconcileContext, Reconciliation, Step } from '../controller.ts';
 import { newJobPod, isFailed, isSucceeded, isTracked } from './pods.ts';
+import { withRunLease } from './run-lease.ts';
 import { statusAfter } from './status.ts';
 import type { Counted } from './status.ts';
 import { countsAsFailure, deadlineInMs, endingOf, tallyOf } from './tally.ts';
@@ -69,7 +70,7 @@ export function reconcileJob(state: State, key: string, context: ReconcileContex
     : successorsOf(job, tally, podsPerCommand(job.spec.template), context.nowWallMs);
   const made = creations(state, {
     owner: job, template: job.spec.template, user,
-    newPod: (at) => newJobPod(job, indexes[at] ?? -1, tally.last.get(indexes[at] ?? -1), context),
+    newPod: (at) => withRunLease(state, newJobPod(job, indexes[at] ?? -1, tally.last.get(indexes[at] ?? -1), context)),
   }, indexes.length, context);
   const steps = stepsOf(job, tally, ending, counted, made, context);
   const againMs = idle ? Infinity : Math.min(waitMs, deadlineInMs(job, context.nowWallMs));

@@ -1,6 +1,6 @@
 // When the cluster's next backup is due, and which member may take it.
 
-import { cronZone, parseSchedule } from '../../../../cluster/api/resources/shared/cron.ts';
+import { cronZone, parseCrontab } from '../../../../cluster/api/resources/shared/cron.ts';
 import { backupLimits } from '../../../../cluster/limits/backup.ts';
 import type { BackupRecord, BackupSchedule } from '../../../../cluster/objects/records/backups/backup-record.ts';
 import { isAhead } from '../../../../cluster/objects/values/time.ts';
@@ -48,5 +48,5 @@ export function dueAtMs(record: BackupRecord, schedule: BackupSchedule, nowMs: n
 /** Infinity if the schedule names no later time. */
 export function timeAfter({ times, timeZone }: Pick<BackupSchedule, 'times' | 'timeZone'>, ms: number): number {
   const zone = cronZone(timeZone);
-  return (zone && localTimeAfter(parseSchedule(times), zone, ms)) ?? Infinity;
+  return (zone && localTimeAfter(parseCrontab(times), zone, ms)) ?? Infinity;
 }

@@ -20,7 +20,18 @@ export interface CronField { readonly any: boolean; readonly values: ReadonlySet
 export type Schedule =
   | { readonly everyMs: number }
   /** Minutes, hours, days of the month, months, days of the week. */
-  | { readonly fields: readonly CronField[] };
+  | { readonly fields: readonly CronField[]; readonly isFixedTime?: boolean };
+
+/**
+ * Follows cron(8) instead of Kubernetes when the clocks change: a schedule whose minute and hour don't start with a star
+ * names fixed times, and runs once for each.
+ */
+export function parseCrontab(text: string): Schedule {
+  const schedule = parseSchedule(text);
+  if ('everyMs' in schedule) return schedule;
+  const minuteAndHour = (names[text] ?? text).trim().split(/\s+/).slice(0, 2);
+  return { ...schedule, isFixedTime: !minuteAndHour.some((field) => /^[*?]/.test(field)) };
+}
 
 /** Of a text that `scheduleError` has nothing against. */
 export function parseSchedule(text: string): Schedule {

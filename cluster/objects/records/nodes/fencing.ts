@@ -6,15 +6,18 @@ import { fencingLimits } from '../../../limits/fencing.ts';
 import { controllerOf, newborn, resources } from '../../objects.ts';
 import type { Birth } from '../../objects.ts';
 import type { KubeObject, Lease, Pod } from '../../types.ts';
+import { scheduleOf } from '../projects/schedules.ts';
 
 /** Set in a StatefulSet's pod template. Its value is the length of the lease. */
 export const fenceAnnotation = 'shoal.dev/fenced-failover-seconds';
-/** Set by the StatefulSet controller on a pod that no release without fencing can ever run. */
+/** Set by the StatefulSet or Job controller on a pod that no release without fencing can ever run. */
 export const alwaysFencedAnnotation = 'shoal.dev/always-fenced';
 /** On a Lease: the `namespace/name` of its pod. */
 export const fencedPodAnnotation = 'shoal.dev/fenced-pod';
 /** On a Lease: the handles of its pod's replicated volumes, separated by commas. */
 const fencedVolumesAnnotation = 'shoal.dev/fenced-volumes';
+/** On a scheduled run's Lease: why its node can't fence it. The run goes on without a fence, and never fails over. */
+export const notFencedAnnotation = 'shoal.dev/not-fenced';
 
 /** The reason in the status of a container that the watchdog has killed. Its message says why the lease expired. */
 export const fencedReason = 'Fenced';
@@ -24,6 +27,8 @@ export interface LeaseTerms {
   readonly seconds: number;
   /** The handles of the pod's replicated volumes. */
   readonly volumes: readonly string[];
+  /** Set for a scheduled run without replicated volumes, which may start even if its node can't fence it. */
+  readonly isOptional?: true;
 }
 
 /** Not the pod's own namespace, whose users could then forge a lease, and whose quota could refuse one. */
@@ -47,6 +52,13 @@ export function parseLeaseSeconds(text: string | undefined): number | null {
 /** Null if the pod has no annotation. A replicated volume may fence it all the same: see `leaseTermsOf`. */
 export const leaseSecondsOf = (pod: Pod): number | null =>
   parseLeaseSeconds(pod.metadata.annotations?.[fenceAnnotation]);
+
+/** Whether the pod is a scheduled run that is to be fenced even without a replicated volume. */
+export const isLeasedRun = (pod: Pod): boolean =>
+  scheduleOf(pod) !== undefined && pod.metadata.annotations?.[alwaysFencedAnnotation] !== undefined;
+
+export const isWaivedLease = (lease: Lease | null): boolean =>
+  lease?.metadata.annotations?.[notFencedAnnotation] !== undefined;
 
 /** Whether a fenced pod is replaced on another node. The others stay, to restart in place if their node returns. */
 export function failsOver(pod: Pod): boolean {
@@ -85,8 +97,9 @@ export function newFenceLease(pod: Pod, birth: Birth, terms?: LeaseTerms): Lease
 }
 
 /** Leaves a pod that has not opted in as it is. */
-export function markAlwaysFenced(pod: Pod): Pod {
-  if (leaseSecondsOf(pod) === null) return pod;
+export const markAlwaysFenced = (pod: Pod): Pod => (leaseSecondsOf(pod) === null ? pod : withAlwaysFenced(pod));
+
+export function withAlwaysFenced(pod: Pod): Pod {
   const annotations = { ...pod.metadata.annotations, [alwaysFencedAnnotation]: 'true' };
   return { ...pod, metadata: { ...pod.metadata, annotations } };
 }

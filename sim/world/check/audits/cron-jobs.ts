@@ -62,7 +62,8 @@ function creation({ spec, status, metadata }: CronJob, job: Job): string | null 
   if (dueMs <= timeOf(status?.lastScheduleTime ?? metadata.creationTimestamp)) {
     return 'a Job was already started for that time';
   }
-  if (!isDue(spec, dueMs)) {
+  const isScheduledCommand = metadata.labels?.['app.kubernetes.io/managed-by'] === 'shoal-deploy';
+  if (!isDue(spec, dueMs) && !(isScheduledCommand && wasSkipped(spec, dueMs))) {
     return `"${spec.schedule}" in ${spec.timeZone} does not match ${new Date(dueMs).toISOString()}`;
   }
   return lateMs >= 60_000 && isDue(spec, dueMs + 60_000) ? 'a later time is due, and only the latest may run' : null;
@@ -77,9 +78,19 @@ function deletion(view: View, cron: CronJob, job: Job): string | null {
   return newer.length >= limitOf(cron, ending) ? null : 'the Job is within the history limit';
 }
 
+const localMsOf = ({ timeZone = 'UTC' }: CronJob['spec'], ms: number): number =>
+  Date.parse(`${new Date(ms).toLocaleString('sv-SE', { timeZone }).replace(' ', 'T')}Z`);
+
+/** Whether the clocks go forward over a due time at this instant. */
+function wasSkipped(spec: CronJob['spec'], ms: number): boolean {
+  for (let localMs = localMsOf(spec, ms - 60_000) + 60_000; localMs < localMsOf(spec, ms); localMs += 60_000)
+    if (isDue({ ...spec, timeZone: 'UTC' }, localMs)) return true;
+  return false;
+}
+
 /** Understands `*`, steps, ranges and lists. The zone's offset comes from the runtime's own time zone data. */
-function isDue({ schedule, timeZone = 'UTC' }: CronJob['spec'], ms: number): boolean {
-  const local = new Date(`${new Date(ms).toLocaleString('sv-SE', { timeZone }).replace(' ', 'T')}Z`);
+function isDue(spec: CronJob['spec'], ms: number): boolean {
+  const local = new Date(localMsOf(spec, ms));
   const values = [
     local.getUTCMinutes(),
     local.getUTCHours(),
@@ -87,7 +98,7 @@ function isDue({ schedule, timeZone = 'UTC' }: CronJob['spec'], ms: number): boo
     local.getUTCMonth() + 1,
     local.getUTCDay(),
   ];
-  const fields = schedule.split(' ');
+  const fields = spec.schedule.split(' ');
   const [minute, hour, day, month, weekday] = values.map((value, at) =>
     (fields[at] ?? '').split(',').some((part) => {
       const [range = '', step = '1'] = part.split('/');

@@ -17,6 +17,7 @@ const oracle = 'runs-under-lease';
 const killMs = 300;
 /** The shortest lease of a pod with a replicated volume, and the longest: that of a restart. */
 const volumeLeaseMs = { min: 8_000, max: 60_000 };
+const runLeaseMs = 180_000;
 
 interface Renewal {
   readonly appendedMs: number;
@@ -51,10 +52,9 @@ export function auditFencing({ report, nowMs, drift, history }: AuditContext): A
         // A renewal that arrives after the failover extends nothing.
         if (pod?.metadata.uid !== uid || isOver(pod)) continue;
         const leaseMs = (lease.spec?.leaseDurationSeconds ?? 0) * 1_000,
-          asked = annotatedMsOf(pod);
-        const longestMs = lease.metadata.annotations?.['shoal.dev/fenced-volumes']
-          ? Math.max(asked, volumeLeaseMs.max)
-          : asked;
+          hasVolumes = lease.metadata.annotations?.['shoal.dev/fenced-volumes'] !== undefined;
+        const asked = annotatedMsOf(pod) || (isLeasedRun(pod) && !hasVolumes ? runLeaseMs : 0);
+        const longestMs = hasVolumes ? Math.max(asked, volumeLeaseMs.max) : asked;
         if (leaseMs < (asked || volumeLeaseMs.min) || leaseMs > longestMs) {
           report(
             oracle,
@@ -120,7 +120,16 @@ const volumesOf = (view: View, { metadata, spec }: Pod): readonly PersistentVolu
 
 const isReplicated = ({ spec }: PersistentVolume): boolean => spec.csi?.driver === 'replicated.shoal.dev';
 
-const isFenced = (view: View, pod: Pod): boolean => annotatedMsOf(pod) > 0 || volumesOf(view, pod).some(isReplicated);
+const isLeasedRun = ({ metadata }: Pod): boolean =>
+  metadata.labels?.['shoal.dev/schedule'] !== undefined && metadata.annotations?.['shoal.dev/always-fenced'] === 'true';
+
+const isWaived = (view: View, { metadata }: Pod): boolean =>
+  view.get<Lease>(resources.leases, 'kube-node-lease', `fence-${metadata.uid}`)?.metadata.annotations?.[
+    'shoal.dev/not-fenced'
+  ] !== undefined;
+
+const isFenced = (view: View, pod: Pod): boolean =>
+  annotatedMsOf(pod) > 0 || (isLeasedRun(pod) && !isWaived(view, pod)) || volumesOf(view, pod).some(isReplicated);
 
 const isTiedToNode = (view: View, pod: Pod): boolean =>
   volumesOf(view, pod).some((volume) => volume.spec.nodeAffinity !== undefined && !isReplicated(volume));
