@@ -112,6 +112,10 @@ export const features = {
     help: '[Previews](../guides/previews.md), closed projects, and enforced sizes of local volumes.',
   },
   'process-limits': { level: 7, help: 'For deployed services: `pids_limit`, `ulimits` and `cpu_shares`.' },
+  'protection-marks': {
+    level: 11,
+    help: '[Protection](../guides/protection.md) that only an administrator can end, and a list of kept volumes that outlasts a restore.',
+  },
   'project-fences': { level: 8, help: "A write that a project's command has given up can't take effect later." },
   'qemu-upgrades': { level: 9, help: 'The problem `RebootDue`.' },
   'refusal-codes': { level: 5, help: 'Codes that say why the leader refused a write.' },

@@ -3,6 +3,7 @@
 
 import type { ObjectKey } from '../ids.ts';
 import { keyOf, resources } from '../objects/objects.ts';
+import { keepingOf } from '../objects/kinds/kept-volumes.ts';
 import type { Birth } from '../objects/objects.ts';
 import { isReplicatedVolume } from '../objects/kinds/replicated-class.ts';
 import {
@@ -56,6 +57,11 @@ export function restoredClaims(
   for (const { uid, snapshot } of contents?.claims ?? [])
     sources.set(uid, { snapshot, repository: contents?.repository ?? null });
   for (const pod of list(saved, resources.pods).filter(isForTask)) replacements.set(keyOf(resources.pods, pod), null);
+  // No backup holds the contents of a deleted claim's volume. Only a local one can still be on its old host.
+  for (const volume of list<PersistentVolume>(saved, storage.volumes)) {
+    const isGone = isReplicatedVolume(volume) || (contents !== null && localVolumeOf(volume) !== null);
+    if (isGone && keepingOf(volume) !== null) replacements.set(volumeKey(volume.metadata.name), null);
+  }
 
   for (const claim of list<PersistentVolumeClaim>(saved, storage.claims)) {
     const volume = boundVolumeOf(saved, claim),

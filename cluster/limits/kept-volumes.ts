@@ -5,4 +5,6 @@ export const volumeKeepingLimits = {
   hours: 24,
   /** The most that a namespace keeps, because no quota counts them. A further one replaces the oldest. */
   perNamespaceMax: 40,
+  /** The most of a claim's labels and annotations that its kept volume remembers, in characters of JSON. */
+  metadataCharsMax: 32_768,
 } as const;

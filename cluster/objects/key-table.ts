@@ -269,7 +269,7 @@ export const keyTable = {
   },
   'keep-preview': {
     is: 'annotation', on: ['Namespace'], setBy: 'administrator', value: boolean, restore: 'original', needs: 'previews',
-    help: "The [preview](../guides/previews.md) neither expires nor can be closed. An administrator's `shoal compose protect` sets it.",
+    help: "On a [preview](../guides/previews.md), the older form of `protected: administrator`.",
   },
   'keep-volume': {
     is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'user', value: boolean, restore: 'drop', needs: 'kept-volumes',
@@ -278,6 +278,10 @@ export const keyTable = {
   'kept': {
     is: 'annotation', on: ['PersistentVolume'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'Its claim was deleted with `keep-volume`.',
+  },
+  'kept-at': {
+    is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'shoal', restore: 'drop', needs: null,
+    help: 'When `shoal compose down -v` began. Claims with the same time come back together.',
   },
   'lans': {
     is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
@@ -374,6 +378,10 @@ export const keyTable = {
   'process-limits': {
     is: 'annotation', on: ['Pod'], setBy: 'user', value: text, restore: 'keep', needs: 'process-limits',
     help: "Its containers' [limits of processes, ulimits and CPU shares](process-limits.md), as JSON.",
+  },
+  'protected': {
+    is: 'annotation', on: ['Namespace'], setBy: 'administrator', value: oneOf('administrator', 'holder'), restore: 'keep', needs: 'protection-marks',
+    help: 'Who has [protected](../guides/protection.md) the project. `shoal compose protect` sets it.',
   },
   'public-address': {
     is: 'annotation', on: ['Node'], setBy: 'administrator', value: ipv4, restore: 'drop', needs: null,

@@ -6,14 +6,9 @@ import { objectKey } from '../../../cluster/ids.ts';
 import { isDeleting } from '../../../cluster/objects/finalizers.ts';
 import { createOp, newborn, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { grantsNamespace, userNameOf } from '../../../cluster/objects/records/grants.ts';
-import {
-  isKeptPreview,
-  matchesPattern,
-  previewOf,
-  previewsPath,
-  previewTermsOf,
-} from '../../../cluster/objects/records/previews.ts';
+import { matchesPattern, previewOf, previewsPath, previewTermsOf } from '../../../cluster/objects/records/previews.ts';
 import type { PreviewSummary, PreviewTerms } from '../../../cluster/objects/records/previews.ts';
+import { isDisposablePreview } from '../../../cluster/objects/records/projects/protection.ts';
 import type { KubeObject, Node } from '../../../cluster/objects/types.ts';
 import type { UserInfo } from '../../../cluster/protocol/request.ts';
 import { failure } from '../../../cluster/protocol/status.ts';
@@ -88,7 +83,7 @@ function summaryOf(namespace: KubeObject): PreviewSummary[] {
   const preview = previewOf(namespace);
   if (preview === null) return [];
   const { name, holder, domains, lifetimeMs, ageMs } = preview;
-  const lasting = isKeptPreview(namespace) ? 'protected' : 'open';
+  const lasting = isDisposablePreview(namespace) ? 'open' : 'protected';
   return [{ name, holder, domains, state: isDeleting(namespace) ? 'closing' : lasting, leftMs: lifetimeMs - ageMs }];
 }
 
@@ -150,7 +145,7 @@ function close(state: State, { request, params: { name }, birth }: RouteCall): D
   const namespace = namespaceNamed(state, name);
   if (namespace === null) return { response: json({ isGone: true }) };
   if (!mayManage(state, request.user, namespace)) return forbidden(`the namespace ${name} is not one of your previews`);
-  if (isKeptPreview(namespace) && !isDeleting(namespace))
+  if (!isDisposablePreview(namespace) && !isDeleting(namespace))
     return forbidden(
       `an administrator has protected ${name}, and can end that with \`shoal compose -p ${name} unprotect\``,
     );

@@ -8,6 +8,7 @@ import { membershipRoutes } from './membership-routes.ts';
 import { memoryRoutes } from './memory.ts';
 import { pointRoutes } from './points.ts';
 import type { Route } from './route.ts';
+import { protectionRoutes } from './protection-routes.ts';
 import { siteRoutes } from './site-routes.ts';
 import { volumeRoutes } from './volumes.ts';
 import { roleRoutes } from './role-routes.ts';
@@ -20,7 +21,7 @@ export const routesByFeature: Readonly<Record<string, readonly Route[]>> = {
   Membership: [...membershipRoutes, ...roleRoutes],
   Chores: choreRoutes,
   Credentials: credentialRoutes,
-  'Deployments and sites': siteRoutes,
+  'Deployments and sites': [...siteRoutes, ...protectionRoutes],
   Previews: previewRoutes,
   Memory: memoryRoutes,
   Volumes: volumeRoutes,

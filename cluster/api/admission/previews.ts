@@ -13,7 +13,7 @@ import { allowsHost, previewOf } from '../../objects/records/previews.ts';
 import type { Preview } from '../../objects/records/previews.ts';
 import type { KubeObject, Pod } from '../../objects/types.ts';
 import type { Problem } from '../../protocol/status.ts';
-import { namespaceNamed, previewNamespaces } from '../../state/projects/previews.ts';
+import { isDisposable, namespaceNamed, previewNamespaces } from '../../state/projects/previews.ts';
 import { get, list } from '../../state/query.ts';
 import { overflowOf } from '../../state/volumes/enforced-sizes.ts';
 import { authorize } from '../access/authorize.ts';
@@ -62,9 +62,9 @@ function refusalOf(write: Admission, preview: Preview): string | null {
 }
 
 /** A volume that outlasts its claim would no longer count against the quota. */
-function claimRefusal({ writing: { state }, old }: Admission, claim: PersistentVolumeClaim): string | null {
-  if (claim.metadata.annotations?.[keepVolumeAnnotation] === 'true')
-    return "its volumes can't be kept after their deletion; run `shoal compose unprotect` first";
+function claimRefusal({ writing: { state, route }, old }: Admission, claim: PersistentVolumeClaim): string | null {
+  if (claim.metadata.annotations?.[keepVolumeAnnotation] === 'true' && isDisposable(state, route.namespace))
+    return "its volumes can't be kept after their deletion, unless an administrator protects it";
   const className = classNameOf(claim);
   const isNewClass = old === null || classNameOf(old as PersistentVolumeClaim) !== className;
   return isNewClass && get<StorageClass>(state, classKey(className))?.reclaimPolicy === 'Retain'

@@ -13,8 +13,6 @@ export const previewsPath = '/shoal/v1/previews';
 
 export const previewTermsAnnotation = shoalKey('preview-terms');
 export const previewAnnotation = shoalKey('preview');
-/** With "true", an administrator has protected the preview, so it neither expires nor can be closed. */
-export const keepPreviewAnnotation = shoalKey('keep-preview');
 /** On the RoleBinding that lets a preview's holder in. The value is the holder's name. */
 export const previewHolderLabel = shoalKey('preview-holder');
 
@@ -101,9 +99,6 @@ export function previewOf(namespace: KubeObject | null): Preview | null {
   const preview = parsed(namespace, previewAnnotation);
   return isPreview(preview) && (preview as Preview).name === namespace?.metadata.name ? (preview as Preview) : null;
 }
-
-export const isKeptPreview = ({ metadata }: KubeObject): boolean =>
-  metadata.annotations?.[keepPreviewAnnotation] === 'true';
 
 function parsed(object: KubeObject | null, key: string): unknown {
   const json = object?.metadata.annotations?.[key];

@@ -3,8 +3,9 @@
 import { objectKey } from '../../ids.ts';
 import { resources } from '../../objects/objects.ts';
 import { grantsNamespace } from '../../objects/records/grants.ts';
-import { isKeptPreview, matchesPattern, previewOf, previewTermsOf } from '../../objects/records/previews.ts';
+import { matchesPattern, previewOf, previewTermsOf } from '../../objects/records/previews.ts';
 import type { Preview } from '../../objects/records/previews.ts';
+import { isDisposablePreview } from '../../objects/records/projects/protection.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
@@ -15,10 +16,7 @@ export const namespaceNamed = (state: State, name: string): KubeObject | null =>
 export const previewNamed = (state: State, name: string): Preview | null => previewOf(namespaceNamed(state, name));
 
 /** A preview's data gets no backups or restore points, unless an administrator has protected it. */
-export function isDisposable(state: State, name: string): boolean {
-  const namespace = namespaceNamed(state, name);
-  return namespace !== null && previewOf(namespace) !== null && !isKeptPreview(namespace);
-}
+export const isDisposable = (state: State, name: string): boolean => isDisposablePreview(namespaceNamed(state, name));
 
 export const previewNamespaces = (state: State): KubeObject[] =>
   list(state, resources.namespaces).filter((namespace) => previewOf(namespace) !== null);

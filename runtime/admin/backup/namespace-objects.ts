@@ -15,6 +15,7 @@ import { restoredPod } from '../../../cluster/backup/restored-pods.ts';
 import { managedByLabel, manager } from '../deploy/translate/context.ts';
 import { shoalKey, withRestoredKeys } from '../../../cluster/objects/keys.ts';
 import { withReadOnlyNodeFolders } from '../deploy/translate/copies.ts';
+import { isStoredRecord } from '../deploy/variables/stored.ts';
 
 export interface RestoredObject {
   /** As the backup has it. */
@@ -66,6 +67,7 @@ export function namespaceObjects(state: State, source: string, target: string): 
   const operated = new Set(all.filter(isWorkload).map((each) => controllerOf(each)?.uid));
   const actsAsOriginal = (object: KubeObject): boolean =>
     object.kind === 'Ingress' ||
+    isStoredRecord(object) ||
     routingGroups.test(object.apiVersion) ||
     (!isBuiltIn(object) && operated.has(object.metadata.uid));
   const isCopy = source !== target;

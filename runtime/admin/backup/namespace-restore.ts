@@ -29,6 +29,8 @@ import { listVolumes } from '../../client/volume-tasks.ts';
 import { begunRestore, follow, requestFor, requireAdmission, startRestore, tasksPath } from './claim-restore.ts';
 import type { Print, StartedRestore } from './claim-restore.ts';
 import { manager } from '../deploy/translate/context.ts';
+import { storedSecretName } from '../deploy/variables/stored.ts';
+import { variableLines, withPresentFacts } from './project-facts.ts';
 import { isNfs } from '../deploy/translate/nfs.ts';
 import { takesPods } from '../../../cluster/state/nodes/servers.ts';
 
@@ -52,6 +54,7 @@ export async function restoreInto(restore: Restore, beforeChanges: () => Promise
   );
   const failures: string[] = [];
   const group = restore.isOwn ? null : await planInPlace(restore, objects, claims);
+  const variables = await find(client, `/api/v1/namespaces/${target}/secrets/${storedSecretName}`);
   await beforeChanges();
   async function putObjects(): Promise<KubeObject[]> {
     if (!restore.isOwn) await removeNewerSchedules(client, target, opened.backup.state, restore.print);
@@ -67,6 +70,8 @@ export async function restoreInto(restore: Restore, beforeChanges: () => Promise
   }
   await (group === null ? putObjects() : switchClaims(client, group, putObjects, restore.print));
 
+  const savedObjects = objects.map((each) => each.saved);
+  for (const line of variableLines(savedObjects, variables)) restore.print(line);
   if (leftOut.length > 0) restore.print(`Left out, because they would act as the original: ${leftOut.join(', ')}.`);
   if (failures.length > 0)
     throw new Error(
@@ -183,7 +188,7 @@ async function put(client: RawClient, { object, path }: RestoredObject, isDryRun
       if (path.endsWith('/pods') || path.endsWith('/jobs')) return present;
       const metadata = { ...present.metadata, ...object.metadata };
       return await client.json<KubeObject>('PUT', `${pathOf(path, object)}${isDryRun ? '?dryRun=All' : ''}`, {
-        ...candidate,
+        ...withPresentFacts(candidate, present),
         metadata,
       });
     } catch (error) {

@@ -1,91 +1,109 @@
-// Has the cluster keep the volume of a claim that is deleted, and claims it again. A colleague can't list volumes, so
-// the project remembers its deleted claims itself.
+// Has the cluster keep the volume of a claim that is deleted, lists those that it keeps, and claims them again.
 
+import { levelSupports } from '../../../cluster/features.ts';
 import { volumeKeepingLimits } from '../../../cluster/limits/kept-volumes.ts';
-import { at, fieldsOf, textAt } from '../../../cluster/objects/fields.ts';
-import { keepVolumeAnnotation } from '../../../cluster/objects/kinds/kept-volumes.ts';
-import { confinedClaimAnnotation } from '../../../cluster/objects/kinds/open-volumes.ts';
+import { textAt } from '../../../cluster/objects/fields.ts';
+import {
+  keepVolumeAnnotation,
+  keptAtAnnotation,
+  keptVolumesPath,
+} from '../../../cluster/objects/kinds/kept-volumes.ts';
+import type { KeptVolume } from '../../../cluster/objects/kinds/kept-volumes.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { Client } from '../../../sdk/client.ts';
-import { computer } from '../../client/computer.ts';
 import { within } from '../../client/waiting.ts';
-import { readChoices, remember } from '../deploy/choices.ts';
-import type { Deletion } from '../deploy/choices.ts';
 import { kinds } from '../deploy/installed.ts';
+import { askDeployFacts } from '../deploy/surroundings.ts';
 import { sourceAnnotation } from '../deploy/translate/context.ts';
 import type { Manifest } from '../deploy/translate/context.ts';
+import { recordDeletion, recordedVolumes, volumeOf } from './recorded-deletions.ts';
+
+/** The volumes that one command has deleted. */
+export interface Deletion {
+  /** In RFC 3339. */
+  readonly at: string;
+  readonly hoursLeft: number;
+  /** Each names the volume that it had. */
+  readonly claims: readonly Manifest[];
+}
 
 /** The leader binds a kept volume at once, so this only has to outlast an election. */
 const bindMsMax = 60_000;
 
+const listsKeptVolumes = async (client: Client, namespace: string): Promise<boolean> =>
+  levelSupports((await askDeployFacts(client, namespace)).level, 'protection-marks');
+
 /** Call it before deleting the claim. False if it has no volume. Claims with the same `time` come back together. */
 export async function keepVolumeOf(client: Client, claim: KubeObject, time: string): Promise<boolean> {
   if (volumeOf(claim) === '') return false;
-  const { namespace = '' } = claim.metadata;
-  await client.patch(claim, { metadata: { annotations: { [keepVolumeAnnotation]: 'true' } } });
-  const earlier = without(await recentDeletions(client, namespace), [claim]);
-  const claims = [...(earlier.find((each) => each.at === time)?.claims ?? []), manifestOf(claim)];
-  const deletions = [...earlier.filter((each) => each.at !== time), { at: time, claims }];
-  await remember(client, namespace, { deletions: deletions.slice(-volumeKeepingLimits.perNamespaceMax) });
+  const isListed = await listsKeptVolumes(client, claim.metadata.namespace ?? '');
+  const annotations = { [keepVolumeAnnotation]: 'true', ...(isListed && { [keptAtAnnotation]: time }) };
+  await client.patch(claim, { metadata: { annotations } });
+  if (!isListed) await recordDeletion(client, claim, time);
   return true;
 }
 
-/** Oldest first. The cluster decides what has expired, so this allows for a clock that differs. */
-export async function recentDeletions(client: Client, namespace: string): Promise<readonly Deletion[]> {
-  const { deletions = [] } = await readChoices(client, namespace);
-  const oldestMs = computer().wallMs() - 2 * volumeKeepingLimits.hours * 3_600_000;
-  return deletions.filter((each) => Date.parse(each.at) > oldestMs);
+/** Oldest first. */
+export async function listDeletions(client: Client, namespace: string): Promise<Deletion[]> {
+  const volumes = (await keptVolumes(client, namespace)).toSorted((a, b) => Date.parse(a.at) - Date.parse(b.at));
+  return [...Map.groupBy(volumes, ({ at }) => at)].map(([at, group]) => ({
+    at,
+    hoursLeft: Math.min(...group.map(({ hoursLeft }) => hoursLeft)),
+    claims: group
+      .map(({ claim }) => ({ ...kinds.claim, ...claim }) as Manifest)
+      .sort((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1)),
+  }));
 }
+
+async function keptVolumes(client: Client, namespace: string): Promise<KeptVolume[]> {
+  const [isListed, recorded] = await Promise.all([
+    listsKeptVolumes(client, namespace),
+    recordedVolumes(client, namespace),
+  ]);
+  // The cluster decides what has expired, so allow for a clock that differs.
+  if (!isListed) return recorded.filter(({ hoursLeft }) => hoursLeft > -volumeKeepingLimits.hours);
+  const { items } = await client.request<{ items: KeptVolume[] }>('GET', `${keptVolumesPath}/${namespace}`);
+  return items.map((kept) => {
+    const older = recorded.find(({ claim }) => volumeOf(claim) === volumeOf(kept.claim));
+    return older === undefined ? kept : { ...older, hoursLeft: kept.hoursLeft };
+  });
+}
+
+export const namesIn = ({ claims }: Deletion): string => claims.map(({ metadata }) => metadata.name).join(', ');
 
 /** The names of the claims that have since taken the place of these. */
 export async function successorsOf(client: Client, namespace: string, claims: readonly Manifest[]): Promise<string[]> {
   const { items } = await client.list(kinds.claim, { namespace });
-  const sourceOf = ({ metadata }: KubeObject | Manifest): string =>
-    metadata.annotations?.[sourceAnnotation] ?? metadata.name;
-  const replaces = (newer: KubeObject, old: Manifest): boolean =>
-    volumeOf(newer) !== volumeOf(old) &&
-    (newer.metadata.name === old.metadata.name || sourceOf(newer) === sourceOf(old));
   return items.filter((newer) => claims.some((old) => replaces(newer, old))).map(({ metadata }) => metadata.name);
 }
 
+const sourceOf = ({ metadata }: KubeObject | Manifest): string =>
+  metadata.annotations?.[sourceAnnotation] ?? metadata.name;
+
+export const replaces = (newer: KubeObject | Manifest, old: Manifest): boolean =>
+  volumeOf(newer) !== volumeOf(old) && (newer.metadata.name === old.metadata.name || sourceOf(newer) === sourceOf(old));
+
 /** False if the cluster no longer has the volume. */
 export async function claimAgain(client: Client, namespace: string, saved: Manifest): Promise<boolean> {
-  const claim = { ...saved, ...kinds.claim, metadata: { ...saved.metadata, namespace } };
-  // After an interrupted `down`, the old claim may still be bound, and about to go.
-  const isSettled = async (): Promise<boolean> => textAt(await client.get(claim), 'metadata.deletionTimestamp') === '';
-  if (!(await within({ pollMs: 300, timeoutMs: bindMsMax }, isSettled)))
-    throw new Error(`the volume ${claim.metadata.name} is still being deleted; run this again once it is gone`);
+  const claim = { ...saved, metadata: { ...saved.metadata, namespace } };
   if ((await client.get(claim)) === null) await client.create(claim);
   const isBound = async (): Promise<boolean> => textAt(await client.get(claim), 'status.phase') === 'Bound';
-  if (!(await within({ pollMs: 300, timeoutMs: bindMsMax }, isBound))) {
-    await client.delete(claim);
-    return false;
-  }
-  await remember(client, namespace, { deletions: without(await recentDeletions(client, namespace), [claim]) });
-  return true;
+  if (await within({ pollMs: 300, timeoutMs: bindMsMax }, isBound)) return true;
+  await client.delete(claim);
+  return false;
 }
 
-const volumeOf = (claim: object): string => textAt(claim, 'spec.volumeName');
-
-const without = (deletions: readonly Deletion[], others: readonly object[]): Deletion[] =>
-  deletions
-    .map((each) => ({
-      ...each,
-      claims: each.claims.filter((claim) => !others.map(volumeOf).includes(volumeOf(claim))),
-    }))
-    .filter(({ claims }) => claims.length > 0);
-
-function manifestOf(claim: KubeObject): Manifest {
-  const { name, labels, annotations = {} } = claim.metadata;
-  const own = Object.entries(annotations).filter(
-    ([key]) => !key.includes('kubernetes.io/') && key !== confinedClaimAnnotation,
-  );
-  const { accessModes, storageClassName, volumeMode, volumeName } = fieldsOf(at(claim, 'spec'));
-  // A claim that was waiting to grow asks for more than its volume has.
-  const requests = at(claim, 'status.capacity') ?? at(claim, 'spec.resources.requests');
-  return {
-    ...kinds.claim,
-    metadata: { name, labels, annotations: { ...Object.fromEntries(own), [keepVolumeAnnotation]: 'true' } },
-    spec: { accessModes, storageClassName, volumeMode, volumeName, resources: { requests } },
-  };
+/** After an interrupted `down`, a claim may be about to go, and its volume is kept only once it has. */
+export async function awaitDeletions(client: Client, namespace: string): Promise<void> {
+  let going: KubeObject | undefined;
+  async function isSettled(): Promise<boolean> {
+    const { items } = await client.list(kinds.claim, { namespace });
+    going = items.find(
+      ({ metadata }) =>
+        metadata.deletionTimestamp !== undefined && metadata.annotations?.[keepVolumeAnnotation] === 'true',
+    );
+    return going === undefined;
+  }
+  if (!(await within({ pollMs: 300, timeoutMs: bindMsMax }, isSettled)))
+    throw new Error(`the volume ${going?.metadata.name} is still being deleted; run this again once it is gone`);
 }

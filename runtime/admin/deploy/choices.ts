@@ -2,6 +2,7 @@
 
 import { textAt } from '../../../cluster/objects/fields.ts';
 import { parseImageName } from '../../../cluster/objects/records/images/image-name.ts';
+import { choicesRecordName } from '../../../cluster/objects/records/projects/protection.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { managedByLabel, manager, objectName } from './translate/context.ts';
 import type { FolderKind, Manifest } from './translate/context.ts';
@@ -21,23 +22,16 @@ export interface Choices {
   readonly published?: Readonly<Record<string, true | undefined>>;
   /** By claim, when its folder was last imported or exported, or an edit to it was reported. */
   readonly editsSeenMs?: Readonly<Record<string, number>>;
-  /** Dropping a domain, a password, a service or data needs the project's name. */
+  /** For the command of 0.10.0, which doesn't know the Namespace's mark. Read it with `protectorOf`. */
   readonly isProtected?: boolean | undefined;
-  /** What `down --volumes` has deleted while the project was protected, oldest first. */
-  readonly deletions?: readonly Deletion[] | undefined;
-}
-
-export interface Deletion {
-  /** In RFC 3339. */
-  readonly at: string;
-  /** Each names the volume that it had. */
-  readonly claims: readonly Manifest[];
+  /** What `down --volumes` has deleted, oldest first. It isn't written from feature level 11 on. */
+  readonly deletions?: readonly { readonly at: string; readonly claims: readonly Manifest[] }[] | undefined;
 }
 
 const recordIn = (namespace: string): Manifest => ({
   apiVersion: 'v1',
   kind: 'ConfigMap',
-  metadata: { name: `${manager}.choices`, namespace, labels: { [managedByLabel]: manager } },
+  metadata: { name: choicesRecordName, namespace, labels: { [managedByLabel]: manager } },
 });
 
 export async function readChoices(client: Client, namespace: string): Promise<Choices> {

@@ -40,7 +40,7 @@ export async function openReleases(client: Client, namespace: string, project: s
     client.get<KubeObject>(recordIn(namespace)),
     client.get<KubeObject>(historyRecordIn(namespace)),
   ]);
-  const stored = decode(record);
+  const stored = decodeReleases(record);
   const allUnits = stored?.releases.flatMap(({ units }) => units);
   const { history, original } = await ownHistory(client, namespace, historyRecord, allUnits);
   const own = (units: readonly Unit[]): readonly Unit[] => (original ? unitsOfCopy(units, namespace, original) : units);
@@ -106,7 +106,7 @@ function encode(all: Releases): { releases: string; units: string } {
 }
 
 /** Null if the record is missing or damaged. The history then supplies the last two releases. */
-function decode(record: KubeObject | null): Releases | null {
+export function decodeReleases(record: KubeObject | null): Releases | null {
   const list = releaseListIn(record);
   if (list === null) return null;
   try {

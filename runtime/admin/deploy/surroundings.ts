@@ -30,6 +30,7 @@ import type { Project } from './translate/project.ts';
 import type { Original } from './translate/copies.ts';
 import { readOriginal } from './history.ts';
 import { previewOf } from '../../../cluster/objects/records/previews.ts';
+import { protectorOf } from '../../../cluster/objects/records/projects/protection.ts';
 import { cannotIsolate } from '../../../cluster/state/network/isolation.ts';
 
 export interface ClusterFacts extends DeployFacts {
@@ -44,6 +45,7 @@ export interface ClusterFacts extends DeployFacts {
   readonly hasOneNode: boolean;
   readonly isRelayed?: boolean;
   readonly isPreview?: boolean;
+  readonly isProtected?: boolean;
   /** The project's namespace, or one that stands in for it until it exists. */
   readonly trialNamespace: string;
 }
@@ -72,6 +74,7 @@ export async function askCluster(client: Client, namespace: string): Promise<Clu
     hasOneNode: nodes?.length === 1,
     isRelayed: nodes?.some(cannotIsolate) === true,
     isPreview: previewOf(existing) !== null,
+    isProtected: protectorOf(existing, choices) !== null,
     trialNamespace: existing === null ? 'default' : namespace,
   };
 }

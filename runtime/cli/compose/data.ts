@@ -29,7 +29,8 @@ import { openProject, servicesOf, unfinishedImports } from '../../admin/compose/
 import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
 import { projectVolumes } from '../../admin/compose/volumes.ts';
 import type { ProjectVolume } from '../../admin/compose/volumes.ts';
-import { readChoices, remember } from '../../admin/deploy/choices.ts';
+import { readProtection } from '../../admin/compose/protection.ts';
+import { remember } from '../../admin/deploy/choices.ts';
 import { namespaceFor } from '../../admin/deploy/history.ts';
 import { claimNamespace } from '../../admin/deploy/release-store.ts';
 import { kinds, podKind } from '../../admin/deploy/installed.ts';
@@ -103,7 +104,7 @@ export async function importData(
     await claimNamespace(client, namespace, held.name);
 
     // Every question comes before the first change.
-    const { isProtected = false } = await readChoices(client, namespace);
+    const { isProtected } = await readProtection(client, namespace);
     const empty: ProjectVolume[] = [];
     for (const { volume, place } of moves.filter((each) => existing.has(each.volume.claim)))
       await inClaim(volume, async (target) => {

@@ -14,7 +14,8 @@ import { listOneOffs, removePod } from '../../admin/compose/one-off-pod.ts';
 import { isFolderVolume, isOwnedVolume } from '../../admin/compose/owned-volumes.ts';
 import { labelsOf, openProject, refuseUnfinishedImports, servicesOf } from '../../admin/compose/project.ts';
 import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
-import { readChoices } from '../../admin/deploy/choices.ts';
+import { readProtection } from '../../admin/compose/protection.ts';
+import type { Protection } from '../../admin/compose/protection.ts';
 import { isOurs, kinds, listInstalled, podKind, serviceOf } from '../../admin/deploy/installed.ts';
 import { domainLoss, serviceLoss } from '../../admin/deploy/losses.ts';
 import { checkAllowed } from '../../admin/deploy/operation.ts';
@@ -170,10 +171,10 @@ async function takeDown(project: LiveProject, names: readonly string[], flags: D
   const [mate] = podMatesOf(services);
   if (mate !== undefined) throw new Error(`${mate} shares a pod with these services; name it too`);
   const removesAll = flags.volumes === true && staying.length === 0;
-  const { isProtected = false } = await readChoices(client, namespace);
+  const protection = await readProtection(client, namespace);
   // A rollback may need the Secrets, and they tell a protected project's next deployment which values it lacks. That
   // deployment deletes those that nothing names.
-  const keepsSecrets = !removesAll || isProtected;
+  const keepsSecrets = !removesAll || protection.isProtected;
   const store = await openReleases(client, namespace, project.name);
   if (flags.volumes === true) checkAllowed(store.get(), removesAll ? 'remove' : 'replaceData');
   const labels = new Set([...asked, ...services.map(({ label }) => label)]);
@@ -185,7 +186,7 @@ async function takeDown(project: LiveProject, names: readonly string[], flags: D
       isOwnedVolume(each, file, labels) &&
       (names.length === 0 || theirs.includes(each.metadata.name)),
   );
-  const keepsVolumes = await confirmDown(project, { services, installed, claims, isProtected }, flags);
+  const keepsVolumes = await confirmDown(project, { services, installed, claims, ...protection }, flags);
 
   const schedules = (await listSchedules(project)).filter((each) => isRemoved(serviceOf(each) ?? ''));
   await halt(project, services, flags, schedules, () => undefined);
@@ -218,21 +219,21 @@ function mentionKeptFolders(namespace: string, installed: readonly KubeObject[])
   }
 }
 
-interface Removal {
+interface Removal extends Protection {
   readonly services: readonly LiveService[];
   readonly installed: readonly KubeObject[];
   readonly claims: readonly KubeObject[];
-  readonly isProtected: boolean;
 }
 
 /** Rejects without consent. Resolves with whether the cluster is to keep the claims' volumes for a day. */
 async function confirmDown(
   project: LiveProject,
-  { services, installed, claims, isProtected }: Removal,
+  { services, installed, claims, isProtected, isDisposable }: Removal,
   flags: DownFlags,
 ): Promise<boolean> {
   const { client, namespace, name } = project;
-  const keepsVolumes = isProtected && levelSupports((await askDeployFacts(client, namespace)).level, 'kept-volumes');
+  const keepsVolumes =
+    isProtected && !isDisposable && levelSupports((await askDeployFacts(client, namespace)).level, 'kept-volumes');
   const sites = installed.filter(
     (each) =>
       each.kind === kinds.ingress.kind && isOurs(each) && services.some(({ label }) => label === serviceOf(each)),

@@ -1,9 +1,15 @@
 // `shoal compose data undelete`: brings back the volumes that `down --volumes` removed from a protected project.
 
-import { claimAgain, recentDeletions, successorsOf } from '../../admin/compose/deleted-volumes.ts';
+import {
+  awaitDeletions,
+  claimAgain,
+  listDeletions,
+  namesIn,
+  successorsOf,
+} from '../../admin/compose/deleted-volumes.ts';
+import type { Deletion } from '../../admin/compose/deleted-volumes.ts';
 import { nameProject } from '../../admin/compose/project.ts';
 import type { ProjectFlags } from '../../admin/compose/project.ts';
-import type { Deletion } from '../../admin/deploy/choices.ts';
 import { computer } from '../../client/computer.ts';
 import { warn } from '../deploy/report.ts';
 import { locked } from './terminal.ts';
@@ -15,10 +21,11 @@ export interface UndeleteFlags extends ProjectFlags {
 export async function undelete(flags: UndeleteFlags): Promise<void> {
   const project = await nameProject(flags);
   const { name, namespace } = project;
-  if ((await recentDeletions(project.client, namespace)).length === 0)
+  await awaitDeletions(project.client, namespace);
+  if ((await listDeletions(project.client, namespace)).length === 0)
     throw new Error(`${name} has no deleted volumes to bring back; only a protected project keeps them, for a day`);
   await locked(project, 'data undelete', 'replaceData', async ({ client }) => {
-    const { at, claims } = choose(await recentDeletions(client, namespace), flags.at);
+    const { at, claims } = choose(await listDeletions(client, namespace), flags.at);
     const newer = await successorsOf(client, namespace, claims);
     if (newer.length > 0)
       throw new Error(
@@ -32,7 +39,7 @@ export async function undelete(flags: UndeleteFlags): Promise<void> {
     }
     if (gone.length > 0) throw new Error(`the cluster no longer has ${gone.join(', ')}; restore a backup instead`);
     // An interrupted `down` and its repetition are two deletions, and `up` would create the other's volumes empty.
-    for (const other of await recentDeletions(client, namespace))
+    for (const other of await listDeletions(client, namespace))
       if ((await successorsOf(client, namespace, other.claims)).length === 0)
         warn(
           `still deleted: ${namesIn(other)}. If the services need that data, first run \`shoal compose data undelete --at ${other.at}\``,
@@ -40,8 +47,6 @@ export async function undelete(flags: UndeleteFlags): Promise<void> {
   });
   computer().console.log('Start the services with `shoal compose up`.');
 }
-
-const namesIn = ({ claims }: Deletion): string => claims.map(({ metadata }) => metadata.name).join(', ');
 
 function choose(deletions: readonly Deletion[], time: string | undefined): Deletion {
   const [only, other] = deletions.filter(({ at }) => time === undefined || at === time);

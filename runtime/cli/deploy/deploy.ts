@@ -51,6 +51,7 @@ import { pushUntagged } from '../image/image-push.ts';
 import { createProgress } from '../terminal/progress.ts';
 import { afterError, afterFailure } from './auto-rollback.ts';
 import type { Interruption } from './auto-rollback.ts';
+import { keptVolumeWarnings } from './kept-volumes.ts';
 import { announceVolumes, folderQuestion } from './plan.ts';
 import { objectsForNewCluster } from './print-new.ts';
 import { release } from './release.ts';
@@ -116,7 +117,7 @@ export async function deploy(flags: DeployFlags): Promise<void> {
 function suggestProtection({ plan, facts }: Prepared): void {
   const isIngress = ({ kind }: { readonly kind: string }): boolean => kind === 'Ingress';
   const isFirstSite = objectsOf(plan).some(isIngress) && !facts.installed.some(isIngress);
-  if (isFirstSite && facts.choices.isProtected === undefined)
+  if (isFirstSite && facts.isProtected !== true && facts.choices.isProtected === undefined)
     computer().console.error(
       'If this is production, `shoal compose protect` keeps a slip from dropping its domain or data.',
     );
@@ -207,7 +208,7 @@ async function withPrepared<T>(
     const comparison = { usage, plan: draft.plan, installed, before: deployedUnits(store.get()) };
     // `run` leaves the deployment of its own service as it is.
     const deployed = services.filter((name) => name !== oneOff);
-    const isStrict = draft.facts.choices.isProtected === true || Object.keys(storedIn(installed) ?? {}).length > 0;
+    const isStrict = draft.facts.isProtected === true || Object.keys(storedIn(installed) ?? {}).length > 0;
     checkVanishing(vanishingValues(comparison, deployed), { isStrict, unset: flags.unset ?? [] });
     const prepared = await prepare(locked, request, draft);
     return work(locked, prepared, async (plan) => {
@@ -222,6 +223,7 @@ async function withPrepared<T>(
           (text) => !isForRun || prepared.keyOf(text).startsWith(`services.${oneOff}.volumes`),
         ),
         ...warnings,
+        ...(await keptVolumeWarnings(locked, namespace, newClaims)),
       ].forEach(warn);
       const workloads = prepared.plan.units.map(({ workload }) => workload);
       if (flags.dryRun !== true) (await localEdits(locked, namespace, compose.directory, workloads)).forEach(warn);

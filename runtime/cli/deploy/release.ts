@@ -224,7 +224,7 @@ async function askForPlan(
   risks: readonly string[],
   flags: DeployFlags,
 ): Promise<void> {
-  const isProtected = facts.choices.isProtected === true;
+  const isProtected = facts.isProtected === true;
   const losses = isProtected ? [...dropped, ...risks] : dropped;
   onLosses?.(losses);
   if (flags.dryRun === true) return;

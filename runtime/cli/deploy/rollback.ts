@@ -92,7 +92,7 @@ async function carryOut(rollback: Rollback, planned: NextRelease, course: Course
   const asks = data !== null || (flags.to !== undefined && !isResumed);
   if (asks) {
     const losses = await showPlan(rollback, next, data, flags);
-    const isProtected = next.facts.choices.isProtected === true;
+    const isProtected = next.facts.isProtected === true;
     const stake = { project: rollback.project, isProtected, losses: isProtected ? losses : [] };
     if (!(await confirmLosses(stake, flags)))
       await (data === null ? confirmRollback(target, flags) : confirmRestore(namespace, flags));

@@ -1,13 +1,13 @@
 // A compose project on one simulated server, for tests that type real commands. An image's tag says how its program behaves.
 
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { hasPassword } from '../../../cluster/objects/network/site.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { behaviourOf } from '../../../sim/world/ports/containers/behaviour.ts';
-import { createCluster } from '../../week/cluster.ts';
+import { createCluster, repository } from '../../week/cluster.ts';
 import { writeReleases } from '../../week/ssh.ts';
 import { createTerminal } from '../../week/terminal.ts';
 
@@ -36,6 +36,9 @@ function scriptOf({ command }) {
   return seconds && { exitAfterMs: seconds * 1000, exitCode: Number(code) };
 }
 const isSeed = (spec) => spec.pod.namespace.startsWith('shop') && (spec.name === 'seed' || tagOf(spec) === undefined);
+
+export const backUp = `backup save ~/backup --volumes --key-file ~/key --repository ${repository.location}`;
+export const restore = 'restore ~/backup --key-file ~/key --namespace shop --yes';
 
 /** Adds a database to the services, in the form that `docker compose config` prints. */
 export function composeFile(services, options) {
@@ -79,6 +82,7 @@ export async function withShop(first, play, options) {
 
   const dir = mkdtempSync(join(tmpdir(), 'shoal-shop-'));
   writeReleases(dir);
+  writeFileSync(join(dir, 'key'), 'a key for the backups of a simulated shop\n');
   const terminal = createTerminal(cluster, { seed: 1, dir, look() {}, log() {} });
   async function type(expectedCode, line, file = first, faults = [], answer = undefined) {
     const { code, said } = await terminal.run(

@@ -127,13 +127,29 @@ test("a deployment beyond a preview's limits names the limit, and succeeds once 
     assert.match(await holder.fails(deployLine, manyFiles), /at most 16 MiB/);
   }));
 
+test("a preview's deleted volume is kept only if an administrator has protected it", () =>
+  withPreviews(async ({ shop, holder }) => {
+    const file = previewFile('shop-pr-1');
+    const own = 'compose -p shop-pr-1';
+    await holder.succeeds(openLine);
+    await holder.succeeds(deployLine, file);
+    await holder.succeeds(`${own} protect`);
+    assert.not.match(await holder.succeeds(`${own} down -v --confirm shop-pr-1`), 'undelete');
+    await holder.succeeds(`${own} unprotect --confirm shop-pr-1`);
+    await holder.succeeds(deployLine, file);
+    await shop.succeeds(`${own} protect`);
+    await holder.succeeds(`${own} down -v --confirm shop-pr-1`);
+    assert.match(await holder.succeeds(`${own} data undelete`), 'volume data: back');
+  }));
+
 test('a preview expires by the time that has passed, unless an administrator has protected it', () =>
   withPreviews(async ({ shop, holder, namespaces }) => {
     await shop.cluster.client.create({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'shop-pr-manual' } });
     for (const name of ['shop-pr-1', 'shop-pr-2']) await holder.succeeds(`preview open ${name}`);
     assert.match(await holder.succeeds('compose -p shop-pr-1 protect'), /only an administrator can change whether/);
     assert.match(await shop.succeeds('compose -p shop-pr-2 protect'), /no longer expires/);
-    await holder.succeeds('compose -p shop-pr-2 unprotect --confirm shop-pr-2');
+    await holder.succeeds('compose -p shop-pr-2 protect');
+    assert.match(await holder.fails('compose -p shop-pr-2 unprotect --confirm shop-pr-2'), /only one can end that/);
     assert.match(await holder.fails('preview close shop-pr-2'), /an administrator has protected shop-pr-2/);
     shop.cluster.advanceWallClocks(30 * 86_400_000);
     await shop.sleep(400_000);

@@ -2,8 +2,10 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { restoredClaims } from '../../../cluster/backup/restored-claims.ts';
 import { get } from '../../../cluster/state/query.ts';
-import { composeFile, withShop } from './deployed-shop.ts';
+import { remember } from '../../../runtime/admin/deploy/choices.ts';
+import { backUp, composeFile, restore, withShop } from './deployed-shop.ts';
 
 const web = (options) => ({
   image: 'shop/web:1',
@@ -44,7 +46,7 @@ test('volumes that `down -v` removes from a protected project come back, but nev
     const first = shop.volume();
     await shop.succeeds('compose protect');
     assert.match(await shop.succeeds('compose down -v --confirm shop'), /`shoal compose data undelete` brings it back/);
-    await shop.succeeds('deploy');
+    assert.match(await shop.succeeds('deploy'), /old data of data, deleted at .* up to 24 h more.*undelete --at /);
     const second = shop.volume();
     assert.is.not(second, first);
     const [, undelete] = /newer volumes in their place: data[^]*`shoal (.*)`\.$/.exec(
@@ -59,6 +61,56 @@ test('volumes that `down -v` removes from a protected project come back, but nev
     const policyOf = (name) =>
       get(shop.cluster.state(), `core/persistentvolumes//${name}`).spec.persistentVolumeReclaimPolicy;
     assert.equal([policyOf(first), policyOf(second)], ['Delete', 'Retain']);
+  }));
+
+test('a restore changes neither the protection nor the list of deleted volumes', () =>
+  withShop(composeFile({}), async (shop) => {
+    const first = shop.volume();
+    await shop.succeeds(backUp);
+    await shop.succeeds('compose protect');
+    await shop.succeeds('compose down -v --confirm shop');
+    await shop.succeeds(restore);
+    const [at] = /--at [\dTZ:-]+/.exec(await shop.fails('compose data undelete'));
+    assert.match(await shop.fails('compose down -v'), 'shop is protected');
+    await shop.succeeds(backUp);
+    await shop.succeeds('compose down -v --confirm shop');
+    await shop.succeeds(`compose data undelete ${at}`);
+    assert.is(shop.volume(), first);
+
+    await shop.succeeds('compose unprotect --confirm shop');
+    await shop.succeeds(restore);
+    await shop.succeeds('compose down');
+  }));
+
+test('a restored cluster has no kept volumes, because no backup has their contents', () =>
+  withShop(composeFile({}), async (shop) => {
+    const key = `core/persistentvolumes//${shop.volume()}`;
+    await shop.succeeds('compose protect');
+    await shop.succeeds('compose down -v --confirm shop');
+    const sources = { contents: { repository: {}, claims: [] }, allowsEmpty: false };
+    assert.equal([...restoredClaims(shop.cluster.state(), sources, assert.unreachable)], [[key, null]]);
+  }));
+
+test('the protection and the deletions that release 0.10.0 recorded still count', () =>
+  withShop(composeFile({}), async (shop) => {
+    const { client } = shop.cluster;
+    const claim = get(shop.cluster.state(), 'core/persistentvolumeclaims/shop/data');
+    await remember(client, 'shop', { isProtected: true });
+    assert.match(await shop.fails('compose down -v'), 'shop is protected');
+    await shop.succeeds('compose down --confirm shop');
+    await client.patch(claim, { metadata: { annotations: { 'shoal.dev/keep-volume': 'true' } } });
+    await client.delete(claim);
+    await shop.sleep(5_000);
+    const volume = get(shop.cluster.state(), `core/persistentvolumes//${claim.spec.volumeName}`);
+    const { namespaceUid, policy, hours } = JSON.parse(volume.metadata.annotations['shoal.dev/kept']);
+    const annotations = { 'shoal.dev/kept': JSON.stringify({ namespaceUid, policy, hours }) };
+    await client.patch(volume, { metadata: { annotations } });
+    const { apiVersion, kind, metadata, spec } = claim;
+    const claims = [{ apiVersion, kind, metadata: { name: 'data', labels: metadata.labels }, spec }];
+    await remember(client, 'shop', { deletions: [{ at: '1970-01-01T00:01:00Z', claims }] });
+    await shop.succeeds('compose data undelete --at 1970-01-01T00:01:00Z');
+    assert.is(shop.volume(), claim.spec.volumeName);
+    assert.equal(get(shop.cluster.state(), 'core/persistentvolumeclaims/shop/data').metadata.labels, metadata.labels);
   }));
 
 test('an undelete names the volumes that the other half of an interrupted `down -v` has removed', () => {

@@ -8,6 +8,7 @@ import * as assert from 'uvu/assert';
 import { needingCompose } from '../../e2e/compose/desk.ts';
 import { awkwardValues } from '../../e2e/compose/details.ts';
 import { seededPicker } from '../../file-trees.ts';
+import { backUp, restore } from './deployed-shop.ts';
 import { shopFile, withTeamShop } from './team-shop.ts';
 
 const withCompose = needingCompose(test);
@@ -132,6 +133,31 @@ withCompose('a key that was replaced by mistake returns, also after a rollback t
     assert.is(shop.environmentOf('web').SIGNING_KEY, 'a-slip');
     await shop.succeeds(`deploy --rollback ${flags} --yes`);
     assert.is(shop.environmentOf('web').SIGNING_KEY, 'first-key');
+  }),
+);
+
+withCompose('a restore in place changes no stored variable, and a copy gets none', () =>
+  withTeamShop({ variables }, async (shop) => {
+    await shop.succeeds('compose env set SIGNING_KEY=first-key OLD=removed');
+    await shop.succeeds('deploy');
+    await shop.succeeds(backUp);
+    await shop.succeeds('compose env set SIGNING_KEY=rotated DB_PASSWORD=rotated NEXT=only-copy');
+    await shop.succeeds('compose env rm OLD');
+    await shop.succeeds('deploy');
+    assert.match(
+      await shop.succeeds(restore),
+      /from the backup: OLD\.\n.*backup's values of DB_PASSWORD, SIGNING_KEY,/,
+    );
+    assert.is(shop.environmentOf('web').SIGNING_KEY, 'first-key');
+    const stored = { SIGNING_KEY: 'rotated', DB_PASSWORD: 'rotated', NEXT: 'only-copy', OLD: 'removed' };
+    assert.equal(shop.secret('shoal-deploy.variables'), stored);
+
+    await shop.succeeds(`${restore} --as shop-copy`);
+    assert.match(await shop.succeeds('compose -p shop-copy env ls'), 'has no stored variables');
+    await shop.succeeds('compose -p shop-copy start');
+    await shop.succeeds('compose -p shop-copy env set DB_PASSWORD=hunter2');
+    shop.useVariables({});
+    assert.match(await shop.fails('deploy -p shop-copy'), 'SIGNING_KEY had a value');
   }),
 );
 

@@ -8,7 +8,8 @@ import { previewLimits } from '../../../../cluster/limits/previews.ts';
 import { withAt } from '../../../../cluster/objects/fields.ts';
 import { isDeleting } from '../../../../cluster/objects/finalizers.ts';
 import { keyOf, resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { isKeptPreview, previewAnnotation, previewOf } from '../../../../cluster/objects/records/previews.ts';
+import { previewAnnotation, previewOf } from '../../../../cluster/objects/records/previews.ts';
+import { isDisposablePreview } from '../../../../cluster/objects/records/projects/protection.ts';
 import { previewNamespaces } from '../../../../cluster/state/projects/previews.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -23,7 +24,7 @@ export function createPreviewExpiryController({ nowMs }: { nowMs(): number }): C
   function reconcile(state: State, key: string, { nowWallMs }: ReconcileContext): Reconciliation {
     const namespace = get(state, key as ObjectKey);
     const preview = previewOf(namespace);
-    if (namespace === null || preview === null || isDeleting(namespace) || isKeptPreview(namespace)) {
+    if (namespace === null || preview === null || isDeleting(namespace) || !isDisposablePreview(namespace)) {
       timers.forget(key);
       return nothing;
     }

@@ -6,7 +6,13 @@ import { volumeKeepingLimits } from '../../../../cluster/limits/kept-volumes.ts'
 import type { Change, Op } from '../../../../cluster/objects/commands.ts';
 import { withAt } from '../../../../cluster/objects/fields.ts';
 import { isDeleting } from '../../../../cluster/objects/finalizers.ts';
-import { keepingOf, keepVolumeAnnotation, keptAnnotation } from '../../../../cluster/objects/kinds/kept-volumes.ts';
+import {
+  keepingOf,
+  keepVolumeAnnotation,
+  keptAnnotation,
+  keptAtAnnotation,
+  lastingMetadataOf,
+} from '../../../../cluster/objects/kinds/kept-volumes.ts';
 import type { Keeping } from '../../../../cluster/objects/kinds/kept-volumes.ts';
 import { claimKey, storage, volumeKey } from '../../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/kinds/storage.ts';
@@ -25,12 +31,18 @@ const policyPath = 'spec.persistentVolumeReclaimPolicy';
 
 /** The write that must come before a deleted claim goes. Null if it needs none. */
 export function keepVolumeOp(state: State, claim: PersistentVolumeClaim): Op | null {
-  const { annotations, namespace = '', uid } = claim.metadata;
+  const { annotations, namespace = '', uid, deletionTimestamp } = claim.metadata;
   if (annotations?.[keepVolumeAnnotation] !== 'true') return null;
   const volume = get<PersistentVolume>(state, volumeKey(claim.spec.volumeName ?? ''));
   if (volume === null || volume.spec.claimRef?.uid !== uid || keepingOf(volume) !== null) return null;
   const policy = volume.spec.persistentVolumeReclaimPolicy ?? 'Retain';
-  const keeping = { namespaceUid: namespaceUidOf(state, namespace) ?? '', policy, hours: 0 };
+  const keeping = {
+    namespaceUid: namespaceUidOf(state, namespace) ?? '',
+    policy,
+    hours: 0,
+    at: annotations[keptAtAnnotation] ?? deletionTimestamp,
+    metadata: lastingMetadataOf(claim),
+  };
   return updateOp(storage.volumes, volume, withAt(withKeeping(volume, keeping), policyPath, 'Retain'));
 }
 

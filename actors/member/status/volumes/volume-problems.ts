@@ -40,7 +40,8 @@ export function volumeProblems(state: State): Problem[] {
         .map((volume): Problem => ({
           reason: `Volume${severity}`,
           subject: volumeText(volume).replace(' ', '/'),
-          message: volume.type === 'local' ? describeLocal(volume) : describe(state, volume),
+          message:
+            (volume.type === 'local' ? describeLocal(volume) : describe(state, volume)) + formerClaimText(volume),
         })),
     ),
     ...repairedDisks(volumes),
@@ -55,6 +56,9 @@ export function volumeProblems(state: State): Problem[] {
     ...list<PointRecord>(state, pointRecords).flatMap((record) => dataSetAside(state, record)),
   ];
 }
+
+const formerClaimText = ({ formerClaim }: VolumeSummary): string =>
+  formerClaim === undefined ? '' : ` It was the volume of the claim ${formerClaim}, which has been deleted.`;
 
 function repairedDisks(volumes: readonly VolumeHealth[]): Problem[] {
   return volumes.flatMap((volume) => {

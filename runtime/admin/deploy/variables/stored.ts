@@ -1,4 +1,4 @@
-// A project's stored variables. They live in a Secret apart from its releases, so no rollback or `down -v` touches them.
+// A project's stored variables. They live in a Secret apart from its releases, so no rollback, restore or `down -v` changes them.
 
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import { ApiError } from '../../../../sdk/client.ts';
@@ -10,8 +10,14 @@ import { contentOf, secretNamed } from '../translate/inputs.ts';
 import { isVariableName } from '../translate/interpolation.ts';
 import type { Values } from '../translate/interpolation.ts';
 
-const secretName = `${manager}.variables`;
-const recordIn = (namespace: string): Manifest => ({ ...kinds.secret, metadata: { name: secretName, namespace } });
+export const storedSecretName = `${manager}.variables`;
+const recordIn = (namespace: string): Manifest => ({
+  ...kinds.secret,
+  metadata: { name: storedSecretName, namespace },
+});
+
+export const isStoredRecord = ({ apiVersion, kind, metadata }: KubeObject): boolean =>
+  apiVersion === 'v1' && kind === 'Secret' && metadata.name === storedSecretName;
 
 /** Null if the project has never had any. */
 export async function readStored(client: Client, namespace: string): Promise<Values | null> {
@@ -28,7 +34,7 @@ export const readStoredIfAllowed = (client: Client, namespace: string): Promise<
 
 /** Ignores what `env set` would refuse, because anyone who may deploy can edit the Secret with kubectl. */
 export function storedIn(installed: readonly KubeObject[]): Values | null {
-  const secret = secretNamed(installed, secretName);
+  const secret = secretNamed(installed, storedSecretName);
   if (secret === undefined) return null;
   const entries = Object.entries(contentOf(secret));
   return Object.fromEntries(entries.filter(([name, value]) => whyNotStorable(name, value) === null));

@@ -1,6 +1,6 @@
 // Finds the values that a deployment would drop only because the deployer lacks a variable.
 
-import { textsAt } from '../../../../cluster/objects/fields.ts';
+import { textAt, textsAt } from '../../../../cluster/objects/fields.ts';
 import { hasPassword } from '../../../../cluster/objects/network/site.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import { workloadsIn } from '../installed.ts';
@@ -9,12 +9,12 @@ import type { Manifest } from '../translate/context.ts';
 import { hiddenPrefix } from '../translate/hidden-values.ts';
 import type { Plan } from '../translate/translate.ts';
 import type { Unit } from '../translate/workload.ts';
-import { containerNamed, environmentOf, inputsOf } from '../translate/inputs.ts';
+import { containerNamed, environmentOf, inputsOf, secretNamed } from '../translate/inputs.ts';
 import type { Inputs } from '../translate/inputs.ts';
 import { interpolate, namesIn, valueIn } from '../translate/interpolation.ts';
 import type { Values } from '../translate/interpolation.ts';
 import type { ServiceUsage, Usage } from '../translate/usage.ts';
-import { storedIn } from './stored.ts';
+import { storedIn, storedSecretName } from './stored.ts';
 
 export interface Vanishing {
   readonly variable: string;
@@ -48,7 +48,6 @@ interface Versions {
 
 export function vanishingValues(comparison: Comparison, services: readonly string[]): Vanishing[] {
   const { usage } = comparison;
-  const stored = storedIn(comparison.installed);
   return services.flatMap((service) => {
     const versions = versionsOf(comparison, service);
     if (versions === undefined) return [];
@@ -63,14 +62,24 @@ export function vanishingValues(comparison: Comparison, services: readonly strin
       if (forPassword.includes(variable)) return 'password';
       return usage.blank.includes(variable) ? 'blank' : 'default';
     }
-    // `env rm` is on purpose. The loss of the whole Secret is not.
-    const wasRemoved = (variable: string): boolean =>
-      stored !== null && inputs?.stored?.includes(variable) === true && valueIn(stored, variable) === undefined;
+    const removed = removedFromStore(comparison, service, inputs);
     return [
       ...[...new Set(lost)].map((variable) => ({ variable, service, effect: effectOf(variable) })),
       ...lostInFiles(versions, usage).map((each) => ({ ...each, service })),
-    ].filter(({ variable }) => !wasRemoved(variable));
+    ].filter(({ variable }) => !removed.includes(variable));
   });
+}
+
+/**
+ * The variables that `env rm` has removed since the service was deployed. A Secret that is missing or newer than that
+ * deployment never had them, as in a restored copy.
+ */
+function removedFromStore({ installed, before }: Comparison, service: string, inputs: Inputs | undefined): string[] {
+  const stored = storedIn(installed);
+  const createdAt = (name = ''): string => textAt(secretNamed(installed, name), 'metadata.creationTimestamp');
+  const record = before.map((unit) => valueIn(unit.inputs ?? {}, objectName(service))).find(Boolean);
+  if (stored === null || createdAt(storedSecretName) > createdAt(record)) return [];
+  return (inputs?.stored ?? []).filter((name) => valueIn(stored, name) === undefined);
 }
 
 /** The variables that this deployer lacks for the secret or config at `target`. `label` is the service's. */

@@ -1,0 +1,41 @@
+// Before feature level 11 the cluster doesn't list its kept volumes, so the project's choices record the deleted claims.
+
+import { volumeKeepingLimits } from '../../../cluster/limits/kept-volumes.ts';
+import { at, fieldsOf, textAt } from '../../../cluster/objects/fields.ts';
+import { lastingMetadataOf } from '../../../cluster/objects/kinds/kept-volumes.ts';
+import type { KeptVolume } from '../../../cluster/objects/kinds/kept-volumes.ts';
+import type { KubeObject } from '../../../cluster/objects/types.ts';
+import type { Client } from '../../../sdk/client.ts';
+import { computer } from '../../client/computer.ts';
+import { readChoices, remember } from '../deploy/choices.ts';
+import { kinds } from '../deploy/installed.ts';
+
+export const volumeOf = (claim: object): string => textAt(claim, 'spec.volumeName');
+
+export async function recordDeletion(client: Client, claim: KubeObject, time: string): Promise<void> {
+  const { name, namespace = '' } = claim.metadata;
+  const { accessModes, storageClassName, volumeMode, volumeName } = fieldsOf(at(claim, 'spec'));
+  // A claim that was waiting to grow asks for more than its volume has.
+  const requests = at(claim, 'status.capacity') ?? at(claim, 'spec.resources.requests');
+  const spec = { accessModes, storageClassName, volumeMode, volumeName, resources: { requests } };
+  const added = { at: time, claim: { metadata: { name, ...lastingMetadataOf(claim) }, spec } };
+  const all = [...(await recordedVolumes(client, namespace)), added].slice(-volumeKeepingLimits.perNamespaceMax);
+  const deletions = [...Map.groupBy(all, (each) => each.at)].map(([when, group]) => ({
+    at: when,
+    claims: group.map((each) => ({ ...kinds.claim, ...each.claim })),
+  }));
+  await remember(client, namespace, { deletions });
+}
+
+/** Without those that are back. */
+export async function recordedVolumes(client: Client, namespace: string): Promise<KeptVolume[]> {
+  const { deletions = [] } = await readChoices(client, namespace);
+  if (deletions.length === 0) return [];
+  const inUse = (await client.list(kinds.claim, { namespace })).items.map(volumeOf);
+  return deletions.flatMap((each) => {
+    const hoursLeft = volumeKeepingLimits.hours - Math.floor((computer().wallMs() - Date.parse(each.at)) / 3_600_000);
+    return each.claims
+      .filter((claim) => !inUse.includes(volumeOf(claim)))
+      .map((claim) => ({ at: each.at, hoursLeft, claim: claim as unknown as KeptVolume['claim'] }));
+  });
+}
