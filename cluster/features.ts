@@ -30,6 +30,7 @@ export const features = {
   'ca-rotation': { level: 3, help: 'Replacing the certificate authority.' },
   'checked-copies': { level: 4, help: 'Votes and scrubs among the copies of a volume, salvage and prune.' },
   chores: { level: 9, help: 'The lock and the records of [chores](../operating/chores.md#unfinished-chores).' },
+  'closed-namespaces': { level: 11, help: '[Closed namespaces](../guides/networking.md#closed-namespaces).' },
   'cluster-backups': {
     level: 4,
     help: "The cluster's backup schedule, pushed images in backups, and `shoal volume restore`.",

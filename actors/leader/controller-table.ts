@@ -27,6 +27,7 @@ import { ttlController } from './controllers/job/ttl.ts';
 import { createMemoryController } from './controllers/memory/controller.ts';
 import { namespaceController } from './controllers/namespace.ts';
 import { portConflictsController } from './controllers/network/port-conflicts.ts';
+import { closedNamespacesController } from './controllers/network/closed-namespaces.ts';
 import { dnsServiceController } from './controllers/network/dns-service.ts';
 import { healthCheckPortsController } from './controllers/network/health-check-ports.ts';
 import { createFloatingIpController } from './controllers/network/floating-ips.ts';
@@ -158,6 +159,7 @@ export const controllers: readonly ControllerEntry[] = [
   { name: 'endpoints', define: createEndpointsController, author: unchecked, group: 'cluster' },
   { ...stateless(endpointsMirrorController), author: unchecked, group: 'cluster' },
   { ...stateless(nodeSubnetsController), author: unchecked, group: 'cluster' },
+  { ...stateless(closedNamespacesController), author: unchecked, group: 'cluster' },
   { ...stateless(dnsServiceController), author: unchecked, group: 'cluster' },
   { ...stateless(healthCheckPortsController), author: unchecked, group: 'cluster' },
   { ...stateless(portConflictsController), author: unchecked, group: 'cluster' },

@@ -88,7 +88,7 @@ export const keyTable = {
     help: 'It is [behind a router](../operating/wireguard.md).',
   },
   'boundary': {
-    is: 'label', on: ['NetworkPolicy'], setBy: 'user', value: oneOf('project', 'preview'), restore: 'keep', needs: 'previews',
+    is: 'label', on: ['NetworkPolicy'], setBy: 'user', value: oneOf('project', 'preview', 'namespace'), restore: 'keep', needs: 'previews',
     help: 'It [only narrows](../guides/networking.md#boundaries) what other policies allow.',
   },
   'certificate': {
@@ -98,6 +98,10 @@ export const keyTable = {
   'check-path': {
     is: 'annotation', on: ['Ingress'], setBy: 'user', value: path, restore: 'keep', needs: null,
     help: "A path that the [domain's check](ingress.md#checks-of-domains) may request.",
+  },
+  'closed': {
+    is: 'label', on: ['Namespace'], setBy: 'administrator', value: boolean, restore: 'keep', needs: 'closed-namespaces',
+    help: "It is [closed](../guides/networking.md#closed-namespaces) to other namespaces' pods, both ways.",
   },
   'cluster-dns': {
     is: 'label', on: ['Service', 'EndpointSlice'], setBy: 'shoal', restore: 'keep', needs: null,
@@ -259,6 +263,10 @@ export const keyTable = {
     is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: 'compose-pods',
     help: "It only reports its images' settings, and never starts.",
   },
+  'ingress-load': {
+    is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
+    help: 'The sites that have reached their [bound on open requests](ingress.md#open-requests) there.',
+  },
   'ingress-revision': {
     is: 'annotation', on: ['DaemonSet'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'Tells whether the [ingress](../guides/ingress.md) needs an update.',
@@ -344,8 +352,8 @@ export const keyTable = {
     help: 'It belongs to `shoal compose run` or `data`, or to a scheduled command.',
   },
   'open-to': {
-    is: 'annotation', on: ['PersistentVolume', 'StorageClass'], setBy: 'administrator', value: text, restore: 'keep', needs: null,
-    help: 'The [confined namespaces](../operating/colleagues.md#confinement) that may claim it, with commas, or `*`.',
+    is: 'annotation', on: ['PersistentVolume', 'StorageClass', 'Namespace'], setBy: 'administrator', value: text, restore: 'keep', needs: null,
+    help: 'The [confined namespaces](../operating/colleagues.md#confinement) that may claim it, with commas, or `*`. On a Namespace, those that [may connect](../guides/networking.md#closed-namespaces).',
   },
   'partial-copy': {
     is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'shoal', restore: 'keep', needs: null,

@@ -13,7 +13,7 @@ import type { PodNetworkPort } from './pod-network.ts';
 import type { PressurePort, PressureReading } from './pressure.ts';
 import type { ProbeResult, ProbesPort } from './probes.ts';
 import type { ReplicatedStoragePort, StorageEvent } from './replicated-storage.ts';
-import type { UsageHistoryPort } from './usage-history.ts';
+import type { UsageHistoryEvent, UsageHistoryPort } from './usage-history.ts';
 import type { VisitResult, VisitsPort } from './visits.ts';
 import type { VolumeReply, VolumesPort } from './volumes.ts';
 import type { GuardReply, WatchdogPort } from './watchdog.ts';
@@ -39,7 +39,7 @@ export interface HostContracts {
   readonly probes: HostContract<ProbesPort, ProbeResult>;
   readonly pressure: HostContract<PressurePort, PressureReading>;
   readonly replicatedStorage: HostContract<ReplicatedStoragePort, StorageEvent>;
-  readonly usageHistory: HostContract<UsageHistoryPort, string | null>;
+  readonly usageHistory: HostContract<UsageHistoryPort, UsageHistoryEvent>;
   readonly visits: HostContract<VisitsPort, readonly VisitResult[]>;
   readonly volumes: HostContract<VolumesPort, VolumeReply>;
   readonly volumeTasks: HostContract<VolumeTasksPort, TaskReply>;

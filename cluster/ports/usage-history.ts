@@ -9,6 +9,9 @@ export interface UsageHistoryPort {
   read(op: string, scope: string, period: Period, nowWallMs: number): void;
 }
 
+/** The reply to `read`, or news from a `record`: the backends whose visitors Traefik turned away since the last one. */
+export type UsageHistoryEvent = string | null | { readonly fullBackends: readonly string[] };
+
 export interface UsageReading {
   readonly atMs: number;
   /** The time since the last reading. */

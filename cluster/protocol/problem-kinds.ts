@@ -341,6 +341,15 @@ export const problemKinds = {
     fix: 'Run `shoal ingress update`.',
     page: 'guides/ingress.md',
   },
+  IngressRestarted: {
+    severity: 'fault',
+    headline: 'Traefik filled the memory of %',
+    rest: more.nodes,
+    meaning:
+      "In the last ten minutes, a node restarted Traefik, because its open requests had filled the node's memory.",
+    fix: 'Mend the site that hangs. Add memory, or lower the bound with `shoal ingress enable --open-requests`.',
+    page: 'reference/ingress.md#open-requests',
+  },
   InternalError: {
     severity: 'fault',
     headline: 'Shoal has hit an internal error',
@@ -382,6 +391,14 @@ export const problemKinds = {
       "An application's pods were evicted twice within a day, because they grew until their node ran short of memory.",
     fix: 'Fix the leak, or set a memory limit.',
     page: 'reference/eviction.md#workloads-that-keep-growing',
+  },
+  NamespaceNotClosed: {
+    severity: 'warning',
+    headline: '% is not closed on every node',
+    rest: null,
+    meaning: 'A pod of a closed namespace runs on a node without a pod network, where other projects can reach it.',
+    fix: 'Run `shoal doctor` on that node, or move the pod.',
+    page: 'guides/networking.md#closed-namespaces',
   },
   NodeDeleted: {
     severity: 'fault',
@@ -612,6 +629,15 @@ export const problemKinds = {
       'A workload has fewer ready pods than its annotation `shoal.dev/needs-replicas` asks for, and a pod has been unready for a minute. Or it has none behind the Service for one of its roles, such as the primary of a database.',
     fix: 'Fix the cause that the message gives. `kubectl describe pod POD` says more.',
     page: 'operating/health.md#applications',
+  },
+  TooManyOpenRequests: {
+    severity: 'outage',
+    headline: 'Visitors of % are turned away',
+    rest: more.domains,
+    meaning:
+      'In the last ten minutes, a site had so many unanswered requests that Traefik answered further ones with 429.',
+    fix: 'Mend the site if it hangs. Otherwise raise the bound with `shoal ingress enable --open-requests`.',
+    page: 'reference/ingress.md#open-requests',
   },
   TooFewVoters: {
     severity: 'advice',

@@ -3,6 +3,7 @@
 import { Argument, Option } from 'commander';
 import type { Command } from 'commander';
 import { stringify } from 'yaml';
+import { ingressLoadLimits } from '../../cluster/limits/ingress-load.ts';
 import { tlsAcmeAnnotation } from '../../cluster/objects/network/acme.ts';
 import { internalAddress } from '../../cluster/objects/network/node-network.ts';
 import type { Node } from '../../cluster/objects/types.ts';
@@ -18,7 +19,7 @@ import { chooseContext } from '../client/kubeconfig-choice.ts';
 import { endpointOf } from '../client/kubeconfig.ts';
 import { createHttpTransport } from '../client/transport.ts';
 import { turnIpv6Off, turnIpv6On } from './ingress/ipv6.ts';
-import { duration, WrongCall } from './terminal/arguments.ts';
+import { between, duration, WrongCall } from './terminal/arguments.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { acmeSettings, addAcmeFlags } from './ingress/acme-flags.ts';
 import type { AcmeFlags } from './ingress/acme-flags.ts';
@@ -27,6 +28,7 @@ import type { DnsFlags } from './ingress/dns-flags.ts';
 import { awaitDnsProgram, installDns, planDns, uninstallDns } from '../admin/ingress/dns-installation.ts';
 import { addressesOf, install, installedAcme, obstacleOf, uninstall } from '../admin/ingress/installation.ts';
 import { ingressClass, ingressManifest, ingressNamespace, traefikImage } from '../admin/ingress/manifest.ts';
+import { hidesMiddleware } from '../admin/ingress/open-requests.ts';
 import { releaseDomain } from '../admin/ingress/release.ts';
 import { createProgress } from './terminal/progress.ts';
 import { outputOption } from '../../sdk/output-option.ts';
@@ -39,6 +41,7 @@ interface WaitFlags extends ClientFlags {
 }
 interface EnableFlags extends WaitFlags, AcmeFlags, DnsFlags {
   readonly image?: string;
+  readonly openRequests?: number | 'auto';
   readonly print?: boolean;
 }
 
@@ -51,6 +54,12 @@ export function addIngress(program: Command): readonly Command[] {
     .description('install or update Traefik')
     .argument('[traefik-flags...]', 'extra flags for Traefik, after --')
     .option('--image <image>', `the Traefik 3 image (default: the one you chose before, or ${traefikImage})`)
+    .option(
+      '--open-requests <count>',
+      "how many requests each route may have open on a node, or `auto` to follow the node's memory " +
+        '(default: what you chose before, or auto)',
+      openRequestsBound,
+    )
     .option('--print', 'print the manifest instead of applying it')
     .action(enable);
   ingress.command('update').description('update the ingress to this release, and keep your settings').action(update);
@@ -86,6 +95,15 @@ export function addIngress(program: Command): readonly Command[] {
   return ingress.commands;
 }
 
+function openRequestsBound(text: string): number | 'auto' {
+  return text === 'auto' ? text : between(text, 1, ingressLoadLimits.openRequestsMax);
+}
+
+/** The bound to install. It is undefined if it should follow each node's memory. */
+function boundOf({ openRequests }: EnableFlags, installed?: number): number | undefined {
+  return openRequests === 'auto' ? undefined : (openRequests ?? installed);
+}
+
 function namespaceName(text: string): string {
   if (/^[a-z\d-]{1,63}$/.test(text)) return text;
   throw new WrongCall('Expected the name of a namespace.');
@@ -106,7 +124,7 @@ async function enable(extraArgs: readonly string[], flags: EnableFlags): Promise
   const request = dnsRequest(flags);
   if (flags.print === true) {
     if (request) throw new WrongCall('--print does not work with --dns, whose objects depend on the cluster');
-    const objects = ingressManifest({ ...options, isDefault: true });
+    const objects = ingressManifest({ ...options, openRequests: boundOf(flags), isDefault: true });
     return console.log(objects.map((object) => stringify(object, { aliasDuplicateObjects: false })).join('---\n'));
   }
   const client = clientFor(flags),
@@ -124,8 +142,11 @@ async function enable(extraArgs: readonly string[], flags: EnableFlags): Promise
     console.log(`Removing the Traefik flags that you didn't repeat after --: ${dropped.join(' ')}`);
   // Renewals must not end just because a flag was left out.
   const acme = options.acme === undefined ? await installedAcme(client) : options.acme;
+  const openRequests = boundOf(flags, installed?.openRequests);
+  if (hidesMiddleware(extraArgs))
+    console.log('Warning: with your own --providers.file.directory, nothing bounds the open requests of a hung site.');
   console.log(
-    (await install(client, { ...options, image, acme }))
+    (await install(client, { ...options, image, acme, openRequests }))
       ? `Installed Traefik with the default IngressClass, ${className}.`
       : `Installed Traefik. Another IngressClass is the default, so set ingressClassName: ${className}.`,
   );

@@ -71,7 +71,10 @@ export function createUsageHistory({ dir, dial, deliver, warn }: UsageHistoryOpt
     record(reading) {
       // A disk that hangs must not pile readings up.
       recording ??= countRequests(reading)
-        .then((requests) => inTurn(() => add(reading, requests)))
+        .then(({ scopes, fullBackends }) => {
+          if (fullBackends.length > 0) deliver({ type: 'host', port: 'usageHistory', event: { fullBackends } });
+          return inTurn(() => add(reading, scopes));
+        })
         .finally(() => (recording = null));
     },
     read(op, scope, period, nowWallMs) {

@@ -504,6 +504,7 @@ const nodeAnnotations = [
     'api-port',
     'behind-nat',
     'floating-ip-support',
+    'ingress-load',
     'lans',
     'listening-ports',
     'peer-id',

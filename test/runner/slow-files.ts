@@ -12,6 +12,7 @@ const scenarios = [
   'busy-leader',
   'chore-records',
   'chores',
+  'closed-namespaces',
   'compose-pods',
   'csi-detach',
   'dashboard',

@@ -58,6 +58,8 @@ import { createDeviceManager } from './devices.ts';
 import type { DeviceManager } from './devices.ts';
 import { shuttingDownMessage } from '../../../cluster/objects/conditions.ts';
 import { createUsageSampler } from '../stats/history.ts';
+import { createIngressReport } from '../stats/ingress-report.ts';
+import type { IngressReport } from '../stats/ingress-report.ts';
 
 export interface Kubelet {
   /** Registers the Node and begins to run pods. On a stale state it only resumes pods, until `caughtUp`. */
@@ -66,7 +68,7 @@ export interface Kubelet {
   /** What was applied, in order; after a snapshot, what leads from the old state to it. */
   changes(concerns: Concerns): void;
   fact(event: ContainersEvent): void;
-  readonly on: { csi(): void; devices: DeviceManager['event'] };
+  readonly on: { csi(): void; devices: DeviceManager['event']; usageHistory: IngressReport['event'] };
   /** Whether pods can run here, for this peer's beat. `runtimeError` is set if the container runtime is the obstacle. */
   ready(): { readonly ready: boolean; readonly reason: string; readonly runtimeError?: string };
   /** What is not asked for by the pods that hold a share of this node. */
@@ -114,13 +116,14 @@ export function createKubelet(
   const puller = createPuller(services, recorder);
   const volumes = createVolumeManager(services, recorder, puller.pull, supervised.servicesOf);
   const conditionsChanged = (): void => registration.changed(false);
-  const evictions = createEvictionManager(services, { pods, volumes, recorder, conditionsChanged });
+  const ingressReport = createIngressReport(services);
+  const evictions = createEvictionManager(services, { pods, volumes, recorder, conditionsChanged, ingressReport });
   const outages = createServiceOutages(services);
   const lookup = { ...stateLookup(services), endedOutages: outages.endedIn };
   const contexts = (): PodContext[] => [...pods.values()].map((actor) => actor.context());
   const usage = createUsageMeter(services, contexts, evictions.memory);
   const page = createStatsPages(services, { volumes, recorder, pods: contexts, rates: usage.measure, claimUses });
-  const sampler = createUsageSampler(services, { pods: contexts, claimUses });
+  const sampler = createUsageSampler(services, { pods: contexts, claimUses, afterReading: ingressReport.publish });
   const startSeconds = newDistribution([0.5, 1, 2, 3, 4, 5, 6, 8, 10, 20, 30, 45, 60, 120, 300, 600, 1800, 3600]);
   const machine = startRoot(createKubeletMachine(ask), { id: 'kubelet', clock: services.clock });
   let up = true, health = '', adopted = false, stopped = false;
@@ -339,7 +342,7 @@ export function createKubelet(
       machine.send({ type: 'runtime-up' });
     },
     changes: changed,
-    on: { csi: volumes.driversChanged, devices: devices.event },
+    on: { csi: volumes.driversChanged, devices: devices.event, usageHistory: ingressReport.event },
     fact,
     beginShutdown() {
       shuttingDown = true;

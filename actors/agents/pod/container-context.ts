@@ -149,6 +149,10 @@ export function endedWithHost(context: ContainerContext): boolean {
 /** Whether the watchdog killed the last run. That doesn't count as a crash. */
 export const wasFenced = (context: ContainerInput): boolean => latest(context)?.cause === fencedReason;
 
+/** Whether the node killed the last run to free memory. That doesn't count as a crash either. */
+export const wasKilledForMemory = (context: ContainerInput): boolean =>
+  context.deps.facts.killedForMemory?.includes(latest(context)?.fact.id ?? '') === true;
+
 /** As in Kubernetes, a new image or new resources end a back-off, since either may be the fix. */
 export function specChanged(context: ContainerContext): boolean {
   const { image, resources } = specOf(context);

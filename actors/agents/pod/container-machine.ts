@@ -70,6 +70,7 @@ export const containerMachine = setup({
     serviceReturned: ({ context }) => container.newlyReturned(context).length > 0,
     endedWithHost: ({ context }) => container.endedWithHost(context),
     wasFenced: ({ context }) => container.wasFenced(context),
+    wasKilledForMemory: ({ context }) => container.wasKilledForMemory(context),
     resizeNeedsRestart: ({ context }) =>
       dueDifferences(context.deps.facts).some(({ name, needsRestart }) => needsRestart && name === context.name),
     needsPostStart: ({ context }) =>
@@ -304,7 +305,11 @@ export const containerMachine = setup({
       always: [
         { guard: not('mayRestart'), target: 'finished' },
         { guard: 'mayFinish', target: 'finishing' },
-        { guard: or(['specChanged', 'endedWithHost', 'wasFenced']), target: 'launching', actions: 'clearBackOff' },
+        {
+          guard: or(['specChanged', 'endedWithHost', 'wasFenced', 'wasKilledForMemory']),
+          target: 'launching',
+          actions: 'clearBackOff',
+        },
         { guard: 'restartIsDue', target: 'launching', actions: 'countRestart' },
         { guard: 'serviceReturned', target: 'launching', actions: 'countEarlyRestart' },
         { target: 'backOff' },

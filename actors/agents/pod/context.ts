@@ -57,6 +57,8 @@ export interface PodContext {
   applied?: Map<string, { readonly id: string; readonly resources: ContainerResources }>;
   /** The ids of the runs that the last restart of all containers ended. */
   superseded?: ReadonlySet<string>;
+  /** The ids of the runs that the node last killed to free memory, while keeping the pod. */
+  killedForMemory?: readonly string[];
   /** The object is gone from the state: nothing is written any more. */
   removed: boolean;
   /** The state has it as Succeeded or Failed: nothing is ever started. */

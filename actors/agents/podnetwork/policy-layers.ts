@@ -14,7 +14,7 @@ const rulePairsMax = 4_096;
 
 /** The layers that have policies. The ordinary policies come first. */
 export const layersOf = (policies: readonly NetworkPolicy[]): NetworkPolicy[][] =>
-  [null, 'project', 'preview']
+  [null, 'project', 'preview', 'namespace']
     .map((layer) => policies.filter((policy) => boundaryOf(policy) === layer))
     .filter((layer) => layer.length > 0);
 

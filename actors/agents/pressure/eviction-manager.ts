@@ -25,6 +25,7 @@ import { measureDisks, readPressure } from './measure.ts';
 import { diskShares, runtimeShares } from './shares.ts';
 import type { RuntimeShares } from './shares.ts';
 import { createImageCollector } from './image-collector.ts';
+import { swollenProxy } from './swollen-proxy.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { objectKey } from '../../../cluster/ids.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
@@ -50,6 +51,7 @@ export interface EvictionParts {
   readonly volumes: Pick<VolumeManager, 'measure'> & Partial<Pick<VolumeManager, 'footprint' | 'memoryBytes'>>;
   readonly recorder: Recorder;
   readonly conditionsChanged: () => void;
+  readonly ingressReport?: { restarted(): void };
 }
 
 type Done<Value> = (value: Value) => void;
@@ -128,9 +130,21 @@ export function createEvictionManager(services: PeerServices, parts: EvictionPar
     if (!imagesCanHelp) images.observe(reading.signals['imagefs.available']);
     const shortage = shortages.find(({ pressure }) => pressure !== 'DiskPressure');
     if (shortage?.resource !== 'memory') blamelessSinceMs = Infinity;
+    if (shortage?.resource === 'memory' && restartProxy(shortage)) return done(killed);
     if (shortage !== undefined && killed.length === 0) return chooseByUsage(shortage, reading, done);
     figuresMissingMs = Infinity;
     done(killed);
+  }
+
+  /** Restarts Traefik if it has caused the shortage, and returns whether it did. */
+  function restartProxy({ threshold, available }: Shortage): boolean {
+    const proxy = swollenProxy(candidates(), threshold - available, memory, services.wallMs());
+    if (proxy === null || port?.kill === undefined) return false;
+    proxy.killedForMemory = runningIn(proxy).map(({ id }) => id);
+    for (const id of proxy.killedForMemory) port.kill(id);
+    parts.recorder.event(proxy.pod, 'Warning', 'IngressRestarted', "Its open requests had filled the node's memory.");
+    parts.ingressReport?.restarted();
+    return true;
   }
 
   function observeFall({ signals }: PressureReading): void {

@@ -43,7 +43,7 @@ const { readingMs, readMs, causeCharsMax } = usageHistoryLimits;
 
 export function createUsageSampler(
   services: PeerServices,
-  parts: { pods(): readonly PodContext[]; claimUses(): readonly ClaimUse[] },
+  parts: { pods(): readonly PodContext[]; claimUses(): readonly ClaimUse[]; afterReading?(): void },
 ): UsageSampler {
   const port = services.host?.ports.usageHistory;
   let last: Counts | null = null;
@@ -56,6 +56,7 @@ export function createUsageSampler(
         if (isStopped) return;
         timer = services.clock.setTimeout(read, readingMs);
         if (result.ok && result.usage !== undefined) record(result.usage, signals);
+        parts.afterReading?.();
       }),
     );
   }
@@ -108,7 +109,7 @@ export function historyPage(
   if (host === undefined || port === undefined || !isPeriod(period))
     return done(404, 'this node keeps no such samples');
   const op = host.expect('usageHistory', readMs, (text) =>
-    text === null ? done(503, "this node's samples can't be read now") : done(200, text),
+    typeof text === 'string' ? done(200, text) : done(503, "this node's samples can't be read now"),
   );
   port.read(op, scope, period, wallMs());
 }

@@ -18,8 +18,10 @@ import { claimProblems } from './volumes/claim-problems.ts';
 import { addressProblems } from './nodes/address-problems.ts';
 import { grantProblems } from './grant-problems.ts';
 import { imageProblems } from './images/image-problems.ts';
+import { ingressLoadProblems } from './ingress/load-problems.ts';
 import { domainsOf, natSitesOf, nodeOf } from './nodes/member-nodes.ts';
 import { memoryProblems } from './memory/memory-problems.ts';
+import { closedNamespaceProblems } from './network/closed-problems.ts';
 import { networkProblems } from './network/network-problems.ts';
 import { notificationProblems } from './notification-problems.ts';
 import type { LivenessOf, MemberStatus } from './status.ts';
@@ -64,6 +66,8 @@ export function problemsOf(
     ...from('chores', () => choreProblems(state)),
     ...from('memory', () => memoryProblems(state, sorted)),
     ...from('network', () => networkProblems(state)),
+    ...from('ingress load', () => ingressLoadProblems(state)),
+    ...from('closed namespaces', () => closedNamespaceProblems(state)),
     ...from('settings', () => settingProblems(state)),
     ...from('subnets', () => subnetProblems(state)),
     ...from('volumes', () => volumeProblems(state)),

@@ -13,6 +13,7 @@ import { qosClass } from '../resources/pod/podspec.ts';
 import type { KubeObject, Pod } from '../../objects/types.ts';
 import type { Admission } from '../policy/attributes.ts';
 import { checkClaimResize } from './claim-resize.ts';
+import { checkClosedNamespace, closeNewProject } from './closed-namespaces.ts';
 import { checkConfinement, markConfinedClaim } from './confinement.ts';
 import { withDefaultClass } from './defaultclass.ts';
 import { checkDomains, markSharedDomains } from './domains.ts';
@@ -68,6 +69,7 @@ const builtIn: readonly Plugin[] = [
   { name: 'Domains', mutate: markSharedDomains, validate: checkDomains },
   { name: 'Middlewares', mutate: attachMiddlewares, validate: checkMiddlewares },
   { name: 'Previews', validate: checkPreview },
+  { name: 'ClosedNamespaces', mutate: closeNewProject, validate: checkClosedNamespace },
   { name: 'EnforcedSizes', validate: checkVolumeSizes },
   { name: 'LastVolumeCopy', validate: checkLastCopies },
   { name: 'SharedClaims', validate: warnOfSharedClaims },

@@ -10,9 +10,9 @@ export const networkPolicies = resourceName('networking.k8s.io/networkpolicies')
 export const boundaryLabel = shoalKey('boundary');
 
 /** Null for an ordinary policy. */
-export function boundaryOf({ metadata }: KubeObject): 'project' | 'preview' | null {
+export function boundaryOf({ metadata }: KubeObject): 'project' | 'preview' | 'namespace' | null {
   const layer = metadata.labels?.[boundaryLabel];
-  return layer === 'project' || layer === 'preview' ? layer : null;
+  return layer === 'project' || layer === 'preview' || layer === 'namespace' ? layer : null;
 }
 
 export type PolicyType = 'Ingress' | 'Egress';

@@ -18,6 +18,8 @@ export const ingressNames = {
   routes: 'acme-routes',
   /** The Secret in which the leader keeps Traefik's middlewares for passwords and redirects from `www`. */
   middlewares: 'middlewares',
+  /** The ConfigMap with the middleware that bounds each route's open requests. */
+  limits: 'limits',
   /** The Ingress that names the copies of all certificates. */
   certificates: 'certificates',
 } as const;

@@ -2,6 +2,8 @@
 
 import { formatAddress, overlaps, parseSubnet } from '../../objects/values/ipv4.ts';
 import type { Subnet } from '../../objects/values/ipv4.ts';
+import { neededLevel } from '../../features.ts';
+import { closeNewProjectsKey } from '../../objects/network/closed-namespace.ts';
 import { parseNetworkAccess } from '../../objects/network/network-access.ts';
 import type { NetworkAccess } from '../../objects/network/network-access.ts';
 import {
@@ -33,8 +35,12 @@ export function networkAccessOf(state: State): NetworkAccess {
 export const ipv6PrefixOf = (state: State): string | null =>
   parseIpv6Prefix(get<ConfigMap>(state, networkConfigKey)?.data?.['ipv6Prefix']);
 
-export const settingErrorsIn = (state: State, settings: ConfigMap): ReadonlyMap<string, string> =>
-  networkSettingErrors(settings, contentsOf(state).serviceCidr, internalRanges(state));
+export function settingErrorsIn(state: State, settings: ConfigMap): ReadonlyMap<string, string> {
+  const errors = new Map(networkSettingErrors(settings, contentsOf(state).serviceCidr, internalRanges(state)));
+  if (settings.data?.[closeNewProjectsKey] === 'true' && !supports(state, 'closed-namespaces'))
+    errors.set(closeNewProjectsKey, `${closeNewProjectsKey} needs ${neededLevel('closed-namespaces')}`);
+  return errors;
+}
 
 const clusterCidrOf = (state: State): string => get<ConfigMap>(state, networkConfigKey)?.data?.['clusterCIDR'] ?? '';
 

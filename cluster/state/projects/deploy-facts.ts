@@ -26,6 +26,8 @@ export interface DeployFacts {
   readonly podRanges?: readonly string[] | undefined;
   /** Why the project's scheduled commands must wait, if they must. */
   readonly scheduleHold?: string | undefined;
+  /** The project is new, has neighbours, and the cluster has no setting for whether they may reach each other. */
+  readonly suggestsClosing?: boolean | undefined;
 }
 
 export function deployFactsOf(state: State, namespace: string): DeployFacts {

@@ -9,6 +9,7 @@ import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import { taskLabel } from '../../../cluster/objects/records/backups/volume-task.ts';
 import { writesDns } from '../../../cluster/objects/network/zone.ts';
+import { isClosingPolicy } from '../../../cluster/objects/network/closed-namespace.ts';
 import { get, objectsInNamespace } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { restoredPod } from '../../../cluster/backup/restored-pods.ts';
@@ -114,6 +115,8 @@ function isDerived(state: State, object: KubeObject): boolean {
       return owner !== null;
     case 'ConfigMap':
       return name === 'kube-root-ca.crt';
+    case 'NetworkPolicy':
+      return isClosingPolicy(object);
     default:
       return ['Event', 'Lease', 'ControllerRevision', 'PersistentVolumeClaim'].includes(object.kind);
   }

@@ -12,6 +12,7 @@ import {
   unprivileged,
 } from '../../../cluster/objects/network/ingress.ts';
 import type { ObjectInput } from '../../../sdk/client.ts';
+import { hidesMiddleware, openRequestsArgs, openRequestsEnv, openRequestsFiles } from './open-requests.ts';
 
 export { traefikImage } from './images.ts';
 export const defaultClassAnnotation = 'ingressclass.kubernetes.io/is-default-class';
@@ -24,6 +25,8 @@ export interface ManifestOptions {
   readonly extraArgs: readonly string[];
   /** Without it, no certificates are ordered. */
   readonly acme?: AcmeSettings | null | undefined;
+  /** The bound on each route's open requests on one node. Without it, the bound follows the node's memory. */
+  readonly openRequests?: number | undefined;
 }
 
 export type Manifest = ObjectInput & Readonly<Record<string, unknown>>;
@@ -90,6 +93,7 @@ export function ingressManifest(options: ManifestOptions): readonly Manifest[] {
       },
     },
     ...(options.acme ? [{ ...acmeConfigMap, data: options.acme }, routesConfigMap] : []),
+    { ...acmeConfigMap, metadata: { ...metadata, name: ingressNames.limits }, data: openRequestsFiles },
     {
       ...ingressDaemonSet,
       metadata: { ...metadata, annotations: { [ingressRevisionAnnotation]: String(ingressRevision) } },
@@ -113,6 +117,7 @@ export function ingressManifest(options: ManifestOptions): readonly Manifest[] {
 const routeSources = ({ acme }: ManifestOptions): object[] => [
   { secret: { name: ingressNames.middlewares, optional: true } },
   ...(acme ? [{ configMap: { name: ingressNames.routes, optional: true } }] : []),
+  { configMap: { name: ingressNames.limits } },
 ];
 
 /** By default Go's client takes 45 s to notice that the member it watches has died, and misses changes meanwhile. */
@@ -124,7 +129,14 @@ export const quickPings = ['HTTP2_READ_IDLE_TIMEOUT_SECONDS', 'HTTP2_PING_TIMEOU
 /** Such a release would refuse the flag for encoded characters, and not start. */
 const isBefore364 = (image: string): boolean => /:v?3\.([0-5]|6\.[0-3])(?!\d)/.test(image);
 
-const countersArgs = [`--entrypoints.shoalcounters.address=127.0.0.1:${proxyCountersPort}`, proxyCountersFlag];
+const countersArgs = [
+  `--entrypoints.shoalcounters.address=127.0.0.1:${proxyCountersPort}`,
+  proxyCountersFlag,
+  // Only a route's counter includes the visitors that Traefik turns away. Shoal reads no other counters or timings.
+  '--metrics.prometheus.addrouterslabels=true',
+  '--metrics.prometheus.addentrypointslabels=false',
+  '--metrics.prometheus.buckets=1',
+];
 
 /** The dial timeout flag that releases up to 0.6.0 set. */
 export const earlierDialTimeout = '--serverstransport.forwardingtimeouts.dialtimeout=5s';
@@ -159,6 +171,7 @@ export function ownArgs({ image, isDefault, acme }: Omit<ManifestOptions, 'extra
     // Without this, Traefik also serves the Ingresses that have no class.
     ...(isDefault ? [] : [`--providers.kubernetesingress.ingressclass=${name}`]),
     `--providers.file.directory=${routesPath}`,
+    ...openRequestsArgs,
     ...countersArgs,
     // Keep ACME challenges working even if Traefik is configured to redirect all plain HTTP requests.
     ...(acme ? ['--entrypoints.web.allowacmebypass=true'] : []),
@@ -170,13 +183,14 @@ function container(options: ManifestOptions): object {
   const httpGet = { path: '/ping', port: 'traefik' };
   // Traefik has one such page, and the owner's Prometheus must keep it.
   const hasOwnMetrics = extraArgs.some((arg) => arg.toLowerCase().startsWith('--metrics.prometheus'));
+  const leftOut = [...(hasOwnMetrics ? countersArgs : []), ...(hidesMiddleware(extraArgs) ? openRequestsArgs : [])];
   return {
     name,
     image,
-    args: [...ownArgs(options).filter((arg) => !hasOwnMetrics || !countersArgs.includes(arg)), ...extraArgs],
+    args: [...ownArgs(options).filter((arg) => !leftOut.includes(arg)), ...extraArgs],
     volumeMounts: [{ name: 'routes', mountPath: routesPath, readOnly: true }],
     ports: Object.entries(ports).map(([entryPoint, containerPort]) => ({ name: entryPoint, containerPort })),
-    env: quickPings,
+    env: [...quickPings, ...openRequestsEnv(options.openRequests)],
     // Traefik answers the ping before it has read the Ingresses, and has no page that tells when it has.
     readinessProbe: { httpGet, initialDelaySeconds: 6, periodSeconds: 2, timeoutSeconds: 2 },
     livenessProbe: { httpGet, initialDelaySeconds: 30, timeoutSeconds: 5 },

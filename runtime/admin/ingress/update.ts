@@ -2,6 +2,7 @@
 
 import type { DaemonSet } from '../../../cluster/objects/kinds/workloads.ts';
 import { isIngressOutdated } from '../../../cluster/objects/network/ingress-revision.ts';
+import { proxyCountersFlag } from '../../../cluster/objects/network/ingress.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { awaitDnsProgram, installDns, installedDns, planDns } from './dns-installation.ts';
 import type { DnsPlan } from './dns-installation.ts';
@@ -9,6 +10,7 @@ import { traefikImage, updatedImage } from './images.ts';
 import { install, installedAcme, mayBeDefault, obstacleOf } from './installation.ts';
 import { earlierDialTimeout, ingressDaemonSet, ownArgs } from './manifest.ts';
 import type { ManifestOptions } from './manifest.ts';
+import { chosenBoundOf } from './open-requests.ts';
 import type { Wait } from './wait.ts';
 
 export interface InstalledIngress extends Omit<ManifestOptions, 'isDefault'> {
@@ -26,10 +28,17 @@ export async function installedIngress(client: Client): Promise<InstalledIngress
   const replaced = isOutdated ? [earlierDialTimeout] : [];
   return {
     image: isOutdated ? updatedImage(container.image, traefikImage) : container.image,
-    extraArgs: (container.args ?? []).filter((arg) => !own.includes(arg) && !replaced.includes(arg)),
+    extraArgs: extraArgsIn(container.args ?? [], [...own, ...replaced]),
+    openRequests: chosenBoundOf(container),
     acme,
     isOutdated,
   };
+}
+
+/** The owner's flags. Without Shoal's counters, all flags for metrics are the owner's, even if Shoal would set the same. */
+function extraArgsIn(args: readonly string[], own: readonly string[]): string[] {
+  const isOwnersMetric = (arg: string): boolean => arg.startsWith('--metrics.') && !args.includes(proxyCountersFlag);
+  return args.filter((arg) => !own.includes(arg) || isOwnersMetric(arg));
 }
 
 /** Resolves to false if there was nothing to update. Paused DNS stays paused. */

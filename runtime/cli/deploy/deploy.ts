@@ -55,6 +55,7 @@ import { keptVolumeWarnings } from './kept-volumes.ts';
 import { announceVolumes, folderQuestion } from './plan.ts';
 import { objectsForNewCluster } from './print-new.ts';
 import { release } from './release.ts';
+import { closingNote } from './closing-note.ts';
 import { addressLines, reportDomains, warn } from './report.ts';
 import { shortageWarnings } from './shortages.ts';
 import { rollBackProject } from './rollback.ts';
@@ -195,8 +196,10 @@ async function withPrepared<T>(
   };
   const target = namespaceOf({ namespace });
   if (flags.dryRun !== true && !isKnownToExist && (await client.get(target)) === null) {
-    await checkDraft(client, request);
-    await client.apply(target);
+    const { facts } = await checkDraft(client, request);
+    const created = await client.apply(target);
+    const note = closingNote(created, facts);
+    if (note !== null) computer().console.error(note);
   }
   return changeProject(endpoint, project.name, namespace, flags, async (locked, interruption) => {
     const [draft, store] = await Promise.all([

@@ -17,38 +17,77 @@ export type Dial = (sandbox: string, port: number) => Duplex;
 interface Totals {
   requests: number;
   errors: number;
+  /** Answers with status 429, as the routes counted them and as the backend gave them. The rest are Traefik's own. */
+  limitedAtRoute: number;
+  limitedByBackend: number;
 }
 
 /** By Traefik's name for the backend. */
 type Counters = ReadonlyMap<string, Totals>;
 
+interface ProxyReading {
+  readonly totals: Counters;
+  /** The growth since the reading before. */
+  readonly recent: Counters;
+}
+
+export interface RequestCounts {
+  readonly scopes: UsageReading['scopes'];
+  /** The backends whose visitors Traefik turned away. */
+  readonly fullBackends: readonly string[];
+}
+
 /** The result has the requests since the last call. It never rejects: a proxy that doesn't answer leaves a gap. */
 export function createRequestCounter(
   dial: Dial,
-): (reading: Pick<UsageReading, 'proxies' | 'sites'>) => Promise<UsageReading['scopes']> {
-  let last: ReadonlyMap<string, Counters> = new Map();
+): (reading: Pick<UsageReading, 'proxies' | 'sites'>) => Promise<RequestCounts> {
+  let last: ReadonlyMap<string, ProxyReading> = new Map();
   return async ({ proxies, sites }) => {
     const scopes = new Map<string, Record<string, Sample>>();
-    const latest = new Map<string, Counters>();
-    for (const sandbox of sites.size === 0 ? [] : proxies) {
-      const counters = await readCounters(dial, sandbox).catch(() => null);
+    const fullBackends: string[] = [];
+    const latest = new Map<string, ProxyReading>();
+    for (const sandbox of proxies) {
+      const totals = await readCounters(dial, sandbox).catch(() => null);
+      if (totals === null) continue;
       const before = last.get(sandbox);
-      if (counters !== null) latest.set(sandbox, counters);
-      if (counters === null || before === undefined) continue;
-      for (const [backend, { scope, series }] of sites)
-        addSample(scopes, scope, series, growth(before.get(backend), counters.get(backend)));
+      const recent = new Map<string, Totals>();
+      latest.set(sandbox, { totals, recent });
+      if (before === undefined) continue;
+      for (const [backend, now] of totals) {
+        const grown = growth(before.totals.get(backend), now);
+        recent.set(backend, grown);
+        if (hasTurnedAway(grown, before.recent.get(backend))) fullBackends.push(backend);
+      }
+      for (const [backend, { scope, series }] of sites) {
+        const { requests, errors } = recent.get(backend) ?? none;
+        addSample(scopes, scope, series, { requests, errors });
+      }
     }
     last = latest;
-    return scopes;
+    return { scopes, fullBackends };
   };
 }
 
-const none: Totals = { requests: 0, errors: 0 };
+const none: Totals = { requests: 0, errors: 0, limitedAtRoute: 0, limitedByBackend: 0 };
 
-/** Counters that have fallen belong to a Traefik that has restarted. */
+/** Counters that have fallen belong to a Traefik that has restarted. Those of a route also go with that route. */
 function growth(before = none, now = none): Totals {
   if (now.requests < before.requests || now.errors < before.errors) return now;
-  return { requests: now.requests - before.requests, errors: now.errors - before.errors };
+  return {
+    requests: now.requests - before.requests,
+    errors: now.errors - before.errors,
+    limitedAtRoute: Math.max(0, now.limitedAtRoute - before.limitedAtRoute),
+    limitedByBackend: Math.max(0, now.limitedByBackend - before.limitedByBackend),
+  };
+}
+
+/**
+ * Whether Traefik itself answered with 429. Its page is not of one instant, so an application's own 429 may be in one
+ * counter and not yet in the other. A difference counts only if those can't explain it.
+ */
+function hasTurnedAway(recent: Totals, earlier = none): boolean {
+  const ownAnswers = recent.limitedByBackend + earlier.limitedByBackend;
+  return recent.limitedAtRoute - recent.limitedByBackend > ownAnswers;
 }
 
 async function readCounters(dial: Dial, sandbox: string): Promise<Counters> {
@@ -74,16 +113,21 @@ async function parseCounters(chunks: AsyncIterable<string>): Promise<Counters> {
     if (length > usageHistoryLimits.countersBytesMax) throw new Error('the page is too long');
     const lines = `${rest}${chunk}`.split('\n');
     rest = lines.pop() ?? '';
-    for (const line of lines) {
-      const [, code, service, value] =
-        /^traefik_service_requests_total\{code="(\d+)".*,service="([^"@]+)@kubernetes"\} (\S+)$/.exec(line) ?? [];
-      if (service === undefined) continue;
-      const name = proxyName(service);
-      const totals = counters.get(name) ?? { ...none };
-      totals.requests += Number(value);
-      if (Number(code) >= 500) totals.errors += Number(value);
-      counters.set(name, totals);
-    }
+    for (const line of lines) addLine(counters, line);
   }
   return counters;
+}
+
+const counterLine = /^traefik_(service|router)_requests_total\{code="(\d+)".*,service="([^"@]+)@kubernetes"\} (\S+)$/;
+
+function addLine(counters: Map<string, Totals>, line: string): void {
+  const [, place, code, service, value] = counterLine.exec(line) ?? [];
+  if (service === undefined) return;
+  const name = proxyName(service);
+  const totals = counters.get(name) ?? { ...none };
+  counters.set(name, totals);
+  if (code === '429') totals[place === 'router' ? 'limitedAtRoute' : 'limitedByBackend'] += Number(value);
+  if (place === 'router') return;
+  totals.requests += Number(value);
+  if (Number(code) >= 500) totals.errors += Number(value);
 }

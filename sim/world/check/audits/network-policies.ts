@@ -89,12 +89,14 @@ function wrongRules(view: View, pod: Pod, type: PolicyType, rules: readonly Allo
   if (policies.length === 0 || rules === null) {
     return mismatch(nameOf(pod), { [`${type} isolation`]: [rules !== null, policies.length > 0] });
   }
+  // A boundary only narrows, so a connection needs the consent of each layer.
+  const layers = [...Map.groupBy(policies, ({ metadata }) => metadata.labels?.['shoal.dev/boundary']).values()];
   const addressed = view.list<Pod>(resources.pods).filter(({ status }) => status?.podIP !== undefined);
   const byAddress = Map.groupBy(addressed, ({ status }) => status?.podIP ?? '');
   for (const ip of [...outsiders, ...byAddress.keys()]) {
     for (const { port, protocol } of samplePorts) {
       const connection = { ip, others: (byAddress.get(ip) ?? []).filter(hasOwnAddress), port, protocol };
-      const isAllowed = policies.some((policy) => allows(view, policy, type, pod, connection));
+      const isAllowed = layers.every((layer) => layer.some((policy) => allows(view, policy, type, pod, connection)));
       if (isAllowed === rules.some((rule) => passes(rule, connection))) continue;
       return (
         `${type} of ${nameOf(pod)} with ${ip} on ${port}/${protocol} is ${isAllowed ? 'blocked' : 'let through'}, ` +

@@ -45,11 +45,11 @@ function startNode() {
   });
   manager.start(null);
 
-  function add(name, mibAtSecond, { priority, request, ownerReferences, isStuck, ...changes } = {}) {
+  function add(name, mibAtSecond, { priority, request, ownerReferences, isStuck, metadata, ...changes } = {}) {
     const fact = { id: name, name: 'main', state: 'running', startedAtMs: nowMs(), ...changes };
     const containers = [{ name: 'main', resources: request && { requests: { memory: request } } }];
     const pod = {
-      metadata: { namespace: 'default', name, uid: name, ownerReferences },
+      metadata: { namespace: 'default', name, uid: name, ownerReferences, ...metadata },
       spec: { priority, containers },
     };
     let isEvicted = false;
@@ -110,6 +110,42 @@ test("if no pod's memory is growing, the largest pod is evicted, and MemoryPress
   assert.equal([node.evicted, node.manager.active()], [['large steady'], ['MemoryPressure']]);
   node.run(8);
   assert.equal(node.manager.active(), []);
+});
+
+const asProxy = {
+  priority: 2_000_000_000,
+  metadata: { namespace: 'shoal-ingress', labels: { 'app.kubernetes.io/name': 'traefik' } },
+};
+
+test('if Traefik has filled the memory, it is restarted, and no steady pod is evicted', () => {
+  const node = startNode();
+  node.add('db', () => 500);
+  node.add('traefik', (seconds) => (node.killed.length > 0 ? 50 : 50 + Math.max(0, seconds - 60) * 10), asProxy);
+  node.run(120);
+  assert.equal([node.killed, node.evicted], [['traefik'], []]);
+});
+
+test('Traefik is not restarted for a shortage that it has not caused', () => {
+  const cases = {
+    'another pod leaks faster': [(seconds) => 50 + Math.max(0, seconds - 60) * 3, 'worker KeepsGrowing'],
+    'it is large, but steady': [() => 130, 'worker KeepsGrowing'],
+  };
+  for (const [name, [proxyMib, victim]] of Object.entries(cases)) {
+    const node = startNode();
+    node.add('db', () => 500);
+    node.add('traefik', proxyMib, asProxy);
+    node.add('worker', (seconds) => 10 + Math.max(0, seconds - 60) * 5);
+    node.run(100);
+    assert.equal([node.killed.includes('traefik'), node.evicted], [false, [victim]], name);
+  }
+});
+
+test('a Traefik that has just started on a full node is not restarted, because the next would need as much', () => {
+  const node = startNode();
+  node.add('db', () => 750, { startedAtMs: -3_600_000 });
+  node.add('traefik', () => 90, asProxy);
+  node.run(20);
+  assert.equal([node.killed.includes('traefik'), node.evicted], [false, ['db steady']]);
 });
 
 test("the kernel's OOM score discounts a container's long-standing memory use, but not its recent growth", () => {

@@ -130,10 +130,35 @@ test("requests are counted from Traefik's page, also across its restart, and not
   const seen = [];
   const grown = `# HELP\n${line(200, '1.00001e+06')}${line(404, 1)}${line(502, 4)}${line(500, 9, 'books-web')}`;
   for (page of [line(200, '1e+06'), grown, grown, line(503, 2), null, line(503, 900)])
-    seen.push((await count({ proxies: ['sandbox'], sites })).get('shop')?.['service/web']);
+    seen.push((await count({ proxies: ['sandbox'], sites })).scopes.get('shop')?.['service/web']);
   server.close();
   const counted = (requests, errors) => ({ requests, errors });
   assert.equal(seen, [undefined, counted(15, 4), counted(0, 0), counted(2, 2), undefined, undefined]);
+});
+
+test("a backend counts as full if Traefik answers 429, but not for the application's own 429", async () => {
+  const line = (place, count) =>
+    `traefik_${place}_requests_total{code="429",method="GET",protocol="http",` +
+    `${place === 'router' ? 'router="websecure-shop@kubernetes",' : ''}service="shop-web-80@kubernetes"} ${count}\n`;
+  let page;
+  const server = createServer((_, response) => response.end(page));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const count = createRequestCounter(() => connect(server.address().port, '127.0.0.1'));
+  const seen = [];
+  // The counts of the route and of the backend. In the third reading, three answers are in only one of them.
+  for (const [route, backend] of [
+    [7, 0],
+    [107, 100],
+    [204, 200],
+    [207, 200],
+    [207, 200],
+    [208, 200],
+  ]) {
+    page = line('router', route) + line('service', backend);
+    seen.push((await count({ proxies: ['sandbox'], sites: new Map() })).fullBackends.join());
+  }
+  server.close();
+  assert.equal(seen, ['', '', '', '', '', 'shop-web-80']);
 });
 
 test("a reading has each service's CPU time, its largest replica, and why its containers ended", () => {

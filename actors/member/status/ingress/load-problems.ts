@@ -1,0 +1,49 @@
+// The problems of a Traefik that has more waiting visitors than it can hold.
+
+import { isReadyNode } from '../../../../cluster/objects/conditions.ts';
+import { ingressLoadOf } from '../../../../cluster/objects/network/ingress-load.ts';
+import { proxyBackendName, routesOf } from '../../../../cluster/objects/network/ingress.ts';
+import { resources } from '../../../../cluster/objects/objects.ts';
+import type { Node } from '../../../../cluster/objects/types.ts';
+import { servedIngresses } from '../../../../cluster/state/ingress/ingress.ts';
+import { list } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import type { Problem } from '../../../peer/status.ts';
+
+export function ingressLoadProblems(state: State): Problem[] {
+  const fullBackends = new Set<string>();
+  const restarts: Problem[] = [];
+  for (const node of list<Node>(state, resources.nodes)) {
+    const load = ingressLoadOf(node);
+    // A node that is away can't withdraw its report.
+    if (load === null || !isReadyNode(node)) continue;
+    for (const backend of load.fullBackends) fullBackends.add(backend);
+    if (load.wasRestarted) restarts.push(restartProblem(node.metadata.name));
+  }
+  return [...fullSiteProblems(state, fullBackends), ...restarts];
+}
+
+function fullSiteProblems(state: State, fullBackends: ReadonlySet<string>): Problem[] {
+  if (fullBackends.size === 0) return [];
+  const bySubject = new Map<string, Problem>();
+  for (const ingress of servedIngresses(state)) {
+    const { namespace = '' } = ingress.metadata;
+    for (const { host, service, port } of routesOf(ingress)) {
+      const subject = `service/${namespace}/${service}`;
+      if (bySubject.has(subject) || !fullBackends.has(proxyBackendName(namespace, service, port))) continue;
+      const message =
+        `Visitors of ${host || 'a site'} were turned away with status 429, because ${service} in ${namespace} had ` +
+        'too many unanswered requests. Check whether it hangs. If it needs that many, an administrator can raise the ' +
+        'bound with `shoal ingress enable --open-requests N`.';
+      bySubject.set(subject, { reason: 'TooManyOpenRequests', subject, namespace, message });
+    }
+  }
+  return [...bySubject.values()];
+}
+
+function restartProblem(node: string): Problem {
+  const message =
+    `${node} restarted Traefik, whose open requests had filled the node's memory. That interrupted every site there. ` +
+    'Look for a site that hangs. Then add memory, or lower the bound with `shoal ingress enable --open-requests N`.';
+  return { reason: 'IngressRestarted', subject: `node/${node}`, message };
+}

@@ -1,0 +1,80 @@
+// Closed namespaces: closes new projects if the cluster asks for that, and keeps a namespace's own users from reopening it.
+
+import { networkPolicies } from '../../objects/kinds/network-policy.ts';
+import {
+  closedLabel,
+  everyNamespace,
+  isClosed,
+  isClosingPolicy,
+  isNamespaceName,
+  openToAnnotation,
+} from '../../objects/network/closed-namespace.ts';
+import { ingressNames } from '../../objects/network/ingress.ts';
+import { shoalKey } from '../../objects/keys.ts';
+import { resources } from '../../objects/objects.ts';
+import { isConfined } from '../../objects/records/grants.ts';
+import { isOfProject } from '../../objects/records/projects/project-runs.ts';
+import type { KubeObject } from '../../objects/types.ts';
+import type { Problem } from '../../protocol/status.ts';
+import { supports } from '../../state/level.ts';
+import { closesNewProjects } from '../../state/network/closed-namespaces.ts';
+import { namespaceNamed } from '../../state/projects/previews.ts';
+import { list } from '../../state/query.ts';
+import { denied } from '../policy/attributes.ts';
+import type { Admission } from '../policy/attributes.ts';
+
+const isProject = (namespace: KubeObject | null): boolean =>
+  namespace !== null && (isOfProject(namespace) || isConfined(namespace));
+
+/**
+ * Closes a namespace when a deployment or a grant first takes it. One that is in use or is being restored stays as it
+ * is, because others may depend on it.
+ */
+export function closeNewProject({ writing: { route, state }, old }: Admission, object: KubeObject): KubeObject {
+  if (route.resourceName !== resources.namespaces || route.subresource !== '') return object;
+  if (isProject(old) || !isProject(object) || closesNewProjects(state) !== true) return object;
+  const { name, labels, annotations } = object.metadata;
+  if (labels?.[closedLabel] !== undefined || annotations?.[shoalKey('restoring')] !== undefined) return object;
+  const isInUse = [resources.pods, resources.services].some((resource) => list(state, resource, name).length > 0);
+  if (isInUse || !supports(state, 'closed-namespaces')) return object;
+  return { ...object, metadata: { ...object.metadata, labels: { ...labels, [closedLabel]: 'true' } } };
+}
+
+export function checkClosedNamespace(write: Admission): Problem | null {
+  const { resourceName, subresource } = write.writing.route;
+  if (subresource !== '') return null;
+  if (resourceName === resources.namespaces) return namespaceProblem(write);
+  return resourceName === networkPolicies ? policyProblem(write) : null;
+}
+
+/** A typing error must not leave a namespace open, or a neighbour locked out, without a word. */
+function namespaceProblem(write: Admission): Problem | null {
+  const { object, old } = write;
+  if (object === null) return null;
+  const { name, labels, annotations } = object.metadata;
+  const closed = labels?.[closedLabel];
+  if (closed !== old?.metadata.labels?.[closedLabel] && ![undefined, 'true', 'false'].includes(closed))
+    return denied(write, `the label ${closedLabel} must be "true" or "false"`);
+  if (isClosed(object) && !isClosed(old) && name === ingressNames.namespace)
+    return denied(write, `${name} can't be closed, because the ingress must reach every site`);
+  const listed = annotations?.[openToAnnotation] ?? '';
+  if (listed === old?.metadata.annotations?.[openToAnnotation]) return null;
+  const wrong = listed.split(/[\s,]+/).find((each) => each !== '' && each !== everyNamespace && !isNamespaceName(each));
+  if (wrong === undefined) return null;
+  return denied(write, `${openToAnnotation} must list namespaces with commas, but has ${JSON.stringify(wrong)}`);
+}
+
+/** The leader would undo any such write, so it is refused for administrators too. */
+function policyProblem(write: Admission): Problem | null {
+  const { state, route } = write.writing;
+  const home = namespaceNamed(state, route.namespace);
+  if (home === null || home.metadata.deletionTimestamp !== undefined) return null;
+  // A policy that had such a name before this rule existed can still be removed, while its namespace is open.
+  const policies = isClosed(home) ? [write.object, write.old] : [write.object];
+  if (!policies.some((policy) => policy !== null && isClosingPolicy(policy))) return null;
+  return denied(
+    write,
+    `Shoal writes this policy for a closed namespace; an administrator can change the label ${closedLabel} or the ` +
+      `annotation ${openToAnnotation} of the namespace ${route.namespace}`,
+  );
+}

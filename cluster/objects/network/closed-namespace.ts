@@ -1,0 +1,35 @@
+// A closed namespace: its pods neither reach other namespaces' pods, nor are reached by them. The label on the Namespace
+// is the only record of that. The leader derives the NetworkPolicies from it, so no deployment or restore can undo it.
+
+import { shoalKey } from '../keys.ts';
+import { boundaryOf } from '../kinds/network-policy.ts';
+import type { KubeObject } from '../types.ts';
+
+export const closedLabel = shoalKey('closed');
+export const openToAnnotation = shoalKey('open-to');
+/** In `open-to`, this stands for every namespace. */
+export const everyNamespace = '*';
+
+/** The key of the network settings that closes new projects. */
+export const closeNewProjectsKey = 'closeNewProjects';
+
+export const isClosed = (namespace: KubeObject | null): boolean => namespace?.metadata.labels?.[closedLabel] === 'true';
+
+/** The namespaces whose pods may connect to this one's, sorted. Entries that can't be a namespace's name are left out. */
+export function admittedBy(namespace: KubeObject | null): string[] {
+  const entries = namespace?.metadata.annotations?.[openToAnnotation]?.split(/[\s,]+/) ?? [];
+  return [...new Set(entries)].filter((entry) => entry === everyNamespace || isNamespaceName(entry)).sort();
+}
+
+export const isNamespaceName = (text: string): boolean => /^[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/.test(text);
+
+/** The policy for all of the namespace's pods. */
+export const closingPolicyName = 'shoal.closed';
+
+/** The policy that keeps a Service's published ports open. */
+export const publishingPolicyName = (service: string): string => `${closingPolicyName}.${service}`;
+
+/** Whether the policy is one of those that close its namespace, or would be taken for one. */
+export function isClosingPolicy(policy: KubeObject): boolean {
+  return boundaryOf(policy) === 'namespace' || `${policy.metadata.name}.`.startsWith(publishingPolicyName(''));
+}

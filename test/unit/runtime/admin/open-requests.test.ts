@@ -1,0 +1,77 @@
+// The bound on a route's open requests: how it is installed, and how a node and the status report it.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { createIngressReport } from '../../../../actors/agents/stats/ingress-report.ts';
+import { ingressLoadProblems } from '../../../../actors/member/status/ingress/load-problems.ts';
+import { keyOf, resources } from '../../../../cluster/objects/objects.ts';
+import { place } from '../../../../cluster/state/indexes.ts';
+import { emptyContents } from '../../../../cluster/state/state.ts';
+import { ingressManifest } from '../../../../runtime/admin/ingress/manifest.ts';
+import { installedIngress } from '../../../../runtime/admin/ingress/update.ts';
+
+const manifest = (options) => ingressManifest({ image: 'traefik:v3.7', isDefault: true, extraArgs: [], ...options });
+const proxyOf = (options) => manifest(options).find(({ kind }) => kind === 'DaemonSet');
+const argsOf = (options) => proxyOf(options).spec.template.spec.containers[0].args;
+
+test("an update keeps the administrator's bound and flags, also a flag for metrics that Shoal sets too", async () => {
+  const ownMetrics = ['--metrics.prometheus=true', '--metrics.prometheus.addrouterslabels=true'];
+  for (const chosen of [
+    { openRequests: undefined, extraArgs: [] },
+    { openRequests: 50_000, extraArgs: ownMetrics },
+  ]) {
+    const client = {
+      get: async ({ kind }) => (kind === 'DaemonSet' ? proxyOf(chosen) : null),
+      list: async () => ({ items: [] }),
+    };
+    const { openRequests, extraArgs } = await installedIngress(client);
+    assert.equal({ openRequests, extraArgs }, chosen);
+  }
+});
+
+test("no route names the middleware if the owner's flags hide the file that defines it", () => {
+  const namesIt = (extraArgs) => argsOf({ extraArgs }).some((arg) => arg.includes('open-requests@file'));
+  assert.equal([namesIt([]), namesIt(['--providers.file.directory=/own'])], [true, false]);
+});
+
+test('a full site and a restart are problems for ten minutes, and cost one write of the Node each', () => {
+  const state = emptyContents('10.96.0.0/12');
+  const put = (resource, object) => place(state, keyOf(resource, object), object);
+  const ready = { conditions: [{ type: 'Ready', status: 'True' }] };
+  put(resources.nodes, { metadata: { name: 'a', uid: 'a', resourceVersion: '1' }, spec: {}, status: ready });
+  put(
+    'networking.k8s.io/ingressclasses',
+    manifest().find(({ kind }) => kind === 'IngressClass'),
+  );
+  for (const namespace of ['blog', 'shop']) {
+    const paths = [{ path: '/', pathType: 'Prefix', backend: { service: { name: 'web', port: { number: 80 } } } }];
+    const spec = { rules: [{ host: `${namespace}.example.com`, http: { paths } }] };
+    put('networking.k8s.io/ingresses', { metadata: { namespace, name: 'web' }, spec });
+  }
+  let minute = 0;
+  let writes = 0;
+  const report = createIngressReport({
+    self: { name: 'a' },
+    state: () => state,
+    nowMs: () => minute * 60_000,
+    submit([{ object }], _, done) {
+      writes += 1;
+      put(resources.nodes, object);
+      done({ ok: true });
+    },
+  });
+  const problems = () => ingressLoadProblems(state).map(({ reason, subject }) => `${reason} ${subject}`);
+
+  for (; minute < 3; minute++) report.event({ fullBackends: ['blog-web-80'] });
+  assert.match(ingressLoadProblems(state)[0].message, /blog.example.com .* web in blog .* --open-requests/);
+  report.restarted();
+  assert.equal([problems(), writes], [['TooManyOpenRequests service/blog/web', 'IngressRestarted node/a'], 2]);
+  minute = 12;
+  report.publish();
+  assert.equal(problems(), ['IngressRestarted node/a']);
+  minute = 13;
+  report.publish();
+  assert.equal([problems(), writes], [[], 4]);
+});
+
+test.run();
