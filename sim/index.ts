@@ -52,4 +52,11 @@ export { checkManifests } from './check/check.ts';
 export type { CheckOptions } from './check/check.ts';
 export type { CheckFinding, CheckReport } from './check/findings.ts';
 export { checkText } from './check/output.ts';
-export type { LabPolicy, NodeFailure, PolicyContext, PolicyTask } from './world/policy/lab-policy.ts';
+export type {
+  LabPolicy,
+  NodeFailure,
+  PolicyContext,
+  PolicyTask,
+  ProgressAnswer,
+  ProgressWindow,
+} from './world/policy/lab-policy.ts';

@@ -175,6 +175,7 @@ function usualMetrics(runs: readonly RunResult[]): MetricName[] {
       'completionTime',
       'boundedSlowdown',
       'workLost',
+      'slownessLoss',
       'ettr',
       'timeUseful',
     ] as const

@@ -14,10 +14,11 @@ import { deviceOptions } from './engine/gpus.ts';
 import type { DeviceChooser } from './engine/gpus.ts';
 import { FailureHistory } from './engine/history.ts';
 import { Timeline } from './engine/timeline.ts';
-import { canHalt, drainsOf, drawOutages, isRandom } from './experiment/failures.ts';
+import { canHalt, drainsOf, drawOutages, isRandom, maySlow, traceShareOf } from './experiment/failures.ts';
 import { partsOf } from './experiment/load.ts';
 import type { Experiment } from './experiment/load.ts';
 import { redeclare } from './experiment/declarations.ts';
+import { digestOf } from './experiment/played.ts';
 import { settingsInEffect } from './experiment/settings.ts';
 import { failuresFor } from './experiment/windows.ts';
 import { drawReplicas } from './experiment/workload.ts';
@@ -25,6 +26,8 @@ import { randomFor } from './model/distribution.ts';
 import type { PolicySpec } from './model/schema.ts';
 import type { Replica } from './model/types.ts';
 import type { Run, RunResult } from './results/compare.ts';
+
+const progressWindowMsDefault = 60_000;
 
 /** `pause` is awaited now and then, so that the thread can do other work. */
 export async function executeRun(experiment: Experiment, run: Run, pause?: () => Promise<void>): Promise<RunResult> {
@@ -70,13 +73,17 @@ export async function executeRun(experiment: Experiment, run: Run, pause?: () =>
       rowsMax: spec.rowsPerRun,
       queue,
       history,
+      maySlow: maySlow(failures),
       drains: drainsOf(failures, nodes),
       chartsNodes: seed === spec.seeds[0] && replicas.some(({ work }) => work !== undefined),
     });
-    const steps = timeline.runInSteps(replicas, drawOutages(failures, nodes, seed, durationMs));
+    const outages = drawOutages(failures, nodes, seed, durationMs);
+    const steps = timeline.runInSteps(replicas, outages);
     let step = steps.next();
     for (; !step.done; step = steps.next()) await pause?.();
-    const measurement = step.value;
+    const traceShare = traceShareOf(failures, seed, durationMs, timeline.nowMs);
+    const played = { digest: digestOf(replicas, outages), ...(traceShare !== undefined && { traceShare }) };
+    const measurement = { ...step.value, played };
     if (!isRandom(failures)) return { ...described, ...measurement };
     const evidence = timeline.evidence();
     const halts = canHalt(failures, nodes, policy.rules, voters.length > 0) ? evidence.halts : null;
@@ -104,12 +111,13 @@ function queueFor(
   replicas: readonly Replica[],
   nodes: number,
 ): QueueOptions | undefined {
-  const { queue, spares } = settings;
-  const isAskedFor = (queue ?? spares ?? policy.order ?? policy.rank ?? policy.checkpointEveryMs) !== undefined;
+  const { queue, spares, progressWindow: progressWindowMs = progressWindowMsDefault } = settings;
+  const { order, rank, checkpointEveryMs, checkProgress } = policy;
+  const isAskedFor = (queue ?? spares ?? order ?? rank ?? checkpointEveryMs ?? checkProgress) !== undefined;
   if (!replicas.some(({ work }) => work && (isAskedFor || work.gang || work.limitMs))) return undefined;
   // In floating point, 2.2% of 1,500 is slightly more than 33.
   const count = typeof spares === 'string' ? Math.ceil((nodes * Number.parseFloat(spares)) / 100 - 1e-9) : spares;
-  return { ...policy, discipline: queue ?? 'priority', spares: count ?? 0 };
+  return { ...policy, discipline: queue ?? 'priority', spares: count ?? 0, progressWindowMs };
 }
 
 const anyDevices =

@@ -162,6 +162,7 @@ export const keywords: Readonly<Record<string, string>> = {
   'simulating/traffic': `load test, simulate requests, request rate, retry storm, overload, error rate, latency, SLO,
     simulate autoscaling`,
   'simulating/job-logs': `Slurm, sacct, sacctmgr, SWF, Parallel Workloads Archive, HPC, batch trace, replay`,
+  'simulating/stragglers': `slow node, fail-slow, gray failure, slowdown, checkProgress`,
   'simulating/training': `gang scheduling, coscheduling, GPU cluster, machine learning, distributed training, job queue,
     backfill, checkpoint, goodput`,
 

@@ -449,10 +449,10 @@ test('a resumed run and the shards of a Job write the same files as one run', ()
 
 test('the examples that need no trace load', () => {
   assert.equal(
-    ['zones', 'scale', 'toleration', 'degradation', 'checkpoints', 'training'].map(
+    ['zones', 'scale', 'toleration', 'degradation', 'checkpoints', 'training', 'stragglers'].map(
       (name) => loadExperiment(`examples/lab/${name}.yaml`).runs.length,
     ),
-    [50, 1, 1_200, 360, 105, 1],
+    [50, 1, 1_200, 360, 105, 1, 180],
   );
 });
 

@@ -43,7 +43,8 @@ const browser = await chromium.launch({ executablePath: '/usr/bin/chromium' });
 try {
   cpSync('examples', join(dir, 'examples'), { recursive: true });
   for (const picture of pictures) await take(picture);
-  await takeSweep('docs/sweep.png');
+  await takePlots('docs/sweep.png', 'toleration', ['ten_shop_short_needlessEvictions', 'ten_shop_long_downtime']);
+  await takePlots('docs/stragglers.png', 'stragglers', ['gpus_job_slow_ettr']);
 } finally {
   await browser.close();
   rmSync(dir, { recursive: true });
@@ -55,11 +56,9 @@ function shoal(command: string, expectedStatus: number): void {
   if (status !== expectedStatus) throw new Error(`shoal ${command} exited with ${status}: ${stderr}`);
 }
 
-async function takeSweep(path: string): Promise<void> {
-  shoal('lab examples/lab/toleration.yaml --out sweep', 0);
-  const plots = ['short_needlessEvictions', 'long_downtime'].map((name) =>
-    readFileSync(join(dir, `sweep/ten_shop_${name}.svg`), 'utf8'),
-  );
+async function takePlots(path: string, study: string, names: readonly string[]): Promise<void> {
+  shoal(`lab examples/lab/${study}.yaml --out ${study}`, 0);
+  const plots = names.map((name) => readFileSync(join(dir, study, `${name}.svg`), 'utf8'));
   const page = await browser.newPage({ offline: true });
   await page.setContent(`<main style="display: inline-grid">${plots.join('')}</main>`);
   await page.locator('main').screenshot({ path });

@@ -6,6 +6,7 @@ import { withMargin } from '../../../cluster/objects/records/memory/memory-estim
 import { labLimits } from '../model/limits.ts';
 import type { Evidence, Measurement } from '../model/metrics.ts';
 import { hourMs, queueCurve, timeUnitFor } from '../model/queue-curve.ts';
+import { isSlow } from '../model/types.ts';
 import type { Outage, Replica, Template } from '../model/types.ts';
 import { requested } from '../model/use.ts';
 import type { LabCluster } from './cluster.ts';
@@ -21,8 +22,9 @@ import { addFinalRows, addOutageRows, metricsOf, priorityMetrics } from './timel
 import { Pods } from './timeline/pods.ts';
 import { Queue } from './timeline/queue.ts';
 import { Repairs } from './timeline/repairs.ts';
+import { Slowdowns } from './timeline/slowdowns.ts';
 import { summarizeTasks, summaryMetrics } from './timeline/task-summary.ts';
-import { makespanMsOf } from './timeline/task.ts';
+import { makespanMsOf, slownessMetrics } from './timeline/task.ts';
 import { priorityOf } from './timeline/types.ts';
 import type { Slot, TimelineOptions } from './timeline/types.ts';
 import { Usage } from './timeline/usage.ts';
@@ -58,7 +60,7 @@ export class Timeline {
     this.#nodes = new Nodes(cluster, clock, pods, this.#evictions, options);
     this.#queue = new Queue(cluster, clock, pods);
     this.#repairs = new Repairs(cluster, clock, pods, options);
-    this.#gangs = options.queue === undefined ? null : new GangQueue(cluster, clock, pods, options.queue);
+    this.#gangs = options.queue === undefined ? null : new GangQueue(cluster, clock, pods, this.#nodes, options.queue);
     const chartedMs = options.stopsWhenDone ? 1000 : options.durationMs;
     this.#sampler = options.chartsNodes ? new NodeSampler([...pods.hosts.values()], chartedMs) : null;
     if (options.history !== undefined) options.history.clock = clock;
@@ -89,16 +91,15 @@ export class Timeline {
       this.#gangs.onResize = (gang, by) => clusterTime.resize(gang, by);
       this.#gangs.preemptsAbove = this.#queue.preemptsAbove;
     }
-    this.#options.history?.recall(outages);
-    this.#evictions.isNeedless = needlessTest(outages, briefOutageMs);
+    const failures = outages.filter((outage) => !isSlow(outage));
+    this.#options.history?.recall(failures);
+    this.#evictions.isNeedless = needlessTest(failures, briefOutageMs);
     for (const template of new Set(replicas.map((replica) => replica.template))) this.#followUse(template);
     this.#planArrivals(replicas);
     for (const drain of drains) this.#nodes.planDrain(drain);
     this.#runUntil(0);
     pods.hasBegun = true;
-    const current = outages.filter(({ untilMs }) => untilMs > 0);
-    for (const outage of current) clock.at(Math.max(0, outage.fromMs), () => this.#beginOutage(outage));
-    for (const outage of current) clock.at(outage.untilMs, () => this.#endOutage(outage));
+    this.#planOutages(outages.filter(({ untilMs }) => untilMs > 0));
 
     const [unit, unitMs] = timeUnitFor(durationMs);
     const points: [number, number][] = [];
@@ -127,6 +128,18 @@ export class Timeline {
     }
   }
 
+  #planOutages(outages: readonly Outage[]): void {
+    const clock = this.#clock;
+    const failures = outages.filter((outage) => !isSlow(outage));
+    for (const outage of failures) clock.at(Math.max(0, outage.fromMs), () => this.#beginOutage(outage));
+    for (const outage of failures) clock.at(outage.untilMs, () => this.#endOutage(outage));
+    const slowdowns = new Slowdowns(clock, this.#pods);
+    for (const outage of outages.filter(isSlow)) {
+      slowdowns.plan(outage);
+      clock.at(Math.max(0, outage.fromMs), () => this.#nodes.causes.add(outage.sinceMs ?? outage.fromMs));
+    }
+  }
+
   #queueCurve(): Measurement['curve'] {
     const waits = this.#pods.tasks.map(({ arrivedMs, startedMs, endedMs }) => ({
       fromMs: arrivedMs,
@@ -143,6 +156,7 @@ export class Timeline {
   #finish(hasPriorities: boolean): Omit<Measurement, 'curve'> {
     const pods = this.#pods;
     const isCutOff = this.#options.stopsWhenDone === true && !this.#stops();
+    const { maySlow = false } = this.#options;
     const ofGangs = this.#finishGangs();
     pods.finish();
     const taskSummary = summarizeTasks(pods.tasks);
@@ -152,12 +166,17 @@ export class Timeline {
       ...(hasPriorities && priorityMetrics(pods)),
       quorumLost: this.#withoutQuorumMs / 1000,
       ...ofGangs,
-      ...this.#clusterTime?.metrics(this.#gangs?.all ?? [], makespanMs),
+      ...this.#clusterTime?.metrics(this.#gangs?.all ?? [], makespanMs, maySlow),
+      ...(maySlow && slownessMetrics(pods.tasks)),
       ...summaryMetrics(taskSummary),
       ...(makespanMs !== undefined && { makespan: makespanMs / 1000 }),
     };
     addFinalRows(pods);
-    const warnings = [...this.#cluster.warnings(), ...pods.rows.warnings()];
+    const warnings = [
+      ...this.#cluster.warnings(),
+      ...pods.rows.warnings(),
+      ...(this.#gangs?.stragglers.warnings() ?? []),
+    ];
     if (isCutOff) warnings.push('the run reached its duration before the last task ended, so it has no makespan');
     return {
       metrics,
@@ -165,6 +184,11 @@ export class Timeline {
       details: pods.rows.details(),
       ...(warnings.length > 0 && { warnings }),
     };
+  }
+
+  /** After the run, its length. */
+  get nowMs(): number {
+    return this.#clock.nowMs;
   }
 
   evidence(): Evidence {
@@ -264,6 +288,7 @@ export class Timeline {
       if (!quorum.holds) continue;
       this.#evictions.review();
       this.#schedule();
+      if (this.#gangs?.stragglers.review()) this.#schedule();
       if (this.#repairs.review()) this.#schedule();
     } while (clock.nowMs < endMs && !this.#stops());
   }

@@ -5,13 +5,15 @@ import type { SchedulingPolicy } from '../../../cluster/objects/records/applicat
 import { labelOf } from '../../../cluster/objects/selector.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { expandFaults, targetError, targetNodes } from '../../scenario/faults.ts';
+import type { FaultRule } from '../../scenario/faults.ts';
 import { zoneOf } from '../../scenario/nodes.ts';
 import type { ScenarioNode } from '../../scenario/nodes.ts';
 import { printable } from '../../scenario/output/table.ts';
 import { randomFor } from '../model/distribution.ts';
+import type { Distribution } from '../model/distribution.ts';
 import { labLimits } from '../model/limits.ts';
 import type { FailuresSpec } from '../model/schema.ts';
-import { outageActions } from '../model/types.ts';
+import { isSlow, outageActions } from '../model/types.ts';
 import type { Drain, Outage, OutageAction } from '../model/types.ts';
 import { parseInfiniteHbd, replayServers, spanMsOf } from '../traces/infinitehbd.ts';
 import type { ServerFaults } from '../traces/infinitehbd.ts';
@@ -21,7 +23,10 @@ import { eventsOn, readSacctmgr } from '../traces/logs/sacctmgr.ts';
 import type { NodeEvent } from '../traces/logs/sacctmgr.ts';
 import { readOutages } from '../traces/plain/outages.ts';
 import type { OutageRow } from '../traces/plain/outages.ts';
-import { domainsOf, randomOutages } from './random-failures.ts';
+import { shareCovered } from './played.ts';
+import { domainsOf, loadRule, randomOutages } from './random-failures.ts';
+import { checkReplay, replayed } from './replay.ts';
+import type { Replay } from './replay.ts';
 import { checkDomain, mistake } from './section.ts';
 import type { Section } from './section.ts';
 
@@ -29,6 +34,7 @@ export interface Failures extends Omit<FailuresSpec, 'trace'> {
   readonly traced: readonly LanlFailure[];
   /** The outages listed in a plain CSV file. */
   readonly listed?: readonly OutageRow[];
+  readonly replay?: Replay;
   readonly servers?: ServerFaults;
   readonly events?: readonly NodeEvent[];
 }
@@ -37,15 +43,15 @@ type Nodes = readonly ScenarioNode[];
 
 export const syntheticDomainsNote = 'The LANL trace has no racks or zones, so all failure domains are synthetic.';
 
-export function loadFailures({ faults, random, trace }: FailuresSpec, section: Section): Failures {
+export function loadFailures({ faults, random: rules, trace }: FailuresSpec, section: Section): Failures {
+  const random = rules.map((rule) => loadRule(rule, section));
   if (trace === undefined) return { faults, random, traced: [] };
   if (trace.format === 'csv') {
     const listed = readOutages(trace, section);
-    const late = listed.filter(({ fromMs }) => fromMs >= section.durationMs).length;
-    if (late > 0) section.note(`${late} of the ${listed.length} outages in ${trace.file} begin after the run ends.`);
+    checkReplay(listed, trace, section);
     if (listed.length > 0 && listed.every(({ untilMs }) => untilMs === Infinity))
       section.note(`No outage in ${trace.file} has an end or a duration, so the nodes never return.`);
-    return { faults, random, traced: [], listed };
+    return { faults, random, traced: [], listed, replay: { repeat: trace.repeat, from: trace.from } };
   }
   if (trace.format === 'sacctmgr') return { faults, random, traced: [], events: readSacctmgr(trace, section) };
   if (trace.format === 'infinitehbd') return { faults, random, traced: [], servers: loadServers(trace, section) };
@@ -90,22 +96,42 @@ export function checkFailures(failures: Failures, clusters: readonly Nodes[], fi
         ['trace'],
         `there is no ${printable(unknown.target)}; use the names of the cluster's nodes and zones`,
       );
-    for (const [i, { action, targets, when, apartFrom, direction }] of faults.entries()) {
-      if (apartFrom ?? direction)
-        throw mistake(section, ['faults', i], 'the lab has no links to cut; use "from" and "direction" in a scenario');
-      if (when) throw mistake(section, ['faults', i, 'when'], 'only a study of a scenario can wait for a state');
-      const error =
-        !outageActions.some((each) => each === action) || targets.includes('leader')
-          ? 'the lab has no Raft or gossip, so it can only kill, isolate, pause or crash nodes; write a scenario for `shoal sim run` instead'
-          : targets.map((target) => targetError(target, nodes)).find((each) => each !== null);
-      if (error !== undefined) throw mistake(section, ['faults', i, action], error);
-    }
+    for (const [i, fault] of faults.entries()) checkFault(fault, i, nodes, section);
     checkRandom(failures, nodes, section);
     noteEvents(failures, nodes, section);
     if (traced.length === 0 || nodes.length === systemNodes) continue;
     const how = nodes.length < systemNodes ? 'only a part of them' : 'several windows side by side';
     section.note(`The LANL system has ${systemNodes} nodes; a cluster of ${nodes.length} replays ${how}.`);
   }
+}
+
+function checkFault(fault: FaultRule, i: number, nodes: Nodes, section: Section): void {
+  const { action, targets, when, apartFrom, direction, by } = fault;
+  if (apartFrom ?? direction)
+    throw mistake(section, ['faults', i], 'the lab has no links to cut; use "from" and "direction" in a scenario');
+  if (when) throw mistake(section, ['faults', i, 'when'], 'only a study of a scenario can wait for a state');
+  const effect = Object.keys(by ?? {}).find((name) => name !== 'slowdown');
+  if (effect !== undefined)
+    throw mistake(
+      section,
+      ['faults', i, 'by', effect],
+      'the lab degrades nodes only by "slowdown"; write a scenario for `shoal sim run` instead',
+    );
+  const error =
+    ![...outageActions, 'degrade'].includes(action) || targets.includes('leader')
+      ? 'the lab has no Raft or gossip, so it can only kill, isolate, pause or crash nodes, or degrade them by a slowdown; write a scenario for `shoal sim run` instead'
+      : targets.map((target) => targetError(target, nodes)).find((each) => each !== null);
+  if (error !== undefined) throw mistake(section, ['faults', i, action], error);
+}
+
+export const maySlow = ({ faults, random, listed = [] }: Failures): boolean =>
+  faults.some(({ action }) => action === 'degrade') || random.some(isSlow) || listed.some(isSlow);
+
+/** The share of a run of `endMs` that a file of outages covers. Undefined without a file, or if it repeats. */
+export function traceShareOf(failures: Failures, seed: number, durationMs: number, endMs: number): number | undefined {
+  const { listed = [], replay = {}, events } = failures;
+  if (replay.repeat !== undefined) return undefined;
+  return shareCovered(events ?? replayed(listed, replay, seed, durationMs), endMs);
 }
 
 function noteEvents({ events: all = [] }: Failures, nodes: Nodes, section: Section): void {
@@ -122,15 +148,18 @@ function noteEvents({ events: all = [] }: Failures, nodes: Nodes, section: Secti
 export const drainsOf = ({ events = [] }: Failures, nodes: Nodes): Drain[] =>
   eventsOn(events, nodes).events.filter(({ isDown }) => !isDown);
 
-function newNodesNote(shape: number): string {
-  const rate = `they fail ${shape < 1 ? 'more' : 'less'} often at first than in the long run`;
-  const effect = shape === Infinity ? 'with a fixed uptime none fails before it has passed' : rate;
-  return `All nodes are new at time 0, so ${effect}. Give the rule "ages: random", or "ages: new" to keep this.`;
+function effectOfNewNodes({ shape, sigma, measured }: Distribution): string {
+  if ((sigma ?? measured) !== undefined) return 'they fail at another rate at first than in the long run';
+  if (shape === Infinity) return 'with a fixed uptime none fails before it has passed';
+  return `they fail ${shape < 1 ? 'more' : 'less'} often at first than in the long run`;
 }
+
+const newNodesNote = (uptime: Distribution): string =>
+  `All nodes are new at time 0, so ${effectOfNewNodes(uptime)}. Give the rule "ages: random", or "ages: new" to keep this.`;
 
 function checkRandom({ random, servers: trace }: Failures, nodes: Nodes, section: Section): void {
   for (const [i, rule] of random.entries()) {
-    if (rule.ages === undefined && rule.uptime.shape !== 1) section.note(newNodesNote(rule.uptime.shape));
+    if (rule.ages === undefined && rule.uptime.shape !== 1) section.note(newNodesNote(rule.uptime));
     checkDomain(section, ['random', i, 'domain'], rule.domain, nodes);
     if (domainsOf(rule, nodes).length === 0)
       throw mistake(section, ['random', i, 'nodeSelector'], 'it matches no node');
@@ -161,8 +190,9 @@ function nodesByTarget(nodes: Nodes): (target: string) => Nodes | undefined {
 const otherSpelling = (target: string): string =>
   /^\w+ \d+$/.test(target) ? `${target}.0` : target.replace(/^(\w+ \d+)[.,]0$/, '$1');
 
-export const isRandom = ({ faults, random, traced, servers }: Failures): boolean =>
+export const isRandom = ({ faults, random, traced, servers, replay }: Failures): boolean =>
   servers !== undefined ||
+  replay?.from === 'random' ||
   random.length + traced.length > 0 ||
   faults.some(({ everyMs, forMsMax }) => (everyMs ?? forMsMax) !== undefined);
 
@@ -176,7 +206,7 @@ export function canHalt(
   rules: SchedulingPolicy['rules'],
   hasVoters: boolean,
 ): boolean {
-  const [first = [], second = []] = [...new Set(random.map(({ domain }) => domain))]
+  const [first = [], second = []] = [...new Set(random.filter((rule) => !isSlow(rule)).map(({ domain }) => domain))]
     .flatMap((domain) => [...Map.groupBy(nodes, ({ labels }) => labelOf(labels, domain))])
     .flatMap(([name, members]) => (name === undefined ? [] : [members]))
     .sort((a, b) => b.length - a.length);
@@ -192,7 +222,9 @@ export function drawOutages(failures: Failures, nodes: Nodes, seed: number, dura
   const outages: Outage[] = [];
   for (const outage of allOutages(failures, nodes, seed, durationMs)) {
     if (outages.push(outage) <= labLimits.outagesMax) continue;
-    throw new BadInput(`more than ${labLimits.outagesMax} node outages; choose a longer uptime or a shorter duration`);
+    throw new BadInput(
+      `more than ${labLimits.outagesMax} node outages; choose a longer uptime or repeat, or a shorter duration`,
+    );
   }
   return outages;
 }
@@ -202,10 +234,15 @@ function* allOutages(failures: Failures, nodes: Nodes, seed: number, durationMs:
     some.map(({ name }) => ({ node: name, fromMs, untilMs, ...how }));
   const known = nodesByTarget(nodes);
   const nodesOf = (target: string): Nodes => known(target) ?? targetNodes(target, nodes);
-  for (const { target, fromMs, untilMs, action } of failures.listed ?? [])
-    yield* takeDown(nodesOf(target), fromMs, untilMs, { action });
-  for (const { action, targets, atMs, forMs } of expandFaults(failures.faults, nodes, seed, durationMs)) {
-    const how = { action: action as OutageAction };
+  for (const { target, fromMs, untilMs, ...how } of replayed(
+    failures.listed ?? [],
+    failures.replay ?? {},
+    seed,
+    durationMs,
+  ))
+    yield* takeDown(nodesOf(target), fromMs, untilMs, how);
+  for (const { action, by, targets, atMs, forMs } of expandFaults(failures.faults, nodes, seed, durationMs)) {
+    const how: Partial<Outage> = by ? { action: 'slow', factor: by.slowdown } : { action: action as OutageAction };
     for (const target of targets) yield* takeDown(nodesOf(target), atMs, atMs + (forMs ?? Infinity), how);
   }
   for (const [i, rule] of failures.random.entries()) yield* randomOutages(rule, i, nodes, seed, durationMs);

@@ -32,6 +32,13 @@ export function checkGangs(workload: Workload, clusters: readonly (readonly Scen
   }
 }
 
+export function noteHarmlessSlowness(workloads: ReadonlyMap<string, Workload>, section: Section): void {
+  for (const [name, workload] of workloads) {
+    if (tasksWithWork(workload).length === 0)
+      section.note(`Slow nodes delay only tasks with "work", and the workload ${name} has none.`);
+  }
+}
+
 /** A module or a program sees each task's time limit, so a fixed share of the work gives the work away. */
 export function noteRevealedWork(
   { scheduler }: PolicySpec,
@@ -51,7 +58,7 @@ export function noteRevealedWork(
 }
 
 export function checkQueue(policy: PolicySpec, workloads: ReadonlyMap<string, Workload>, section: Section): void {
-  const field = (['queue', 'spares'] as const).find((each) => policy[each] !== undefined);
+  const field = (['queue', 'spares', 'progressWindow'] as const).find((each) => policy[each] !== undefined);
   if (field === undefined) return;
   const tasks = [...workloads.values()].flatMap((each) => (each.fill === undefined ? tasksWithWork(each) : []));
   if (tasks.length === 0) throw mistake(section, [field], 'it applies to tasks with "work", and no workload has one');

@@ -26,9 +26,9 @@ import { loggedNodes } from '../traces/logs/cluster.ts';
 import { readSacct } from '../traces/logs/sacct.ts';
 import { alibaba2018Nodes, openbNodes } from '../traces/nodes.ts';
 import { readNodes } from '../traces/plain/nodes.ts';
-import { checkFailures, loadFailures } from './failures.ts';
+import { checkFailures, loadFailures, maySlow } from './failures.ts';
 import type { Failures } from './failures.ts';
-import { checkGangs, checkQueue, noteRevealedWork } from './gangs.ts';
+import { checkGangs, checkQueue, noteHarmlessSlowness, noteRevealedWork } from './gangs.ts';
 import { checkDomain, mistake } from './section.ts';
 import type { Section } from './section.ts';
 import { numberOf, sweepNotes, sweptSpec } from './sweep.ts';
@@ -196,6 +196,7 @@ function build(
   });
   const fills = [...workloads.values()].some(({ fill }) => fill !== undefined);
   for (const [name, each] of failures) checkFailures(each, [...clusters.values()], fills, sectionAt('failures', name));
+  if (failures.values().some(maySlow)) noteHarmlessSlowness(workloads, sectionAt());
   for (const [name, each] of workloads) {
     checkGangs(each, [...clusters.values()], sectionAt('workloads', name));
     checkWindows(each, spec.seeds, sectionAt('workloads', name));

@@ -8,9 +8,21 @@ import { drawMs, randomFor, resample, uniform } from '../model/distribution.ts';
 import { labLimits } from '../model/limits.ts';
 import type { FailuresSpec } from '../model/schema.ts';
 import type { Outage } from '../model/types.ts';
+import { withMeasured } from '../traces/plain/measured.ts';
+import type { Files } from '../traces/plain/table.ts';
 
 type Rule = FailuresSpec['random'][number];
 type Nodes = readonly ScenarioNode[];
+
+/** Reads the files of the rule's measured times. */
+export function loadRule({ uptime, downtime, flap, ...rule }: Rule, files: Files): Rule {
+  return {
+    ...rule,
+    uptime: withMeasured(uptime, files),
+    downtime: withMeasured(downtime, files),
+    ...(flap && { flap: { down: withMeasured(flap.down, files), up: withMeasured(flap.up, files) } }),
+  };
+}
 
 /** The groups of nodes that fail together, by their value of the rule's label. */
 export function domainsOf({ domain, nodeSelector = {} }: Rule, nodes: Nodes): [string, Nodes][] {
@@ -59,6 +71,7 @@ type Spell = readonly Omit<Outage, 'node'>[];
 
 function* spells(rule: Rule, factor: number, random: Random, endMs: number): Generator<Spell> {
   const { downtime, action, flap } = rule;
+  const how = { action, ...(rule.factor !== undefined && { factor: rule.factor }) };
   const uptime = { ...rule.uptime, scaleMs: rule.uptime.scaleMs / factor };
   const first =
     rule.ages === 'random' ? drawState(uptime, downtime, random) : { isDown: false, leftMs: drawMs(uptime, random) };
@@ -68,7 +81,7 @@ function* spells(rule: Rule, factor: number, random: Random, endMs: number): Gen
     // The caller refuses a run with more outages than the limit.
     for (let downMs = fromMs; downMs < Math.min(untilMs, endMs) && drops.length <= labLimits.outagesMax;) {
       const upMs = flap === undefined ? untilMs : Math.min(untilMs, downMs + drawMs(flap.down, random));
-      drops.push({ fromMs: downMs, untilMs: upMs, action, sinceMs: fromMs });
+      drops.push({ fromMs: downMs, untilMs: upMs, ...how, sinceMs: fromMs });
       downMs = flap === undefined ? untilMs : upMs + drawMs(flap.up, random);
     }
     yield drops;

@@ -5,7 +5,7 @@ import type { SchedulingPolicy } from '../../../cluster/objects/records/applicat
 import type { QueueOptions } from '../engine/timeline/types.ts';
 import type { RunParts } from './load.ts';
 
-const taskHooks = ['order', 'rank', 'checkpointEveryMs'] as const;
+const taskHooks = ['order', 'rank', 'checkpointEveryMs', 'checkProgress'] as const;
 const podHooks = ['filter', 'score', 'evaluate', 'plan'] as const;
 
 /** `policy` is the loaded one, which has the settings that a module or a built-in policy brings along. */
@@ -23,6 +23,7 @@ export function settingsInEffect(
     ...others,
     queue: queue?.discipline,
     spares: queue?.spares || undefined,
+    progressWindow: queue?.checkProgress && `${(queue.progressWindowMs ?? 0) / 1000}s`,
     scheduler: { policy: 'default', ...given, ...policy },
     defines: defines.join(', ') || undefined,
     voters: voters.length === 0 ? 'external' : voters.length,

@@ -28,13 +28,13 @@ export function tracedFor(workload: Workload, seed: number): readonly Replica[] 
 /** Recorded outages share the log's clock, so they move with the window. */
 export function failuresFor(failures: Failures, workload: Workload, seed: number): Failures {
   const { originMs } = windowOf(workload, seed);
-  const { events, listed } = failures;
+  const { events, replay } = failures;
   const moved = <T extends { fromMs: number; untilMs: number }>(span: T): T => ({
     ...span,
     fromMs: span.fromMs - originMs,
     untilMs: span.untilMs - originMs,
   });
-  return { ...failures, ...(events && { events: events.map(moved) }), ...(listed && { listed: listed.map(moved) }) };
+  return { ...failures, ...(events && { events: events.map(moved) }), replay: { ...replay, originMs } };
 }
 
 export function checkWindows(workload: Workload, seeds: readonly number[], section: Section): void {

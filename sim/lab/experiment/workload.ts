@@ -7,6 +7,7 @@ import { drawMs, randomFor, uniform } from '../model/distribution.ts';
 import { labLimits } from '../model/limits.ts';
 import type { WorkloadSpec } from '../model/schema.ts';
 import type { Replica, Template, Work } from '../model/types.ts';
+import { withMeasured } from '../traces/plain/measured.ts';
 import { readPods } from '../traces/plain/pods.ts';
 import type { PodRow } from '../traces/plain/pods.ts';
 import { dlrmPods, openbPods } from '../traces/pods.ts';
@@ -58,7 +59,9 @@ export function loadWorkload(spec: WorkloadSpec, section: Section): Workload {
     section.note(`${late} of the ${traced.length} pods in ${trace?.file} arrive after the run ends.`);
   const tasks = spec.tasks.map((task, i): TaskKind => {
     const { name = `task-${i + 1}` } = task;
-    return { checkpoint, requeue, ...task, name, template: templateFor(task, null, name) };
+    const kind = { checkpoint, requeue, ...task, name, template: templateFor(task, null, name) };
+    for (const field of ['every', 'work', 'for'] as const) kind[field] &&= withMeasured(kind[field], section);
+    return kind;
   });
 
   const withUse = loadUse(

@@ -1,8 +1,10 @@
 // Draws the state of something that has been failing and recovering for a long time: a stationary alternating renewal
 // process. A random moment falls into a period with a chance proportional to its length, and anywhere within it.
 
+import { memoize } from '../../../cluster/memoize.ts';
 import type { Random } from '../../../cluster/random.ts';
-import { uniform } from './distribution.ts';
+import { lowerBound } from '../../../cluster/state/order.ts';
+import { normal, uniform } from './distribution.ts';
 import type { Distribution } from './distribution.ts';
 
 /** Whether it is down at a random moment, and how much longer it stays as it is. */
@@ -12,12 +14,29 @@ export function drawState(
   random: Random,
 ): { isDown: boolean; leftMs: number } {
   const isDown = uniform(random) * (meanMs(uptime) + meanMs(downtime)) < meanMs(downtime);
-  const { scaleMs, shape } = isDown ? downtime : uptime;
-  const periodMs = scaleMs * drawGamma(1 + 1 / shape, random) ** (1 / shape);
+  const periodMs = drawByLength(isDown ? downtime : uptime, random);
   return { isDown, leftMs: Math.ceil(periodMs * uniform(random)) };
 }
 
-const meanMs = ({ scaleMs, shape }: Distribution): number => scaleMs * factorial(1 / shape);
+/** Draws a period with a chance proportional to its length. */
+function drawByLength({ scaleMs, shape, sigma, measured }: Distribution, random: Random): number {
+  if (sigma !== undefined) return scaleMs * Math.exp(sigma ** 2 + sigma * normal(random));
+  if (measured === undefined) return scaleMs * drawGamma(1 + 1 / shape, random) ** (1 / shape);
+  const sums = runningSums(measured.values);
+  const point = uniform(random) * (sums.at(-1) as number);
+  return scaleMs * (measured.values[lowerBound(sums, (sum) => sum - point)] as number);
+}
+
+function meanMs({ scaleMs, shape, sigma, measured }: Distribution): number {
+  if (sigma !== undefined) return scaleMs * Math.exp(sigma ** 2 / 2);
+  if (measured === undefined) return scaleMs * factorial(1 / shape);
+  return (scaleMs * (runningSums(measured.values).at(-1) as number)) / measured.values.length;
+}
+
+const runningSums = memoize((values: readonly number[]): number[] => {
+  let sum = 0;
+  return values.map((value) => (sum += value));
+});
 
 /** Γ(x + 1), by Stirling's series, which has six correct digits from 20 on. */
 function factorial(x: number): number {

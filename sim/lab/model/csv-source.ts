@@ -1,7 +1,7 @@
 // The schema with which a study refers to a CSV file: its path, its column headings, and the units of its bare numbers.
 
 import { z } from 'zod';
-import { labelKey, positiveDuration } from '../../scenario/values.ts';
+import { duration, labelKey, positiveDuration } from '../../scenario/values.ts';
 import { parseAmount, parseTimestamp } from './csv-cells.ts';
 import type { Resource } from './use.ts';
 
@@ -32,7 +32,7 @@ export const podColumns = [
   'timeLimit',
 ] as const;
 export const useColumns = ['time', 'name', 'cpu', 'memory'] as const;
-export const outageColumns = ['start', 'end', 'duration', 'node', 'zone', 'action'] as const;
+export const outageColumns = ['start', 'end', 'duration', 'node', 'zone', 'action', 'factor'] as const;
 
 /** A schema for a study setting that uses the same syntax as a CSV cell. */
 const cell = <T>(parse: (text: string) => T | null, expected: string): z.ZodType<T, string | number> =>
@@ -91,13 +91,27 @@ const labels = z.array(labelKey).default([]).describe('Further columns, which be
 
 export const nodesSource = common.extend({ columns: renamed(nodeColumns), labels });
 export const podsSource = common.extend({ columns: renamed(podColumns), labels });
-export const outagesSource = common.extend({ columns: renamed(outageColumns) });
+export const outagesSource = common.extend({
+  columns: renamed(outageColumns),
+  repeat: positiveDuration.optional().describe('The time that the file covers. It plays again after each such period.'),
+  from: z
+    .union([z.literal('random'), duration], 'expected a duration such as 3d, or random')
+    .optional()
+    .describe('Where in the file the run begins. With random, the seed decides.'),
+});
+/** How to read a column of measured times. */
+export const measuredSettings = {
+  units: z.strictObject({ time: positiveDuration.optional() }).optional().describe('What a bare 1 stands for.'),
+  clock: common.shape.clock,
+  decimal: common.shape.decimal,
+};
 export const useSource = common.extend({
   columns: renamed(useColumns),
   resource: z.enum(['cpu', 'memory']).optional().describe('For a file with one column for each service or task.'),
 });
 
-export type Source = z.output<typeof outagesSource> & { readonly labels?: readonly string[] };
+export type OutagesSource = z.output<typeof outagesSource>;
+export type Source = Omit<OutagesSource, 'repeat' | 'from'> & { readonly labels?: readonly string[] };
 export type UseSource = z.output<typeof useSource>;
 export type SwfSource = z.output<typeof swfSource>;
 export type SacctSource = z.output<typeof sacctSource>;

@@ -29,11 +29,24 @@ export const detailColumns = {
     'outcome',
     'size',
     'boundedSlowdown',
+    'slow',
   ],
   events: ['time', 'event', 'name', 'replica', 'node', 'reason'],
-  gangs: ['name', 'replica', 'size', 'ettr', 'failures', 'useful', 'lost', 'checkpoints', 'restarts', 'waiting'],
+  gangs: [
+    'name',
+    'replica',
+    'size',
+    'ettr',
+    'failures',
+    'useful',
+    'lost',
+    'checkpoints',
+    'restarts',
+    'waiting',
+    'slow',
+  ],
   // A study's own input is often called outages.csv.
-  nodeOutages: ['node', 'zone', 'rack', 'start', 'end', 'action'],
+  nodeOutages: ['node', 'zone', 'rack', 'start', 'end', 'action', 'factor'],
 } as const;
 
 export type DetailTable = keyof typeof detailColumns;

@@ -20,6 +20,10 @@ export const labLimits = {
   rowsPerRunMax: 2_000_000,
   /** Node outages of one run. */
   outagesMax: 2_000_000,
+  /** The factor of a slow node, as in scenarios. */
+  slowdownMax: 1_000_000,
+  /** A policy is called once in each window for each running task. */
+  progressWindowMsMin: 1_000,
   /** Runs of one experiment; each leaves a file. */
   runsMax: 100_000,
   /** Values of a sweep; each is a point of its plots. */

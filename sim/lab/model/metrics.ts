@@ -55,6 +55,8 @@ export const metrics = {
   waitingTimeMax: { title: 'Longest wait of a task', unit: 's', better: 'lower' },
   makespan: { title: 'Makespan, from first arrival to last end', unit: 's', better: 'lower' },
   utilization: { title: 'Useful work within the makespan', unit: '%', better: 'higher' },
+  slownessLoss: { title: 'Running time lost to slow nodes', unit: '%', better: 'lower' },
+  timeSlow: { title: 'Cluster time lost to slow nodes', unit: '%', better: 'lower' },
 } as const;
 
 export type MetricName = keyof typeof metrics;
@@ -67,12 +69,21 @@ export interface Measurement {
   readonly curve: Curve;
   /** Only for failures that happen at random times. */
   readonly evidence?: Evidence | undefined;
+  readonly played?: Played | undefined;
   readonly warnings?: readonly string[] | undefined;
   readonly details?: Details | undefined;
   readonly taskSummary?: TaskSummary | undefined;
   readonly nodeChart?: NodeChart | undefined;
   /** The policy's settings in effect, with those that follow from others and from its module. */
   readonly settings?: Readonly<Record<string, string>> | undefined;
+}
+
+/** What the seed made of the study's workload and failures. */
+export interface Played {
+  /** Equal for two seeds that drew the same. */
+  readonly digest: number;
+  /** The share of the run from the first to the last outage of a file that is played once. */
+  readonly traceShare?: number | undefined;
 }
 
 export interface Evidence {

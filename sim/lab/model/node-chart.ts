@@ -6,7 +6,7 @@ export const chartColumns = 280;
 export const chartRowsMax = 100;
 
 /** A task's cell is `firstTask + shades * sizeClass + shade`. Shades tell neighbouring tasks apart. */
-export const cellCodes = { idle: 0, down: 1, drained: 2, service: 3, firstTask: 4 } as const;
+export const cellCodes = { idle: 0, down: 1, drained: 2, service: 3, firstTask: 4, slow: 254, slowTask: 255 } as const;
 export const shades = 3;
 
 export const nodeChart = z.object({

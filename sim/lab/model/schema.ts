@@ -34,7 +34,7 @@ import {
 import { distribution } from './distribution.ts';
 import { labLimits } from './limits.ts';
 import { metricNames } from './metrics.ts';
-import { disciplines, isGpuAmount, outageActions } from './types.ts';
+import { disciplines, isGpuAmount, isSlow, labActions } from './types.ts';
 
 const file = z.string().min(1);
 const shortLabels = new Map([
@@ -200,6 +200,8 @@ const workload = z
     'give services, tasks, manifests or a trace',
   );
 
+const notFactor = `expected a number above 1 and up to ${labLimits.slowdownMax}, such as 2 for half the speed`;
+
 const failures = z.strictObject({
   faults: z.array(faultRule.refine(({ aim }) => aim === undefined, '"aim" needs a scenario with programs')).default([]),
   random: z
@@ -213,7 +215,13 @@ const failures = z.strictObject({
             .enum(['new', 'random'])
             .optional()
             .describe('With random, failures come at their long-run rate from the start.'),
-          action: z.enum(outageActions).default('kill'),
+          action: z.enum(labActions).default('kill'),
+          factor: z
+            .number(notFactor)
+            .gt(1, notFactor)
+            .max(labLimits.slowdownMax, notFactor)
+            .optional()
+            .describe('With the action slow, tasks take this many times as long.'),
           flap: z
             .strictObject({ down: distribution, up: distribution })
             .optional()
@@ -226,7 +234,11 @@ const failures = z.strictObject({
             .describe('This share of the domains fails `factor` times as often.'),
           permanent: share.optional().describe('The chance that a failure is for good.'),
         })
-        .refine((each) => each.share === undefined || each.lemons === undefined, 'give only one of share and lemons'),
+        .refine((each) => each.share === undefined || each.lemons === undefined, 'give only one of share and lemons')
+        .refine((each) => isSlow(each) === (each.factor !== undefined), {
+          path: ['factor'],
+          error: '"action: slow" and "factor" go together, as in factor: 2 for half the speed',
+        }),
     )
     .default([]),
   trace: z
@@ -271,6 +283,10 @@ const policyFields = z.strictObject({
     .union([count, z.string().regex(/^\d\d?(\.\d+)?%$/)], 'expected a number of nodes, or a share such as 2%')
     .optional()
     .describe("Empty nodes that only replace tasks' lost pods."),
+  progressWindow: duration
+    .refine((ms) => ms >= labLimits.progressWindowMsMin, 'must be at least 1s')
+    .optional()
+    .describe("How often the policy's checkProgress sees each running task. By default, 1m."),
 });
 
 const policySettings = policyFields.transform((given) => ({

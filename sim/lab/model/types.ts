@@ -97,7 +97,11 @@ export const withinLabel = (within: string, nodes: readonly { readonly labels: L
 
 /** As in scenarios. Containers keep running through all but `kill`. */
 export const outageActions = ['kill', 'isolate', 'pause', 'crash'] as const;
-export type OutageAction = (typeof outageActions)[number];
+/** A `slow` node stays Ready, but its tasks take longer. */
+export const labActions = [...outageActions, 'slow'] as const;
+export type OutageAction = (typeof labActions)[number];
+
+export const isSlow = ({ action }: { readonly action?: string | undefined }): boolean => action === 'slow';
 
 export interface Outage {
   readonly node: string;
@@ -106,6 +110,8 @@ export interface Outage {
   readonly untilMs: number;
   /** `kill` by default. */
   readonly action?: OutageAction;
+  /** Only with `slow`: tasks take this many times as long. */
+  readonly factor?: number | undefined;
   /** For one drop of a flapping link: when the flapping began. */
   readonly sinceMs?: number;
 }

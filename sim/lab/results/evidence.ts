@@ -4,6 +4,7 @@
 import { plural } from '../../scenario/output/table.ts';
 import type { MetricName } from '../model/metrics.ts';
 import type { RunResult } from './compare.ts';
+import { meanOf } from './statistics.ts';
 import { sum } from '../../../cluster/sum.ts';
 
 /** With fewer, a kind of outage as common as 3 in 100 may be absent (the rule of three). */
@@ -13,6 +14,8 @@ const effectiveOutagesMin = 30;
 const haltsMin = 10;
 /** A time divided by n random failures is too long by about 1/n on average. */
 const gangFailuresMin = 20;
+/** A file of outages that spans less of the run probably ends early, or has the wrong unit or origin. */
+const traceShareMin = 0.5;
 
 /** `policies` holds each policy's runs of one case. `leftOut` names the policies that lack the metric. */
 export function warningsFor(
@@ -30,7 +33,28 @@ export function warningsFor(
     );
   }
   if (metric === 'timeBetweenFailures') warnings.push(...gangFailureWarnings(runs, leftOut));
-  return [...warnings, ...modelWarnings(runs)];
+  return [...warnings, ...playedWarnings(runs), ...modelWarnings(runs)];
+}
+
+function playedWarnings(runs: readonly RunResult[]): string[] {
+  const warnings: string[] = [];
+  const shares = runs.flatMap(({ played }) => played?.traceShare ?? []);
+  if (shares.length > 0 && meanOf(shares) < traceShareMin) {
+    warnings.push(
+      `The file's outages span only ${Number((100 * meanOf(shares)).toPrecision(2))}% of the run, so most of the run has none of them. ` +
+        'Shorten the duration, or give a CSV trace "repeat".',
+    );
+  }
+  const seeds = new Set(runs.map(({ seed }) => seed)).size;
+  const playedTheSame = (own: readonly RunResult[]): boolean =>
+    own.every(({ played }) => played !== undefined && played.digest === own[0]?.played?.digest);
+  if (seeds > 1 && [...Map.groupBy(runs, ({ policy }) => policy).values()].every(playedTheSame)) {
+    warnings.push(
+      `All ${seeds} seeds played the same workload and outages, so the intervals say nothing about others. ` +
+        'Add random failures, or give a CSV trace "from: random".',
+    );
+  }
+  return warnings;
 }
 
 function gangFailureWarnings(runs: readonly RunResult[], leftOut: readonly string[]): string[] {

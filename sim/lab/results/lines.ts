@@ -13,6 +13,8 @@ export interface Pixel {
 const nearness = 1.5;
 /** How much wider each layer is than the one on top of it. */
 export const layerWidth = 4;
+/** A wider line would cover the axis and its labels. */
+const layersMax = 4;
 
 const isNear = (a: Pixel, b: Pixel): boolean => Math.abs(a.x - b.x) < nearness && Math.abs(a.y - b.y) < nearness;
 
@@ -25,7 +27,7 @@ export function layersOf(series: readonly (readonly Pixel[])[], span: 1 | 2): nu
       const ends = points.slice(at, at + span);
       const covers = (other: readonly Pixel[]): boolean => ends.every((end, i) => isNear(end, other[at + i] ?? far));
       const above = series.map((other, i) => (i > index && covers(other) ? (layers[i]?.[at] ?? 0) + 1 : 0));
-      return Math.max(...above);
+      return Math.min(layersMax, Math.max(...above));
     });
   }
   return layers;

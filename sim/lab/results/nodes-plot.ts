@@ -91,6 +91,8 @@ function styleOf(code: number): { label: string; colour: string; opacity?: numbe
   if (code === cellCodes.idle) return { label: 'idle', colour: '#f3f3f3' };
   if (code === cellCodes.down) return { label: 'down', colour: '#b00000' };
   if (code === cellCodes.drained) return { label: 'drained', colour: '#f0e442' };
+  if (code === cellCodes.slow) return { label: 'slow, no task', colour: '#ffc9a3' };
+  if (code === cellCodes.slowTask) return { label: 'slow, with a task', colour: '#ff5a00' };
   if (code === cellCodes.service) return { label: 'other pods', colour: '#bbbbbb' };
   const sizeClass = Math.floor((code - cellCodes.firstTask) / shades);
   return {

@@ -34,6 +34,7 @@ const runResult = z.object({
       costs: z.partialRecord(z.enum(metricNames), z.tuple([z.number(), z.number()])),
     })
     .optional(),
+  played: z.object({ digest: z.number(), traceShare: z.number().optional() }).optional(),
   taskSummary: taskSummary.optional(),
   nodeChart: nodeChart.optional(),
   settings: z.record(z.string(), z.string()).optional(),

@@ -9,9 +9,10 @@ import type { RunResult } from './compare.ts';
 import { plotWidth, svg, top, widthOf, xAxis } from './plots.ts';
 import { meanOf } from './statistics.ts';
 
-const parts = [
+const allParts = [
   { metric: 'timeUseful', label: 'useful work', colour: '#009e73' },
   { metric: 'timeLost', label: 'lost work', colour: '#d55e00' },
+  { metric: 'timeSlow', label: 'slowness', colour: '#7b3294' },
   { metric: 'timeCheckpoints', label: 'checkpoints', colour: '#0072b2' },
   { metric: 'timeRestarts', label: 'restarts', colour: '#e69f00' },
   { metric: 'timeWaiting', label: 'waiting', colour: '#cc79a7' },
@@ -23,6 +24,9 @@ const rowHeight = 22;
 
 export const splitsTime = (runs: readonly RunResult[]): boolean => runs.some(({ metrics }) => 'timeUseful' in metrics);
 
+const partsOf = (runs: readonly RunResult[]): (typeof allParts)[number][] =>
+  allParts.filter(({ metric }) => runs.some(({ metrics }) => metric in metrics));
+
 /** Each policy's mean of each part. */
 const sharesOf = (runs: readonly RunResult[]): { policy: string; shares: number[] }[] =>
   [
@@ -32,17 +36,18 @@ const sharesOf = (runs: readonly RunResult[]): { policy: string; shares: number[
     ),
   ].map(([policy, own]) => ({
     policy,
-    shares: parts.map(({ metric }) => meanOf(own.map(({ metrics }) => metrics[metric] ?? 0))),
+    shares: partsOf(runs).map(({ metric }) => meanOf(own.map(({ metrics }) => metrics[metric] ?? 0))),
   }));
 
 export function timeTable(runs: readonly RunResult[]): Table {
-  const header = ['POLICY', ...parts.map(({ label }) => label.toUpperCase())];
+  const header = ['POLICY', ...partsOf(runs).map(({ label }) => label.toUpperCase())];
   const rows = sharesOf(runs).map(({ policy, shares }) => [policy, ...shares.map((share) => share.toFixed(2))]);
   return table(title, [header, ...rows]);
 }
 
 /** `runs` are those of one case. */
 export function timePlot(runs: readonly RunResult[], notes: readonly string[]): string {
+  const parts = partsOf(runs);
   const rows = sharesOf(runs);
   const left = 40 + widthOf(rows.map(({ policy }) => policy));
   const right = left + plotWidth;

@@ -135,6 +135,7 @@ function injectOutages(cluster: Cluster, outages: readonly Outage[]): void {
     ({ action, fromMs, untilMs }) => `${action} ${fromMs} ${untilMs}`,
   ).values()) {
     const { action = 'kill', fromMs, untilMs } = together[0] as Outage;
+    assert(action !== 'slow', 'a study with slow nodes is not verified');
     loop.after(fromMs, () => {
       const undo = inject(
         action,

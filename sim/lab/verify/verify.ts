@@ -5,6 +5,7 @@ import { nameError } from '../../../cluster/objects/values/names.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { textTable } from '../../scenario/output/table.ts';
 import { scenarioLimits } from '../../scenario/limits.ts';
+import { maySlow } from '../experiment/failures.ts';
 import { partsOf } from '../experiment/load.ts';
 import type { Experiment } from '../experiment/load.ts';
 import { labLimits } from '../model/limits.ts';
@@ -27,10 +28,12 @@ export function fullRun(experiment: Experiment, run: Run): Run {
   const obstacle = Object.entries({
     [`more than ${labLimits.verifiedNodesMax} nodes`]: nodes.length > labLimits.verifiedNodesMax,
     'a duration over 1d': spec.duration > scenarioLimits.durationMsMax,
+    'slow nodes': maySlow(failures),
     'tasks, pod traces or fill': workload.tasks.length + workload.traced.length > 0 || workload.fill !== undefined,
     'failures from before the run': (failures.servers?.faults ?? failures.listed ?? failures.events)?.some(
       ({ fromMs }) => fromMs < 0,
     ),
+    'a file of outages with "from"': Boolean(failures.replay?.from),
     'drained nodes': failures.events?.some(({ isDown }) => !isDown),
     maxPerNode: workload.groups.some(({ template }) => template.service?.maxPerNode !== undefined),
     'use or replaced requests': requests !== undefined || workload.groups.some(({ template }) => template.use),

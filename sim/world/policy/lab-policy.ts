@@ -1,6 +1,8 @@
-// What a policy can do only in simulations: take parameters, and in the lab see past failures, order the queue of tasks
-// and choose their checkpoint intervals.
+// What a policy can do only in simulations: take parameters, and in the lab see past failures, order the queue of tasks,
+// choose their checkpoint intervals, and restart those that are slow.
 
+import { inspect } from 'node:util';
+import { z } from 'zod';
 import type { Candidate, PodRequest } from '../../../cluster/objects/kinds/requests.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/records/applications/scheduling-policy.ts';
 import type { Labels } from '../../../cluster/objects/selector.ts';
@@ -42,6 +44,30 @@ export interface TaskPolicy {
   readonly rank?: ((task: PolicyTask) => number) | undefined;
   /** Called whenever a task with checkpoints starts or restarts on these nodes. Null keeps the task's own interval. */
   readonly checkpointEveryMs?: ((task: PolicyTask, nodes: readonly string[]) => number | null) | undefined;
+  /** Called for each running task at the end of each `progressWindow`. Null leaves it alone. */
+  readonly checkProgress?:
+    | ((task: PolicyTask, window: ProgressWindow) => ProgressAnswer | null | undefined)
+    | undefined;
+}
+
+/** What a task's own timers show since it began to work, or since the last window. */
+export interface ProgressWindow {
+  readonly windowMs: number;
+  /** Its mean speed, where 1 is that on healthy nodes. Slowness cost it `(1 - speed) * windowMs`. */
+  readonly speed: number;
+  /** `busy` is the share of the window in which the node computed, instead of waiting for a slower one. */
+  readonly nodes: readonly { readonly name: string; readonly busy: number }[];
+  /** The work since the last checkpoint, which a restart would lose. */
+  readonly unsavedMs: number;
+  /** What a restart takes: start-up, the gang's `restart`, and restoring the checkpoint. */
+  readonly restartMs: number;
+}
+
+export interface ProgressAnswer {
+  /** Keeps new pods off these nodes of the task, each for so many milliseconds. */
+  readonly avoid?: Readonly<Record<string, number>> | undefined;
+  /** Restarts the task from its last checkpoint, off the avoided nodes, if there is room elsewhere. */
+  readonly restart?: boolean | undefined;
 }
 
 export interface PolicyTask {
@@ -59,7 +85,7 @@ export interface PolicyTask {
   readonly ranMs: number;
   /** Only with a preemptive queue, and not in `checkpointEveryMs`. */
   readonly running?: boolean;
-  /** The attempts that a failure or a preemption ended, and those that a failure ended. */
+  /** The attempts that a failure, a preemption or the policy ended, and those that a failure ended. */
   readonly interruptions: number;
   readonly failures: number;
   readonly checkpoint: { readonly everyMs: number; readonly takesMs: number; readonly restoreMs: number } | null;
@@ -73,7 +99,7 @@ export const outsideLab: LabView = { nowMs: onlyInLab, failuresOf: onlyInLab };
 
 /** Wraps the functions so that their answers are checked. `onError` hears of a failure before it is thrown on. */
 export function checkedLabFunctions(
-  { order, rank, checkpointEveryMs, scoreKey }: LabPolicy,
+  { order, rank, checkpointEveryMs, checkProgress, scoreKey }: LabPolicy,
   onError: (error: unknown) => void,
 ): Pick<LabPolicy, 'scoreKey'> & { readonly tasks: TaskPolicy } {
   function guarded<T>(run: () => T): T {
@@ -92,6 +118,7 @@ export function checkedLabFunctions(
       rank: rank && ((task) => guarded(() => checkRank(rank(task)))),
       checkpointEveryMs:
         checkpointEveryMs && ((task, nodes) => guarded(() => checkInterval(checkpointEveryMs(task, nodes)))),
+      checkProgress: checkProgress && ((task, window) => guarded(() => askAboutProgress(checkProgress, task, window))),
     },
   };
 }
@@ -124,6 +151,33 @@ function checkingOrder(order: NonNullable<TaskPolicy['order']>): NonNullable<Tas
 function checkRank(answer: unknown): number {
   if (typeof answer === 'number' && Number.isFinite(answer)) return answer;
   throw new Error(`rank is ${String(answer)}; return a finite number`);
+}
+
+const progressAnswer = z.strictObject({
+  avoid: z.record(z.string(), z.union([z.number().positive(), z.literal(Infinity)])).optional(),
+  restart: z.boolean().optional(),
+});
+
+function askAboutProgress(
+  checkProgress: NonNullable<TaskPolicy['checkProgress']>,
+  task: PolicyTask,
+  window: ProgressWindow,
+): ProgressAnswer | null {
+  // The policy may change the list, as in `nodes.sort(…).pop()`.
+  const given: unknown = checkProgress(task, { ...window, nodes: [...window.nodes] });
+  if (given === null || given === undefined) return null;
+  const { data: answer } = progressAnswer.safeParse(given);
+  if (!answer || given instanceof Promise) {
+    const expected = 'null, or {avoid: {NODE: MILLISECONDS}, restart: true} with times above 0';
+    throw new Error(`checkProgress returned ${inspect(given, { breakLength: Infinity })}; return ${expected}`);
+  }
+  const avoided = Object.keys(answer.avoid ?? {});
+  const own = new Set(window.nodes.map(({ name }) => name));
+  const stranger = avoided.find((name) => !own.has(name));
+  if (stranger !== undefined) throw new Error(`checkProgress avoids "${stranger}", which is not a node of the task`);
+  if (answer.restart && avoided.length === 0)
+    throw new Error('checkProgress restarts a task without a node to leave; name one in "avoid"');
+  return answer;
 }
 
 function checkInterval(answer: unknown): number | null {

@@ -33,7 +33,7 @@ export interface SchedulerSettings extends Omit<
   readonly parameters?: Readonly<Record<string, unknown>>;
 }
 
-const questions = ['scores', 'moves', 'order', 'rank', 'checkpoints'] as const;
+const questions = ['scores', 'moves', 'order', 'rank', 'checkpoints', 'progress'] as const;
 
 /** The schema of a `scheduler` section that may name any of these built-in policies. */
 export function schedulerSchemaFor(names: readonly string[]): z.ZodType<SchedulerSpec, SchedulerSpec> {
@@ -117,11 +117,20 @@ export async function loadPolicy(
   }: SchedulerSettings = typeof spec === 'string' ? { policy: spec } : (spec ?? {});
   const own = module === undefined ? {} : await importPolicy(resolve(baseDir, module), parameters, lab);
   const programScores = program !== undefined && answers.includes('scores');
-  const { order, rank, checkpointEveryMs, scoreKey, ...base } = overlaid(builtIns.get(name) ?? {}, own, programScores);
+  const { order, rank, checkpointEveryMs, checkProgress, scoreKey, ...base } = overlaid(
+    builtIns.get(name) ?? {},
+    own,
+    programScores,
+  );
   const title = module ?? program?.join(' ') ?? name;
   const asksAboutTasks = answers.some((each) => each !== 'scores' && each !== 'moves');
-  if (lab === undefined && [order, rank, checkpointEveryMs, nodeFailures, asksAboutTasks].some(Boolean)) {
-    throw new BadInput(`${title}: only the lab's own model has a queue's order, checkpoints and past failures`);
+  if (
+    lab === undefined &&
+    [order, rank, checkpointEveryMs, checkProgress, nodeFailures, asksAboutTasks].some(Boolean)
+  ) {
+    throw new BadInput(
+      `${title}: only the lab's own model has a queue's order, checkpoints, progress and past failures`,
+    );
   }
   const extras = { parameters, lab, nodeFailures };
   const running = program === undefined ? null : startProgram(program, baseDir, undefined, nodePods, extras);
@@ -131,7 +140,7 @@ export async function loadPolicy(
     failure ??= line === undefined ? message : `${message}, at line ${line}`;
     base.onError?.(message, error);
   }
-  const tasks = running === null ? { order, rank, checkpointEveryMs } : taskPolicyOf(running, answers);
+  const tasks = running === null ? { order, rank, checkpointEveryMs, checkProgress } : taskPolicyOf(running, answers);
   return {
     ...checkedLabFunctions({ ...tasks, scoreKey }, (error) => onError(messageOf(error), error)),
     policy: {
@@ -156,10 +165,14 @@ function overlaid(builtIn: SchedulingPolicy, own: LabPolicy, programScores: bool
   return { ...(hasOwnScore ? unscored : builtIn), ...own };
 }
 
-const taskPolicyOf = ({ order, rank, checkpointEveryMs }: TaskPolicy, answers: readonly string[]): TaskPolicy => ({
+const taskPolicyOf = (
+  { order, rank, checkpointEveryMs, checkProgress }: TaskPolicy,
+  answers: readonly string[],
+): TaskPolicy => ({
   ...(answers.includes('order') && { order }),
   ...(answers.includes('rank') && { rank }),
   ...(answers.includes('checkpoints') && { checkpointEveryMs }),
+  ...(answers.includes('progress') && { checkProgress }),
 });
 
 let imports = 0;
@@ -191,10 +204,10 @@ async function importPolicy(
 
 function checkLabPolicy(value: unknown): LabPolicy {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return checkPolicy(value);
-  const { order, rank, checkpointEveryMs, scoreKey, ...others } = value as LabPolicy;
-  for (const [field, given] of Object.entries({ order, rank, checkpointEveryMs, scoreKey })) {
+  const { order, rank, checkpointEveryMs, checkProgress, scoreKey, ...others } = value as LabPolicy;
+  for (const [field, given] of Object.entries({ order, rank, checkpointEveryMs, checkProgress, scoreKey })) {
     if (given !== undefined && typeof given !== 'function') throw new Error(`${field} must be a function`);
   }
   if (scoreKey && !others.score) throw new Error('scoreKey needs score, which judges each node alone');
-  return { ...checkPolicy(others), order, rank, checkpointEveryMs, scoreKey };
+  return { ...checkPolicy(others), order, rank, checkpointEveryMs, checkProgress, scoreKey };
 }

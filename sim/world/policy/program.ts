@@ -14,7 +14,7 @@ import type {
   SchedulingPolicy,
   Verdict,
 } from '../../../cluster/objects/records/applications/scheduling-policy.ts';
-import type { LabView, PolicyTask, TaskPolicy } from './lab-policy.ts';
+import type { LabView, PolicyTask, ProgressAnswer, TaskPolicy } from './lab-policy.ts';
 import type { RelayReply, RelaySetup } from './relay.ts';
 
 export interface PolicyProgram extends TaskPolicy {
@@ -32,6 +32,15 @@ export interface ProgramExtras {
 
 /** Long enough to import a machine-learning library before the first answer. */
 const answerMsDefault = 60_000;
+
+const answerForms = {
+  scores: '[...]',
+  moves: '[...]',
+  order: '[...]',
+  rank: 'NUMBER',
+  checkpointEveryMs: 'NUMBER',
+  action: '{...}',
+};
 
 /** `withPods` adds each node's pods to the requests, which makes them many times larger. */
 export function startProgram(
@@ -62,13 +71,13 @@ export function startProgram(
   }
 
   /** Returns one field of the program's reply, unvalidated. The scheduler validates it. */
-  function askFor(field: 'scores' | 'moves' | 'order' | 'rank' | 'checkpointEveryMs', request: object): unknown {
+  function askFor(field: keyof typeof answerForms, request: object): unknown {
     const line = ask({ ...(nodeFailures && { nowMs: lab?.nowMs() }), ...request, parameters });
     try {
       return (JSON.parse(line) as Record<string, unknown>)[field];
     } catch {
       const advice = /^\{.*\b(NaN|Infinity)\b/.test(line) ? 'JSON has only finite numbers' : 'write logs to stderr';
-      failure = `expected {"${field}": ${field === 'checkpointEveryMs' || field === 'rank' ? 'NUMBER' : '[...]'}} but read ${JSON.stringify(line.slice(0, 80))}; ${advice}`;
+      failure = `expected {"${field}": ${answerForms[field]}} but read ${JSON.stringify(line.slice(0, 80))}; ${advice}`;
       throw new Error(failure);
     }
   }
@@ -112,6 +121,12 @@ export function startProgram(
     checkpointEveryMs(task, names) {
       const nodes = names.map((name) => ({ name, ...failuresOn(name) }));
       return askFor('checkpointEveryMs', { nowMs: lab?.nowMs(), task: describeTask(task), nodes }) as number | null;
+    },
+    checkProgress(task, window) {
+      const action = askFor('action', { nowMs: lab?.nowMs(), task: describeTask(task), window });
+      if (action === undefined)
+        throw new Error('expected {"action": null}, or {"action": {"avoid": {...}, "restart": true}}');
+      return action as ProgressAnswer | null;
     },
     close() {
       port.postMessage(null);

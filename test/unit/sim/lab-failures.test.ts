@@ -133,6 +133,7 @@ test('a line is drawn wider for each that would hide it', () => {
     [1, 0],
     [0, 0],
   ]);
+  assert.equal(layersOf(Array(7).fill(line(0, 0)), 2).flat(), [4, 4, 4, 3, 2, 1, 0]);
 });
 
 test.run();

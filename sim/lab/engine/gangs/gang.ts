@@ -1,14 +1,16 @@
 // The life of a task whose pods work only together. The queue gives it pods. When one of them stops serving, all
 // return to the last checkpoint, and the others keep their nodes until the gang is whole again.
 
-import type { PolicyTask } from '../../../world/policy/lab-policy.ts';
+import type { PolicyTask, ProgressWindow } from '../../../world/policy/lab-policy.ts';
 import { outcomeAtEnd } from '../../model/outcomes.ts';
 import type { Outcome } from '../../model/outcomes.ts';
 import type { GangShape, Replica, Template, Work } from '../../model/types.ts';
 import type { Binding } from '../cluster.ts';
 import type { Clock } from '../timeline/clock.ts';
+import { Pace } from '../timeline/pace.ts';
 import type { Pods } from '../timeline/pods.ts';
-import type { Slot, SlotOwner } from '../timeline/types.ts';
+import type { Host, Slot, SlotOwner } from '../timeline/types.ts';
+import { Meter, slowestOf } from './meter.ts';
 import { Progress } from './progress.ts';
 import type { Attempt } from './progress.ts';
 import { podRequestOf } from './room.ts';
@@ -23,6 +25,10 @@ export interface GangContext {
   changed(gang: Gang, podsBefore: number): void;
   /** An elastic gang has just saved its work, so it could take more pods now without losing any. */
   mayGrow(gang: Gang): void;
+  /** Undefined unless the policy checks progress. */
+  readonly windowMs: number | undefined;
+  /** The gang has worked for another window. */
+  windowIsOver(gang: Gang): void;
 }
 
 /** A `queued` gang has no pods. A `damaged` one has lost some, and waits for replacements. */
@@ -54,7 +60,7 @@ export class Gang implements SlotOwner {
   startedMs: number | null = null;
   completedMs: number | null = null;
   endedMs: number | null = null;
-  /** The attempts that a failure or a preemption ended, and those that a failure ended. */
+  /** The attempts that a failure, a preemption or the policy ended, and those that a failure ended. */
   interruptions = 0;
   failures = 0;
   /** The checkpoint interval of the latest attempt. */
@@ -64,6 +70,10 @@ export class Gang implements SlotOwner {
   /** Replicas that lost their node. They are used again, so that each keeps its number. */
   #vacant: Slot[] = [];
   #attempt: Attempt | null = null;
+  /** Measures the present attempt, if the policy checks progress. */
+  #meter: Meter | null = null;
+  /** The nominal time of the checkpoint after which an elastic gang next looks for room. */
+  #growthMs = Infinity;
   #held = { pods: 0, sinceMs: 0 };
   /** Incremented when the gang gets or gives up its pods, which invalidates the timer of `hold`. */
   #epoch = 0;
@@ -154,6 +164,42 @@ export class Gang implements SlotOwner {
     this.#resume();
   }
 
+  changeSpeed(): void {
+    const attempt = this.#attempt;
+    if (!attempt?.pace) return;
+    const { nowMs } = this.#context.clock;
+    attempt.pace.change(nowMs, slowestOf(this.#hosts));
+    this.#meter?.update(nowMs);
+    this.#completeLater(attempt);
+    this.#growLater(attempt);
+  }
+
+  /** What a policy may know of the window that is over. Null if the gang has been interrupted since. */
+  endWindow(): ProgressWindow | null {
+    const { clock, pods } = this.#context;
+    if (this.#attempt === null || this.#meter === null) return null;
+    if (clock.nowMs < this.#attempt.workFromMs + (this.#context.windowMs ?? 0)) return null;
+    this.#endWindowLater(this.#attempt, clock.nowMs);
+    return {
+      ...this.#meter.read(clock.nowMs),
+      unsavedMs: this.progress.unsavedMs(this.#attempt, clock.nowMs),
+      restartMs: pods.startupMsOf(this.template) + (this.shape.restart ?? 0) + (this.work.checkpoint?.restore ?? 0),
+    };
+  }
+
+  /** Returns to the last checkpoint, with pods on these bindings in place of the `leaving` ones. */
+  replace(leaving: readonly Slot[], bindings: readonly Binding[]): void {
+    const { pods } = this.#context;
+    this.#interrupt();
+    for (const slot of leaving) {
+      this.members.delete(slot);
+      this.#vacant.push(slot);
+      pods.displace(slot, 'gave-way', null, 'restart by the policy');
+    }
+    pods.totals.planned += leaving.length;
+    this.add(bindings);
+  }
+
   preempt(reason: string): void {
     const { totals, availability, latestCause } = this.#context.pods;
     totals.preempted += this.members.size;
@@ -186,6 +232,10 @@ export class Gang implements SlotOwner {
   /** The name in events.csv. It includes the number, because the replica there is one of the gang's pods. */
   get #title(): string {
     return `${this.name}#${this.number}`;
+  }
+
+  get #hosts(): Host[] {
+    return this.bindings.map(({ node }) => this.#context.pods.host(node));
   }
 
   #newSlot(): Slot {
@@ -243,7 +293,8 @@ export class Gang implements SlotOwner {
     const { clock } = this.#context;
     this.#countWaiting();
     this.everyMs = this.#context.checkpointEveryMs(this);
-    const attempt = { pods: this.members.size, sinceMs: clock.nowMs, everyMs: this.everyMs, workFromMs: Infinity };
+    const { everyMs, members } = this;
+    const attempt = { pods: members.size, sinceMs: clock.nowMs, everyMs, workFromMs: Infinity, pace: null };
     this.#attempt = attempt;
     this.#during(attempt, this.deadlineMs, () => this.#reachLimit());
   }
@@ -266,17 +317,41 @@ export class Gang implements SlotOwner {
     const restoreMs = this.progress.doneMs === 0 ? 0 : (this.work.checkpoint?.restore ?? 0);
     attempt.workFromMs = readyMs + restartMs + restoreMs;
     this.startedMs ??= clock.nowMs;
-    this.#during(attempt, this.progress.dueMs(attempt), () => this.end('completed'));
-    if (attempt.pods < this.shape.size && attempt.everyMs < Infinity) this.#growLater(attempt, attempt.workFromMs);
+    const hosts = this.#hosts;
+    attempt.pace = new Pace(attempt.workFromMs, slowestOf(hosts));
+    this.#completeLater(attempt);
+    const mayGrow = attempt.pods < this.shape.size && attempt.everyMs < Infinity;
+    this.#growthMs = mayGrow ? attempt.workFromMs + this.#growthIntervalMs(attempt) : Infinity;
+    this.#growLater(attempt);
+    if (this.#context.windowMs === undefined) return;
+    this.#meter = new Meter([...new Set(hosts)], attempt.workFromMs);
+    this.#endWindowLater(attempt, attempt.workFromMs);
   }
 
-  #growLater(attempt: Attempt, afterMs: number): void {
-    const periodMs = this.progress.periodMs(attempt);
-    const atMs = afterMs + Math.ceil(growthIntervalMsMin / periodMs) * periodMs;
-    this.#during(attempt, atMs, () => {
-      this.#context.mayGrow(this);
-      this.#growLater(attempt, atMs);
+  /** A change of speed outdates this timer and that of `#growLater`, so both check the time again. */
+  #completeLater(attempt: Attempt): void {
+    this.#during(attempt, this.progress.dueMs(attempt), () => {
+      if (this.#isDue()) this.end('completed');
     });
+  }
+
+  #growLater(attempt: Attempt): void {
+    const growthAtMs = (): number => attempt.pace?.timeOf(this.#growthMs) ?? Infinity;
+    this.#during(attempt, growthAtMs(), () => {
+      if (growthAtMs() !== this.#context.clock.nowMs) return;
+      this.#context.mayGrow(this);
+      this.#growthMs += this.#growthIntervalMs(attempt);
+      this.#growLater(attempt);
+    });
+  }
+
+  #growthIntervalMs(attempt: Attempt): number {
+    const periodMs = this.progress.periodMs(attempt);
+    return Math.ceil(growthIntervalMsMin / periodMs) * periodMs;
+  }
+
+  #endWindowLater(attempt: Attempt, fromMs: number): void {
+    this.#during(attempt, fromMs + (this.#context.windowMs ?? Infinity), () => this.#context.windowIsOver(this));
   }
 
   /** Sets a timer that does nothing if the attempt is over by then. */
@@ -305,6 +380,7 @@ export class Gang implements SlotOwner {
     this.progress.close(this.#attempt, nowMs, unsaved);
     this.#held.sinceMs = nowMs;
     this.#attempt = null;
+    this.#meter = null;
   }
 
   #record(event: string): void {

@@ -49,7 +49,7 @@ export class ClusterTime {
   }
 
   /** End the gangs first. */
-  metrics(gangs: readonly Gang[], makespanMs: number | undefined): Metrics {
+  metrics(gangs: readonly Gang[], makespanMs: number | undefined, maySlow: boolean): Metrics {
     const { ms, idle, others, nodesDown } = this.#sums;
     const percent = (amountMs: number): number => (100 * amountMs) / (this.#cluster.capacity[this.#resource] * ms || 1);
     const spent = (part: TimePart): number =>
@@ -60,6 +60,7 @@ export class ClusterTime {
       timeCheckpoints: percent(spent('checkpoints')),
       timeRestarts: percent(spent('restarts')),
       timeWaiting: percent(spent('waiting')),
+      ...(maySlow && { timeSlow: percent(spent('slow')) }),
       timeIdle: percent(idle),
       nodesDown: (100 * nodesDown) / (this.#cluster.nodes.length * ms || 1),
       nodesDownMax: this.#nodesDownMax,
@@ -92,13 +93,26 @@ export function gangMetrics(gangs: readonly Gang[]): Metrics {
 
 export function recordOf(gang: Gang): TaskRecord {
   const { name, number, work, arrivedMs, startedMs, completedMs, endedMs, interruptions, outcome } = gang;
-  const { ranMs, lostMs } = gang.progress;
-  return { name, number, work, arrivedMs, startedMs, completedMs, endedMs, interruptions, ranMs, lostMs, outcome };
+  const { ranMs, lostMs, slowMs } = gang.progress;
+  return {
+    name,
+    number,
+    work,
+    arrivedMs,
+    startedMs,
+    completedMs,
+    endedMs,
+    interruptions,
+    ranMs,
+    lostMs,
+    slowMs,
+    outcome,
+  };
 }
 
 export function addGangRows(gangs: readonly Gang[], rows: DetailRows): void {
   for (const gang of gangs) {
-    const { useful, lost, checkpoints, restarts, waiting } = gang.progress.podMs;
+    const { useful, lost, checkpoints, restarts, waiting, slow } = gang.progress.podMs;
     rows.add('gangs', {
       name: gang.name,
       replica: gang.number,
@@ -110,6 +124,7 @@ export function addGangRows(gangs: readonly Gang[], rows: DetailRows): void {
       checkpoints: checkpoints / 1000,
       restarts: restarts / 1000,
       waiting: waiting / 1000,
+      slow: slow / 1000,
     });
   }
 }

@@ -8,6 +8,7 @@ import { backfills } from '../../model/types.ts';
 import type { Replica, Template, Work } from '../../model/types.ts';
 import type { Binding, LabCluster } from '../cluster.ts';
 import type { Clock } from '../timeline/clock.ts';
+import type { Nodes } from '../timeline/nodes.ts';
 import type { Pods } from '../timeline/pods.ts';
 import { priorityOf } from '../timeline/types.ts';
 import type { QueueOptions } from '../timeline/types.ts';
@@ -19,6 +20,7 @@ import type { Need } from './placer.ts';
 import { Reservation } from './reservation.ts';
 import { RoomCounter } from './room.ts';
 import { positionsForSpares, refillSpares } from './spares.ts';
+import { Stragglers } from './stragglers.ts';
 import { byPriority, skipAlike, WaitingGangs } from './waiting.ts';
 import type { Next } from './waiting.ts';
 
@@ -34,6 +36,7 @@ export class GangQueue {
   preemptsAbove = Infinity;
   /** Called when a gang's number of pods changes. */
   onResize: (gang: Gang, by: number) => void = () => undefined;
+  readonly stragglers: Stragglers;
   readonly #cluster: LabCluster;
   readonly #clock: Clock;
   readonly #options: QueueOptions;
@@ -59,15 +62,18 @@ export class GangQueue {
   /** The version of the scheduler's view after the last round. */
   #versionSeen = 0;
 
-  constructor(cluster: LabCluster, clock: Clock, pods: Pods, options: QueueOptions) {
+  constructor(cluster: LabCluster, clock: Clock, pods: Pods, nodes: Nodes, options: QueueOptions) {
     this.#cluster = cluster;
     this.#clock = clock;
     this.#options = options;
     this.#placer = new Placer(cluster, clock, pods);
     this.#order = new QueueOrder(options, this.all);
+    this.stragglers = new Stragglers(options, nodes, this.#placer);
     this.#context = {
       clock,
       pods,
+      windowMs: options.checkProgress && options.progressWindowMs,
+      windowIsOver: (gang) => this.stragglers.due.add(gang),
       nextTurn: () => (this.#turns += 1),
       checkpointEveryMs: (gang) => this.#checkpointEveryMs(gang),
       changed: (gang, podsBefore) => this.#file(gang, podsBefore),

@@ -5,6 +5,7 @@ import { cellCodes, chartColumns, chartRowsMax, shades } from '../../model/node-
 import type { NodeChart } from '../../model/node-chart.ts';
 import { sizeClassOf } from '../../model/outcomes.ts';
 import { pack } from '../../model/packed.ts';
+import { isSlow } from '../../model/types.ts';
 import type { Drain, Outage } from '../../model/types.ts';
 import type { Host, Slot } from './types.ts';
 
@@ -59,7 +60,10 @@ export class NodeSampler {
     this.#stretch(Math.max(1, endMs) / chartColumns);
     const cells = this.#cells;
     for (const cell of this.#cellsOf(drains)) if (cells[cell] === cellCodes.idle) cells[cell] = cellCodes.drained;
-    for (const cell of this.#cellsOf(outages)) cells[cell] = cellCodes.down;
+    for (const cell of new Set(this.#cellsOf(outages.filter(isSlow)))) {
+      cells[cell] = (cells[cell] as number) < cellCodes.firstTask ? cellCodes.slow : cellCodes.slowTask;
+    }
+    for (const cell of this.#cellsOf(outages.filter((outage) => !isSlow(outage)))) cells[cell] = cellCodes.down;
     return { nodes: this.#hosts.map(({ node }) => node.name), clusterSize: this.#clusterSize, cells: pack(cells) };
   }
 

@@ -35,6 +35,8 @@ export class Nodes {
   readonly #options: TimelineOptions;
   /** The drains in progress, which may overlap. */
   readonly #drains = new Map<Host, number>();
+  /** Until when the policy keeps new pods off a node. */
+  readonly #avoided = new Map<string, number>();
   readonly #flaps = createFlapTracker();
 
   constructor(cluster: LabCluster, clock: Clock, pods: Pods, evictions: Evictions, options: TimelineOptions) {
@@ -104,12 +106,34 @@ export class Nodes {
   planDrain({ node, fromMs, untilMs }: Drain): void {
     if (untilMs <= 0) return;
     const host = this.#pods.host(node);
-    const count = (by: number): void => {
-      tally(this.#drains, host, by);
-      this.#showScheduler(host);
-    };
-    this.#clock.at(Math.max(0, fromMs), () => count(1));
-    this.#clock.at(untilMs, () => count(-1));
+    this.#clock.at(Math.max(0, fromMs), () => this.#countDrain(host, 1));
+    this.#clock.at(untilMs, () => this.#countDrain(host, -1));
+  }
+
+  /** Cordons the node for at least this long. */
+  avoid(node: string, forMs: number): void {
+    const earlierMs = this.#avoided.get(node);
+    this.#avoided.set(node, Math.max(earlierMs ?? 0, this.#clock.nowMs + forMs));
+    if (earlierMs !== undefined) return;
+    this.#countDrain(this.#pods.host(node), 1);
+    this.#endAvoiding(node);
+  }
+
+  isAvoided(node: string): boolean {
+    return this.#avoided.has(node);
+  }
+
+  /** Keeps one timer for each node, however often the policy extends the time. */
+  #endAvoiding(node: string): void {
+    const untilMs = this.#avoided.get(node) ?? 0;
+    if (untilMs > this.#clock.nowMs) return this.#clock.at(untilMs, () => this.#endAvoiding(node));
+    this.#avoided.delete(node);
+    this.#countDrain(this.#pods.host(node), -1);
+  }
+
+  #countDrain(host: Host, by: number): void {
+    tally(this.#drains, host, by);
+    this.#showScheduler(host);
   }
 
   #rejoinQuorum({ node }: Host): void {

@@ -63,7 +63,7 @@ export function priorityMetrics({ groups, availability, totals }: Pods): Metrics
 /** The columns are those of a study's own file of outages, so that another study can replay them. */
 export function addOutageRows(pods: Pods, outages: readonly Outage[], endMs: number): void {
   const begun = outages.filter(({ fromMs }) => fromMs < endMs).sort((a, b) => a.fromMs - b.fromMs);
-  for (const { node, fromMs, untilMs, action = 'kill' } of begun) {
+  for (const { node, fromMs, untilMs, action = 'kill', factor } of begun) {
     const { labels } = pods.host(node).node;
     const end = Number.isFinite(untilMs) ? untilMs / 1000 : null;
     pods.rows.add('nodeOutages', {
@@ -73,6 +73,7 @@ export function addOutageRows(pods: Pods, outages: readonly Outage[], endMs: num
       start: fromMs / 1000,
       end,
       action,
+      factor,
     });
   }
 }
@@ -110,6 +111,7 @@ export function addFinalRows({ groups, tasks, rows, availability }: Pods): void 
       outcome: task.outcome,
       size: sizeOf(task),
       boundedSlowdown: slowdownOf(task),
+      slow: seconds(task.slowMs),
     });
   }
 }

@@ -72,6 +72,7 @@ export class Pods {
       replaced: new Map(),
       outages: 0,
       cuts: 0,
+      slowdown: 1,
       readySinceMs: -Infinity,
       silentSinceMs: 0,
       wasKilled: false,
@@ -184,6 +185,13 @@ export class Pods {
     else if (host.readySinceMs === null) setListed(slot, false);
     this.#setReady(slot, slot.listed && host.cuts === 0, host.cause);
     slot.gang?.notice(slot);
+  }
+
+  /** Call it after the node's `slowdown` has changed. */
+  changeSpeed(slot: Slot, host: Host): void {
+    if (slot.task === null || !slot.ready) return;
+    slot.task.changeSpeed(this.#clock.nowMs, host.slowdown);
+    this.#clock.at(slot.task.dueMs, () => this.#completeIfDue(slot));
   }
 
   /** Starts moving a replica to `binding`. Its current pod stops once the new pod is ready. */
@@ -324,7 +332,7 @@ export class Pods {
     }
     this.#endLoss(slot);
     if (slot.task === null) return;
-    slot.task.resume(nowMs);
+    slot.task.resume(nowMs, this.host((slot.binding as Binding).node).slowdown);
     this.#clock.at(slot.task.dueMs, () => this.#completeIfDue(slot));
   }
 

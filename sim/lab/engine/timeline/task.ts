@@ -6,9 +6,12 @@ import type { Measurement } from '../../model/metrics.ts';
 import type { Outcome } from '../../model/outcomes.ts';
 import type { Work } from '../../model/types.ts';
 import { meanOf } from '../../results/statistics.ts';
+import { Pace } from './pace.ts';
 
 /** What the results say about a task or a gang. */
-export type TaskRecord = Readonly<Omit<Task, 'dueMs' | 'isDue' | 'resume' | 'pause' | 'interrupt' | 'end'>>;
+export type TaskRecord = Readonly<
+  Omit<Task, 'dueMs' | 'isDue' | 'resume' | 'changeSpeed' | 'pause' | 'interrupt' | 'end'>
+>;
 
 export class Task {
   readonly name: string;
@@ -21,16 +24,18 @@ export class Task {
   endedMs: number | null = null;
   /**
    * `ranMs` is the total running time of all attempts. `lostMs` is the time that interrupted attempts ran after their
-   * last checkpoint.
+   * last checkpoint, apart from `slowMs`, which is what slow nodes cost.
    */
   ranMs = 0;
+  slowMs = 0;
   lostMs = 0;
   interruptions = 0;
   /** Final once the task has ended. */
   outcome: Outcome = 'running';
   #savedMs = 0;
+  /** In nominal time. */
   #attemptMs = 0;
-  #runningSinceMs: number | null = null;
+  #running: { readonly sinceMs: number; readonly pace: Pace } | null = null;
 
   constructor(name: string, number: number, work: Work, arrivedMs: number) {
     this.name = name;
@@ -41,27 +46,36 @@ export class Task {
 
   /** When the task will complete if nothing interrupts it. */
   get dueMs(): number {
-    if (this.#runningSinceMs === null) return Infinity;
+    if (this.#running === null) return Infinity;
+    const { sinceMs, pace } = this.#running;
     const { every = Infinity, takes = 0 } = this.work.checkpoint ?? {};
     const leftMs = this.work.ms - this.#savedMs;
     const checkpoints = Math.max(0, Math.ceil(leftMs / every) - 1);
-    return this.#runningSinceMs + this.#restoreMs() + leftMs + checkpoints * takes - this.#attemptMs;
+    return pace.timeOf(sinceMs + this.#restoreMs() + leftMs + checkpoints * takes - this.#attemptMs);
   }
 
   isDue(nowMs: number): boolean {
     return this.dueMs <= nowMs;
   }
 
-  resume(nowMs: number): void {
+  resume(nowMs: number, slowdown: number): void {
     this.startedMs ??= nowMs;
-    this.#runningSinceMs = nowMs;
+    const workFromMs = nowMs + Math.max(0, this.#restoreMs() - this.#attemptMs);
+    this.#running = { sinceMs: nowMs, pace: new Pace(workFromMs, slowdown) };
+  }
+
+  changeSpeed(nowMs: number, slowdown: number): void {
+    this.#running?.pace.change(nowMs, slowdown);
   }
 
   pause(nowMs: number): void {
-    const ms = nowMs - (this.#runningSinceMs ?? nowMs);
-    this.#attemptMs += ms;
+    if (this.#running === null) return;
+    const ms = nowMs - this.#running.sinceMs;
+    const slowMs = this.#running.pace.delayMsAt(nowMs);
+    this.#attemptMs += ms - slowMs;
     this.ranMs += ms;
-    this.#runningSinceMs = null;
+    this.slowMs += slowMs;
+    this.#running = null;
   }
 
   interrupt(nowMs: number): void {
@@ -105,6 +119,14 @@ export function makespanMsOf(tasks: readonly Pick<Task, 'outcome' | 'endedMs' | 
     lastMs = Math.max(lastMs, endedMs ?? arrivedMs);
   }
   return lastMs > firstMs ? lastMs - firstMs : undefined;
+}
+
+/** Only for runs whose failures can make nodes slow. */
+export function slownessMetrics(tasks: readonly TaskRecord[]): Measurement['metrics'] {
+  if (tasks.length === 0) return {};
+  return {
+    slownessLoss: (100 * meanOf(tasks.map(({ slowMs }) => slowMs))) / (meanOf(tasks.map(({ ranMs }) => ranMs)) || 1),
+  };
 }
 
 /** Computes the tasks' metrics. Call `end` on each task first. */

@@ -30,6 +30,8 @@ export interface TimelineOptions {
   readonly rowsMax?: RowsMax;
   /** Whether to record the chart of nodes over time. */
   readonly chartsNodes?: boolean;
+  /** Whether the failures can make nodes slow, even if this seed draws no such outage. */
+  readonly maySlow?: boolean;
   readonly drains?: readonly Drain[];
   /** With this, tasks with work run as gangs, and wait in a queue of their own. */
   readonly queue?: QueueOptions | undefined;
@@ -40,6 +42,8 @@ export interface TimelineOptions {
 export interface QueueOptions extends TaskPolicy {
   readonly discipline: Discipline;
   readonly spares: number;
+  /** How often `checkProgress` is called for each running task. */
+  readonly progressWindowMs?: number | undefined;
 }
 
 export interface Host {
@@ -55,6 +59,8 @@ export interface Host {
   outages: number;
   /** How many of the current outages make the node's pods unreachable for clients. */
   cuts: number;
+  /** Tasks take this many times as long here. */
+  slowdown: number;
   /** When the node last became Ready. Null while it is NotReady. */
   readySinceMs: number | null;
   /** When the node last stopped responding. `wasKilled` says whether it has lost power since. */
@@ -98,6 +104,8 @@ export interface SlotOwner {
   readonly shape: GangShape;
   /** Called after the replica's pod began to start, became ready or unready, or lost its node. */
   notice(slot: Slot): void;
+  /** Called after the `slowdown` of some of its nodes changed. */
+  changeSpeed(): void;
   /** Stops all of the gang's pods. */
   preempt(reason: string): void;
 }

@@ -127,8 +127,8 @@ export class Cells<Column extends string> {
     return Object.fromEntries(entries.filter(([, value]) => value !== ''));
   }
 
-  number(column: Column): number | undefined {
-    return this.#read(column, parseNumber, 'a number of 0 or more');
+  number(column: Column, expected = 'a number of 0 or more'): number | undefined {
+    return this.#read(column, parseNumber, expected);
   }
 
   integer(column: Column, min: number, max: number): number | undefined {
