@@ -5,9 +5,8 @@
 
 import type { LabPolicy, PolicyContext } from 'shoal/sim';
 
-const avoidMs = 4 * 3_600_000;
-
-export default ({ parameters }: PolicyContext<{ patience: number }>): LabPolicy => {
+export default ({ parameters }: PolicyContext<{ patience: number; avoidHours?: number }>): LabPolicy => {
+  const { patience, avoidHours = 4 } = parameters;
   /** By task: what the present slowdown has cost since the task's last interruption. */
   const losses = new Map<number, { interruptions: number; ms: number }>();
   return {
@@ -19,9 +18,9 @@ export default ({ parameters }: PolicyContext<{ patience: number }>): LabPolicy 
       const earlier = losses.get(id);
       const ms = (1 - speed) * windowMs + (earlier?.interruptions === interruptions ? earlier.ms : 0);
       losses.set(id, { interruptions, ms });
-      if (ms < parameters.patience * (restartMs + unsavedMs)) return null;
+      if (ms < patience * (restartMs + unsavedMs)) return null;
       const slowest = nodes.reduce((a, b) => (b.busy > a.busy ? b : a));
-      return { avoid: { [slowest.name]: avoidMs }, restart: true };
+      return { avoid: { [slowest.name]: avoidHours * 3_600_000 }, restart: true };
     },
   };
 };

@@ -30,6 +30,8 @@ const near = (actual, expected, margin = 1e-6) =>
   assert.ok(Math.abs(actual - expected) <= margin, `${actual} is not within ${margin} of ${expected}`);
 const bindings = ({ events }) =>
   events.filter(({ event }) => event === 'bound').map(({ time, node }) => `${time} ${node}`);
+const parts = ['timeUseful', 'timeLost', 'timeSlow', 'timeCheckpoints', 'timeRestarts', 'timeWaiting', 'timeIdle'];
+const timeOf = (result) => parts.reduce((sum, part) => sum + result[part], 0);
 const checking = (body, more) => byName({ module: write(`export default { checkProgress: ${body} };`) }, more);
 const leaveSlowest = `(_, { speed, nodes }) =>
   speed < 1 ? { avoid: { [nodes.find(({ busy }) => busy === 1).name]: 300_000 }, restart: true } : null`;
@@ -81,11 +83,7 @@ test("Daly's formula holds on slow nodes, with the interval and the checkpoint s
   const more = { failures, startup: '2m', duration: '400d', rowsPerRun: 0 };
   const result = await run(10, [job(8, '999d', { checkpoint })], more);
   near(result.ettr, (100 * 10) / (60 * Math.exp(6 / 60) * (Math.exp(23 / 60) - 1)), 0.5);
-  const parts = ['timeUseful', 'timeLost', 'timeSlow', 'timeCheckpoints', 'timeRestarts', 'timeWaiting', 'timeIdle'];
-  near(
-    parts.reduce((sum, part) => sum + result[part], 0),
-    100,
-  );
+  near(timeOf(result), 100);
 });
 
 test('restarting at break-even loses at most twice the better of waiting and restarting, plus a window', async () => {
@@ -167,6 +165,41 @@ test('a slow elastic gang grows at its delayed checkpoint, and loses nothing', a
   const faults = [kill('node node-2', '20s'), slow('node-1', 2, '60s', '130s')];
   const result = await run(2, tasks, { faults });
   assert.equal([bindings(result).at(-1), result.timeLost], ['230 node-2', 0]);
+});
+
+test('amid failures, preemption and restarts, all time is accounted for and each task does its work once', async () => {
+  const checkpoint = { every: '70s', takes: '3s', restore: '5s' };
+  const arriving = (gang, more) =>
+    job(gang, { exponential: '5m' }, { count: 12, every: { exponential: '6m' }, timeLimit: '2h', checkpoint, ...more });
+  const tasks = [
+    arriving({ size: 4, min: 2 }),
+    arriving({ size: 2, within: 'rack', hold: '1m' }, { priority: 5 }),
+    arriving(3, { cpu: 1 }),
+  ];
+  const uptime = { exponential: '20m' };
+  const random = [
+    { action: 'slow', factor: 2.7, uptime, downtime: { lognormal: '3m', sigma: 1 } },
+    { action: 'slow', factor: 1.3, domain: 'topology.kubernetes.io/rack', uptime, downtime: '5m' },
+    { uptime: { exponential: '1h' }, downtime: '4m' },
+  ];
+  for (const [seed, queue] of ['priority', 'in-order', 'backfill', 'preemptive', 'preemptive-backfill'].entries()) {
+    const policy = byName(
+      { module: 'stragglers.mts', parameters: { patience: 0.5, avoidHours: 0.1 } },
+      { queue, spares: 1, progressWindow: '20s' },
+    );
+    const cluster = { nodes: [{ count: 9 }], rackSize: 3 };
+    const result = await run(9, tasks, {
+      cluster,
+      failures: { random },
+      policy,
+      startup: '5s',
+      duration: '12h',
+      seeds: [seed],
+    });
+    assert.equal([result.tasksCompleted, result.plannedMoves > 0], [100, true]);
+    near(timeOf(result), 100);
+    for (const [at, { useful, size }] of result.gangs.entries()) near(useful / size, result.tasks[at].work, 0.001);
+  }
 });
 
 test('a program can check progress', async () => {
