@@ -45,7 +45,8 @@ jobs:
           (umask 077; printf '%s\n' "${GRANT:?Set the secret SHOAL_KUBECONFIG}" > "$KUBECONFIG")
 
           # Without this key, a migration would go ahead even if its restore point could not be taken.
-          if ! grep -Eq '^  restore_point: required$' <<< "$(shoal compose config)"; then
+          config=$(shoal compose config)
+          if ! grep -Eq '^  restore_point: required$' <<< "$config"; then
             echo "::error::Add 'x-shoal: {restore_point: required}' to the compose file."
             exit 1
           fi

@@ -51,7 +51,11 @@ export const addDeploy = (program: Command): Command =>
     .option('--project-directory <folder>', "the folder that relative paths start from (default: the first file's)")
     .option('--profile <name>', 'also deploy the services of this profile; repeatable', repeated)
     .option('--env-file <file>', 'read variables from this file instead of .env; repeatable', repeated)
-    .option('--unset <name>', 'let a variable that is not set here lose its deployed value; repeatable', repeated)
+    .option(
+      '--unset <name>',
+      'drop a deployed variable, compose file or profile that you leave out; repeatable',
+      repeated,
+    )
     .option('--no-deps', 'leave out what the named services depend on')
     .option('--no-build', 'use the images that were last built')
     .option('--no-restore-point', "don't save the volumes before a deployment that may migrate data")

@@ -3,17 +3,17 @@
 import { spawn } from 'node:child_process';
 import type { SpawnOptions } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
-import { delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
+import { isAbsolute } from 'node:path';
 import { textAt } from '../../../cluster/objects/fields.ts';
 import { computer } from '../../client/computer.ts';
 import type { ProgramResult } from '../../host/run-program.ts';
 import { buildInputOf } from './build-input.ts';
+import { directoryOf, filesOf, withCopies, withoutChecks } from './compose-files.ts';
+import type { Copies } from './compose-files.ts';
 import { parseConfig } from './config-text.ts';
 import { succeed } from './succeed.ts';
 import type { Project } from './translate/project.ts';
-import { blankVariablesIn, envFilesOf, probeVariables, withValuesOver } from './env-files.ts';
-import { interpolate, namesIn } from './translate/interpolation.ts';
+import { blankVariablesIn, envFilesOf, probeName, probeVariables, withValuesOver } from './env-files.ts';
 import type { Values } from './translate/interpolation.ts';
 
 export interface ComposeFlags {
@@ -32,7 +32,11 @@ export interface Compose {
     readonly values: Values | null;
     /** Those for which the user has another value, which doesn't count. */
     readonly overridden: readonly string[];
+    /** Those of them that select an image, and that the user's shell sets. */
+    readonly overriddenImages?: readonly string[];
   };
+  /** The absolute paths of the compose files, without those that they include. */
+  files(): Promise<readonly string[]>;
   /** Works even if the file lacks a required variable, and prints no warnings. */
   projectName(): Promise<string>;
   /** `profiles`: also read the services of the profiles that are not active. */
@@ -78,6 +82,8 @@ export interface Given {
   readonly values: Values;
   /** The project's folder. */
   readonly directory: string;
+  /** Compose reads these in place of the files. */
+  readonly copies?: Copies | undefined;
 }
 
 interface Runner {
@@ -100,16 +106,20 @@ const optionsOf = (flags: ComposeFlags): string[] => [
   ...(flags.projectDirectory === undefined ? [] : [`--project-directory=${flags.projectDirectory}`]),
 ];
 
-async function openRunner(flags: ComposeFlags, given?: Given): Promise<Runner> {
+async function openRunner(flags: ComposeFlags, given?: Given, copies = given?.copies): Promise<Runner> {
   const program = await findCompose();
   // To Compose, the shell's variables count more than any file's.
   const own = Object.entries(process.env).filter(([name]) => !Object.hasOwn(given?.values ?? {}, name));
   // Compose would resolve paths against $PWD, which may lead through a link, and Node against the real folder.
   const env = { ...Object.fromEntries(own), PWD: process.cwd() };
   function withOptions<T>(work: (options: readonly string[]) => Promise<T>): Promise<T> {
-    if (given === undefined) return work(optionsOf(flags));
+    function withFiles(chosen: ComposeFlags): Promise<T> {
+      if (copies === undefined) return work(optionsOf(chosen));
+      return withCopies(copies, (file) => work(optionsOf({ ...chosen, file, projectDirectory: copies.directory })));
+    }
+    if (given === undefined) return withFiles(flags);
     return withValuesOver(envFilesOf(flags, given.directory), given.values, (envFile) =>
-      work(optionsOf({ ...flags, envFile })),
+      withFiles({ ...flags, envFile }),
     );
   }
   // One command sees one state of the files.
@@ -185,26 +195,30 @@ export async function openCompose(flags: ComposeFlags, given?: Given): Promise<C
     const fromInput = [...others, '--file=-', `--project-directory=${directory}`, ...words];
     return exitCodeOf(fromInput, { env: { ...withPlatform, ...input.env }, stdio: ['pipe', out, 2] }, input.file);
   }
-  async function templates(): Promise<unknown> {
-    const words = ['--profile=*', 'config', '--no-interpolate', '--no-normalize', '--no-path-resolution'];
-    // `parseConfig` undoes Compose's doubling of `$`, which doesn't happen here.
-    const doubled = async (...more: string[]): Promise<string> =>
-      (await run(...words, ...more)).output.replaceAll('$', '$$$$');
-    return parseConfig(await doubled(), () => doubled('--format=json'));
+  let printed: Promise<unknown> | undefined;
+  async function printTemplates(): Promise<unknown> {
+    try {
+      return await templatesFrom(run);
+    } catch (error) {
+      const copies = { files: await files(), directory, editor: withoutChecks };
+      if (copies.files.length === 0) throw error;
+      return templatesFrom((await openRunner(flags, given, copies)).run).catch(() => Promise.reject(error));
+    }
   }
+  const templates = (): Promise<unknown> => (printed ??= printTemplates());
   async function projectName(): Promise<string> {
     try {
       return (await parsed('config')).name;
     } catch (error) {
       const template = textAt(await templates().catch(() => Promise.reject(error)), 'name');
-      const name = interpolate(template, await probe(namesIn(template), directory));
-      if (name === '') throw error;
-      return name;
+      const where = { program, env, files: envFilesOf(flags, directory), directory };
+      return flags.projectName ?? probeName(where, template).catch(() => Promise.reject(error));
     }
   }
   // A file that lacks a required variable keeps Compose from listing the others.
   const setting = (name: string): Promise<string | undefined> =>
     variable(name).catch(async () => (await probe([name], process.cwd()))[name]);
+  const files = async (): Promise<readonly string[]> => given?.copies?.files ?? filesOf(flags, setting);
   const directory = given?.directory ?? (await directoryOf(flags, setting));
   return {
     pass: ([command = '', ...args]) =>
@@ -212,6 +226,7 @@ export async function openCompose(flags: ComposeFlags, given?: Given): Promise<C
         ? runBuild([command, ...args], [], [], 1)
         : withOptions((options) => exitCodeOf([...options, command, ...args], { stdio: 'inherit' })),
     directory,
+    files,
     projectName,
     async read(profiles) {
       const [project, all] = await Promise.all([
@@ -250,6 +265,14 @@ export async function openCompose(flags: ComposeFlags, given?: Given): Promise<C
   };
 }
 
+async function templatesFrom(run: Runner['run']): Promise<unknown> {
+  const words = ['--profile=*', 'config', '--no-interpolate', '--no-normalize', '--no-path-resolution'];
+  // `parseConfig` undoes Compose's doubling of `$`, which doesn't happen here.
+  const doubled = async (...more: string[]): Promise<string> =>
+    (await run(...words, ...more)).output.replaceAll('$', '$$$$');
+  return parseConfig(await doubled(), () => doubled('--format=json'));
+}
+
 /** With the services of every profile. Profiles may exclude each other, or lack their files, and then add nothing. */
 export async function withAllProfiles(compose: Compose, project: Project): Promise<Project> {
   const isWhole = (await compose.allServices()).every((name) => Object.hasOwn(project.services, name));
@@ -257,19 +280,6 @@ export async function withAllProfiles(compose: Compose, project: Project): Promi
 }
 
 const registryTimeoutMs = 30_000;
-const defaultFiles = ['compose.yaml', 'compose.yml', 'docker-compose.yaml', 'docker-compose.yml'];
-
-/** The folder against which Compose resolves relative paths: that of the first file, however it was named or found. */
-export async function directoryOf(flags: ComposeFlags, variable: Compose['variable']): Promise<string> {
-  if (flags.projectDirectory !== undefined) return resolve(flags.projectDirectory);
-  // Early versions of Compose 2 can't list their variables.
-  const setting = (name: string): Promise<string | undefined> => variable(name).catch(() => undefined);
-  const listed = flags.file === undefined ? await setting('COMPOSE_FILE') : undefined;
-  const first = (listed ? listed.split((await setting('COMPOSE_PATH_SEPARATOR')) || delimiter) : flags.file)?.[0];
-  if (first !== undefined) return resolve(dirname(first));
-  for (let folder = process.cwd(); ; folder = dirname(folder))
-    if (defaultFiles.some((name) => existsSync(join(folder, name))) || folder === dirname(folder)) return folder;
-}
 
 export async function findCompose(): Promise<readonly string[]> {
   for (const program of [['docker', 'compose'], ['docker-compose']]) {

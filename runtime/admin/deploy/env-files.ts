@@ -3,7 +3,7 @@
 import { mkdtempSync, statSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { devNull, tmpdir } from 'node:os';
-import { at, fieldsOf } from '../../../cluster/objects/fields.ts';
+import { at, fieldsOf, textAt } from '../../../cluster/objects/fields.ts';
 import { eraseFolder } from '../../host/ownership.ts';
 import type { ComposeFlags } from './compose.ts';
 import { succeed } from './succeed.ts';
@@ -37,6 +37,23 @@ export async function probeVariables(probe: Probe, names: readonly string[]): Pr
   if (names.length === 0) return {};
   return (await environmentOf(probe, { environment: [...new Set(names)] })).values;
 }
+
+/** The name of a project in `directory` whose file has the name `template`, or none if that is empty. */
+export async function probeName(
+  { program, env, files, directory }: Omit<Probe, 'name'> & { readonly directory: string },
+  template: string,
+): Promise<string> {
+  const options = [`--project-directory=${directory}`, ...envFileOptions(files)];
+  const file = { name: template || undefined, services: { probe: { image: 'probe' } } };
+  const { output } = await succeed([...program, '--file=-', ...options, 'config', '--format=json'], {
+    env,
+    input: [JSON.stringify(file)],
+  });
+  return textAt(JSON.parse(output), 'name');
+}
+
+const envFileOptions = (files: readonly string[]): string[] =>
+  (files.length > 0 ? files : [devNull]).map((file) => `--env-file=${file}`);
 
 /** All variables of an env file. `blank` are those that its values use, and that are unset. */
 export async function readEnvFile(
@@ -89,9 +106,8 @@ async function environmentOf(
   { program, env, name, files }: Probe,
   service: object,
 ): Promise<{ values: Values; warnings: string }> {
-  const options = (files.length > 0 ? files : [devNull]).map((file) => `--env-file=${file}`);
   const { output, errors } = await succeed(
-    [...program, '--file=-', `--project-name=${name}`, ...options, 'config', '--format=json'],
+    [...program, '--file=-', `--project-name=${name}`, ...envFileOptions(files), 'config', '--format=json'],
     { env, input: [JSON.stringify({ services: { probe: { image: 'probe', ...service } } })] },
   );
   const environment = fieldsOf(at(JSON.parse(unescaped(output)), 'services.probe.environment'));

@@ -2,19 +2,26 @@
 
 import { isUtf8 } from 'node:buffer';
 import { readFileSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { nameProject } from '../../admin/compose/project.ts';
 import type { LiveProject, ProjectFlags } from '../../admin/compose/project.ts';
+import { pathInProject } from '../../admin/deploy/compose-files.ts';
 import { findCompose, openCompose } from '../../admin/deploy/compose.ts';
 import { envFilesOf, envFileText, readEnvFile, withEnvFile } from '../../admin/deploy/env-files.ts';
 import { valueIn } from '../../admin/deploy/translate/interpolation.ts';
 import type { Values } from '../../admin/deploy/translate/interpolation.ts';
 import { compare } from '../../admin/deploy/variables/differences.ts';
+import { importsKey, withImport } from '../../admin/deploy/variables/imported-files.ts';
+import type { ImportedFile } from '../../admin/deploy/variables/imported-files.ts';
+import { imageVariablesIn } from '../../admin/deploy/variables/usage.ts';
 import { changeStored, readStored, whyNotStorable } from '../../admin/deploy/variables/stored.ts';
 import { computer } from '../../client/computer.ts';
 import { warn } from '../deploy/report.ts';
 import { WrongCall } from '../terminal/arguments.ts';
 import { askSecret } from '../terminal/ask.ts';
+import { openFolder, unusedOf } from './env-advice.ts';
+import type { Folder } from './env-advice.ts';
 import { locked, withOwnNamespace } from './terminal.ts';
 
 export interface ImportFlags extends ProjectFlags {
@@ -36,7 +43,8 @@ export async function set(words: readonly string[], flags: ProjectFlags): Promis
     if (problem !== null) throw new WrongCall(`can't store "${name}": ${problem}`);
     values.set(name, value);
   }
-  await store(await nameProject(flags), Object.fromEntries(values), true);
+  const folder = await openFolder(flags);
+  await store(await nameProject(flags), { values: Object.fromEntries(values), files: [], mayReplace: true }, folder);
 }
 
 async function readValue(name: string): Promise<string> {
@@ -53,15 +61,32 @@ async function readValue(name: string): Promise<string> {
 export async function importFile(file: string | undefined, flags: ImportFlags): Promise<void> {
   const paths = file === undefined ? envFilesOf(flags, (await openCompose(flags)).directory) : [file];
   if (paths.length === 0) throw new WrongCall('the project has no .env; name the file to import');
-  let found: Values = {};
-  for (const path of paths) found = { ...found, ...(await valuesIn(path)) };
-  const storable = Object.entries(found).filter(([name, value]) => {
+  const folder = await openFolder(flags);
+  let values: Values = {};
+  const files: ImportedFile[] = [];
+  for (const path of paths) {
+    const { storable, others } = sortedOut(await valuesIn(path));
+    values = { ...values, ...storable };
+    if (folder === null || path === '-' || !statSync(path).isFile()) continue;
+    const own = pathInProject(folder.directory, resolve(path));
+    // Such a line may hold the deployer's own credentials, so it is kept only if a service gets it anyway.
+    files.push({ path: own, names: Object.keys(storable), lines: folder.envFiles.includes(own) ? others : {} });
+  }
+  if (Object.keys(values).length === 0) throw new Error(`${paths.join(', ')} has no variables to store`);
+  await store(await nameProject(flags), { values, files, mayReplace: flags.replace === true }, folder);
+  for (const name of new Set(imageVariablesIn(folder?.file).filter((each) => Object.hasOwn(values, each))))
+    warn(`${name} selects an image. To let each deployment set it, run \`shoal compose env rm ${name}\``);
+}
+
+function sortedOut(found: Values): { storable: Values; others: Values } {
+  const storable: [string, string][] = [];
+  const others: [string, string][] = [];
+  for (const [name, value] of Object.entries(found)) {
     const problem = whyNotStorable(name, value);
     if (problem !== null) warn(`${name} is left out: ${problem}`);
-    return problem === null;
-  });
-  if (storable.length === 0) throw new Error(`${paths.join(', ')} has no variables to store`);
-  await store(await nameProject(flags), Object.fromEntries(storable), flags.replace === true);
+    (problem === null ? storable : others).push([name, value]);
+  }
+  return { storable: Object.fromEntries(storable), others: Object.fromEntries(others) };
 }
 
 async function valuesIn(path: string): Promise<Values> {
@@ -93,27 +118,50 @@ async function bytesOf(path: string): Promise<Buffer> {
   return readFileSync(path);
 }
 
-async function store(project: LiveProject, values: Values, mayReplace: boolean): Promise<void> {
-  const { added, changed } = await withOwnNamespace(project, 'env', async ({ client, namespace }) => {
-    const difference = compare((await readStored(client, namespace)) ?? {}, values);
+interface Addition {
+  readonly values: Values;
+  /** The files that they come from. */
+  readonly files: readonly ImportedFile[];
+  readonly mayReplace: boolean;
+}
+
+async function store(
+  project: LiveProject,
+  { values, files, mayReplace }: Addition,
+  folder: Folder | null,
+): Promise<void> {
+  const { added, changed, imports } = await withOwnNamespace(project, 'env', async ({ client, namespace }) => {
+    const before = await readStored(client, namespace);
+    const difference = compare(before.values ?? {}, values);
     if (difference.changed.length > 0 && !mayReplace)
       throw new Error(
         `nothing was stored, because ${project.name} has other values for ${difference.changed.join(', ')}; to replace them, pass --replace`,
       );
-    await changeStored(client, namespace, values);
-    return difference;
+    const all = files.reduce(withImport, [...before.imports]);
+    await changeStored(client, namespace, {
+      ...values,
+      ...(files.length > 0 && { [importsKey]: JSON.stringify(all) }),
+    });
+    return { ...difference, imports: all };
   });
   const { log } = computer().console;
   if (added.length > 0) log(`Stored for ${project.name}: ${added.join(', ')}`);
   if (changed.length > 0) log(`Replaced for ${project.name}: ${changed.join(', ')}`);
-  log(added.length + changed.length > 0 ? nextDeployment : `${project.name} already has these values.`);
+  for (const { path } of files)
+    if (folder?.envFiles.includes(path)) log(`The stored variables stand in for ${path} where a deployer lacks it.`);
+  const news = [...added, ...changed];
+  if (news.length === 0) return log(`${project.name} already has these values.`);
+  const unused = folder === null ? [] : (await unusedOf(folder, values, imports)).filter((name) => news.includes(name));
+  if (unused.length > 0)
+    warn(`no service uses ${unused.join(', ')}. To pass a variable on, list it under a service's \`environment\``);
+  if (unused.length < news.length) log(nextDeployment);
 }
 
 const nextDeployment = 'The services get this change with the next `shoal deploy`.';
 
 export async function list(flags: ListFlags): Promise<void> {
   const { client, name, namespace } = await nameProject(flags);
-  const values = (await readStored(client, namespace)) ?? {};
+  const values = (await readStored(client, namespace)).values ?? {};
   const names = Object.keys(values).sort();
   if (names.length === 0) return computer().console.error(`The project ${name} has no stored variables.`);
   computer().console.log(flags.values === true ? envFileText(values).trimEnd() : names.join('\n'));
@@ -121,7 +169,7 @@ export async function list(flags: ListFlags): Promise<void> {
 
 export async function remove(names: readonly string[], flags: ProjectFlags): Promise<void> {
   const project = await nameProject(flags);
-  const values = (await readStored(project.client, project.namespace)) ?? {};
+  const values = (await readStored(project.client, project.namespace)).values ?? {};
   const unknown = names.filter((name) => valueIn(values, name) === undefined);
   if (unknown.length > 0)
     throw new Error(`nothing was removed, because ${project.name} has no stored variable ${unknown.join(', ')}`);

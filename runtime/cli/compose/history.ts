@@ -7,6 +7,7 @@ import { listPoints } from '../../admin/backup/points.ts';
 import { findProject } from '../../admin/compose/project.ts';
 import type { ProjectFlags } from '../../admin/compose/project.ts';
 import { readReleases } from '../../admin/deploy/release-store.ts';
+import { filesIn, profilesIn } from '../../admin/deploy/sources/record.ts';
 import { computer } from '../../client/computer.ts';
 import { table } from '../status.ts';
 
@@ -29,6 +30,8 @@ export async function history(flags: HistoryFlags): Promise<void> {
       commit: release.commit ?? null,
       basedOn: release.basedOn ?? null,
       failure: release.failure ?? null,
+      files: filesIn(release.units),
+      profiles: profilesIn(release.units),
       images: release.images,
       migrations: release.migrations,
       points: release.points.map(({ name }) => ({
@@ -64,10 +67,26 @@ export async function history(flags: HistoryFlags): Promise<void> {
     ...releases.flatMap(({ number, basedOn }) =>
       basedOn === null ? [] : `Release ${number} is release ${basedOn} with newer stored values.`,
     ),
+    ...releases.filter(({ number }) => number === all.current).flatMap(describeSources),
     ...(all.operation === undefined ? [] : [describeOperation(all.operation)]),
     ...(rollbackTarget === null ? [] : [`\`shoal deploy --rollback\` leads to release ${rollbackTarget}.`]),
   ];
   log(stripVTControlCharacters(lines.join('\n')));
+}
+
+/** A project of one file has nothing that a deployer could leave out. */
+function describeSources({
+  number,
+  files,
+  profiles,
+}: {
+  number: number;
+  files: string[];
+  profiles: string[];
+}): string[] {
+  if (files.length <= 1 && profiles.length === 0) return [];
+  const withProfiles = profiles.length === 0 ? '' : `, with the profiles ${profiles.join(', ')}`;
+  return [`Release ${number} was made from ${files.join(', ')}${withProfiles}.`];
 }
 
 /** Keeps enough of the digest to tell two builds of one tag apart. */

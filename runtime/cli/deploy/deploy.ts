@@ -8,7 +8,7 @@ import { guestCannotRun } from '../../admin/compose/run-pod.ts';
 import { isUnnamedClaim } from '../../admin/compose/run-volumes.ts';
 import { projectClient } from '../../admin/deploy/client.ts';
 import type { PatientClient } from '../../admin/deploy/client.ts';
-import { openCompose } from '../../admin/deploy/compose.ts';
+import { openCompose, withAllProfiles } from '../../admin/deploy/compose.ts';
 import type { Compose, ComposeFlags } from '../../admin/deploy/compose.ts';
 import { exportOf } from '../../admin/deploy/exports.ts';
 import { namespaceFor } from '../../admin/deploy/history.ts';
@@ -28,6 +28,8 @@ import { refuse } from '../../admin/deploy/request.ts';
 import { needsSeed } from '../../admin/deploy/rollout.ts';
 import { selectServices } from '../../admin/deploy/selection.ts';
 import type { SelectionFlags } from '../../admin/deploy/selection.ts';
+import { leftOutFiles, stragglersOf } from '../../admin/deploy/sources/left-out.ts';
+import { checkoutOf, serviceNamed, withSources } from '../../admin/deploy/sources/record.ts';
 import { askCluster, factsWithoutCluster, surroundingsOf } from '../../admin/deploy/surroundings.ts';
 import type { ClusterFacts } from '../../admin/deploy/surroundings.ts';
 import { objectName } from '../../admin/deploy/translate/context.ts';
@@ -52,6 +54,7 @@ import { createProgress } from '../terminal/progress.ts';
 import { afterError, afterFailure } from './auto-rollback.ts';
 import type { Interruption } from './auto-rollback.ts';
 import { keptVolumeWarnings } from './kept-volumes.ts';
+import { checkFiles, checkProfiles } from './left-out.ts';
 import { announceVolumes, folderQuestion } from './plan.ts';
 import { objectsForNewCluster } from './print-new.ts';
 import { release } from './release.ts';
@@ -71,7 +74,7 @@ export interface DeployFlags extends ClientFlags, ComposeFlags, SelectionFlags {
   readonly yes?: boolean;
   /** The project's name, as consent. */
   readonly confirm?: string;
-  /** The variables whose values may vanish. */
+  /** The variables, files and profiles that are dropped on purpose. */
   readonly unset?: readonly string[];
   readonly dryRun?: boolean;
   readonly rollback?: boolean;
@@ -162,11 +165,12 @@ async function withPrepared<T>(
   const endpoint = endpointOf(flags);
   const client = projectClient(endpoint);
   const usualName = objectName(project.name);
-  const [namespace, usualNamespace, usage, commit] = await Promise.all([
+  const [namespace, usualNamespace, usage, commit, checkout] = await Promise.all([
     namespaceFor(client, project.name),
     client.get(namespaceOf({ namespace: usualName })).catch(() => null),
     usageOf(compose),
     commitIn(compose.directory),
+    compose.read().then(async (active) => checkoutOf(compose, await withAllProfiles(compose, active), flags)),
   ]);
   const isKnownToExist = namespace === usualName && usualNamespace !== null;
   const request: Request = {
@@ -208,13 +212,22 @@ async function withPrepared<T>(
     ]);
     const { installed } = draft.facts;
     checkStored(compose, installed, project.name, flags);
-    const comparison = { usage, plan: draft.plan, installed, before: deployedUnits(store.get()) };
+    const before = deployedUnits(store.get());
+    const comparison = { usage, plan: draft.plan, installed, before };
     // `run` leaves the deployment of its own service as it is.
     const deployed = services.filter((name) => name !== oneOff);
     const isStrict = draft.facts.isProtected === true || Object.keys(storedIn(installed) ?? {}).length > 0;
-    checkVanishing(vanishingValues(comparison, deployed), { isStrict, unset: flags.unset ?? [] });
+    const strictness = { isStrict, unset: flags.unset ?? [] };
+    const isWhole = !flags.services?.length;
+    const isAffected = ({ name }: Unit): boolean =>
+      deployed.map(objectName).includes(name) || (isWhole && serviceNamed(checkout, name) === undefined);
+    checkFiles(leftOutFiles(checkout, before.filter(isAffected)), strictness);
+    checkVanishing(vanishingValues(comparison, deployed), strictness);
     const prepared = await prepare(locked, request, draft);
-    return work(locked, prepared, async (plan) => {
+    if (!isForRun)
+      checkProfiles(stragglersOf(checkout, { before, planned: prepared.plan.units, installed }), isWhole, strictness);
+    return work(locked, prepared, async (chosen) => {
+      const plan = { ...chosen, units: chosen.units.map((unit) => withSources(unit, checkout, before)) };
       const newClaims = plan.claims.filter((claim) => findIn(prepared.facts.installed, claim) === undefined);
       const { risks, warnings } = await dataElsewhere(locked, newClaims, {
         project: project.name,

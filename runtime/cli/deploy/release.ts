@@ -44,6 +44,7 @@ import { refuse } from '../../admin/deploy/request.ts';
 import { followersOf } from '../../admin/deploy/restarts.ts';
 import { rollOut } from '../../admin/deploy/rollout.ts';
 import type { Failure } from '../../admin/deploy/rollout.ts';
+import { withoutProfiles } from '../../admin/deploy/sources/record.ts';
 import { claimsIn, isActive } from '../../admin/deploy/situation.ts';
 import { startWorkload, stopWorkload } from '../../admin/deploy/stop.ts';
 import { objectName } from '../../admin/deploy/translate/context.ts';
@@ -198,7 +199,7 @@ export async function release(client: Client, next: NextRelease, flags: DeployFl
     return null;
   }
   // Say so first: once the operation has ended, another `--rollback` undoes this one instead of finishing it.
-  const ended = succeeded();
+  const ended = withoutProfiles(succeeded(), flags.unset ?? []);
   if (next.rollbackTo !== undefined) announceReturn(next.rollbackTo, ended);
   await store.save(ended);
   return null;

@@ -35,6 +35,12 @@ export function checkStored(
   if (!sameContent(stored.values, storedIn(installed)))
     throw new Error("nothing was changed, because the project's stored variables have just changed; run this again");
   if (stored.overridden.length === 0) return;
+  const { overriddenImages: tags = [] } = stored;
+  if (tags.length > 0)
+    throw new Error(
+      `nothing was changed, because your shell selects an image with ${tags.join(', ')}, but ${project}'s stored value would count.\n` +
+        `To let each deployment choose, run \`shoal compose env rm ${tags.join(' ')}\`.`,
+    );
   const disagreement = `${project} has stored values for ${stored.overridden.join(', ')} that differ from yours`;
   if (flags.envFile === undefined)
     return warn(`${disagreement}. The stored ones count; \`shoal compose env set\` changes them`);

@@ -6,7 +6,7 @@ import { warn } from './report.ts';
 export interface Strictness {
   /** Every vanishing value stops the deployment. */
   readonly isStrict: boolean;
-  /** The variables that are dropped on purpose. */
+  /** The variables, files and profiles that are dropped on purpose. */
   readonly unset: readonly string[];
 }
 
@@ -30,7 +30,7 @@ export function checkVanishing(found: readonly Vanishing[], { isStrict, unset }:
       ...describe(stopping).map((line) => `  ${line}`),
       'Set each in your shell or env file, or store it for everyone with `shoal compose env set NAME`.',
       ...(stopping.some(({ effect }) => effect === 'file')
-        ? ['A stored variable reaches a service without an env_file only if `environment` lists it.']
+        ? ['For a line of an env_file, someone who has that file runs `shoal compose env import FILE`.']
         : []),
       `To remove a value on purpose, deploy with ${names.map((name) => `--unset ${name}`).join(' ')}.`,
     ].join('\n'),

@@ -50,9 +50,20 @@ export interface Unit {
   readonly node?: string | undefined;
   /** By service, the Secret that records its variables, if it uses any. Release 0.9.0 recorded none. */
   readonly inputs?: Readonly<Record<string, string>> | undefined;
+  /** The files and profiles that made it. Release 0.10.0 recorded none. */
+  readonly sources?: Sources | undefined;
   readonly schedules?: readonly Schedule[] | undefined;
   /** Where the Ingress of another service leads to it. */
   readonly paths?: readonly { readonly host: string; readonly path: string }[] | undefined;
+}
+
+export interface Sources {
+  /** In their order. `path` is from the project's folder, and `settings` are those that concern the service, encoded. */
+  readonly files: readonly { readonly path: string; readonly settings: string }[];
+  /** The profiles that turned the service on. */
+  readonly profiles: readonly string[];
+  /** Of the service as Compose printed it, if it has a profile. */
+  readonly digest?: string | undefined;
 }
 
 export interface Dependency {

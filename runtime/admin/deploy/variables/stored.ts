@@ -9,6 +9,8 @@ import type { Manifest } from '../translate/context.ts';
 import { contentOf, secretNamed } from '../translate/inputs.ts';
 import { isVariableName } from '../translate/interpolation.ts';
 import type { Values } from '../translate/interpolation.ts';
+import { importsIn } from './imported-files.ts';
+import type { ImportedFile } from './imported-files.ts';
 
 export const storedSecretName = `${manager}.variables`;
 const recordIn = (namespace: string): Manifest => ({
@@ -19,16 +21,21 @@ const recordIn = (namespace: string): Manifest => ({
 export const isStoredRecord = ({ apiVersion, kind, metadata }: KubeObject): boolean =>
   apiVersion === 'v1' && kind === 'Secret' && metadata.name === storedSecretName;
 
-/** Null if the project has never had any. */
-export async function readStored(client: Client, namespace: string): Promise<Values | null> {
+export interface Stored {
+  /** Null if the project has never had any. */
+  readonly values: Values | null;
+  readonly imports: readonly ImportedFile[];
+}
+
+export async function readStored(client: Client, namespace: string): Promise<Stored> {
   const secret = await client.get<KubeObject>(recordIn(namespace));
-  return storedIn(secret === null ? [] : [secret]);
+  return { values: storedIn(secret === null ? [] : [secret]), imports: importsIn(secret) };
 }
 
 /** A user who may not read Secrets can't deploy, but can still look at the project. */
-export const readStoredIfAllowed = (client: Client, namespace: string): Promise<Values | null> =>
+export const readStoredIfAllowed = (client: Client, namespace: string): Promise<Stored> =>
   readStored(client, namespace).catch((error: unknown) => {
-    if (error instanceof ApiError && error.code === 403) return null;
+    if (error instanceof ApiError && error.code === 403) return { values: null, imports: [] };
     throw error;
   });
 
@@ -64,6 +71,8 @@ const programSettings = [
 
 export function whyNotStorable(name: string, value: string): string | null {
   if (!isVariableName(name)) return 'a name has only letters, digits and _, and starts with no digit';
+  if (/^COMPOSE_(FILE|PROFILES)$/.test(name))
+    return 'it tells Compose what to deploy; give every deployer, such as a CI job, the same setting';
   if (programSettings.some((pattern) => pattern.test(name)))
     return "it would configure programs on each deployer's computer; if a service needs it, store it under another name";
   return value.includes('\0') ? "a value can't contain a NUL character" : null;

@@ -19,6 +19,10 @@ export async function usageOf(compose: Compose): Promise<Usage> {
 export const servicesUsageIn = (file: unknown): Usage['services'] =>
   new Map(Object.entries(fieldsOf(at(file, 'services'))).map(([name, each]) => [name, serviceUsage(file, each)]));
 
+/** The variables that select an image of this file, which isn't interpolated. */
+export const imageVariablesIn = (file: unknown): string[] =>
+  Object.values(fieldsOf(at(file, 'services'))).flatMap((service) => namesIn(textAt(service, 'image')));
+
 /** Compose can't print some files without their values. Most services give a variable its own name. */
 function guessTemplates(project: unknown, blank: readonly string[]): unknown {
   const services = Object.entries(fieldsOf(at(project, 'services'))).map(([name, service]) => {

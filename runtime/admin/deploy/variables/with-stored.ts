@@ -1,21 +1,26 @@
 // Opens a project's compose files with the variables that the cluster stores for it.
 
-import { isAbsolute } from 'node:path';
+import { existsSync } from 'node:fs';
+import { isAbsolute, resolve } from 'node:path';
 import { at, fieldsOf } from '../../../../cluster/objects/fields.ts';
 import type { Client } from '../../../../sdk/client.ts';
+import { pathInProject, withOptionalEnvFiles } from '../compose-files.ts';
 import { openCompose } from '../compose.ts';
 import type { Compose, ComposeFlags } from '../compose.ts';
 import { namespaceFor } from '../history.ts';
 import { objectName } from '../translate/context.ts';
-import { namesIn, valueIn } from '../translate/interpolation.ts';
+import { interpolate, namesIn, valueIn } from '../translate/interpolation.ts';
 import type { Values } from '../translate/interpolation.ts';
 import { nodeOf } from '../translate/placement.ts';
 import type { ComposeService, Project } from '../translate/project.ts';
 import type { Usage } from '../translate/usage.ts';
+import { envFileTemplatesIn, envFileTemplatesOf, valuesFor } from './imported-files.ts';
+import type { ImportedFile } from './imported-files.ts';
 import { outsidePaths, pathTemplatesIn } from './outside-paths.ts';
 import type { OutsidePath } from './outside-paths.ts';
 import { readStoredIfAllowed } from './stored.ts';
-import { servicesUsageIn, templatesIn } from './usage.ts';
+import type { Stored } from './stored.ts';
+import { imageVariablesIn, servicesUsageIn, templatesIn } from './usage.ts';
 
 /**
  * Connects only if the file can use variables. With `onUnreachable`, it goes on with the user's variables if the cluster
@@ -32,23 +37,24 @@ export async function openWithStored(
   const name = await own.projectName().catch(() => null);
   // Reading the project will say what is wrong with it.
   if (name === null) return own;
-  let values: Values | null;
+  let stored: Stored;
   try {
-    values = await storedFor(connect(), name);
+    stored = await storedFor(connect(), name);
   } catch (error) {
     if (onUnreachable === undefined) throw error;
     onUnreachable(error as Error);
     return own;
   }
+  const { values, imports } = stored;
   if (values === null || Object.keys(values).length === 0) return { ...own, stored: { values, overridden: [] } };
-  if (file instanceof Error)
-    throw new Error(
-      `stored variables need a file that Compose can print with --no-interpolate, so no variable may be in a path under \`include\` or \`extends\`. ${file.message}`,
-    );
-  return withValues(flags, own, file, values);
+  if (file instanceof Error) throw new Error(unprintableText(file));
+  return withValues(flags, own, file, { stored: values, imports });
 }
 
-async function storedFor(client: Client, project: string): Promise<Values | null> {
+export const unprintableText = ({ message }: Error): string =>
+  `stored variables need files that Compose can print with --no-interpolate, so remove the variable that it rejects. ${message}`;
+
+async function storedFor(client: Client, project: string): Promise<Stored> {
   const usualName = objectName(project);
   const [namespace, usual] = await Promise.all([namespaceFor(client, project), readStoredIfAllowed(client, usualName)]);
   return namespace === usualName ? usual : readStoredIfAllowed(client, namespace);
@@ -66,33 +72,74 @@ function mayUseVariables(file: unknown): boolean {
 /** A user's `.env` can build these from other variables. */
 const projectSettings = ['COMPOSE_FILE', 'COMPOSE_PROJECT_NAME'];
 
-async function withValues(flags: ComposeFlags, own: Compose, file: unknown, stored: Values): Promise<Compose> {
+interface Store {
+  readonly stored: Values;
+  readonly imports: readonly ImportedFile[];
+}
+
+async function withValues(flags: ComposeFlags, own: Compose, file: unknown, store: Store): Promise<Compose> {
   const { directory } = own;
-  const name = await own.projectName();
-  const compose = await openCompose({ ...flags, projectName: name }, { values: stored, directory });
+  const { stored, imports } = store;
+  const named = { ...flags, projectName: await own.projectName() };
+  const plain = await openCompose(named, { values: stored, directory });
   const templates = pathTemplatesIn(file);
+  const usage = servicesUsageIn(file);
+  const used = [...usage.values()].flatMap(({ texts }) => texts.flatMap(namesIn));
   const names = [
     ...Object.keys(stored),
     ...projectSettings,
+    ...used,
     ...templates.flatMap(({ template, base = '' }) => namesIn(template + base)),
   ];
-  const [ownValues, values] = await Promise.all([own.valuesOf(names), compose.valuesOf(names)]);
+  const [ownValues, values] = await Promise.all([own.valuesOf(names), plain.valuesOf(names)]);
   if (projectSettings.some((each) => values[each] !== ownValues[each]))
     throw new Error(`a stored variable must not change ${projectSettings.join(' or ')}`);
+
+  const pathOf = (template: string): string => pathInProject(directory, interpolate(template, values));
+  const importOf = (template: string): ImportedFile | undefined =>
+    imports.find(({ path }) => path === pathOf(template));
+  const isMissing = (template: string): boolean => !existsSync(resolve(directory, pathOf(template)));
+  const isStoodIn = (template: string): boolean => isMissing(template) && importOf(template) !== undefined;
+  const editor = withOptionalEnvFiles(isStoodIn);
+  const compose = envFileTemplatesIn(file).some(isStoodIn)
+    ? await openCompose(named, { values: stored, directory, copies: { files: await own.files(), directory, editor } })
+    : plain;
   await refuseOutside(compose, outsidePaths(templates, { directory, values, own: ownValues }));
 
-  const usage = servicesUsageIn(file);
+  /** The lines that the service would have read from the imported files. */
+  function importedFor(service: string): Values {
+    const lines = envFileTemplatesOf(fieldsOf(at(file, 'services'))[service]).map((template) => {
+      const imported = importOf(template);
+      if (imported === undefined) return {};
+      // A line such as an image's tag may have left the store. The deployer's value takes its place only if the
+      // compose file reads that variable anyway.
+      const unstored = Object.entries(values).filter(([name]) => imported.names.includes(name) && used.includes(name));
+      const absent = isMissing(template) && { ...imported.lines, ...Object.fromEntries(unstored) };
+      return { ...absent, ...valuesFor(imported, imports, stored) };
+    });
+    return Object.assign({}, ...lines) as Values;
+  }
   const inFiles = Object.entries((await compose.read().catch(() => null))?.services ?? {}).map(([each, service]) =>
     fromEnvFiles(service, usage.get(each)?.listed),
   );
   const overridden = Object.keys(stored).filter((each) =>
     [ownValues, ...inFiles].some((others) => (valueIn(others, each) ?? stored[each]) !== stored[each]),
   );
-  return {
-    ...compose,
-    stored: { values: stored, overridden },
-    read: async (profiles) => overEnvFiles(await compose.read(profiles), usage, stored),
-  };
+  const unknown = envFileTemplatesIn(file).filter((each) => isMissing(each) && !isStoodIn(each));
+  async function read(profiles?: 'all'): Promise<Project> {
+    const project = await compose.read(profiles).catch((error: Error) => {
+      const path = unknown.map(pathOf).find((each) => error.message.includes(resolve(directory, each)));
+      if (path === undefined) throw error;
+      throw new Error(
+        `${error.message}\nStored variables stand in for it once someone who has it runs \`shoal compose env import ${path}\`.`,
+      );
+    });
+    return overEnvFiles(project, usage, stored, importedFor);
+  }
+  const overriddenImages = overridden.filter(
+    (each) => imageVariablesIn(file).includes(each) && (process.env[each] ?? stored[each]) !== stored[each],
+  );
+  return { ...compose, stored: { values: stored, overridden, overriddenImages }, read };
 }
 
 async function refuseOutside(compose: Compose, paths: readonly OutsidePath[]): Promise<void> {
@@ -123,12 +170,17 @@ function fromEnvFiles({ environment = {} }: ComposeService, listed: readonly str
 }
 
 /** Compose copies an `env_file` as it is, so the deployer's outdated copy of a stored variable would reach the service. */
-function overEnvFiles(project: Project, usage: Usage['services'], stored: Values): Project {
+function overEnvFiles(
+  project: Project,
+  usage: Usage['services'],
+  stored: Values,
+  importedFor: (service: string) => Values,
+): Project {
   const services = Object.entries(project.services).map(([name, service]) => {
     const inFiles = fromEnvFiles(service, usage.get(name)?.listed);
     const replaced = Object.entries(stored).filter(([each]) => Object.hasOwn(inFiles, each));
-    if (replaced.length === 0) return [name, service];
-    return [name, { ...service, environment: { ...service.environment, ...Object.fromEntries(replaced) } }];
+    const environment = { ...importedFor(name), ...service.environment, ...Object.fromEntries(replaced) };
+    return [name, Object.keys(environment).length === 0 ? service : { ...service, environment }];
   });
   return { ...project, services: Object.fromEntries(services) };
 }

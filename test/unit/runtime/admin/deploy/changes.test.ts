@@ -7,7 +7,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { sameContent } from '../../../../../cluster/canonical.ts';
 import { changesOf } from '../../../../../runtime/admin/deploy/changes.ts';
-import { directoryOf } from '../../../../../runtime/admin/deploy/compose.ts';
+import { directoryOf } from '../../../../../runtime/admin/deploy/compose-files.ts';
 import { namespaceFor } from '../../../../../runtime/admin/deploy/history.ts';
 import { findIn, workloadsIn } from '../../../../../runtime/admin/deploy/installed.ts';
 import { dataElsewhere } from '../../../../../runtime/admin/deploy/local-data.ts';

@@ -1,0 +1,90 @@
+// Finds the compose files and profiles that made the deployed services, and without which this deployment differs.
+
+import { resolve } from 'node:path';
+import type { KubeObject } from '../../../../cluster/objects/types.ts';
+import { imageNameOf } from '../images.ts';
+import { findIn } from '../installed.ts';
+import { imageIn } from '../translate/deployed.ts';
+import { runsIn } from '../translate/workload.ts';
+import type { Unit } from '../translate/workload.ts';
+import { digestOf, filesIn, serviceNamed, settingsOfUnit } from './record.ts';
+import type { Checkout } from './record.ts';
+import { decodeSettings, settingsIn } from './settings.ts';
+import type { Setting } from './settings.ts';
+
+export interface LeftOutFile {
+  readonly path: string;
+  /** The services that would change. */
+  readonly services: readonly string[];
+  /** The keys that would, such as `services.web.environment.DEBUG`. Empty if the deployer doesn't have the file. */
+  readonly keys: readonly string[];
+}
+
+/** `units` are the deployed services that this deployment replaces or drops. */
+export function leftOutFiles(checkout: Checkout, units: readonly Unit[]): LeftOutFile[] {
+  const recorded = filesIn(units);
+  const lacking = recorded.filter((path) => !checkout.files.some((each) => each.path === path));
+  if (lacking.length === 0) return [];
+  const atHand = new Map(recorded.map((path) => [path, settingsIn(resolve(checkout.directory, path))]));
+  function settingsOf(unit: Unit, path: string): Setting[] {
+    const file = unit.sources?.files.find((each) => each.path === path);
+    const present = atHand.get(path);
+    if (file === undefined) return [];
+    return present === undefined ? decodeSettings(file.settings) : settingsOfUnit(checkout, unit, present);
+  }
+  const actual = merged(checkout.files.flatMap(({ settings }) => settings));
+  const newcomers = checkout.files.filter(({ path }) => !recorded.includes(path)).flatMap(({ settings }) => settings);
+  return lacking.flatMap((path) => {
+    const all = units.flatMap((unit) => settingsOf(unit, path));
+    if (atHand.get(path) === undefined && isRenamed(all, merged(newcomers))) return [];
+    const losses = units.flatMap((unit) => {
+      const expected = merged(filesIn([unit]).flatMap((each) => settingsOf(unit, each)));
+      const lost = settingsOf(unit, path).filter(({ id }) => expected.get(id) !== actual.get(id));
+      return lost.map((setting) => ({ service: unit.name, key: setting.path.join('.') }));
+    });
+    const services = [...new Set(losses.map(({ service }) => service))];
+    const keys = [...new Set(losses.map(({ key }) => key).filter(Boolean))];
+    return services.length === 0 ? [] : { path, services, keys };
+  });
+}
+
+const merged = (settings: readonly Setting[]): Map<string, string> =>
+  new Map(settings.map(({ id, hash }) => [id, hash]));
+
+/** A file may be edited as it is renamed. So it counts if the new files set all of its keys, or half of its values. */
+const isRenamed = (old: readonly Setting[], newcomers: ReadonlyMap<string, string>): boolean =>
+  old.every(({ id }) => newcomers.has(id)) ||
+  2 * old.filter(({ id, hash }) => newcomers.get(id) === hash).length >= old.length;
+
+/** A deployed service of the file that the plan leaves out, although it isn't as the file describes it. */
+export interface Straggler {
+  readonly service: string;
+  /** Those that turned it on. */
+  readonly profiles: readonly string[];
+  readonly state: 'down' | 'old image' | 'changed' | 'not built';
+  /** That it runs, without the digest. */
+  readonly image: string;
+}
+
+export function stragglersOf(
+  checkout: Checkout,
+  { before, planned, installed }: Record<'before' | 'planned', readonly Unit[]> & { installed: readonly KubeObject[] },
+): Straggler[] {
+  const tagOf = (image: string): string => image.split('@')[0] ?? '';
+  const found = before.flatMap((unit): Straggler[] => {
+    const [service, settings] = serviceNamed(checkout, unit.name) ?? [];
+    if (service === undefined || settings === undefined || planned.some((each) => runsIn(each, unit.name))) return [];
+    const live = findIn(installed, unit.workload);
+    const running = imageIn(live);
+    const wanted = imageNameOf(checkout.project, service);
+    const newer = planned.map(({ workload }) => imageIn(workload)).find((each) => tagOf(each) === wanted);
+    const isOld = newer === undefined ? running !== wanted && tagOf(running) !== wanted : newer !== running;
+    const { profiles = [], digest } = unit.sources ?? {};
+    const straggler = (state: Straggler['state']): Straggler[] => [{ service, profiles, state, image: tagOf(running) }];
+    if (live === undefined) return straggler('down');
+    if (isOld) return straggler('old image');
+    if (digest !== undefined && digest !== digestOf(checkout, settings)) return straggler('changed');
+    return settings.build !== undefined && newer === undefined ? straggler('not built') : [];
+  });
+  return [...new Map(found.map((each) => [each.service, each])).values()];
+}

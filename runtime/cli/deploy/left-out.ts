@@ -1,0 +1,55 @@
+// Stops a deployment that differs only because the deployer lacks a compose file or a profile, or warns of that.
+
+import { stripVTControlCharacters } from 'node:util';
+import type { LeftOutFile, Straggler } from '../../admin/deploy/sources/left-out.ts';
+import { warn } from './report.ts';
+import type { Strictness } from './vanishing.ts';
+
+/** More would bury the advice. */
+const keysShownMax = 5;
+
+export function checkFiles(found: readonly LeftOutFile[], { isStrict, unset }: Strictness): void {
+  const files = found.filter(({ path }) => !unset.some((each) => each.replace(/^\.\//, '') === path));
+  const lines = files.map(({ path, services, keys }) => {
+    const more = keys.length > keysShownMax ? ` and ${keys.length - keysShownMax} more` : '';
+    const changes = keys.length === 0 ? `settings of ${services.join(', ')}` : keys.slice(0, keysShownMax).join(', ');
+    return `the file ${path} was deployed, but is left out here, which changes ${changes}${more}`;
+  });
+  const names = files.map(({ path }) => path);
+  stopOrWarn(lines, names, isStrict, 'Name every file with -f, or in COMPOSE_FILE.');
+}
+
+const consequences: Record<Straggler['state'], (image: string) => string> = {
+  down: () => "isn't started",
+  'old image': (image) => `stays on its old image ${image}`,
+  changed: () => 'keeps its old settings',
+  'not built': () => "isn't built again",
+};
+
+/** A deployment that names its services leaves the others out on purpose, so `isWhole` is false for it. */
+export function checkProfiles(found: readonly Straggler[], isWhole: boolean, { isStrict, unset }: Strictness): void {
+  const textOf = ({ service, state, image }: Straggler): string => `${service} ${consequences[state](image)}`;
+  const isSlip = ({ profiles }: Straggler): boolean =>
+    isWhole && profiles.length > 0 && !profiles.some((each) => unset.includes(each));
+  for (const each of found)
+    if (!isSlip(each) && each.state === 'old image') warn(`${textOf(each)}, because this command leaves it out`);
+  const slips = found.filter(isSlip);
+  const lines = slips.map(
+    (each) => `the profile ${each.profiles[0]} was deployed, but is left out here, so ${textOf(each)}`,
+  );
+  const names = slips.flatMap(({ profiles }) => profiles.slice(0, 1));
+  stopOrWarn(lines, names, isStrict, 'Name every profile with --profile, or in COMPOSE_PROFILES.');
+}
+
+function stopOrWarn(lines: readonly string[], names: readonly string[], isStrict: boolean, advice: string): void {
+  if (lines.length === 0) return;
+  if (!isStrict) return lines.map(stripVTControlCharacters).forEach(warn);
+  const flags = [...new Set(names)].map((name) => `--unset ${name}`).join(' ');
+  const message = [
+    'nothing was changed, because this is not the whole project:',
+    ...lines.map((line) => `  ${line}`),
+    advice,
+    `To drop one on purpose, deploy with ${flags}.`,
+  ];
+  throw new Error(stripVTControlCharacters(message.join('\n')));
+}

@@ -1,0 +1,112 @@
+// Deployers whose folders differ: in their compose files, their profiles and their env files.
+
+import { renameSync, rmSync } from 'node:fs';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { needingCompose } from '../../e2e/compose/desk.ts';
+import { shopFile, withTeamShop } from './team-shop.ts';
+
+const withCompose = needingCompose(test);
+const variables = { SIGNING_KEY: 'first-key' };
+const debugging = shopFile.replace('DATABASE:', "DEBUG: 'true'\n      DATABASE:");
+const production = "services:\n  web:\n    environment: [DEBUG=false, 'WORKERS=8']\n";
+
+withCompose('a compose file that is left out stops a protected project if that changes the result', () =>
+  withTeamShop({ file: debugging, variables, files: { 'production.yaml': production } }, async (shop) => {
+    const whole = `deploy -f ${shop.dir}/production.yaml`;
+    await shop.succeeds(whole);
+    assert.match(await shop.succeeds('compose history'), 'Release 2 was made from compose.yaml, production.yaml.');
+    assert.match(
+      await shop.succeeds('deploy --dry-run'),
+      /warning: the file production.yaml .* services.web.environment.DEBUG/,
+    );
+    await shop.succeeds('compose protect');
+    assert.match(await shop.fails('deploy --yes --confirm shop'), /not the whole project[^]*--unset production.yaml/);
+    await shop.succeeds('deploy db');
+    await shop.succeeds('compose down -v --confirm shop');
+    await shop.succeeds('compose data undelete');
+    rmSync(`${shop.dir}/production.yaml`);
+    assert.match(await shop.fails('deploy'), /production.yaml .* changes settings of web\n/);
+
+    shop.write('live.yaml', production.replace('8', '9'));
+    assert.not.match(await shop.succeeds(`deploy -f ${shop.dir}/live.yaml`), 'left out');
+    renameSync(`${shop.dir}/live.yaml`, `${shop.dir}/old.yaml`);
+    shop.write('compose.yaml', debugging.replace("DEBUG: 'true'", "DEBUG: 'false'\n      WORKERS: 9"));
+    await shop.succeeds('deploy --dry-run');
+    shop.write('compose.yaml', debugging);
+    await shop.fails('deploy');
+    await shop.succeeds('deploy --unset live.yaml');
+    assert.is(shop.environmentOf('web').DEBUG, 'true');
+    await shop.succeeds('deploy');
+  }),
+);
+
+withCompose('a profile that is left out stops a deployment that its service would miss', () => {
+  const worker = "services:\n  worker: {image: 'shop/worker:${TAG:-1}', expose: [80], profiles: [jobs]}\n";
+  const file = shopFile.replace('services:\n', () => worker);
+  return withTeamShop({ file, variables: { ...variables, COMPOSE_PROFILES: 'jobs' } }, async (shop) => {
+    await shop.succeeds('compose env import');
+    shop.useVariables({});
+    assert.not.match(await shop.succeeds('deploy'), 'worker');
+    shop.useVariables({ TAG: '2' });
+    assert.match(
+      await shop.fails('deploy'),
+      /profile jobs .* worker stays on its old image shop\/worker:1[^]*--unset jobs/,
+    );
+    assert.is(shop.tagsOf('web'), '1');
+    assert.match(await shop.succeeds('deploy web'), 'warning: worker stays on its old image');
+    await shop.succeeds('deploy worker');
+    shop.write('compose.yaml', file.replace('profiles:', 'command: [work], profiles:'));
+    assert.match(await shop.fails('deploy'), 'worker keeps its old settings');
+    await shop.succeeds('deploy --unset jobs');
+    await shop.succeeds('deploy');
+  });
+});
+
+withCompose('stored variables stand in for the env files that they were imported from', () => {
+  const file = shopFile
+    .replace('expose: [80]', 'expose: [80]\n    env_file: .env')
+    .replace('expose: [5432]', 'expose: [5432]\n    env_file:\n    - ./db.env');
+  const own = { ...variables, TAG: '1', THEME: 'dark', HTTPS_PROXY: 'http://127.0.0.1:1' };
+  return withTeamShop({ file, variables: own, files: { 'db.env': 'ROOT=secret\n' } }, async (shop) => {
+    assert.match(await shop.succeeds('compose env set MAIL=smtp'), /^(?![^]*get this change)[^]*no service uses MAIL/);
+    await shop.succeeds('compose env rm MAIL');
+    assert.match(await shop.succeeds('compose env import'), /stand in for .env[^]*TAG selects an image/);
+    rmSync(`${shop.dir}/.env`);
+    renameSync(`${shop.dir}/db.env`, `${shop.dir}/kept`);
+    assert.match(await shop.fails('deploy'), 'runs `shoal compose env import db.env`');
+    renameSync(`${shop.dir}/kept`, `${shop.dir}/db.env`);
+    await shop.succeeds(`compose env import ${shop.dir}/db.env`);
+    rmSync(`${shop.dir}/db.env`);
+    assert.not.match(await shop.succeeds('deploy'), 'restarts');
+    assert.match(await shop.succeeds('compose ps'), 'web');
+
+    assert.not.match(await shop.succeeds('compose env set MAIL=smtp'), 'no service uses');
+    process.env.TAG = '2';
+    try {
+      assert.match(await shop.fails('deploy'), /your shell selects an image with TAG/);
+      await shop.succeeds('compose env rm TAG THEME');
+      await shop.succeeds('deploy');
+    } finally {
+      delete process.env.TAG;
+    }
+    const { DATABASE: _, ...environment } = shop.environmentOf('web');
+    assert.equal(environment, { ...variables, TAG: '2', MAIL: 'smtp', HTTPS_PROXY: own.HTTPS_PROXY });
+    assert.equal(shop.environmentOf('db'), { ROOT: 'secret', PASSWORD: 'example' });
+  });
+});
+
+withCompose('stored variables work beside variables that Compose checks, or are refused', () => {
+  const checked = "expose: [80]\n    pull_policy: ${PULL:-missing}\n    deploy: {replicas: '${COUNT:-1}'}";
+  const file = shopFile.replace('expose: [80]', () => checked);
+  return withTeamShop({ file, variables, files: { 'more.yaml': 'services: {}\n' } }, async (shop) => {
+    await shop.succeeds('compose env set SIGNING_KEY=stored COUNT=2');
+    await shop.succeeds('deploy');
+    assert.equal([shop.environmentOf('web').SIGNING_KEY, shop.tagsOf('web')], ['stored', '1,1']);
+    await shop.succeeds('compose ps');
+    shop.write('compose.yaml', `${file}include: ['\${MORE:-more.yaml}']\n`);
+    assert.match(await shop.fails('compose env set A=b'), 'nothing was stored, because stored variables need files');
+  });
+});
+
+test.run();
