@@ -51,6 +51,10 @@ export const features = {
   'dns-test': { level: 6, help: 'The daily test of the DNS credential.' },
   'dns-zone': { level: 5, help: 'The [DNS zone](../guides/rented-servers.md).' },
   'domain-checks': { level: 5, help: 'The record of domains, and their checks through each node.' },
+  'doubtful-blocks': {
+    level: 11,
+    help: "Saving a volume's [doubtful blocks](../guides/replicated-volumes.md#data-in-doubt) on the node that held them, and the problem `VolumeDataInDoubt`.",
+  },
   drills: { level: 5, help: '[Drills](../operating/drills.md).' },
   'exclusive-claims': { level: 4, help: 'Pods that take turns on a replicated claim.' },
   'fenced-runs': {
@@ -131,6 +135,10 @@ export const features = {
     help: 'Replicas that [stay until their replacement is ready](../operating/failures.md#when-the-node-returns).',
   },
   precopies: { level: 9, help: 'Copying a local volume before its hooks run or its pods stop.' },
+  'replica-turns': {
+    level: 11,
+    help: 'In a restore point, replicas that share a disruption budget [take turns](backups.md#one-instant).',
+  },
   'replicated-volumes': { level: 3, help: 'Replicated volumes, and backing up and moving volumes.' },
   'reserve-shares': { level: 5, help: "Shares of the state's reserves by account." },
   resize: { level: 2, help: 'In-place resize. Quotas charge a resized pod for what it still holds.' },

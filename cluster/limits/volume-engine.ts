@@ -58,9 +58,11 @@ export const volumeEngineLimits = {
   outvotedBlocksMax: 256,
   /** What votes have overwritten is kept for this many of them, and likewise for resyncs. */
   savedVotesMax: 4,
-  /** A resync saves at most this many of the blocks that it overwrites in doubt, which is 1 GiB. */
+  /** A record names this many directories of doubtful blocks, and their nodes keep those until the doubt is dismissed. */
+  savedDoubtsMax: 8,
+  /** At most this many of a copy's blocks are saved before they are overwritten in doubt, which is 1 GiB. */
   savedBlocksMax: 256,
-  /** It may take room for this many from the share of the disk that copies leave free. */
+  /** Saving may take room for this many from the share of the disk that copies leave free. */
   savedBlocksMin: 16,
   /** A node refreshes one table of hashes at a time, at this speed. One refresh reads for about two minutes at most. */
   refreshBytesPerSecond: 16 * 2 ** 20,

@@ -23,6 +23,7 @@ import type {
   Vote,
 } from '../objects/records/volumes/replicated-volume.ts';
 import type { TableUse } from '../objects/records/volumes/hash-table.ts';
+import type { SaveReport } from '../objects/records/volumes/volume-doubt.ts';
 import type { VolumeUse } from '../objects/records/volumes/volume-use.ts';
 
 /**
@@ -95,8 +96,11 @@ export type StoreCall =
   | { readonly call: 'unmark'; readonly marks: readonly string[] }
   /** Stops the store and its transfers, and keeps the copy. */
   | { readonly call: 'close-store' }
-  /** Stops this copy's store, if it runs, and deletes the copy. The only call that deletes data. */
-  | { readonly call: 'delete-copy'; readonly copy: string };
+  /**
+   * Stops this copy's store, if it runs, and deletes the copy. The only call that deletes a copy's data. With
+   * `keepsDoubtful`, what `save-blocks` has saved of it stays.
+   */
+  | { readonly call: 'delete-copy'; readonly copy: string; readonly keepsDoubtful?: boolean };
 
 /**
  * These take as long as they need, and fail when they stop making progress. `serve`, `close-store` and `delete-copy` on
@@ -108,6 +112,7 @@ export type TransferCall =
   | CompareCall
   | VoteCall
   | RefreshCall
+  | SaveCall
   /** Reads the whole copy, replies with its `unreadable` blocks, and clears `hasReadError`. `serve` doesn't abort it. */
   | { readonly call: 'scan' }
   /** Succeeds if a store's port greets a new connection within `timeoutMs`, whatever it serves. */
@@ -154,6 +159,18 @@ export interface RefreshCall {
   readonly isComplete: boolean;
   /** First hashes, slowly, some of the blocks that have not been written since the last refresh. */
   readonly reads: boolean;
+}
+
+/**
+ * Durably saves these blocks of the local copy on its own disk, as far as there is room, and replies with what it has
+ * `saved`. A block that it has saved under this name before is left as it was then.
+ */
+export interface SaveCall {
+  readonly call: 'save-blocks';
+  readonly name: string;
+  readonly blocks: readonly number[];
+  /** What the copy has saved under any other name is deleted. */
+  readonly keeps: readonly string[];
 }
 
 export interface Electorate {
@@ -231,8 +248,13 @@ export interface TableRanges {
   readonly table: TableUse;
   readonly isDisputed: boolean;
   readonly hasAbsentCopy: boolean;
-  /** Without it, a resync that has doubtful blocks copies nothing, and fails as `doubtful`. Either way it saves them. */
+  /** Without it, a resync that has doubtful blocks copies nothing, and fails as `doubtful`. */
   readonly sendsDoubtful: boolean;
+  /**
+   * The blocks that the target has saved. The resync also fails as `doubtful` while `awaitsSaving` holds. Unset below
+   * feature level 11, where it saves them itself, on the local disk.
+   */
+  readonly savedByTarget?: readonly number[];
 }
 
 export type ResyncRanges =
@@ -410,6 +432,7 @@ export interface StorageResult {
   /** From a resync: how many unreadable blocks of the target it has rewritten, and read back. */
   readonly rewrittenBlocks?: number;
   readonly mismatch?: Mismatch;
+  readonly saved?: SaveReport;
   readonly verdict?: Verdict;
   readonly results?: readonly ComparisonResult[];
   readonly cleanEpoch?: number;

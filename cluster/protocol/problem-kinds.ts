@@ -671,6 +671,15 @@ export const problemKinds = {
     fix: 'Run `shoal volume repair CLAIM`, or restore a backup.',
     page: 'guides/replicated-volumes.md',
   },
+  VolumeDataInDoubt: {
+    severity: 'warning',
+    headline: 'Data of % may be damaged',
+    rest: more.volumes,
+    meaning:
+      'Shoal has overwritten blocks of a replicated volume without proof that the version it kept is the good one.',
+    fix: 'Check the data and the disk, and restore a backup if the data is damaged. Then run `shoal volume dismiss CLAIM`.',
+    page: 'guides/replicated-volumes.md#data-in-doubt',
+  },
   VolumeDegraded: {
     severity: 'fault',
     headline: 'The claim % is short of copies',

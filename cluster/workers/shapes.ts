@@ -15,6 +15,7 @@ const byNode =
 const mismatch = having({
   isDamaged: flag,
   doubtfulBlocks: count,
+  listed: optional(having({ blocks, held: count })),
   saved: optional(having({ blocks: count, directory: text })),
 });
 
@@ -67,6 +68,7 @@ export const isCopyReport = orNull(
     ),
     hasReadError: optional(flag),
     scan: optional(having({ id: text, unreadable: blocks })),
+    saved: optional(having({ name: text, directory: text, blocks: count, missed: count })),
     finding: optional(orNull(finding)),
     progress: optional(
       listOf(

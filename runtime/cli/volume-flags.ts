@@ -3,6 +3,7 @@
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import { addSourceFlags } from './backup-flags.ts';
+import type { DismissFlags } from './volume/volume-dismiss.ts';
 import type { RepairFlags } from './volume/volume-repair.ts';
 import type { VolumeRestoreFlags } from './volume/volume-restore.ts';
 import type { PruneFlags, SalvageFlags } from './volume/volume-salvage.ts';
@@ -51,6 +52,11 @@ export function addVolumeCommands(program: Command, clientFlags: AddFlags): void
     .option('-y, --yes', 'do not ask for confirmation')
     .action(async (claim: string, flags: RepairFlags) =>
       (await import('./volume/volume-repair.ts')).repair(claim, flags),
+    );
+  withClaim(volume.command('dismiss'), '<claim>')
+    .description('end the problem VolumeDataInDoubt, once you have checked the data of a replicated claim')
+    .action(async (claim: string, flags: DismissFlags) =>
+      (await import('./volume/volume-dismiss.ts')).dismiss(claim, flags),
     );
   clientFlags(volume.command('prune'))
     .description('delete leftover files of replicated volumes')

@@ -247,6 +247,27 @@ step('an entry from before an unclean stop never undoes a write, and what the ta
   assertWhole(a, b);
 });
 
+step('a target saves its own doubtful blocks, and a resync waits for all of them', async () => {
+  await makeEntries();
+  const old = Buffer.from(contents);
+  await a.write(0, 8);
+  await a.write(3, 9);
+  await crash(a);
+  const { reason, mismatch } = await resync({ sendsDoubtful: true, savedByTarget: [0] });
+  assert.equal([reason, mismatch.listed, mismatch.saved], ['doubtful', { blocks: [0, 3], held: 2 }, undefined]);
+  const save = async (name, blocks, keeps = []) => (await b.must('save-blocks', { name, blocks, keeps })).saved;
+  await save('first', [0, 3]);
+  assert.is((await resync({ sendsDoubtful: true, savedByTarget: [0, 3] })).ok, true);
+  assertWhole(a, b);
+  const { directory, blocks, missed } = await save('first', [0, 3]);
+  assert.equal([blocks, missed, directory.startsWith(join(root, 'b'))], [2, 0, true]);
+  assert.ok(readFileSync(join(directory, 'at-0')).equals(old.subarray(0, blockBytes)));
+  assert.ok(readFileSync(join(directory, `at-${3 * blockBytes}`)).equals(old.subarray(3 * blockBytes)));
+  await save('second', [1], ['first']);
+  await save('third', [1], ['second']);
+  assert.equal(readdirSync(join(directory, '..')), ['second', 'third']);
+});
+
 step('a sealed table has the last writes, and is trusted once, if the copy is unchanged', async () => {
   const load = () => b.publish({}, { blocks: [] }).then(b.states);
   await makeEntries();

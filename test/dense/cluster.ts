@@ -231,6 +231,7 @@ export function createCluster({ shape, random, hashMs, pauseMsMax, latePercent }
     hasLastingSnapshots: true,
     repairsBlocks: true,
     keepsHashes: cluster.keepsHashes,
+    keepsDoubts: true,
     isCopyingPoint: () => cluster.copyingPoints > 0,
     wallMs: nowMs(),
     requestedBytes: cluster.requestedBytes,

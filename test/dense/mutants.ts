@@ -49,6 +49,16 @@ export const denseMutants: readonly Pick<Mutant, 'name' | 'edits'>[] = [
   },
   { name: 'doubt-goes-unreported', edits: [noDoubts] },
   {
+    name: 'doubt-is-not-saved',
+    edits: [
+      {
+        file: 'cluster/objects/records/volumes/volume-doubt.ts',
+        find: 'blocks: all, isDone: false',
+        replace: 'blocks: all, isDone: true',
+      },
+    ],
+  },
+  {
     name: 'zeros-unasked',
     edits: [
       {

@@ -11,7 +11,7 @@ import {
 import type { Copy, VolumeRecord } from '../../cluster/objects/records/volumes/replicated-volume.ts';
 import { superblock } from '../../sim/world/ports/replicated/file-system.ts';
 import type { DiskWitness } from '../../sim/world/ports/replicated/file-system.ts';
-import { allBlocks, badSector, coldBlock, hashOf } from '../../sim/world/ports/replicated/store.ts';
+import { allBlocks, badSector, coldBlock, hashOf, isSavedBeside } from '../../sim/world/ports/replicated/store.ts';
 import type { CopyFile } from '../../sim/world/ports/replicated/store.ts';
 import { volume } from './cluster.ts';
 import type { Cluster } from './cluster.ts';
@@ -39,6 +39,11 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
   const announced = new Set<number>();
   /** The blocks whose rot has been copied to a new or stale copy after a notice. */
   const warned = new Set<number>();
+  /** By block, the id of the volume's doubt when the block was damaged. A problem from before says nothing about it. */
+  const earlierDoubts = new Map<number, string | undefined>();
+  /** The blocks whose last good version Shoal has destroyed. */
+  const lost: { readonly block: number; readonly isGuarded: boolean; readonly earlierDoubt?: string }[] = [];
+  let hasExcusedDoubt = false;
   /** The in-sync copies that were ready, but had no say, when the last tie was given to the primary. */
   let unheard: readonly Copy[] = [];
   /** By export, the resyncs that have sent rot which the comparison before them can show. */
@@ -81,7 +86,7 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
   }
 
   function judgeRead(reader: string, found: readonly number[], expected: readonly number[]): void {
-    const lost = allBlocks.filter((block) => {
+    const wrong = allBlocks.filter((block) => {
       const value = found[block];
       if (value >= expected[block] || value === badSector) return false;
       if (isRot(value, block)) return void except('rot-was-read');
@@ -90,9 +95,9 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
       lower(block, value);
       return false;
     });
-    const [block] = lost;
+    const [block] = wrong;
     const what = (): string => `${reader} found ${found[block]} in block ${block}, instead of ${expected[block]}`;
-    judge('synced-writes-survive', lost.length === 0, what);
+    judge('synced-writes-survive', wrong.length === 0, what);
   }
 
   function witness(): DiskWitness {
@@ -183,13 +188,36 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
     else if (before.vote?.isFinal !== true && before.vote?.isRunoff !== true) unheard = record.copies.filter(isReady);
   }
 
+  const lackedRoom = ({ doubt }: VolumeRecord, { id, toSave }: Copy): boolean =>
+    doubt?.saved.some(({ copy, name, missed }) => copy === id && name === toSave?.name && missed > 0) === true;
+
+  function loses(block: number, isGuarded = guarded.has(block)): void {
+    trace(`block ${block} is lost`);
+    lost.push({ block, isGuarded, earlierDoubt: earlierDoubts.get(block) });
+  }
+
+  function judgeSaving(record: VolumeRecord, copy: Copy, file: CopyFile, block: number): void {
+    const isSaved = isSavedBeside(file, block) || lackedRoom(record, copy);
+    judge('doubts-are-saved', isSaved, () => `block ${block} on ${copy.node} was overwritten unsaved`);
+  }
+
+  /** The problem may follow the loss, as when a resync finds damage in what it has sent. */
+  function finish(): void {
+    const { doubt } = cluster().record;
+    for (const { block, isGuarded, earlierDoubt } of lost) {
+      const hasProblem = Boolean(doubt) && doubt?.id !== earlierDoubt;
+      except(hasProblem ? 'lost-with-problem' : 'lost-unnoticed');
+      if (isGuarded) judge('losses-are-announced', hasProblem, () => `block ${block} was lost without the problem`);
+    }
+    if (rots.size > 0 || hadBadSector.size > 0) return;
+    count(tally.work, 'runs without damage');
+    if (doubt && hasExcusedDoubt) except('problem-without-damage');
+    else judge('no-doubt-without-cause', !doubt, () => `the causes are ${doubt?.causes}`);
+  }
+
   /** How the owner learns that rot overwrites this copy's good block, if they do. */
   function announcement(record: VolumeRecord, copy: Copy, block: number, isSaved: boolean): Exception | null {
-    const isReported =
-      Boolean(copy.takesDoubtfulFrom) &&
-      !cluster()
-        .hostOf(record.primary ?? copy.node)
-        .engine.hasRoomToSave();
+    const isReported = lackedRoom(record, copy);
     if (!isSaved && !isReported) return announced.has(block) ? 'rot-spread-after-notice' : null;
     announced.add(block);
     if (!isSaved) return 'no-room-to-save';
@@ -205,13 +233,23 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
     return !isRecent && tables.every((table) => table?.rows[block].entry === hashOf(synced[block]));
   }
 
+  function zeroes(record: VolumeRecord, copy: Copy, file: CopyFile, block: number): void {
+    if (file.blocks[block] < (givenUp.get(block) ?? Infinity)) return;
+    givenUp.delete(block);
+    except('loss-accepted-despite-stale-copy');
+    judgeSaving(record, copy, file, block);
+    loses(block, true);
+  }
+
+  function losesToRot(record: VolumeRecord, copy: Copy, file: CopyFile, block: number): void {
+    loses(block);
+    if (guarded.has(block) && record.phase !== 'comparing') judgeSaving(record, copy, file, block);
+  }
+
   function overwrites(file: CopyFile, block: number, value: number, isSaved: boolean): void {
     const { record, fileOf } = cluster();
     const copy = record.copies.find((each) => fileOf(each) === file);
-    if (value === 0 && file.blocks[block] >= (givenUp.get(block) ?? Infinity)) {
-      givenUp.delete(block);
-      except('loss-accepted-despite-stale-copy');
-    }
+    if (value === 0 && copy !== undefined) zeroes(record, copy, file, block);
     if (isRot(file.blocks[block], block) && value >= synced[block]) {
       count(tally.judged, 'good-copies-win');
       if (guarded.has(block)) count(tally.judged, 'entries-guard-cold-blocks');
@@ -224,6 +262,7 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
       // A resync may send a block that has been written again since it was read.
       return judge('last-version-survives', value >= synced[block] || !isLast, what);
     }
+    if (isLast) losesToRot(record, copy, file, block);
     const reason =
       announcement(record, copy, block, isSaved && standsAlone(record, file, block)) ??
       reasonForRot(record, copy, block);
@@ -247,6 +286,7 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
         () => `a deleted copy had the last good block ${block}`,
       );
     if (last.some(isHidden)) except('good-copy-deleted');
+    for (const block of last) loses(block);
     judge('last-version-survives', last.every(isHidden), () => `a deleted copy had the last good block ${last}`);
   }
 
@@ -272,6 +312,7 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
       const isTracked = agreed && agreed.since === agreed.base && report.marks.includes(agreed.since);
       const isExcused = mismatch?.isDamaged === false && !isTracked;
       if (isExcused) except('doubt-without-damage');
+      hasExcusedDoubt ||= isExcused;
       judge('catch-ups-are-quiet', mismatch === undefined || isExcused, () => `the resync of ${node} raised an alarm`);
     }
   }
@@ -294,6 +335,7 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
     witness,
     overwrites,
     deletes,
+    finish,
     snapshot: ({ blocks }: CopyFile): void => judgeRead('a snapshot', blocks, synced),
     committed(record: VolumeRecord, before: VolumeRecord): void {
       for (const { session } of record.copies)
@@ -307,6 +349,7 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
       if (record.phase === 'open' && before.phase === 'marking') judgeOpening(record);
     },
     damages(block: number, value: number): void {
+      earlierDoubts.set(block, cluster().record.doubt?.id);
       if (value === badSector) return void hadBadSector.add(block);
       rots.set(block, { value, atMs: nowMs() });
       announced.delete(block);

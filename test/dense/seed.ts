@@ -87,6 +87,7 @@ export function runSeed({ seed, shape, theme }: Run, tally: Tally, print?: (line
     if (theme === 'recovery') recover(stage);
     heal(stage);
   }
+  oracle.finish();
   return oracle.failure;
 }
 

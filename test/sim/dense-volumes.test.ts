@@ -26,6 +26,7 @@ for (const [mutant, flags, check] of [
   ['stale-copy-is-trusted', '--shape witness --theme sector', 'synced-writes-survive'],
   ['zeros-unasked', '--shape witness --theme sector', '(synced-writes-survive|last-version-survives)'],
   ['outdated-entry-is-trusted', '--shape witness --theme wipe', '(catch-ups-are-quiet|copies-are-equal)'],
+  ['doubt-is-not-saved', '--shape witness --theme sector', 'doubts-are-saved'],
   ['slow-copy-stays', '--shape three --theme lasting', 'writes-resume'],
   ['comparison-is-forgotten', '--shape three --theme rot', 'good-copies-win'],
 ]) {

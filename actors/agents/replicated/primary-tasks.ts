@@ -109,7 +109,9 @@ function rangesOf(record: VolumeRecord, { hashed }: Memory, own: Copy, copy: Cop
     const hasAbsentCopy = record.copies.some(
       (other) => other !== copy && other.role !== 'member' && other.lastMark > 0,
     );
-    return { kind: 'tables', table, isDisputed, hasAbsentCopy, sendsDoubtful: copy.takesDoubtfulFrom === own.run };
+    const sendsDoubtful = copy.takesDoubtfulFrom === own.run;
+    const saving = record.keepsDoubts && { savedByTarget: copy.toSave?.isDone ? copy.toSave.blocks : [] };
+    return { kind: 'tables', table, isDisputed, hasAbsentCopy, sendsDoubtful, ...saving };
   }
   if (record.phase === 'blocked' && hashRun(record, own) !== null) return { kind: 'published' };
   const comparison = comparisonBefore(record, copy);

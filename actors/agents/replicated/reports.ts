@@ -49,7 +49,7 @@ export function withoutOutdated(memory: Memory, record: VolumeRecord | null): Me
 
 function copyReport(view: View, record: VolumeRecord, copy: Copy): CopyReport | null {
   const {
-    memory: { problem, hashed, transfers, compared, finding, scan },
+    memory: { problem, hashed, transfers, compared, finding, scan, saved },
     status,
   } = view;
   const store = status.store?.copy === copy.id ? status.store : null;
@@ -90,6 +90,7 @@ function copyReport(view: View, record: VolumeRecord, copy: Copy): CopyReport | 
     ...silentField(view, record, copy.report?.silent),
     ...(record.repairsBlocks && store && failsReads(record, store, view.memory) && { hasReadError: true }),
     ...(scan?.copy === copy.id && { scan: { id: scan.id, unreadable: scan.unreadable } }),
+    ...(saved && saved.name === copy.toSave?.name && { saved }),
   };
 }
 

@@ -8,6 +8,7 @@ import { backoffMs } from '../../core/backoff.ts';
 import { attachmentTasks, withObservations } from './attachment-tasks.ts';
 import { primaryTasks } from './primary-tasks.ts';
 import { withoutOutdated, withOwnReports } from './reports.ts';
+import { saveTasks } from './save-tasks.ts';
 import { flushProbeTasks, withSlowCopies } from './slow-copies.ts';
 import { scanTasks, storeTasks } from './store-tasks.ts';
 import { tableTasks, withRefreshTime } from './table-tasks.ts';
@@ -41,6 +42,7 @@ export function review(agenda: Agenda, seen: Omit<View, 'memory'>): Decision | n
   const tasks = [
     ...storeTasks(view),
     ...scanTasks(view),
+    ...saveTasks(view),
     ...tableTasks(view),
     ...primaryTasks(view),
     ...attachmentTasks(view),

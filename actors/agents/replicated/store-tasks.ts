@@ -11,6 +11,7 @@ import {
 } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Copy, VolumeRecord } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { PublishCall, StoreCall, TransferCall } from '../../../cluster/ports/replicated-storage.ts';
+import { savedNames } from './save-tasks.ts';
 import { roundAfterFailure, tableField } from './table-tasks.ts';
 import { copyHere } from './view.ts';
 import type { Memory, Task, View } from './view.ts';
@@ -25,15 +26,7 @@ export function storeTasks(view: View): readonly Task[] {
     } = view,
     copy = copyHere(view);
   const retired = record?.retired.find((each) => each.node === node && each.id !== memory.deleted);
-  if (retired !== undefined) {
-    return [
-      {
-        key: 'store',
-        command: { call: 'delete-copy', copy: retired.id },
-        done: (now, { ok }) => (ok ? { ...now, deleted: retired.id } : now),
-      },
-    ];
-  }
+  if (record !== null && retired !== undefined) return [deletionTask(record, retired.id)];
   if (store !== null && store.copy !== copy?.id) return [{ key: 'store', command: { call: 'close-store' } }];
   if (record === null || copy === undefined) return [];
   // The old address may still work, so a member keeps it until it fails. Without writes, only a comparison shows that.
@@ -67,6 +60,15 @@ export function storeTasks(view: View): readonly Task[] {
     ];
   }
   return [...markTasks(view, record, copy), ...publishTasks(view, record, copy)];
+}
+
+function deletionTask(record: VolumeRecord, copy: string): Task {
+  const keepsDoubtful = record.phase !== 'deleted' && savedNames(record, copy).length > 0;
+  return {
+    key: 'store',
+    command: { call: 'delete-copy', copy, ...(keepsDoubtful && { keepsDoubtful }) },
+    done: (now, { ok }) => (ok ? { ...now, deleted: copy } : now),
+  };
 }
 
 /** A store that fails a read doesn't say where, so its node reads the whole copy. A new epoch doesn't interrupt that. */

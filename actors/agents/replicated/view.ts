@@ -18,6 +18,7 @@ import type {
   Transfer,
   VolumeRecord,
 } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
+import type { SaveReport } from '../../../cluster/objects/records/volumes/volume-doubt.ts';
 import type {
   StorageReply,
   StorageStatus,
@@ -61,6 +62,7 @@ export interface Memory {
   /** The last scan, unless it has failed. */
   readonly scan?: (Scan & { readonly copy: string }) | undefined;
   readonly scanAgainMs?: number;
+  readonly saved?: SaveReport;
   /** When the table of hashes is refreshed next, and the id of the comparison before its last refresh. */
   readonly refreshAtMs?: number | undefined;
   readonly refreshedAfter?: string | undefined;

@@ -1,5 +1,5 @@
-// Decides requests to start a volume from a copy that an administrator picks, to give up unreadable sectors, and to
-// delete leftover files.
+// Decides requests to start a volume from a copy that an administrator picks, to give up unreadable sectors, to dismiss
+// a doubt, and to delete leftover files.
 
 import { objectKey } from '../../../cluster/ids.ts';
 import { epochOf } from '../../../cluster/log/recover.ts';
@@ -10,6 +10,7 @@ import { createOp, resources, updateOp } from '../../../cluster/objects/objects.
 import type { Birth } from '../../../cluster/objects/objects.ts';
 import {
   copyOn,
+  inSyncSet,
   newCopy,
   newRecord,
   volumeRecords,
@@ -17,6 +18,7 @@ import {
 import type { Copy, VolumeRecord } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { setAside } from '../../../cluster/objects/records/volumes/volume-salvage.ts';
 import { blocksToGiveUp } from '../../../cluster/objects/records/volumes/unreadable-blocks.ts';
+import { staleHolders, withDoubt, withoutDoubt } from '../../../cluster/objects/records/volumes/volume-doubt.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { badRequest, isProblem, problem } from '../../../cluster/protocol/status.ts';
@@ -156,7 +158,25 @@ export function planLossAcceptance(state: State, request: unknown): Plan | Probl
     return conflict(
       'not all of these blocks are lost, or a copy that may have them is catching up; see `shoal status`',
     );
-  return { ops: [updateOp(volumeRecords, record, { ...record, acceptedLoss })], answer: {} };
+  const holders = record.keepsDoubts === true ? staleHolders(record) : [];
+  const suspects = inSyncSet(record).map(({ node }) => node);
+  const next =
+    holders.length === 0
+      ? record
+      : withDoubt(record, { cause: 'accepted-loss', suspects, blocks: acceptedLoss, holders });
+  return { ops: [updateOp(volumeRecords, record, { ...next, acceptedLoss })], answer: {} };
+}
+
+/** The request names the doubt, so that the owner dismisses none that has arisen since they looked. */
+export function planDismissal(state: State, request: unknown): Plan | Problem {
+  const volume = textAt(request, 'volume');
+  const record = recordOf(state, volume);
+  if (record === null || record.phase === 'deleted')
+    return problem(404, 'NotFound', `there is no replicated volume "${volume}"`);
+  if (!record.doubt) return { ops: [], answer: {} };
+  if (textAt(request, 'id') !== record.doubt.id)
+    return conflict('"id" is not that of the volume\'s latest doubt; see `shoal status`, and try again');
+  return { ops: [updateOp(volumeRecords, record, withoutDoubt(record))], answer: {} };
 }
 
 /** The record of a volume whose only copy is `source`. */
@@ -172,6 +192,7 @@ function recordFrom(volume: string, source: Source, record: VolumeRecord | null,
       epoch: record.epoch,
       serial: record.serial,
       retired: record.retired,
+      ...(record.doubt && { doubt: record.doubt }),
     }),
     // The file system is never formatted, and is grown in case it is from before an expansion.
     formattedBytes: 1,

@@ -45,7 +45,7 @@ import { deciding, noSuchRoute } from './route.ts';
 import type { Route } from './route.ts';
 import { newRepositoryTask, withQuiescing } from './task-requests.ts';
 import type { TaskPlan } from './task-requests.ts';
-import { planAcceptance, planLossAcceptance, planPrune, planSalvage } from './salvage-requests.ts';
+import { planAcceptance, planDismissal, planLossAcceptance, planPrune, planSalvage } from './salvage-requests.ts';
 import { newTask, planJointBackup } from './volume-requests.ts';
 
 export const volumeRoutes: readonly Route[] = [
@@ -137,6 +137,13 @@ export const volumeRoutes: readonly Route[] = [
     summary:
       'Replaces with zeros the sectors that no copy of `volume` can read, in those of its `lostBlocks` that `blocks` lists.',
     handle: deciding((_, { core, body }) => carryOut(core, planLossAcceptance, body)),
+  },
+  {
+    method: 'POST',
+    path: `${volumesPath}/dismiss`,
+    callers: administrators,
+    summary: 'Dismisses the `doubt` of `volume`, if it still has this `id`.',
+    handle: deciding((_, { core, body }) => carryOut(core, planDismissal, body)),
   },
 ];
 

@@ -24,6 +24,8 @@ import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../.
 import type { Node, Pod } from '../../objects/types.ts';
 import { addressText, isSilentTo, silentPortsText } from '../../objects/records/volumes/volume-reach.ts';
 import { blocksToGiveUp, hasBadSectors } from '../../objects/records/volumes/unreadable-blocks.ts';
+import { doubtText } from '../../objects/records/volumes/volume-doubt.ts';
+import type { Doubt } from '../../objects/records/volumes/volume-doubt.ts';
 import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
 import { isPortUnreachable } from '../../protocol/old-peers.ts';
@@ -74,6 +76,8 @@ export interface VolumeHealth {
   readonly isAcceptingLoss?: boolean;
   /** What happened to its data that its owner should know. */
   readonly notice?: string;
+  /** Blocks that may have been the good ones were overwritten. It lasts until `shoal volume dismiss`. */
+  readonly doubt?: Doubt & { readonly message: string };
   /**
    * The volume is being rebuilt from one chosen copy (a salvage). That copy hasn't opened yet, so the salvage can still
    * be undone.
@@ -159,10 +163,16 @@ export function volumeHealth(state: State, record: VolumeRecord): VolumeHealth {
     copies,
     comparison,
     ...lossField(record),
-    ...(record.overruled && { notice: record.overruled }),
+    ...noticeFields(record),
     ...(record.beforeSalvage && { isSalvaging: true }),
     ...(record.salvageFailure !== undefined && { salvageFailure: record.salvageFailure }),
   };
+}
+
+function noticeFields({ doubt, overruled, copies }: VolumeRecord): Pick<VolumeHealth, 'notice' | 'doubt'> {
+  if (!doubt) return overruled ? { notice: overruled } : {};
+  const message = doubtText(doubt, copies);
+  return { notice: overruled ? `${message} ${overruled}` : message, doubt: { ...doubt, message } };
 }
 
 function lossField(record: VolumeRecord): Pick<VolumeHealth, 'lostBlocks' | 'isAcceptingLoss'> {

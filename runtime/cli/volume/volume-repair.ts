@@ -49,7 +49,7 @@ export async function repair(given: string, flags: RepairFlags): Promise<void> {
 
 async function acceptLoss(given: string, flags: RepairFlags): Promise<void> {
   const client = openClient(flags);
-  const { name, lostBlocks: blocks, copies } = volumeOf(await listVolumes(client), given, flags);
+  const { name, claim, lostBlocks: blocks, copies } = volumeOf(await listVolumes(client), given, flags);
   if (blocks === undefined) throw new Error(`${given} has no sectors that are known to be lost; see \`shoal volume\``);
   const places = blocks.length === 1 ? 'one place' : `${blocks.length} places`;
   console.log(`${given} has unreadable sectors in ${places}. They will hold zeros, so the files in them stay damaged.`);
@@ -61,6 +61,10 @@ async function acceptLoss(given: string, flags: RepairFlags): Promise<void> {
   if (flags.yes !== true) await agreed(given);
   await client.json('POST', `${volumesPath}/accept-loss`, { volume: name, blocks });
   console.log('Replacing them. This goes on if you interrupt the command.');
-  await watchVolumes(client, (found) => (volumeOf(found, name, flags).isAcceptingLoss === true ? undefined : true));
+  const { doubt } = await watchVolumes(client, (found) => {
+    const volume = volumeOf(found, name, flags);
+    return volume.isAcceptingLoss === true ? undefined : volume;
+  });
   console.log(`Replaced the lost sectors of ${given}. Check its data, and replace the disk.`);
+  if (doubt !== undefined) console.log(`${doubt.message}\nThen run: shoal volume dismiss ${claim ?? name}`);
 }

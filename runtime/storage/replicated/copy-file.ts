@@ -17,6 +17,7 @@ export interface CopyState {
 
 const stateFile = (file: string): string => file.replace(/img$/, 'state');
 export const savedDirectory = (file: string): string => file.replace(/img$/, 'saved');
+export const doubtsDirectory = (file: string): string => file.replace(/img$/, 'doubts');
 export const tableFile = (file: string): string => file.replace(/img$/, 'hashes');
 const sealFile = (file: string): string => file.replace(/img$/, 'seal');
 const tableFiles = (file: string): string[] => [tableFile(file), `${tableFile(file)}~`, sealFile(file)];
@@ -153,10 +154,11 @@ export async function reserve(file: string, sizeBytes: number): Promise<void> {
   await tool('fallocate', '--keep-size', '--length', String(sizeBytes), file);
 }
 
-export async function deleteCopy(home: string, file: string): Promise<void> {
+export async function deleteCopy(home: string, file: string, keepsDoubtful = false): Promise<void> {
   // Otherwise the copy would count as deleted, and stay on the absent disk.
   await requireDiskOf(home, file);
-  await tool('rm', '-rf', file, `${file}~`, stateFile(file), savedDirectory(file), ...tableFiles(file));
+  const saved = [savedDirectory(file), ...(keepsDoubtful ? [] : [doubtsDirectory(file)])];
+  await tool('rm', '-rf', file, `${file}~`, stateFile(file), ...saved, ...tableFiles(file));
 }
 
 /** `volumes` may be a link to another disk. */
@@ -178,6 +180,10 @@ export async function sizeOf(path: string): Promise<number | null> {
   if (error.includes('No such file')) return null;
   throw new Error(`can't read ${path}: ${error}`);
 }
+
+/** How many doubtful blocks may be saved in a peer's directory. */
+export const roomForBlocks = async (dir: string): Promise<number> =>
+  Math.max(volumeEngineLimits.savedBlocksMin, Math.floor((await freeBytes(dir)) / volumeEngineLimits.hashBlockBytes));
 
 /** The room for new copies in a peer's directory. */
 export async function freeBytes(dir: string): Promise<number> {

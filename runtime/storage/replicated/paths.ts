@@ -5,6 +5,7 @@
 //     volumes/VOLUME.COPY.hashes       its table of hashes, as last saved
 //     volumes/VOLUME.COPY.seal         from a clean stop until the next start: that table is current
 //     volumes/VOLUME.COPY.saved/       the blocks that this node's votes and resyncs have overwritten
+//     volumes/VOLUME.COPY.doubts/      this copy's versions of doubtful blocks, which outlast it until they are dismissed
 //     attachments/VOLUME.ID/disk       the mount point of the FUSE export, where there is no /dev/nbd
 //     attachments/VOLUME.ID/mount      the mount point of the file system; pods get its `data` directory
 //

@@ -1,11 +1,12 @@
-// Plans a resync by the tables of both copies, and saves the target's blocks that it would overwrite in doubt.
+// Plans a resync by the tables of both copies, and finds the blocks that it would overwrite in doubt.
 
 import { join } from 'node:path';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import { blankRow, holdsData, planBlock, wantsRecheck } from '../../../cluster/objects/records/volumes/hash-table.ts';
 import type { Mismatch } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { awaitsSaving } from '../../../cluster/objects/records/volumes/volume-votes.ts';
 import type { ResyncCall, TableRanges } from '../../../cluster/ports/replicated-storage.ts';
-import { freeBytes, saveBlock, savedDirectory, sizeOf } from './copy-file.ts';
+import { roomForBlocks, saveBlock, savedDirectory, sizeOf } from './copy-file.ts';
 import { DoubtfulError } from './failure.ts';
 import { readRange } from './nbd.ts';
 import type { Remote } from './nbd.ts';
@@ -25,10 +26,12 @@ type Call = ResyncCall & { readonly ranges: TableRanges };
 
 interface Differences extends Mismatch {
   readonly ranges: readonly Range[];
+  /** The doubtful blocks in which the target holds data, and those in which it doesn't. */
   readonly toSave: readonly number[];
+  readonly empty: readonly number[];
 }
 
-const { hashBlockBytes, savedBlocksMin, savedBlocksMax } = volumeEngineLimits;
+const { hashBlockBytes, savedBlocksMax } = volumeEngineLimits;
 
 export async function planByTables(
   paths: VolumePaths,
@@ -39,19 +42,27 @@ export async function planByTables(
   const isRecheckDue = wantsRecheck(call, readHeader(tablePath(paths))?.rounds ?? []);
   const targetTable = await fetchTable(paths, target, 0);
   const unreadable = await completeTable(paths, call.ranges.table, { targetTable }, work);
-  const { ranges, isDamaged, doubtfulBlocks, toSave } = await confirmedDifferences(paths, targetTable, call, work);
-  const saved = await saveTargetBlocks(paths, target, toSave, call, work);
-  const mismatch = { isDamaged, doubtfulBlocks, ...(saved.blocks > 0 && { saved }) };
-  if (doubtfulBlocks > 0 && !call.ranges.sendsDoubtful) throw new DoubtfulError(mismatch);
+  const { sendsDoubtful, savedByTarget } = call.ranges;
+  const found = await confirmedDifferences(paths, targetTable, call, work);
+  const { ranges, isDamaged, doubtfulBlocks, toSave } = found;
+  const saved = await saveTargetBlocks(paths, target, savedByTarget === undefined ? toSave : [], call, work);
+  const mismatch = { isDamaged, doubtfulBlocks, ...listedField(found, call), ...(saved.blocks > 0 && { saved }) };
+  if ((doubtfulBlocks > 0 && !sendsDoubtful) || awaitsSaving(toSave, savedByTarget)) throw new DoubtfulError(mismatch);
   async function recheck(): Promise<Mismatch | undefined> {
     if (!isDamaged && ranges.length > 0 && isRecheckDue) {
       await completeTable(paths, call.ranges.table, { targetTable, isRecheck: true }, work);
       const later = await confirmedDifferences(paths, targetTable, call, work);
-      if (later.isDamaged) return { ...mismatch, isDamaged: true, doubtfulBlocks: later.doubtfulBlocks };
+      if (later.isDamaged)
+        return { ...mismatch, isDamaged: true, doubtfulBlocks: later.doubtfulBlocks, ...listedField(later, call) };
     }
     return isMismatch(mismatch) ? mismatch : undefined;
   }
   return { ranges, unreadable, recheck };
+}
+
+function listedField({ toSave, empty, doubtfulBlocks }: Differences, call: Call): Pick<Mismatch, 'listed'> {
+  if (doubtfulBlocks === 0 || call.ranges.savedByTarget === undefined) return {};
+  return { listed: { blocks: [...toSave, ...empty].slice(0, savedBlocksMax), held: toSave.length } };
 }
 
 /** A write that is still in flight looks like damage. */
@@ -77,24 +88,28 @@ async function findDifferences(paths: VolumePaths, targetTable: string, call: Ca
   const ranges: { start: number; length: number }[] = [];
   const damaged: number[] = [];
   const unproven: number[] = [];
+  const empty: number[] = [];
   let isDamaged = false;
   let doubtfulBlocks = 0;
   await visitRows([tablePath(paths), targetTable], allOf(header), work.signal, (row, block, [theirs = blankRow]) => {
     const plan = planBlock(row, theirs, { isWritten: isWritten(block), isDisputed, hasAbsentCopy });
     isDamaged ||= plan.isDamaged;
     if (plan.isDoubtful) doubtfulBlocks += 1;
-    const list = plan.isDamaged ? damaged : unproven;
-    if (plan.isDoubtful && holdsData(theirs) && list.length < savedBlocksMax) list.push(block);
+    const held = plan.isDamaged ? damaged : unproven;
+    const list = holdsData(theirs) ? held : empty;
+    if (plan.isDoubtful && list.length < savedBlocksMax) list.push(block);
     if (!plan.isSent) return;
     const range = blockRange(block, hashBlockBytes, header.sizeBytes);
     const last = ranges.at(-1);
     if (last !== undefined && last.start + last.length === range.start) last.length += range.length;
     else ranges.push({ ...range });
   });
-  return { ranges, toSave: [...damaged, ...unproven].slice(0, savedBlocksMax), isDamaged, doubtfulBlocks };
+  return { ranges, toSave: [...damaged, ...unproven].slice(0, savedBlocksMax), empty, isDamaged, doubtfulBlocks };
 }
 
 /**
+ * Below feature level 11, the target can't save its own blocks, so they are saved here.
+ *
  * The attempts of one catch-up share a directory, and the first version of a block stays, since a later one may be half
  * overwritten. Saving ends at a full disk, which must not keep a volume from getting its copies back.
  */
@@ -108,8 +123,7 @@ async function saveTargetBlocks(
   const { file, sizeBytes } = requireStore(paths);
   const directory = join(savedDirectory(file), safeName(call.ranges.table.round ?? 'resync'));
   const scratch = join(target.keys, 'block');
-  let room =
-    toSave.length === 0 ? 0 : Math.max(savedBlocksMin, Math.floor((await freeBytes(paths.home)) / hashBlockBytes));
+  let room = toSave.length === 0 ? 0 : await roomForBlocks(paths.home);
   let blocks = 0;
   for (const block of toSave) {
     work.signal.throwIfAborted();

@@ -14,6 +14,7 @@ import type {
 import { attach, detach, format, frontStatus, killFront, mount, restoreBarriers, syncMount } from './attachment.ts';
 import { removeCopiers } from './copier.ts';
 import { deleteCopy, noTick } from './copy-file.ts';
+import { saveDoubtfulBlocks } from './doubtful-blocks.ts';
 import { EngineError } from './failure.ts';
 import { recordedFront } from './front.ts';
 import { longestRoundTripUs } from './latency.ts';
@@ -164,7 +165,7 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
       case 'delete-copy':
         return storeLane(async () => {
           if ((runningStore(paths)?.copy ?? command.copy) === command.copy) await stopStore();
-          await deleteCopy(paths.home, copyFile(paths, command.copy));
+          await deleteCopy(paths.home, copyFile(paths, command.copy), command.keepsDoubtful);
         });
       case 'publish':
         return transfers.run('publish', null, (work) => publish(command, work));
@@ -174,6 +175,8 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
         return transfers.run('compare', null, (work) => compare(paths, command, work));
       case 'vote':
         return transfers.run('vote', null, (work) => vote(paths, command, work));
+      case 'save-blocks':
+        return transfers.run('save', null, (work) => saveDoubtfulBlocks(paths, command, work));
       case 'scan':
         return scans.run('scan', null, scan);
       case 'refresh-table':

@@ -110,7 +110,7 @@ const requests = [
   'POST volumes/tasks {}',
   'GET volumes/tasks/missing',
   'DELETE volumes/tasks/missing',
-  ...['switch', 'open', 'salvage', 'accept', 'prune', 'compare', 'repair', 'accept-loss'].map(
+  ...['switch', 'open', 'salvage', 'accept', 'prune', 'compare', 'repair', 'accept-loss', 'dismiss'].map(
     (step) => `POST volumes/${step} {}`,
   ),
   'GET missing',

@@ -235,15 +235,53 @@ test('rot that a copy takes over after a long absence is repaired before a power
   assert.equal(held(), [2, 2, 2]);
 });
 
-test("a lone primary that can't tell rot from a write says so before it overwrites the other copy", () => {
+/** The primary's cold block is damaged while it is the only copy in sync, and it then loses power too. */
+function unevenCut(damage) {
   const scene = start(twoServers);
   const [other] = scene.others;
   scene.rot(scene.primary);
+  if (damage === badSector) scene.spoil(scene.primary);
   scene.power([other], 40_000);
   scene.pass(15_000);
   scene.power([scene.primary], 2_000);
+  const savedOn = (peer) => Object.values(scene.file(peer).doubtful ?? {}).map((blocks) => blocks[coldBlock]);
+  return { scene, other, savedOn };
+}
+
+test('a block that may be rot replaces no other until that is saved, and is a problem until it is dismissed', () => {
+  const { scene, other, savedOn } = unevenCut(-1);
   scene.until('the resync', () => scene.file(other).blocks[coldBlock] === -1, 90_000);
-  assert.match(scene.record().overruled, /may be damaged on peer-\d\. .* is saved on peer-\d in /);
+  assert.equal([savedOn(other), savedOn(scene.primary)], [[1], []]);
+  scene.healthy();
+  scene.compare();
+  const advice = `may be damaged on peer-${scene.primary} .* is saved on peer-${other} in .*shoal volume dismiss default/data-db-0`;
+  assert.match(scene.problem('VolumeDataInDoubt'), new RegExp(advice));
+  const dismiss = (id) => scene.ask('POST', 'volumes/dismiss', { volume: scene.volume, id });
+  accepted(dismiss('an earlier one'), 409);
+  accepted(dismiss(scene.record().doubt.id), 200);
+  assert.is(scene.problem('VolumeDataInDoubt'), undefined);
+});
+
+test('a stale copy saves a sector that the owner gives up, before it gets zeros', () => {
+  const { scene, other, savedOn } = unevenCut(badSector);
+  scene.until('the loss', () => scene.record().copies.some(({ fault }) => fault?.lacksSource), 90_000);
+  scene.world.replication.accepted(`peer-${scene.primary}`, scene.volume);
+  accepted(scene.ask('POST', 'volumes/accept-loss', { volume: scene.volume, blocks: [coldBlock] }), 200);
+  scene.until('the zeros', () => scene.file(other).blocks[coldBlock] === 0, 90_000);
+  assert.equal(savedOn(other), [1]);
+  assert.match(scene.problem('VolumeDataInDoubt'), new RegExp(`Zeros replace .* is saved on peer-${other} in `));
+});
+
+test('a power cut of both servers during writes raises no lasting problem', () => {
+  const scene = start(twoServers);
+  for (let cuts = 0; cuts < 3; cuts += 1) {
+    for (const peer of [scene.primary, ...scene.others]) scene.engine(peer).tearWrites();
+    scene.power([1, 2, 3], 2_000);
+    scene.pass(3_000);
+    scene.writes(90_000);
+    scene.healthy();
+  }
+  assert.is(scene.problem('VolumeDataInDoubt'), undefined);
 });
 
 test('a copy catches up although the volume is mounted more often than it can be hashed', () => {

@@ -10,6 +10,7 @@ import { mock } from 'node:test';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { prune, salvage } from '../../../runtime/cli/volume/volume-salvage.ts';
+import { dismiss } from '../../../runtime/cli/volume/volume-dismiss.ts';
 import { repair } from '../../../runtime/cli/volume/volume-repair.ts';
 import { compare, list } from '../../../runtime/cli/volume/volume.ts';
 import { badSector, coldBlock } from '../../../sim/world/ports/replicated/store.ts';
@@ -112,6 +113,12 @@ test('`shoal volume repair --accept-loss` gives up a sector that no copy can rea
   assert.match(await outputOf(acceptLoss), 'Replaced the lost sectors of data-db-0.');
   assert.ok(files.every(({ durable }) => durable[coldBlock] === 0));
   scene.healthy();
+});
+
+test('`shoal volume dismiss` says so if nothing is in doubt', async () => {
+  scene = database();
+  scene.healthy();
+  assert.match(await outputOf(() => dismiss('data-db-0', flags)), 'None of the data of data-db-0 is in doubt.');
 });
 
 test.run();

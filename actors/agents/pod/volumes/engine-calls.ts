@@ -4,7 +4,15 @@ import { replicatedLimits } from '../../../../cluster/limits/replicated-volumes.
 import type { StorageCall, StorageReply } from '../../../../cluster/ports/replicated-storage.ts';
 import type { PeerServices } from '../../../core/services.ts';
 
-const transfers: readonly StorageCall['call'][] = ['publish', 'resync', 'compare', 'vote', 'scan', 'refresh-table'];
+const transfers: readonly StorageCall['call'][] = [
+  'publish',
+  'resync',
+  'compare',
+  'vote',
+  'scan',
+  'refresh-table',
+  'save-blocks',
+];
 const longCalls: readonly StorageCall['call'][] = ['tick', 'start-front', 'format', 'mount', 'flush', 'detach'];
 
 export function callEngine(

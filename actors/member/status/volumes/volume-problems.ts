@@ -44,6 +44,7 @@ export function volumeProblems(state: State): Problem[] {
             (volume.type === 'local' ? describeLocal(volume) : describe(state, volume)) + formerClaimText(volume),
         })),
     ),
+    ...volumes.flatMap(dataInDoubt),
     ...repairedDisks(volumes),
     ...allTasks(state)
       .filter((task) => task.action === 'restore' && !isFinished(task) && !isPartOfGroup(state, task))
@@ -59,6 +60,16 @@ export function volumeProblems(state: State): Problem[] {
 
 const formerClaimText = ({ formerClaim }: VolumeSummary): string =>
   formerClaim === undefined ? '' : ` It was the volume of the claim ${formerClaim}, which has been deleted.`;
+
+function dataInDoubt(volume: VolumeHealth): Problem[] {
+  const { doubt, claim, name } = volume;
+  if (doubt === undefined) return [];
+  const message =
+    `Data of the ${volumeText(volume)} may be damaged. ${doubt.message} ` +
+    `Check the data, as with \`pg_amcheck\` or \`CHECK TABLE\`, and the disk of ${doubt.suspects.join(' and ')}. ` +
+    `If the data is damaged, restore a backup. Then run \`shoal volume dismiss ${claim ?? name}\`.`;
+  return [{ reason: 'VolumeDataInDoubt', subject: volumeText(volume).replace(' ', '/'), message }];
+}
 
 function repairedDisks(volumes: readonly VolumeHealth[]): Problem[] {
   return volumes.flatMap((volume) => {

@@ -7,6 +7,7 @@ import type { ObjectKey } from '../../../ids.ts';
 import { newborn } from '../../objects.ts';
 import type { Birth } from '../../objects.ts';
 import type { KubeObject } from '../../types.ts';
+import type { Doubt, SaveOrder, SaveReport } from './volume-doubt.ts';
 
 export const volumeRecords = resourceName('_shoal/replicatedvolumes');
 export const storageNodes = resourceName('_shoal/storagenodes');
@@ -78,8 +79,11 @@ export interface VolumeRecord extends KubeObject {
   readonly isDecidedByEntries?: boolean;
   /** When the next scrub is due, by the wall clock. */
   readonly scrubAtMs?: number;
-  /** Tells of the last vote or resync in which the primary won without proof, until the next scrub. */
+  /** Tells of the last vote in which a copy won without a majority, until the next scrub. Below level 11, also of a resync. */
   readonly overruled?: string | null;
+  /** Its copies save their own doubtful blocks. Set from feature level 11, for which `doubt` waits too. */
+  readonly keepsDoubts?: true;
+  readonly doubt?: Doubt | null;
   /** What is wrong with the file system, until it is mounted again. */
   readonly damage?: string | null;
   /** The repair that the owner has asked for. The volume as it was before is kept as a leftover with this id. */
@@ -124,6 +128,8 @@ export interface Vote {
   readonly isFinal: boolean;
   /** It has been repeated with the copies that had kept failing. A leader that drops this only repeats it again. */
   readonly isRunoff?: true;
+  /** It has ended in a doubtful tie, and becomes final once the other copies have saved their blocks. */
+  readonly awaitsSaving?: true;
   /** It decides only the parts of `blocks` that a copy can't read. */
   readonly onlyUnreadable?: true;
 }
@@ -160,6 +166,7 @@ export interface Copy {
   readonly rollbacks?: number;
   /** The owner has been told that its resync has doubtful blocks, so the store with this run may send them. */
   readonly takesDoubtfulFrom?: string | null;
+  readonly toSave?: SaveOrder | null;
   /** It has been away for long, so the tables are compared once it has joined. Until then it abstains from votes. */
   readonly needsComparison?: boolean;
   /** The last mark that it was asked to take. */
@@ -245,6 +252,7 @@ export interface CopyReport {
   /** Its store has failed a read, and the node is scanning the copy for the cause. Or its disk has failed a refresh. */
   readonly hasReadError?: true;
   readonly scan?: Scan;
+  readonly saved?: SaveReport;
 }
 
 export interface Scan {
@@ -266,7 +274,10 @@ export interface Verdict {
   /** The nodes whose copies differed from a majority. */
   readonly outvoted: readonly string[];
   readonly undecidedBytes: number;
-  /** From a comparison: the blocks that differ. If there are more than a vote repairs, only one more is listed. */
+  /**
+   * From a comparison, the blocks that differ, and from a vote, those without a majority. If there are more than a vote
+   * repairs, only one more is listed.
+   */
   readonly blocks: readonly number[];
   /** From a vote: the directory on the primary's node that has what was overwritten. */
   readonly savedIn: string | null;
@@ -282,7 +293,9 @@ export interface Verdict {
 export interface Mismatch {
   readonly isDamaged: boolean;
   readonly doubtfulBlocks: number;
-  /** The target's versions of doubtful blocks, on the primary's node. */
+  /** Up to `savedBlocksMax` doubtful blocks, and how many of them hold data on the target. Those come first. */
+  readonly listed?: { readonly blocks: readonly number[]; readonly held: number };
+  /** Below feature level 11: the target's versions of doubtful blocks, on the primary's node. */
   readonly saved?: { readonly blocks: number; readonly directory: string };
 }
 

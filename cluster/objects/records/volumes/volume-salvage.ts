@@ -4,6 +4,7 @@
 
 import { stoppedCopy } from './replicated-volume.ts';
 import type { VolumeRecord } from './replicated-volume.ts';
+import { withoutDoubt } from './volume-doubt.ts';
 
 /** Returns the record to save in `beforeSalvage`. If a salvage is already pending, its saved record is reused. */
 export function setAside(record: VolumeRecord): VolumeRecord {
@@ -29,5 +30,7 @@ export function undoSalvage(record: VolumeRecord, before: VolumeRecord, reason: 
     const source = record.copies.find(({ id }) => id === copy.id);
     return { ...copy, lastMark: Math.max(copy.lastMark, source?.lastMark ?? 0) };
   });
-  return { ...before, metadata, epoch, serial, mark, retired, copies, salvageFailure: reason };
+  const undone = { ...before, metadata, epoch, serial, mark, retired, copies, salvageFailure: reason };
+  // The owner may have dismissed a doubt meanwhile.
+  return before.doubt && !record.doubt ? withoutDoubt(undone) : undone;
 }

@@ -1,6 +1,7 @@
 // How the copies of a replicated volume decide a block in which they differ.
 
 import { replicatedLimits } from '../../../limits/replicated-volumes.ts';
+import { volumeEngineLimits } from '../../../limits/volume-engine.ts';
 import { blankRow, favouredHash, isCopiedDamage, unreadableHash, zerosHash } from './hash-table.ts';
 import type { Row } from './hash-table.ts';
 import type { ComparisonResult, Verdict, Vote } from './replicated-volume.ts';
@@ -88,6 +89,12 @@ export interface BlockOutcome {
   readonly unreadable: readonly string[];
 }
 
+/** Whether a resync that has these doubtful blocks, with data on its target, must wait for the target to save some. */
+export const awaitsSaving = (held: readonly number[], saved: readonly number[] | undefined): boolean =>
+  saved !== undefined &&
+  saved.length < volumeEngineLimits.savedBlocksMax &&
+  held.some((block) => !saved.includes(block));
+
 export function verdictOf(outcomes: readonly BlockOutcome[], savedIn: string): Verdict {
   const rewritten: Record<string, number> = {};
   const unreadable: Record<string, number[]> = {};
@@ -98,7 +105,10 @@ export function verdictOf(outcomes: readonly BlockOutcome[], savedIn: string): V
   return {
     outvoted: [...new Set(outcomes.flatMap(({ outvoted }) => outvoted))].sort(),
     undecidedBytes: outcomes.reduce((sum, { undecidedBytes }) => sum + undecidedBytes, 0),
-    blocks: [],
+    blocks: outcomes
+      .filter(({ undecidedBytes }) => undecidedBytes > 0)
+      .map(({ block }) => block)
+      .slice(0, replicatedLimits.repairBlocksMax + 1),
     savedIn: outcomes.some(({ isSaved }) => isSaved) ? savedIn : null,
     ...(Object.keys(rewritten).length > 0 && { rewritten }),
     ...(Object.keys(unreadable).length > 0 && { unreadable }),

@@ -130,6 +130,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
       case 'resync':
       case 'compare':
       case 'vote':
+      case 'save-blocks':
       case 'scan':
       case 'refresh-table':
       case 'probe':

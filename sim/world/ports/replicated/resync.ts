@@ -12,7 +12,7 @@ import type { ResyncCall } from '../../../../cluster/ports/replicated-storage.ts
 import { hashCopy } from './hashing.ts';
 import { ask } from './network.ts';
 import type { TransferContext } from './network.ts';
-import { badSector, blockBytes, flushFile, hashesOf, writeBlock } from './store.ts';
+import { badSector, blockBytes, flushFile, hashesOf, isSavedBeside, writeBlock } from './store.ts';
 import type { Store } from './store.ts';
 import { planByTables } from './table-resync.ts';
 import type { TablePlan } from './table-resync.ts';
@@ -41,7 +41,13 @@ export function resync(context: TransferContext, source: Store, call: ResyncCall
   }
 
   function overwrite(target: Store, block: number, value: number): void {
-    fabric.overwrites(volume, target.file, block, value, tablePlan?.saved.includes(block));
+    fabric.overwrites(
+      volume,
+      target.file,
+      block,
+      value,
+      tablePlan?.saved.includes(block) || isSavedBeside(target.file, block),
+    );
     writeBlock(target, block, value);
   }
 

@@ -37,6 +37,8 @@ export interface CopyFile {
   isRolledBack: boolean;
   /** The table of hashes as it was last saved. The next store takes a `sealed` one, and removes the seal. */
   table: { readonly id: string; readonly rows: readonly Row[]; readonly sealed?: Table } | null;
+  /** By name and block, what `save-blocks` has saved beside it. */
+  doubtful?: Record<string, Record<number, number>>;
 }
 
 export interface Table {
@@ -98,6 +100,10 @@ export function writeBlock({ file, marks, table }: Store, block: number, value: 
   file.blocks[block] = value;
   for (const changed of marks.values()) changed.add(block);
 }
+
+/** Whether what the block holds now has been saved beside the copy. */
+export const isSavedBeside = ({ blocks, doubtful = {} }: CopyFile, block: number): boolean =>
+  Object.values(doubtful).some((saved) => saved[block] === blocks[block]);
 
 export function flushFile(file: CopyFile): void {
   file.durable = [...file.blocks];

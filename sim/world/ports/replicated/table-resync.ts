@@ -9,7 +9,7 @@ import {
 } from '../../../../cluster/objects/records/volumes/hash-table.ts';
 import type { BlockPlan, Row } from '../../../../cluster/objects/records/volumes/hash-table.ts';
 import type { Mismatch } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
-import { doubtfulBlocksMessage } from '../../../../cluster/objects/records/volumes/volume-votes.ts';
+import { awaitsSaving, doubtfulBlocksMessage } from '../../../../cluster/objects/records/volumes/volume-votes.ts';
 import type { ResyncCall, TableRanges } from '../../../../cluster/ports/replicated-storage.ts';
 import type { TransferContext } from './network.ts';
 import { allBlocks } from './store.ts';
@@ -51,27 +51,38 @@ export function planByTables(
     });
   }
 
+  const isHeld = (block: number): boolean => holdsData(rowOf(theirs, block));
+
+  function mismatchOf(plans: readonly BlockPlan[]): Mismatch {
+    const doubtful = allBlocks.filter((block) => plans[block]?.isDoubtful);
+    const held = doubtful.filter(isHeld);
+    const listed = { blocks: [...held, ...doubtful.filter((block) => !isHeld(block))], held: held.length };
+    return {
+      isDamaged: plans.some(({ isDamaged }) => isDamaged),
+      doubtfulBlocks: doubtful.length,
+      ...(doubtful.length > 0 && ranges.savedByTarget !== undefined && { listed }),
+    };
+  }
+
   function recheck(mismatch: Mismatch, next: Parameters<TablePlan['recheck']>[0]): void {
     const known = mismatch.isDamaged || mismatch.doubtfulBlocks > 0 ? mismatch : undefined;
     if (mismatch.isDamaged || !isRecheckDue) return next(known);
     const { rows } = foldTable(source, ranges.table);
     const sent = allBlocks.filter((block) => needsRecheck(rowOf(rows, block), rowOf(theirs, block)));
     readAndPlan(sent, (plans) => {
-      const doubtfulBlocks = plans.filter(({ isDoubtful }) => isDoubtful).length;
-      if (plans.some(({ isDamaged }) => isDamaged)) next({ ...mismatch, isDamaged: true, doubtfulBlocks });
+      if (plans.some(({ isDamaged }) => isDamaged)) next({ ...mismatch, ...mismatchOf(plans) });
       else next(known);
     });
   }
 
   readAndPlan(unread, (plans) => {
-    const doubtful = allBlocks.filter((block) => plans[block]?.isDoubtful);
-    const saved = doubtful.filter((block) => holdsData(rowOf(theirs, block)) && context.host.hasRoomToSave());
+    const held = allBlocks.filter((block) => plans[block]?.isDoubtful && isHeld(block));
+    const saved = ranges.savedByTarget === undefined && context.host.hasRoomToSave() ? held : [];
     const mismatch: Mismatch = {
-      isDamaged: plans.some(({ isDamaged }) => isDamaged),
-      doubtfulBlocks: doubtful.length,
+      ...mismatchOf(plans),
       ...(saved.length > 0 && { saved: { blocks: saved.length, directory: '/saved/resync' } }),
     };
-    if (doubtful.length > 0 && !ranges.sendsDoubtful)
+    if ((mismatch.doubtfulBlocks > 0 && !ranges.sendsDoubtful) || awaitsSaving(held, ranges.savedByTarget))
       return context.reply({ ok: false, reason: 'doubtful', message: doubtfulBlocksMessage, mismatch });
     const blocks = allBlocks.filter((block) => plans[block]?.isSent);
     done({ blocks, saved, recheck: (next) => recheck(mismatch, next) });

@@ -1,10 +1,11 @@
 // Starts the simulated transfers.
 
-import type { TransferCall } from '../../../../cluster/ports/replicated-storage.ts';
+import type { SaveCall, TransferCall } from '../../../../cluster/ports/replicated-storage.ts';
 import { publish, scan } from './hashing.ts';
 import { ask, isReachable } from './network.ts';
 import type { TransferContext } from './network.ts';
 import { resync } from './resync.ts';
+import type { Store } from './store.ts';
 import { refreshTable } from './table.ts';
 import { compare, vote } from './votes.ts';
 
@@ -28,6 +29,7 @@ export function transfer(context: TransferContext, call: Exclude<TransferCall, {
   }
   if (store === undefined) return reply({ ok: false, reason: 'source', message: 'the store does not run' });
   if (call.call === 'resync') return resync(context, store, call);
+  if (call.call === 'save-blocks') return saveBlocks(context, store, call);
   if (call.call === 'scan') return scan(context, store);
   if (call.call === 'refresh-table') return refreshTable(context, store, call);
   const since = call.since === null ? [] : store.marks.get(call.since);
@@ -35,4 +37,14 @@ export function transfer(context: TransferContext, call: Exclude<TransferCall, {
   if (call.call === 'compare') return compare(context, store, call, since);
   if (call.call === 'vote') return vote(context, store, call, [...since]);
   publish(context, store, call, since);
+}
+
+function saveBlocks({ host, reply }: TransferContext, { file }: Store, { name, blocks, keeps }: SaveCall): void {
+  if (host.faults['bad-disk'] + host.faults.paused > 0) return reply({ ok: false, message: 'input/output error' });
+  const kept = Object.entries(file.doubtful ?? {}).filter(([each]) => keeps.includes(each));
+  const saved = { ...file.doubtful?.[name] };
+  if (host.hasRoomToSave()) for (const block of blocks) saved[block] ??= file.blocks[block] ?? 0;
+  file.doubtful = { ...Object.fromEntries(kept), [name]: saved };
+  const missed = blocks.filter((block) => saved[block] === undefined).length;
+  reply({ ok: true, saved: { name, directory: `/doubts/${name}`, blocks: blocks.length - missed, missed } });
 }

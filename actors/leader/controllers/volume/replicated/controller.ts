@@ -203,6 +203,7 @@ function factsOf(
     hasLastingSnapshots: supports(state, 'lasting-snapshots'),
     repairsBlocks: supports(state, 'block-repairs'),
     keepsHashes: supports(state, 'block-hashes'),
+    keepsDoubts: supports(state, 'doubtful-blocks'),
     isCopyingPoint: () => isCopyingPoint(state, claim),
     wallMs: nowWallMs,
     redundancy:

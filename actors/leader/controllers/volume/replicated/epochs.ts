@@ -20,6 +20,7 @@ import type {
   Vote,
 } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { unionOf } from '../../../../../cluster/objects/records/volumes/unreadable-blocks.ts';
+import { withoutSaveOrder } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
 import { canRepair, hasBetterSource } from './comparison.ts';
 import { isCutFrom } from './cut-off.ts';
 import { failuresOf, hasSounderLearner, isUsable, rankedBy, withCopies } from './facts.ts';
@@ -275,7 +276,9 @@ function withAgreementsRenewed(record: VolumeRecord): VolumeRecord {
 /** The only step that adds to the in-sync set, and the one that lets a writer run. */
 export function openEpoch(record: VolumeRecord): VolumeRecord {
   const next = withCopies(withCheckpoint(withAgreementsRenewed(record)), (copy) =>
-    copy.role === 'member' ? { ...copy, inSync: true, restarted: false, caughtUp: null } : { ...copy, inSync: false },
+    copy.role === 'member'
+      ? { ...withoutSaveOrder(copy), inSync: true, restarted: false, caughtUp: null }
+      : { ...copy, inSync: false },
   );
   return {
     ...next,

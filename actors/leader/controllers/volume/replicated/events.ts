@@ -7,6 +7,7 @@ import type { PersistentVolume } from '../../../../../cluster/objects/kinds/stor
 import type { KubeObject } from '../../../../../cluster/objects/types.ts';
 import { silentPortsText } from '../../../../../cluster/objects/records/volumes/volume-reach.ts';
 import { unreadableOn } from '../../../../../cluster/objects/records/volumes/unreadable-blocks.ts';
+import { doubtText } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
 import { suspicions, unconfirmedText } from '../../../../../cluster/state/volumes/replicated-volumes.ts';
 import type { Note } from '../../controller.ts';
 import { noteOf } from '../../pod-creation.ts';
@@ -30,8 +31,16 @@ export function changeNotes(subject: KubeObject, before: VolumeRecord, after: Vo
     ...copyNotes(subject, before, after),
     ...suspicionNotes(subject, before, after),
     ...sectorNotes(subject, before, after),
+    ...doubtNotes(subject, before, after),
     ...(overruled && overruled !== before.overruled ? [warningOf(subject, 'CopyOverruled', overruled)] : []),
   ];
+}
+
+function doubtNotes(subject: KubeObject, before: VolumeRecord, { doubt, copies }: VolumeRecord): readonly Note[] {
+  if (!doubt) return [];
+  const message = doubtText(doubt, copies);
+  const isKnown = before.doubt && doubtText(before.doubt, before.copies) === message;
+  return isKnown ? [] : [warningOf(subject, 'CopyOverruled', message)];
 }
 
 function mountNotes(subject: KubeObject, before: VolumeRecord, after: VolumeRecord): readonly Note[] {

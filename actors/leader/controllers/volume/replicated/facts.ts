@@ -25,6 +25,8 @@ export interface VolumeFacts {
   readonly repairsBlocks?: boolean;
   /** Whether the cluster's feature level lets copies keep tables of hashes. */
   readonly keepsHashes?: boolean;
+  /** Whether the cluster's feature level lets copies save their own doubtful blocks. */
+  readonly keepsDoubts?: boolean;
   /** Whether a restore point's snapshot of it is still being copied. Growing would lose that for good. */
   isCopyingPoint?(): boolean;
   readonly wallMs: number;

@@ -11,6 +11,7 @@ import {
 } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Copy, Session, VolumeRecord } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { hasBadSectors } from '../../../../../cluster/objects/records/volumes/unreadable-blocks.ts';
+import { mustSave, withoutSaveOrder } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
 import { sharedCheckpoint } from './epochs.ts';
 import { failuresOf, isUsable, rankedBy, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
@@ -33,7 +34,7 @@ export function advanceLearners(record: VolumeRecord, facts: VolumeFacts): Volum
       !isOpen(record);
     isNamed ||= !isReady;
     return {
-      ...(copy.session.resync === 'hashes' ? afterFullResync(copy, transfer.rewrittenBlocks) : copy),
+      ...withoutSaveOrder(copy.session.resync === 'hashes' ? afterFullResync(copy, transfer.rewrittenBlocks) : copy),
       ...(isChecked(record) && { suspect: suspicionAfter(record, copy) }),
       ...(copy.takesDoubtfulFrom && { takesDoubtfulFrom: null }),
       caughtUp: passMark(copy.session),
@@ -55,11 +56,12 @@ export function startLearners(record: VolumeRecord, facts: VolumeFacts): VolumeR
     return record;
   const serial = record.serial + 1;
   // An in-sync copy keeps its contents for the vote.
-  const mayLearn = ({ role, inSync }: Copy): boolean => role === 'idle' && !(inSync && isChecked(record));
+  const mayLearn = (copy: Copy): boolean => copy.role === 'idle' && !(copy.inSync && isChecked(record));
   const ready = record.copies.filter(
     (copy) => mayLearn(copy) && isUsable(copy, facts) && hasTurn(record, primary, copy, facts),
   );
-  const starting = record.acceptedLoss?.length ? fewestLearners(record, ready) : ready;
+  const chosen = record.acceptedLoss?.length ? fewestLearners(record, ready) : ready;
+  const starting = chosen.filter((copy) => !mustSave(copy));
   if (starting.length === 0) return record;
   const next = withCopies(record, (copy) => {
     if (!starting.includes(copy)) return copy;

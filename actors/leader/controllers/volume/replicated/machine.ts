@@ -18,6 +18,7 @@ import type {
   EpochPhase,
   VolumeRecord,
 } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { withSavedBlocks } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
 import { backoffMs } from '../../../../core/backoff.ts';
 import { reviewAttachment, withDamage } from './attachment.ts';
 import { finishComparison, releaseTieBreakers, requestComparison, startComparison } from './comparison.ts';
@@ -43,7 +44,7 @@ import { advanceLearners, startLearners } from './learners.ts';
 import { retire, reviewPlacement } from './placement.ts';
 import { withRecoveries } from './recovery.ts';
 import { absorbReports, transferTo, withFault } from './reports.ts';
-import { withLongAbsences } from './tables.ts';
+import { withDoubtsKept, withLongAbsences } from './tables.ts';
 import { withoutSettledBlocks, withRepairsAllowed } from './unreadable.ts';
 import { absenceOf, closeVote, isDeadlocked, isVoteOver, withFinalVote } from './votes.ts';
 import type { Absence } from './votes.ts';
@@ -55,7 +56,9 @@ export function reviewVolume(before: VolumeRecord, facts: VolumeFacts): VolumeRe
   const steps = [
     withRecoveries,
     withRepairsAllowed,
+    withDoubtsKept,
     absorbReports,
+    withSavedBlocks,
     withTimeouts,
     finishComparison,
     advanceLearners,
@@ -133,7 +136,7 @@ export const volumeMachine = setup({
     startEpoch: assign(({ context: { record, plan, facts } }) => ({ record: startEpoch(record, plan, facts) })),
     closeVote: assign(step(closeVote)),
     markRunoff: assign(step(asRunoff)),
-    letPrimaryWin: assign(step(withFinalVote)),
+    letPrimaryWin: assign(({ context: { record, facts } }) => ({ record: withFinalVote(record, facts) })),
     askForMarks: assign(step(withNextMark)),
     openEpoch: assign(step(openEpoch)),
     commitCheckpoint: assign(step((record) => startComparison(withCheckpoint(record)))),

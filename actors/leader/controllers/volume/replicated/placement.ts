@@ -11,6 +11,7 @@ import {
 } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Copy, VolumeRecord } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { lostBlocks } from '../../../../../cluster/objects/records/volumes/unreadable-blocks.ts';
+import { mustSave } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
 import { isUsable, rankedBy } from './facts.ts';
 import type { NodeFacts, VolumeFacts } from './facts.ts';
 import { betterHome, crowdingOf, incomingCopy } from './spread.ts';
@@ -83,8 +84,8 @@ function isDispensable(record: VolumeRecord, copy: Copy, lost: boolean, facts: V
     return facts.hasWaited(`${copy.id} not created`, replicatedLimits.createTimeoutMs);
   }
   if (!isOpen(record) || (!lost && copy === incomingCopy(record, facts))) return false;
-  // It may hold the last readable version of those blocks.
-  if (lostBlocks(record).length > 0) return false;
+  // It may hold the last good version of those blocks.
+  if (lostBlocks(record).length > 0 || mustSave(copy)) return false;
   const inSync = inSyncSet(record);
   const counted = lost || isHandingOver ? inSync : inSync.filter(({ node }) => !facts.node(node).isHandingOver);
   return counted.length >= record.wantedCopies;

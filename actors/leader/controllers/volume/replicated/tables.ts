@@ -8,6 +8,7 @@ import type {
   Transfer,
   VolumeRecord,
 } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { staleHolders, withDoubt } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
 import { withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
 import { withoutAgreement } from './unreadable.ts';
@@ -32,21 +33,35 @@ export function withLongAbsences(record: VolumeRecord, facts: VolumeFacts): Volu
   return withCopies(record, (copy) => (hasMissedEntries(copy) ? { ...copy, needsComparison: true } : copy));
 }
 
+export const withDoubtsKept = (record: VolumeRecord, facts: VolumeFacts): VolumeRecord =>
+  facts.keepsDoubts === true && record.keepsDoubts !== true ? { ...record, keepsDoubts: true } : record;
+
 /** A resync sends no doubtful block until the record tells the owner so. A comparison then locates any damage. */
-export function withMismatch(record: VolumeRecord, { node, mismatch }: Transfer, facts: VolumeFacts): VolumeRecord {
+export function withMismatch(record: VolumeRecord, transfer: Transfer, facts: VolumeFacts): VolumeRecord {
+  const { node, mismatch } = transfer;
   if (mismatch === undefined) return record;
   const isDoubtful = mismatch.doubtfulBlocks > 0;
   const takesDoubtfulFrom = copyOn(record, record.primary)?.run ?? null;
-  const scrubAtMs = Math.max(record.scrubAtMs ?? 0, facts.wallMs + replicatedLimits.noticeMsMin);
-  const next = withCopies(record, (copy) => {
+  const marked = withCopies(record, (copy) => {
     if (copy.node === record.primary && mismatch.isDamaged) return { ...copy, suspect: 'damaged' };
     return copy.node === node && isDoubtful ? { ...copy, takesDoubtfulFrom } : copy;
   });
-  return {
-    ...next,
-    ...(mismatch.isDamaged && { damagedBlocks: [] }),
-    ...(isDoubtful && { overruled: noticeOf(record, node, mismatch), scrubAtMs }),
-  };
+  const next = { ...marked, ...(mismatch.isDamaged && { damagedBlocks: [] }) };
+  if (!isDoubtful) return next;
+  if (record.keepsDoubts === true) return withDoubtOfResync(next, transfer);
+  const scrubAtMs = Math.max(record.scrubAtMs ?? 0, facts.wallMs + replicatedLimits.noticeMsMin);
+  return { ...next, overruled: noticeOf(record, node, mismatch), scrubAtMs };
+}
+
+/** A resync that has succeeded has nothing left to save on its target. It may have found damage only afterwards. */
+function withDoubtOfResync(record: VolumeRecord, { node, mismatch, outcome }: Transfer): VolumeRecord {
+  const { blocks = [], held = 0 } = mismatch?.listed ?? {};
+  const saved = copyOn(record, node)?.toSave?.blocks;
+  const isKnown = saved !== undefined && blocks.every((block) => saved.includes(block));
+  if (outcome === 'synced' && isKnown) return record;
+  const target = outcome === 'failed' && held > 0 ? record.copies.filter((copy) => copy.node === node) : [];
+  const suspects = record.primary === null ? [] : [record.primary];
+  return withDoubt(record, { cause: 'resync', suspects, blocks, holders: [...target, ...staleHolders(record)] });
 }
 
 function noticeOf({ primary }: VolumeRecord, node: string, { doubtfulBlocks, saved }: Mismatch): string {

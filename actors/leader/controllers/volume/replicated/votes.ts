@@ -10,6 +10,7 @@ import {
   voters,
 } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Copy, Finding, VolumeRecord } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { mustSave, withDoubt } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
 import { isUsable, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
 import { asRolledBack } from './tables.ts';
@@ -73,10 +74,25 @@ export const isDeadlocked = (record: VolumeRecord, absence: Absence): boolean =>
   (outcomeOfVote(record)?.verdict?.undecidedBytes ?? 0) > 0 &&
   (absence === 'none' || absence === 'long');
 
-export const withFinalVote = (record: VolumeRecord): VolumeRecord => ({
-  ...record,
-  vote: { blocks: null, isFinal: true },
-});
+/**
+ * Copies differ after any power cut, in the writes that were under way, and either version of those is right. So only
+ * a tie among copies that were suspect before is a doubt. The primary then wins once the others have saved their blocks.
+ */
+export function withFinalVote(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
+  const { vote, primary, epoch } = record;
+  const holders = voters(record).filter(({ node }) => node !== primary);
+  const isDoubtful = record.keepsDoubts === true && voters(record).some(({ suspect }) => suspect);
+  if (isDoubtful && vote && vote.awaitsSaving !== true) {
+    const blocks = outcomeOfVote(record)?.verdict?.blocks ?? [];
+    const suspects = primary === null ? [] : [primary];
+    return {
+      ...withDoubt(record, { cause: 'vote', suspects, blocks, holders }),
+      vote: { ...vote, awaitsSaving: true },
+    };
+  }
+  if (holders.some(mustSave) && !facts.hasWaited(`epoch ${epoch} saves`, replicatedLimits.voteSaveMsMax)) return record;
+  return { ...record, vote: { blocks: null, isFinal: true } };
+}
 
 export function closeVote(given: VolumeRecord): VolumeRecord {
   const verdict = outcomeOfVote(given)?.verdict;

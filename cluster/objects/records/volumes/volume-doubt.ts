@@ -1,0 +1,143 @@
+// The one path for a block that Shoal overwrites although it may be the good version.
+//
+// A resync, a vote and the owner's acceptance of a loss all call `withDoubt`. The record then has a `doubt`, which is a
+// problem until the owner dismisses it. Each copy that may hold the good version saves that on its own disk, and is
+// neither overwritten nor deleted before it has.
+
+import { volumeEngineLimits } from '../../../limits/volume-engine.ts';
+import type { Copy, VolumeRecord } from './replicated-volume.ts';
+
+/**
+ * - `resync`: a copy gets blocks that may be damaged on the primary.
+ * - `vote`: copies that were known to differ had no majority after an unclean stop, so the primary won.
+ * - `accepted-loss`: zeros replace unreadable sectors, of which a stale copy may have had the latest contents.
+ */
+export type DoubtCause = 'resync' | 'vote' | 'accepted-loss';
+
+/** All that has been in doubt since the owner last dismissed it. */
+export interface Doubt {
+  /** Changes with each further doubt, so that the owner dismisses only what they were shown. */
+  readonly id: string;
+  readonly causes: readonly DoubtCause[];
+  /** The nodes whose disks may be at fault. */
+  readonly suspects: readonly string[];
+  readonly saved: readonly SavedBlocks[];
+}
+
+export interface SavedBlocks {
+  readonly node: string;
+  /** The id of the copy that held them. */
+  readonly copy: string;
+  /** That of the `SaveOrder`. */
+  readonly name: string;
+  readonly directory: string;
+  readonly blocks: number;
+  /** How many more the node could not save. */
+  readonly missed: number;
+}
+
+/** The blocks that a copy must save. Until the copy is overwritten, the list only grows, and keeps its name. */
+export interface SaveOrder {
+  readonly name: string;
+  readonly blocks: readonly number[];
+  readonly isDone: boolean;
+}
+
+/** A node's answer to the `SaveOrder` with this name, when that listed `blocks + missed` blocks. */
+export type SaveReport = Omit<SavedBlocks, 'node' | 'copy'>;
+
+export interface NewDoubt {
+  readonly cause: DoubtCause;
+  readonly suspects: readonly string[];
+  /** The most valuable come first, because only `savedBlocksMax` are saved. */
+  readonly blocks: readonly number[];
+  /** The copies that may hold the good version. */
+  readonly holders: readonly Copy[];
+}
+
+export function withDoubt(record: VolumeRecord, { cause, suspects, blocks, holders }: NewDoubt): VolumeRecord {
+  const { doubt } = record;
+  const serial = record.serial + 1;
+  const id = `doubt-${serial}`;
+  const copies = record.copies.map((copy) => {
+    if (!holders.some((holder) => holder.id === copy.id)) return copy;
+    const known = copy.toSave?.blocks ?? [];
+    const all = union(known, blocks).slice(0, volumeEngineLimits.savedBlocksMax);
+    if (all.length === known.length) return copy;
+    return { ...copy, toSave: { name: copy.toSave?.name ?? id, blocks: all, isDone: false } };
+  });
+  return {
+    ...record,
+    serial,
+    copies,
+    doubt: {
+      id,
+      causes: union(doubt?.causes ?? [], [cause]),
+      suspects: union(doubt?.suspects ?? [], suspects).slice(-volumeEngineLimits.savedDoubtsMax),
+      saved: doubt?.saved ?? [],
+    },
+  };
+}
+
+/** The stale copies that have once been complete, and that no resync is changing. */
+export const staleHolders = ({ copies }: VolumeRecord): readonly Copy[] =>
+  copies.filter(({ inSync, role, lastMark }) => !inSync && role === 'idle' && lastMark > 0);
+
+export const mustSave = ({ toSave }: Copy): boolean => toSave?.isDone === false;
+
+export const answers = (report: SaveReport | undefined, order: SaveOrder): report is SaveReport =>
+  report?.name === order.name && report.blocks + report.missed === order.blocks.length;
+
+/** Takes in what the nodes have saved. */
+export function withSavedBlocks(record: VolumeRecord): VolumeRecord {
+  if (!record.doubt || !record.copies.some(mustSave)) return record;
+  let { saved } = record.doubt;
+  const copies = record.copies.map((copy) => {
+    const { node, id, toSave } = copy;
+    const report = copy.report?.saved;
+    if (toSave?.isDone !== false || !answers(report, toSave)) return copy;
+    const { name, directory, blocks, missed } = report;
+    const others = saved.filter((each) => each.copy !== id || each.name !== name);
+    saved = [...others, { node, copy: id, name, directory, blocks, missed }].slice(-volumeEngineLimits.savedDoubtsMax);
+    return { ...copy, toSave: { ...toSave, isDone: true } };
+  });
+  return { ...record, copies, doubt: { ...record.doubt, saved } };
+}
+
+/** For a copy that has been overwritten, and so no longer holds what it was to save. */
+export const withoutSaveOrder = (copy: Copy): Copy => (copy.toSave ? { ...copy, toSave: null } : copy);
+
+/** The saved files stay. A copy that has yet to save its blocks no longer has to. */
+export const withoutDoubt = (record: VolumeRecord): VolumeRecord => ({
+  ...record,
+  doubt: null,
+  copies: record.copies.map((copy) => (mustSave(copy) ? withoutSaveOrder(copy) : copy)),
+});
+
+const causeTexts: Readonly<Record<DoubtCause, (nodes: string) => string>> = {
+  resync: (nodes) =>
+    `Blocks that may be damaged on ${nodes} replace those of another copy. ` +
+    'If the only copy in sync had crashed, they may just be its last writes.',
+  vote: (nodes) =>
+    `Copies that were known to differ had no majority after an unclean stop, so the version on ${nodes} was kept.`,
+  'accepted-loss': (nodes) =>
+    `Zeros replace sectors that ${nodes} can't read, also on copies that were out of date and may have held them.`,
+};
+
+/** Says what has happened, and where the other versions are. */
+export function doubtText({ causes, suspects, saved }: Doubt, copies: readonly Copy[]): string {
+  const awaited = copies.filter(mustSave).map(({ node }) => `The copy on ${node} has yet to save what it holds there.`);
+  const places = [...saved.map(savedText), ...awaited];
+  return [
+    ...causes.map((cause) => causeTexts[cause](suspects.join(' or '))),
+    ...(places.length > 0 ? places : ['No other version of them could be saved.']),
+  ].join(' ');
+}
+
+function savedText({ node, directory, blocks, missed }: SavedBlocks): string {
+  if (blocks === 0) return `${node} could not save what it held there.`;
+  const rest = missed > 0 ? ` It could not save ${missed} more.` : '';
+  return `What ${node} held in ${blocks === 1 ? '1 block' : `${blocks} blocks`} is saved on ${node} in ${directory}.${rest}`;
+}
+
+const union = <Item>(first: readonly Item[], second: readonly Item[]): Item[] => [...new Set([...first, ...second])];
