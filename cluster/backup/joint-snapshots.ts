@@ -24,13 +24,14 @@ export const mayTakeJointly = (state: State, tasks: readonly BackupTask[]): bool
 
 /**
  * Makes the new backups that can join into the members of a joint snapshot. Their hooks are only checked: the leader
- * plans them after the precopies, for the pods that run then.
+ * plans them after the precopies, for the pods that run then. They also wait for the entries of `earlier`.
  */
 export function joined(
   state: State,
   tasks: readonly BackupTask[],
   pauseMsMax: number,
   birth: () => Birth,
+  earlier: readonly string[] = [],
 ): BackupTask[] | Problem {
   const members = tasks.filter(canJoin);
   const plans = planHooks(state, members, birth);
@@ -38,7 +39,7 @@ export function joined(
   const joint = { members: members.map(({ metadata }) => metadata.name), pauseMsMax, step: 'precopying' } as const;
   return members.map((task) => {
     const member: BackupTask = { ...task, phase: 'preparing', precopy: task.precopy ?? 'wanted', joint };
-    const after = tasksBefore(state, member, []);
+    const after = [...earlier, ...tasksBefore(state, member, [])];
     return after.length > 0 ? { ...member, after } : member;
   });
 }

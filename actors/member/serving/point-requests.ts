@@ -1,6 +1,8 @@
 // Checks a request for a restore point, and turns it into one backup task for each claim.
 
 import { canJoin, joined, mayTakeJointly } from '../../../cluster/backup/joint-snapshots.ts';
+import { planQuiescing } from '../../../cluster/backup/quiescing.ts';
+import { replicaTurns } from '../../../cluster/backup/replica-turns.ts';
 import { neededLevel } from '../../../cluster/features.ts';
 import { pointLimits } from '../../../cluster/limits/restore-points.ts';
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
@@ -27,6 +29,7 @@ import type { PointRequest } from '../../../cluster/protocol/restore-points.ts';
 import { badRequest, isProblem, problem } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
 import { fateOf } from '../../../cluster/state/backups/backup-claims.ts';
+import { instantOf, tasksBefore } from '../../../cluster/state/backups/snapshot-order.ts';
 import { supports } from '../../../cluster/state/level.ts';
 import { namespaceUidOf } from '../../../cluster/state/projects/project-runs.ts';
 import { get } from '../../../cluster/state/query.ts';
@@ -198,10 +201,38 @@ function planJointly(
   request: PointRequest,
   birth: () => Birth,
 ): readonly TaskPlan[] | Problem {
-  const members = joined(state, tasks, wholePause(state, request), birth);
-  if (isProblem(members)) return members;
+  const joining = tasks.filter(canJoin);
+  const { turns, cause } = supports(state, 'replica-turns')
+    ? replicaTurns(state, joining)
+    : { turns: [joining], cause: null };
+  const inTurn = cause !== null && { inTurn: { sinceMs: birth().nowWallMs, cause } };
+  const plans: TaskPlan[] = [];
+  for (const turn of turns) {
+    // A turn that fails must not let the next begin while an earlier one is paused, so each waits for all before it.
+    const earlier = plans.map(({ task }) => instantOf(task as BackupTask));
+    const marked = turn.map((task) => ({ ...task, ...inTurn }));
+    const planned = planTurn(state, marked, wholePause(state, request), earlier, birth);
+    if (isProblem(planned)) return planned;
+    plans.push(...planned);
+  }
   const unused = tasks.filter((task) => !canJoin(task));
-  return [...members, ...unused].map((task) => ({ task, with: [] }));
+  return [...plans, ...unused.map((task) => ({ task, with: [] }))];
+}
+
+function planTurn(
+  state: State,
+  tasks: readonly BackupTask[],
+  pauseMsMax: number,
+  earlier: readonly string[],
+  birth: () => Birth,
+): readonly TaskPlan[] | Problem {
+  const [only, second] = tasks;
+  if (only === undefined || second !== undefined) {
+    const members = joined(state, tasks, pauseMsMax, birth, earlier);
+    return isProblem(members) ? members : members.map((task) => ({ task, with: [] }));
+  }
+  const plan = planQuiescing(state, only, birth, { before: (task) => [...earlier, ...tasksBefore(state, task, [])] });
+  return isProblem(plan) ? plan : [{ task: plan.task, with: plan.helpers.map((task) => createOp(volumeTasks, task)) }];
 }
 
 function planInTurn(state: State, tasks: readonly BackupTask[], birth: () => Birth): readonly TaskPlan[] | Problem {

@@ -37,6 +37,7 @@ import { boundVolumeOf, irreplaceablePod, unfinishedTask } from '../../../cluste
 import { areTags, levelProblem, parseRepository, unreadyNode } from './task-requests.ts';
 import type { TaskPlan } from './task-requests.ts';
 import { canJoin, joined, jointObstacle, mayTakeJointly, planHooks } from '../../../cluster/backup/joint-snapshots.ts';
+import { replicaTurns } from '../../../cluster/backup/replica-turns.ts';
 import { pointLimits } from '../../../cluster/limits/restore-points.ts';
 import { features } from '../../../cluster/features.ts';
 import { runningBackups } from '../../../cluster/state/backups/snapshot-order.ts';
@@ -71,7 +72,10 @@ export function newTask(state: State, request: unknown, birth: Birth): VolumeTas
   return action === 'backup' ? newBackup(state, subject, request, birth) : newMove(state, subject, request, birth);
 }
 
-/** `request` should be a `JointRequest`. It leaves out the claims that can't join, whose own requests then say why. */
+/**
+ * `request` should be a `JointRequest`. It leaves out the claims that can't join, whose own requests then say why. Of
+ * replicas that take turns, it plans one turn, and marks its tasks `inTurn`.
+ */
 export function planJointBackup(state: State, request: unknown, birth: () => Birth): readonly TaskPlan[] | Problem {
   const backups = listAt(request, 'backups');
   const claims = backups.map((backup) => textAt(backup, 'claim'));
@@ -82,9 +86,13 @@ export function planJointBackup(state: State, request: unknown, birth: () => Bir
   if (claims.length > pointLimits.claimsMax)
     return conflict(`at most ${pointLimits.claimsMax} claims share an instant`);
   const plans = backups.map((backup) => newTask(state, backup, birth()));
-  const tasks = plans.filter((plan): plan is BackupTask => !isProblem(plan));
-  if (!mayTakeJointly(state, tasks))
+  const all = plans.filter((plan): plan is BackupTask => !isProblem(plan));
+  if (!mayTakeJointly(state, all))
     return levelProblem(state, 'joint-snapshots') ?? plans.find(isProblem) ?? conflict('a claim is read file by file');
+  const { turns, cause } = replicaTurns(state, all.filter(canJoin));
+  const turn = turns.find((each) => each.length > 1) ?? [];
+  if (cause !== null && turn.length === 0) return conflict(cause);
+  const tasks = cause === null ? all : turn.map((task) => ({ ...task, inTurn: { sinceMs: birth().nowWallMs, cause } }));
   // The leader would find this only after the precopies, which a backup then has to make again.
   const hooks = planHooks(state, tasks.filter(canJoin), birth);
   const obstacle = isProblem(hooks) ? null : jointObstacle(state, hooks);

@@ -40,13 +40,21 @@ export function conflictsOf(state: State, task: BackupTask, others: readonly Bac
   });
 }
 
-/** Whether a task returned by `tasksBefore` still blocks the task that waits for it. */
-export function isInTheWay(state: State, name: string): boolean {
-  const task = get<Task>(state, taskKey(name));
+/** No task's name starts like this. Needs feature level 11. */
+const instantPrefix = 'instant/';
+
+/** An entry of `after` that waits only until the backup's pods run again, and not for its copy. */
+export const instantOf = ({ metadata }: BackupTask): string => `${instantPrefix}${metadata.name}`;
+
+/** Whether an entry of `after` still blocks the task that waits for it. */
+export function isInTheWay(state: State, entry: string): boolean {
+  const isInstant = entry.startsWith(instantPrefix);
+  const task = get<Task>(state, taskKey(isInstant ? entry.slice(instantPrefix.length) : entry));
   if (task === null) return false;
   // A joint snapshot's quiesce tasks may be younger than the task that waits.
   if (task.action === 'backup' && task.quiescing?.some((each) => isInTheWay(state, each))) return true;
   if (isFinished(task)) return false;
+  if (isInstant) return task.phase !== 'uploading';
   // A backup blocks other tasks until it has fully copied its volume. A quiesce task blocks them unless its node is
   // down, which is the only time that it has a message.
   return task.action === 'backup' ? !hasFullCopy(task) : task.message === '';

@@ -164,10 +164,18 @@ export async function saveContents(client: RawClient, options: SaveOptions): Pro
     group: readonly PlannedClaim[],
   ): Promise<Map<string, BackupEnd | Error>> {
     if (group.length < 2 || plan.takesJointly !== true || pauseMsMax === 0) return new Map();
-    return runJointBackup(client, group.map(requestFor), options).catch(({ message }: Error) => {
-      causes.set(namespace, message);
-      return new Map();
+    const results = await runJointBackup(client, group.map(requestFor), options).catch(({ message }: Error) => {
+      if (!causes.has(namespace)) causes.set(namespace, message);
+      return new Map<string, BackupEnd | Error>();
     });
+    const [inTurn] = [...results.values()].flatMap((result) =>
+      result instanceof Error ? [] : (result.task.inTurn ?? []),
+    );
+    if (inTurn === undefined) return results;
+    // Replicas take turns, and a later one may have several claims too.
+    if (!causes.has(namespace)) causes.set(namespace, inTurn.cause);
+    const rest = group.filter(({ claim }) => !results.has(claim));
+    return new Map([...results, ...(await saveJointly(namespace, rest))]);
   }
 
   /** Saves each namespace's claims at one instant, and then in turn those for which that has failed. */

@@ -17,7 +17,7 @@ import { ApiError } from '../../../sdk/client.ts';
 import { createSimVolumeTasks } from '../../../sim/world/ports/volume-tasks.ts';
 import { beforeAll } from '../../before-all.ts';
 import { accepted, calmPlan, createScene, deploymentsPath, isReady } from '../world.ts';
-import { claims, claimSpec, workload } from './replicated.ts';
+import { claims, claimSpec, sets, workload } from './replicated.ts';
 
 const repository = { location: 'rest:https://backups.example.com/', password: 'secret', environment: {}, id: 'f00' };
 const { pollMs } = volumeTaskLimits;
@@ -119,7 +119,15 @@ function openShop({ annotations = {}, more = {}, pauseMsMax = 20_000, workers } 
   }
   return Object.assign(shop, {
     scene,
+    names,
     point,
+    pausedPods: () =>
+      scene.world.machines.flatMap(({ name, host }) =>
+        host
+          .inspect()
+          .containers.filter(({ id }) => port.isPaused(name, id))
+          .map(({ pod }) => pod.name),
+      ),
     backup: () => saveContents({ send, json }, { repository, pauseMsMax }),
     /** How many more photos than rows the parts of a point or the claims of a backup have. */
     surplus(parts) {
@@ -369,6 +377,69 @@ test('a backup whose hook fails in the joint snapshot runs it again in turn', as
     ['photos', 'rows'],
   );
   assert.match(gaps[0].cause, 'hook');
+});
+
+/** Adds three replicas with these local claims each, under one budget. Returns the most that were paused at once. */
+function addQueue(shop, templates) {
+  const { scene } = shop;
+  const labels = { app: 'queue' };
+  const volumeMounts = templates.map((name) => ({ name, mountPath: `/${name}` }));
+  const spec = {
+    replicas: 3,
+    selector: { matchLabels: labels },
+    template: { metadata: { labels }, spec: { containers: [{ name: 'queue', image: 'shoal/queue:1', volumeMounts }] } },
+    volumeClaimTemplates: templates.map((name) => ({ metadata: { name }, spec: claimSpec('local') })),
+  };
+  accepted(scene.call(1, 'POST', sets, { metadata: { name: 'queue' }, spec }), 201);
+  addBudget(scene, { matchLabels: labels });
+  scene.until('the replicas', () => scene.pods().filter(isReady).length === 5, 120_000);
+  const names = [0, 1, 2].flatMap((at) => templates.map((name) => `${name}-queue-${at}`));
+  shop.names.push(...names);
+  const seen = { pausedAtOnce: 0 };
+  (function look() {
+    seen.pausedAtOnce = Math.max(
+      seen.pausedAtOnce,
+      shop.pausedPods().filter((name) => name.startsWith('queue')).length,
+    );
+    scene.world.heap.at(scene.nowMs() + 20, look);
+  })();
+  return seen;
+}
+
+function addBudget(scene, selector) {
+  const budget = { metadata: { name: 'one-at-a-time' }, spec: { minAvailable: 2, selector } };
+  accepted(scene.call(1, 'POST', '/apis/policy/v1/namespaces/default/poddisruptionbudgets', budget), 201);
+}
+
+for (const templates of [['data'], ['data', 'log']]) {
+  test(`replicas with the claims ${templates} take turns, and a lone database keeps its instant`, async () => {
+    const shop = openShop();
+    const seen = addQueue(shop, templates);
+    const cause = 'the replicas of the disruption budget one-at-a-time take turns';
+    const joints = new Set();
+    shop.scene.world.checker.onCommit(() => {
+      for (const { joint } of shop.tasks()) if (joint?.step === 'kept') joints.add(joint.members.join());
+    });
+    const point = shop.point();
+    assert.equal([point.phase, point.gapMs > 0, point.gapCause], ['stored', true, cause]);
+    agree(shop, point.parts);
+    const { claims: saved, gaps } = await shop.backup();
+    assert.equal([saved.length, gaps[0].gapMs > 0, gaps[0].cause], [shop.names.length, true, cause]);
+    agree(shop, saved);
+    assert.equal([seen.pausedAtOnce, joints.size], [1, templates.length === 1 ? 2 : 6]);
+  });
+}
+
+test('a budget over a site and its database does not part their volumes', async () => {
+  const shop = openShop();
+  const { scene } = shop;
+  const { object } = scene.call(1, 'GET', `${deploymentsPath}/web`);
+  object.spec.template.spec.containers[0].image = 'shoal/web:1';
+  accepted(scene.call(1, 'PUT', `${deploymentsPath}/web`, object), 200);
+  addBudget(scene, {});
+  scene.pass(20_000);
+  assert.is(shop.point().gapMs, 0);
+  assert.equal((await shop.backup()).gaps, [{ namespace: 'default', gapMs: 0 }]);
 });
 
 test.run();

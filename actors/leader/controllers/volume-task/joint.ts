@@ -203,7 +203,8 @@ function takeInTurn(group: Group, left: readonly BackupTask[], cause: string): r
   return left.flatMap((member) => {
     const { joint: _joint, reached: _reached, quiescing: _quiescing, ...rest } = member;
     const { hasHooks: _hasHooks, hookedVolume: _hookedVolume, ...bare } = rest;
-    const alone: BackupTask = { ...bare, phase: 'running', inTurn: { sinceMs: nowWallMs, cause } };
+    const inTurn = { sinceMs: member.inTurn?.sinceMs ?? nowWallMs, cause };
+    const alone: BackupTask = { ...bare, phase: 'running', inTurn };
     const hook = helpers.find(({ backup, phase }) => backup === member.metadata.name && phase === 'failed');
     if (hook !== undefined) return [change(member, finished(member, hook.message, nowWallMs))];
     const plan = planQuiescing(state, alone, birth, { before });

@@ -119,7 +119,8 @@ function gapOf(
 ): Pick<RestorePoint, 'gapMs' | 'gapCause'> {
   // A claim that has never been used needs no attempt.
   const taken = backups.filter(({ attempts }) => attempts > 0);
-  if (taken.length < 2 || taken.every(({ joint }) => joint !== undefined)) return { gapMs: 0 };
+  const isOneInstant = taken.every(({ joint, inTurn }) => joint !== undefined && inTurn === undefined);
+  if (taken.length < 2 || isOneInstant) return { gapMs: 0 };
   const { inTurn } = taken[0] ?? {};
   const gapMs = Math.max(1, Math.abs(nowWallMs - (inTurn?.sinceMs ?? point.takenAtMs)));
   return inTurn ? { gapMs, gapCause: inTurn.cause.slice(0, backupLimits.messageCharsMax).toWellFormed() } : { gapMs };

@@ -111,7 +111,7 @@ export interface BackupTask extends ClaimTask {
   readonly joint?: Joint;
   /** How far the node's latest attempt has got with the joint snapshot. */
   readonly reached?: JointProgress;
-  /** Replaces `joint` if a restore point's volumes are taken in turn after all. */
+  /** Replaces `joint` if a restore point's volumes are taken in turn after all. Beside `joint`, there are further turns. */
   readonly inTurn?: { readonly sinceMs: number; readonly cause: string };
 }
 
