@@ -12,7 +12,14 @@ import { checkFirewall } from './firewall.ts';
 import { localHost } from './host.ts';
 import { backendFor, checkPathMtu, checkSockets, checkWireguard, podRangeOf } from './pod-network.ts';
 import { checkReplicatedVolumes, storePorts } from './replicated-volumes.ts';
-import { checkCgroups, checkClock, checkModules, checkRouteManager, checkTools } from './system.ts';
+import {
+  checkCgroups,
+  checkClock,
+  checkModules,
+  checkNeighbourTable,
+  checkRouteManager,
+  checkTools,
+} from './system.ts';
 import { neededPorts } from '../firewall/needs.ts';
 import { isLocked } from '../../replication/disk/lock.ts';
 import { hostOf } from '../../replication/libp2p/addresses.ts';
@@ -39,6 +46,7 @@ export async function examine(dir: string, settings: Settings, member: string | 
         settings.runtime === 'none' ? [] : checkReplicatedVolumes(dir, localHost),
         checkFirewall(localHost, { tcpPorts: [...ports('tcp'), ...storePorts(dir)], udpPorts: ports('udp'), podRange }),
         checkRouteManager(localHost),
+        checkNeighbourTable(localHost),
         member === undefined || runningPeer(dir) !== null
           ? []
           : checkPathMtu(localHost, hostOf(member), settings.hostIP),

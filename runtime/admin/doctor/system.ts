@@ -1,5 +1,6 @@
 // Checks the operating system: network tools, kernel modules, cgroups and the clock.
 
+import { limits } from '../../../cluster/limits.ts';
 import { findingsOf } from './finding.ts';
 import type { Finding } from './finding.ts';
 import type { Host } from './host.ts';
@@ -73,6 +74,31 @@ export async function checkClock(host: Host): Promise<Finding> {
     `${state}; peers whose clocks are an hour apart refuse to connect`,
     'install chrony or systemd-timesyncd, and run `timedatectl set-ntp true`',
   );
+}
+
+/** The kernel's table is shared by all network namespaces. It needs an entry for each other node, and two for each pod. */
+export function checkNeighbourTable(host: Host): Finding[] {
+  const limit = Number(host.read('/proc/sys/net/ipv4/neigh/default/gc_thresh3') ?? NaN);
+  const [titles = [], ...processors] = (host.read('/proc/net/stat/arp_cache') ?? '')
+    .trim()
+    .split('\n')
+    .map((line) => line.trim().split(/\s+/));
+  const column = (title: string): number[] =>
+    processors.map((row) => Number.parseInt(row[titles.indexOf(title)] ?? '0', 16));
+  const [entries] = column('entries');
+  if (entries === undefined || Number.isNaN(limit)) return [];
+  const { ok, warn } = findingsOf('arp');
+  // A node talks to few others at first, so its table fills only later. Its routes show how many there are.
+  const routes = (host.read('/proc/net/route') ?? '').trim().split('\n').length - 1;
+  const needed = Math.max(entries, routes + 2 * limits.podsPerNodeMax);
+  if (needed <= 0.8 * limit) return [ok(`${entries} of ${limit} entries are in use`)];
+  const raised = 2 ** Math.ceil(Math.log2(4 * needed));
+  return [
+    warn(
+      `this node may need ${needed} ARP entries, and the kernel drops packets to new neighbours at ${limit}`,
+      `set net.ipv4.neigh.default.gc_thresh2=${raised / 2} and gc_thresh3=${raised} in /etc/sysctl.d/, and run \`sysctl --system\``,
+    ),
+  ];
 }
 
 /** By default, systemd-networkd deletes the routes of other programs whenever it restarts. */

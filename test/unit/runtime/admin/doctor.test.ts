@@ -15,6 +15,7 @@ import {
   checkCgroups,
   checkClock,
   checkModules,
+  checkNeighbourTable,
   checkRouteManager,
   checkTools,
 } from '../../../../runtime/admin/doctor/system.ts';
@@ -45,6 +46,21 @@ test('without nbd, replicated volumes need a QEMU that was built with FUSE', asy
   };
   assert.match(await check('--export [type=]fuse,id=<id>'), 'on FUSE');
   assert.match(await check('--export [type=]nbd,id=<id>'), 'has no FUSE export');
+});
+
+test('the ARP table must have room for every node that this one has a route to', () => {
+  const check = (routes, entries) => {
+    const files = {
+      '/proc/sys/net/ipv4/neigh/default/gc_thresh3': '1024\n',
+      '/proc/net/stat/arp_cache': `entries  allocs\n${entries.toString(16)} 00000004\n`,
+      '/proc/net/route': `Iface\tDestination\n${'eth0\t0001F40A\n'.repeat(routes)}`,
+    };
+    return checkNeighbourTable(host(() => null, files))[0];
+  };
+  assert.is(check(3, 26).message, '26 of 1024 entries are in use');
+  assert.match(check(1_000, 26).message, 'may need 1220 ARP entries');
+  assert.match(check(3, 1_000).fix, 'gc_thresh3=4096');
+  assert.equal(checkNeighbourTable(host(() => null)), []);
 });
 
 test('a firewall gets a fix in its own terms, for only what it lacks', async () => {
