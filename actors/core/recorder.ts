@@ -54,13 +54,17 @@ export function createRecorder(services: PeerServices, component: string, host?:
   let stopped = false, count = 0;
 
   function flushSoon(): void {
-    if (timer === null && !stopped) timer = services.clock.setTimeout(flush, limits.recorderDelayMs);
+    if (timer !== null || stopped) return;
+    const delayMs = services.isBacklogged?.() === true ? limits.recorderBacklogDelayMs : limits.recorderDelayMs;
+    timer = services.clock.setTimeout(flush, delayMs);
   }
 
   function flush(): void {
     timer = null;
     const ready = [...waiting.values()].filter((note) => !writing.has(note.key));
-    for (const batch of batches(ready)) {
+    // Events are the first thing to wait in a backlog. What is left follows when these have been written.
+    const commandsMax = services.isBacklogged?.() === true ? 1 : limits.recorderCommandsPerFlush;
+    for (const batch of batches(ready).slice(0, commandsMax)) {
       for (const note of batch) {
         waiting.delete(note.key);
         writing.add(note.key);

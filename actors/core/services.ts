@@ -117,6 +117,8 @@ export interface PeerServices {
   ping?(peer: PeerId): void;
   /** Whether the member's latest absence followed closely on a brief one. */
   isFlapping?(peer: PeerId): boolean;
+  /** Only for the leader's actors: whether their writes have queued up within this time, by default a few seconds. */
+  isBacklogged?(withinMs?: number): boolean;
   trace(area: string, what: string, fields: Readonly<Record<string, string | number | boolean | null>>): void;
   /** Where supervisors report. Without it, a throw is not contained. */
   readonly failures?: Failures | undefined;

@@ -21,6 +21,7 @@ import { supervise } from '../core/supervisor.ts';
 import type { Supervised } from '../core/supervisor.ts';
 import { controllers } from './controller-table.ts';
 import type { Shared } from './controller-table.ts';
+import { withBacklogMeter } from './backlog.ts';
 
 export interface LeaderActors {
   /** Each applied change, in order. */
@@ -46,7 +47,8 @@ const idleScheduler: SchedulerFigures = {
   pending: { active: 0, backoff: 0, unschedulable: 0 }, attempts: { scheduled: 0, unschedulable: 0, error: 0 },
 };
 
-export function createLeaderActors(services: PeerServices, term: Term, leaseAges?: LeaseAges): LeaderActors {
+export function createLeaderActors(given: PeerServices, term: Term, leaseAges?: LeaseAges): LeaderActors {
+  const services = withBacklogMeter(given);
   const runs = (name: string): boolean => !isPaused(services.paused, name);
   const nodes = !runs('nodes') ? null : supervise(services, { name: 'nodes' }, {
     create: (own) => createNodeActors(own, term),

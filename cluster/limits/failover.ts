@@ -34,8 +34,20 @@ export const failoverLimits = {
   /** Nodes in one batch. Two may always fail together, and a third of a large cluster takes four batches. */
   evictionBatchNodesMin: 2,
   evictionBatchPercent: 10,
+  /** Pods that are evicted at once after a calm spell. Further ones go in ticks, more in each while the leader keeps up. */
+  evictionBurst: 256,
+  evictionCalmMs: 3_000,
+  evictionTickMs: 250,
+  evictionsPerTickMin: 16,
+  evictionsPerTickStep: 4,
+  /** Above this share of the state's limit, the objects of lost replicas are removed once they are deleted. */
+  crowdedStateShare: 0.9,
+  /** That is not needed with up to this many pods, whose replacements fit into the reserve for healing. */
+  reservedPodsMax: 1_000,
   /** How long the eviction order of failed nodes is cached. Computing it scans all their pods. */
   rankingMs: 1_000,
+  /** How soon a pod asks again while that order is being computed. */
+  rankingSliceMs: 50,
   /**
    * In a zone that is mostly down, Kubernetes evicts nothing if the zone has at most this many nodes. In a larger zone,
    * it evicts one node's pods every `slowEvictionSeconds`.

@@ -28,6 +28,8 @@ export const leaderLimits = {
   controllerBackoffMsMax: 30_000,
   controllerQueueMax: 200_000,
   controllerCommandsInFlightMax: 64,
+  /** A controller with this many operations under way starts no more, since users' writes queue behind them. */
+  controllerOpsInFlightMax: 256,
   /** A key that was just written rests this long, so that a burst of changes costs one write, not many. */
   controllerSettleMs: 20,
   /** Objects that a new leader takes in, and keys reconciled, in one event: heartbeats wait for no more. */
@@ -36,6 +38,20 @@ export const leaderLimits = {
   /** A controller's turn also ends once it has read this many objects: about 20 ms. A write counts as many reads. */
   visitsPerTurn: 10_000,
   visitsPerWrite: 100,
+  /** A paced key that has read this many objects rests about four times as long as that took, up to the bound. */
+  pausedVisitsMin: 1_000,
+  visitsPerPausedMs: 50,
+  controllerPauseMsMax: 1_000,
+  /** With more pods, each member reviews the applications' problems in slices, and rests this long in between. */
+  scannedAtOncePodsMax: 5_000,
+  applicationReviewMs: 5_000,
+  reviewSlicePauseMs: 100,
+  /** The leader has a backlog while it has this many operations under way, and load delays them by this much. */
+  backlogOpsMin: 64,
+  backlogDelayMs: 120,
+  /** It counts as over once no write was that late for this long. A write that can wait is put off up to the bound. */
+  backlogMemoryMs: 5_000,
+  putOffMsMax: 60_000,
   /** Pods scheduled in one event, for the same reason, and bindings that share one command. */
   podsScheduledPerTurn: 32,
   bindingsPerCommand: 32,
@@ -57,11 +73,15 @@ export const leaderLimits = {
   eventCollectionIntervalMs: 30_000,
   /** The shortest time between two updates of a node's routes, so that a burst of changes shares one. */
   routesSettleMs: 50,
+  /** It grows up to this with the number of Services, since each update goes through all of them. */
+  routesSettleMsMax: 1_000,
   /** Events (the Kubernetes object) not yet written by one recorder; the newest is dropped beyond it. */
   recorderPendingMax: 4_096,
   recorderPerCommand: 32,
+  recorderCommandsPerFlush: 8,
   /** What is said within this time is one write: the start of a pod alone is five Events. */
   recorderDelayMs: 300,
+  recorderBacklogDelayMs: 2_000,
   recorderRetriesMax: 5,
   /** Events of one object: a burst, then one per refill. Source: client-go's EventSourceObjectSpamFilter. */
   recorderBurst: 25,

@@ -53,7 +53,7 @@ export const logLimits = {
   uncommittedBytesMax: 64 * 1024 * 1024,
   /** Entries and bytes that are applied in one event: about 50 ms of work. */
   applySliceEntries: 512,
-  applySliceBytes: 2 * 1024 * 1024,
+  applySliceBytes: 128 * 1024,
   /** Committed entries and bytes that may wait for their slice. */
   unappliedEntriesMax: 65_536,
   unappliedBytesMax: 64 * 1024 * 1024,

@@ -67,6 +67,8 @@ export const workerLimits = {
   patchBasesBytesMax: 4 * 1024 * 1024,
   /** Changes to shared objects that a member remembers, for workers that resume. */
   sharedChangesKept: 100_000,
+  /** Recently changed shared objects whose slim forms a member keeps at hand. */
+  sharedObjectsKept: 2_048,
   /** The encoded complete set is reused for this long, followed by what has changed since. */
   completeSetKeptMs: 10_000,
   /** How often a member repeats what is unacknowledged, and reviews absent workers. */

@@ -18,7 +18,7 @@ interface Version<T> {
 }
 
 /** An index that nobody uses holds old versions of objects, so it catches up after this many log entries anyway. */
-const idleEntriesMax = 256;
+const idleEntriesMax = 1_024;
 
 const refreshers: ((state: State) => void)[] = [];
 const refreshedAt = new WeakMap<State, number>();
@@ -52,14 +52,27 @@ export function createGrouping<T extends KubeObject>(
     return result;
   }
 
-  function build(objects: Tree<T>, base: Version<T> | undefined): Version<T> {
-    let groups: Tree<Tree<T>> = base?.groups ?? Tree.empty;
-    if (base === undefined) {
-      for (const object of objects.values()) groups = regrouped(groups, keyOf(resource, object), undefined, object);
-    } else {
-      for (const [key, before, after] of objects.changesFrom(base.objects))
-        groups = regrouped(groups, key, before, after);
+  function grouped(objects: Tree<T>): Tree<Tree<T>> {
+    const entries = new Map<string, [string, T][]>();
+    for (const object of objects.values()) {
+      const names = groupsOf(object);
+      if (names.length === 0) continue;
+      const entry: [string, T] = [orderOf(keyOf(resource, object)), object];
+      for (const name of new Set(names)) {
+        if (!entries.has(name)) entries.set(name, []);
+        entries.get(name)?.push(entry);
+      }
     }
+    return Tree.of([...entries].map(([name, members]) => [name, Tree.of(members)]));
+  }
+
+  function build(objects: Tree<T>, base: Version<T> | undefined): Version<T> {
+    // A state that has just been restored has nothing in common with the last one.
+    const changes = base && objects.changesFrom(base.objects);
+    const groups =
+      base === undefined || changes === undefined || changes.length > objects.size / 2
+        ? grouped(objects)
+        : changes.reduce((sofar, [key, before, after]) => regrouped(sofar, key, before, after), base.groups);
     const version = { objects, groups };
     versions.set(objects, version);
     return version;

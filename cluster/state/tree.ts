@@ -36,6 +36,14 @@ export class Tree<V> {
   /** Also for `V` that are yet to come: nothing in it is of any type. */
   static readonly empty = new Tree<never>(nothing);
 
+  /** Much quicker than adding the entries one by one. Their keys must be unique. */
+  static of<V>(entries: readonly (readonly [key: string, value: V])[]): Tree<V> {
+    const sorted = entries.toSorted(([a], [b]) => (a < b ? -1 : 1));
+    let row = inRuns(sorted).map((run) => leaf(run.map(([key]) => key), run.map(([, value]) => value)));
+    while (row.length > 1) row = inRuns(row).map(branch);
+    return new Tree(row[0] ?? nothing);
+  }
+
   get size(): number { return this.#root.size; }
 
   get(key: string): V | undefined {
@@ -102,6 +110,9 @@ export class Tree<V> {
     return (none as readonly string[]).concat(...leavesOf(this.#root).map(({ keys }) => keys));
   }
 }
+
+const inRuns = <T>(items: readonly T[]): T[][] =>
+  Array.from({ length: Math.ceil(items.length / widest) }, (_, at) => items.slice(at * widest, (at + 1) * widest));
 
 /** The values whose keys are at least `from`, and lower than `to` if there is one. */
 function* within<V>(node: Node<V>, from: string, to: string | null): Generator<V, void, void> {

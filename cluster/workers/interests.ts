@@ -5,11 +5,13 @@ import type { ObjectKey, ResourceName } from '../ids.ts';
 import type { Change } from '../objects/commands.ts';
 import { keyOf, resources } from '../objects/objects.ts';
 import type { KubeObject, Pod } from '../objects/types.ts';
-import { list } from '../state/query.ts';
+import { get, list } from '../state/query.ts';
 import type { State } from '../state/state.ts';
 import { rethrow } from './failed.ts';
 import type { Failed } from './failed.ts';
-import { everyNode, namingResources, nodesNamedBy, ownSet } from './own-set.ts';
+import { everyNode, namingResources, nodesNamedBy, ownSet, withoutManagers } from './own-set.ts';
+import { sameContent } from '../canonical.ts';
+import { isMirror } from '../api/access/podreferences.ts';
 
 export interface Interests {
   /** Returns the names of the nodes to look at again, which may include `everyNode`. */
@@ -22,7 +24,9 @@ export interface Interests {
 export function createInterests(initial: State, failed: Failed = rethrow): Interests {
   const named = new Map<string, Set<ObjectKey>>(),
     followers = new Map<ObjectKey, Set<string>>();
-  const followed = new Map<string, ReadonlyMap<ObjectKey, unknown>>();
+  const followed = new Map<string, ReadonlyMap<ObjectKey, KubeObject | null>>();
+  /** For each followed node on which nothing else has changed, the pods with a new status. They refer to nothing new. */
+  const restated = new Map<string, Set<ObjectKey>>();
   for (const resource of namingResources) {
     for (const object of list(initial, resource))
       for (const node of nodesOf(resource, object)) add(named, node, keyOf(resource, object));
@@ -43,23 +47,31 @@ export function createInterests(initial: State, failed: Failed = rethrow): Inter
 
   function advance(changes: readonly Change[]): ReadonlySet<string> {
     const nodes = new Set<string>();
+    function touch(node: string): void {
+      nodes.add(node);
+      if (node === everyNode) restated.clear();
+      else restated.delete(node);
+    }
     for (const { type, key, object, previous } of changes) {
       const { resource } = splitKey(key);
       if (resource === resources.pods) {
-        nodes.add((object as Partial<Pod>).spec?.nodeName ?? '');
+        const node = (object as Partial<Pod>).spec?.nodeName ?? '';
+        nodes.add(node);
+        if (type === 'MODIFIED' && refersAlike(object as Pod, previous as Pod)) restated.get(node)?.add(key);
+        else restated.delete(node);
         continue;
       }
-      for (const node of followers.get(key) ?? []) nodes.add(node);
+      for (const node of followers.get(key) ?? []) touch(node);
       for (const node of nodesOf(resource, previous)) remove(named, node, key);
       for (const node of type === 'DELETED' ? [] : nodesOf(resource, object)) {
         add(named, node, key);
-        nodes.add(node);
+        touch(node);
       }
     }
     return nodes;
   }
 
-  function replace(node: string, now: ReadonlyMap<ObjectKey, unknown>): void {
+  function replace(node: string, now: ReadonlyMap<ObjectKey, KubeObject | null>): void {
     const before = followed.get(node);
     for (const key of before?.keys() ?? []) if (!now.has(key)) remove(followers, key, node);
     for (const key of now.keys())
@@ -67,19 +79,38 @@ export function createInterests(initial: State, failed: Failed = rethrow): Inter
     followed.set(node, now);
   }
 
+  function withNewStatuses(state: State, node: string, pods: Iterable<ObjectKey>): Map<ObjectKey, KubeObject | null> {
+    const found = new Map(followed.get(node));
+    for (const key of pods) {
+      const pod = get(state, key);
+      found.set(key, pod && withoutManagers(pod));
+    }
+    followed.set(node, found);
+    restated.set(node, new Set());
+    return found;
+  }
+
   return {
     advance,
     follow(state, node) {
+      const pods = restated.get(node);
+      restated.delete(node);
+      if (pods !== undefined && pods.size > 0) return withNewStatuses(state, node, pods);
       const found = ownSet(state, node, [...(named.get(node) ?? []), ...(named.get(everyNode) ?? [])].sort(), failed);
       replace(node, found);
+      restated.set(node, new Set());
       return found;
     },
     forget(node) {
       replace(node, new Map());
       followed.delete(node);
+      restated.delete(node);
     },
   };
 }
+
+const refersAlike = (a: Pod, b: Pod): boolean =>
+  a.metadata.uid === b.metadata.uid && isMirror(a) === isMirror(b) && sameContent(a.spec, b.spec);
 
 const podPrefix = `${resources.pods}/`;
 

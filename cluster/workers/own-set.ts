@@ -73,7 +73,7 @@ const recordRules: Readonly<Record<RecordOfSomeWorkers, Rule<KubeObject>>> = {
   secrets: { view: publicAuthority },
   spareimages: {
     nodes: ({ holders }: SpareImages) => holders.map(({ node }) => node),
-    refers: ({ images }: SpareImages) => images.flatMap(({ image }) => imageReferences(image)),
+    refers: memoize(({ images }: SpareImages) => images.flatMap(({ image }) => imageReferences(image))),
   },
   storagenodes: {},
   tokenkeys: { view: publicTokenKeys },

@@ -25,6 +25,7 @@ import { chunksOf } from './lines.ts';
 import type { Line } from './lines.ts';
 import { patchBetween } from './patches.ts';
 import { sharedLines, sharedLineText, sharedViewOf } from './shared-set.ts';
+import type { Patch } from './patches.ts';
 
 export interface SharedFeed {
   /** `state` has applied these changes, and no others since the last call. */
@@ -59,6 +60,18 @@ interface Entry {
   readonly loss?: DatedLoss;
 }
 
+interface Base {
+  readonly object: KubeObject;
+  readonly bytes: number;
+  /** The patch that was last made from it. Workers that lag behind by different stretches share it. */
+  last?: { readonly target: KubeObject; readonly patch: Patch };
+}
+
+function patchOf(base: Base, target: KubeObject): Patch {
+  if (base.last?.target !== target) base.last = { target, patch: patchBetween(base.object, target) };
+  return base.last.patch;
+}
+
 /** `earlierLosses` happened before `initial`. */
 export function createSharedFeed(
   initial: State,
@@ -71,8 +84,9 @@ export function createSharedFeed(
   let knownAfter = contents.revision,
     resumableFrom = contents.revision;
   /** What the latest entries replaced, oldest first. Without it, the whole object is sent. */
-  const bases = new Map<Entry, { readonly object: KubeObject; readonly bytes: number }>();
+  const bases = new Map<Entry, Base>();
   let basesBytes = 0;
+  const latest = new Map<Entry['key'], { readonly entry: Entry; readonly object: KubeObject | null }>();
   /** By their encoding and first position in the log. All of them lead to its end. */
   let stretches = new Map<string, Iterable<Uint8Array>>();
   const wholes = new Map<
@@ -119,6 +133,16 @@ export function createSharedFeed(
     return resource === addressRecords ? addressRecordOf(state, name, failed) : slim(key, get(state, key));
   }
 
+  /** Until its key changes again, every stretch that ends with this entry shows the same object. */
+  function objectAfter(entry: Entry, read: () => KubeObject | null): KubeObject | null {
+    const known = latest.get(entry.key);
+    if (known?.entry === entry) return known.object;
+    if (latest.size >= workerLimits.sharedObjectsKept) latest.clear();
+    const object = read();
+    latest.set(entry.key, { entry, object });
+    return object;
+  }
+
   function keepBase(entry: Entry, object: KubeObject): void {
     const bytes = JSON.stringify(object).length;
     bases.set(entry, { object, bytes });
@@ -150,11 +174,12 @@ export function createSharedFeed(
     const firstAfter = (from: Revision): number => lowerBound(entries, (entry) => (entry.revision <= from ? -1 : 1));
 
     function* linesFrom(first: number, mayPatch: boolean): Generator<Line, void, void> {
-      for (const [key, [earliest]] of Map.groupBy(entries.slice(first, end), (entry) => entry.key)) {
+      for (const [key, ofKey] of Map.groupBy(entries.slice(first, end), (entry) => entry.key)) {
         if (key === undefined) continue;
-        const object = sharedObject(state, slim, key),
+        const [earliest] = ofKey;
+        const object = objectAfter(ofKey.at(-1) as Entry, () => sharedObject(state, slim, key)),
           base = mayPatch && earliest && bases.get(earliest);
-        yield base && object !== null ? [key, 'patched', patchBetween(base.object, object)] : [key, object];
+        yield base && object !== null ? [key, 'patched', patchOf(base, object)] : [key, object];
       }
     }
 

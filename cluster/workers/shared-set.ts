@@ -27,7 +27,7 @@ const slimForms = new Map<ResourceName, Slim>([
   [resources.namespaces, metadataOnly],
   [resources.nodes, memoize(slimNode)],
   [resources.services, withSlimMetadata],
-  [resources.endpointSlices, slimSlice],
+  [resources.endpointSlices, memoize(slimSlice)],
   [networkPolicies, withSlimMetadata],
   // Only those that a policy names as peers.
   [resources.pods, slimPod],
@@ -56,13 +56,14 @@ export function sharedViewOf(
   };
 }
 
-/** Workers that join at different times ask for different stretches of changes, which hold mostly the same Nodes. */
-const nodeText = memoize((node: KubeObject): string => JSON.stringify(node));
+/** Workers ask for different stretches of changes, which hold mostly the same objects and patches. */
+const textOf = memoize((value: object): string => JSON.stringify(value));
 
 export function sharedLineText(line: Line): string {
-  const [key, object] = line;
+  const [key, object, patch] = line;
+  if (patch !== undefined) return `[${JSON.stringify(key)},"patched",${textOf(patch)}]`;
   return typeof object === 'object' && object?.kind === 'Node'
-    ? `[${JSON.stringify(key)},${nodeText(object)}]`
+    ? `[${JSON.stringify(key)},${textOf(object)}]`
     : JSON.stringify(line);
 }
 

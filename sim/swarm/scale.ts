@@ -61,6 +61,8 @@ const settleMs = 10_000, workersRestMs = 10_000;
 /** Workers are switched on in waves. */
 const workersPerWave = 500, waveMs = 3_000;
 const zones = 3;
+/** A node that names no engine would get no spare images, and so cost the leader less than a real one. */
+const nodeInfo = { containerRuntimeVersion: 'containerd://simulated' };
 /** Room for the pods of a lost zone. */
 const largeMachine = { cpuMilli: 8_000, memoryBytes: 32 * 1024 ** 3, pods: 110 };
 
@@ -68,7 +70,7 @@ const largeMachine = { cpuMilli: 8_000, memoryBytes: 32 * 1024 ** 3, pods: 110 }
 export function runScale(options: ScaleOptions): World {
   const { pods, peers, members = peers } = options, workers = peers - members;
   const meter = workers === 0 ? null : createTrafficMeter();
-  const world = meter === null ? createWorld(scalePlan(options))
+  const world = meter === null ? createWorld(scalePlan(options), { nodes: plainNodes(peers) })
     : createWorld({ ...scalePlan(options), workers }, { nodes: nodesInZones(peers, members), onEvent: meter.count });
   const phase = (name: string, done: () => boolean, msMax = phaseMsMax): void => {
     if (world.violation() !== null) return;
@@ -116,10 +118,13 @@ export function runScale(options: ScaleOptions): World {
 
 const zoneOf = (number: number): string => `zone-${number % zones}`;
 
+const plainNodes = (peers: number): readonly NodeSetup[] =>
+  Array.from({ length: peers }, (_, at) => ({ name: `peer-${at + 1}`, voter: at < votersFor(peers), config: { nodeInfo }, host: {} }));
+
 function nodesInZones(peers: number, members: number): readonly NodeSetup[] {
   return Array.from({ length: peers }, (_, at) => {
     const name = `peer-${at + 1}`, labels = { 'kubernetes.io/hostname': name, [zoneLabel]: zoneOf(at + 1) };
-    return { name, voter: at < votersFor(members), config: { labels, capacity: largeMachine }, host: {} };
+    return { name, voter: at < votersFor(members), config: { labels, capacity: largeMachine, nodeInfo }, host: {} };
   });
 }
 

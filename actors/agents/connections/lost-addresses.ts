@@ -64,10 +64,14 @@ export function lossOf({ before, after, isOwn, awaitsAudit }: NodeChange): Loss 
  * too, because its existing connections were made to the pod that released it.
  */
 function releasedAddresses(before: NodeAddresses, after: NodeAddresses | null, isOwn: boolean): readonly string[] {
-  const remaining = new Set(after === null ? [] : presentHolders(after, isOwn).map(String));
+  const later = after === null ? [] : presentHolders(after, isOwn);
+  const earlier = presentHolders(before, isOwn);
+  const remains = (holder: (typeof later)[number]): boolean =>
+    later.some((other) => other[1] === holder[1] && other[0] === holder[0]);
+  if (earlier.every(remains)) return [];
   const usable = [podRangeOf(before.subnet)];
-  return [...Map.groupBy(presentHolders(before, isOwn), ([ip]) => ip)]
-    .filter(([ip, holders]) => rangesContain(usable, ip) && !holders.some((holder) => remaining.has(String(holder))))
+  return [...Map.groupBy(earlier, ([ip]) => ip)]
+    .filter(([ip, holders]) => !holders.some(remains) && rangesContain(usable, ip))
     .map(([ip]) => ip);
 }
 

@@ -23,6 +23,10 @@ interface Refused {
   readonly untilMs: number;
 }
 
+/** After a mass failure the list has thousands of addresses, and each deleted pod would have all of them written again. */
+const longListMin = 512;
+const longListRestMs = 500;
+
 export function createRefusals(
   { clock, nowMs }: Pick<PeerServices, 'clock' | 'nowMs'>,
   refuse: (ips: readonly string[]) => void,
@@ -31,6 +35,7 @@ export function createRefusals(
   const bySubnet = new Map<number, Refused>();
   /** Starts as true, so that the first `publish` overwrites any list that this agent published before a crash. */
   let hasChanged = true;
+  let isResting = false;
   let timer: unknown;
 
   function stop(): void {
@@ -39,16 +44,29 @@ export function createRefusals(
   }
 
   function expire(): void {
+    const { size } = bySubnet;
     for (const [base, { untilMs }] of bySubnet) if (untilMs <= nowMs()) bySubnet.delete(base);
-    hasChanged = true;
-    publish();
+    hasChanged ||= bySubnet.size < size;
+    isResting = false;
+    if (hasChanged) publish();
+    else awaitExpiry();
   }
 
   function publish(): void {
-    if (!hasChanged) return;
+    if (!hasChanged || isResting) return;
     hasChanged = false;
-    refuse([...bySubnet.values()].flatMap(({ ips }) => ips).sort());
+    const all = [...bySubnet.values()].flatMap(({ ips }) => ips).sort();
+    refuse(all);
     stop();
+    isResting = all.length > longListMin;
+    if (isResting) {
+      timer = clock.setTimeout(expire, longListRestMs);
+      return;
+    }
+    awaitExpiry();
+  }
+
+  function awaitExpiry(): void {
     const [next] = bySubnet.values();
     if (next !== undefined) timer = clock.setTimeout(expire, Math.max(1, next.untilMs - nowMs()));
   }

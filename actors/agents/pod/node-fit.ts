@@ -8,6 +8,7 @@ import { cpuMilli, memoryBytes } from '../../../cluster/objects/quantity.ts';
 import type { Node, Pod, Taint } from '../../../cluster/objects/types.ts';
 import { featureMismatch, featuresOfNode, runtimeMismatch, runtimeOf } from './runtime-fit.ts';
 import { isWitnessNode } from '../../../cluster/objects/records/nodes/witness.ts';
+import { memoize } from '../../../cluster/memoize.ts';
 
 /** A pod or a template. Its `nodeName` is ignored, so a running pod stands for its replacement. */
 type PodLike = Pick<Pod, 'spec'>;
@@ -35,12 +36,14 @@ export const misfitsOf = (pod: PodLike, node: Node, namespaceLabels?: Labels): M
 /** All that `misfitsOf` reads of a node. */
 export const fitTraits = (node: Node): unknown[] => rules.map(({ reads }) => reads(node) ?? null);
 
+const knownRequestOf = memoize((pod: PodLike) => requestOf(pod));
+
 /** What the node lacks for these pods together, or null. */
 export function shortageFor(pods: readonly PodLike[], { status }: Node): string | null {
   const offered = status?.allocatable ?? status?.capacity;
   if (offered === undefined) return null;
   const left = new Map([['cpu', cpuMilli(offered)], ['memory', memoryBytes(offered)], ...othersOf(offered)]);
-  for (const request of pods.map(requestOf)) {
+  for (const request of pods.map(knownRequestOf)) {
     const amounts = [['cpu', request.cpuMilli], ['memory', request.memoryBytes], ...request.others] as const;
     for (const [name, amount] of amounts) left.set(name, (left.get(name) ?? 0) - amount);
   }

@@ -7,6 +7,7 @@ import { needsIsolation, securityOf } from './security.ts';
 import { needsProfile } from './profiles.ts';
 import { capabilitiesOf, engineFeaturesAnnotation, noRuntime } from '../../../cluster/ports/engine-capabilities.ts';
 import type { EngineFeature } from '../../../cluster/ports/engine-capabilities.ts';
+import { hollowImage } from '../../../cluster/state/images/spare-images.ts';
 
 type Labels = Readonly<Record<string, string>> | undefined;
 
@@ -18,7 +19,7 @@ export function runtimeOf(nodeInfo: Labels): string | undefined {
 }
 
 /** The nodes of `npm run bench workers` only pretend to run containers. A taint alone wouldn't keep every pod away. */
-export const hollow = { runtime: 'hollow', image: 'shoal.dev/hollow:1' } as const;
+export const hollow = { runtime: 'hollow', image: hollowImage } as const;
 
 const hostImage = /^shoal\.dev\/host(:|$)/;
 const builtinImage = /^shoal\.dev\/(hello|sandbox):1$/;

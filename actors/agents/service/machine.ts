@@ -37,7 +37,8 @@ interface ServiceActorContext {
   /** Services to look at again. Keys hold slashes, so none is integer-like. */
   dirty: Record<string, true>;
   all: boolean;
-  redrawnAtMs: number;
+  /** No redraw happens before this. */
+  restsUntilMs: number;
 }
 
 export function createServiceActor(
@@ -60,22 +61,22 @@ export function createServiceActor(
 export function routesMachine(table: Table, nowMs: () => number) {
   return setup({
     types: { context: {} as ServiceActorContext, events: {} as ServiceActorEvent },
-    delays: { settle: ({ context }) => Math.max(0, context.redrawnAtMs + limits.routesSettleMs - nowMs()) },
+    delays: { settle: ({ context }) => Math.max(0, context.restsUntilMs - nowMs()) },
     actions: {
       mark: ({ context, event }) => {
         if (event.type === 'all') context.all = true;
         else if (event.type === 'changed') for (const key of event.keys) context.dirty[key] = true;
       },
       redraw: ({ context }) => {
-        table.redraw(context.all ? null : Object.keys(context.dirty));
+        const pauseMs = table.redraw(context.all ? null : Object.keys(context.dirty));
         context.dirty = {};
         context.all = false;
-        context.redrawnAtMs = nowMs();
+        context.restsUntilMs = nowMs() + Math.max(limits.routesSettleMs, Math.min(limits.routesSettleMsMax, pauseMs));
       },
     },
   }).createMachine({
     id: 'service-routes',
-    context: () => ({ dirty: {}, all: true, redrawnAtMs: nowMs() }),
+    context: () => ({ dirty: {}, all: true, restsUntilMs: nowMs() + limits.routesSettleMs }),
     initial: 'gathering',
     states: {
       settled: {
@@ -93,8 +94,8 @@ export function routesMachine(table: Table, nowMs: () => number) {
 }
 
 interface Table {
-  /** Looks at these Services again, or at all. */
-  redraw(keys: readonly string[] | null): void;
+  /** Looks at these Services again, or at all. Returns a pause in milliseconds that suits the work done. */
+  redraw(keys: readonly string[] | null): number;
 }
 
 function createTable(services: PeerServices, viewpoint: ViewpointTracker): Table {
@@ -131,10 +132,12 @@ function createTable(services: PeerServices, viewpoint: ViewpointTracker): Table
       }
       order ??= [...byService.keys()].sort();
       const all = order.flatMap((key) => byService.get(key) ?? []);
-      if (sameContent(all, shown)) return;
+      const pauseMs = Math.floor(looked.length / 2 + all.length / 20);
+      if (sameContent(all, shown)) return pauseMs;
       shown = all;
       services.traffic(all);
       services.trace('service', 'routes', { routes: all.length });
+      return pauseMs;
     },
   };
 }

@@ -37,6 +37,7 @@ const serviceCidrs = resourceName('networking.k8s.io/servicecidrs');
 export const bootstrapController: ControllerDefinition = {
   name: 'bootstrap',
   component: 'bootstrap-controller',
+  isPaced: true,
   keysOf: concerned,
   allKeys: () => [theKey],
   reconcile: bootstrap,

@@ -35,7 +35,7 @@ import { contain } from '../../core/supervisor.ts';
 import { createWriter, refusalOf } from '../../core/writer.ts';
 import { createKeyFinder, retryMs } from './keys.ts';
 import type { KeyFinder } from './keys.ts';
-import { add, createQueue, done, hasReady, hasRoom, nextDueMs, readyKeys, take } from './queue.ts';
+import { add, createQueue, done, hasReady, hasRoom, nextDueMs, pause, readyKeys, take } from './queue.ts';
 import type { WorkQueue } from './queue.ts';
 import { createCulprits } from './culprits.ts';
 import type { PerObject } from './culprits.ts';
@@ -72,6 +72,9 @@ export interface Reconciliation {
   readonly steps: readonly Step[];
   /** Look again after this, though nothing changed. Only heeded where there was nothing to write. */
   readonly requeueAfterMs?: number;
+  /** As in `ControllerDefinition`, for this reconciliation alone. */
+  readonly isPaced?: boolean;
+  readonly canWait?: boolean;
   /** Events that go with no write, such as why an object is waiting. */
   readonly notes?: readonly Note[];
 }
@@ -100,6 +103,13 @@ export interface ControllerDefinition {
   readonly name: string;
   /** The component that its Events name as their source. */
   readonly component: string;
+  /**
+   * A key of this controller rests after a reconciliation that has read many objects, and while the leader has a
+   * backlog. Many changes then share one reconciliation. Not for a controller on which a fenced failover waits.
+   */
+  readonly isPaced?: boolean;
+  /** Its writes only report or prepare, so a backlog puts them off for a while. */
+  readonly canWait?: boolean;
   /** The keys that a change may concern. Every key holds a slash. */
   readonly keysOf: (state: State, change: Change) => readonly string[];
   /**
@@ -130,6 +140,7 @@ export interface QueueFigures {
 }
 
 export const nothing: Reconciliation = { steps: [] };
+const later: Reconciliation = { steps: [], requeueAfterMs: limits.backlogMemoryMs };
 
 type ControllerEvent =
   | { readonly type: 'keys'; readonly keys: readonly string[] }
@@ -156,10 +167,14 @@ interface ControllerContext extends ControllerInput {
   /** Keys whose commands are in flight. */
   readonly pending: Record<string, Pending>;
   inFlight: number;
+  opsInFlight: number;
   /** By key: why its last commands were refused. */
   readonly refusals: Record<string, NonNullable<ReconcileContext['refusal']>>;
   fenced: boolean;
 }
+
+const isFull = ({ inFlight, opsInFlight }: ControllerContext): boolean =>
+  inFlight >= limits.controllerCommandsInFlightMax || opsInFlight >= limits.controllerOpsInFlightMax;
 
 interface Pending { readonly steps: readonly Step[]; open: number; failed: boolean; restMs?: number; batches?: { won?: true; lost?: true } }
 
@@ -214,13 +229,13 @@ export const machine = setup({
   guards: {
     hasNewKey: ({ context, event }) => event.type === 'keys' && event.keys.some((key) => !(key in context.queue.items)),
     fenced: ({ context }) => context.fenced,
-    full: ({ context }) => context.inFlight >= limits.controllerCommandsInFlightMax,
+    full: ({ context }) => isFull(context),
     ready: ({ context }) => hasReady(context.queue, context.nowMs()) || context.worker.walks(context),
   },
 }).createMachine({
   id: 'controller',
   context: ({ input }) => ({
-    ...input, queue: createQueue(), walk: input.worker.firstWalk(), pending: {}, inFlight: 0, refusals: {},
+    ...input, queue: createQueue(), walk: input.worker.firstWalk(), pending: {}, inFlight: 0, opsInFlight: 0, refusals: {},
     fenced: false,
   }),
   initial: 'deciding',
@@ -328,7 +343,7 @@ function createWorker(
     walkOn(context);
     const visitsMax = objectsVisited() + limits.visitsPerTurn;
     for (let turns = 0; turns < limits.controllerKeysPerTurn && objectsVisited() < visitsMax; turns++) {
-      if (context.inFlight >= limits.controllerCommandsInFlightMax) return;
+      if (isFull(context)) return;
       const key = take(queue, services.nowMs());
       if (key === null) return;
       reconcile(context, key);
@@ -345,18 +360,38 @@ function createWorker(
     });
   }
 
+  /** Since when each key's steps have been put off. */
+  const putOffAtMs = new Map<string, number>();
+
+  function isPutOff(key: string): boolean {
+    if (services.isBacklogged?.() !== true) return false;
+    const sinceMs = putOffAtMs.get(key) ?? services.nowMs();
+    putOffAtMs.set(key, sinceMs);
+    return services.nowMs() - sinceMs < limits.putOffMsMax;
+  }
+
+  function pauseAfter(visits: number): number {
+    if (services.isBacklogged?.() === true) return limits.controllerPauseMsMax;
+    return visits < limits.pausedVisitsMin ? 0 : Math.min(limits.controllerPauseMsMax, visits / limits.visitsPerPausedMs);
+  }
+
   function reconcile(context: ControllerContext, key: string): void {
     const thinking = thinkings.get(key) ?? newThinking(requestId(`${definition.name}/${key}`), draw, true);
     // A rest that ends while the plan is made must still bring the key back.
     const restMs = culprits.waitMs();
+    const visitedBefore = objectsVisited();
     let planned: Reconciliation;
     try {
-      planned = plan(context, key, thinking);
+      planned = definition.canWait === true && isPutOff(key) ? later : plan(context, key, thinking);
     } catch (error) {
       thinkings.delete(key);
       done(context.queue, key, { result: 'failed', requeueAfterMs: null, ...threw(key, error) }, services.nowMs());
       return;
     }
+    const pauseMs = (planned.isPaced ?? definition.isPaced) === true ? pauseAfter(objectsVisited() - visitedBefore) : 0;
+    if (pauseMs > 0) pause(context.queue, key, services.nowMs(), pauseMs);
+    if (planned.canWait === true && planned.steps.length > 0 && isPutOff(key)) planned = later;
+    else if (planned !== later) putOffAtMs.delete(key);
     const { notes = [] } = planned;
     const steps = planned.steps.filter(({ about }) => about === undefined || !culprits.isResting(about));
     const waits = [planned.requeueAfterMs ?? null, restMs, culprits.waitMs()].filter((ms) => ms !== null);
@@ -381,6 +416,7 @@ function createWorker(
     }
     context.pending[key] = { steps, open: steps.length, failed: false };
     context.inFlight += 1;
+    for (const { ops } of steps) context.opsInFlight += ops.length;
     steps.forEach(({ ops, denied, independent }, step) => {
       const settled = (outcome: SubmitOutcome | Thrown): void => send({ type: 'outcome', key, step, outcome });
       if (denied !== undefined) return settled(refusalOf(denied));
@@ -395,6 +431,7 @@ function createWorker(
     const step = pending?.steps[at];
     if (pending === undefined || step === undefined) return;
     pending.open -= 1;
+    context.opsInFlight -= step.ops.length;
     if ('restMs' in outcome) {
       if (step.about === undefined) Object.assign(pending, outcome, { failed: true });
       else culprits.failed(step.about);

@@ -9,7 +9,7 @@ import { withAllowed } from '../../../cluster/api/verbs/budget.ts';
 import type { BudgetStatus, PodDisruptionBudget } from '../../../cluster/api/verbs/budget.ts';
 import { conditionOf, isReady, withCondition } from '../../../cluster/objects/conditions.ts';
 import { keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
-import { formatSelector, matchesSelector } from '../../../cluster/objects/selector.ts';
+import { formatSelector } from '../../../cluster/objects/selector.ts';
 import { parseTime, rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
@@ -17,7 +17,7 @@ import { splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { podsMatching } from '../../../cluster/state/pods-by-label.ts';
-import { get, list } from '../../../cluster/state/query.ts';
+import { dependents, get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Change } from '../../../cluster/state/types.ts';
 import { nothing } from './controller.ts';
@@ -27,12 +27,15 @@ import type { Expected } from './expected.ts';
 import { isEnded, isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
 import { resolve } from './deployment/rolling.ts';
 import { int32Max } from '../../../cluster/api/resources/shared/validate.ts';
+import { budgetsSelecting } from '../../../cluster/state/selecting.ts';
+import type { KubeObject } from '../../../cluster/objects/types.ts';
 
 const budgets = resources.podDisruptionBudgets;
 
 export const disruptionController: ControllerDefinition = {
   name: 'disruption',
   component: 'controllermanager',
+  isPaced: true,
   keysOf: concerned,
   *allKeys(state) {
     for (const budget of list(state, budgets)) yield keyOf(budgets, budget);
@@ -45,16 +48,17 @@ export const disruptionController: ControllerDefinition = {
 function concerned(state: State, { type, key, object, previous }: Change): readonly string[] {
   const { resource, namespace } = splitKey(key);
   if (resource === budgets) return type === 'DELETED' ? [] : [key];
-  const near = list<PodDisruptionBudget>(state, budgets, namespace);
+  const keysOver = (pods: readonly KubeObject[]): readonly string[] =>
+    [...new Set(pods.flatMap((pod) => budgetsSelecting(state, pod)))].map((budget) => keyOf(budgets, budget)).sort();
   if (resource === resources.pods) {
-    const own = near.filter(({ spec }) => [object, previous].some((pod) =>
-      pod !== null && matchesSelector(spec?.selector, pod.metadata.labels)));
-    return [...own.map((budget) => keyOf(budgets, budget)), ...isTarget(object as Pod) ? [key] : []];
+    return [...keysOver(previous === null ? [object] : [object, previous]), ...isTarget(object as Pod) ? [key] : []];
   }
   // Pods may be slow to follow what there should be of them.
-  const scaled = near.length > 0 && previous !== null
+  const scaled = previous !== null && list(state, budgets, namespace).length > 0
     && replicasOf(state, object) !== replicasOf(state, previous);
-  return scaled ? near.map((budget) => keyOf(budgets, budget)) : [];
+  if (!scaled) return [];
+  const ownedBy = ({ metadata }: KubeObject): KubeObject[] => dependents(state, metadata.uid).map((each) => each.object);
+  return keysOver(ownedBy(object).flatMap((each) => (each.kind === 'ReplicaSet' ? ownedBy(each) : [each])));
 }
 
 // ── budgets ──────────────────────────────────────────────────────────────────────────────────────────────

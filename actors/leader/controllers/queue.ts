@@ -21,6 +21,8 @@ export interface WorkQueue {
   readonly ready: Heap;
   readonly waiting: Heap;
   overflowed: boolean;
+  /** When paused keys may be looked at again, oldest pause first. A pause outlasts its key's place in the queue. */
+  readonly pauses: Map<string, number>;
 }
 
 interface Item {
@@ -35,6 +37,7 @@ interface Item {
 
 export const createQueue = (): WorkQueue => ({
   items: {}, size: 0, adds: 0, retries: 0, ready: createHeap(), waiting: createHeap(), overflowed: false,
+  pauses: new Map(),
 });
 
 /** The key may need a look, now. */
@@ -42,7 +45,9 @@ export function add(queue: WorkQueue, key: string, nowMs: number): void {
   const item = queue.items[key];
   if (item === undefined) {
     const fresh = newItem(queue, key, nowMs);
-    if (fresh !== null) makeReady(queue, key, fresh);
+    if (fresh === null) return;
+    if (fresh.floorMs > nowMs) waitUntil(queue, key, fresh, fresh.floorMs);
+    else makeReady(queue, key, fresh);
   } else if (item.place === 'busy') item.again = true;
   else if (item.place === 'waiting') waitUntil(queue, key, item, Math.max(nowMs, item.floorMs));
 }
@@ -76,15 +81,25 @@ export function done(queue: WorkQueue, key: string, { result, requeueAfterMs, re
   item.failures = result === 'failed' ? item.failures + 1 : 0;
   const rest =
     result === 'failed' ? restMs ?? backoffMs(item.failures, limits.controllerBackoffMsMin, limits.controllerBackoffMsMax) : result === 'written' ? limits.controllerSettleMs : 0;
-  item.floorMs = nowMs + rest;
+  item.floorMs = Math.max(nowMs + rest, queue.pauses.get(key) ?? 0);
   // What was written has changed what the key depends on: one more look, which ends in silence.
-  const again = item.again || result !== 'nothing' ? rest : requeueAfterMs;
+  const again = item.again || result !== 'nothing' ? item.floorMs - nowMs : requeueAfterMs;
   if (again === null) {
     delete queue.items[key];
     queue.size -= 1;
   } else if (again <= 0) makeReady(queue, key, item);
   else waitUntil(queue, key, item, nowMs + again);
   return item.failures;
+}
+
+/** Changes don't bring this busy key back for so long. */
+export function pause({ pauses }: WorkQueue, key: string, nowMs: number, forMs: number): void {
+  for (const [other, untilMs] of pauses) {
+    if (untilMs > nowMs) break;
+    pauses.delete(other);
+  }
+  pauses.delete(key);
+  pauses.set(key, nowMs + Math.ceil(forMs));
 }
 
 /** Whether a key is due now. */
@@ -113,7 +128,8 @@ function newItem(queue: WorkQueue, key: string, nowMs: number): Item | null {
     queue.overflowed = true;
     return null;
   }
-  const item: Item = { place: 'waiting', entry: 0, dueMs: nowMs, floorMs: nowMs, failures: 0, again: false };
+  const floorMs = Math.max(nowMs, queue.pauses.get(key) ?? 0);
+  const item: Item = { place: 'waiting', entry: 0, dueMs: nowMs, floorMs, failures: 0, again: false };
   queue.items[key] = item;
   queue.size += 1;
   return item;

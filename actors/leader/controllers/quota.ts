@@ -39,6 +39,7 @@ import { asCharged } from '../../../cluster/objects/quota/resized.ts';
 export const quotaController: ControllerDefinition = {
   name: 'resourcequota',
   component: 'resourcequota-controller',
+  isPaced: true,
   keysOf: toCount,
   allKeys: (state) => list(state, resources.resourceQuotas).map(keyOfQuota),
   reconcile: countQuota,

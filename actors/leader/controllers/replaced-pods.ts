@@ -19,6 +19,7 @@ import type { State } from '../../../cluster/state/state.ts';
 import type { ReconcileContext, Step } from './controller.ts';
 import { deletions, noteOf } from './pod-creation.ts';
 import { paceOf } from '../../../cluster/state/nodes/eviction-pace.ts';
+import { isHealingOnReserve } from '../../../cluster/state/nodes/state-room.ts';
 
 /** Takes back the replaced pods that serve again, or else deletes those that the set no longer needs. */
 export function settleReplaced(
@@ -39,7 +40,7 @@ export function settleReplaced(
 
   const mayHoldQuota = refusal !== null && quotasIn(state, set.metadata.namespace ?? '').length > 0;
   const keptMs = mayHoldQuota ? failoverLimits.replacedOverQuotaMs : failoverLimits.replacedKeptMs;
-  const surplus = available.length + replaced.length - wanted;
+  const surplus = isHealingOnReserve(state) ? Infinity : available.length + replaced.length - wanted;
   const leaving = deletionOrder(replaced)
     .filter((pod, rank) => rank < surplus || replacedForMs(pod, nowWallMs) >= keptMs)
     .filter((pod) => wanted === 0 || paceOf(state, pod.spec.nodeName ?? '') !== 'stopped')

@@ -9,7 +9,7 @@ import { splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { controllerUser } from '../../../cluster/api/admission/own.ts';
 import { controllerOf, keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
-import { isReplaced, withFastFailover } from '../../../cluster/objects/records/applications/outages.ts';
+import { isReplaced, wasLostWhileReady, withFastFailover } from '../../../cluster/objects/records/applications/outages.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Condition, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
@@ -78,13 +78,15 @@ export function reconcileReplicaSet(state: State, key: string, context: Reconcil
       steps.push(...deletions(set, firstToGo(pods, count, pods.length - surplus), context));
     }
   }
+  // A rollout waits for each step of its ReplicaSets. The replacement of many lost pods is better done in batches.
+  const isPaced = set.status?.observedGeneration === set.metadata.generation && candidates.some(wasLostWhileReady);
   // While pods come and go without trouble the count waits for them: it would be out of date at once.
-  if (steps.length > 0 && context.refusal === null) return { steps };
+  if (steps.length > 0 && context.refusal === null) return { steps, isPaced };
   const status = statusOf(set, pods, surplus, context);
   if (!sameContent(set.status ?? {}, status)) {
     steps.push({ ops: [updateOp(resource, set, { ...set, status })] });
   }
-  if (steps.length > 0) return { steps };
+  if (steps.length > 0) return { steps, isPaced, canWait: isPaced && context.refusal === null };
   const waits = pods.map((pod) => availableInMs(pod, set.spec.minReadySeconds ?? 0, context.nowWallMs) ?? 0)
     .concat(backoffMs, surges, pods.length < claimed.own.length ? failoverLimits.replacedRecheckMs : 0)
     .filter((ms) => ms > 0);

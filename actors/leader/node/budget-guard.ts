@@ -4,13 +4,11 @@
 import { budgetsOf } from '../../../cluster/api/verbs/budget.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { conditionOf, hidesNodeLoss, isReady } from '../../../cluster/objects/conditions.ts';
-import { resources } from '../../../cluster/objects/objects.ts';
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import { isReplaced } from '../../../cluster/objects/records/applications/outages.ts';
-import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
-import { list } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../core/services.ts';
+import { podsMatching } from '../../../cluster/state/pods-by-label.ts';
 
 /** Returns whether the pod's budgets can spare it. If so, it counts as gone from now on. */
 export type BudgetGuard = (pod: Pod) => boolean;
@@ -25,13 +23,11 @@ export function createBudgetGuard(services: Pick<PeerServices, 'state' | 'nowMs'
       budgets = budgetsOf(state, pod);
     if (budgets.length === 0 || !wouldBeHealthy(pod)) return true;
     for (const [uid, atMs] of releasedAtMs) if (nowMs - atMs > limits.commandTimeoutMs) releasedAtMs.delete(uid);
-    const others = list<Pod>(state, resources.pods, pod.metadata.namespace ?? '').filter(
-      (other) =>
-        other.metadata.uid !== pod.metadata.uid && !releasedAtMs.has(other.metadata.uid) && wouldBeHealthy(other),
-    );
+    const counts = (other: Pod): boolean =>
+      other.metadata.uid !== pod.metadata.uid && !releasedAtMs.has(other.metadata.uid) && wouldBeHealthy(other);
     const isSpare = budgets.every(
       ({ spec, status }) =>
-        others.filter(({ metadata }) => matchesSelector(spec?.selector, metadata.labels)).length >=
+        podsMatching(state, pod.metadata.namespace ?? '', spec?.selector).filter(counts).length >=
         (status?.desiredHealthy ?? 0),
     );
     if (isSpare) releasedAtMs.set(pod.metadata.uid, nowMs);

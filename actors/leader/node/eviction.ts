@@ -100,7 +100,7 @@ function threatened(state: State, { type, key, object, previous }: Change): read
 }
 
 export function evict(
-  state: State, key: string, { nowWallMs }: ReconcileContext, failover?: Failover, arrivalOf: typeof arrivalMs = arrivalMs,
+  state: State, key: string, { nowWallMs, wake }: ReconcileContext, failover?: Failover, arrivalOf: typeof arrivalMs = arrivalMs,
 ): Reconciliation {
   const pod = get<Pod>(state, key as ObjectKey);
   if (pod === null || isTerminating(pod) || isEnded(pod)) return nothing;
@@ -119,6 +119,7 @@ export function evict(
   if (mayReturn && isReplaced(pod)) return nothing;
   const extraMs = failover === undefined ? 0 : extensionMs(state, pod, node, nowWallMs, cameMs, failover);
   if (extraMs > 0) return { steps: [], requeueAfterMs: extraMs };
+  if (wake !== undefined && failover?.hasTurn?.(pod, wake) === false) return nothing;
   if (mayReturn) return markReplaced(pod, nowWallMs);
   const leaving = evictedForTaint(pod, nowWallMs);
   const op = deletion(resources.pods, leaving, { nowWallMs });

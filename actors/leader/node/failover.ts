@@ -7,10 +7,10 @@ import { failoverLimits } from '../../../cluster/limits/failover.ts';
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
 import { failedChecksOf } from '../../../cluster/protocol/old-peers.ts';
 import { localDataAnnotation, localDataOf } from '../../../cluster/objects/kinds/pod-data.ts';
-import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
+import { controllerOf, keyOf, resources } from '../../../cluster/objects/objects.ts';
 import { isInMaintenance, isReplaceable, isRestarting } from '../../../cluster/objects/records/applications/outages.ts';
 import type { KubeObject, Node, Pod } from '../../../cluster/objects/types.ts';
-import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
+import { get, podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { timingsOf } from '../../../cluster/state/nodes/timings.ts';
 import type { PeerServices } from '../../core/services.ts';
@@ -24,8 +24,11 @@ import { parseTime } from '../../../cluster/objects/values/time.ts';
 import { keepsKubernetesTimings } from '../../../cluster/state/applications/operated-pods.ts';
 import { isReplica } from '../../../cluster/state/applications/replicas.ts';
 import { defaultTolerationsOf } from './default-tolerations.ts';
-import { healthOf, paceOf } from '../../../cluster/state/nodes/eviction-pace.ts';
+import { downNodes, healthOf, paceOf } from '../../../cluster/state/nodes/eviction-pace.ts';
 import { isReplacedAnyway, urgencyIn } from './mass-outage.ts';
+import { createEvictionGate } from './eviction-gate.ts';
+import { objectsVisited } from '../../../cluster/state/work.ts';
+import { fenceLeaseKey } from '../../../cluster/objects/records/nodes/fencing.ts';
 
 export interface Failover {
   /** The least time for which the pod's default tolerations last on this node. */
@@ -41,12 +44,22 @@ export interface Failover {
   isHeld?(node: Node): boolean;
   /** Whether the pod gets a replacement even while its node's evictions are suspended. */
   replacesAnyway?(pod: Pod, node: Node): boolean;
+  /** Whether the leader has time to replace the pod now. If not, `wake` is called once it has. */
+  hasTurn?(pod: Pod, wake: () => void): boolean;
   readonly fitsBudget: BudgetGuard;
 }
 
 interface Batch {
   readonly startMs: number;
   size: number;
+}
+
+interface Ranking {
+  untilMs: number;
+  /** What it has cost so far. */
+  visits: number;
+  readonly unranked: Node[];
+  readonly urgencies: Map<Node, number>;
 }
 
 export function createFailover(services: PeerServices): Failover {
@@ -67,7 +80,8 @@ export function createFailover(services: PeerServices): Failover {
    * key, because it doesn't change while the node is unreachable.
    */
   const admittedSlowly = new WeakSet<Node>();
-  let ranking = { untilMs: -Infinity, urgencies: new Map<Node, number>() };
+  let ranking: Ranking = { untilMs: -Infinity, visits: 0, unranked: [], urgencies: new Map() };
+  const gate = createEvictionGate(services);
 
   function returnWaitMs(node: Node): number {
     const peer = node.metadata.annotations?.[peerIdAnnotation];
@@ -88,10 +102,11 @@ export function createFailover(services: PeerServices): Failover {
     const state = services.state();
     if (isAdmitted(node)) return 0;
     const batch = currentBatch(rules === 'shoal' ? '' : evictionZoneOf(healthOf(node)));
-    const sizeMax = rules === 'shoal' ? evictionBatchSize(list(state, resources.nodes).length) : 1;
+    const sizeMax = rules === 'shoal' ? evictionBatchSize(state.objects.count(resources.nodes)) : 1;
     const places = sizeMax - batch.size;
     if (places <= 0) return Math.max(1, leftMsOf(batch));
     const isRanked = rules === 'shoal' && timingsOf(state).evictionIntervalSeconds > 0;
+    if (isRanked && !rankSome()) return failoverLimits.rankingSliceMs;
     if (isRanked && countMoreUrgent(node) >= places) return failoverLimits.rankingMs;
     batch.size += 1;
     admitted.set(node.metadata.name, outageOf(node));
@@ -100,17 +115,32 @@ export function createFailover(services: PeerServices): Failover {
 
   const isAdmitted = (node: Node): boolean => admitted.get(node.metadata.name) === outageOf(node);
 
+  /** Ranks the failed nodes that wait for a batch, a slice at a time. Returns whether all are ranked. */
+  function rankSome(): boolean {
+    if (services.nowMs() >= ranking.untilMs) {
+      const unranked = downNodes(services.state())
+        .values()
+        .filter((each) => readyStatus(each) === 'Unknown' && !isAdmitted(each) && returnWaitMs(each) <= 0);
+      ranking = { untilMs: Infinity, visits: 0, unranked, urgencies: new Map() };
+    }
+    if (ranking.untilMs < Infinity) return true;
+    const before = objectsVisited();
+    while (ranking.unranked.length > 0 && objectsVisited() - before < limits.visitsPerTurn) {
+      const node = ranking.unranked.pop() as Node;
+      ranking.urgencies.set(node, urgencyOn(node));
+    }
+    ranking.visits += objectsVisited() - before;
+    if (ranking.unranked.length > 0) return false;
+    ranking.untilMs = services.nowMs() + Math.max(failoverLimits.rankingMs, ranking.visits / limits.visitsPerPausedMs);
+    return true;
+  }
+
   /** Counts the failed nodes that should join an eviction batch before this one. */
   function countMoreUrgent(node: Node): number {
-    if (services.nowMs() >= ranking.untilMs) {
-      const failed = list<Node>(services.state(), resources.nodes).filter(
-        (each) => readyStatus(each) === 'Unknown' && !isAdmitted(each) && returnWaitMs(each) <= 0,
-      );
-      const urgencies = new Map(failed.map((each) => [each, urgencyOn(each)]));
-      ranking = { untilMs: services.nowMs() + failoverLimits.rankingMs, urgencies };
-    }
     const own = ranking.urgencies.get(node) ?? urgencyOn(node);
-    return [...ranking.urgencies].filter(([other, urgency]) => urgency > own && !isAdmitted(other)).length;
+    let count = 0;
+    for (const [other, urgency] of ranking.urgencies) if (urgency > own && !isAdmitted(other)) count += 1;
+    return count;
   }
 
   /**
@@ -186,6 +216,11 @@ export function createFailover(services: PeerServices): Failover {
       if (areMostNodesDown(services.state())) mostDownAtMs = services.nowMs();
       // Nodes recover from a common fault one by one, and the last shouldn't lose its pods for being last.
       return services.nowMs() - mostDownAtMs < failoverLimits.failedCheckGraceSeconds * 1000;
+    },
+    hasTurn(pod, wake) {
+      const state = services.state();
+      if (get(state, fenceLeaseKey(pod.metadata.uid)) !== null) return true;
+      return gate.admits(keyOf(resources.pods, pod), () => urgencyIn(state, pod), wake);
     },
     fitsBudget: createBudgetGuard(services),
     holdMs(node) {

@@ -11,8 +11,9 @@ import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import { isAhead, parseTime } from '../../../cluster/objects/values/time.ts';
 import { matchesLabels } from '../../../cluster/objects/selector.ts';
 import type { Node, Pod, Service } from '../../../cluster/objects/types.ts';
-import { dependents, get, list } from '../../../cluster/state/query.ts';
+import { dependents, get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
+import { servicesSelecting } from '../../../cluster/state/selecting.ts';
 
 /** How much longer the last replicas on this silent node stay ready. */
 export function trustedForMs(node: Node, nowWallMs: number): number {
@@ -29,9 +30,9 @@ export function trustedForMs(node: Node, nowWallMs: number): number {
 export function isServedElsewhere(state: State, pod: Pod): boolean {
   if (!hasReadyReplicaElsewhere(state, pod)) return false;
   const selects = ({ spec }: Service, { metadata }: Pod): boolean => matchesLabels(spec.selector, metadata.labels);
-  return list<Service>(state, resources.services, pod.metadata.namespace)
-    .filter((service) => selects(service, pod))
-    .every((service) => hasReadyReplicaElsewhere(state, pod, (other) => selects(service, other)));
+  return servicesSelecting(state, pod).every((service) =>
+    hasReadyReplicaElsewhere(state, pod, (other) => selects(service, other)),
+  );
 }
 
 export function hasReadyReplicaElsewhere(state: State, pod: Pod, counts = (_: Pod): boolean => true): boolean {

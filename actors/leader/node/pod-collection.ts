@@ -18,6 +18,8 @@ import { isEnded, isTerminating } from '../../../cluster/objects/kinds/pod-state
 import { fenceLeaseKey } from '../../../cluster/objects/records/nodes/fencing.ts';
 import { fencingLimits } from '../../../cluster/limits/fencing.ts';
 import { deletionSteps } from '../controllers/bulk-deletion.ts';
+import { makesRoom } from '../../../cluster/state/nodes/state-room.ts';
+import { createSubset } from '../../../cluster/state/grouping.ts';
 
 const endedKey = 'pods/ended';
 
@@ -51,6 +53,7 @@ export function collectPod(state: State, key: string, context: ReconcileContext)
   const pod = get<Pod>(state, key as ObjectKey);
   if (pod === null) return nothing;
   if (!isPlaced(pod)) return isTerminating(pod) ? remove(pod) : nothing;
+  if (isTerminating(pod) && makesRoom(state, pod)) return remove(pod);
   const node = get<Node>(state, objectKey(resources.nodes, '', pod.spec.nodeName ?? ''));
   if (node !== null && !(isTerminating(pod) && isOutOfService(node))) return nothing;
   // A fenced pod is deleted when its lease expires, in case its node was removed while it still ran.
@@ -76,9 +79,12 @@ function remove(pod: Pod): Reconciliation {
     : { steps: [{ ops: [deleteOp(resources.pods, pod)] }] };
 }
 
+const collectable = createSubset<Pod>(
+  resources.pods, (pod) => isEnded(pod) && !isTerminating(pod) && (pod.metadata.finalizers?.length ?? 0) === 0,
+);
+
 function collectEnded(state: State): Reconciliation {
-  const ended = list<Pod>(state, resources.pods).filter((pod) => isEnded(pod) && !isTerminating(pod)
-    && (pod.metadata.finalizers?.length ?? 0) === 0);
+  const ended = collectable(state).values();
   const surplus = ended.length - limits.terminatedPodsMax;
   if (surplus <= 0) return { steps: [], requeueAfterMs: limits.podCollectionIntervalMs };
   const created = (pod: Pod): number => parseTime(pod.metadata.creationTimestamp) ?? 0;

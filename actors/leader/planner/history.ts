@@ -7,8 +7,8 @@ import { numberAt } from '../../../cluster/objects/fields.ts';
 import { controllerOf } from '../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { Change } from '../../../cluster/state/types.ts';
-import { wasLostWhileReady } from './observe.ts';
 import type { Application, Plan } from './types.ts';
+import { wasLostWhileReady } from '../../../cluster/objects/records/applications/outages.ts';
 
 export class History {
   /**

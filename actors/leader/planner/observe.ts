@@ -12,7 +12,12 @@ import { isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
 import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
 import { destinationOf, predecessorOf } from '../../../cluster/objects/records/applications/moves.ts';
-import { isInMaintenance, isReplaceable, isRestarting } from '../../../cluster/objects/records/applications/outages.ts';
+import {
+  isInMaintenance,
+  isReplaceable,
+  isRestarting,
+  wasLostWhileReady,
+} from '../../../cluster/objects/records/applications/outages.ts';
 import { surgeAnnotation } from '../../../cluster/objects/records/applications/surge.ts';
 import type { Node, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
 import { parseTime } from '../../../cluster/objects/values/time.ts';
@@ -94,13 +99,6 @@ export function isOnReadyNode(state: State, { spec }: Pod): boolean {
   const node = get<Node>(state, objectKey(resources.nodes, '', spec.nodeName ?? ''));
   return node !== null && isReadyNode(node);
 }
-
-/**
- * Whether the pod was ready when its node failed. The leader sets `NodeNotReady` only on ready pods, and doesn't remove
- * their objects while the node is unreachable.
- */
-export const wasLostWhileReady = ({ status }: Pod): boolean =>
-  conditionOf(status?.conditions, 'Ready')?.reason === 'NodeNotReady';
 
 /** Whether the pod is unschedulable, and no node is being cleared for it. */
 export const isStranded = (pod: Pod): boolean =>

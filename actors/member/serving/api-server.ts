@@ -7,7 +7,6 @@ import type { Applied } from '../../../cluster/state/types.ts';
 import type { PathAgent } from '../../agents/paths/agent.ts';
 import { abridged } from '../status/abridged.ts';
 import { createApplicationHistory } from '../status/applications/application-history.ts';
-import { applicationProblems } from '../status/applications/application-problems.ts';
 import { withFloatingIps } from '../status/network/floating-ip-status.ts';
 import { withPathProblems } from '../status/path-problems.ts';
 import { withRelayProblems } from '../status/nodes/relay-problems.ts';
@@ -49,6 +48,7 @@ import { withHolds } from '../status/nodes/maintenance.ts';
 import { withSiteOutages } from '../status/ingress/site-outages.ts';
 import { createShortageHold } from '../status/memory/shortage-hold.ts';
 import { withSurvival } from '../status/survival.ts';
+import { createApplicationReview } from '../status/applications/application-review.ts';
 
 export interface ApiServer {
   readonly logs: Pick<LogStreams, 'message' | 'chunk' | 'ended'>;
@@ -100,16 +100,11 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     isStale: () => phase() !== 'running',
   };
   const history = createApplicationHistory();
+  const applications = createApplicationReview(core, history);
   const shortageHold = createShortageHold();
   /** Each adds to the status. One that throws is left out. */
   const additions: Readonly<Record<string, (status: PeerStatus) => PeerStatus>> = {
-    applications: (before) => ({
-      ...before,
-      problems: [
-        ...before.problems,
-        ...applicationProblems(core.state, core.ports.clock.wallMs(), core.failures, history),
-      ],
-    }),
+    applications: (before) => ({ ...before, problems: [...before.problems, ...applications.problems()] }),
     workers: (before) => withWorkers(before, core, worker, observer.liveness),
     paths: (before) => withPathProblems(before, core.state, dependencies.paths?.report()),
     relays: (before) =>
@@ -228,6 +223,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
       attempt(core, { name: 'status', key: 'history' }, () =>
         history.record(changes, core.state, core.ports.clock.wallMs()),
       );
+      applications.stateChanged();
       if (watches.count() > 0) watches.applied(changes);
     },
     replaced() {

@@ -8,15 +8,13 @@
 // apps/poddisruptionbudget.
 
 import { limits } from '../../limits.ts';
-import { list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import { conditionOf, withCondition } from '../../objects/conditions.ts';
-import { resources } from '../../objects/objects.ts';
-import { matchesSelector } from '../../objects/selector.ts';
 import { problem } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
 import { rfc3339 } from '../../objects/values/time.ts';
 import type { Condition, KubeObject, LabelSelector } from '../../objects/types.ts';
+import { budgetsSelecting } from '../../state/selecting.ts';
 
 export interface BudgetStatus {
   readonly observedGeneration?: number;
@@ -41,9 +39,8 @@ export interface PodDisruptionBudget extends KubeObject {
 }
 
 /** Those that are about this pod, by name. */
-export function budgetsOf(state: State, { metadata }: KubeObject): readonly PodDisruptionBudget[] {
-  return list<PodDisruptionBudget>(state, resources.podDisruptionBudgets, metadata.namespace ?? '')
-    .filter(({ spec }) => matchesSelector(spec?.selector, metadata.labels));
+export function budgetsOf(state: State, pod: KubeObject): readonly PodDisruptionBudget[] {
+  return budgetsSelecting(state, pod);
 }
 
 /** Whether a pod that is not ready may go without being counted: nobody misses it. */

@@ -19,11 +19,11 @@ import { isActive } from '../../objects/kinds/pod-state.ts';
 import { workloads } from '../../objects/kinds/workloads.ts';
 import { resources } from '../../objects/objects.ts';
 import { isReplaced } from '../../objects/records/applications/outages.ts';
-import { matchesSelector } from '../../objects/selector.ts';
 import type { KubeObject, LabelSelector, Pod } from '../../objects/types.ts';
 import { podsMatching } from '../pods-by-label.ts';
 import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
+import { budgetsSelecting } from '../selecting.ts';
 
 export { subjectOf };
 
@@ -109,8 +109,7 @@ export function describingObject(state: State, { workload, pods: [pod] }: Servin
 function budgetMinimums(state: State, { workload, pods }: ServingWorkload): number[] {
   const subject = subjectOf(workload);
   const isOfAnother = (pod: Pod): boolean => isActive(pod) && subjectOf(workloadOf(state, pod)) !== subject;
-  return list<Budget>(state, resources.podDisruptionBudgets, workload.namespace)
-    .filter(({ spec }) => pods.some((pod) => matchesSelector(spec?.selector, pod.metadata.labels)))
+  return [...new Set<Budget>(pods.flatMap((pod) => budgetsSelecting(state, pod)))]
     .filter(({ spec }) => !podsMatching(state, workload.namespace, spec?.selector).some(isOfAnother))
     .map(({ status }) => status?.desiredHealthy ?? 0);
 }

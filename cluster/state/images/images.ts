@@ -27,7 +27,8 @@ import { hash32, hashText } from '../../random.ts';
 import { get, list, podsOnNode } from '../query.ts';
 import type { State } from '../state.ts';
 import { isWorkerNode } from '../../objects/records/nodes/workers.ts';
-import { serversIn } from '../nodes/servers.ts';
+import { createSubset } from '../grouping.ts';
+import { isWitnessNode } from '../../objects/records/nodes/witness.ts';
 
 export const imagesIn = (state: State): readonly StoredImage[] => list<StoredImage>(state, storedImages);
 export const tagsIn = (state: State): readonly ImageTag[] => list<ImageTag>(state, imageTags);
@@ -65,9 +66,13 @@ function withoutAlias(state: State, name: ImageName): ImageName {
   return alias === null || get(state, imageKey(alias.digest)) === null ? name : { ...name, digest: alias.digest };
 }
 
+const memberServers = createSubset<Node>(
+  resources.nodes,
+  (node) => owningPeer(node) !== null && !isWorkerNode(node) && !isWitnessNode(node),
+);
+
 /** The nodes that can hold copies. */
-export const storeNodes = (state: State): readonly Node[] =>
-  serversIn(state).filter((node) => owningPeer(node) !== null && !isWorkerNode(node));
+export const storeNodes = (state: State): readonly Node[] => memberServers(state).values();
 
 /** A node that isn't Ready for another reason, such as a stopped engine, still serves its copies. */
 export const isReachable = (node: Node): boolean => conditionOf(node.status?.conditions, 'Ready')?.status !== 'Unknown';
@@ -109,16 +114,15 @@ export function sourcesOf(state: State, image: StoredImage, blob: ImageBlob, sel
 /** The reachable nodes that may have pulled this image for the same architecture. Those that run it come first. */
 export function likelyLenders(state: State, name: string, architecture: string): readonly string[] {
   const repository = parseImageName(name)?.repository;
-  const running = new Set(
-    usesByPods(state)
-      .filter((use) => use.name.repository === repository)
-      .filter(({ user }) => (user as Pod).status?.phase === 'Running')
-      .map(({ user }) => (user as Pod).spec.nodeName),
-  );
-  return storeNodes(state)
+  const runsIt = (node: string): boolean =>
+    usesOnNode(state, node).some(
+      (use) => use.name.repository === repository && (use.user as Pod).status?.phase === 'Running',
+    );
+  const names = storeNodes(state)
     .filter((node) => isReachable(node) && node.status?.nodeInfo?.['architecture'] === architecture)
-    .map(({ metadata }) => metadata.name)
-    .sort((a, b) => Number(running.has(b)) - Number(running.has(a)));
+    .map(({ metadata }) => metadata.name);
+  const running = new Set(names.filter(runsIt));
+  return names.sort((a, b) => Number(running.has(b)) - Number(running.has(a)));
 }
 
 export interface ImageUse {

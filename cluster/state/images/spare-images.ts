@@ -43,8 +43,12 @@ export const sparesOnNode = (state: State, node: string): readonly SpareImages[]
 
 export const imagesToStart = ({ spec }: Pod): string[] => imagesOfSpec({ ...spec, ephemeralContainers: [] });
 
+/** A hollow worker pretends to, so that it costs the cluster as much as a real one. It can't take a user's pod over. */
 export const pullsImages = (nodeInfo: Readonly<Record<string, string>> | undefined): boolean =>
-  /^(docker|containerd):/.test(nodeInfo?.['containerRuntimeVersion'] ?? '');
+  /^(docker|containerd|hollow):/.test(nodeInfo?.['containerRuntimeVersion'] ?? '');
+
+/** The only image that hollow workers run. It gets spares like any user's image. */
+export const hollowImage = 'shoal.dev/hollow:1';
 
 /** Every peer makes these from its own program. */
-export const isBuiltIn = (image: string): boolean => image.startsWith('shoal.dev/');
+export const isBuiltIn = (image: string): boolean => image.startsWith('shoal.dev/') && image !== hollowImage;

@@ -11,10 +11,14 @@ import type { Labels } from '../../objects/selector.ts';
 import type { Node } from '../../objects/types.ts';
 import { list } from '../query.ts';
 import type { State } from '../state.ts';
+import { createSubset } from '../grouping.ts';
 
 export function paceOf(state: State, node: string, rules: SchedulingPolicy['rules'] = 'shoal'): EvictionPace {
+  if (keepsPace(rules, downNodes(state).size, state.objects.count(resources.nodes))) return 'normal';
   return paces[rules](list<Node>(state, resources.nodes)).get(node) ?? 'normal';
 }
+
+export const downNodes = createSubset<Node>(resources.nodes, (node) => !isReadyNode(node));
 
 export const healthOf = (node: Node): NodeHealth => ({
   name: node.metadata.name,
@@ -33,6 +37,9 @@ export const isMostlyDown = (down: number, all: number): boolean =>
 
 /** Whether so many nodes are down that evictions stop, because the evicted pods would have nowhere to run. */
 export const stopsEvictions = (down: number, all: number): boolean => down === all || isMostlyDown(down, all);
+
+const keepsPace = (rules: SchedulingPolicy['rules'], down: number, all: number): boolean =>
+  rules === 'shoal' && !stopsEvictions(down, all);
 
 /** At the `slow` pace, each zone evicts the pods of only one node every `slowEvictionSeconds`. */
 export type EvictionPace = 'normal' | 'slow' | 'stopped';
@@ -65,7 +72,7 @@ export function evictionPaces(
   const isDown = (node: NodeHealth): boolean => node.isDown;
   const down = nodes.filter(isDown);
   const everywhere = (pace: EvictionPace): Map<string, EvictionPace> => new Map(down.map(({ name }) => [name, pace]));
-  if (rules === 'shoal' && !stopsEvictions(down.length, nodes.length)) return everywhere('normal');
+  if (keepsPace(rules, down.length, nodes.length)) return everywhere('normal');
   const counted = nodes.filter(({ labels }) => !('node.kubernetes.io/exclude-disruption' in labels));
   if (counted.every(isDown)) return everywhere('stopped');
   const zones = [...Map.groupBy(counted, evictionZoneOf)];

@@ -7,14 +7,16 @@ import { resources } from '../../objects/objects.ts';
 import type { Node } from '../../objects/types.ts';
 import { list } from '../query.ts';
 import type { State } from '../state.ts';
+import { createGrouping } from '../grouping.ts';
 
-/** Built by the first lookup after a Node changes. Simulated peers share the list, and so the indexes. */
-const byPeer = memoize((nodes: readonly Node[]) => Map.groupBy(nodes, owningPeer)),
-  bySubnet = memoize(indexSubnets);
+/** Built by the first lookup after a Node changes. Simulated peers share the list, and so the index. */
+const bySubnet = memoize(indexSubnets);
+
+const byPeer = createGrouping<Node>(resources.nodes, (node) => [owningPeer(node) ?? []].flat());
 
 /** Usually one. */
 export function nodesOfPeer(state: State, peer: string): readonly Node[] {
-  return byPeer(list<Node>(state, resources.nodes)).get(peer) ?? [];
+  return byPeer(state, peer).values();
 }
 
 /** The node whose pod subnet contains the address. */

@@ -26,8 +26,8 @@ export const witnessMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'cluster/state/images/images.ts',
-        find: 'serversIn(state).filter(',
-        replace: 'state.objects.list(resources.nodes).filter(',
+        find: ' && !isWitnessNode(node)',
+        replace: '',
       },
     ],
     oracle,

@@ -48,8 +48,8 @@ export const workloadMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'actors/leader/controllers/daemonset/controller.ts',
-        find: 'return isSame ? [] : keysOfAll(state, daemonSets);',
-        replace: 'return [];',
+        find: 'const before = change.previous as Node;',
+        replace: 'const before = change.previous as Node;\n  if (before !== undefined) return [];',
       },
     ],
     draw: { classes: ['late', 'leave', 'replace', 'crash'], users: ['daemon'], minutes: 1 },

@@ -7,14 +7,17 @@ import { autoscalers } from '../../../../cluster/objects/kinds/autoscaler.ts';
 import type { Autoscaler } from '../../../../cluster/objects/kinds/autoscaler.ts';
 import type { Op } from '../../../../cluster/objects/commands.ts';
 import { withAt } from '../../../../cluster/objects/fields.ts';
-import { resources, updateOp } from '../../../../cluster/objects/objects.ts';
+import { updateOp } from '../../../../cluster/objects/objects.ts';
 import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { isReplaced } from '../../../../cluster/objects/records/applications/outages.ts';
 import { matchesRequirements, parseLabelSelector } from '../../../../cluster/objects/selector.ts';
-import type { Condition, Pod } from '../../../../cluster/objects/types.ts';
+import type { Condition } from '../../../../cluster/objects/types.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Workload } from './replicas.ts';
+import { podsMatching } from '../../../../cluster/state/pods-by-label.ts';
+import type { Requirement } from '../../../../cluster/objects/selector.ts';
+import type { LabelSelector } from '../../../../cluster/objects/types.ts';
 
 export interface Target extends Workload {
   /** The write that sets the replica count, or why the target's schema forbids it. */
@@ -52,7 +55,7 @@ export function targetOf(state: State, autoscaler: Autoscaler): Target | Conditi
     autoscaler,
     selector,
     replicas: scale.specReplicas(object),
-    pods: list<Pod>(state, resources.pods, namespace).filter(
+    pods: podsMatching(state, namespace, { matchExpressions: equalities(parsed.value) }).filter(
       (pod) => isActive(pod) && !isReplaced(pod) && matchesRequirements(parsed.value, pod.metadata.labels),
     ),
     scaleTo(replicas) {
@@ -76,3 +79,7 @@ export const inactive = (reason: string, message: string): Condition => ({
   reason,
   message,
 });
+
+/** The requirements that an index can look up. */
+const equalities = (requirements: readonly Requirement[]): NonNullable<LabelSelector['matchExpressions']> =>
+  requirements.flatMap(({ key, operator, values }) => (operator === 'In' ? { key, operator, values } : []));

@@ -8,7 +8,7 @@ import { workloadLimits } from '../../../../cluster/limits/workloads.ts';
 import type { Change } from '../../../../cluster/objects/commands.ts';
 import { asOperatorsSeeIt, isReady } from '../../../../cluster/objects/conditions.ts';
 import { isDeleting } from '../../../../cluster/objects/finalizers.ts';
-import { resources } from '../../../../cluster/objects/objects.ts';
+import { keyOf, resources } from '../../../../cluster/objects/objects.ts';
 import { isActive, isTerminating } from '../../../../cluster/objects/kinds/pod-state.ts';
 import type { Node, Pod } from '../../../../cluster/objects/types.ts';
 import { revisionLabel, workloads } from '../../../../cluster/objects/kinds/workloads.ts';
@@ -34,6 +34,7 @@ const user = controllerUser('daemon-set-controller');
 export const daemonSetController: ControllerDefinition = {
   name: 'daemonset',
   component: 'daemonset-controller',
+  isPaced: true,
   keysOf: affectedSets,
   allKeys: (state) => keysOfAll(state, daemonSets),
   reconcile,
@@ -44,8 +45,14 @@ function affectedSets(state: State, change: Change): readonly string[] {
   if (resource === workloads.revisions) return revisionOwners(state, change, daemonSets, 'DaemonSet');
   if (resource === awaitedNodes) return keysOfAll(state, daemonSets);
   if (resource !== resources.nodes) return ownersOf(state, change, daemonSets, 'DaemonSet');
-  const isSame = change.type === 'MODIFIED' && sameContent(traits(change.object), traits(change.previous as Node));
-  return isSame ? [] : keysOfAll(state, daemonSets);
+  const before = change.previous as Node;
+  if (change.type !== 'MODIFIED') return keysOfAll(state, daemonSets);
+  if (sameContent(traits(change.object), traits(before))) return [];
+  const isAffected = (set: DaemonSet): boolean =>
+    !sameContent(slotsOf(set, [change.object as Node], []), slotsOf(set, [before], []));
+  return list<DaemonSet>(state, daemonSets)
+    .filter(isAffected)
+    .map((set) => keyOf(daemonSets, set));
 }
 
 function reconcile(state: State, key: string, context: ReconcileContext): Reconciliation {

@@ -29,6 +29,7 @@ const apiKey = objectKey(resources.services, 'default', 'kubernetes');
 export const endpointsController: ControllerDefinition = {
   name: 'endpoints',
   component: 'endpoint-controller',
+  isPaced: true,
   keysOf: (_, { key, object }) => {
     const { resource, namespace, name } = splitKey(key);
     if (resource === resources.services) return [key];

@@ -14,14 +14,13 @@ import {
   createOp, deleteOp, headlessLabel, keyOf, newborn, resources, serviceNameLabel, updateOp,
 } from '../../../../cluster/objects/objects.ts';
 import { ownerReference } from '../../../../cluster/objects/objects.ts';
-import { matchesLabels } from '../../../../cluster/objects/selector.ts';
-import type { Endpoint, EndpointSlice, Pod, Service } from '../../../../cluster/objects/types.ts';
+import type { Endpoint, EndpointSlice, KubeObject, Pod, Service } from '../../../../cluster/objects/types.ts';
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { limits } from '../../../../cluster/limits.ts';
 import { keepsEndpointForTraefik } from '../../../../cluster/state/ingress/ingress-backends.ts';
 import { podsMatching, refreshPodLabels } from '../../../../cluster/state/pods-by-label.ts';
-import { get, list } from '../../../../cluster/state/query.ts';
+import { get, list, podsOnNode } from '../../../../cluster/state/query.ts';
 import { slicesNaming } from '../../../../cluster/state/network/service-slices.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change, Op } from '../../../../cluster/state/types.ts';
@@ -29,6 +28,7 @@ import { canonicalText, sameContent } from '../../../../cluster/canonical.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
 import { isEnded, isTerminating } from '../../../../cluster/objects/kinds/pod-state.ts';
+import { servicesSelecting } from '../../../../cluster/state/selecting.ts';
 
 const managedByLabel = 'endpointslice.kubernetes.io/managed-by';
 const managedBy = 'endpointslice-controller.k8s.io';
@@ -39,6 +39,7 @@ type SlicePorts = NonNullable<EndpointSlice['ports']>;
 export const endpointSliceController: ControllerDefinition = {
   name: 'endpointslice',
   component: 'endpoint-slice-controller',
+  isPaced: true,
   keysOf: servicesOf,
   allKeys: (state) =>
     list<Service>(state, resources.services).map((service) => keyOf(resources.services, service)),
@@ -72,15 +73,17 @@ function servicesOf(state: State, { key, object, previous }: Change): readonly s
   }
   if (resource === resources.nodes && previous !== null) {
     const moved = object.metadata.labels?.[zoneLabel] !== previous.metadata.labels?.[zoneLabel];
-    return moved ? [...endpointSliceController.allKeys(state)] : [];
+    return moved ? keysSelecting(state, podsOnNode(state, object.metadata.name)) : [];
   }
   if (resource !== resources.pods) return [];
   refreshPodLabels(state);
   if (!isEndpoint(object as Pod) && (previous === null || !isEndpoint(previous as Pod))) return [];
-  return list<Service>(state, resources.services, namespace)
-    .filter(({ spec }) => matchesLabels(spec.selector, object.metadata.labels)
-      || (previous !== null && matchesLabels(spec.selector, previous.metadata.labels)))
-    .map((service) => keyOf(resources.services, service));
+  return keysSelecting(state, previous === null ? [object] : [object, previous]);
+}
+
+function keysSelecting(state: State, pods: readonly KubeObject[]): readonly string[] {
+  const services = new Set(pods.flatMap((pod) => servicesSelecting(state, pod)));
+  return [...services].map((service) => keyOf(resources.services, service)).sort();
 }
 
 // ── what the endpoints are ───────────────────────────────────────────────────────────────────────────────

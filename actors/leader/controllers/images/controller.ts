@@ -34,6 +34,7 @@ import type { Candidate } from './placement.ts';
 import { isWitnessNode } from '../../../../cluster/objects/records/nodes/witness.ts';
 import { previewOf } from '../../../../cluster/objects/records/previews.ts';
 import { namespaceNamed } from '../../../../cluster/state/projects/previews.ts';
+import { isWorkerNode } from '../../../../cluster/objects/records/nodes/workers.ts';
 
 const { absenceMsMax, untaggedKeptMs } = imageStoreLimits;
 /** One key for all images, because finding the unused ones reads every pod and workload. */
@@ -54,7 +55,10 @@ export function createImageController({ nowMs }: Pick<PeerServices, 'nowMs'>): C
         return [untaggedKey];
       }
       if (resource === storedImages) return isTouched(change) ? [change.key, untaggedKey] : [change.key];
-      return resource === resources.nodes && imagesIn(state).length > 0 && affectsPlacement(change)
+      return resource === resources.nodes &&
+        !isOfWorker(change) &&
+        imagesIn(state).length > 0 &&
+        affectsPlacement(change)
         ? imageKeys(state)
         : [];
     },
@@ -68,6 +72,9 @@ const imageKeys = (state: State): string[] => imagesIn(state).map(({ digest }) =
 
 const isTouched = ({ object, previous }: Change): boolean =>
   (object as StoredImage).touchedAt !== (previous as StoredImage | null)?.touchedAt;
+
+/** Workers hold no copies. */
+const isOfWorker = ({ object, previous }: Change): boolean => isWorkerNode(object) && isWorkerNode(previous ?? object);
 
 const affectsPlacement = ({ type, object, previous }: Change): boolean =>
   type !== 'MODIFIED' ||

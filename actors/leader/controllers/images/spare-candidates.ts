@@ -22,6 +22,8 @@ export interface Search {
   /** A hash of the image's repository, which decides where the search begins. */
   readonly repository: number;
   readonly nowWallMs: number;
+  /** False once so many holders have failed that no others are tried. */
+  readonly isOpen: boolean;
   /** Whether the node could become a holder. */
   suits(node: Node): boolean;
   hasRoom(node: Node): boolean;
@@ -34,8 +36,9 @@ export function candidatesFor(state: State, pod: Pod, search: Search): readonly 
   const pools = poolsFor(state, pod);
   const nearest = around(pools, repository).take(spareLimits.candidates);
   const found = new Set([...named.filter(keepsImages), ...nearest]);
-  let missing = spareLimits.holders - [...found].filter((node) => suits(node) && hasRoom(node)).length;
-  if (missing <= 0) return [...found];
+  const roomy = found.values().filter((node) => suits(node) && hasRoom(node));
+  let missing = spareLimits.holders - [...roomy.take(spareLimits.holders)].length;
+  if (missing <= 0 || !search.isOpen) return [...found];
 
   // Each review looks somewhere else, so that the last room in a full cluster is found in the end.
   const start = hash32(repository, Math.floor(nowWallMs / spareLimits.reviewMs));
@@ -75,9 +78,19 @@ function groupsOf(node: Node): string[] {
   return ['engines', 'ready', ...labels, ...(isWorkerNode(node) ? [] : [lenderGroup(node)])];
 }
 
+/** Takes from each pool in turn, since pools are often zones. */
 function* around(pools: readonly Tree<Node>[], start: number): Generator<Node, void, void> {
   const first = start % Math.max(1, pools.length);
-  for (const pool of [...pools.slice(first), ...pools.slice(0, first)]) yield* pool.around(positionOf(start));
+  const walks = new Set(
+    [...pools.slice(first), ...pools.slice(0, first)].map((pool) => pool.around(positionOf(start))),
+  );
+  while (walks.size > 0) {
+    for (const walk of walks) {
+      const { value: node } = walk.next();
+      if (node === undefined) walks.delete(walk);
+      else yield node;
+    }
+  }
 }
 
 /** The smallest set of groups that holds every ready node which the pod's selector and required affinity match. */

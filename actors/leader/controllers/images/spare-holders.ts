@@ -17,7 +17,7 @@ import { recordOf } from '../../../../cluster/state/volumes/replicated-volumes.t
 import type { State } from '../../../../cluster/state/state.ts';
 import { shortageFor, whyNeverRuns } from '../../../agents/pod/node-fit.ts';
 import { neighboursAllow } from './neighbours.ts';
-import { architectureOf, candidatesFor, lendersFor } from './spare-candidates.ts';
+import { architectureOf, candidatesFor, isLargeCluster, lendersFor } from './spare-candidates.ts';
 import { memoize } from '../../../../cluster/memoize.ts';
 
 export interface Workload {
@@ -51,6 +51,7 @@ export function chooseHolders(
     involved: [...reports.keys(), ...copies, ...running],
     repository,
     nowWallMs,
+    isOpen: mayTryOthers,
     suits: (node) => isUntried(node) && couldTakeOver(node),
     hasRoom: fits,
   });
@@ -81,8 +82,10 @@ export function chooseHolders(
   // A failed holder keeps trying, and stays on record, so that it isn't chosen again as if it were new.
   for (const node of others.filter(hasFailed)) chosen.add(node);
 
-  // A worker has no pull secret, so it fetches such an image from a member of its architecture.
-  for (const worker of needsPullSecret ? [...chosen].filter(isWorkerNode) : []) {
+  // A worker has no pull secret, so it fetches from a member of its architecture. Members also lend other images while
+  // the registry is down, but those of a large cluster would have to keep thousands.
+  const needsLender = needsPullSecret || !isLargeCluster(state);
+  for (const worker of needsLender ? [...chosen].filter(isWorkerNode) : []) {
     const canLend = (node: Node): boolean =>
       isReadyNode(node) && !isWorkerNode(node) && architectureOf(node) === architectureOf(worker);
     const members = ranked([...nodes.filter(canLend), ...lendersFor(state, worker, repository)]);

@@ -32,7 +32,7 @@ import { pullPolicy } from '../../../agents/pod/image.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
 import { writeOne } from '../steps.ts';
-import { chooseHolders } from './spare-holders.ts';
+import { canTake, chooseHolders } from './spare-holders.ts';
 import { writesDns } from '../../../../cluster/objects/network/zone.ts';
 import { zoneSettingsOf } from '../../../../cluster/state/ingress/zone.ts';
 import { takesPods } from '../../../../cluster/state/nodes/servers.ts';
@@ -42,6 +42,8 @@ import { createSubset } from '../../../../cluster/state/grouping.ts';
 export const spareImageController: ControllerDefinition = {
   name: 'spare-images',
   component: 'spare-image-controller',
+  isPaced: true,
+  canWait: true,
   keysOf(state, change) {
     const { resource, namespace } = splitKey(change.key),
       { type, object, previous } = change;
@@ -75,7 +77,11 @@ const shortOfHolders = createSubset<SpareImages>(
 function keysAffectedBy(state: State, { type, object }: Change): ObjectKey[] {
   const { name } = object.metadata;
   const mayHelp = type !== 'DELETED' && takesPods(object as Node);
-  const records = [...sparesOnNode(state, name), ...(mayHelp ? shortOfHolders(state).values() : [])];
+  const suits = ({ metadata }: SpareImages): boolean => {
+    const pod = dependents(state, metadata.name.split('.')[1] ?? '').find((each) => each.object.kind === 'Pod');
+    return pod !== undefined && canTake(state, pod.object as Pod, object as Node);
+  };
+  const records = [...sparesOnNode(state, name), ...(mayHelp ? shortOfHolders(state).values().filter(suits) : [])];
   const running = podsOnNode(state, name).flatMap((pod) => sparesKeyOf(pod) ?? []);
   return [...records.map((record) => keyOf(spareImages, record)), ...running];
 }

@@ -1,7 +1,7 @@
 // Traefik sends requests to a Service's cluster address, so that failover doesn't depend on its watch. This controller
 // annotates the backends that can't be served that way, and Traefik then picks their endpoints itself.
 
-import { splitKey } from '../../../../cluster/ids.ts';
+import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import { ingresses, routesOf } from '../../../../cluster/objects/network/ingress.ts';
 import { usesEndpointsAnnotation } from '../../../../cluster/objects/network/service-annotations.ts';
 import { resources, updateOp } from '../../../../cluster/objects/objects.ts';
@@ -9,7 +9,7 @@ import { composeServiceOf } from '../../../../cluster/objects/records/projects/p
 import type { KubeObject, Service } from '../../../../cluster/objects/types.ts';
 import { waitsAtClusterAddress } from '../../../../cluster/state/ingress/ingress-backends.ts';
 import { ingressClassKey, servedIngresses } from '../../../../cluster/state/ingress/ingress.ts';
-import { list } from '../../../../cluster/state/query.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { ControllerDefinition, Reconciliation } from '../controller.ts';
 
@@ -19,19 +19,30 @@ const nativeAnnotation = `${traefik}nativelb`;
 export const ingressBackendsController: ControllerDefinition = {
   name: 'ingress-backends',
   component: 'ingress-controller',
-  keysOf(state, { key, object }) {
+  isPaced: true,
+  keysOf(state, { key, object, previous }) {
     const { resource, namespace } = splitKey(key);
     if (key === ingressClassKey) return allKeys(state);
     if (resource === resources.pods || resource === resources.endpointSlices)
       return isBalancedByTraefik(state, object) ? [`namespace/${namespace}`] : [];
+    const backendsOf = (ingress: KubeObject): (Service | null)[] =>
+      routesOf(ingress).map(({ service }) => get<Service>(state, objectKey(resources.services, namespace, service)));
     const matters =
-      resource === ingresses || (resource === resources.services && list(state, ingresses, namespace).length > 0);
+      resource === ingresses
+        ? [object, previous ?? object].flatMap(backendsOf).some(mayNeedNotes)
+        : resource === resources.services &&
+          list(state, ingresses, namespace).length > 0 &&
+          mayNeedNotes(object as Service);
     return matters ? [`namespace/${namespace}`] : [];
   },
   allKeys,
   startsIdle: (state) => list(state, ingresses).length === 0,
   reconcile,
 };
+
+/** Most Services are served at their cluster address, and never get an annotation. */
+const mayNeedNotes = (service: Service | null): boolean =>
+  service !== null && (whyNotNative(service) ?? service.metadata.annotations?.[usesEndpointsAnnotation]) !== undefined;
 
 /** Whether the object belongs to a deployed service whose pods Traefik picks itself, as long as it has any. */
 function isBalancedByTraefik(state: State, member: KubeObject): boolean {

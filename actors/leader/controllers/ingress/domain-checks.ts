@@ -22,6 +22,7 @@ import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../
 import { createAddressLookups, findingsIn } from './address-lookups.ts';
 import { createPageChecks } from './page-checks.ts';
 import { judgeVisit, planVisit } from './visit.ts';
+import { createGrouping } from '../../../../cluster/state/grouping.ts';
 
 interface Check {
   readonly version: number;
@@ -150,17 +151,18 @@ function allKeys(state: State): readonly string[] {
   return [...new Set([...domainsIn(state).keys(), ...recorded])].map(domainKey);
 }
 
+const byBackend = createGrouping(ingresses, (ingress) =>
+  routesOf(ingress).map(({ service }) => `${ingress.metadata.namespace}/${service}`),
+);
+
 function keysOf(state: State, { key, object, previous }: Change): readonly string[] {
-  const { resource, namespace } = splitKey(key);
+  const { resource, namespace, name } = splitKey(key);
   if (key === ingressClassKey || (resource === resources.endpointSlices && namespace === ingressNames.namespace)) {
     return allKeys(state);
   }
   const isTls = resource === resources.secrets && (object as Secret).data?.['tls.crt'] !== undefined;
-  const concerned =
-    resource === ingresses
-      ? [object, previous ?? object]
-      : isTls || resource === resources.services
-        ? list(state, ingresses, namespace)
-        : [];
+  const concerned = isTls ? [...list(state, ingresses, namespace)] : [];
+  if (resource === ingresses) concerned.push(object, previous ?? object);
+  if (resource === resources.services) concerned.push(...byBackend(state, `${namespace}/${name}`).values());
   return concerned.flatMap(routesOf).flatMap(({ host }) => (host === '' ? [] : domainKey(host)));
 }

@@ -14,6 +14,7 @@ import type { ControllerDefinition, Reconciliation } from '../controller.ts';
 export const domainClaimsController: ControllerDefinition = {
   name: 'domain-claims',
   component: 'ingress-controller',
+  isPaced: true,
   keysOf(state, { key, type, object, previous }) {
     const { resource, namespace } = splitKey(key);
     // A domain that is released passes to a namespace that shared it.

@@ -44,6 +44,7 @@ export function createFloatingIpController(): ControllerDefinition {
   return {
     name: 'floating-ips',
     component: 'service-controller',
+    isPaced: true,
     keysOf: (state, change) => (matters(state, change) ? [theKey] : []),
     allKeys: (state) => (isNeeded(state) ? [theKey] : []),
     reconcile,

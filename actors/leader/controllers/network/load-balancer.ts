@@ -3,7 +3,7 @@
 // reconciled under one key.
 
 import { sameContent } from '../../../../cluster/canonical.ts';
-import { splitKey } from '../../../../cluster/ids.ts';
+import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import { podNetworkLimits } from '../../../../cluster/limits/pod-network.ts';
 import { isReadyNode, withCondition } from '../../../../cluster/objects/conditions.ts';
 import { floatingIps } from '../../../../cluster/objects/network/floating-ip.ts';
@@ -26,14 +26,14 @@ import {
 } from '../../../../cluster/objects/network/service-claims.ts';
 import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import type { EndpointSlice, Node, Pod, Service } from '../../../../cluster/objects/types.ts';
-import { floatingIpAt, floatingIpSettingsOf } from '../../../../cluster/state/network/floating-ips.ts';
+import { floatingIpAt, floatingIpSettingsOf, usesFloatingIps } from '../../../../cluster/state/network/floating-ips.ts';
 import { supports } from '../../../../cluster/state/level.ts';
 import {
   internalRanges,
   networkAccessOf,
   networkSettingsName,
 } from '../../../../cluster/state/network/network-settings.ts';
-import { list } from '../../../../cluster/state/query.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
 import { slicesOfService } from '../../../../cluster/state/network/service-slices.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
@@ -65,6 +65,7 @@ export function createLoadBalancerController(): ControllerDefinition {
   return {
     name: 'load-balancer',
     component: 'service-controller',
+    isPaced: true,
     keysOf(state, change) {
       if (splitKey(change.key).resource === resources.services) cleared.observe(change);
       return matters(state, change) ? [theKey] : [];
@@ -85,8 +86,31 @@ function matters(state: State, change: Change): boolean {
     const isFreed = type === 'DELETED' || isEnded(object as Pod);
     return isFreed && hostPortClaims((previous ?? object) as Pod).length > 0;
   }
-  if (resource === resources.endpointSlices) return isLoadBalancer(serviceOfSlice(state, change));
-  return resource === resources.nodes || resource === floatingIps || key === networkConfigKey;
+  if (resource === resources.endpointSlices) return followsSlice(state, change);
+  if (resource !== resources.nodes) return resource === floatingIps || key === networkConfigKey;
+  // Whether a node can hold a floating address depends on much more of it.
+  if (type !== 'MODIFIED' || usesFloatingIps(state)) return true;
+  const access = networkAccessOf(state);
+  const traitsOf = (node: Node): unknown => [
+    internalAddress(node),
+    eligibleNodes([node]).length,
+    [...portsOfNode(node, access), ...reservedPorts(node, access)],
+  ];
+  return !sameContent(traitsOf(object as Node), traitsOf(previous as Node));
+}
+
+/** Endpoints count only for local traffic, and where a pod on the host's network is the program that has a port. */
+function followsSlice(state: State, change: Change): boolean {
+  const service = serviceOfSlice(state, change);
+  if (service === null || !isLoadBalancer(service)) return false;
+  if (service.spec.externalTrafficPolicy === 'Local') return true;
+  const endpoints = [change.object, change.previous].flatMap(
+    (slice) => (slice as EndpointSlice | null)?.endpoints ?? [],
+  );
+  return endpoints.some(({ nodeName = '', addresses }) => {
+    const node = get<Node>(state, objectKey(resources.nodes, '', nodeName));
+    return node === null || addresses.includes(internalAddress(node) ?? '');
+  });
 }
 
 interface Assignment {

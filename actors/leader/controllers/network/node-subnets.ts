@@ -38,6 +38,7 @@ const theKey = 'node-subnets/cluster';
 export const nodeSubnetsController: ControllerDefinition = {
   name: 'node-subnets',
   component: 'node-ipam-controller',
+  isPaced: true,
   keysOf(_, { type, key, object }) {
     const isNode = splitKey(key).resource === resources.nodes;
     const matters = isNode

@@ -31,10 +31,11 @@ export const portConflictsController: ControllerDefinition = {
   name: 'port-conflicts',
   component: 'service-controller',
   keysOf,
-  allKeys: (state) => [
-    ...serviceKeys(state),
-    ...list<Node>(state, resources.nodes).flatMap((node) => podKeys(state, node)),
-  ],
+  *allKeys(state) {
+    yield* serviceKeys(state);
+    for (const pod of list<Pod>(state, resources.pods))
+      yield pod.spec.nodeName && hostPortClaims(pod).length > 0 ? keyOf(resources.pods, pod) : '';
+  },
   reconcile,
 };
 
@@ -66,7 +67,7 @@ function keysOf(state: State, { type, key, object, previous }: Change): readonly
   if (resource === resources.nodes && ports(object) !== ports(previous)) {
     return [...serviceKeys(state), ...podKeys(state, object as Node)];
   }
-  return key === networkConfigKey ? [...portConflictsController.allKeys(state)] : [];
+  return key === networkConfigKey ? [...portConflictsController.allKeys(state)].filter((each) => each !== '') : [];
 }
 
 function reconcile(state: State, key: string): Reconciliation {

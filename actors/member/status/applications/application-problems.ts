@@ -37,6 +37,9 @@ import { electionBehind } from './leader-services.ts';
 import { leakProblems } from '../memory/leak-problems.ts';
 import { nodeOf } from '../nodes/member-nodes.ts';
 import { isLoadFailure } from './load-failure.ts';
+import { createSubset } from '../../../../cluster/state/grouping.ts';
+import { finish, mapEach } from '../../../core/scan.ts';
+import type { Scan } from '../../../core/scan.ts';
 
 /** How long pods may take to start before their application counts as down. */
 const startMs = 60_000;
@@ -49,38 +52,46 @@ const services: readonly ResourceName[] = [resources.deployments, workloads.stat
 /** The kinds that `outage()` checks, even while they have no pods. */
 const serviceKinds = new Set(['apps/Deployment', 'apps/StatefulSet', 'apps/DaemonSet']);
 
-export function applicationProblems(
+export const applicationProblems = (...given: Parameters<typeof scanApplications>): Problem[] =>
+  finish(scanApplications(...given));
+
+/** It may be paused at each `yield`, while the state moves on. */
+export function* scanApplications(
   state: State,
   nowMs: number,
   failures?: Failures,
   history?: ApplicationHistory,
-): Problem[] {
-  const from = <T extends KubeObject>(objects: readonly T[], find: (object: T) => Problem | null): Problem[] =>
-    objects.flatMap((object) => {
+): Scan<Problem[]> {
+  function* from<T extends KubeObject>(objects: readonly T[], find: (object: T) => Problem | null): Scan<Problem[]> {
+    const found = yield* mapEach(objects, (object) => {
       const key = `${object.kind} ${object.metadata.namespace}/${object.metadata.name}`;
-      return attempt({ failures }, { name: 'status', key, object: () => object }, () => find(object)) ?? [];
+      return attempt({ failures }, { name: 'status', key, object: () => object }, () => find(object));
     });
-  const restarted = list<Pod>(state, resources.pods).filter((pod) => isActive(pod) && containersOf(pod).some(hasEnded));
-  const builtIn = services.map((resource) => list(state, resource));
+    return found.flatMap((each) => each ?? []);
+  }
+  const restarted = restartedPods(state).values();
+  const ailing = new Map((yield* ailingWorkloads(state, nowMs)).map((each) => [each.pods[0], each]));
+  const builtIn = services.flatMap((resource) => list(state, resource));
   const all = [
-    ...from(list(state, resources.cronJobs), (cronJob) => {
+    ...(yield* from(list(state, resources.cronJobs), (cronJob) => {
       const text = cronJobFailure(state, cronJob, nowMs, history?.lastFailedJob(cronJob));
       return text === null ? null : problem('CronJobFailing', named(cronJob), text);
-    }),
+    })),
     ...leakProblems(state, nowMs),
-    ...from(restarted, (pod) => crashLoop(state, pod, nowMs)),
+    ...(yield* from(restarted, (pod) => crashLoop(state, pod, nowMs))),
     ...(history?.fencedAgain(state, nowMs) ?? []).map(({ pod, cause }) => fenced(state, pod, cause)),
-    ...from(history?.flappingPods(state, nowMs) ?? [], (pod) => flapping(state, pod)),
+    ...(yield* from(history?.flappingPods(state, nowMs) ?? [], (pod) => flapping(state, pod))),
     ...(history?.evictedAgain(state, nowMs) ?? []).map(({ pod, cause }) => evicted(state, pod, cause)),
-    ...builtIn.flatMap((objects) => from(objects, (workload) => outage(state, workload, nowMs))),
-    ...ailingWorkloads(state, nowMs).flatMap((each) =>
-      from([each.pods[0]], () => shortage(state, each, nowMs) ?? missingRole(state, each)),
-    ),
+    ...(yield* from(builtIn, (workload) => outage(state, workload, nowMs))),
+    ...(yield* from([...ailing.keys()], (pod) => {
+      const each = ailing.get(pod) as AilingWorkload;
+      return shortage(state, each, nowMs) ?? missingRole(state, each);
+    })),
     ...workloadsLackingPods(state, nowMs).flatMap((each) =>
-      from([each.pods[0]], () => missingRole(state, { ...each, down: [] })),
+      finish(from([each.pods[0]], () => missingRole(state, { ...each, down: [] }))),
     ),
-    ...from(list<Service>(state, resources.services), (service) => missingLeader(state, service, nowMs)),
-    ...builtIn.flatMap((objects) => from(objects, (workload) => stuckRollout(state, workload, nowMs))),
+    ...(yield* from(list<Service>(state, resources.services), (service) => missingLeader(state, service, nowMs))),
+    ...(yield* from(builtIn, (workload) => stuckRollout(state, workload, nowMs))),
   ];
   return [...Map.groupBy(all, ({ subject }) => subject).values()].flatMap((same) => same.slice(0, 1));
 }
@@ -91,6 +102,8 @@ const containersOf = ({ status }: Pod): readonly ContainerStatus[] => [
 ];
 
 const hasEnded = ({ lastState }: ContainerStatus): boolean => lastState?.terminated !== undefined;
+
+const restartedPods = createSubset<Pod>(resources.pods, (pod) => isActive(pod) && containersOf(pod).some(hasEnded));
 
 function crashLoop(state: State, pod: Pod, nowMs: number): Problem | null {
   const container = containersOf(pod).find(
@@ -225,15 +238,27 @@ interface AilingWorkload extends ServingWorkload {
 const isMeantToServe = (pod: Pod): boolean =>
   !isEnded(pod) && !isReplaced(pod) && (pod.spec.restartPolicy ?? 'Always') === 'Always';
 
+const unreadyPods = createSubset<Pod>(resources.pods, (pod) => isMeantToServe(pod) && !isReady(pod));
+
 /** The workloads, of any kind, with a pod that is down. */
-function ailingWorkloads(state: State, nowMs: number): AilingWorkload[] {
-  const allDown = list<Pod>(state, resources.pods).filter((pod) => isMeantToServe(pod) && isDown(state, pod, nowMs));
-  const downByWorkload = Map.groupBy(allDown, (pod) => subjectOf(workloadOf(state, pod)));
-  const namespaces = new Set(allDown.map(({ metadata }) => metadata.namespace));
-  return [...namespaces]
-    .flatMap((namespace) => servingWorkloads(state, list<Pod>(state, resources.pods, namespace)))
-    .map((serving) => ({ ...serving, down: downByWorkload.get(subjectOf(serving.workload)) ?? [] }))
-    .filter(({ workload, down }) => workload.kind !== 'Pod' && down.length > 0);
+function* ailingWorkloads(state: State, nowMs: number): Scan<AilingWorkload[]> {
+  const subjectOfPod = (pod: Pod): string => subjectOf(workloadOf(state, pod));
+  const found = yield* mapEach(unreadyPods(state).values(), (pod) => (isDown(state, pod, nowMs) ? [pod] : []));
+  const allDown = found.flat();
+  const subjects = yield* mapEach(allDown, subjectOfPod);
+  const downByWorkload = Map.groupBy(allDown, (_, at) => subjects[at]);
+  const ailing = new Map<string, AilingWorkload & { readonly pods: [Pod, ...Pod[]] }>();
+  for (const namespace of new Set(allDown.map(({ metadata }) => metadata.namespace))) {
+    yield* mapEach(list<Pod>(state, resources.pods, namespace), (pod) => {
+      const [serving] = servingWorkloads(state, [pod]);
+      if (serving === undefined || serving.workload.kind === 'Pod') return;
+      const subject = subjectOf(serving.workload);
+      const down = downByWorkload.get(subject);
+      if (ailing.has(subject)) ailing.get(subject)?.pods.push(pod);
+      else if (down !== undefined) ailing.set(subject, { workload: serving.workload, pods: [pod], down });
+    });
+  }
+  return [...ailing.values()];
 }
 
 /**

@@ -11,6 +11,7 @@ import { subjectOf, workloadOf } from '../../../../cluster/state/applications/ap
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Problem } from '../../../peer/status.ts';
+import { createSubset } from '../../../../cluster/state/grouping.ts';
 
 export function leakProblems(state: State, nowMs: number): Problem[] {
   const recorded = list<WorkloadEstimate>(state, workloadMemories).flatMap(({ workload, leak }) =>
@@ -19,10 +20,15 @@ export function leakProblems(state: State, nowMs: number): Problem[] {
   return [...leakingReplicaSets(state, nowMs), ...recorded];
 }
 
+const evictedPods = createSubset<Pod>(
+  resources.pods,
+  (pod) => pod.status?.phase === 'Failed' && wasEvictedForGrowth(pod),
+);
+
 function leakingReplicaSets(state: State, nowMs: number): Problem[] {
-  const evicted = list<Pod>(state, resources.pods).filter(
-    (pod) => pod.status?.phase === 'Failed' && wasEvictedForGrowth(pod) && isOfRunningRevision(state, pod),
-  );
+  const evicted = evictedPods(state)
+    .values()
+    .filter((pod) => isOfRunningRevision(state, pod));
   return [...Map.groupBy(evicted, (pod) => controllerOf(pod)?.uid).values()].flatMap((pods): Problem[] => {
     const growth = repeatedGrowthOf(pods, nowMs);
     return growth === null ? [] : [problemOf(workloadOf(state, growth.last), growth.last.spec.nodeName ?? '')];

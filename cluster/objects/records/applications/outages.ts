@@ -34,6 +34,13 @@ export const isReplaced = ({ status }: Pod): boolean =>
 export const evictedForTaint = (pod: Pod, nowWallMs: number): Pod =>
   disrupted(pod, 'DeletionByTaintManager', 'Taint manager: deleting due to NoExecute taint', nowWallMs);
 
+/**
+ * Whether the pod was ready when its node failed. The leader sets `NodeNotReady` only on ready pods, and doesn't remove
+ * their objects while the node is unreachable.
+ */
+export const wasLostWhileReady = ({ status }: Pod): boolean =>
+  conditionOf(status?.conditions, 'Ready')?.reason === 'NodeNotReady';
+
 /** Whether a controller would start an equivalent pod elsewhere, with nothing lost but scratch space. */
 export function isReplaceable(pod: Pod): boolean {
   const kind = controllerOf(pod)?.kind;

@@ -9,6 +9,7 @@ import { workerLabel } from '../../../../../cluster/objects/records/nodes/worker
 import { place } from '../../../../../cluster/state/indexes.ts';
 import { contentsOf, createState } from '../../../../../cluster/state/state.ts';
 import { objectsVisited } from '../../../../../cluster/state/work.ts';
+import { zoneLabel } from '../../../../../cluster/objects/network/node-network.ts';
 
 const size = 600;
 const pool = ['node-17', 'node-333'];
@@ -30,7 +31,7 @@ function clusterOf(edit = () => []) {
   const state = { ...contentsOf(createState()) };
   for (let number = 0; number < size; number++) {
     const name = `node-${number}`;
-    const labels = { host: name, zone: `zone-${number % 3}`, ...(number > 0 && { [workerLabel]: 'true' }) };
+    const labels = { host: name, [zoneLabel]: `zone-${number % 3}`, ...(number > 0 && { [workerLabel]: 'true' }) };
     const node = {
       apiVersion: 'v1',
       kind: 'Node',
@@ -73,6 +74,17 @@ test('a small pool is found without reading the other nodes', () => {
   }
 });
 
+test('a pod that may run in two zones gets its spares in the other one', () => {
+  const state = clusterOf();
+  const nodeSelectorTerms = [{ matchExpressions: [{ key: zoneLabel, operator: 'In', values: ['zone-1', 'zone-2'] }] }];
+  const affinity = { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } } };
+  for (let app = 0; app < 20; app++) {
+    const workload = { pods: [podOn('node-1', `app-${app}`, { affinity })], needsPullSecret: false };
+    const zones = names(chooseHolders(state, workload, [], 0)).map((name) => Number(name.slice(5)) % 3);
+    assert.equal(zones, [2, 2]);
+  }
+});
+
 test('the only nodes without a taint are found', () => {
   const state = clusterOf((node) => {
     if (isOutside(node)) node.spec.taints = [{ key: 'reserved', effect: 'NoSchedule' }];
@@ -97,6 +109,13 @@ test('required affinity, and anti-affinity in both directions, are respected', (
   );
   assert.equal(names(holdersOf(beside(isOutside), required('podAntiAffinity', 'other'))), pool);
   assert.equal(names(holdersOf(beside(isOutside, required('podAntiAffinity', 'web')), {})), pool);
+});
+
+test("hollow workers hold no user's spares", () => {
+  const state = clusterOf((node) => {
+    if (isOutside(node)) node.status.nodeInfo.containerRuntimeVersion = 'hollow://1';
+  });
+  assert.equal(names(holdersOf(state, { tolerations: [{ operator: 'Exists' }] })), pool);
 });
 
 test('reviews find the last room in a full cluster, and then keep it', () => {

@@ -33,7 +33,7 @@ export const placementMutants = [
   ['an ephemeral claim', 'planner/observe.ts', 'claimNamesOf(pod).length > 0 || ', ''],
   ['pods with data', 'planner/observe.ts', '!isReplaceable(pod) || ', ''],
   ['must not run twice', 'planner/observe.ts', ' && leaseTermsOf(state, pod) === null', ''],
-  ['one failed node per zone', 'node/failover.ts', '.length) : 1;', '.length) : 2;'],
+  ['one failed node per zone', 'node/failover.ts', 'nodes)) : 1;', 'nodes)) : 2;'],
   ['the zone and the whole cluster', '../../cluster/state/nodes/eviction-pace.ts', "rules === 'shoal' && ", 'false && '],
   ['has been stable', 'planner/steps.ts', ' to ${to} ${reason}', ' to ${to}'],
   ['the default policy', '../../cluster/state/applications/repair.ts', ' && isDefault(policy)', ''],

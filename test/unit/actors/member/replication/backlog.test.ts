@@ -27,7 +27,7 @@ function slicesOf(...batches) {
 test('slices are cut by count and by size', () => {
   assert.equal(slicesOf([3, 100]), ['1+3']);
   assert.equal(slicesOf([1_200, 100], [1, 100]), ['1+512', '513+512', '1025+177']);
-  assert.equal(slicesOf([5, 2 ** 20]), ['1+2', '3+2', '5+1']);
+  assert.equal(slicesOf([5, 2 ** 16]), ['1+2', '3+2', '5+1']);
 });
 
 test("what exceeds the backlog's bound is applied at once", () => {
