@@ -9,6 +9,7 @@ import { benchBeside } from './beside.ts';
 import { benchDeploy } from './deploy/bench.ts';
 import { benchDisk } from './disk.ts';
 import { benchFailover } from './failover.ts';
+import { benchFleet } from './fleet/bench.ts';
 import { benchGrowth } from './growth.ts';
 import { benchIdle } from './idle.ts';
 import { benchKills } from './kills.ts';
@@ -58,7 +59,7 @@ async function main(names: readonly string[]): Promise<void> {
   const all = { ...benchmarks, ...long, ...Object.fromEntries(trials.map((name) => [name, () => runTrial(name)])) };
   const unknown = names.find((name) => !Object.hasOwn(all, name));
   if (unknown !== undefined) {
-    console.error(`no benchmark is named "${unknown}"; there are: beside, deploy, kills, kubernetes, memory, seeds, startup, volume-commits, workers, ${Object.keys(all).join(', ')}`);
+    console.error(`no benchmark is named "${unknown}"; there are: beside, deploy, fleet, kills, kubernetes, memory, seeds, startup, volume-commits, workers, ${Object.keys(all).join(', ')}`);
     process.exitCode = 2;
     return;
   }
@@ -83,6 +84,7 @@ if (first === '--role') {
 else if (first === 'kubernetes') await benchKubernetes(process.argv.slice(3));
 else if (first === 'beside') await benchBeside(process.argv.slice(3));
 else if (first === 'deploy') await benchDeploy(process.argv.slice(3));
+else if (first === 'fleet') benchFleet(process.argv.slice(3));
 else if (first === 'kills') await benchKills(process.argv.slice(3));
 else if (first === 'memory') await benchMemory(process.argv.slice(3));
 else if (first === 'seeds') await benchSeeds(process.argv.slice(3));

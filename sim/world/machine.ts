@@ -35,6 +35,7 @@ import { createSimDns } from './ports/dns.ts';
 import type { SimDns } from './ports/dns.ts';
 import type { SimNetwork } from './ports/network.ts';
 import { createThread } from './ports/network/thread.ts';
+import type { Thread } from './ports/network/thread.ts';
 import type { SimCsi } from './ports/csi.ts';
 import type { SimAcme } from './ports/acme.ts';
 import type { SimVisits } from './ports/visits.ts';
@@ -188,6 +189,8 @@ export interface MachineWorld {
   /** Of a cluster that is formed from the beginning. */
   members(): readonly LogMember[];
   readonly once: OncePort;
+  /** A thread on which all events of the machine's next process wait for each other, for a benchmark that times them. */
+  readonly threadOf?: ((machine: Machine) => Thread | undefined) | undefined;
   /** Where a peer dials to join that is not to join through the first: the address of some other member. */
   doorOf(machine: Machine): string;
   /** To the life `run` of this machine, if that is the one that lives. */
@@ -286,14 +289,16 @@ export function boot(world: MachineWorld, machine: Machine): void {
   machine.runs += 1;
   const { runs: run, id, number, name, address, furtherAddresses } = machine;
   const { plan, scheduler, network } = world;
-  const deliver = (event: PeerEvent): void => world.deliver(machine, run, event);
+  const timed = world.threadOf?.(machine);
+  const deliverNow = (event: PeerEvent): void => world.deliver(machine, run, event);
+  const deliver = timed === undefined ? deliverNow : (event: PeerEvent): void => timed.run(() => deliverNow(event));
   const { port: disk, recovery } = machine.disk.open(deliver);
   const { isWorker } = machine, found = isWorker ? recovery : foundingRecovery(world, machine, recovery);
   if (isWorker) world.checker().containers.booted(name);
   else world.checker().opened(id, found.log);
   machine.fuse.renew();
-  const thread = isWorker ? undefined : plan.memberCosts && createThread(scheduler, plan.memberCosts);
-  const clock = createClock(scheduler, deliver, plan.clocks[number - 1], thread?.run);
+  const thread = timed ?? (isWorker ? undefined : plan.memberCosts && createThread(scheduler, plan.memberCosts));
+  const clock = createClock(scheduler, deliverNow, plan.clocks[number - 1], thread?.run);
   clock.setDrift(driftOf(machine, plan));
   jumpClock(machine, clock, plan);
   const clients = createClients(scheduler, hash32(plan.seed, number, run), `${name}/${run}`, deliver);
@@ -316,9 +321,9 @@ export function boot(world: MachineWorld, machine: Machine): void {
     },
     dns: dns.port,
     clock, random, containers: called(containers, world, machine), clients: clients.port,
-    network: watched(network.attach(id, [address, ...furtherAddresses], deliver, thread), world, machine),
+    network: watched(network.attach(id, [address, ...furtherAddresses], deliverNow, thread), world, machine),
     disk: isWorker ? workerDisk(disk, world, name) : recorded(spoilDisk(world.canary, disk, scheduler, deliver), world, machine),
-    traffic: checkedTraffic(world, machine), podNetwork: machine.podNetwork.port, trace: world.trace.port(name),
+    traffic: world.threadOf === undefined ? checkedTraffic(world, machine) : machine.traffic.port, podNetwork: machine.podNetwork.port, trace: world.trace.port(name),
     outbound: world.nodes?.[number - 1]?.outbound?.(outbound, (event) => scheduler.at(scheduler.nowMs(), () => deliver(event)))
       ?? outbound,
     volumes: machine.storage.open(deliver),

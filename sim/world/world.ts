@@ -138,6 +138,9 @@ export interface WorldOptions {
   readonly volumeTasks?: MachineWorld['volumeTasks'];
   /** Replaces the checker that runs the oracles. */
   readonly createChecker?: typeof createChecker;
+  /** Replaces what the peers work out once for all. */
+  readonly once?: MachineWorld['once'];
+  readonly threadOf?: MachineWorld['threadOf'];
 }
 
 export interface EventLine {
@@ -172,7 +175,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
     if (waiver !== null) return excuse(waiver);
     violation ??= { oracle, message, atMs: heap.nowMs(), event: events };
   };
-  const once = createOnce(plan.peers);
+  const once = options.once ?? createOnce(plan.peers);
   const levels = createLevelCheck(report, heap.nowMs);
   const throws = createThrows(plan.seed);
   const replication = createReplication({ seed: plan.seed, scheduler: heap, report, excuse, passes: network.passes, history: () => checker.history });
@@ -189,7 +192,7 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
     deliver, witness, doorOf: (guest) => doorOf(world, guest),
     members: () => founders ??= machines.slice(0, plan.peers - (plan.workers ?? 0)).filter(({ rejoins }) => !rejoins).map(founderOf)
       .map((member, i) => ({ ...member, voter: options.nodes?.[i]?.voter ?? member.voter, ...isWitnessAt(i) && { witness: true } })),
-    once, nodes: options.nodes,
+    once, nodes: options.nodes, threadOf: options.threadOf,
   };
   const machines: Machine[] = Array.from({ length: plan.peers }, (_, i) => createMachine(inner, i + 1, 0, options.nodes?.[i]?.name));
   const checker = (options.createChecker ?? createChecker)(report, machines.map(viewOf), heap.nowMs, once);
