@@ -43,6 +43,10 @@ export const features = {
     level: 5,
     help: 'Stop signals, and what [`shoal deploy` asks of nodes](../guides/deploying-to-nodes.md).',
   },
+  'concurrent-writers': {
+    level: 11,
+    help: 'Updating a service [without a pause](deploying.md#volumes-with-two-writers) if its volumes allow two writers.',
+  },
   'container-users': { level: 8, help: "The `user` in a container's status." },
   'control-plane-label': { level: 7, help: 'New members take the control-plane label if the others have it.' },
   'copy-estimates': { level: 9, help: 'The time left for comparing or resyncing a copy.' },

@@ -94,6 +94,8 @@ export interface Problem {
   readonly namespace?: string;
   /** Set while planned work explains it. It is not notified before this time. */
   readonly heldUntil?: string;
+  /** Set if it follows from a lost node: `node/NAME`, the subject of that node's own problem. */
+  readonly causedBy?: string;
 }
 
 export interface FloatingIpStatus {

@@ -24,6 +24,7 @@ import { controllerObject, restoredPod } from './restored-pods.ts';
 import { isDaemonPod, savedNodes } from './saved-nodes.ts';
 import { isRecordResource, recordsWhere } from '../objects/record-kinds.ts';
 import { withRestoredKeys } from '../objects/keys.ts';
+import { notifySecretKey, withPause } from '../objects/records/notifications.ts';
 import { choreLockKey } from '../state/nodes/chores.ts';
 
 /** `fresh`: the new cluster's own objects, such as its keys. They replace any of the same name. */
@@ -67,6 +68,7 @@ const keptRecords = recordsWhere(({ restore }) => restore === 'keep');
 function restored(saved: State, key: ObjectKey, object: KubeObject): KubeObject | null {
   const { resource, namespace, name } = splitKey(key);
   if (writesDns(object)) return null;
+  if (key === notifySecretKey) return withPause(object);
   switch (resource) {
     case resources.nodes:
       return null;

@@ -123,6 +123,10 @@ export const keyTable = {
     is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'The volume or folder of the compose file that it holds.',
   },
+  'concurrent-writers': {
+    is: 'annotation', on: ['Pod'], setBy: 'user', value: boolean, restore: 'keep', needs: 'concurrent-writers',
+    help: "A Deployment's old and new pod may [write to their claims at the same time](deploying.md#volumes-with-two-writers).",
+  },
   'confined': {
     is: 'label', on: ['Namespace'], setBy: 'administrator', value: text, restore: 'keep', needs: null,
     help: 'It is [confined](../operating/colleagues.md#confinement). It may also run the images of the namespace that the value names.',

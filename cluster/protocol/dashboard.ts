@@ -34,7 +34,11 @@ export interface ClusterView {
   readonly nodes: readonly NodeView[];
   readonly problems: readonly string[];
   /** The identity of each of `problems`. Absent before release 0.4.0, like the next three. */
-  readonly problemIds?: readonly { readonly reason: string; readonly subject: string }[];
+  readonly problemIds?: readonly {
+    readonly reason: string;
+    readonly subject: string;
+    readonly causedBy?: string | undefined;
+  }[];
   readonly backups?: readonly BackupStatus[];
   readonly addresses?: readonly AddressView[];
   readonly certificates?: readonly CertificateView[];

@@ -175,7 +175,8 @@ export const problemKinds = {
     severity: 'fault',
     headline: 'The CronJob % is failing',
     rest: more.applications,
-    meaning: "A CronJob has failed twice in a row, or has failed and won't run again within an hour.",
+    meaning:
+      "A CronJob has failed twice in a row, or has failed and won't run again within an hour. Or a scheduled command waits for a run on a lost node.",
     fix: 'Read the logs of its last Job. Correct the CronJob, or suspend it.',
     page: 'operating/health.md#applications',
   },
@@ -447,6 +448,14 @@ export const problemKinds = {
     rest: null,
     meaning: 'The webhook refused a message. Other messages are still sent.',
     fix: "See `shoal status` for what you missed, and the receiver's log for the cause.",
+    page: 'operating/monitoring.md#notifications',
+  },
+  NotificationsPaused: {
+    severity: 'warning',
+    headline: 'Notifications are paused',
+    rest: null,
+    meaning: 'The cluster was restored, and its webhook and heartbeat have not been resumed.',
+    fix: 'Run `shoal notify --resume`, or `--off` if the cluster is only a test.',
     page: 'operating/monitoring.md#notifications',
   },
   NotReady: {

@@ -56,7 +56,7 @@ function defineAdd(add: Command, peerFlags: AddFlags): void {
     .optionsGroup('Restoring onto empty machines:')
     .option('--restore <repository>', 'create the cluster from the newest backup in this restic repository')
     .option('--key-file <file>', 'the backup key, on this computer')
-    .option('--resume-backups', 'resume the restored backup schedule')
+    .option('--resume-backups', 'resume the restored backup schedule and notifications')
     .option('--take-over-dns', "point the restored domains' DNS records at these machines")
     .option('--backup <name>', 'another backup, from `shoal backup list`')
     .option('--from-cluster <id>', 'whose backup to take, if the repository holds several clusters')

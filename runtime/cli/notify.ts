@@ -23,6 +23,7 @@ interface NotifyFlags extends ClientFlags {
   readonly heartbeat?: string;
   readonly name?: string;
   readonly releases?: boolean;
+  readonly resume?: boolean;
   readonly test?: boolean;
   readonly off?: boolean;
 }
@@ -41,6 +42,7 @@ export function addNotify(program: Command): Command {
     .option('--name <name>', 'what messages call this cluster')
     .option('--releases', 'also send each deployment and rollback of a compose project')
     .option('--no-releases', 'stop sending those')
+    .option('--resume', 'end the pause that follows a restore of the cluster')
     .option('--test', 'call the webhook and the heartbeat URL once')
     .option('--off', 'remove all of these settings')
     .action(notify);
@@ -85,7 +87,7 @@ async function notify(url: string | undefined, flags: NotifyFlags): Promise<void
 /** The URLs are checked here, because the parser's errors would quote them. */
 async function changeOf(
   webhook: string | undefined,
-  { heartbeat, name, releases }: NotifyFlags,
+  { heartbeat, name, releases, resume }: NotifyFlags,
 ): Promise<Partial<Settings>> {
   if (webhook === '-' && heartbeat === '-') throw new WrongCall('only one URL can come from standard input');
   if (name !== undefined && name.length > notificationLimits.nameCharsMax)
@@ -95,6 +97,7 @@ async function changeOf(
     ...(heartbeat !== undefined && { heartbeat: await urlOf('heartbeat', heartbeat) }),
     ...(name !== undefined && { name }),
     ...(releases !== undefined && { releases: String(releases) }),
+    ...(resume === true && { paused: '' }),
   };
 }
 
@@ -124,7 +127,8 @@ async function test(client: RawClient, receiver: Receiver, settings: Settings, i
   console.log(receiver === 'webhook' ? 'The webhook accepted a test message.' : 'The heartbeat URL answered.');
 }
 
-function describe({ webhook, heartbeat, releases }: Settings): string {
+function describe({ webhook, heartbeat, releases, paused }: Settings): string {
+  if (paused === 'true') return 'Notifications are paused since the restore. Resume them with `shoal notify --resume`.';
   return [
     webhook === ''
       ? 'No webhook is set. Set one with `shoal notify URL`.'

@@ -10,7 +10,7 @@ import type { ClientFlags } from '../client/requests.ts';
 import { within } from '../client/waiting.ts';
 import { table } from './status.ts';
 
-/** Its pods get their grace periods, and one on a lost node takes minutes. */
+/** Its pods get their grace periods. */
 const closeMsMax = 10 * 60_000;
 
 const pathOf = (name: string): string => `${previewsPath}/${encodeURIComponent(name)}`;

@@ -34,6 +34,7 @@ import { describeBackup, localVolumes, noClaim, withSource } from './backup/back
 import type { VerifyFlags } from './backup/backup.ts';
 import { merged, start } from './start.ts';
 import type { StartFlags } from './start.ts';
+import { notifySecretKey } from '../../cluster/objects/records/notifications.ts';
 import { restoredSchedule } from '../../cluster/backup/saved-schedule.ts';
 import { withoutCredentials } from '../../cluster/objects/records/backups/volume-task.ts';
 
@@ -121,6 +122,8 @@ async function prepare(file: string | undefined, flags: RestoreFlags): Promise<v
       ? 'The backup schedule is paused until you run `shoal backup schedule --resume`.'
       : 'This backup names no schedule. Set one with `shoal backup schedule`.',
   );
+  if (get(backup.state, notifySecretKey) !== null)
+    console.log('Notifications are paused until you run `shoal notify --resume`.');
   const state = restoredState(
     backup.state,
     [...fresh, ...schedule],

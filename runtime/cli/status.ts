@@ -2,6 +2,7 @@
 
 import pc from 'picocolors';
 import type { PeerStatus } from '../../actors/member/status/status.ts';
+import { incidentsOf } from '../../cluster/protocol/incidents.ts';
 import { sitesHeadline } from '../../cluster/protocol/sites.ts';
 import { computer } from '../client/computer.ts';
 import { describeBackups } from './status/backup-status.ts';
@@ -53,11 +54,14 @@ function page(found: PeerStatus): string {
     ...found.transfers?.map(transferText) ?? [],
     verdict(found),
     // A peer of an older release reports no problems.
-    ...(found.problems ?? []).map(({ message, heldUntil }) =>
-      heldUntil === undefined ? pc.yellow(`- ${message}`) : `- ${message} (No alarm before ${heldUntil}.)`),
+    ...incidentsOf(found.problems ?? []).flatMap(({ problem, consequences }) =>
+      [problemLine(problem), ...consequences.map((each) => `    ${problemLine(each)}`)]),
     ...found.quorum ? placementLines(found) : [],
   ].join('\n');
 }
+
+const problemLine = ({ message, heldUntil }: PeerStatus['problems'][number]): string =>
+  heldUntil === undefined ? pc.yellow(`- ${message}`) : `- ${message} (No alarm before ${heldUntil}.)`;
 
 function siteLines({ domains = [], quorum, name }: PeerStatus): string[] {
   const headline = sitesHeadline(domains);

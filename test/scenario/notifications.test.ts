@@ -6,7 +6,10 @@ import { statusFor } from '../../actors/member/serving/observers.ts';
 import { applicationProblems } from '../../actors/member/status/applications/application-problems.ts';
 import { problemsOf } from '../../actors/member/status/problems.ts';
 import { parseTime, rfc3339 } from '../../cluster/objects/values/time.ts';
-import { notifySecret, notifyTestPath } from '../../cluster/objects/records/notifications.ts';
+import { notifySecret, notifySecretKey, notifyTestPath } from '../../cluster/objects/records/notifications.ts';
+import { incidentsOf } from '../../cluster/protocol/incidents.ts';
+import { get } from '../../cluster/state/query.ts';
+import { restoredState } from '../../runtime/admin/backup/restored-state.ts';
 import { recordAcceptance } from '../../runtime/cli/accept-size.ts';
 import { database } from './volumes/replicated.ts';
 import { accepted, calmPlan, createScene, deployment, deploymentsPath } from './world.ts';
@@ -108,6 +111,57 @@ test('a dead leader is reported once, and so is its return; a restart is not', (
   scene.hears(`resolved Unreachable node/${name}`);
   scene.pass(60_000);
   assert.is(scene.heard().length, 2, scene.heard().join());
+});
+
+test('a lost node is one message and one entry, which carry its consequences', () => {
+  const base = database({ node: 2 });
+  base.healthy();
+  const scene = subscribed(base);
+  scene.world.crash(3, true);
+  scene.pass(300_000);
+  const [{ text, problems }, ...later] = scene.receiver.messages;
+  assert.equal(later, []);
+  assert.match(text, /^Shoal: peer-3 is unreachable\..*\n- The claim \S+ has 2 of 3 good copies/);
+  const causes = [
+    ['Unreachable', undefined],
+    ['VolumeDegraded', 'node/peer-3'],
+  ];
+  assert.equal(
+    problems.map(({ reason, causedBy }) => [reason, causedBy]),
+    causes,
+  );
+  assert.equal(
+    scene.problems().map(({ reason, causedBy }) => [reason, causedBy]),
+    causes,
+  );
+  const incidents = incidentsOf(scene.problems());
+  assert.equal(
+    incidents.map(({ problem, consequences }) => [problem.reason, consequences.length]),
+    [['Unreachable', 1]],
+  );
+
+  deploy(scene, crashing('web'));
+  scene.hears('firing CrashLoop deployment/default/web');
+  assert.is(incidentsOf(scene.problems()).length, 2, 'an unrelated problem stands by itself');
+  scene.world.start(3);
+  scene.hears('resolved Unreachable node/peer-3');
+  assert.equal(
+    scene.receiver.messages.at(-1).problems.map(({ state, reason }) => `${state} ${reason}`),
+    ['resolved Unreachable', 'resolved VolumeDegraded'],
+  );
+});
+
+test('a restored cluster calls neither URL until its notifications are resumed', () => {
+  const original = subscribed(formed(), { heartbeat: `https://${host}/alive` });
+  const { data } = get(restoredState(original.leader().life.peer.state(), []), notifySecretKey);
+  const scene = subscribed(formed(), { heartbeat: atob(data.heartbeat), paused: atob(data.paused) });
+  deploy(scene, crashing('web'));
+  scene.pass(150_000);
+  assert.equal([scene.heard(), scene.receiver.beats], [[], []]);
+  assert.ok(scene.problems().some(({ reason }) => reason === 'NotificationsPaused'));
+  accepted(scene.call(1, 'PATCH', `${secrets}/${notifySecret.name}`, { data: { paused: null } }), 200);
+  scene.hears('firing CrashLoop deployment/default/web');
+  assert.is(scene.receiver.beats.length > 0 && scene.problems().length, 1);
 });
 
 test('the survivor reports a lost quorum, and its end even after a restart of its own', () => {

@@ -2,7 +2,7 @@
 // that are to be deleted and were never placed, and ended ones beyond a bound, the oldest first.
 // Source: Kubernetes, "Pod Lifecycle: Garbage collection of Pods", and pkg/controller/podgc.
 
-import { disrupted, isOutOfService } from '../../../cluster/objects/conditions.ts';
+import { disrupted, isOutOfService, isReadyNode } from '../../../cluster/objects/conditions.ts';
 import { deleteOp, keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { parseTime, rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
@@ -17,6 +17,9 @@ import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../
 import { isEnded, isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
 import { fenceLeaseKey } from '../../../cluster/objects/records/nodes/fencing.ts';
 import { fencingLimits } from '../../../cluster/limits/fencing.ts';
+import { isDeleting } from '../../../cluster/objects/finalizers.ts';
+import { previewOf } from '../../../cluster/objects/records/previews.ts';
+import { namespaceNamed } from '../../../cluster/state/projects/previews.ts';
 import { deletionSteps } from '../controllers/bulk-deletion.ts';
 import { makesRoom } from '../../../cluster/state/nodes/state-room.ts';
 import { createSubset } from '../../../cluster/state/grouping.ts';
@@ -38,9 +41,21 @@ const isPlaced = (pod: Pod): boolean => (pod.spec.nodeName ?? '') !== '';
 
 function concerned(state: State, { type, key, object }: Change): readonly string[] {
   const { resource, name } = splitKey(key);
+  // A pod that was already terminating doesn't change when its preview closes.
+  if (resource === resources.namespaces && isDeleting(object) && previewOf(object) !== null)
+    return list<Pod>(state, resources.pods, name).filter(isTerminating).map((pod) => keyOf(resources.pods, pod));
   if (resource === resources.pods && type !== 'DELETED') return mayBeGarbage(state, object as Pod) ? [key] : [];
   const gone = resource === resources.nodes && (type === 'DELETED' || isOutOfService(object));
-  return gone ? podsOnNode(state, name || object.metadata.name).map((pod) => keyOf(resources.pods, pod)) : [];
+  if (gone) return podsOnNode(state, name || object.metadata.name).map((pod) => keyOf(resources.pods, pod));
+  if (resource !== resources.nodes || isReadyNode(object)) return [];
+  return podsOnNode(state, name).filter((pod) => holdsUpPreview(state, pod)).map((pod) => keyOf(resources.pods, pod));
+}
+
+/** A closing preview doesn't wait for a lost node, because its data is deleted with it. */
+function holdsUpPreview(state: State, pod: Pod): boolean {
+  if (!isTerminating(pod)) return false;
+  const namespace = namespaceNamed(state, pod.metadata.namespace ?? '');
+  return namespace !== null && isDeleting(namespace) && previewOf(namespace) !== null;
 }
 
 function mayBeGarbage(state: State, pod: Pod): boolean {
@@ -55,7 +70,8 @@ export function collectPod(state: State, key: string, context: ReconcileContext)
   if (!isPlaced(pod)) return isTerminating(pod) ? remove(pod) : nothing;
   if (isTerminating(pod) && makesRoom(state, pod)) return remove(pod);
   const node = get<Node>(state, objectKey(resources.nodes, '', pod.spec.nodeName ?? ''));
-  if (node !== null && !(isTerminating(pod) && isOutOfService(node))) return nothing;
+  const isGivenUp = (lost: Node): boolean => isOutOfService(lost) || (!isReadyNode(lost) && holdsUpPreview(state, pod));
+  if (node !== null && !(isTerminating(pod) && isGivenUp(node))) return nothing;
   // A fenced pod is deleted when its lease expires, in case its node was removed while it still ran.
   if (node === null && get(state, fenceLeaseKey(pod.metadata.uid)) !== null) {
     return { steps: [], requeueAfterMs: fencingLimits.collectionRetryMs };

@@ -3,6 +3,7 @@
 import { notificationLimits } from '../../../cluster/limits/notifications.ts';
 import type { Notice, OpenProblem } from '../../../cluster/objects/records/notifications.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
+import { incidentOf } from '../../../cluster/protocol/incidents.ts';
 
 const { settleMs, singlesMax, stormMs, problemsPerReasonMax } = notificationLimits;
 
@@ -48,27 +49,33 @@ export function pendingChanges(
     .map((problem): Change => earlier.get(idOf(problem)) ?? { ...problem, state: 'resolved', seenAtMs: now.ms });
   const missed = before.filter((change) => change.state === 'firing' && change.isSettled && !present.has(idOf(change)));
   const counts = new Map([...Map.groupBy(open, ({ reason }) => reason)].map(([reason, all]) => [reason, all.length]));
-  const starts = [...missed, ...problems].flatMap(({ reason, subject, message = '' }): Change[] => {
+  const starts = [...missed, ...problems].flatMap(({ reason, subject, message = '', causedBy }): Change[] => {
     const id = idOf({ reason, subject });
     const count = counts.get(reason) ?? 0;
     if (known.has(id) || count >= problemsPerReasonMax) return [];
     known.add(id);
     counts.set(reason, count + 1);
     const { since = rfc3339(now.wallMs), seenAtMs = now.ms } = earlier.get(id) ?? {};
-    return [{ reason, subject, message, state: 'firing', since, seenAtMs }];
+    return [{ reason, subject, message, state: 'firing', since, seenAtMs, ...(causedBy && { causedBy }) }];
   });
   return [...starts, ...ends].map((change) => ({ ...change, isSettled: now.ms - change.seenAtMs >= settleMs }));
 }
 
-/** One settled change, or in a storm all of them. Null if nothing is to be sent now. */
+/** One settled change, those about one lost node, or in a storm all of them. Null if nothing is to be sent now. */
 export function nextMessage(changes: readonly Change[], recent: readonly Sending[], nowMs: number): Batch | null {
-  const settled = changes.filter(({ isSettled }) => isSettled);
   const lately = recent.filter(({ atMs }) => nowMs - atMs < stormMs);
-  if (settled.length === 0 || lately.some(({ isStorm }) => isStorm)) return null;
-  if (changes.length + lately.length <= singlesMax) return { changes: settled.slice(0, 1), isStorm: false };
-  // The rest of a storm gets one more period to settle.
+  if (lately.some(({ isStorm }) => isStorm)) return null;
+  const incidents = [...Map.groupBy(changes, incidentOf).values()];
+  const isStorm = incidents.length + lately.length > singlesMax;
+  const ready = (isStorm ? [changes] : incidents).find((together) => areReady(together, nowMs));
+  return ready === undefined ? null : { changes: ready.filter(({ isSettled }) => isSettled), isStorm };
+}
+
+/** Once one of the changes has settled, the rest get one more period. */
+function areReady(changes: readonly Change[], nowMs: number): boolean {
+  const settled = changes.filter(({ isSettled }) => isSettled);
   const isOverdue = settled.some(({ seenAtMs }) => nowMs - seenAtMs >= 2 * settleMs);
-  return settled.length === changes.length || isOverdue ? { changes: settled, isStorm: true } : null;
+  return isOverdue || (settled.length > 0 && settled.length === changes.length);
 }
 
 export function openAfter(open: readonly OpenProblem[], sent: readonly Notice[]): OpenProblem[] {
@@ -76,6 +83,11 @@ export function openAfter(open: readonly OpenProblem[], sent: readonly Notice[])
   const started = sent.filter(({ state }) => state === 'firing');
   return [
     ...open.filter((problem) => !ids.has(idOf(problem))),
-    ...started.map(({ reason, subject, since }) => ({ reason, subject, since })),
+    ...started.map(({ reason, subject, since, causedBy }) => ({
+      reason,
+      subject,
+      since,
+      ...(causedBy && { causedBy }),
+    })),
   ];
 }

@@ -1,6 +1,7 @@
 // The JSON that a webhook gets. Slack and Mattermost show `text`, and ignore the fields beside it.
 
 import { notificationLimits } from '../../../cluster/limits/notifications.ts';
+import { incidentOf } from '../../../cluster/protocol/incidents.ts';
 import { sitesCount, sitesHeadline } from '../../../cluster/protocol/sites.ts';
 import type { Site } from '../../../cluster/protocol/sites.ts';
 import type { Finding, Notice } from './changes.ts';
@@ -46,18 +47,18 @@ export function messageOf(
   current: readonly Finding[] = [],
   preamble: Preamble = { text: '' },
 ): Message {
-  const [only] = notices;
   const all = [...notices, ...(preamble.notices ?? [])];
   const problems = all
     .slice(0, problemsPerMessageMax)
-    .map(({ state, reason, subject, since, message }) => ({
+    .map(({ state, reason, subject, since, message, causedBy }) => ({
       state,
       reason,
       subject,
       since,
+      ...(causedBy !== undefined && { causedBy }),
       ...(message !== undefined && { message: shortened(message, messageCharsMax) }),
     }));
-  const lines = only !== undefined && notices.length === 1 ? [lineOf(only, current)] : summaryOf(notices, current);
+  const lines = linesOf(notices, current);
   lines[0] = preamble.text + (lines[0] ?? '');
   if (lines.some(hasUnsafeCommand)) lines.push(alteredCommandsNote);
   const omitted = all.length - problems.length;
@@ -103,6 +104,16 @@ export const testMessage = (cluster: string): Message => ({
 const textOf = (cluster: string, lines: readonly string[]): string =>
   shortened(`${inert(`Shoal${cluster && ` (${cluster})`}`)}: ${lines.map(inert).join('\n- ')}`, textCharsMax);
 
+/** The first line is the heading. */
+function linesOf(notices: readonly Notice[], current: readonly Finding[]): string[] {
+  const [first] = notices;
+  if (first === undefined || new Set(notices.map(incidentOf)).size > 1) return summaryOf(notices, current);
+  const own = notices.filter(({ causedBy }) => causedBy === undefined).map((notice) => lineOf(notice, current));
+  const consequences = notices.filter(({ causedBy }) => causedBy !== undefined);
+  const heading = own.length > 0 ? own.join(' ') : `After the loss of ${first.causedBy?.replace('node/', '')}:`;
+  return [heading, ...linesByReason(consequences, current)];
+}
+
 function lineOf({ state, reason, subject, message = '' }: Notice, current: readonly Finding[]): string {
   if (state === 'firing') return shortened(message, messageCharsMax);
   // A degraded volume that becomes unavailable has not recovered.
@@ -113,14 +124,18 @@ function lineOf({ state, reason, subject, message = '' }: Notice, current: reado
 
 function summaryOf(notices: readonly Notice[], current: readonly Finding[]): string[] {
   const started = notices.filter(({ state }) => state === 'firing').length;
-  const lines = [...Map.groupBy(notices, ({ state, reason }) => `${state} ${reason}`).values()].flatMap((group) => {
+  const heading = `Problems: ${started} new, ${notices.length - started} resolved. See \`shoal status\`.`;
+  return [heading, ...linesByReason(notices, current)];
+}
+
+function linesByReason(notices: readonly Notice[], current: readonly Finding[]): string[] {
+  return [...Map.groupBy(notices, ({ state, reason }) => `${state} ${reason}`).values()].flatMap((group) => {
     const [first] = group;
     if (first === undefined || group.length === 1) return group.map((notice) => lineOf(notice, current));
     const named = group.slice(0, subjectsNamedMax).map(({ subject }) => subject);
     const more = group.length > named.length ? ` and ${group.length - named.length} more` : '';
     return `${first.state === 'resolved' ? 'Resolved: ' : ''}${named.join(', ')}${more} (${first.reason}).`;
   });
-  return [`Problems: ${started} new, ${notices.length - started} resolved. See \`shoal status\`.`, ...lines];
 }
 
 const shortened = (text: string, charsMax: number): string =>

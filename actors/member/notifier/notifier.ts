@@ -3,7 +3,7 @@
 
 import type { Term } from '../../../cluster/ids.ts';
 import { notificationLimits } from '../../../cluster/limits/notifications.ts';
-import { notifySecretKey, notifySettingsIn } from '../../../cluster/objects/records/notifications.ts';
+import { arePaused, notifySecretKey, notifySettingsIn } from '../../../cluster/objects/records/notifications.ts';
 import type { DiskPort, DiskRecovery } from '../../../cluster/ports.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../core/services.ts';
@@ -57,7 +57,7 @@ function run(services: PeerServices, sources: NotifierSources & QuorumSources): 
   function review(): void {
     services.clock.setTimeout(review, notificationLimits.reviewMs);
     const secret = get(services.state(), notifySecretKey);
-    if (secret === null) return;
+    if (secret === null || arePaused(secret)) return;
     const settings = notifySettingsIn(secret);
     const term = sources.leadingTerm();
     reviewQuorum(settings);

@@ -9,6 +9,7 @@ import { abridged } from '../status/abridged.ts';
 import { createApplicationHistory } from '../status/applications/application-history.ts';
 import { withFloatingIps } from '../status/network/floating-ip-status.ts';
 import { withPathProblems } from '../status/path-problems.ts';
+import { withCauses } from '../status/nodes/consequences.ts';
 import { withRelayProblems } from '../status/nodes/relay-problems.ts';
 import type { Kubelet } from '../../agents/kubelet/kubelet.ts';
 import type { Callouts } from '../../core/callouts.ts';
@@ -113,6 +114,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     survival: (before) =>
       withSurvival(before, core.state, core.ports.clock.wallMs(), core.config.schedulingPolicy, shortageHold),
     sites: (before) => withSiteOutages(before, core.state),
+    consequences: (before) => withCauses(before, core.state),
     maintenance: (before) => withHolds(before, core.state, core.ports.clock.wallMs()),
   };
   const fullStatus = (): PeerStatus =>

@@ -11,7 +11,10 @@ export function abridged(status: PeerStatus): PeerStatus {
     const more = all.length - perReasonMax;
     if (more <= 1) return all;
     const rest = problemKinds[reason].rest ?? `problems have the reason ${reason}.`;
-    return [...all.slice(0, perReasonMax), { reason, subject: 'more', message: `${more} more ${rest}` }];
+    const causes = new Set(all.slice(perReasonMax).map((each) => each.causedBy));
+    const [causedBy] = causes;
+    const cause = causes.size === 1 && causedBy !== undefined && { causedBy };
+    return [...all.slice(0, perReasonMax), { reason, subject: 'more', message: `${more} more ${rest}`, ...cause }];
   });
   return { ...status, problems };
 }

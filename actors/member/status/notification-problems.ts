@@ -1,6 +1,7 @@
-// A webhook or a heartbeat URL that the leader can't reach, and messages that the webhook has refused.
+// A webhook or a heartbeat URL that the leader can't reach, messages that the webhook has refused, and the pause after a restore.
 
 import {
+  arePaused,
   notificationRecordKey,
   notifySecretKey,
   notifySettingsIn,
@@ -14,6 +15,12 @@ import type { Problem } from '../../peer/status.ts';
 
 export function notificationProblems(state: State): Problem[] {
   const secret = get(state, notifySecretKey);
+  if (arePaused(secret)) {
+    const message =
+      'No alerts or heartbeats are sent, because notifications are paused since the restore. ' +
+      'Run `shoal notify --resume`, or `shoal notify --off` if this cluster is only a test.';
+    return [{ reason: 'NotificationsPaused', subject: 'cluster', message }];
+  }
   const sent = get<NotificationRecord>(state, notificationRecordKey)?.sent;
   if (secret === null || sent?.audience !== notifySettingsIn(secret).webhookGeneration) return [];
   const failing = receivers.flatMap((receiver): Problem[] => {

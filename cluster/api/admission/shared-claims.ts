@@ -5,7 +5,7 @@ import { resources } from '../../objects/objects.ts';
 import { claimKey, storage } from '../../objects/kinds/storage.ts';
 import type { PersistentVolumeClaim } from '../../objects/kinds/storage.ts';
 import type { Deployment } from '../../objects/types.ts';
-import { writtenClaimsOf } from '../../state/volumes/exclusive-claims.ts';
+import { allowsConcurrentWriters, writtenClaimsOf } from '../../state/volumes/exclusive-claims.ts';
 import { get, list } from '../../state/query.ts';
 import { isReplicatedClaim } from '../../state/volumes/replicated-volumes.ts';
 import type { Admission } from '../policy/attributes.ts';
@@ -15,6 +15,7 @@ export function warnOfSharedClaims({ writing: { route, state }, object, old, war
   if (object === null || route.subresource !== '') return null;
   function check(deployment: Deployment, { metadata, spec }: PersistentVolumeClaim): void {
     if (!overlapsInUpdate(deployment) || spec.accessModes?.join() !== 'ReadWriteOnce') return;
+    if (allowsConcurrentWriters(deployment.spec.template)) return;
     warnings.push(
       `an update of Deployment "${deployment.metadata.name}" runs its old and new pod at the same time on claim ` +
         `"${metadata.name}", which can corrupt a database; set spec.strategy.type to Recreate`,

@@ -4,7 +4,7 @@ import { objectKey } from '../../ids.ts';
 import { notificationLimits } from '../../limits/notifications.ts';
 import { memoize } from '../../memoize.ts';
 import { hashText } from '../../random.ts';
-import { textAt } from '../fields.ts';
+import { textAt, withAt } from '../fields.ts';
 import { resources } from '../objects.ts';
 import type { KubeObject } from '../types.ts';
 import { recordResource } from '../record-kinds.ts';
@@ -23,6 +23,8 @@ export interface NotifySettings extends Readonly<Record<Receiver | 'name', strin
   readonly webhookGeneration: number;
   /** "true" if the webhook hears of deployments and rollbacks too. */
   readonly releases?: string;
+  /** "true" in a restored cluster, which may be a test beside the original, until the owner resumes. */
+  readonly paused?: string;
 }
 
 export const notifySettingsIn = memoize((secret: KubeObject): NotifySettings => {
@@ -35,9 +37,19 @@ export const notifySettingsIn = memoize((secret: KubeObject): NotifySettings => 
     heartbeat: read('heartbeat'),
     name,
     releases: read('releases'),
+    paused: read('paused'),
     webhookGeneration: hashText(secret.metadata.uid + webhook),
   };
 });
+
+export const arePaused = (secret: KubeObject | null): boolean =>
+  secret !== null && notifySettingsIn(secret).paused === 'true';
+
+/** Leaves a Secret without URLs as it is. */
+export function withPause(secret: KubeObject): KubeObject {
+  const isInUse = receivers.some((receiver) => notifySettingsIn(secret)[receiver] !== '');
+  return isInUse ? withAt(secret, 'data.paused', btoa('true')) : secret;
+}
 
 /** Null unless it is an HTTP or HTTPS URL. */
 export function receiverUrl(text: string): URL | null {
@@ -97,6 +109,8 @@ export const refusedReason = 'NotificationRefused';
 export interface OpenProblem {
   readonly reason: string;
   readonly subject: string;
+  /** The lost node that it follows from, as `node/NAME`. Absent in records of 0.10.0. */
+  readonly causedBy?: string;
   /** When the sender first saw it, in RFC 3339. */
   readonly since: string;
 }

@@ -1,5 +1,5 @@
 // Which pods must take turns on a claim: any two on a ReadWriteOncePod claim, and the successive pods of a
-// single-replica Deployment on a replicated claim that both write to.
+// single-replica Deployment on a replicated claim that both write to, unless its template allows two writers.
 
 import { objectKey } from '../../ids.ts';
 import { controllerOf, resources } from '../../objects/objects.ts';
@@ -7,7 +7,7 @@ import { containersOf } from '../../objects/kinds/pod-containers.ts';
 import { isActive } from '../../objects/kinds/pod-state.ts';
 import { claimKey, claimNamesOf, isClaimBound } from '../../objects/kinds/storage.ts';
 import type { PersistentVolumeClaim } from '../../objects/kinds/storage.ts';
-import type { Deployment, Pod, ReplicaSet } from '../../objects/types.ts';
+import type { Deployment, Pod, PodTemplateSpec, ReplicaSet } from '../../objects/types.ts';
 import { supports } from '../level.ts';
 import { get } from '../query.ts';
 import { isReplicatedClaim } from './replicated-volumes.ts';
@@ -15,6 +15,8 @@ import type { State } from '../state.ts';
 
 /** Set on a pod when it is created, because a worker can't see its Deployment. */
 export const singleReplicaAnnotation = 'shoal.dev/single-replica';
+/** Set in a pod template whose old and new pod may write to their claims at the same time. */
+export const concurrentWritersAnnotation = 'shoal.dev/concurrent-writers';
 /** The waiting reason of a pod's containers while another pod has its claim. */
 export const waitingForClaim = 'WaitingForClaim';
 
@@ -56,6 +58,9 @@ export const ranBefore = (first: Pod, second: Pod): boolean =>
 export const isSingleReplica = ({ metadata }: Pod): boolean =>
   metadata.annotations?.[singleReplicaAnnotation] === 'true';
 
+export const allowsConcurrentWriters = ({ metadata }: Pick<PodTemplateSpec, 'metadata'>): boolean =>
+  metadata?.annotations?.[concurrentWritersAnnotation] === 'true';
+
 /** A single-replica pod says this only once its images are on its node. */
 export const isWaitingForClaim = ({ status }: Pod): boolean =>
   status?.containerStatuses?.some(({ state }) => state?.waiting?.reason === waitingForClaim) === true;
@@ -66,7 +71,7 @@ export function withSingleReplicaMark(state: State, set: ReplicaSet, pod: Pod): 
   const { namespace = '', annotations } = pod.metadata;
   if (owner?.kind !== 'Deployment' || !supports(state, 'exclusive-claims')) return pod;
   const deployment = get<Deployment>(state, objectKey(resources.deployments, namespace, owner.name));
-  if ((deployment?.spec.replicas ?? 1) > 1) return pod;
+  if ((deployment?.spec.replicas ?? 1) > 1 || allowsConcurrentWriters(pod)) return pod;
   const mayBeReplicated = writtenClaimsOf(pod).some((name) => {
     const claim = get<PersistentVolumeClaim>(state, claimKey(namespace, name));
     return claim === null || !isClaimBound(claim) || isReplicatedClaim(state, claim);

@@ -18,6 +18,7 @@ import { thisRelease } from '../../../cluster/release.ts';
 import type { DaemonSet } from '../../../cluster/objects/kinds/workloads.ts';
 import { obstacleOf } from '../ingress/installation.ts';
 import { ingressDaemonSet } from '../ingress/manifest.ts';
+import { notifySecret } from '../../../cluster/objects/records/notifications.ts';
 import { levelSupports } from '../../../cluster/features.ts';
 import type { UpgradeStatus } from '../../../actors/peer/status.ts';
 import { isLimitedToTwoCopies } from '../../../cluster/state/nodes/servers.ts';
@@ -45,7 +46,7 @@ export async function planUpkeep(
   options: UpkeepOptions,
   move: (claim: string) => Promise<void>,
 ): Promise<Step[]> {
-  const { members, workers = [], backups = [], upgrade } = await statusOf(site);
+  const { members, workers = [], backups = [], upgrade, problems = [] } = await statusOf(site);
   const witnesses = planned ?? members.filter(({ witness }) => witness).map(({ name }) => name);
   const staying = [...members, ...workers].filter(({ name }) => !removed.includes(name));
   const releases = new Map([...staying.map((peer) => [peer.name, peer.version] as const), ...versions]);
@@ -61,7 +62,10 @@ export async function planUpkeep(
   const mayLower = willBePair || (isPlainPair && options.lowerMinCopies === true);
   // The manifests are this command's, so they fit only members of the same release.
   const isCurrent = members.every(({ name }) => !releases.has(name) || releases.get(name) === thisRelease.version);
-  const isPaused = backups.some((schedule) => schedule.isPaused === true);
+  const paused = {
+    backups: backups.some((schedule) => schedule.isPaused === true),
+    notifications: problems.some(({ reason }) => reason === 'NotificationsPaused'),
+  };
   if (options.resumeBackups === true && backups.length === 0)
     site.print('There is no backup schedule to resume; set one with `shoal backup schedule`.');
   return [
@@ -70,7 +74,7 @@ export async function planUpkeep(
     ...(await replicateClaims(site, mayReplicate, options, move)),
     ...(isCurrent ? await ingressUpdate(site) : []),
     ...(isRestore || options.takeOverDns === true ? await dnsTakeover(site, options) : []),
-    ...(isPaused && (isRestore || options.resumeBackups === true) ? [resumeBackups(site, options)] : []),
+    ...(isRestore || options.resumeBackups === true ? resumePaused(site, paused, options) : []),
   ];
 }
 
@@ -146,18 +150,34 @@ async function dnsTakeover(site: Site, { takeOverDns: isGiven }: UpkeepOptions):
   return [{ lines: [action], consent, run: async () => void (await takeOverDns(site.api, waitOf(site))) }];
 }
 
-const resumeBackups = (site: Site, { resumeBackups: isGiven }: UpkeepOptions): Step => ({
-  lines: ['resume the backup schedule'],
-  consent: {
-    flag: '--resume-backups',
-    isGiven,
-    action: "resume the backup schedule, which writes to the old cluster's repository",
-  },
-  async run() {
-    await site.api.request('PATCH', `${backupPath}/schedule`, { resume: true });
-    site.print('Backups are scheduled again.');
-  },
-});
+/** One consent covers both, because both wait to learn that this cluster replaces the old one. */
+function resumePaused(
+  site: Site,
+  paused: { readonly backups: boolean; readonly notifications: boolean },
+  { resumeBackups: isGiven }: UpkeepOptions,
+): Step[] {
+  const actions = [
+    ...(paused.backups ? ["resume the backup schedule, which writes to the old cluster's repository"] : []),
+    ...(paused.notifications ? ["resume notifications, which go to the old cluster's URLs"] : []),
+  ];
+  if (actions.length === 0) return [];
+  async function run(): Promise<void> {
+    if (paused.notifications) {
+      const { namespace, name } = notifySecret;
+      await site.api.request('PATCH', `/api/v1/namespaces/${namespace}/secrets/${name}`, { data: { paused: null } });
+      site.print('Notifications are sent again.');
+    }
+    if (paused.backups) {
+      await site.api.request('PATCH', `${backupPath}/schedule`, { resume: true });
+      site.print('Backups are scheduled again.');
+    }
+  }
+  const lines = [
+    ...(paused.backups ? ['resume the backup schedule'] : []),
+    ...(paused.notifications ? ['resume notifications'] : []),
+  ];
+  return [{ lines, consent: { flag: '--resume-backups', isGiven, action: actions.join(', and ') }, run }];
+}
 
 /** Filling a claim takes as long as its data needs, so only a failure ends the wait. */
 export async function awaitRestored(site: Site): Promise<void> {

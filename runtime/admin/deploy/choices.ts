@@ -22,6 +22,8 @@ export interface Choices {
   readonly published?: Readonly<Record<string, true | undefined>>;
   /** By claim, when its folder was last imported or exported, or an edit to it was reported. */
   readonly editsSeenMs?: Readonly<Record<string, number>>;
+  /** Hashes of the last deployment's warnings about the file. */
+  readonly warned?: readonly number[] | undefined;
   /** For the command of 0.10.0, which doesn't know the Namespace's mark. Read it with `protectorOf`. */
   readonly isProtected?: boolean | undefined;
   /** What `down --volumes` has deleted, oldest first. It isn't written from feature level 11 on. */
@@ -55,6 +57,7 @@ export const merged = (a: Choices, b: Choices): Choices => ({
   superseded: { ...a.superseded, ...b.superseded },
   published: { ...a.published, ...b.published },
   editsSeenMs: { ...a.editsSeenMs, ...b.editsSeenMs },
+  warned: b.warned ?? a.warned,
   isProtected: b.isProtected ?? a.isProtected,
   deletions: b.deletions ?? a.deletions,
 });

@@ -34,6 +34,8 @@ export interface Step {
   readonly isUnchanged?: boolean;
   /** Its data, and what else the user should know. */
   readonly details: readonly string[];
+  /** Those of the details that describe a volume which the service already has in the same way. */
+  readonly knownDetails?: readonly string[];
 }
 
 export function stepOf(situation: Situation, unit: Unit, stopping: ReadonlySet<KubeObject>): Step {
@@ -71,7 +73,17 @@ export function stepOf(situation: Situation, unit: Unit, stopping: ReadonlySet<K
     action: `${action ?? 'is unchanged'}${newImage}`,
     isUnchanged: action === null && newImage === '',
     details,
+    knownDetails: dataMountsOf(workload)
+      .filter((mount) => isKnown(situation, mount, live))
+      .flatMap((mount) => mountLines(situation, mount)),
   };
+}
+
+function isKnown({ plan, installed }: Situation, mount: DataMount, live: KubeObject | undefined): boolean {
+  if (!dataMountsOf(live).some((each) => sameContent(each, mount))) return false;
+  const existing = claimOf(installed, mount.claim);
+  const wanted = claimOf(plan.claims, mount.claim);
+  return mount.claim === '' || (existing !== undefined && (wanted === undefined || !isShort(wanted, existing)));
 }
 
 function actionOf(workload: Manifest, live: KubeObject | undefined, restarts: boolean, stops: boolean): string | null {

@@ -36,6 +36,11 @@ const restartsMax = 3;
 const neighbourStartMs = 120_000;
 /** A pull is retried after 10 s and 30 s. No health check gets less time either. */
 export const patienceMs = 40_000;
+/** By exit code. No restart and no other service changes these. */
+const shellErrors = new Map<number | undefined, string>([
+  [126, "a command can't be executed"],
+  [127, 'a command or a library was not found'],
+]);
 export const stuckReasons = /^(ErrImage|ImagePullBackOff|InvalidImageName|CreateContainer|RunContainerError)/;
 
 export function jobVerdict(job: Job, pods: readonly Pod[]): Verdict {
@@ -129,6 +134,8 @@ function podVerdict(pod: Pod, neighbours: readonly Pod[]): Verdict {
     if ((state?.terminated ?? lastState?.terminated)?.reason === fencedReason)
       return { state: 'waiting', text: `${exit}; restarting`, pod };
     const end = terminationOf(pod);
+    const shellError = shellErrors.get(end?.exitCode);
+    if (shellError !== undefined) return { state: 'failed', text: `${exit}, which means that ${shellError}`, pod };
     const hasSucceeded = end?.exitCode === 0 && end.reason !== 'OOMKilled';
     const mayFinish = hasSucceeded && isMarked(pod, finishOnSuccessAnnotation);
     if (restartCount + 1 < restartsMax)

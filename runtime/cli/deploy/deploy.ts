@@ -57,6 +57,7 @@ import { keptVolumeWarnings } from './kept-volumes.ts';
 import { checkFiles, checkProfiles } from './left-out.ts';
 import { announceVolumes, folderQuestion } from './plan.ts';
 import { objectsForNewCluster } from './print-new.ts';
+import { warnOnce } from './repeated-warnings.ts';
 import { release } from './release.ts';
 import { closingNote } from './closing-note.ts';
 import { addressLines, reportDomains, warn } from './report.ts';
@@ -234,18 +235,21 @@ async function withPrepared<T>(
         directory: compose.directory,
       });
       // Scripts call `run` often, so it repeats only what concerns the files that its command sees.
-      [
-        ...prepared.warnings.filter(
-          (text) => !isForRun || prepared.keyOf(text).startsWith(`services.${oneOff}.volumes`),
-        ),
-        ...warnings,
-        ...(await keptVolumeWarnings(locked, namespace, newClaims)),
-      ].forEach(warn);
+      const relevant = prepared.warnings.filter(
+        (text) => !isForRun || prepared.keyOf(text).startsWith(`services.${oneOff}.volumes`),
+      );
+      const isRoutine = store.get().operation === undefined && workloadsIn(prepared.facts.installed).length > 0;
+      const warned = warnOnce(relevant, prepared.facts.choices, {
+        showsAll: isForRun || flags.dryRun === true || !isRoutine,
+        isPartial: plan.units.length < prepared.whole.units.length,
+      });
+      const choices = isForRun ? prepared.choices : { ...prepared.choices, ...warned };
+      [...warnings, ...(await keptVolumeWarnings(locked, namespace, newClaims))].forEach(warn);
       const workloads = prepared.plan.units.map(({ workload }) => workload);
       if (flags.dryRun !== true) (await localEdits(locked, namespace, compose.directory, workloads)).forEach(warn);
       announceVolumes(newClaims, prepared.choice);
       const inFile = (await compose.allServices()).map(objectName);
-      const next = { ...prepared, plan, store, project, inFile, risks, isForRun, commit };
+      const next = { ...prepared, choices, plan, store, project, inFile, risks, isForRun, commit };
       const earlier = store.get().operation;
       const failure = await release(locked, next, flags).catch((error: unknown) => {
         const hasBegun = !isForRun && store.get().operation !== earlier;

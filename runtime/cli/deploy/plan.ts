@@ -56,6 +56,11 @@ export function printPlan(
   if (risks.length > 0) print(pc.yellow(['This needs your consent:', ...risks].join('\n  ')));
 }
 
+export const withoutKnownDetails = (step: Step): Step => ({
+  ...step,
+  details: step.details.filter((line) => step.knownDetails?.includes(line) !== true),
+});
+
 export async function askConsent(): Promise<void> {
   if (await confirmed('Go on?')) return;
   throw new Error(

@@ -57,7 +57,7 @@ import { endpointOf } from '../../client/kubeconfig.ts';
 import { createProgress } from '../terminal/progress.ts';
 import { clearUp } from './clear-up.ts';
 import type { DeployFlags } from './deploy.ts';
-import { askConsent, printPlan } from './plan.ts';
+import { askConsent, printPlan, withoutKnownDetails } from './plan.ts';
 import { confirmLosses } from './protection.ts';
 import { failureText, warn } from './report.ts';
 import { checkPromisedRollback } from './rollback-promise.ts';
@@ -324,8 +324,9 @@ async function showChanges(client: Client, next: NextRelease, flags: DeployFlags
   const risks = [...next.risks, ...changes.risks, ...halfFilled.flatMap((claim) => unfinishedImportOf(claim) ?? [])];
   const isUnchanged = changes.steps.every((step) => step.isUnchanged === true);
   const isQuiet = isForRun && risks.length === 0 && isUnchanged;
+  const steps = flags.dryRun === true || risks.length > 0 ? changes.steps : changes.steps.map(withoutKnownDetails);
   const print = isForRun ? computer().console.error : computer().console.log;
-  if (!isQuiet && next.isPlanShown !== true) printPlan(project.name, plan.namespace, changes.steps, risks, print);
+  if (!isQuiet && next.isPlanShown !== true) printPlan(project.name, plan.namespace, steps, risks, print);
   refuse(changes.refusals);
   return { changes, isUnchanged, isQuiet, halfFilled, risks };
 }

@@ -14,7 +14,7 @@ import { restoredClaims } from '../../../cluster/backup/restored-claims.ts';
 const web = (domain, more) => ({ image: 'shop/web:1', expose: ['80'], 'x-shoal': { domain }, ...more });
 const previewFile = (name, service = web(`web.${name}.pr.example.com`)) => ({ ...composeFile({ web: service }), name });
 
-async function withPreviews(play) {
+async function withPreviews(play, peers = 1) {
   async function grantAndPlay(shop) {
     const { cluster } = shop;
     await cluster.reportPodNetworks();
@@ -37,7 +37,7 @@ async function withPreviews(play) {
         .filter((name) => name.startsWith('shop'));
     await play({ shop, holder, namespaces });
   }
-  await withShop(composeFile({ web: web('web.example.com') }), grantAndPlay, { founding: [tokenKeysObject()] });
+  await withShop(composeFile({ web: web('web.example.com') }), grantAndPlay, { founding: [tokenKeysObject()], peers });
 }
 
 /** The `shoal` commands of the example, in their order there. */
@@ -164,5 +164,26 @@ test('a preview expires by the time that has passed, unless an administrator has
     assert.not.match(await shop.succeeds('deploy --dry-run', closed), 'closed');
     assert.match(await shop.succeeds('deploy --dry-run'), 'it is no longer closed');
   }));
+
+test('a preview with a pod on a lost node closes at once, and leaves no problem of its own', () =>
+  withPreviews(async ({ shop, holder, namespaces }) => {
+    const { cluster } = shop;
+    await holder.succeeds(openLine);
+    const spread = web('web.shop-pr-1.pr.example.com', { deploy: { replicas: 3 } });
+    await holder.succeeds(deployLine, previewFile('shop-pr-1', spread));
+    const nodes = list(cluster.state(), 'core/pods', 'shop-pr-1').map(({ spec }) => spec.nodeName);
+    cluster.cutPower(
+      nodes.find((name) => name !== 'peer-1'),
+      3_600_000,
+    );
+    const startMs = cluster.loop.now();
+    assert.match(await holder.succeeds(closeLine), 'is closed');
+    assert.ok(cluster.loop.now() - startMs < 60_000);
+    assert.equal(namespaces(), ['shop']);
+    assert.equal(
+      shop.status().problems.filter(({ namespace }) => namespace === 'shop-pr-1'),
+      [],
+    );
+  }, 3));
 
 test.run();

@@ -37,6 +37,7 @@ import {
   replicasOf, shrinkOld,
 } from './rolling.ts';
 import type { Scale } from './rolling.ts';
+import { awaitsRoom, needsOldPodsRoom } from './room.ts';
 import { finishedSteps } from './finished.ts';
 import { isFinished } from '../../../../cluster/objects/records/projects/compose-annotations.ts';
 
@@ -97,7 +98,7 @@ function deploymentsOf(state: State, { key, object, previous }: Change): readonl
     });
     return owned.length > 0 ? [...new Set(owned)] : adopters(state, namespace, object as ReplicaSet);
   }
-  // Recreate waits for the last old pod to go, and a rolling update for a new one to ask for its claim.
+  // Recreate waits for the last old pod to go, and a rolling update for a new one to ask for its claim or its room.
   if (resource !== resources.pods || previous === null) return [];
   const owner = controllerOf(object);
   if (owner?.kind !== 'ReplicaSet') return [];
@@ -105,7 +106,8 @@ function deploymentsOf(state: State, { key, object, previous }: Change): readonl
   const above = set === null ? null : controllerOf(set);
   if (above === null) return [];
   const deployment = get<Deployment>(state, objectKey(resources.deployments, namespace, above.name));
-  if (deployment === null || (isRolling(deployment) && !awaitsHandOver(object as Pod) && !isFinished(object as Pod))) return [];
+  const isAwaited = [awaitsHandOver, awaitsRoom, isFinished].some((holds) => holds(object as Pod));
+  if (deployment === null || (isRolling(deployment) && !isAwaited)) return [];
   return [keyOf(resources.deployments, deployment)];
 }
 
@@ -158,14 +160,15 @@ function rollingUpdate(state: State, rollout: Rollout, context: ReconcileContext
 
 const awaitsHandOver = (pod: Pod): boolean => isSingleReplica(pod) && isWaitingForClaim(pod) && isActive(pod);
 
-/** Stops the old pod although the new one isn't available, because the new one needs its claim. */
+/** Stops the old pod although the new one isn't available, because the new one needs its claim or its room. */
 function handOver(state: State, rollout: Rollout, newSet: ReplicaSet, context: ReconcileContext): Reconciliation | null {
   const shrunk = rollout.oldSets.filter((set) => replicasOf(set) > 0).map((set) => ({ set, replicas: 0 }));
   if (shrunk.length === 0) return null;
   const pod = claimable<Pod>(state, resources.pods, newSet)
     .find((each) => controllerOf(each)?.uid === newSet.metadata.uid && awaitsHandOver(each));
-  if (pod === undefined) return null;
-  const message = `Stopping the old pod first: the new pod ${pod.metadata.name} has its images, `
+  if (pod === undefined && !needsOldPodsRoom(state, rollout.deployment, newSet, rollout.oldSets)) return null;
+  const message = pod === undefined ? 'Stopping the old pod first: there is no room for the new pod beside it'
+    : `Stopping the old pod first: the new pod ${pod.metadata.name} has its images, `
     + 'and only one of them may write to their claim at a time';
   const note: Note = { object: rollout.deployment, type: 'Normal', reason: 'HandingOverClaim', message };
   const { steps } = conclude(rollout, shrunk, [], context, 'rollout');

@@ -152,7 +152,7 @@ export function createDashboardRoutes(
           survival: status.survival,
           nodes: nodesOf(state, members, workers, core.failures),
           problems: problems.map(({ message }) => message),
-          problemIds: problems.map(({ reason, subject }) => ({ reason, subject })),
+          problemIds: problems.map(({ reason, subject, causedBy }) => ({ reason, subject, causedBy })),
           backups,
           transfers,
           addresses: floatingIPs.filter(({ service }) => mayListAt(resources.services, service)),

@@ -13,6 +13,7 @@ import { isReplaced, isRestarting } from '../../../../cluster/objects/records/ap
 import { isAhead, parseTime } from '../../../../cluster/objects/values/time.ts';
 import type { Condition, ContainerStatus, KubeObject, Pod, Service } from '../../../../cluster/objects/types.ts';
 import { workloads } from '../../../../cluster/objects/kinds/workloads.ts';
+import { namespaceNamed } from '../../../../cluster/state/projects/previews.ts';
 import { dependents, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Failures } from '../../../core/failures.ts';
@@ -93,7 +94,9 @@ export function* scanApplications(
     ...(yield* from(list<Service>(state, resources.services), (service) => missingLeader(state, service, nowMs))),
     ...(yield* from(builtIn, (workload) => stuckRollout(state, workload, nowMs))),
   ];
-  return [...Map.groupBy(all, ({ subject }) => subject).values()].flatMap((same) => same.slice(0, 1));
+  // A namespace that is being deleted loses its pods before its workloads.
+  const wanted = all.filter(({ namespace = '' }) => !namespaceNamed(state, namespace)?.metadata.deletionTimestamp);
+  return [...Map.groupBy(wanted, ({ subject }) => subject).values()].flatMap((same) => same.slice(0, 1));
 }
 
 const containersOf = ({ status }: Pod): readonly ContainerStatus[] => [

@@ -10,12 +10,11 @@ import {
 } from '../../../../cluster/objects/records/applications/outages.ts';
 import type { Node, Pod } from '../../../../cluster/objects/types.ts';
 import { subjectOf, workloadOf } from '../../../../cluster/state/applications/applications.ts';
-import { volumeText } from '../../../../cluster/state/volumes/last-copies.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
-import { volumeSummaries } from '../../../../cluster/state/volumes/volume-summaries.ts';
 import type { PeerStatus, Problem } from '../../../peer/status.ts';
 import { isAhead, parseTime, rfc3339 } from '../../../../cluster/objects/values/time.ts';
+import { affectedVolumes } from './consequences.ts';
 
 export function withHolds(status: PeerStatus, state: State, nowWallMs: number): PeerStatus {
   const nodes = list<Node>(state, resources.nodes);
@@ -69,17 +68,6 @@ export function heldAfter(
   const begunMs = parseTime(begunAt) ?? -Infinity;
   const untilMs = begunMs + forMs;
   return nowWallMs < untilMs && !isAhead(begunMs, nowWallMs) ? { heldUntil: rfc3339(untilMs) } : {};
-}
-
-/** Those of which every ailing copy is on one of these nodes, and merely away or catching up. */
-function affectedVolumes(state: State, nodes: ReadonlySet<string>): ReadonlySet<string> {
-  const affected = volumeSummaries(state).filter(({ copies }) => {
-    const ailing = copies.filter((copy) => copy.state !== 'InSync');
-    return (
-      ailing.length > 0 && ailing.every((copy) => nodes.has(copy.node) && !['Missing', 'Suspect'].includes(copy.state))
-    );
-  });
-  return new Set(affected.map((volume) => volumeText(volume).replace(' ', '/')));
 }
 
 /** Those with a pod that is down on one of these nodes, or has no node to go to. */

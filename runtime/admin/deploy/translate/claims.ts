@@ -59,6 +59,7 @@ export function claimOf(
   const keys = [
     ...(share ? [] : ['size', 'class', 'data_journal']),
     'backup',
+    'concurrent_writers',
     'drill',
     'drill_service',
     ...(declared?.pathHash ? ['kind'] : []),
@@ -72,6 +73,8 @@ export function claimOf(
   else if (existing !== undefined && (compareQuantities(size, existing.size) ?? 0) < 0)
     findings.refuse('x-shoal.size', `a volume can't shrink; set it to ${existing.size} or more`);
   if (typeof (extension['backup'] ?? true) !== 'boolean') findings.refuse('x-shoal.backup', 'expected true or false');
+  if (!['true', 'false'].includes(String(extension['concurrent_writers'] ?? false)))
+    findings.refuse('x-shoal.concurrent_writers', 'expected true or false');
   const { drill = '', drill_service: drillService } = extension;
   if (
     drillService !== undefined &&

@@ -7,6 +7,7 @@ import {
   devicesAnnotation,
   finishOnSuccessAnnotation,
 } from '../../../../cluster/objects/records/projects/compose-annotations.ts';
+import { concurrentWritersAnnotation } from '../../../../cluster/state/volumes/exclusive-claims.ts';
 import { objectName, unlessEmpty } from './context.ts';
 import type { Findings, Manifest } from './context.ts';
 import { containerIn, containersPath, guestsOf, notesAnnotation, notesOf, volumesPath } from './deployed.ts';
@@ -95,6 +96,7 @@ function joined(owner: Unit, guest: Unit): Unit {
       ...added,
       ...own,
       [finishOnSuccessAnnotation]: undefined,
+      [concurrentWritersAnnotation]: undefined,
       [devicesAnnotation]:
         [...new Set([own, added].flatMap((each) => each?.[devicesAnnotation] ?? []))].join() || undefined,
     },

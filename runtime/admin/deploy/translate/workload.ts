@@ -2,6 +2,8 @@
 
 import { at, textAt } from '../../../../cluster/objects/fields.ts';
 import { replicatedClassName } from '../../../../cluster/objects/kinds/replicated-class.ts';
+import { concurrentWritersAnnotation } from '../../../../cluster/state/volumes/exclusive-claims.ts';
+import { mayShareVolumes } from './concurrent-writers.ts';
 import { inputsSecretsOf } from './inputs.ts';
 import { claimName } from './claims.ts';
 import { containerOf, drainSeconds, lifecycleOf, readinessOf, stopSignalOf } from './container.ts';
@@ -136,6 +138,7 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
     ...backupHooksOf(context),
     ...devices.annotations,
     ...hostGatewayOf(context),
+    ...(!isOneOff && strategy.sharesVolumes && { [concurrentWritersAnnotation]: 'true' }),
     ...(probe !== undefined &&
       'tcpSocket' in probe &&
       otherPorts.length > 0 &&
@@ -248,13 +251,13 @@ function retriesOf({ service: { restart = '', deploy } }: ServiceContext): numbe
   return condition.startsWith('on-failure') ? attempts : 0;
 }
 
-/** `overlaps`: a new pod serves before an old one stops. */
+/** `overlaps`: a new pod serves before an old one stops. `sharesVolumes`: both write to its volumes meanwhile. */
 function strategyOf(
   context: ServiceContext,
   claims: readonly Manifest[],
   replicas: number,
   hasHostPorts: boolean,
-): { value: object; overlaps: boolean } {
+): { value: object; overlaps: boolean; sharesVolumes?: true } {
   const { service, project } = context;
   const { order, parallelism = 1 } = service.deploy?.update_config ?? {};
   const step = parallelism || '100%';
@@ -268,6 +271,7 @@ function strategyOf(
   );
   if ((written.length === 0 && service.devices === undefined) || replicas > 1)
     return { value: surging, overlaps: true };
+  if (mayShareVolumes(context, written)) return { value: surging, overlaps: true, sharesVolumes: true };
   // On a replicated claim, the cluster stops the old pod once the new one has its image, and never runs both.
   const isHandedOver = written.filter(isNamed).some(({ source = '' }) => {
     const claim = claims.find(({ metadata }) => metadata.name === claimName(project, source));
