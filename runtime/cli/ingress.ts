@@ -104,6 +104,15 @@ function boundOf({ openRequests }: EnableFlags, installed?: number): number | un
   return openRequests === 'auto' ? undefined : (openRequests ?? installed);
 }
 
+/** The bound is changed in the middle of an outage, so doing only that keeps the owner's flags. */
+function traefikFlagsOf(
+  given: readonly string[],
+  { openRequests }: EnableFlags,
+  installed: readonly string[] = [],
+): readonly string[] {
+  return openRequests !== undefined && given.length === 0 ? installed : given;
+}
+
 function namespaceName(text: string): string {
   if (/^[a-z\d-]{1,63}$/.test(text)) return text;
   throw new WrongCall('Expected the name of a namespace.');
@@ -119,8 +128,8 @@ async function showDomains(flags: OutputFlag & ClientFlags & { readonly namespac
   console.log(domains.map(describeDomain).join('\n') || 'No domain is served.');
 }
 
-async function enable(extraArgs: readonly string[], flags: EnableFlags): Promise<void> {
-  const options = { image: flags.image ?? traefikImage, extraArgs, acme: acmeSettings(flags) };
+async function enable(givenArgs: readonly string[], flags: EnableFlags): Promise<void> {
+  const options = { image: flags.image ?? traefikImage, extraArgs: givenArgs, acme: acmeSettings(flags) };
   const request = dnsRequest(flags);
   if (flags.print === true) {
     if (request) throw new WrongCall('--print does not work with --dns, whose objects depend on the cluster');
@@ -137,6 +146,7 @@ async function enable(extraArgs: readonly string[], flags: EnableFlags): Promise
     console.log(`The DNS credential changes: the environment replaces the stored ${replaced.join(', ')}.`);
   const installed = await installedIngress(client);
   const image = flags.image ?? installed?.image ?? traefikImage;
+  const extraArgs = traefikFlagsOf(givenArgs, flags, installed?.extraArgs);
   const dropped = installed?.extraArgs.filter((arg) => !extraArgs.includes(arg)) ?? [];
   if (dropped.length > 0)
     console.log(`Removing the Traefik flags that you didn't repeat after --: ${dropped.join(' ')}`);
@@ -146,7 +156,7 @@ async function enable(extraArgs: readonly string[], flags: EnableFlags): Promise
   if (hidesMiddleware(extraArgs))
     console.log('Warning: with your own --providers.file.directory, nothing bounds the open requests of a hung site.');
   console.log(
-    (await install(client, { ...options, image, acme, openRequests }))
+    (await install(client, { image, extraArgs, acme, openRequests }))
       ? `Installed Traefik with the default IngressClass, ${className}.`
       : `Installed Traefik. Another IngressClass is the default, so set ingressClassName: ${className}.`,
   );

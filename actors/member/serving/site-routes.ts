@@ -8,7 +8,7 @@ import { json } from './decisions.ts';
 import { reading } from './route.ts';
 import type { Route } from './route.ts';
 import { scheduleHold } from '../../../cluster/state/backups/schedule-hold.ts';
-import { shouldSuggestClosing } from '../../../cluster/state/network/closed-namespaces.ts';
+import { closingOf } from '../../../cluster/state/network/closed-namespaces.ts';
 import { podRangeTextsOf } from '../../../cluster/state/network/network-settings.ts';
 
 const listDomains = reading(({ hooks, params: { namespace } }) => {
@@ -27,7 +27,7 @@ export const siteRoutes: readonly Route[] = [
         ...deployFactsOf(core.state, params.namespace),
         user: request.user?.name,
         podRanges: podRangeTextsOf(core.state),
-        suggestsClosing: shouldSuggestClosing(core.state, params.namespace) || undefined,
+        closing: closingOf(core.state, params.namespace),
         scheduleHold: scheduleHold(core.state, params.namespace, core.ports.clock.wallMs()) ?? undefined,
       }),
     ),

@@ -2,9 +2,16 @@
 
 import { objectKey } from '../../ids.ts';
 import { memoize } from '../../memoize.ts';
-import { admittedBy, closeNewProjectsKey, everyNamespace, isClosed } from '../../objects/network/closed-namespace.ts';
+import {
+  admittedBy,
+  closedLabel,
+  closeNewProjectsKey,
+  everyNamespace,
+  isClosed,
+} from '../../objects/network/closed-namespace.ts';
 import { networkConfigKey } from '../../objects/network/network-config.ts';
 import { resources } from '../../objects/objects.ts';
+import { previewOf } from '../../objects/records/previews.ts';
 import { isOfProject } from '../../objects/records/projects/project-runs.ts';
 import type { ConfigMap, KubeObject } from '../../objects/types.ts';
 import { supports } from '../level.ts';
@@ -36,9 +43,24 @@ export function closesNewProjects(state: State): boolean | undefined {
   return value === undefined ? undefined : value === 'true';
 }
 
-/** Whether a deployment to this namespace would add a project beside others, and nobody has chosen whether to close it. */
-export function shouldSuggestClosing(state: State, name: string): boolean {
-  if (get(state, objectKey(resources.namespaces, '', name)) !== null) return false;
-  if (closesNewProjects(state) !== undefined || !supports(state, 'closed-namespaces')) return false;
-  return list(state, resources.namespaces).some(isOfProject);
+/** Others may depend on a namespace that is in use, so only an administrator closes it. */
+export const isInUse = (state: State, name: string): boolean =>
+  [resources.pods, resources.services].some((resource) => list(state, resource, name).length > 0);
+
+/**
+ * What a project's first deployment should know about its namespace. `due`: the setting asks for it to be closed, but it
+ * was created by hand. `undecided`: it has neighbours, and the cluster has no setting yet.
+ */
+export type Closing = 'closed' | 'due' | 'undecided';
+
+/** Undefined if the namespace is meant to be open. */
+export function closingOf(state: State, name: string): Closing | undefined {
+  const namespace = get(state, objectKey(resources.namespaces, '', name));
+  if (isClosed(namespace)) return 'closed';
+  if (namespace === null || namespace.metadata.labels?.[closedLabel] !== undefined) return undefined;
+  if (!supports(state, 'closed-namespaces') || isInUse(state, name) || previewOf(namespace) !== null) return undefined;
+  const setting = closesNewProjects(state);
+  if (setting !== undefined) return setting && !isOfProject(namespace) ? 'due' : undefined;
+  const hasNeighbours = list(state, resources.namespaces).some((other) => other !== namespace && isOfProject(other));
+  return hasNeighbours ? 'undecided' : undefined;
 }

@@ -7,6 +7,7 @@ import { grantedClaims, nodePortClaims } from '../../objects/network/service-cla
 import { resources } from '../../objects/objects.ts';
 import type { ConfigMap, Node, Service } from '../../objects/types.ts';
 import { floatingIpSettingsOf } from '../network/floating-ips.ts';
+import type { Closing } from '../network/closed-namespaces.ts';
 import { levelOf } from '../level.ts';
 import { networkAccessOf } from '../network/network-settings.ts';
 import { get, list } from '../query.ts';
@@ -26,8 +27,8 @@ export interface DeployFacts {
   readonly podRanges?: readonly string[] | undefined;
   /** Why the project's scheduled commands must wait, if they must. */
   readonly scheduleHold?: string | undefined;
-  /** The project is new, has neighbours, and the cluster has no setting for whether they may reach each other. */
-  readonly suggestsClosing?: boolean | undefined;
+  /** Whether the project is closed to its neighbours, or should be. Release 0.10.0 doesn't say. */
+  readonly closing?: Closing | undefined;
 }
 
 export function deployFactsOf(state: State, namespace: string): DeployFacts {

@@ -12,7 +12,7 @@ import {
   unprivileged,
 } from '../../../cluster/objects/network/ingress.ts';
 import type { ObjectInput } from '../../../sdk/client.ts';
-import { hidesMiddleware, openRequestsArgs, openRequestsEnv, openRequestsFiles } from './open-requests.ts';
+import { hidesMiddleware, openRequestsArgs, openRequestsEnv, openRequestsFiles, spelledLike } from './open-requests.ts';
 
 export { traefikImage } from './images.ts';
 export const defaultClassAnnotation = 'ingressclass.kubernetes.io/is-default-class';
@@ -184,10 +184,11 @@ function container(options: ManifestOptions): object {
   // Traefik has one such page, and the owner's Prometheus must keep it.
   const hasOwnMetrics = extraArgs.some((arg) => arg.toLowerCase().startsWith('--metrics.prometheus'));
   const leftOut = [...(hasOwnMetrics ? countersArgs : []), ...(hidesMiddleware(extraArgs) ? openRequestsArgs : [])];
+  const own = ownArgs(options).filter((arg) => !leftOut.includes(arg));
   return {
     name,
     image,
-    args: [...ownArgs(options).filter((arg) => !leftOut.includes(arg)), ...extraArgs],
+    args: [...own.map((arg) => spelledLike(extraArgs, arg)), ...extraArgs],
     volumeMounts: [{ name: 'routes', mountPath: routesPath, readOnly: true }],
     ports: Object.entries(ports).map(([entryPoint, containerPort]) => ({ name: entryPoint, containerPort })),
     env: [...quickPings, ...openRequestsEnv(options.openRequests)],

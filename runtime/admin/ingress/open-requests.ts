@@ -27,10 +27,20 @@ export const openRequestsFiles = {
   ].join('\n'),
 };
 
-/** Traefik adds these to any middlewares that the owner's flags give the same entry points. */
 export const openRequestsArgs: readonly string[] = ['web', 'websecure'].map(
   (entryPoint) => `--entrypoints.${entryPoint}.http.middlewares=${middleware}@file`,
 );
+
+/**
+ * Spells one of `openRequestsArgs` as the owner spells the same flag, such as `--entryPoints`. Traefik joins the values
+ * of flags with the same spelling, but keeps only one of two spellings.
+ */
+export function spelledLike(extraArgs: readonly string[], arg: string): string {
+  if (!openRequestsArgs.includes(arg)) return arg;
+  const [flag = ''] = arg.split('=');
+  const owners = extraArgs.map((each) => each.split('=')[0] ?? '').find((each) => each.toLowerCase() === flag);
+  return `${owners ?? flag}${arg.slice(flag.length)}`;
+}
 
 /** Whether the owner's flags replace the folder with the middleware. Traefik would then drop every route that names it. */
 export const hidesMiddleware = (extraArgs: readonly string[]): boolean =>

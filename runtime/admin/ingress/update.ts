@@ -10,7 +10,7 @@ import { traefikImage, updatedImage } from './images.ts';
 import { install, installedAcme, mayBeDefault, obstacleOf } from './installation.ts';
 import { earlierDialTimeout, ingressDaemonSet, ownArgs } from './manifest.ts';
 import type { ManifestOptions } from './manifest.ts';
-import { chosenBoundOf } from './open-requests.ts';
+import { chosenBoundOf, openRequestsArgs } from './open-requests.ts';
 import type { Wait } from './wait.ts';
 
 export interface InstalledIngress extends Omit<ManifestOptions, 'isDefault'> {
@@ -38,7 +38,9 @@ export async function installedIngress(client: Client): Promise<InstalledIngress
 /** The owner's flags. Without Shoal's counters, all flags for metrics are the owner's, even if Shoal would set the same. */
 function extraArgsIn(args: readonly string[], own: readonly string[]): string[] {
   const isOwnersMetric = (arg: string): boolean => arg.startsWith('--metrics.') && !args.includes(proxyCountersFlag);
-  return args.filter((arg) => !own.includes(arg) || isOwnersMetric(arg));
+  return args
+    .filter((arg) => !own.includes(arg) || isOwnersMetric(arg))
+    .filter((arg) => !openRequestsArgs.includes(arg.toLowerCase()));
 }
 
 /** Resolves to false if there was nothing to update. Paused DNS stays paused. */

@@ -59,7 +59,7 @@ import { announceVolumes, folderQuestion } from './plan.ts';
 import { objectsForNewCluster } from './print-new.ts';
 import { warnOnce } from './repeated-warnings.ts';
 import { release } from './release.ts';
-import { closingNote } from './closing-note.ts';
+import { settleNeighbours } from './neighbours.ts';
 import { addressLines, reportDomains, warn } from './report.ts';
 import { shortageWarnings } from './shortages.ts';
 import { rollBackProject } from './rollback.ts';
@@ -201,10 +201,8 @@ async function withPrepared<T>(
   };
   const target = namespaceOf({ namespace });
   if (flags.dryRun !== true && !isKnownToExist && (await client.get(target)) === null) {
-    const { facts } = await checkDraft(client, request);
-    const created = await client.apply(target);
-    const note = closingNote(created, facts);
-    if (note !== null) computer().console.error(note);
+    await checkDraft(client, request);
+    await client.apply(target);
   }
   return changeProject(endpoint, project.name, namespace, flags, async (locked, interruption) => {
     const [draft, store] = await Promise.all([
@@ -224,6 +222,9 @@ async function withPrepared<T>(
       deployed.map(objectName).includes(name) || (isWhole && serviceNamed(checkout, name) === undefined);
     checkFiles(leftOutFiles(checkout, before.filter(isAffected)), strictness);
     checkVanishing(vanishingValues(comparison, deployed), strictness);
+    const isFirst = flags.dryRun !== true && !isForRun && before.length === 0;
+    const note = isFirst ? await settleNeighbours(locked, namespace, draft.facts) : null;
+    if (note !== null) computer().console.error(note);
     const prepared = await prepare(locked, request, draft);
     if (!isForRun)
       checkProfiles(stragglersOf(checkout, { before, planned: prepared.plan.units, installed }), isWhole, strictness);

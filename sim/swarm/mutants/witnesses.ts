@@ -23,13 +23,7 @@ export const witnessMutants: readonly Mutant[] = [
     name: 'witness-holds-copies',
     area: 'controllers',
     what: 'a witness is given copies of pushed images',
-    edits: [
-      {
-        file: 'cluster/state/images/images.ts',
-        find: ' && !isWitnessNode(node)',
-        replace: '',
-      },
-    ],
+    edits: [{ file: 'cluster/state/images/images.ts', find: ' && !isWitnessNode(node)', replace: '' }],
     oracle,
     draw: { peers: 3, minutes: 1, witness: true, classes: [], users: ['pusher'] },
   },

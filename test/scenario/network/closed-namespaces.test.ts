@@ -136,6 +136,10 @@ test('with the setting, a namespace is closed when a deployment or a grant first
     await deploy('shop-b');
     assert.not(isClosed('shop-b'), "an administrator's choice stays");
 
+    await client.create(namespaceOf('shop-c'));
+    assert.match(await deploy('shop-c'), "shop-c is closed to other projects' pods");
+    assert.not(connects('shop/web', 'shop-c/db'), 'a namespace that was created for its quota');
+
     const [empty, used] = await Promise.all(['empty', 'used'].map((name) => client.create(namespaceOf(name))));
     const metadata = { namespace: 'used', name: 'db' };
     await client.create({ apiVersion: 'v1', kind: 'Service', metadata, spec: { ports: [{ port: 5432 }] } });

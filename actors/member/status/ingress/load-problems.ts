@@ -2,9 +2,10 @@
 
 import { isReadyNode } from '../../../../cluster/objects/conditions.ts';
 import { ingressLoadOf } from '../../../../cluster/objects/network/ingress-load.ts';
-import { proxyBackendName, routesOf } from '../../../../cluster/objects/network/ingress.ts';
+import { proxyBackendName, routesOf, traefikOption } from '../../../../cluster/objects/network/ingress.ts';
+import { middlewarePrefix } from '../../../../cluster/objects/network/site.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
-import type { Node } from '../../../../cluster/objects/types.ts';
+import type { KubeObject, Node } from '../../../../cluster/objects/types.ts';
 import { servedIngresses } from '../../../../cluster/state/ingress/ingress.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -26,7 +27,7 @@ export function ingressLoadProblems(state: State): Problem[] {
 function fullSiteProblems(state: State, fullBackends: ReadonlySet<string>): Problem[] {
   if (fullBackends.size === 0) return [];
   const bySubject = new Map<string, Problem>();
-  for (const ingress of servedIngresses(state)) {
+  for (const ingress of servedIngresses(state).filter(hasOnlyShoalsMiddlewares)) {
     const { namespace = '' } = ingress.metadata;
     for (const { host, service, port } of routesOf(ingress)) {
       const subject = `service/${namespace}/${service}`;
@@ -39,6 +40,12 @@ function fullSiteProblems(state: State, fullBackends: ReadonlySet<string>): Prob
     }
   }
   return [...bySubject.values()];
+}
+
+/** Another middleware may be a rate limit, whose 429 can't be told from the bound's. */
+function hasOnlyShoalsMiddlewares(ingress: KubeObject): boolean {
+  const names = traefikOption(ingress, 'router.middlewares').flatMap((text) => text.split(','));
+  return names.every((name) => name.trim() === '' || name.includes(middlewarePrefix));
 }
 
 function restartProblem(node: string): Problem {

@@ -19,6 +19,7 @@ test("an update keeps the administrator's bound and flags, also a flag for metri
   for (const chosen of [
     { openRequests: undefined, extraArgs: [] },
     { openRequests: 50_000, extraArgs: ownMetrics },
+    { openRequests: 7, extraArgs: ['--entryPoints.web.http.middlewares=mine@file'] },
   ]) {
     const client = {
       get: async ({ kind }) => (kind === 'DaemonSet' ? proxyOf(chosen) : null),
@@ -34,6 +35,18 @@ test("no route names the middleware if the owner's flags hide the file that defi
   assert.equal([namesIt([]), namesIt(['--providers.file.directory=/own'])], [true, false]);
 });
 
+test("the bound's flag is spelled like the owner's, so that Traefik joins the two", () => {
+  const args = argsOf({ extraArgs: ['--entryPoints.web.http.middlewares=mine@file'] });
+  assert.equal(
+    args.filter((arg) => arg.includes('http.middlewares')),
+    [
+      '--entryPoints.web.http.middlewares=open-requests@file',
+      '--entrypoints.websecure.http.middlewares=open-requests@file',
+      '--entryPoints.web.http.middlewares=mine@file',
+    ],
+  );
+});
+
 test('a full site and a restart are problems for ten minutes, and cost one write of the Node each', () => {
   const state = emptyContents('10.96.0.0/12');
   const put = (resource, object) => place(state, keyOf(resource, object), object);
@@ -43,10 +56,11 @@ test('a full site and a restart are problems for ten minutes, and cost one write
     'networking.k8s.io/ingressclasses',
     manifest().find(({ kind }) => kind === 'IngressClass'),
   );
-  for (const namespace of ['blog', 'shop']) {
+  const rateLimit = { 'traefik.ingress.kubernetes.io/router.middlewares': 'api-rate@kubernetescrd' };
+  for (const [namespace, annotations] of [['api', rateLimit], ['blog'], ['shop']]) {
     const paths = [{ path: '/', pathType: 'Prefix', backend: { service: { name: 'web', port: { number: 80 } } } }];
     const spec = { rules: [{ host: `${namespace}.example.com`, http: { paths } }] };
-    put('networking.k8s.io/ingresses', { metadata: { namespace, name: 'web' }, spec });
+    put('networking.k8s.io/ingresses', { metadata: { namespace, name: 'web', annotations }, spec });
   }
   let minute = 0;
   let writes = 0;
@@ -62,7 +76,7 @@ test('a full site and a restart are problems for ten minutes, and cost one write
   });
   const problems = () => ingressLoadProblems(state).map(({ reason, subject }) => `${reason} ${subject}`);
 
-  for (; minute < 3; minute++) report.event({ fullBackends: ['blog-web-80'] });
+  for (; minute < 3; minute++) report.event({ fullBackends: ['api-web-80', 'blog-web-80'] });
   assert.match(ingressLoadProblems(state)[0].message, /blog.example.com .* web in blog .* --open-requests/);
   report.restarted();
   assert.equal([problems(), writes], [['TooManyOpenRequests service/blog/web', 'IngressRestarted node/a'], 2]);
