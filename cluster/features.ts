@@ -127,6 +127,10 @@ export const features = {
   },
   'project-fences': { level: 8, help: "A write that a project's command has given up can't take effect later." },
   'qemu-upgrades': { level: 9, help: 'The problem `RebootDue`.' },
+  'reached-limits': {
+    level: 11,
+    help: 'On workers: the problems `DiskWriterStopped`, `ProcessLimitReached` and `IoCostFailed`.',
+  },
   'refusal-codes': { level: 5, help: 'Codes that say why the leader refused a write.' },
   'relaxed-validation': {
     level: 8,

@@ -275,6 +275,10 @@ export const keyTable = {
     is: 'annotation', on: ['DaemonSet'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'Tells whether the [ingress](../guides/ingress.md) needs an update.',
   },
+  'io-cost-error': {
+    is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
+    help: 'Why its `--io-cost` has no effect.',
+  },
   'ipv6': {
     is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
     help: 'Its address for [IPv6 visitors](../guides/ipv6.md), and the nodes that it reaches.',
@@ -398,6 +402,10 @@ export const keyTable = {
   'public-address': {
     is: 'annotation', on: ['Node'], setBy: 'administrator', value: ipv4, restore: 'drop', needs: null,
     help: 'The address to [publish in DNS](../guides/rented-servers.md).',
+  },
+  'reached-limits': {
+    is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
+    help: 'The namespaces that it has lately [kept](../guides/isolation.md) from taking all of its disk or process IDs.',
   },
   'ready-ports': {
     is: 'annotation', on: ['Pod'], setBy: 'user', value: text, restore: 'keep', needs: 'compose-networks',

@@ -188,6 +188,15 @@ export const problemKinds = {
     fix: 'Bring back what you need, then run `shoal compose dismiss`.',
     page: 'operating/restoring.md',
   },
+  DiskWriterStopped: {
+    severity: 'fault',
+    headline: 'The project % was filling a disk',
+    rest: null,
+    meaning:
+      'A node stopped a pod whose growth was about to fill a disk that other namespaces write to. It is listed until an hour after the pod may restart.',
+    fix: "Delete some of the project's data, or enlarge the disk.",
+    page: 'guides/isolation.md',
+  },
   DnsBlocked: {
     severity: 'fault',
     headline: 'DNS for % is blocked',
@@ -359,6 +368,14 @@ export const problemKinds = {
     fix: "Report the stack trace in the peer's log. If it goes on, change or delete the object.",
     page: 'operating/health.md#internal-errors',
   },
+  IoCostFailed: {
+    severity: 'warning',
+    headline: "% can't share out its disk's speed",
+    rest: more.nodes,
+    meaning: 'A node has `--io-cost on`, but could not measure its disk or turn the controller on.',
+    fix: 'Fix the cause that the message gives and restart the peer, or turn the setting off.',
+    page: 'guides/isolation.md',
+  },
   Ipv6Unavailable: {
     severity: 'warning',
     headline: '% serves no IPv6 visitors',
@@ -506,6 +523,14 @@ export const problemKinds = {
     meaning: 'A node is short of memory, disk space or process ids, and may evict pods.',
     fix: 'See `kubectl describe node NAME`, and free some or move pods away.',
     page: 'operating/nodes.md',
+  },
+  ProcessLimitReached: {
+    severity: 'fault',
+    headline: 'The project % ran out of processes',
+    rest: null,
+    meaning: 'In the last hour, a namespace took all the process IDs that its node can spare.',
+    fix: "Fix the leak, set `pids_limit`, or raise the kernel's limits.",
+    page: 'guides/isolation.md',
   },
   ProcessRuntime: {
     severity: 'advice',

@@ -8,6 +8,7 @@ import { eraseParts, holdsPeer, ownedIn } from '../host/ownership.ts';
 import { mountsWithin } from '../storage/volumes/mounts.ts';
 import { eraseIdentity, eraseSecrets } from './erase.ts';
 import { removePods, removePodsOrFail } from './remove-pods.ts';
+import { disableIoCost } from '../host/sharing/io-cost.ts';
 
 /** Deletes only what the peer created, and reports what it keeps. */
 export async function removePeer(
@@ -17,6 +18,7 @@ export async function removePeer(
 ): Promise<void> {
   if (!holdsPeer(dir)) return;
   await removePodsOrFail(dir, report);
+  if (disableIoCost(dir)) report("Restored the disk's io.cost settings.");
   const data: Part[] = deleteVolumes ? ['pods', 'volumes'] : ['pods'];
   for (const folder of data
     .flatMap((part) => ownedIn(dir, parts[part]))

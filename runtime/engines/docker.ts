@@ -30,7 +30,7 @@ import { openFileLimits } from './docker/open-files.ts';
 import { ulimitsOf } from './shared/ulimits.ts';
 import { inspectReach } from './docker/reach.ts';
 import type { EngineReach } from '../network/engine-reach.ts';
-import { observeSandbox, podCgroupLabel, removeCgroupOf, startSandbox } from './docker/sandbox.ts';
+import { cgroupPathOf, observeSandbox, podCgroupLabel, removeCgroupOf, startSandbox } from './docker/sandbox.ts';
 import { dockerUsage } from './docker/usage.ts';
 import { watchEngine } from './docker/watch.ts';
 import type { SandboxNetwork } from '../network/podnetwork/sandboxes.ts';
@@ -48,6 +48,7 @@ import { featuresOf, forgetFeatures } from './docker/features.ts';
 import { setOomGroup } from './docker/oom-group.ts';
 import { imageRef } from './images/image-ref.ts';
 import type { PodLogs } from './shared/pod-logs.ts';
+import { startingIn } from './shared/namespace-cgroup.ts';
 import { weighPodOf } from './shared/pod-cgroup.ts';
 import type { Thresholds } from '../../cluster/ports/pressure.ts';
 import { graceSecondsOf } from './shared/grace.ts';
@@ -164,7 +165,7 @@ async function perform(machine: Machine, call: RuntimeCall, signal?: AbortSignal
 
 async function createSandbox(machine: Machine, spec: SandboxSpec): Promise<Done> {
   await machine.images.loadSandboxImage();
-  const sandbox = await startSandbox(machine, spec, machine.dir);
+  const sandbox = await startingIn(await cgroupPathOf(machine, spec.pod), () => startSandbox(machine, spec, machine.dir));
   return { value: sandbox.id, sandbox };
 }
 

@@ -74,7 +74,7 @@ const runtimeLayout: Layout = [
     'pod-addresses',
     'volume-tasks(-\\d+)?.lock',
   ),
-  files('kubelet-dirs.json', 'devices.json', 'exchange'),
+  files('kubelet-dirs.json', 'devices.json', 'exchange', 'io-cost.json'),
   folder('containers|sandboxes', trees('[0-9a-f]{64}')),
   folder('messages', files('shoal_[^/]+')),
   folder('hostnames|images-set-aside', files('[0-9a-f]{64}')),
@@ -109,7 +109,7 @@ export const parts = {
     folder(
       'volumes',
       trees(`pvc-${uid}~?`, 'shoal-snapshot(-\\d+)?', 'shoal-drill'),
-      files(`pvc-${uid}.[\\w-]+.(img~?|state)`),
+      files(`pvc-${uid}.[\\w-]+.(img~?|state)`, 'shoal-disk-speed'),
     ),
   ],
 } as const satisfies Record<string, Layout>;

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import type { StatsFs } from 'node:fs';
-import { stat, statfs } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '../../cluster/error-message.ts';
@@ -21,6 +21,7 @@ import type {
 import { createContainerMemory } from './container-memory.ts';
 import { readMemoryInfo } from './memory-info.ts';
 import { send } from './proc.ts';
+import { spaceAt } from './reserve-size.ts';
 
 /** Where a container runtime keeps its data, and how much of it belongs to each container. */
 export interface RuntimeStorage {
@@ -96,7 +97,7 @@ export function createPressure(options: PressureOptions): PressurePort {
       () => null,
     ),
   );
-  const spaceOf = singleFlight((path) => statfs(path));
+  const spaceOf = singleFlight(spaceAt);
   const containerMemory = createContainerMemory();
   let isReadingDisks = false;
   let unreportedDisks: PressureReading | null = null;
@@ -261,7 +262,7 @@ export function createPressure(options: PressureOptions): PressurePort {
 }
 
 /** Shares a call that is under way, so that a disk that hangs takes one thread, however often it is asked. */
-function singleFlight<T>(read: (path: string) => Promise<T>): (path: string) => Promise<T> {
+export function singleFlight<T>(read: (path: string) => Promise<T>): (path: string) => Promise<T> {
   const pending = new Map<string, Promise<T>>();
   return (path) => {
     const result = pending.get(path) ?? read(path).finally(() => pending.delete(path));
@@ -279,11 +280,25 @@ async function memory(): Promise<Level[]> {
 }
 
 async function processIds(): Promise<Level[]> {
+  return [{ signal: 'pid.available', ...countProcessIds() }];
+}
+
+/** Undefined if /proc doesn't tell. */
+export function readProcessIds(thresholds: Thresholds | undefined): Supply | undefined {
+  try {
+    const { available, capacity } = countProcessIds();
+    return available >= 0 ? { available, threshold: thresholdOf(thresholds, 'pid.available', capacity) } : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function countProcessIds(): Omit<Level, 'signal'> {
   const files = ['loadavg', 'sys/kernel/pid_max', 'sys/kernel/threads-max'];
   const [load = '', ...limits] = files.map(readProc);
   const capacity = Math.min(...limits.map(Number));
   const tasks = Number(/\/(\d+)/.exec(load)?.[1]);
-  return [{ signal: 'pid.available', available: Math.max(0, capacity - tasks), capacity }];
+  return { available: Math.max(0, capacity - tasks), capacity };
 }
 
 function fileSystem(name: Disk, { bsize, blocks, bavail, files, ffree }: StatsFs): Level[] {

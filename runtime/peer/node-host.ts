@@ -37,6 +37,7 @@ import { listensEverywhere, openTraffic } from './network-settings.ts';
 import { nodeConfig } from './node-config.ts';
 import { writeSettings } from './settings.ts';
 import type { Settings } from './settings.ts';
+import { openSharingPorts } from './sharing-ports.ts';
 import { traceTo } from './trace.ts';
 
 const stopVolumesProgram = join(import.meta.dirname, `stop-volumes-main${extname(import.meta.filename)}`);
@@ -161,6 +162,8 @@ export async function openNodeHost({
     deliver,
     warn,
   });
+  const volumes = createVolumes({ dir, kubeletRoot, engine: containers.files, deliver, log: warn });
+  const sharing = openSharingPorts({ dir, settings, owner: peerId, storage: containers.storage, deliver, log });
   return {
     settings,
     config: { ...nodeConfig(dir, settings, containers.version), kubelet },
@@ -186,7 +189,8 @@ export async function openNodeHost({
         pidsOf: containerProcesses(containers.name, join(dir, 'runtime')),
         deliver,
       }),
-      volumes: createVolumes({ dir, kubeletRoot, engine: containers.files, deliver, log: warn }),
+      volumes,
+      ...sharing.ports,
       trace: { event: traceTo(log, settings.logLevel === 'debug') },
     },
     async close() {
@@ -198,7 +202,7 @@ export async function openNodeHost({
       watchdog.close();
       replicatedStorage.close();
       csi.close();
-      await Promise.all([traffic.close(), containers.close(), usageHistory.close()]);
+      await Promise.all([traffic.close(), containers.close(), usageHistory.close(), sharing.close()]);
       clock.close();
     },
   };

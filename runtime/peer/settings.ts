@@ -55,6 +55,8 @@ export interface Settings extends LogSettings {
   readonly kubeletRootDir?: string | undefined;
   readonly podLogsDir?: string | undefined;
   readonly containerMaxPids?: number | undefined;
+  /** Whether namespaces share the disk's speed by their weights. */
+  readonly ioCost?: true | undefined;
   readonly podVolumeFilesMax?: number | undefined;
   readonly imageGc?: KubeletSettings['imageGc'];
   readonly evictionHard?: Thresholds | undefined;

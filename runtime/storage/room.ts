@@ -1,9 +1,9 @@
 // Keeps bulk writes from filling a node's disk: they leave more free than the amount below which pods are evicted.
 
-import { statfsSync } from 'node:fs';
 import { mebibytes } from '../../cluster/objects/kinds/volume-files.ts';
 import type { Thresholds } from '../../cluster/ports/pressure.ts';
 import { thresholdOf } from '../host/pressure.ts';
+import { spaceAtSync } from '../host/reserve-size.ts';
 
 export class NoRoom extends Error {}
 
@@ -14,13 +14,13 @@ const floorBytesMin = 16 * 2 ** 20;
 const pollMs = 50;
 
 export function freeBytes(path: string): number {
-  const { bavail, bsize } = statfsSync(path);
+  const { bavail, bsize } = spaceAtSync(path);
   return bavail * bsize;
 }
 
 /** The bytes that must stay free on the disk of `path`. */
 export function floorBytes(path: string, thresholds: Thresholds | undefined): number {
-  const { blocks, bsize } = statfsSync(path);
+  const { blocks, bsize } = spaceAtSync(path);
   return floorOf(blocks * bsize, thresholds);
 }
 
@@ -29,7 +29,7 @@ export const floorOf = (diskBytes: number, thresholds: Thresholds | undefined): 
 
 /** How many more files the disk of `path` can take. Some file systems, such as Btrfs, have no limit. */
 export function spareInodes(path: string, thresholds: Thresholds | undefined): number {
-  const { files, ffree } = statfsSync(path);
+  const { files, ffree } = spaceAtSync(path);
   return files === 0 ? Infinity : ffree - thresholdFactor * thresholdOf(thresholds, 'nodefs.inodesFree', files);
 }
 

@@ -15,6 +15,8 @@ import { clockOffsetVariable, earlierClockOffsetMs } from './clock-steps.ts';
 import { sessionSuffix, sessionsWithScratch } from './task-scratch.ts';
 import { guardThaw } from './thaw-guard.ts';
 import type { TaskProgress } from '../../cluster/objects/records/backups/task-progress.ts';
+import { heldReserve } from '../host/reserve-size.ts';
+import type { HeldReserve } from '../host/reserve-size.ts';
 
 export interface VolumeTasksOptions {
   /** The peer's directory. */
@@ -33,6 +35,8 @@ export interface SessionRequest {
   readonly call: TaskCall;
   readonly pids: Pids;
   readonly thresholds?: Thresholds | undefined;
+  /** The room that the peer holds for the neighbours of a full disk. It counts as free. */
+  readonly reserve?: HeldReserve | undefined;
   /**
    * The peer understands lines other than the reply. One of 0.8.0 doesn't, and it starts this release's sessions from
    * the package's installation until its own restart.
@@ -73,8 +77,10 @@ export function createVolumeTasks({ dir, thresholds, pidsOf, deliver }: VolumeTa
       const findPids = (): Pids => containersToPause(call).map(pidsOf);
       const session = sessions.get(id) ?? start(id);
       sessions.set(id, session);
-      session.send({ call, pids: findPids(), thresholds, isInteractive: true }, findPids, (event) =>
-        deliver({ type: 'host', port: 'volumeTasks', op, event }),
+      session.send(
+        { call, pids: findPids(), thresholds, reserve: heldReserve(), isInteractive: true },
+        findPids,
+        (event) => deliver({ type: 'host', port: 'volumeTasks', op, event }),
       );
     },
     end(id = mainSession) {

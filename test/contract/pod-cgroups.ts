@@ -1,8 +1,11 @@
 // Contract tests for a pod's cgroup, which Docker and containerd must pass with either cgroup driver and version.
 
-import { existsSync, globSync, readFileSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { existsSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, dirname, join } from 'node:path';
 import * as assert from 'uvu/assert';
+import { deletedBytesIn } from '../../runtime/host/sharing/open-files.ts';
+import { until } from '../until.ts';
 import { launch, makePod } from './engine.ts';
 
 const isV2 = existsSync('/sys/fs/cgroup/cgroup.controllers');
@@ -17,7 +20,7 @@ export function podCgroupContract(it) {
     const { usage } = await harness.call({ call: 'usage', detailed: true });
     const [first] = usage.containers.map(({ details }) => details.cgroup);
     const pod = dirname(first);
-    assert.match(pod, new RegExp(`kubepods.pod${place.pod.uid.replace('-', '[-_]')}(.slice)?$`));
+    assert.match(pod, new RegExp(`kubepods.ns[a-z]{12}.pod${place.pod.uid.replace('-', '[-_]')}(.slice)?$`));
     assert.is(usage.containers[0].details.oomKills, 0);
     assert.is(weightOf(pod), isV2 ? 16 : 102 + 307);
     const resources = { cpuRequestMilli: 900, cpuLimitMilli: 0, memoryLimitBytes: 0 };
@@ -25,5 +28,33 @@ export function podCgroupContract(it) {
     assert.is(weightOf(pod), isV2 ? 47 : 921 + 307);
     await harness.call({ call: 'remove-sandbox', id: place.sandbox });
     assert.equal(dirsOf(pod), []);
+  });
+
+  it("a namespace's pods share a cgroup, which is removed with the last of them", async (harness) => {
+    const places = [];
+    for (const name of ['first', 'second']) {
+      const pod = { namespace: 'shop-pr-1', name, uid: `${process.pid}-${name}` };
+      places.push({ ...(await makePod(harness, { pod })), pod });
+      await launch(harness, 'sleep 600', {}, places.at(-1));
+    }
+    const { usage } = await harness.call({ call: 'usage', detailed: true });
+    const [shared, ...others] = new Set(usage.containers.map(({ details }) => dirname(dirname(details.cgroup))));
+    assert.equal(others, []);
+    await harness.call({ call: 'remove-sandbox', id: places[0].sandbox });
+    assert.not.equal(dirsOf(shared), []);
+    await harness.call({ call: 'remove-sandbox', id: places[1].sandbox });
+    assert.equal(dirsOf(shared), []);
+  });
+
+  it("a claim's size includes a file that is deleted but still open", async (harness) => {
+    const source = mkdtempSync(join(tmpdir(), 'pvc-'));
+    try {
+      const script = 'exec 3>/data/log; busybox rm /data/log; busybox head -c 3145728 /dev/zero >&3; busybox sleep 600';
+      await launch(harness, script, { mounts: [{ source, target: '/data', readOnly: false }] });
+      await until('the deleted log is counted', async () => (await deletedBytesIn(basename(source))) >= 3 * 2 ** 20);
+      assert.is(await deletedBytesIn('pvc-other'), 0);
+    } finally {
+      rmSync(source, { recursive: true });
+    }
   });
 }

@@ -60,6 +60,7 @@ import { shuttingDownMessage } from '../../../cluster/objects/conditions.ts';
 import { createUsageSampler } from '../stats/history.ts';
 import { createIngressReport } from '../stats/ingress-report.ts';
 import type { IngressReport } from '../stats/ingress-report.ts';
+import { createSharing } from '../sharing/sharing.ts';
 
 export interface Kubelet {
   /** Registers the Node and begins to run pods. On a stale state it only resumes pods, until `caughtUp`. */
@@ -120,6 +121,9 @@ export function createKubelet(
   const evictions = createEvictionManager(services, { pods, volumes, recorder, conditionsChanged, ingressReport });
   const outages = createServiceOutages(services);
   const lookup = { ...stateLookup(services), endedOutages: outages.endedIn };
+  const mayRun = (uid: string): boolean =>
+    podsOnNode(services.state(), nodeName).some((pod) => pod.metadata.uid === uid && !isEnded(pod));
+  const sharing = createSharing(services, { pods, recorder, mayRun, isConfined: (name) => lookup.isConfined?.(name) === true });
   const contexts = (): PodContext[] => [...pods.values()].map((actor) => actor.context());
   const usage = createUsageMeter(services, contexts, evictions.memory);
   const page = createStatsPages(services, { volumes, recorder, pods: contexts, rates: usage.measure, claimUses });
@@ -218,7 +222,7 @@ export function createKubelet(
     if (verdict !== null) recorder.event(pod, 'Warning', verdict.reason, verdict.message);
     const rejected = verdict === null ? null
       : { reason: verdict.reason, message: `Pod was rejected: ${verdict.message}` };
-    const parts = { recorder, puller, volumes, lookup, devices, fencing, over: () => drop(uid) };
+    const parts = { recorder, puller, volumes, lookup, devices, fencing, sharing, over: () => drop(uid) };
     return createPodActor(own, parts, { pod, ...found, verdict: rejected });
   }
 
@@ -334,6 +338,7 @@ export function createKubelet(
       outages.start();
       sampler.start();
       evictions.start(registration.node());
+      sharing.start();
       if (!isStale()) registration.start();
       machine.send({ type: 'start' });
     },
@@ -377,6 +382,7 @@ export function createKubelet(
       usage.stop();
       sampler.stop();
       evictions.stop();
+      sharing.stop();
       volumes.stop();
       registration.stop();
       recorder.stop();

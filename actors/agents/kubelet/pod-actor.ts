@@ -13,7 +13,7 @@ import type { PeerServices, RuntimeResult } from '../../core/services.ts';
 import { createCleaner } from '../pod/cleanup.ts';
 import { createContainerActors } from '../pod/containers.ts';
 import { containersOf, currentSandbox, fieldPathOf, initContainersOf, isDeleted } from '../pod/context.ts';
-import type { Lookup, PodContext, PodEvent, PodInput, Time, Trouble, Verdict } from '../pod/context.ts';
+import type { Hold, Lookup, PodContext, PodEvent, PodInput, Time, Trouble, Verdict } from '../pod/context.ts';
 import type { PodDependencies } from '../pod/dependencies.ts';
 import { newContext, recordEvent, recordPod } from '../pod/facts.ts';
 import { markFencedRuns } from '../pod/fenced-runs.ts';
@@ -33,6 +33,8 @@ import type { DeviceManager } from './devices.ts';
 import { leaseTermsOf } from '../../../cluster/state/nodes/fencing.ts';
 import { within } from '../../core/supervisor.ts';
 import { isHandingOver } from '../../../cluster/state/projects/handovers.ts';
+import type { Sharing } from '../sharing/sharing.ts';
+import { createSurvivorKiller } from '../pod/survivors.ts';
 
 export interface PodActor {
   pod(): Pod;
@@ -51,6 +53,8 @@ export interface PodActor {
   removed(): void;
   /** Stops its containers within `graceMs` and fails the pod. */
   evict(verdict: Verdict, graceMs: number): void;
+  /** Stops its containers, and restarts none until the hold is lifted. */
+  hold(hold: Hold | undefined): void;
   /** Stops its containers within `graceMs`, until the peer restarts. */
   shutDown(graceMs: number): void;
   /** A ConfigMap or a Secret of its namespace changed. */
@@ -70,6 +74,7 @@ export interface PodActorParts {
   readonly lookup: Lookup;
   readonly devices?: DeviceManager;
   readonly fencing?: KubeletFencing | undefined;
+  readonly sharing?: Pick<Sharing, 'holdOf' | 'starting'>;
   /** The object is gone and so is everything here: the actor may be forgotten. */
   readonly over: () => void;
 }
@@ -84,6 +89,8 @@ export function createPodActor(
   const facts = newContext({ ...input, time: timeOf(services) });
   const fenceCause = (id: string): string | null => parts.fencing?.fenceCause(facts.pod, id) ?? null;
   markFencedRuns(facts, fenceCause);
+  facts.hold = parts.sharing?.holdOf(uid);
+  const killSurvivors = createSurvivorKiller(facts, (id) => services.host?.ports.pressure?.kill?.(id));
   const deps = dependencies(services, parts, facts, handle, () => stopped);
   const containers = createContainerActors(deps), cleaner = createCleaner(deps), resizer = createResizer(facts, deps);
   const machine = startRoot(podMachine, {
@@ -104,6 +111,7 @@ export function createPodActor(
     for (const next of inputs) {
       next();
       markFencedRuns(facts, fenceCause);
+      killSurvivors();
       // The pod machine hears of this first, so that no container restarts into a dead sandbox.
       if (currentSandbox(facts)?.fact.running !== true) machine.send({ type: 'sandbox.died' });
       // Likewise, so that no container restarts alone when a rule restarts them all.
@@ -160,6 +168,7 @@ export function createPodActor(
       });
     },
     evict: (why, graceMs) => handle(() => machine.send({ type: 'evicted', verdict: why, graceMs })),
+    hold: (hold) => handle(() => { facts.hold = hold; }),
     shutDown: (graceMs) => handle(() => machine.send({ type: 'node.shutdown', graceMs })),
     referencesChanged: () => within(services, () => {
       const isWaiting = containersOf(facts.pod).some((container) => containers.view(container.name).launching);
@@ -184,7 +193,7 @@ export function createPodActor(
 const timeOf = (services: PeerServices): Time => ({ nowMs: services.nowMs(), wallMs: services.wallMs() });
 
 function dependencies(
-  services: PeerServices, { recorder, puller, volumes, lookup, devices, fencing }: PodActorParts, facts: PodContext,
+  services: PeerServices, { recorder, puller, volumes, lookup, devices, fencing, sharing }: PodActorParts, facts: PodContext,
   handle: Handle, isStopped: () => boolean,
 ): PodDependencies {
   const { self, clock } = services;
@@ -204,6 +213,7 @@ function dependencies(
       return services.runtime({ ...request, ...accessOf(readPullSecrets(services.state(), facts.pod, request.image)) }, reply);
     }
     if (request.call === 'create-container') {
+      sharing?.starting(facts.pod.metadata.uid);
       const create = (spec: ContainerSpec): void => {
         if (!isStopped()) volumes.createContainer(facts.pod, currentSandbox(facts)?.fact.ip ?? '', spec, reply);
       };

@@ -6,7 +6,7 @@ import { fencedReason } from '../../../cluster/objects/records/nodes/fencing.ts'
 import type { Container, ContainerStatus, ResourceRequirements } from '../../../cluster/objects/types.ts';
 import { crashDelayMs } from './backoff.ts';
 import { containerNamed, currentSandbox, newest, nextAttempt, roleOf, storedStatus } from './context.ts';
-import type { KnownContainer } from './context.ts';
+import type { Hold, KnownContainer } from './context.ts';
 import type { PodDependencies } from './dependencies.ts';
 import { graceMs } from './facts.ts';
 import type { HandlerInput } from './handler.ts';
@@ -55,7 +55,7 @@ export interface ContainerContext extends ContainerInput {
   readonly failures: number;
 }
 
-export type StopCause = 'image' | 'resize' | 'postStart' | 'startup' | 'liveness';
+export type StopCause = 'image' | 'resize' | 'postStart' | 'startup' | 'liveness' | 'hold';
 
 export function initialContext(input: ContainerInput): ContainerContext {
   const { restartCount = 0, state, lastState } = storedStatus(input.deps.facts.pod, input.name) ?? {};
@@ -153,6 +153,10 @@ export const wasFenced = (context: ContainerInput): boolean => latest(context)?.
 export const wasKilledForMemory = (context: ContainerInput): boolean =>
   context.deps.facts.killedForMemory?.includes(latest(context)?.fact.id ?? '') === true;
 
+/** An ephemeral container is exempt, because the owner may be cleaning up in it. */
+export const holdOf = ({ deps: { facts }, name }: ContainerInput): Hold | undefined =>
+  facts.hold !== undefined && roleOf(facts.pod, name) !== 'ephemeral' ? facts.hold : undefined;
+
 /** As in Kubernetes, a new image or new resources end a back-off, since either may be the fix. */
 export function specChanged(context: ContainerContext): boolean {
   const { image, resources } = specOf(context);
@@ -177,6 +181,11 @@ export function ranMs(context: ContainerContext): number {
 
 export function stopBecause(context: ContainerContext, stopCause: StopCause): Partial<ContainerContext> {
   const { deps, name } = context;
+  const hold = stopCause === 'hold' ? holdOf(context) : undefined;
+  if (hold !== undefined) {
+    const stop = { killAtMs: deps.time().nowMs + hold.graceMs, waitsForTurn: false, message: hold.message };
+    return { stopCause, stop };
+  }
   const byProbe = stopCause === 'startup' || stopCause === 'liveness';
   const ownSeconds = byProbe ? specOf(context)[`${stopCause}Probe`]?.terminationGracePeriodSeconds : undefined;
   const killAtMs = deps.time().nowMs + (ownSeconds === undefined ? graceMs(deps.facts.pod) : ownSeconds * 1000);

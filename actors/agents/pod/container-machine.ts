@@ -71,6 +71,7 @@ export const containerMachine = setup({
     endedWithHost: ({ context }) => container.endedWithHost(context),
     wasFenced: ({ context }) => container.wasFenced(context),
     wasKilledForMemory: ({ context }) => container.wasKilledForMemory(context),
+    isHeld: ({ context }) => container.holdOf(context) !== undefined,
     resizeNeedsRestart: ({ context }) =>
       dueDifferences(context.deps.facts).some(({ name, needsRestart }) => needsRestart && name === context.name),
     needsPostStart: ({ context }) =>
@@ -184,6 +185,7 @@ export const containerMachine = setup({
             up: {
               always: [
                 { guard: 'mustStop', target: 'stopping' },
+                { guard: 'isHeld', target: 'stopping', actions: { type: 'stopBecause', params: 'hold' } },
                 { guard: 'imageChanged', target: 'stopping', actions: { type: 'stopBecause', params: 'image' } },
                 { guard: 'resizeNeedsRestart', target: 'stopping', actions: { type: 'stopBecause', params: 'resize' } },
               ],
@@ -305,6 +307,7 @@ export const containerMachine = setup({
       always: [
         { guard: not('mayRestart'), target: 'finished' },
         { guard: 'mayFinish', target: 'finishing' },
+        { guard: 'isHeld', target: 'held' },
         {
           guard: or(['specChanged', 'endedWithHost', 'wasFenced', 'wasKilledForMemory']),
           target: 'launching',
@@ -319,10 +322,15 @@ export const containerMachine = setup({
       after: { finishDelay: { target: 'finished', actions: 'markFinished' } },
       always: { guard: or([not('isWanted'), not('mayFinish'), 'isRunning']), target: 'deciding' },
     },
+    // The node lets it run again when the disk has room.
+    held: { always: { guard: or([not('isWanted'), not('isHeld'), 'isRunning']), target: 'deciding' } },
     backOff: {
       entry: 'reportBackOff',
       after: { crashBackOff: { target: 'launching', actions: 'countRestart' } },
-      always: { guard: or([not('isWanted'), 'isRunning', 'specChanged', 'serviceReturned']), target: 'deciding' },
+      always: {
+        guard: or([not('isWanted'), 'isRunning', 'isHeld', 'specChanged', 'serviceReturned']),
+        target: 'deciding',
+      },
     },
     finished: { always: { guard: or([not('isWanted'), 'isRunning']), target: 'deciding' } },
   },

@@ -4,7 +4,7 @@ import type { SnapshotFrom } from 'xstate';
 import { startRoot } from '../../core/root.ts';
 import type { RootActor } from '../../core/root.ts';
 import { crashDelayMs } from './backoff.ts';
-import { latest, restarts, wasFenced } from './container-context.ts';
+import { holdOf, latest, restarts, wasFenced } from './container-context.ts';
 import { containerMachine } from './container-machine.ts';
 import type { ContainerEvent } from './container-machine.ts';
 import type { Trouble } from './context.ts';
@@ -78,6 +78,8 @@ function troubleOf({ context, children, value }: Snapshot): Trouble | null {
   if (typeof value === 'object' && context.stopCause === 'postStart') {
     return { reason: 'PostStartHookError', message: 'PostStartHook failed' };
   }
+  const hold = value === 'held' ? holdOf(context) : undefined;
+  if (hold !== undefined) return { reason: hold.reason, message: hold.message };
   const launch = children['launch']?.getSnapshot() as SnapshotFrom<typeof launchMachine> | undefined;
   if (launch?.context.trouble) return launch.context.trouble;
   if (value !== 'launching' && value !== 'backOff') return null;

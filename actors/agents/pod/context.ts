@@ -36,6 +36,9 @@ export interface KnownContainer {
 
 export interface Trouble { readonly reason: string; readonly message: string }
 
+/** Why the node keeps a pod's containers stopped. They get `graceMs` to end. */
+export interface Hold extends Trouble { readonly graceMs: number }
+
 /** How it ended, where not the exit codes decide: rejected, evicted, or over its deadline. */
 export interface Verdict {
   readonly reason: string;
@@ -76,6 +79,7 @@ export interface PodContext {
   /** The last failure while they were `mounting`. */
   mountError?: Partial<Trouble>;
   probes?: ProbeCount[];
+  hold?: Hold | undefined;
 }
 
 export interface PodInput {

@@ -1,6 +1,7 @@
 // The Node conditions that report pressure, and which new pods a node under pressure accepts.
 
 import { pressureLimits } from '../../../cluster/limits/pressure.ts';
+import { shoalKey } from '../../../cluster/objects/keys.ts';
 import type { Condition, Pod } from '../../../cluster/objects/types.ts';
 import type { Disk, PressureReading, Signal } from '../../../cluster/ports/pressure.ts';
 import type { Verdict } from '../pod/context.ts';
@@ -90,8 +91,14 @@ export const isCritical = ({ spec }: Pod): boolean => (spec.priority ?? 0) >= 2_
 /** The taints keep the scheduler away. This stops pods that name their node or were placed just before. */
 export function pressureRejection(pod: Pod, active: readonly Pressure[]): Verdict | null {
   if (active.length === 0 || isCritical(pod)) return null;
+  if (active.every((pressure) => pressure === 'DiskPressure') && mayCleanUp(pod)) return null;
   const tolerates = pod.spec.tolerations?.some(({ key }) => !key || key === 'node.kubernetes.io/memory-pressure');
   const onlyMemory = active.every((pressure) => pressure === 'MemoryPressure');
   if (onlyMemory && (pod.status?.qosClass !== 'BestEffort' || tolerates === true)) return null;
   return { reason: 'Evicted', message: `The node had condition: [${active.join(' ')}].` };
 }
+
+/** A one-off pod that asks for it may start on a full disk, so that its owner can delete data from a claim. */
+const mayCleanUp = ({ metadata, spec }: Pod): boolean =>
+  metadata.labels?.[shoalKey('one-off')] !== undefined &&
+  spec.tolerations?.some(({ key }) => key === 'node.kubernetes.io/disk-pressure') === true;

@@ -43,6 +43,7 @@ import { checkVersionSkew } from './version-skew.ts';
 
 export { admission } from '../policy/attributes.ts';
 import { checkLastCopies } from './last-copies.ts';
+import { warnOfBandwidth } from './bandwidth.ts';
 export type { Admission };
 
 interface Plugin {
@@ -74,6 +75,7 @@ const builtIn: readonly Plugin[] = [
   { name: 'LastVolumeCopy', validate: checkLastCopies },
   { name: 'SharedClaims', validate: warnOfSharedClaims },
   { name: 'SingleNodeClaims', validate: warnOfSingleNodeClaim },
+  { name: 'Bandwidth', validate: warnOfBandwidth },
   { name: 'NodeAddress', mutate: keepOwnAddress },
   { name: 'Rescheduling', mutate: noteRescheduling },
   { name: 'UndoneImages', mutate: restoreImages },

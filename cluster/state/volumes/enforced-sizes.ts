@@ -33,7 +33,7 @@ export function overflowOf(state: State, namespace: string, pod: Pod): string | 
   return null;
 }
 
-function writtenClaimsOf({ metadata, spec }: Pod): string[] {
+export function writtenClaimsOf({ metadata, spec }: Pod): string[] {
   const written = ['containers', 'initContainers', 'ephemeralContainers']
     .flatMap((key) => listAt(spec, key))
     .flatMap((container) => listAt(container, 'volumeMounts'))

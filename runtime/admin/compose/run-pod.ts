@@ -96,6 +96,7 @@ export async function runPodOf(workload: unknown, settings: RunSettings): Promis
       // With the service's host name, the command would take itself for the service.
       hostname: undefined,
       restartPolicy: 'Never',
+      ...cleanupTolerations(spec, volumes),
       containers: [container],
       volumes,
       ...((attach || settings.seed) && {
@@ -104,6 +105,13 @@ export async function runPodOf(workload: unknown, settings: RunSettings): Promis
       }),
     },
   };
+}
+
+/** Lets the command start on a full disk, so that it can delete data from a claim. */
+function cleanupTolerations(spec: unknown, volumes: readonly unknown[]): object {
+  if (volumes.every((volume) => at(volume, 'persistentVolumeClaim') === undefined)) return {};
+  const toleration = { key: 'node.kubernetes.io/disk-pressure', operator: 'Exists', effect: 'NoSchedule' };
+  return { tolerations: [...listAt(spec, 'tolerations'), toleration] };
 }
 
 export const guestCannotRun = (service: string): string =>

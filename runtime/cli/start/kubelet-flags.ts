@@ -17,6 +17,7 @@ export interface KubeletFlags {
   readonly kubeletRootDir?: string;
   readonly podLogsDir?: string;
   readonly containerMaxPids?: number;
+  readonly ioCost?: 'on' | 'off';
   readonly podVolumeFilesMax?: number;
   readonly imageGcHighThreshold?: number;
   readonly imageGcLowThreshold?: number;
@@ -29,6 +30,7 @@ type Stored = Pick<
   | 'kubeletRootDir'
   | 'podLogsDir'
   | 'containerMaxPids'
+  | 'ioCost'
   | 'podVolumeFilesMax'
   | 'imageGc'
 >;
@@ -68,6 +70,12 @@ export function kubeletFlags(command: Command): Command {
       'the most processes and threads in a container (default: 0, no limit)',
       upTo(pidsMax),
     )
+    .addOption(
+      new Option(
+        '--io-cost <state>',
+        'measure the disk of the claims, and share its speed between namespaces; needs cgroup v2 and fio (default: off)',
+      ).choices(['on', 'off']),
+    )
     .option(
       '--pod-volume-files-max <quantity>',
       "the most that one pod's ConfigMap, Secret, downward API and projected volumes " +
@@ -98,6 +106,7 @@ export function mergeKubeletFlags(flags: KubeletFlags, known: Stored): Stored {
     podLogsDir,
     kubeletPort: flags.kubeletPort ?? known.kubeletPort,
     containerMaxPids: flags.containerMaxPids ?? known.containerMaxPids,
+    ioCost: flags.ioCost === undefined ? known.ioCost : flags.ioCost === 'on' || undefined,
     podVolumeFilesMax: flags.podVolumeFilesMax ?? known.podVolumeFilesMax,
     imageGc: high === before.high && low === before.low ? known.imageGc : { high, low },
   };

@@ -21,6 +21,7 @@ import type { Sandbox, SandboxConfig } from './messages.ts';
 import { canCreatePodCgroups, createPodCgroup, podCgroupPath, removePodCgroup } from '../shared/pod-cgroup.ts';
 import { freeIdRange, idsPerPod, userNamespaceOf } from './user-namespaces.ts';
 import { thawed } from '../../host/thawed.ts';
+import { namespaceCgroupPath, startingIn } from '../shared/namespace-cgroup.ts';
 
 export interface SandboxOptions {
   /** The PeerId. Only sandboxes and containers labelled with it are seen. */
@@ -87,7 +88,8 @@ export class Sandboxes {
         `no runtime for "${runtimeHandler}" is configured; add it to the runtimes in containerd's config.toml`,
       );
     }
-    const cgroup = canCreatePodCgroups() ? podCgroupPath(driver, pod.uid) : cgroupParents[driver];
+    const parent = namespaceCgroupPath(driver, owner, pod.namespace);
+    const cgroup = canCreatePodCgroups() ? podCgroupPath(driver, pod.uid, parent) : cgroupParents[driver];
     const labels = {
       ...usersLabels(spec),
       ...podLabels(owner, 'sandbox', pod, attempt),
@@ -223,9 +225,11 @@ export class Sandboxes {
       messageOf,
     );
     try {
-      if (spec.resources !== undefined) await createPodCgroup(cgroupOf(labels), spec.resources);
       const request = { config: { ...config, annotations: bounded(spec.annotations) }, handler: spec.runtimeHandler };
-      const { id } = await this.#cri.call('RunPodSandbox', request);
+      const { id } = await startingIn(cgroupOf(labels), async () => {
+        if (spec.resources !== undefined) await createPodCgroup(cgroupOf(labels), spec.resources);
+        return this.#cri.call('RunPodSandbox', request);
+      });
       return this.factOf(await this.get(id));
     } catch (error) {
       await removePodCgroup(cgroupOf(labels)).catch(() => undefined);

@@ -5,7 +5,7 @@
 
 import { basename } from 'node:path';
 import type Dockerode from 'dockerode';
-import type { SandboxFact, SandboxSpec } from '../../../cluster/ports.ts';
+import type { PodIdentity, SandboxFact, SandboxSpec } from '../../../cluster/ports.ts';
 import { sandboxImage } from '../images/archive.ts';
 import type { SandboxNetwork } from '../../network/podnetwork/sandboxes.ts';
 import { seesHostCgroups } from '../shared/cgroup-stats.ts';
@@ -21,6 +21,7 @@ import { featuresOf } from './features.ts';
 import { writeHostnameFile } from './hostname-file.ts';
 import { hasSystemd } from '../../host/command.ts';
 import type { Labels } from '../shared/labels.ts';
+import { namespaceCgroupPath } from '../shared/namespace-cgroup.ts';
 
 /** Holds the sysctls of eth0, so that a restarted peer can finish setting the sandbox up. */
 const sysctlsLabel = 'dev.shoal.interface-sysctls';
@@ -91,17 +92,21 @@ export async function observeSandbox(host: SandboxHost, info: Dockerode.Containe
   );
 }
 
-async function podCgroup({ docker, network }: SandboxHost, { pod, resources }: SandboxSpec): Promise<string | null> {
+export async function cgroupPathOf({ docker, owner }: SandboxHost, { namespace, uid }: PodIdentity): Promise<string> {
   const { cgroupDriver } = await featuresOf(docker);
-  const path = podCgroupPath(cgroupDriver, pod.uid);
+  return podCgroupPath(cgroupDriver, uid, namespaceCgroupPath(cgroupDriver, owner, namespace));
+}
+
+async function podCgroup(host: SandboxHost, { pod, resources }: SandboxSpec): Promise<string | null> {
+  const path = await cgroupPathOf(host, pod);
   if (resources !== undefined) {
     await createPodCgroup(path, resources);
     return path;
   }
   // Use a pod cgroup only if the peer can remove it later, since Docker only creates it. If there is a pod network, the
   // peer and Docker are known to run on the same host.
-  if (!network || !canCreatePodCgroups() || !(await seesHostCgroups())) return null;
-  return cgroupDriver === 'cgroupfs' || hasSystemd() ? path : null;
+  if (!host.network || !canCreatePodCgroups() || !(await seesHostCgroups())) return null;
+  return !path.endsWith('.slice') || hasSystemd() ? path : null;
 }
 
 /**

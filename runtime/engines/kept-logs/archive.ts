@@ -1,13 +1,14 @@
 // The kept logs on this node's disk: `ID.json` describes a run from its start, and `ID.log` is added when it has ended.
 
 import { createReadStream } from 'node:fs';
-import { mkdir, open, readdir, readFile, rename, rm, statfs, writeFile } from 'node:fs/promises';
+import { mkdir, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { keptLogLimits } from '../../../cluster/limits/kept-logs.ts';
 import type { LogOptions } from '../../../cluster/ports.ts';
 import type { Run } from '../../../cluster/protocol/kept-logs.ts';
 import { createStopwatches } from '../../../cluster/stopwatches.ts';
 import type { Stopwatches } from '../../../cluster/stopwatches.ts';
+import { spaceAt } from '../../host/reserve-size.ts';
 
 export interface StoredRun extends Run {
   readonly namespaceUid: string;
@@ -119,7 +120,7 @@ export class LogArchive {
   }
 
   async #lackingBytes(): Promise<number> {
-    const { bavail, blocks, bsize } = await statfs(join(this.#options.dir, '..'));
+    const { bavail, blocks, bsize } = await spaceAt(join(this.#options.dir, '..'));
     return this.#options.reservedBytes(blocks * bsize) * dropBelow - bavail * bsize;
   }
 

@@ -11,8 +11,10 @@ import { cgroupRoot, hostCgroups } from './host-cgroups.ts';
 import { containerIdsIn } from '../watchdog/processes.ts';
 import { label } from './labels.ts';
 import type { Labels } from './labels.ts';
+import { childCgroupPath, isNamespaceCgroup, podsCgroupPath, unlessStarting } from './namespace-cgroup.ts';
+import type { CgroupDriver } from './namespace-cgroup.ts';
 
-export type CgroupDriver = 'systemd' | 'cgroupfs';
+export type { CgroupDriver };
 
 export function canCreatePodCgroups(): boolean {
   const { isV2, missing } = hostCgroups();
@@ -25,17 +27,21 @@ export function canCreatePodCgroups(): boolean {
   }
 }
 
-/**
- * The pod's cgroup path: where a kubelet with `--cgroup-root=/shoal` puts a Guaranteed pod. It avoids /kubepods, where
- * a real kubelet on this host would kill unknown pods. In a slice's name, dashes separate the levels.
- */
-export const podCgroupPath = (driver: CgroupDriver, uid: string): string =>
-  driver === 'systemd'
-    ? `/shoal.slice/shoal-kubepods.slice/shoal-kubepods-pod${uid.replace(/\W/g, '_')}.slice`
-    : `/shoal/kubepods/pod${uid.replace(/[^\w-]/g, '_')}`;
+/** The pod's cgroup path within `parent`, its namespace's cgroup. Earlier releases had none of those. */
+export function podCgroupPath(driver: CgroupDriver, uid: string, parent: string = podsCgroupPath(driver)): string {
+  return childCgroupPath(parent, `pod${uid.replace(driver === 'systemd' ? /\W/g : /[^\w-]/g, '_')}`);
+}
 
-/** Whether the path is a pod's cgroup. Also matches the paths of earlier releases, which lack `kubepods`. */
-export const isPodCgroup = (path: string): boolean => /^(shoal-(kubepods-)?)?pod/.test(basename(path));
+/** Whether the path is a pod's cgroup. Also matches the paths of earlier releases, which have fewer levels. */
+export const isPodCgroup = (path: string): boolean => /^(shoal-(kubepods-(ns[a-z]+-)?)?)?pod/.test(basename(path));
+
+/** The pods whose weight the kubelet sets, because it depends on the node's other pods. */
+const takenOver = new Set<string>();
+
+/** Keeps `weighPodOf` from changing the pod's weight from now on. */
+export function takeOverWeight(path: string): void {
+  if (isPodCgroup(path)) takenOver.add(path);
+}
 
 export async function createPodCgroup(
   path: string,
@@ -93,7 +99,7 @@ export async function weighPodOf(
   root: string = cgroupRoot,
 ): Promise<void> {
   const { [label.weighedCgroup]: path = '', [label.sandbox]: sandbox } = container;
-  if (!isPodCgroup(path)) return;
+  if (!isPodCgroup(path) || takenOver.has(path)) return;
   const { isV2 } = hostCgroups(root);
   const dir = join(root, isV2 ? '' : 'cpu', path);
   const [file, property] = isV2 ? ['cpu.weight', 'CPUWeight'] : ['cpu.shares', 'CPUShares'];
@@ -116,14 +122,28 @@ export async function weighPodOf(
   }
 }
 
-/** Leaves a cgroup that still has containers, as it does when the pod has a newer sandbox. */
+/**
+ * Leaves a cgroup that still has containers, as it does when the pod has a newer sandbox. The namespace's cgroup goes
+ * with its last pod.
+ */
 export async function removePodCgroup(path: string): Promise<void> {
-  if (!isPodCgroup(path)) return;
-  const { isV2 } = hostCgroups();
-  const dirs = (isV2 ? [''] : readdirSync(cgroupRoot))
+  if (!isPodCgroup(path) || directoriesOf(path).some(hasContainers)) return;
+  await removeCgroup(path);
+  takenOver.delete(path);
+  const parent = dirname(path);
+  if (isNamespaceCgroup(parent) && directoriesOf(parent).every((dir) => childrenOf(dir).length === 0))
+    await unlessStarting(parent, () => removeCgroup(parent));
+}
+
+/** On cgroup v1, a cgroup has a directory in each hierarchy. */
+function directoriesOf(path: string): string[] {
+  return (hostCgroups().isV2 ? [''] : readdirSync(cgroupRoot))
     .map((controller) => join(cgroupRoot, controller, path))
     .filter(existsSync);
-  if (dirs.some(hasContainers)) return;
+}
+
+async function removeCgroup(path: string): Promise<void> {
+  const dirs = directoriesOf(path);
   if (path.endsWith('.slice')) {
     // Ignore a failure, as during a shutdown: a leftover empty slice must not block the pod's termination.
     if (dirs.length > 0) await runTool('systemctl', ['stop', basename(path)]);

@@ -4,6 +4,7 @@
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { TaskReply } from '../../../cluster/ports/volume-tasks.ts';
+import { noteReserve } from '../../host/reserve-size.ts';
 import { NoRoom } from '../room.ts';
 import type { Pids, SessionInput, SessionOutput } from '../tasks.ts';
 import { SnapshotInterrupted } from './live-snapshot.ts';
@@ -32,6 +33,7 @@ input.on('line', (line) => {
   const request = JSON.parse(line) as SessionInput;
   if (!('call' in request)) return;
   meter.reset();
+  noteReserve(request.reserve);
   const { isInteractive = false } = request;
   const running = session.run(request, isInteractive ? askForPids : undefined);
   const replying = whileProgressing(running, meter, (progress) => {

@@ -10,6 +10,7 @@ import type { MountPointCall, VolumeCall, VolumeResult } from '../../../cluster/
 import { podsLayout } from '../../host/data-layout.ts';
 import { diskUsage, isAbsent } from '../../host/disk-usage.ts';
 import { ownedIn } from '../../host/ownership.ts';
+import { deletedBytesIn } from '../../host/sharing/open-files.ts';
 import { createDirectories, mountPointMode } from './atomic-writer.ts';
 import { updateEtcFile } from './etc-file.ts';
 import { ignoring, usageOf } from './file-tree.ts';
@@ -66,7 +67,7 @@ export const listPods = (storage: NodeStorage): string[] =>
 async function measureLocal(storage: NodeStorage, handle: string): Promise<VolumeResult> {
   const path = storage.localPath(handle);
   const bytes = await whileBusy(diskUsage(path, 'bytes', volumeLimits.measureTimeoutMs));
-  if (bytes !== null) return { bytes: { [handle]: bytes } };
+  if (bytes !== null) return { bytes: { [handle]: bytes + (await deletedBytesIn(handle)) } };
   return { bytes: {}, ...((await whileBusy(isAbsent(path, volumeLimits.measureTimeoutMs))) && { isMissing: true }) };
 }
 

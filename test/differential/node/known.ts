@@ -85,9 +85,10 @@ export const known = [
     matches: [/^log.talker\?(sinceTime=2020-01-01|stream=All|previous=true): Shoal "200/],
   },
   {
-    reason: "a pod's cgroup is below /shoal, has no QoS level, and is limited only by pod-level resources",
+    reason:
+      "a pod's cgroup is below /shoal, has its namespace in place of a QoS level, and is limited only by pod-level resources",
     matches: [
-      /sandbox.linux.cgroup_parent: Shoal "\/shoal\S+kubepods.podUID/,
+      /sandbox.linux.cgroup_parent: Shoal "\/shoal\S+kubepods.ns[a-z]+.podUID/,
       absent(`${sandbox}linux.resources.`, '\\S+'),
       absent('summary.pod.', 'memory.availableBytes'),
     ],

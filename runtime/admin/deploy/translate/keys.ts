@@ -59,11 +59,12 @@ const ignored = explained(
     inService('volumes.consistency volumes.bind.selinux'),
     'the service gets a copy or a volume, and no file is relabelled',
   ],
+  [inService('blkio_config'), 'projects share a disk by their weights on nodes that have `--io-cost on`'],
   [inService('dns'), "outside names go to the nodes' resolvers"],
   [
     inService(`
       cpu_count cpu_percent cpu_period cpu_quota cpuset mem_swappiness memswap_limit oom_score_adj
-      oom_kill_disable blkio_config storage_opt`),
+      oom_kill_disable storage_opt`),
     'only CPU, memory and processes can be limited; set deploy.resources',
   ],
   [

@@ -2,7 +2,7 @@
 //
 // A file gets its name only once its contents are verified and synced, and is deleted if a later read finds it damaged.
 
-import { mkdir, open, readdir, rename, rm, stat, statfs } from 'node:fs/promises';
+import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { imageStoreLimits } from '../../../../cluster/limits/image-store.ts';
@@ -15,6 +15,7 @@ import { createStartQueue } from '../../shared/start-queue.ts';
 import { DamagedData, drain, expanded, isDamage, verified } from './streams.ts';
 import type { Chunks } from './streams.ts';
 import { draftName, openScratch, readRange } from './tar-file.ts';
+import { spaceAt } from '../../../host/reserve-size.ts';
 
 export interface BlobOptions {
   readonly dir: string;
@@ -232,7 +233,7 @@ export class Blobs {
 
   async #requireSpace(bytes: number): Promise<void> {
     const { dir, reservedBytes } = this.#options,
-      { bavail, blocks, bsize } = await statfs(dir);
+      { bavail, blocks, bsize } = await spaceAt(dir);
     const available = bavail * bsize,
       reserved = reservedBytes(blocks * bsize);
     if (available - bytes >= reserved) return;

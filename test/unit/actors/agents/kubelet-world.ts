@@ -47,6 +47,8 @@ export interface WorldOptions {
   readonly runtime?: string;
   /** What the pressure port answers. Without it the node has no such port. */
   readonly reading?: object;
+  /** Further host ports. They answer a call through `reply`. */
+  readonly ports?: (reply: (op: string, event: object, delayMs?: number) => void) => object;
   readonly faults?: Partial<ContainerFaults>;
   readonly capacity?: NodeCapacity;
 }
@@ -161,6 +163,7 @@ export function createKubeletWorld(options: WorldOptions = {}): KubeletWorld {
           pressure: options.reading && {
             measure: (op) => clock.at(1, () => { if (isAlive()) replies.get(op)(options.reading); }),
           },
+          ...options.ports?.((op, event, delayMs = 1) => clock.at(delayMs, () => { if (isAlive()) replies.get(op)(event); })),
           probes: {
             run(op, request) {
               if (request.action.type === 'exec') tell(`exec ${request.container} ${request.action.command.join(' ')}`);

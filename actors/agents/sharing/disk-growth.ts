@@ -1,0 +1,94 @@
+// Decides when a disk is about to run out, and whose recent growth is filling it. Every amount is of one unit, bytes or
+// inodes.
+
+import { sharingLimits } from '../../../cluster/limits/sharing.ts';
+import type { OpenFile, SpaceUnit } from '../../../cluster/ports/disk-space.ts';
+import { sum } from '../../../cluster/sum.ts';
+
+export interface Sample {
+  readonly atMs: number;
+  readonly amount: number;
+}
+
+/** Oldest first. */
+export type Series = readonly Sample[];
+
+export interface Writer {
+  readonly uid: string;
+  /** The sizes of its claims, as walks have found them. */
+  readonly claims: readonly Series[];
+  /** The sizes of the files that it has open. They show growth sooner than a walk, and include deleted files. */
+  readonly files: readonly Series[];
+  /** Those of `files` that go with the pod. */
+  readonly ephemeralFiles?: readonly Series[];
+}
+
+export interface Culprit {
+  readonly uid: string;
+  readonly growth: number;
+  /** Most of the growth goes with the pod, so that nothing but its eviction makes room. */
+  readonly isEphemeral: boolean;
+}
+
+/**
+ * The free space below which a growing writer is stopped. It is well below the eviction threshold for a slow writer,
+ * and never so high that a burst which fits with room to spare is stopped.
+ */
+export function stopLine(threshold: number, fallPerMs: number): number {
+  return Math.min(2 * threshold, Math.max(threshold / 4, fallPerMs * sharingLimits.horizonMs));
+}
+
+/** The free space at which a stopped writer restarts: clear of disk pressure, and well above where it was stopped. */
+export function resumeLine(threshold: number, freeAtStop: number): number {
+  return Math.ceil(Math.max(1.25 * threshold, freeAtStop + threshold / 2));
+}
+
+/**
+ * The writer to stop, or null if the writers don't account for the disk's loss. `free` is the history of its free
+ * space. Only the last part of the fall counts, so that a writer which grew earlier and is steady now is left alone.
+ */
+export function culpritOf(unit: SpaceUnit, free: Series, now: Sample, writers: readonly Writer[]): Culprit | null {
+  const growthMin = sharingLimits.growthMin[unit];
+  const fallMin = Math.max(growthMin, now.amount / 2);
+  const start = free.findLast(({ amount }) => amount - now.amount >= fallMin);
+  if (start === undefined || now.atMs - start.atMs > sharingLimits.growthWindowMs) return null;
+  const fall = start.amount - now.amount;
+  const since = (all: readonly Series[]): number => sum(all.map((series) => growthSince(series, start.atMs)));
+  const ranked = writers
+    .map(({ uid, claims, files }) => ({ uid, inFiles: since(files), growth: Math.max(since(claims), since(files)) }))
+    // Pods that share a claim have the same growth in it, and the open files tell which of them writes.
+    .sort((a, b) => b.growth - a.growth || b.inFiles - a.inFiles || (a.uid < b.uid ? -1 : 1));
+  const [first] = ranked;
+  if (first === undefined || first.growth < growthMin / 2) return null;
+  const total = sum(ranked.map(({ growth }) => growth));
+  if (total < fall / 2) return null;
+  const { ephemeralFiles = [] } = writers.find(({ uid }) => uid === first.uid) ?? {};
+  return { uid: first.uid, growth: first.growth, isEphemeral: since(ephemeralFiles) > first.growth / 2 };
+}
+
+/** A series that began later counts from its first sample, because its size then may be years old. */
+function growthSince(series: Series, timeMs: number): number {
+  const before = series.findLast(({ atMs }) => atMs <= timeMs) ?? series[0];
+  return Math.max(0, (series.at(-1)?.amount ?? 0) - (before?.amount ?? 0));
+}
+
+export const withSample = (series: Series, sample: Sample): Series =>
+  [...series, sample].slice(-sharingLimits.samplesMax);
+
+/** Adds a listing, taken at `atMs`, to the sizes of open files. Files that have been closed are dropped. */
+export function withOpenFiles(
+  known: ReadonlyMap<string, Series>,
+  files: readonly OpenFile[],
+  atMs: number,
+): Map<string, Series> {
+  const atBirth = ({ ageMs }: OpenFile): Series => (ageMs < 0 ? [] : [{ atMs: atMs - ageMs, amount: 0 }]);
+  return new Map(
+    files.map((file) => {
+      const series = known.get(file.id) ?? (file.ageMs < newFileMsMax ? atBirth(file) : []);
+      return [file.id, withSample(series, { atMs, amount: file.bytes })];
+    }),
+  );
+}
+
+/** A file that is first seen at this age or less has grown by its whole size, even if that took one step. */
+const newFileMsMax = 10_000;

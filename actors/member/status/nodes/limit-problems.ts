@@ -1,0 +1,67 @@
+// The namespaces that a node has had to keep from taking all of its disk or its process IDs, and the nodes that
+// can't share their disk's speed out as they were asked to.
+
+import { mebibytes } from '../../../../cluster/objects/kinds/volume-files.ts';
+import { resources } from '../../../../cluster/objects/objects.ts';
+import { printable } from '../../../../cluster/objects/records/nodes/node-failures.ts';
+import { ioCostErrorAnnotation, reachedLimitsOn } from '../../../../cluster/objects/records/nodes/reached-limits.ts';
+import type { ReachedLimit } from '../../../../cluster/objects/records/nodes/reached-limits.ts';
+import type { Node } from '../../../../cluster/objects/types.ts';
+import { objectKey } from '../../../../cluster/ids.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
+import type { State } from '../../../../cluster/state/state.ts';
+import type { Problem } from '../../../peer/status.ts';
+
+const errorLengthMax = 300;
+
+export const limitProblems = (state: State): Problem[] => [...reachedLimitProblems(state), ...ioCostProblems(state)];
+
+function ioCostProblems(state: State): Problem[] {
+  return list<Node>(state, resources.nodes).flatMap(({ metadata: { name, annotations } }): Problem[] => {
+    const error = annotations?.[ioCostErrorAnnotation];
+    if (error === undefined) return [];
+    const message =
+      `--io-cost has no effect on ${name}: ${printable(error, errorLengthMax)}. ` +
+      'Fix that and restart its peer, or run `shoal install --io-cost off` there.';
+    return [{ reason: 'IoCostFailed', subject: `node/${name}`, message }];
+  });
+}
+
+/** One problem for each namespace and reason. A pod that is still stopped comes first, and then the latest. */
+function reachedLimitProblems(state: State): Problem[] {
+  const worstFirst = list<Node>(state, resources.nodes)
+    .flatMap((node) => reachedLimitsOn(node).map((limit) => ({ ...limit, node: node.metadata.name })))
+    .filter(({ namespace }) => get(state, objectKey(resources.namespaces, '', namespace)) !== null)
+    .sort((a, b) => Number(b.resumeAt !== undefined) - Number(a.resumeAt !== undefined) || b.atMs - a.atMs);
+  const problems = new Map<string, Problem>();
+  for (const limit of worstFirst) {
+    const { namespace, node, resource } = limit;
+    const reason = resource === 'processes' ? 'ProcessLimitReached' : 'DiskWriterStopped';
+    const key = `${reason}/${namespace}`;
+    if (problems.has(key)) continue;
+    const message = resource === 'processes' ? processMessage(limit, node) : diskMessage(limit, node);
+    problems.set(key, { reason, subject: `namespace/${namespace}`, namespace, message });
+  }
+  return [...problems.values()];
+}
+
+function processMessage({ namespace, pod, amount }: ReachedLimit, node: string): string {
+  const evicted = pod === '' ? '' : ` Its pod ${pod} had the most, and was evicted.`;
+  return (
+    `The project ${namespace} reached ${amount} processes and threads on ${node}, which is all that the machine can spare.` +
+    `${evicted} Fix the leak or set pids_limit. If it needs that many, raise kernel.pid_max and kernel.threads-max on ${node}.`
+  );
+}
+
+function diskMessage({ resource, namespace, pod, amount, resumeAt }: ReachedLimit, node: string): string {
+  const show = (count: number): string => (resource === 'inodes' ? `${count} inodes` : mebibytes(count));
+  const cause =
+    `The project ${namespace} was filling the disk of ${node}, which other projects write to. ` +
+    `Its pod ${pod} had just taken ${show(amount)}, and was stopped.`;
+  if (resumeAt === undefined)
+    return `${cause} It may run again. Find what grew, such as a log that is deleted but still open, or enlarge the disk.`;
+  return (
+    `${cause} It restarts once ${show(resumeAt)} are free. Enlarge the disk, or delete some of the project's data, ` +
+    `for example in \`shoal compose -p ${namespace} run --entrypoint sh SERVICE\`.`
+  );
+}

@@ -1,0 +1,114 @@
+// Finds the files that containers have open for writing. A walk of their folders misses those that are deleted, and is
+// too slow to tell who is filling a disk now.
+//
+// The calls are synchronous, and touch only /proc and the cached inodes of local file systems, which can't hang.
+
+import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import type { Stats } from 'node:fs';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+
+export interface WrittenFile {
+  readonly container: string;
+  readonly stats: Stats;
+  /** Whether it is in the container's writable layer. Its device may then be the overlay's, and not the disk's. */
+  readonly isInLayer: boolean;
+  /** The folder that is mounted where the file is, as a path within its file system. */
+  readonly mountRoot: string;
+}
+
+interface Mount {
+  readonly root: string;
+  readonly point: string;
+  readonly type: string;
+}
+
+const localFileSystems = new Set(['ext2', 'ext3', 'ext4', 'xfs', 'btrfs', 'zfs', 'f2fs', 'overlay', 'tmpfs']);
+/** A proxy has tens of thousands of sockets. Files get the lowest free numbers, so most are among the first. */
+const descriptorsPerProcessMax = 4_096;
+const descriptorsPerContainerMax = 32_768;
+const accessModeMask = 0o3;
+/** The scan lets other work run after this many processes. */
+const processesPerTurn = 64;
+
+/** `isWanted` chooses the containers, by their ID and the folders that they mount. */
+export async function writtenFiles(
+  isWanted: (container: string, mountRoots: () => readonly string[]) => boolean,
+): Promise<WrittenFile[]> {
+  const files: WrittenFile[] = [];
+  for (const [container, pids] of await processesByContainer()) {
+    let mounts: Map<string, Mount> | undefined;
+    const mountsOnce = (): Map<string, Mount> => (mounts ??= mountsOf(pids[0] ?? ''));
+    if (!isWanted(container, () => [...mountsOnce().values()].map(({ root }) => root))) continue;
+    const seen = new Set<string>();
+    let budget = descriptorsPerContainerMax;
+    for (const pid of pids) {
+      const descriptors = descriptorsOf(pid).slice(0, Math.min(budget, descriptorsPerProcessMax));
+      budget -= descriptors.length;
+      for (const descriptor of descriptors) {
+        const file = unlessGone(() => writtenFile(pid, descriptor, mountsOnce()));
+        const key = `${file?.stats.dev}:${file?.stats.ino}`;
+        if (file !== undefined && !seen.has(key)) files.push({ ...file, container });
+        seen.add(key);
+      }
+      if (budget === 0) break;
+      if (descriptors.length > processesPerTurn) await nextTurn();
+    }
+  }
+  return files;
+}
+
+/** The bytes of the files in a local claim that are deleted, but that a container still writes to. */
+export async function deletedBytesIn(handle: string): Promise<number> {
+  if (process.platform !== 'linux') return 0;
+  const isInClaim = (root: string): boolean => root.split('/').includes(handle);
+  const files = await writtenFiles((_, mountRoots) => mountRoots().some(isInClaim));
+  const deleted = files.filter(({ stats, mountRoot }) => stats.nlink === 0 && isInClaim(mountRoot));
+  const bytesByInode = new Map(deleted.map(({ stats }) => [stats.ino, stats.blocks * 512]));
+  return bytesByInode.values().reduce((sum, bytes) => sum + bytes, 0);
+}
+
+/** Every engine names a container's cgroup after its ID. */
+async function processesByContainer(): Promise<Map<string, string[]>> {
+  const found = new Map<string, string[]>();
+  const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
+  for (const [index, pid] of pids.entries()) {
+    const cgroups = unlessGone(() => readFileSync(`/proc/${pid}/cgroup`, 'latin1')) ?? '';
+    const id = cgroups.match(/[0-9a-f]{64}/g)?.at(-1);
+    if (id !== undefined) found.set(id, [...(found.get(id) ?? []), pid].slice(0, descriptorsPerProcessMax));
+    if (index % processesPerTurn === processesPerTurn - 1) await nextTurn();
+  }
+  return found;
+}
+
+const descriptorsOf = (pid: string): string[] =>
+  (unlessGone(() => readdirSync(`/proc/${pid}/fd`)) ?? []).sort((a, b) => Number(a) - Number(b));
+
+function writtenFile(
+  pid: string,
+  descriptor: string,
+  mounts: ReadonlyMap<string, Mount>,
+): Omit<WrittenFile, 'container'> | undefined {
+  const link = `/proc/${pid}/fd/${descriptor}`;
+  if (!readlinkSync(link).startsWith('/')) return undefined;
+  const info = readFileSync(`/proc/${pid}/fdinfo/${descriptor}`, 'latin1');
+  const flags = parseInt(/^flags:\s*(\d+)/m.exec(info)?.[1] ?? '0', 8);
+  const mount = mounts.get(/^mnt_id:\s*(\d+)/m.exec(info)?.[1] ?? '');
+  if ((flags & accessModeMask) === 0 || mount === undefined || !localFileSystems.has(mount.type)) return undefined;
+  const stats = statSync(link);
+  return stats.isFile() ? { stats, isInLayer: mount.point === '/', mountRoot: mount.root } : undefined;
+}
+
+function mountsOf(pid: string): Map<string, Mount> {
+  const table = unlessGone(() => readFileSync(`/proc/${pid}/mountinfo`, 'utf8')) ?? '';
+  const rows = table.matchAll(/^(\d+) \d+ \S+ (\S+) (\S+) .* - (\S+) /gm);
+  return new Map(rows.map(([, id = '', root = '', point = '', type = '']) => [id, { root, point, type }]));
+}
+
+/** Processes end and files are closed during the scan, and a peer without root can't see those of other users. */
+function unlessGone<Result>(read: () => Result): Result | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}

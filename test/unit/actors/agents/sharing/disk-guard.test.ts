@@ -1,0 +1,174 @@
+// How a node keeps one namespace from filling a disk that another writes to.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { pressureRejection } from '../../../../../actors/agents/pressure/conditions.ts';
+import { culpritOf } from '../../../../../actors/agents/sharing/disk-growth.ts';
+import { startNode } from './node.ts';
+
+const mib = 2 ** 20;
+
+/** A disk of 10,000 MiB with 4,000 free, and an eviction threshold of 1,000. Each pod has one open file. */
+function startDisk(...namespaces) {
+  const disk = { freeMib: 4_000, leastMib: Infinity, reserve: { bytes: 0, inodes: 0 }, fileMib: {} };
+  const freeBytes = () => disk.freeMib * mib - disk.reserve.bytes;
+  const fileOf = (name) => ({ container: node.containerOf(name, 'db'), id: name, bytes: disk.fileMib[name] * mib });
+  const node = startNode((reply) => ({
+    diskSpace: {
+      read: (op) =>
+        reply(op, {
+          space: {
+            free: { bytes: freeBytes(), inodes: 0 },
+            capacity: { bytes: 10_000 * mib, inodes: 0 },
+            threshold: { bytes: 1_000 * mib, inodes: 0 },
+            reserve: disk.reserve,
+            holdsLayers: true,
+          },
+        }),
+      listOpenFiles(op) {
+        const files = Object.keys(disk.fileMib).map((name) => ({
+          ...fileOf(name),
+          ageMs: 1e9,
+          isEphemeral: name === 'tmp',
+        }));
+        reply(op, { files }, 30);
+      },
+      setReserve(wanted) {
+        disk.reserve = wanted;
+      },
+    },
+  }));
+  for (const name of namespaces) node.addPod(name, 'db');
+  for (const name of namespaces) disk.fileMib[name] = 2_000;
+
+  /** Each namespace writes at its rate in MiB/s while its pod runs. The host writes in any case. */
+  function write(rates, seconds) {
+    for (let step = 0; step < seconds * 10; step++) {
+      for (const [name, rate] of Object.entries(rates)) {
+        if (name !== 'host' && !node.line(name, 'db').includes('main=running')) continue;
+        const written = Math.min(rate / 10, freeBytes() / mib);
+        disk.freeMib -= written;
+        if (name !== 'host') disk.fileMib[name] += written;
+      }
+      disk.leastMib = Math.min(disk.leastMib, freeBytes() / mib);
+      node.world.run(100);
+    }
+  }
+  return { ...node, disk, write };
+}
+
+const running = 'db Running Ready main=running';
+const stopped = 'db Running main=WaitingForDiskSpace';
+
+for (const rate of [5, 50, 500]) {
+  test(`a writer of ${rate} MiB/s is stopped before the disk is full, and its steady neighbour is not`, () => {
+    const { write, disk, line, problems } = startDisk('shop', 'logs');
+    write({ shop: 0.1, logs: rate }, 4_000 / rate + 30);
+    assert.is(line('logs', 'db'), stopped);
+    assert.is(line('shop', 'db'), running);
+    assert.ok(disk.leastMib > 100, `${disk.leastMib} MiB were left`);
+    assert.ok(disk.freeMib < Math.max(500, 3 * rate), `it was stopped with ${disk.freeMib} MiB free`);
+    assert.equal(
+      problems().map(({ reason, subject }) => `${reason} ${subject}`),
+      ['DiskWriterStopped namespace/logs'],
+    );
+    assert.match(problems()[0].message, /It restarts once .* are free.*shoal compose -p logs run/);
+  });
+}
+
+test('a stopped writer stays stopped when the peer restarts, and runs again when there is room', () => {
+  const { write, disk, line, problems, world } = startDisk('shop', 'logs');
+  write({ logs: 100 }, 60);
+  world.killPeer();
+  world.startPeer();
+  world.run(30_000);
+  assert.is(line('logs', 'db'), stopped);
+  disk.freeMib = 2_000;
+  world.run(10_000);
+  assert.is(line('logs', 'db'), `${running}(1)`);
+  assert.match(problems()[0].message, 'It may run again');
+  world.killPeer();
+  world.run(3_600_000);
+  world.startPeer();
+  world.run(5_000);
+  assert.equal(problems(), []);
+});
+
+test('a pod that fills its writable layer is evicted, since stopping it would make no room', () => {
+  const { write, line, problems } = startDisk('shop', 'tmp');
+  write({ tmp: 100 }, 60);
+  assert.match(line('tmp', 'db'), 'Failed Evicted');
+  assert.is(line('shop', 'db'), running);
+  assert.is(problems()[0].subject, 'namespace/tmp');
+});
+
+test('a writer is stopped without a quorum', () => {
+  const { write, world } = startDisk('shop', 'logs');
+  world.cutOff(true);
+  world.story();
+  write({ logs: 100 }, 37);
+  assert.is(world.story().filter((line) => line.includes('call stop-container')).length, 1);
+});
+
+test('a lone namespace may fill the disk, and gives up no room', () => {
+  const { write, disk, line } = startDisk('logs');
+  write({ logs: 100 }, 60);
+  assert.is(line('logs', 'db'), running);
+  assert.is(disk.freeMib, 0);
+});
+
+test("the ingress is nobody's neighbour", () => {
+  const { write, line, addPod } = startDisk('logs');
+  addPod('shoal-ingress', 'traefik', { priority: 2_000_000_000 });
+  write({ logs: 100 }, 60);
+  assert.is(line('logs', 'db'), running);
+});
+
+test('no pod is stopped for what the host writes, even one that grew before', () => {
+  const { write, line, problems } = startDisk('shop', 'import');
+  write({ import: 100 }, 25);
+  write({ host: 50, shop: 0.5 }, 40);
+  assert.equal([line('shop', 'db'), line('import', 'db'), problems()], [running, running, []]);
+});
+
+test('two writers are both stopped', () => {
+  const { write, line, disk } = startDisk('shop', 'a', 'b');
+  write({ a: 20, b: 20, shop: 0.1 }, 130);
+  assert.equal([line('a', 'db'), line('b', 'db'), line('shop', 'db')], [stopped, stopped, running]);
+  assert.ok(disk.leastMib > 0);
+});
+
+test('a program that takes the rest in one step is stopped, and the reserve is released in parts', () => {
+  const { write, disk, line, world } = startDisk('shop', 'logs');
+  write({ host: 1_000 }, 1);
+  world.run(1_000);
+  assert.is(disk.reserve.bytes, 200 * mib);
+  write({ logs: 1e6 }, 0.1);
+  world.run(5_000);
+  assert.is(line('logs', 'db'), stopped);
+  assert.is(disk.reserve.bytes, 150 * mib);
+  disk.freeMib = 4_000;
+  world.run(1_000);
+  assert.is(disk.reserve.bytes, 200 * mib);
+});
+
+test('inodes are judged by the walks of claims, and a claim that is walked for the first time has not grown', () => {
+  const series = (...amounts) => amounts.map((amount, second) => ({ atMs: second * 1_000, amount }));
+  const free = series(9_000, 5_000, 1_000);
+  const old = { uid: 'old', claims: [[{ atMs: 2_000, amount: 500_000 }]], files: [] };
+  const carts = { uid: 'carts', claims: [series(10, 4_010, 8_010)], files: [] };
+  assert.equal(culpritOf('inodes', free, free[2], [old, carts]), { uid: 'carts', growth: 4_000, isEphemeral: false });
+  assert.is(culpritOf('inodes', free, free[2], [old]), null);
+});
+
+test('under disk pressure, only a one-off pod that tolerates it may start', () => {
+  const tolerations = [{ key: 'node.kubernetes.io/disk-pressure' }];
+  const labels = { 'shoal.dev/one-off': 'run' };
+  const mayStart = (metadata, spec, ...active) => pressureRejection({ metadata, spec }, active) === null;
+  assert.ok(mayStart({ labels }, { tolerations }, 'DiskPressure'));
+  assert.not.ok(mayStart({ labels }, { tolerations }, 'DiskPressure', 'PIDPressure'));
+  assert.not.ok(mayStart({ labels }, {}, 'DiskPressure'));
+  assert.not.ok(mayStart({}, { tolerations }, 'DiskPressure'));
+});
+
+test.run();
