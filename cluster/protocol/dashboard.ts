@@ -66,6 +66,27 @@ export interface ProjectDetails {
   readonly points: readonly PointView[] | null;
   /** The claims that are marked to stay out of backups. */
   readonly excludedClaims: readonly string[] | null;
+  /** Absent before release 0.11.0, like the next two. */
+  readonly schedules?: readonly ScheduleView[] | null;
+  /** Who has protected the project. */
+  readonly protection?: 'administrator' | 'holder' | 'none';
+  /** How many variables it stores. */
+  readonly variables?: number | null;
+}
+
+export interface ScheduleView {
+  /** That of its CronJob. */
+  readonly name: string;
+  readonly cron: string;
+  readonly timeZone: string;
+  readonly isSuspended: boolean;
+  readonly nextAtMs: number | null;
+  /** Its newest run. `cause` says why that has failed or is stuck, and is otherwise empty. */
+  readonly last: {
+    readonly startedAtMs: number;
+    readonly outcome: 'running' | 'stuck' | 'succeeded' | 'failed';
+    readonly cause: string;
+  } | null;
 }
 
 export interface ReleaseView extends Pick<ReleaseSummary, 'number' | 'images' | 'migrations' | 'user' | 'commit'> {

@@ -9,7 +9,7 @@ import { clusterTests, shoalCommand, until } from './cluster.ts';
 import { closeAll, executablePath, go, incidents, openPage, sees, startDashboard, wide } from './dashboard/browser.ts';
 import { answerWithUpkeep, application, hundredNodes, markup, podSpec } from './dashboard/fixtures.ts';
 import { assertMetricsAreServed, scrape } from './dashboard/monitoring.ts';
-import { addReleases, answerWithSite, createProject } from './dashboard/project.ts';
+import { addReleases, answerWithSite, createProject, protectAndSchedule } from './dashboard/project.ts';
 
 const isSkipped = executablePath === undefined && process.env['SHOAL_BROWSER'] !== 'required';
 if (isSkipped) console.log('SKIP the dashboard: no Chromium in /usr/bin');
@@ -197,7 +197,14 @@ step("the front page lists projects first, and each project's page shows the com
   await row(/^blog.test Fails Its page . answers 500/);
   await row(/^static.blog.test Answers/);
   await row(/^site Healthy 1.1 0 [\d.]+ [KM]iB [\d.]+ [KM]iB 64 MiB \d+ MiB/);
-  await row(/^uploads Healthy/);
+  const fact = (name, text) => page.locator('.facts > div', { hasText: name }).getByText(text).waitFor();
+  await fact('Health', 'blog.test: fails');
+  await fact('Backups', 'Complete');
+  await fact('Protection', 'Not protected');
+  await protectAndSchedule(leader);
+  await fact('Protection', 'By an administrator, 2 stored variables');
+  await fact('Schedules', '1 active');
+  await row(/^site-clean None yet – 0 3 29 2 . Europe.Berlin \w/);
   await row(/^Last finished A rollback leads here .* 2 h ago site: blog:2/);
   await sees(page, markup);
   assert.is(await page.locator('main img').count(), 0);
@@ -205,10 +212,17 @@ step("the front page lists projects first, and each project's page shows the com
   await row(/^3 Failed site failed: .* site: blog:3 May have migrated data: site/);
   await row(/^2 Current A rollback leads here .* 2 h ago site: blog:2 .* a1b2$/);
   await row(/^1 Replaced .* site: blog:1 c3d4 .gone./);
-  await row(/^a1b2 Stored .* Lacks media/);
+  await fact('Release', '3: failed');
+  await sees(page, markup);
+  const tab = (name) => page.getByRole('navigation', { name: 'Details' }).getByRole('link', { name }).click();
+  await tab('Volumes');
+  await row(/^uploads Healthy/);
+  await tab('Backups');
   await row(/^s3:backups.test.shoal Complete/);
+  await tab('Restore points');
+  await row(/^a1b2 Stored .* Lacks media/);
   await link('Show the log of site').click();
-  for (const text of [markup, 'shoal deploy -p my_blog --rollback --data', 'shoal compose -p my_blog restart site'])
+  for (const text of ['shoal deploy -p my_blog --rollback --data', 'shoal compose -p my_blog restart site'])
     await sees(page, text);
   await sees(page, 'site is listening', 'project');
   assert.is(await page.locator('main img').count(), 0);

@@ -28,6 +28,21 @@ export async function createProject({ api }) {
   await api.json('POST', `${core}/configmaps`, { metadata: { name: 'shoal-deploy' }, data });
 }
 
+export async function protectAndSchedule({ api }) {
+  const annotations = { 'shoal.dev/protected': 'administrator' };
+  await api.json('PATCH', '/api/v1/namespaces/my-blog', { metadata: { annotations } });
+  const stringData = { KEY: 'a', MAIL: 'b', '.imports': '{}' };
+  await api.json('POST', '/api/v1/namespaces/my-blog/secrets', {
+    metadata: { name: 'shoal-deploy.variables' },
+    stringData,
+  });
+  const template = { spec: { ...application('site', 1).spec.template.spec, restartPolicy: 'Never' } };
+  await api.json('POST', '/apis/batch/v1/namespaces/my-blog/cronjobs', {
+    metadata: { name: 'site-clean', labels: { 'app.kubernetes.io/managed-by': 'shoal-deploy' } },
+    spec: { schedule: '0 3 29 2 *', timeZone: 'Europe/Berlin', jobTemplate: { spec: { template } } },
+  });
+}
+
 /** Adds the releases that today's command keeps beside that history. */
 export async function addReleases({ api }) {
   const maps = '/api/v1/namespaces/my-blog/configmaps';

@@ -2,7 +2,7 @@
 
 import { objectKey } from '../../../../cluster/ids.ts';
 import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
-import { at, listAt, textAt } from '../../../../cluster/objects/fields.ts';
+import { at, fieldsOf, listAt, textAt } from '../../../../cluster/objects/fields.ts';
 import { shoalKey } from '../../../../cluster/objects/keys.ts';
 import { storage } from '../../../../cluster/objects/kinds/storage.ts';
 import type { DomainStatus } from '../../../../cluster/objects/network/domain.ts';
@@ -26,6 +26,8 @@ import type {
 import { get, list } from '../../../../cluster/state/query.ts';
 import { pointRecordOf, pointSummaries } from '../../../../cluster/state/backups/restore-points.ts';
 import type { State } from '../../../../cluster/state/state.ts';
+import { protectorIn } from '../../../../cluster/state/projects/protection.ts';
+import { schedulesOf } from './schedules.ts';
 import type { MayList } from './workloads.ts';
 import { describeReleaseEvent } from '../../../../cluster/objects/records/projects/release-events.ts';
 import { releaseEventsOf } from '../../../../cluster/state/projects/release-events.ts';
@@ -117,6 +119,23 @@ export function projectDetails(state: State, namespace: string, mayList: MayList
     .filter(({ metadata }) => metadata.annotations?.[shoalKey('backup')] === 'false')
     .map(({ metadata }) => metadata.name);
   return { deployments, releases, points, excludedClaims };
+}
+
+/** What the project's page opens with, beside its details. */
+export function projectSettings(
+  state: State,
+  namespace: string,
+  mayList: MayList,
+  nowMs: number,
+): Pick<ProjectDetails, 'schedules' | 'protection' | 'variables'> {
+  const stored = get(state, objectKey(resources.secrets, namespace, 'shoal-deploy.variables'));
+  // A key with a dot is a note of the command's, not a variable.
+  const names = Object.keys(fieldsOf(at(stored, 'data'))).filter((key) => !key.startsWith('.'));
+  return {
+    schedules: mayList(resources.cronJobs, namespace) ? schedulesOf(state, namespace, nowMs) : null,
+    protection: protectorIn(state, namespace) ?? 'none',
+    variables: mayList(resources.secrets, namespace) ? names.length : null,
+  };
 }
 
 function releasesOf(state: State, namespace: string): ReleaseView[] | null {

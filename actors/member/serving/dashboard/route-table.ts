@@ -13,7 +13,7 @@ import type { Problem } from '../../../../cluster/protocol/status.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Callers, Route, RouteParams } from '../route.ts';
 import { eventsOf } from './events.ts';
-import { projectDetails } from './projects.ts';
+import { projectDetails, projectSettings } from './projects.ts';
 import type { MayList } from './workloads.ts';
 
 export const dashboardPrefix = '/shoal/v1/dashboard/';
@@ -39,6 +39,8 @@ interface DashboardCall extends RouteParams {
   readonly period: string;
   readonly user: UserInfo;
   readonly state: State;
+  /** By the wall clock. */
+  readonly nowMs: number;
   readonly views: DashboardViews;
   readonly mayList: MayList;
   /** Responds with this value as JSON. */
@@ -79,7 +81,8 @@ export const dashboardRoutes: readonly Route<DashboardCall>[] = [
     path: `${dashboardPrefix}project`,
     callers: whoMay('list', resources.pods, 'namespaced'),
     summary: 'Describes the project in `?namespace`.',
-    handle: ({ state, namespace, mayList, send }) => send(projectDetails(state, namespace, mayList)),
+    handle: ({ state, namespace, mayList, nowMs, send }) =>
+      send({ ...projectDetails(state, namespace, mayList), ...projectSettings(state, namespace, mayList, nowMs) }),
   },
   {
     method: 'GET',

@@ -83,6 +83,7 @@ export function createDashboardRoutes(
       period,
       user,
       state: core.state,
+      nowMs: core.ports.clock.wallMs(),
       views,
       mayList: mayListFor(user),
       send,

@@ -65,7 +65,7 @@ export const runOf = (job: KubeObject): Run => ({
 });
 
 /** A scheduled command's Job blames its backoff limit, whatever has happened to its pod. */
-function endedRun(state: State, job: KubeObject): Run {
+export function endedRun(state: State, job: KubeObject): Run {
   const run = runOf(job);
   if (scheduleOf(job) === undefined) return run;
   const pod = (owned(state, job, 'Pod') as Pod[])
@@ -79,7 +79,7 @@ function endedRun(state: State, job: KubeObject): Run {
   };
 }
 
-function stuckRun(state: State, job: KubeObject, nowMs: number): Run | null {
+export function stuckRun(state: State, job: KubeObject, nowMs: number): Run | null {
   const run = runOf(job);
   const pods = owned(state, job, 'Pod') as Pod[];
   const lostNode = scheduleOf(job) === undefined ? undefined : lostNodeOf(state, pods, nowMs);

@@ -1,13 +1,17 @@
 // The cluster's problems as the front page shows them, and a few words for each that can be its headline.
 
 import type { ShownApplication, View } from './view.ts';
+import { incidentsOf } from '../../../../cluster/protocol/incidents.ts';
 import { problemKindOf, severities } from '../../../../cluster/protocol/problem-kinds.ts';
 
 export interface ShownProblem {
+  readonly subject: string;
   readonly message: string;
   /** Null for advice: nothing has broken. */
   readonly headline: string | null;
   readonly application: ShownApplication | undefined;
+  /** What follows from it, if it is about a lost node. */
+  readonly consequences?: readonly ShownProblem[];
 }
 
 const headlineCharsMax = 70;
@@ -16,17 +20,22 @@ export function problemsOf({ cluster, applications }: View): ShownProblem[] {
   const bySubject = new Map(
     applications.map((each) => [`${each.kind.toLowerCase()}/${each.namespace}/${each.name}`, each]),
   );
-  return (cluster?.problems ?? [])
-    .map((message, at) => {
-      // An older peer sends only messages.
-      const id = cluster?.problemIds?.[at];
-      const severity = problemKindOf(id?.reason ?? '')?.severity ?? 'warning';
-      const headline =
-        id === undefined || id.subject === 'more' || severity === 'advice' ? null : headlineOf(id, message);
-      return { message, headline, application: bySubject.get(id?.subject ?? ''), rank: severities.indexOf(severity) };
-    })
-    .sort((a, b) => a.rank - b.rank);
+  const all = (cluster?.problems ?? []).map((message, at) => {
+    // An older peer sends only messages.
+    const id = cluster?.problemIds?.[at];
+    const severity = problemKindOf(id?.reason ?? '')?.severity ?? 'warning';
+    const headline =
+      id === undefined || id.subject === 'more' || severity === 'advice' ? null : headlineOf(id, message);
+    const application = bySubject.get(id?.subject ?? '');
+    return { reason: '', subject: '', ...id, message, headline, application, rank: severities.indexOf(severity) };
+  });
+  const worstFirst = all.sort((a, b) => a.rank - b.rank);
+  return incidentsOf(worstFirst).map(({ problem, consequences }) => ({ ...problem, consequences }));
 }
+
+/** The problems with their consequences, in one list. */
+export const flattened = (problems: readonly ShownProblem[]): ShownProblem[] =>
+  problems.flatMap((problem) => [problem, ...(problem.consequences ?? [])]);
 
 /** An unknown reason is headed by the start of its message. */
 function headlineOf({ reason, subject }: { reason: string; subject: string }, message: string): string {
@@ -41,8 +50,9 @@ function headlineOf({ reason, subject }: { reason: string; subject: string }, me
 /** The headlines, worst first. An application that is down counts at once, even before it is a problem. */
 export function brokenNow(view: View): string[] {
   const problems = problemsOf(view);
+  const all = flattened(problems);
   const down = view.applications.filter(
-    (application) => application.status === 'Down' && !problems.some((each) => each.application === application),
+    (application) => application.status === 'Down' && !all.some((each) => each.application === application),
   );
   return [...problems.flatMap(({ headline }) => headline ?? []), ...down.map(({ name }) => `${name} has no ready pod`)];
 }

@@ -28,7 +28,7 @@ const outageMarks = {
   down: { status: 'Fails', tone: 'bad', cause: 'its service or the ingress has no working pod' },
   partial: { status: 'May be failing', tone: 'warn', cause: 'a service of the project has no working pod' },
 } as const;
-const healthyClaims = ['Healthy', 'Bound', 'Unused'];
+export const isHealthyClaim = ({ status }: ClaimView): boolean => ['Healthy', 'Bound', 'Unused'].includes(status);
 /** How many nodes to list for a published port. Every node serves it, so a few are enough. */
 const hostsMax = 3;
 
@@ -81,7 +81,6 @@ function markOf({ services, addresses, claims }: Pick<ShownProject, 'services' |
   }
   const tones = [...services, ...addresses].map(({ tone }) => tone);
   if (tones.includes('bad')) return { status: 'Failing', tone: 'bad' };
-  if (tones.includes('warn') || claims.some(({ status }) => !healthyClaims.includes(status)))
-    return { status: 'Needs attention', tone: 'warn' };
+  if (tones.includes('warn') || !claims.every(isHealthyClaim)) return { status: 'Needs attention', tone: 'warn' };
   return { status: 'Running', tone: 'good' };
 }

@@ -4,15 +4,18 @@ import type { VNode } from 'preact';
 import type { ProjectDetails } from '../../../../cluster/protocol/dashboard.ts';
 import { dashboardPath, getJson } from '../data/api.ts';
 import { usePoll } from '../data/poll.ts';
+import { summaryOf } from '../data/project-summary.ts';
+import type { Finding } from '../data/project-summary.ts';
 import { shownProject } from '../data/projects.ts';
 import type { ShownProject } from '../data/projects.ts';
 import { href } from '../data/route.ts';
-import type { PageProps } from '../data/view.ts';
+import type { PageProps, View } from '../data/view.ts';
 import { Commands } from '../parts/commands.tsx';
 import { Graphs } from '../parts/graphs.tsx';
-import { Card, Heading, StatusWithCause, Table } from '../parts/layout.tsx';
+import { Card, Facts, Heading, StatusWithCause, Table, Tabs } from '../parts/layout.tsx';
 import { Empty, Loaded, NoneListed, Prose } from '../parts/notices.tsx';
-import { ProjectHistory } from '../parts/project-history.tsx';
+import { ProjectBackups, ProjectPoints, ProjectReleases } from '../parts/project-history.tsx';
+import { ProjectSchedules } from '../parts/project-schedules.tsx';
 import { ProjectServices } from '../parts/project-services.tsx';
 import { AddressLink, ProjectTable } from '../parts/projects.tsx';
 import { ClaimTable } from './storage.tsx';
@@ -45,34 +48,55 @@ export function ProjectsPage({ view, route }: PageProps): VNode {
 }
 
 function Project({ project, view, route }: PageProps & { project: ShownProject }): VNode {
-  const { name, namespace, claims } = project;
+  const { name, namespace } = project;
   const polled = usePoll(dashboardPath('project', { namespace }), getJson<ProjectDetails>);
+  const details = polled.data;
   return (
     <>
       <Heading title={name} tone={project.tone}>
         {project.status}, in the namespace <a href={href(['applications'], { namespace })}>{namespace}</a>
       </Heading>
+      <Loaded from={polled}>{(loaded) => <Summary findings={summaryOf(project, loaded, view)} />}</Loaded>
       <Card title="Addresses">
         <Addresses project={project} />
       </Card>
       <ProjectServices project={project} view={view} route={route} />
+      <ProjectSchedules project={name} schedules={details?.schedules ?? []} nowMs={view.nowMs} />
+      {details !== null && (
+        <Tabs
+          selected={route.query['tab']}
+          tabs={{
+            Releases: <ProjectReleases project={project} details={details} view={view} />,
+            Volumes: <Volumes project={project} view={view} />,
+            'Restore points': <ProjectPoints project={project} details={details} view={view} />,
+            Backups: <ProjectBackups project={project} details={details} view={view} />,
+          }}
+        />
+      )}
       <Graphs path="history" of={{ namespace }} route={route} />
-      <Card title="Volumes">
-        {claims.length === 0 ? (
-          <NoneListed title="No volumes" isFiltered={false} />
-        ) : (
-          <>
-            <ClaimTable claims={claims} pods={view.pods} />
-            <Commands
-              commands={{
-                'Save one, from the project’s folder': `shoal compose -p ${name} data export VOLUME saved.tar`,
-                'Replace its files': `shoal compose -p ${name} data import VOLUME saved.tar`,
-              }}
-            />
-          </>
-        )}
-      </Card>
-      <Loaded from={polled}>{(details) => <ProjectHistory project={project} details={details} view={view} />}</Loaded>
+    </>
+  );
+}
+
+function Summary({ findings }: { findings: Record<string, Finding> }): VNode {
+  const facts = Object.entries(findings).map(([name, { detail, ...mark }]) => [
+    name,
+    <StatusWithCause key={name} {...mark} cause={detail} keepsCase />,
+  ]);
+  return <Facts facts={Object.fromEntries(facts)} />;
+}
+
+function Volumes({ project: { name, claims }, view }: { project: ShownProject; view: View }): VNode {
+  if (claims.length === 0) return <NoneListed title="No volumes" isFiltered={false} />;
+  return (
+    <>
+      <ClaimTable claims={claims} pods={view.pods} />
+      <Commands
+        commands={{
+          'Save one, from the project’s folder': `shoal compose -p ${name} data export VOLUME saved.tar`,
+          'Replace its files': `shoal compose -p ${name} data import VOLUME saved.tar`,
+        }}
+      />
     </>
   );
 }

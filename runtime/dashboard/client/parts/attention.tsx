@@ -4,7 +4,8 @@ import type { VNode } from 'preact';
 import type { Listed } from '../../../../cluster/protocol/dashboard.ts';
 import { capitalize } from '../data/format.ts';
 import type { Survival } from '../../../../cluster/protocol/dependencies.ts';
-import { problemsOf } from '../data/problems.ts';
+import { flattened, problemsOf } from '../data/problems.ts';
+import type { ShownProblem } from '../data/problems.ts';
 import { href } from '../data/route.ts';
 import { causeOf } from '../data/view.ts';
 import type { ShownApplication, View } from '../data/view.ts';
@@ -16,19 +17,16 @@ const openItems = 4;
 export function NeedsAttention({ view }: { view: View }): VNode {
   const { services = [], ingresses = [] } = view.workloads;
   const problems = problemsOf(view);
+  const all = flattened(problems);
+  const subjects = new Set(all.map(({ subject }) => subject));
+  const claims = view.claims.filter(({ namespace, name }) => !subjects.has(`claim/${namespace}/${name}`));
   const unhealthy = view.applications.filter(
     (application) =>
       ['Down', 'Degraded', 'Failed'].includes(application.status) &&
-      !problems.some((each) => each.application === application),
+      !all.some((each) => each.application === application),
   );
   const listed = (isBroken: boolean): VNode[] =>
-    problems
-      .filter(({ headline }) => (headline !== null) === isBroken)
-      .map(({ message, application }) => (
-        <li key={message}>
-          <Prose text={message} /> {application && <>Go to {linkTo(application)}.</>}
-        </li>
-      ));
+    problems.filter(({ headline }) => (headline !== null) === isBroken).map(itemOf);
   const items = [
     ...listed(true),
     ...unhealthy.map((application) => (
@@ -37,13 +35,20 @@ export function NeedsAttention({ view }: { view: View }): VNode {
         <span class="muted">{capitalize(causeOf(application))}</span>
       </li>
     )),
-    ...itemsOf('Claim', 'storage', view.claims),
+    ...itemsOf('Claim', 'storage', claims),
     ...itemsOf('Ingress', 'network', ingresses),
     ...itemsOf('Service', 'network', services),
     ...listed(false),
   ];
   return <Notes title="Needs attention" items={items} />;
 }
+
+const itemOf = ({ message, application, consequences = [] }: ShownProblem): VNode => (
+  <li key={message}>
+    <Prose text={message} /> {application && <>Go to {linkTo(application)}.</>}
+    {consequences.length > 0 && <ul class="consequences">{consequences.map(itemOf)}</ul>}
+  </li>
+);
 
 const itemsOf = (kind: string, page: string, objects: readonly Listed[]): VNode[] =>
   objects

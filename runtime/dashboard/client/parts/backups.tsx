@@ -4,16 +4,9 @@ import type { VNode } from 'preact';
 import { outcomeWord, unsavedText } from '../../../../cluster/objects/records/backups/backup-record.ts';
 import type { BackupStatus } from '../../../../cluster/protocol/backups.ts';
 import { capitalize, clockTime } from '../data/format.ts';
-import type { Tone } from '../data/view.ts';
+import { backupTones } from '../data/project-summary.ts';
 import { Lines, StatusWithCause, Table } from './layout.tsx';
 import { Empty, Prose } from './notices.tsx';
-
-const tones: Record<ReturnType<typeof outcomeWord>, Tone> = {
-  complete: 'good',
-  partial: 'warn',
-  incomplete: 'bad',
-  failed: 'bad',
-};
 
 export function Backups({ backups, nowMs }: { backups: readonly BackupStatus[]; nowMs: number }): VNode {
   if (backups.length === 0) {
@@ -45,7 +38,7 @@ export function Backups({ backups, nowMs }: { backups: readonly BackupStatus[]; 
             ) : (
               <StatusWithCause
                 status={capitalize(outcomeWord(last))}
-                tone={tones[outcomeWord(last)]}
+                tone={backupTones[outcomeWord(last)]}
                 cause={last.message || (last.skipped ? `Not saved: ${unsavedText(last.skipped)}` : '')}
               />
             )}

@@ -1,20 +1,14 @@
 // What a project can be rolled back to: its releases, restore points and backups.
 
 import type { VNode } from 'preact';
-import type { BackupStatus } from '../../../../cluster/protocol/backups.ts';
-import type {
-  DeploymentView,
-  PointView,
-  ProjectDetails,
-  ProjectView,
-  ReleaseView,
-} from '../../../../cluster/protocol/dashboard.ts';
+import type { DeploymentView, PointView, ProjectDetails, ProjectView } from '../../../../cluster/protocol/dashboard.ts';
 import { unsavedText } from '../../../../cluster/objects/records/backups/backup-record.ts';
 import { bytes, capitalize, clockTime, duration, shortImage } from '../data/format.ts';
+import { releaseTones, withClaimsOf } from '../data/project-summary.ts';
 import type { Marked, Tone, View } from '../data/view.ts';
 import { Backups } from './backups.tsx';
 import { Commands } from './commands.tsx';
-import { Card, Lines, StatusWithCause, Table } from './layout.tsx';
+import { Lines, StatusWithCause, Table } from './layout.tsx';
 import { Empty, Forbidden } from './notices.tsx';
 
 interface Props {
@@ -28,15 +22,6 @@ const deploymentMarks: Record<DeploymentView['role'], Marked & { cause: string }
   current: { status: 'Last finished', tone: 'good', cause: '' },
   previous: { status: 'The one before', tone: 'idle', cause: '' },
 };
-const releaseTones: Record<ReleaseView['status'], Tone> = {
-  current: 'good',
-  replaced: 'idle',
-  'rolled back': 'idle',
-  failed: 'bad',
-  unfinished: 'warn',
-  'rollback unfinished': 'warn',
-  'rollback failed': 'bad',
-};
 const pointTones: Record<PointView['phase'], Tone> = {
   taking: 'info',
   uploading: 'info',
@@ -44,19 +29,8 @@ const pointTones: Record<PointView['phase'], Tone> = {
   failed: 'bad',
 };
 
-export const ProjectHistory = (props: Props): VNode => (
-  <>
-    <Card title="Releases">
-      {props.details.releases?.length ? <Releases {...props} /> : <Deployments {...props} />}
-    </Card>
-    <Card title="Restore points">
-      <Points {...props} />
-    </Card>
-    <Card title="Backups">
-      <ProjectBackups {...props} />
-    </Card>
-  </>
-);
+export const ProjectReleases = (props: Props): VNode =>
+  props.details.releases?.length ? <Releases {...props} /> : <Deployments {...props} />;
 
 const timeAndAge = (atMs: number, nowMs: number): string => `${clockTime(atMs, nowMs)}, ${duration(nowMs - atMs)} ago`;
 
@@ -155,7 +129,7 @@ const markOf = ({ phase, message, isSetAside }: PointView): Marked & { cause: st
     ? { status: 'Set aside', tone: 'warn', cause: 'an automatic rollback has replaced this data' }
     : { status: capitalize(phase), tone: pointTones[phase], cause: message };
 
-function Points({ project, details: { points }, view }: Props): VNode {
+export function ProjectPoints({ project, details: { points }, view }: Props): VNode {
   if (points === null) return <Forbidden>You need a role that can list the project’s claims.</Forbidden>;
   if (points.length === 0)
     return (
@@ -195,7 +169,7 @@ function Points({ project, details: { points }, view }: Props): VNode {
   );
 }
 
-function ProjectBackups({ project: { namespace }, details: { excludedClaims }, view }: Props): VNode {
+export function ProjectBackups({ project: { namespace }, details: { excludedClaims }, view }: Props): VNode {
   const backups = view.cluster?.backups;
   if (backups === undefined)
     return <Forbidden>Backups are of the whole cluster, so you need a role that can list nodes.</Forbidden>;
@@ -214,15 +188,4 @@ function ProjectBackups({ project: { namespace }, details: { excludedClaims }, v
       )}
     </>
   );
-}
-
-/**
- * Filters the backup's list of skipped claims to this namespace, so that another project's skipped claims don't make
- * this project's backup look partial.
- */
-function withClaimsOf(namespace: string, backup: BackupStatus): BackupStatus {
-  if (backup.last === null) return backup;
-  const { skipped = [], ...last } = backup.last;
-  const own = skipped.filter(({ claim }) => claim.startsWith(`${namespace}/`));
-  return { ...backup, last: own.length === 0 ? last : { ...last, skipped: own } };
 }
