@@ -2,20 +2,22 @@
 
 import { fencedReason } from '../../../cluster/objects/records/nodes/fencing.ts';
 import { scheduleOf } from '../../../cluster/objects/records/projects/schedules.ts';
-import type { ContainerStatus } from '../../../cluster/objects/types.ts';
 import { currentSandbox } from './context.ts';
-import type { PodContext } from './context.ts';
+import type { PodContext, Verdict } from './context.ts';
 
 /** What engines report for a container that was running when the host or the engine went down. */
 const exitCodesOfLoss = [137, 255];
 
-export function wasRunLost(facts: PodContext, containers: readonly ContainerStatus[]): boolean {
-  if (scheduleOf(facts.pod) === undefined || facts.finished) return false;
-  // A command that exits by itself leaves its sandbox running.
+/**
+ * Null unless the run was lost. Call it as soon as the pod has finished: a command that exits by itself leaves its
+ * sandbox running, but only until the kubelet stops that.
+ */
+export function lostRunVerdict(facts: PodContext): Verdict | null {
+  if (scheduleOf(facts.pod) === undefined || facts.finished) return null;
   const hasLostSandbox = currentSandbox(facts)?.fact.running !== true;
-  return containers.some(({ state }) => {
-    const { reason, exitCode = 0 } = state?.terminated ?? {};
-    if (reason === fencedReason || reason === 'ContainerStatusUnknown') return true;
-    return reason === 'Error' && hasLostSandbox && exitCodesOfLoss.includes(exitCode);
+  const wasLost = facts.containers.some(({ cause, fact }) => {
+    if (cause === fencedReason || cause === 'ContainerStatusUnknown') return true;
+    return cause === null && hasLostSandbox && !fact.oomKilled && exitCodesOfLoss.includes(fact.exitCode ?? 0);
   });
+  return wasLost ? { reason: 'RunLost', message: 'The run was lost with its node', disruption: true } : null;
 }

@@ -25,6 +25,7 @@ import type { Verdict } from './context.ts';
 import type { PodDependencies } from './dependencies.ts';
 import { graceMs } from './facts.ts';
 import { handoverPauseMs } from './handover.ts';
+import { lostRunVerdict } from './lost-run.ts';
 import { handledRestartAllMs, restartAllAtMs } from './restart-all.ts';
 import { runtimeCall } from './runtime-call.ts';
 import type { CallEvent } from './runtime-call.ts';
@@ -129,6 +130,7 @@ export const podMachine = setup({
       enqueue.assign({ verdict: { reason: 'SandboxLost', message: words.sandboxLost } });
       enqueue(() => context.deps.event('Warning', 'SandboxLost', words.sandboxLost));
     }),
+    failIfRunWasLost: assign({ verdict: ({ context }) => context.verdict ?? lostRunVerdict(context.deps.facts) }),
     failWithVerdict: assign(({ event }) => {
       assertEvent(event, ['rejected', 'evicted']);
       return { verdict: event.verdict };
@@ -170,7 +172,7 @@ export const podMachine = setup({
         rejected: { target: 'terminating', actions: 'failWithVerdict' },
         // After a restart of the peer, the pod may be at any point of its life.
         admitted: [
-          { guard: or(['isDeleted', 'hasFinished']), target: 'terminating' },
+          { guard: or(['isDeleted', 'hasFinished']), target: 'terminating', actions: 'failIfRunWasLost' },
           { guard: 'isPastDeadline', target: 'terminating', actions: 'failForDeadline' },
           { guard: 'hasSandbox', target: 'active.sandboxed', actions: 'mountVolumes' },
           { guard: and(['nothingLeft', not('wouldRepeatInit')]), target: 'active.mounting' },
@@ -181,7 +183,7 @@ export const podMachine = setup({
     active: {
       entry: 'startDeadlineTimer',
       exit: 'cancelDeadlineTimer',
-      always: { guard: 'hasFinished', target: 'terminating' },
+      always: { guard: 'hasFinished', target: 'terminating', actions: 'failIfRunWasLost' },
       on: {
         'pod.updated': { actions: 'startDeadlineTimer' },
         'pod.deleted': 'terminating',

@@ -14,7 +14,6 @@ import {
 } from './context.ts';
 import type { KnownContainer, PodContext, Time, Trouble, Verdict } from './context.ts';
 import { mayRestart } from './restart-policy.ts';
-import { wasRunLost } from './lost-run.ts';
 import { actualResources, differences } from './resize.ts';
 import { asksToRecurse } from './volumes/container-mounts.ts';
 import { int32Max } from '../../../cluster/api/resources/shared/validate.ts';
@@ -217,9 +216,6 @@ function conditionsOf(
   set({ type: 'ContainersReady', ...containersReady });
   if (verdict?.disruption === true) {
     set({ type: 'DisruptionTarget', status: 'True', reason: 'TerminationByKubelet', message: verdict.message });
-  }
-  if (phase === 'Failed' && verdict === null && wasRunLost(view.facts, [...init, ...regular])) {
-    set({ type: 'DisruptionTarget', status: 'True', reason: 'TerminationByKubelet', message: 'The run was lost with its node' });
   }
   if (verdict?.memoryCause !== undefined) {
     set({ type: memoryShortageCondition, status: 'True', reason: verdict.memoryCause });

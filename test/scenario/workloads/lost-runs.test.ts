@@ -82,6 +82,16 @@ test('a run starts again after its node has rebooted', () =>
     assert.is(jobOf(containers(shop)[0].pod), jobOf(first.pod));
   }));
 
+for (const code of [137, 255])
+  test(`a command that exits with ${code} by itself is not repeated`, () =>
+    withShop(withSchedule({ cron: '2 0 * * *', command: `sleep 5; exit ${code}` }), async (shop) => {
+      await shop.sleep(240_000);
+      assert.equal(
+        runs(shop).map(({ status }) => status.phase),
+        ['Failed'],
+      );
+    }));
+
 test('a run that was placed on a node that had just died starts elsewhere', () =>
   withShop(
     withSchedule({ ...longRun, cron: '@every 60s' }),
@@ -159,7 +169,6 @@ test('a command that is moved to a time that has just passed waits for its next 
 
 test('a restore removes a schedule that is newer than the backup, even if it mounts a restored volume', () =>
   withShop(withSchedule(), async (shop) => {
-    await shop.succeeds('backup keygen ~/key');
     await shop.succeeds(backup);
     const newer = withSchedule({ ...longRun, command: 'sleep 5; exit 0' });
     newer.services.db['x-shoal'] = newer.services.web['x-shoal'];
