@@ -33,6 +33,7 @@ import { rejectionWaitMs, withLeakKeptInPlace } from './replacement.ts';
 import { keysOfAll } from './steps.ts';
 import { isFinished } from '../../../cluster/objects/records/projects/compose-annotations.ts';
 import { surgesLeftMs } from '../../../cluster/objects/records/applications/surge.ts';
+import { leaseTermsOf } from '../../../cluster/state/nodes/fencing.ts';
 
 export const replicaSetController: ControllerDefinition = {
   name: 'replicaset',
@@ -79,7 +80,9 @@ export function reconcileReplicaSet(state: State, key: string, context: Reconcil
     }
   }
   // A rollout waits for each step of its ReplicaSets. The replacement of many lost pods is better done in batches.
-  const isPaced = set.status?.observedGeneration === set.metadata.generation && candidates.some(wasLostWhileReady);
+  const lost = near.find(wasLostWhileReady);
+  const isPaced = lost !== undefined && leaseTermsOf(state, lost) === null
+    && set.status?.observedGeneration === set.metadata.generation;
   // While pods come and go without trouble the count waits for them: it would be out of date at once.
   if (steps.length > 0 && context.refusal === null) return { steps, isPaced };
   const status = statusOf(set, pods, surplus, context);

@@ -21,7 +21,7 @@ import { isDeleting } from '../../../cluster/objects/finalizers.ts';
 import { previewOf } from '../../../cluster/objects/records/previews.ts';
 import { namespaceNamed } from '../../../cluster/state/projects/previews.ts';
 import { deletionSteps } from '../controllers/bulk-deletion.ts';
-import { makesRoom } from '../../../cluster/state/nodes/state-room.ts';
+import { isCrowded, makesRoom } from '../../../cluster/state/nodes/state-room.ts';
 import { createSubset } from '../../../cluster/state/grouping.ts';
 
 const endedKey = 'pods/ended';
@@ -99,7 +99,14 @@ const collectable = createSubset<Pod>(
   resources.pods, (pod) => isEnded(pod) && !isTerminating(pod) && (pod.metadata.finalizers?.length ?? 0) === 0,
 );
 
+const terminating = createSubset<Pod>(
+  resources.pods, (pod) => isTerminating(pod) && (pod.metadata.finalizers?.length ?? 0) === 0,
+);
+
 function collectEnded(state: State): Reconciliation {
+  // The state may have filled up since these were deleted.
+  const lost = isCrowded(state) ? terminating(state).values().filter((pod) => makesRoom(state, pod)) : [];
+  if (lost.length > 0) return { steps: deletionSteps(resources.pods, lost.values()) };
   const ended = collectable(state).values();
   const surplus = ended.length - limits.terminatedPodsMax;
   if (surplus <= 0) return { steps: [], requeueAfterMs: limits.podCollectionIntervalMs };

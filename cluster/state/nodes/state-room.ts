@@ -14,11 +14,13 @@ import { objectKey } from '../../ids.ts';
 
 /** Whether this terminating pod's object goes without its node's word. A node that returns stops the pod anyway. */
 export function makesRoom(state: State, pod: Pod): boolean {
-  if (!isFullerThan(state, failoverLimits.crowdedStateShare) || !isReplaceable(pod)) return false;
+  if (!isCrowded(state) || !isReplaceable(pod)) return false;
   const node = get<Node>(state, objectKey(resources.nodes, '', pod.spec.nodeName ?? ''));
   const isSilent = conditionOf(node?.status?.conditions, 'Ready')?.status === 'Unknown';
   return isSilent && get(state, fenceLeaseKey(pod.metadata.uid)) === null;
 }
+
+export const isCrowded = (state: State): boolean => isFullerThan(state, failoverLimits.crowdedStateShare);
 
 /** Whether replacements are using up the reserve for healing, so that the pods they replace can't wait for them. */
 export const isHealingOnReserve = (state: State): boolean => isFullerThan(state, 1);

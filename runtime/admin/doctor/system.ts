@@ -96,7 +96,7 @@ export function checkNeighbourTable(host: Host): Finding[] {
   return [
     warn(
       `this node may need ${needed} ARP entries, and the kernel drops packets to new neighbours at ${limit}`,
-      `set net.ipv4.neigh.default.gc_thresh2=${raised / 2} and gc_thresh3=${raised} in /etc/sysctl.d/, and run \`sysctl --system\``,
+      `set net.ipv4.neigh.default.gc_thresh2=${raised / 2} and net.ipv4.neigh.default.gc_thresh3=${raised} in /etc/sysctl.d/, and run \`sysctl --system\``,
     ),
   ];
 }

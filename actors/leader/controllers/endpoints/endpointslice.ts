@@ -29,6 +29,7 @@ import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
 import { isEnded, isTerminating } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { servicesSelecting } from '../../../../cluster/state/selecting.ts';
+import { leaseTermsOf } from '../../../../cluster/state/nodes/fencing.ts';
 
 const managedByLabel = 'endpointslice.kubernetes.io/managed-by';
 const managedBy = 'endpointslice-controller.k8s.io';
@@ -39,7 +40,6 @@ type SlicePorts = NonNullable<EndpointSlice['ports']>;
 export const endpointSliceController: ControllerDefinition = {
   name: 'endpointslice',
   component: 'endpoint-slice-controller',
-  isPaced: true,
   keysOf: servicesOf,
   allKeys: (state) =>
     list<Service>(state, resources.services).map((service) => keyOf(resources.services, service)),
@@ -55,7 +55,9 @@ export function reconcileSlices(state: State, key: string, context: ReconcileCon
   const slices = slicesNaming(state, namespace, service.metadata.name)
     .filter(({ metadata }) => metadata.labels?.[managedByLabel] === managedBy && metadata.deletionTimestamp === undefined);
   const ops = planSlices(service, groupByPorts(state, service, pods), slices, context);
-  return ops.length === 0 ? nothing : { steps: [{ ops }] };
+  // A fenced failover is over only once its Service leads to the new pod.
+  const isPaced = pods.length > 0 && pods.every((pod) => leaseTermsOf(state, pod) === null);
+  return { steps: ops.length === 0 ? [] : [{ ops }], isPaced };
 }
 
 function isSelecting({ spec }: Service): boolean {

@@ -12,9 +12,10 @@ import type { Node, Pod } from '../../../../cluster/objects/types.ts';
 import { hash32, hashText } from '../../../../cluster/random.ts';
 import { createGrouping } from '../../../../cluster/state/grouping.ts';
 import { pullsImages } from '../../../../cluster/state/images/spare-images.ts';
-import { get, list } from '../../../../cluster/state/query.ts';
+import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Tree } from '../../../../cluster/state/tree.ts';
+import { hollow, runtimeOf } from '../../../agents/pod/runtime-fit.ts';
 
 export interface Search {
   /** The nodes that run the workload, hold its spares or have copies of its volumes. */
@@ -30,10 +31,10 @@ export interface Search {
 }
 
 export function candidatesFor(state: State, pod: Pod, search: Search): readonly Node[] {
-  if (!isLargeCluster(state)) return list<Node>(state, resources.nodes).filter(keepsImages);
+  if (!isLargeCluster(state) && !isHollowPod(pod)) return ring(state, 'engines').values();
   const { involved, repository, nowWallMs, suits, hasRoom } = search;
   const named = [...new Set(involved)].flatMap((name) => get<Node>(state, objectKey(resources.nodes, '', name)) ?? []);
-  const pools = poolsFor(state, pod);
+  const pools = isHollowPod(pod) ? [ring(state, 'hollow')] : poolsFor(state, pod);
   const nearest = around(pools, repository).take(spareLimits.candidates);
   const found = new Set([...named.filter(keepsImages), ...nearest]);
   const roomy = found.values().filter((node) => suits(node) && hasRoom(node));
@@ -56,10 +57,13 @@ export const lendersFor = (state: State, worker: Node, repository: number): Node
   ...around([ring(state, lenderGroup(worker))], repository).take(spareLimits.candidates),
 ];
 
-export const isLargeCluster = ({ objects }: State): boolean =>
-  objects.count(resources.nodes) > spareLimits.comparedNodesMax;
+/** Hollow workers don't count, or a benchmark would change where users' spares go. */
+export const isLargeCluster = (state: State): boolean => ring(state, 'engines').size > spareLimits.comparedNodesMax;
 
-export const hasEngines = (state: State): boolean => ring(state, 'engines').size > 0;
+export const hasEngines = (state: State): boolean => ring(state, 'engines').size + ring(state, 'hollow').size > 0;
+
+export const isHollowNode = ({ status }: Node): boolean => runtimeOf(status?.nodeInfo) === hollow.runtime;
+export const isHollowPod = ({ spec }: Pod): boolean => spec.containers[0]?.image === hollow.image;
 
 export const architectureOf = ({ status }: Node): string | undefined => status?.nodeInfo?.['architecture'];
 
@@ -73,6 +77,7 @@ const ring = createGrouping<Node>(resources.nodes, groupsOf, (key) => positionOf
 
 function groupsOf(node: Node): string[] {
   if (!keepsImages(node)) return [];
+  if (isHollowNode(node)) return isReadyNode(node) ? ['hollow'] : [];
   if (!isReadyNode(node)) return ['engines'];
   const labels = Object.entries(node.metadata.labels ?? {}).map(([label, value]) => labelGroup(label, value));
   return ['engines', 'ready', ...labels, ...(isWorkerNode(node) ? [] : [lenderGroup(node)])];

@@ -17,7 +17,7 @@ import { recordOf } from '../../../../cluster/state/volumes/replicated-volumes.t
 import type { State } from '../../../../cluster/state/state.ts';
 import { shortageFor, whyNeverRuns } from '../../../agents/pod/node-fit.ts';
 import { neighboursAllow } from './neighbours.ts';
-import { architectureOf, candidatesFor, isLargeCluster, lendersFor } from './spare-candidates.ts';
+import { architectureOf, candidatesFor, isHollowPod, isLargeCluster, lendersFor } from './spare-candidates.ts';
 import { memoize } from '../../../../cluster/memoize.ts';
 
 export interface Workload {
@@ -84,7 +84,7 @@ export function chooseHolders(
 
   // A worker has no pull secret, so it fetches from a member of its architecture. Members also lend other images while
   // the registry is down, but those of a large cluster would have to keep thousands.
-  const needsLender = needsPullSecret || !isLargeCluster(state);
+  const needsLender = !isHollowPod(pod) && (needsPullSecret || !isLargeCluster(state));
   for (const worker of needsLender ? [...chosen].filter(isWorkerNode) : []) {
     const canLend = (node: Node): boolean =>
       isReadyNode(node) && !isWorkerNode(node) && architectureOf(node) === architectureOf(worker);

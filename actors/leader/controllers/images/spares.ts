@@ -36,7 +36,7 @@ import { canTake, chooseHolders } from './spare-holders.ts';
 import { writesDns } from '../../../../cluster/objects/network/zone.ts';
 import { zoneSettingsOf } from '../../../../cluster/state/ingress/zone.ts';
 import { takesPods } from '../../../../cluster/state/nodes/servers.ts';
-import { hasEngines, isLargeCluster } from './spare-candidates.ts';
+import { hasEngines, isHollowNode, isLargeCluster } from './spare-candidates.ts';
 import { createSubset } from '../../../../cluster/state/grouping.ts';
 
 export const spareImageController: ControllerDefinition = {
@@ -51,7 +51,7 @@ export const spareImageController: ControllerDefinition = {
     if (resource === resources.pods && hasEngines(state) && alters(change, podTraits))
       return [object, previous].flatMap((pod) => (pod && sparesKeyOf(pod as Pod)) ?? []);
     if (resource === resources.nodes && (type !== 'MODIFIED' || alters(change, nodeTraits)))
-      return isLargeCluster(state) ? keysAffectedBy(state, change) : recordKeys(state);
+      return isLargeCluster(state) || isHollowNode(object as Node) ? keysAffectedBy(state, change) : recordKeys(state);
     const isLogin = resource === resources.secrets && (object as Secret).type?.startsWith('kubernetes.io/docker');
     return isLogin ? recordKeys(state, `${namespace}.`) : [];
   },

@@ -111,11 +111,15 @@ test('required affinity, and anti-affinity in both directions, are respected', (
   assert.equal(names(holdersOf(beside(isOutside, required('podAntiAffinity', 'web')), {})), pool);
 });
 
-test("hollow workers hold no user's spares", () => {
-  const state = clusterOf((node) => {
-    if (isOutside(node)) node.status.nodeInfo.containerRuntimeVersion = 'hollow://1';
+test("hollow workers change no user's spares, and no real node holds theirs", () => {
+  const real = ['node-0', 'node-1', ...pool];
+  const state = clusterOf(({ metadata, status }) => {
+    if (!real.includes(metadata.name)) status.nodeInfo.containerRuntimeVersion = 'hollow://1';
   });
-  assert.equal(names(holdersOf(state, { tolerations: [{ operator: 'Exists' }] })), pool);
+  assert.equal(names(holdersOf(state, {})), ['node-0', ...pool]);
+  const pods = [podOn('node-2', 'load', { containers: [{ name: 'main', image: 'shoal.dev/hollow:1' }] })];
+  const holders = names(chooseHolders(state, { pods, needsPullSecret: false }, [], 0));
+  assert.equal([holders.length, holders.filter((name) => real.includes(name))], [2, []]);
 });
 
 test('reviews find the last room in a full cluster, and then keep it', () => {

@@ -62,7 +62,7 @@ test('late writes are a backlog only if many are under way', () => {
 });
 
 /** The operations on a terminating pod of a node with that Ready status, in a state that fills this share of its limit. */
-function collected({ share, ready = 'Unknown', kind = 'ReplicaSet' }) {
+function collected({ share, ready = 'Unknown', kind = 'ReplicaSet', isSweep = false }) {
   const state = { ...contentsOf(createState()) };
   const node = { kind: 'Node', metadata: { name: 'lost' }, status: { conditions: [{ type: 'Ready', status: ready }] } };
   place(state, keyOf(resources.nodes, node), node);
@@ -80,13 +80,15 @@ function collected({ share, ready = 'Unknown', kind = 'ReplicaSet' }) {
   for (const pod of pods) place(state, keyOf(resources.pods, pod), pod);
   const { key, object } = stateLimitOp(state, stateBytes(state) / share, { uid: 'limit', nowWallMs: 0 });
   place(state, key, object);
-  const { steps } = collectPod(state, keyOf(resources.pods, pods[0]), { nowWallMs: 0 });
+  const { steps } = collectPod(state, isSweep ? 'pods/ended' : keyOf(resources.pods, pods[0]), { nowWallMs: 0 });
   return steps.flatMap(({ ops }) => ops).map(({ op }) => op);
 }
 
 test('only a nearly full state removes the objects of lost replicas', () => {
   assert.equal(collected({ share: 0.95 }), ['delete']);
   assert.equal(collected({ share: 0.5 }), []);
+  assert.is(collected({ share: 0.95, isSweep: true }).length, failoverLimits.reservedPodsMax + 1);
+  assert.equal(collected({ share: 0.5, isSweep: true }), []);
   assert.equal(collected({ share: 0.95, ready: 'True' }), []);
   assert.equal(collected({ share: 0.95, kind: 'StatefulSet' }), []);
 });
