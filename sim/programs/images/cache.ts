@@ -1,5 +1,6 @@
 // Keeps unpacked images in the user's cache folder. When that outgrows its limit, the images that were used longest ago
-// go first, except those of commands that still run.
+// go first, except those of commands that still run. A rebuilt image takes the place of its last build, and keeps the
+// layers that the two share.
 
 import { hash } from 'node:crypto';
 import {
@@ -18,13 +19,21 @@ import { basename, join, resolve } from 'node:path';
 import { programLimits } from '../limits.ts';
 import type { LinuxImage } from './image.ts';
 import { RootFolder } from './root-folder.ts';
+import type { History } from './root-folder.ts';
 
-export type Unpack = (root: RootFolder) => Promise<Pick<LinuxImage, 'digest' | 'settings' | 'config'>>;
+/** Called first, with the digests of the image's layers. Returns how many of the first ones the root then has. */
+export type Reuse = (digests: readonly string[]) => number;
+export type Unpack = (root: RootFolder, reuse: Reuse) => Promise<Pick<LinuxImage, 'digest' | 'settings' | 'config'>>;
 
-type Description = Omit<LinuxImage, 'root'> & { readonly bytes: number };
+type Description = Omit<LinuxImage, 'root'> & {
+  readonly bytes: number;
+  readonly name?: string;
+  readonly layers?: readonly string[];
+};
 
 /** Raise it when unpacking or the description changes. */
 const formatVersion = 1;
+const historyFile = 'history.json';
 const entryName = /^[\da-f]{32}$/;
 const draftName = /^draft-/;
 /** No image takes this long to unpack. */
@@ -39,7 +48,8 @@ export async function cachedImage(name: string, key: readonly unknown[], unpack:
   markInUse(entry);
   removeAbandonedDrafts();
   if (known === undefined) evict();
-  return { ...description, root: join(entry, 'root') };
+  const { name: _name, layers: _layers, ...image } = description;
+  return { ...image, root: join(entry, 'root') };
 }
 
 export function cacheFolder(): string {
@@ -67,12 +77,15 @@ async function add(name: string, entry: string, unpack: Unpack): Promise<Descrip
   try {
     const root = new RootFolder(join(draft, 'root'), cacheBytesMax());
     const description = {
-      ...(await unpack(root)),
+      ...(await unpack(root, (digests) => reuseLayers(name, digests, root))),
       users: root.readText('/etc/passwd'),
       groups: root.readText('/etc/group'),
       owners: root.finish(),
       bytes: root.bytes,
+      name,
+      layers: root.history().layers.map(({ digest }) => digest),
     };
+    if (description.layers.length > 1) writeFileSync(join(draft, historyFile), JSON.stringify(root.history()));
     writeFileSync(join(draft, 'image.json'), JSON.stringify(description));
     markInUse(draft);
     if (existsSync(entry) && descriptionOf(entry) === undefined) discard(entry);
@@ -81,6 +94,27 @@ async function add(name: string, entry: string, unpack: Unpack): Promise<Descrip
   } finally {
     clearTimeout(notice);
     rmSync(draft, { recursive: true, force: true });
+  }
+}
+
+function reuseLayers(name: string, digests: readonly string[], root: RootFolder): number {
+  const builds = pathsInCache(entryName).flatMap((entry) => {
+    const { name: own, layers = [], bytes = 0 } = descriptionOf(entry) ?? {};
+    if (own !== name || !existsSync(join(entry, historyFile)) || usersOf(entry).some(isRunning)) return [];
+    const different = layers.findIndex((digest, index) => digest !== digests[index]);
+    return { entry, bytes, shared: different < 0 ? layers.length : different };
+  });
+  const [best] = builds.sort((a, b) => b.shared - a.shared);
+  if (best === undefined || best.shared === 0) return 0;
+  const taken = newDraft();
+  try {
+    renameUnlessTaken(best.entry, taken);
+    if (!existsSync(join(taken, historyFile))) return 0;
+    const history: History = JSON.parse(readFileSync(join(taken, historyFile), 'utf8'));
+    root.takeOver(join(taken, 'root'), history, best.bytes, best.shared);
+    return best.shared;
+  } finally {
+    rmSync(taken, { recursive: true, force: true });
   }
 }
 

@@ -33,7 +33,7 @@ import type { Chunks } from '../../../runtime/engines/images/store/streams.ts';
 import type { TarEntry } from '../../../runtime/engines/images/store/tar-file.ts';
 import { programLimits } from '../limits.ts';
 import { cachedImage } from './cache.ts';
-import type { Unpack } from './cache.ts';
+import type { Reuse, Unpack } from './cache.ts';
 import { noSettings } from './image.ts';
 import type { LinuxImage } from './image.ts';
 import type { LayerEntry, RootFolder } from './root-folder.ts';
@@ -51,7 +51,9 @@ export async function findImage(name: string): Promise<() => Promise<LinuxImage>
   }
   const id = await dockerIdOf(name);
   return () =>
-    cachedImage(name, ['docker', id], async (root) => unpackAndClose(await openFromDocker([id], () => {}), name, root));
+    cachedImage(name, ['docker', id], async (root, reuse) =>
+      unpackAndClose(await openFromDocker([id], () => {}), name, root, reuse),
+    );
 }
 
 /** An archive of `docker save`, an OCI layout, or a folder with a root file system. */
@@ -59,7 +61,9 @@ export function imageAtPath(path: string, name: string): Promise<LinuxImage> {
   const stats = statSync(path);
   if (!stats.isDirectory()) {
     const key = ['archive', path, name, versionOf(stats)];
-    return cachedImage(name, key, async (root) => unpackAndClose(await openArchive(path, () => {}), name, root));
+    return cachedImage(name, key, async (root, reuse) =>
+      unpackAndClose(await openArchive(path, () => {}), name, root, reuse),
+    );
   }
   const files = listFolder(path);
   const key = ['folder', path, [...files].map(([file, each]) => [file, versionOf(each)])];
@@ -72,8 +76,8 @@ export function imageAtPath(path: string, name: string): Promise<LinuxImage> {
       : { size, read: (length = size) => createReadStream(join(path, file), { end: length - 1 }) };
   }
   const index = statSync(join(path, 'index.json'), { throwIfNoEntry: false });
-  return cachedImage(name, [...key, name, index && versionOf(index)], async (root) =>
-    unpack(await readArchive(fileOfLayout), name, root),
+  return cachedImage(name, [...key, name, index && versionOf(index)], async (root, reuse) =>
+    unpack(await readArchive(fileOfLayout), name, root, reuse),
   );
 }
 
@@ -108,12 +112,13 @@ async function dockerIdOf(name: string): Promise<string> {
   }
 }
 
-const unpackAndClose = (source: Source, name: string, root: RootFolder): ReturnType<Unpack> =>
-  unpack(source, name, root).finally(() => source.close());
+const unpackAndClose = (source: Source, name: string, root: RootFolder, reuse: Reuse): ReturnType<Unpack> =>
+  unpack(source, name, root, reuse).finally(() => source.close());
 
-async function unpack(archive: Archive, name: string, root: RootFolder): ReturnType<Unpack> {
+async function unpack(archive: Archive, name: string, root: RootFolder, reuse: Reuse): ReturnType<Unpack> {
   const build = buildOf(archive, name);
-  for (const layer of build.layers) await root.addLayer(entriesOf(archive.read(layer)));
+  const kept = reuse(build.layers.map(({ digest }) => digest));
+  for (const layer of build.layers.slice(kept)) await root.addLayer(entriesOf(archive.read(layer)), layer.digest);
   const config = at(await json(archive.read(build.config)), 'config');
   const forCompose = imageConfigOf(config);
   const { entrypoint, command, user } = forCompose;

@@ -1,6 +1,16 @@
 // Applying an image's layers to a folder.
 
-import { globSync, lstatSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  globSync,
+  lstatSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
@@ -60,10 +70,58 @@ test('no names, links or whiteouts change anything outside the folder', async ()
         .catch(({ message }) => assert.match(message, /loop|, link |ENOTDIR/));
     }
     root.finish();
+    rmSync(join(parent, 'root-displaced'), { recursive: true, force: true });
     assert.equal(readdirSync(parent).sort(), ['root', 'x']);
     assert.equal([readFileSync(join(parent, 'x'), 'utf8'), lstatSync(join(parent, 'x')).ctimeMs], ['mine', ctimeMs]);
     rmSync(join(parent, 'root'), { recursive: true });
   }
+});
+
+function treeOf(path) {
+  const stats = lstatSync(path);
+  const { mode, mtimeMs, nlink } = stats;
+  if (!stats.isDirectory())
+    return [mode, mtimeMs, nlink, stats.isFile() ? readFileSync(path, 'utf8') : readlinkSync(path)];
+  return [
+    mode,
+    mtimeMs,
+    readdirSync(path)
+      .sort()
+      .map((name) => [name, treeOf(join(path, name))]),
+  ];
+}
+
+test('a folder that is taken over ends up as if all its layers had been unpacked anew', async () => {
+  const random = createRandom(1);
+  const pick = (items) => items[random.below(items.length)];
+  const path = () => pick(['', 'a/', 'b/', 'a/b/']) + pick(['a', 'b', 'c', 'c', '.wh.a', '.wh.c', '.wh..wh..opq']);
+  function anyEntry() {
+    const rest = { uid: random.below(3), mode: pick([0o500, 0o755, 0o4711]), mtime: new Date(random.below(9) * 1000) };
+    const header = { name: path(), type: pick(['file', 'file', 'directory', 'symlink']), linkname: '/d', ...rest };
+    return { header, content: [Buffer.from(String(random.u32()))] };
+  }
+  const anyLayers = () => Array.from({ length: 2 }, () => Array.from({ length: 6 }, anyEntry));
+  async function apply(root, layers) {
+    for (const layer of layers) await root.addLayer(layer);
+    return root.finish();
+  }
+  let compared = 0;
+  for (let round = 0; round < 60; round += 1) {
+    const [old, reused, fresh] = ['old', 'reused', 'fresh'].map((name) => join(dir, `${name}-${round}`));
+    const [oldRoot, reusedRoot, freshRoot] = [old, reused, fresh].map((each) => new RootFolder(each, Infinity));
+    const [base, top] = [anyLayers(), anyLayers()];
+    const owners = await apply(oldRoot, [...base, ...anyLayers()])
+      .then(() => apply(freshRoot, [...base, ...top]))
+      .catch(({ message }) => assert.match(message, /loop|ENOTDIR/));
+    if (owners === undefined) continue;
+    reusedRoot.takeOver(old, JSON.parse(JSON.stringify(oldRoot.history())), oldRoot.bytes, base.length);
+    assert.equal(
+      [await apply(reusedRoot, top), treeOf(reused), reusedRoot.bytes],
+      [owners, treeOf(fresh), freshRoot.bytes],
+    );
+    compared += 1;
+  }
+  assert.ok(compared > 10, String(compared));
 });
 
 test.run();
