@@ -63,7 +63,7 @@ const entries = [
   /^sim\/programs\/bindings\/(main|self-test)\.ts$/,
   /^sim\/real\/image\/launcher\.ts$/,
   /^sim\/page\/client\/main\.ts$/, /^runtime\/dashboard\/client\/main\.tsx$/,
-  /^(runtime|sim)\/index\.ts$/, /^sim\/(lab|rehearse|scenario\/examine)\/worker\.ts$/, /^sim\/scenario\/runner\/seed-worker\.ts$/,
+  /^(runtime|sim)\/index\.ts$/, /^sim\/(lab|rehearse|scenario\/examine|scenario\/explore\/crashes)\/worker\.ts$/, /^sim\/scenario\/runner\/seed-worker\.ts$/,
   /^tools\/build\/compat\//, /^test\/trials\/([\w-]+|(cascades|pools)\/clients|consistency\/preload|load\/(roles|visitor)|registry\/gate|supervision\/inject|team\/browse|witness\/writer)\.ts$/,
   /\.test\.ts$/];
 

@@ -519,6 +519,10 @@ export const keyTable = {
     is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'Likewise: the service whose network this suite shares.',
   },
+  'test-published-ports': {
+    is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
+    help: 'Likewise: the ports that its compose file publishes, on which it must listen.',
+  },
   'test-replica': {
     is: 'label', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'Likewise: its number among the replicas of its service.',

@@ -18,12 +18,14 @@ import { BadInput } from '../world/artefact.ts';
 import { conclude } from './conclude.ts';
 import type { ReportFlags } from './conclude.ts';
 import type { ProgressLine } from './progress.ts';
+import { saveOutput } from './save-scenario.ts';
 
 export interface CrashFlags {
   readonly step?: string[];
   readonly look?: string[];
   readonly upgrade?: string;
   readonly require?: CrashSettings['require'];
+  readonly cover?: CrashSettings['cover'];
   readonly crashBudget?: string;
 }
 
@@ -31,6 +33,8 @@ interface Search extends CrashFlags {
   readonly budgetMs: number | undefined;
   readonly runs?: number;
   readonly seed?: number;
+  readonly workers: number;
+  readonly out: string;
   readonly signal: AbortSignal;
 }
 
@@ -55,7 +59,7 @@ export async function planCrashStates(
   progress: ProgressLine,
 ): Promise<CrashPlan | undefined> {
   const { scenario, written } = opened;
-  const { runs = Infinity, seed = scenario.seed, signal } = search;
+  const { runs = Infinity, seed = scenario.seed, workers, out, signal } = search;
   const given = settingsIn(search, scenario.baseDir);
   const isAskedFor = Object.keys(given).length > 0 || scenario.crashStates !== undefined;
   const { isPlain, isAlone, isTemplate } = kindOf(scenario, isProject);
@@ -81,6 +85,8 @@ export async function planCrashStates(
     isAskedFor: isAskedFor || isAlone,
     deadlineMs: performance.now() + budgetMs,
     triesMax: runs,
+    jobs: workers,
+    saveOutput: (text) => saveOutput(text, out),
     signal,
     onProgress(text) {
       const isDue = performance.now() >= printedMs + plainProgressMs;
@@ -106,12 +112,13 @@ function isExempt({ spare = [], waive = [] }: OpenScenario['written'], { crashBu
 }
 
 /** Only those that were given. */
-function settingsIn({ step, look, upgrade, require: required }: CrashFlags, baseDir: string): CrashSettings {
+function settingsIn({ step, look, upgrade, require: required, cover }: CrashFlags, baseDir: string): CrashSettings {
   return {
     ...(step && { steps: step }),
     ...(look && { looks: look }),
     ...(upgrade && { upgrade: relative(baseDir, resolve(upgrade)) || '.' }),
     ...(required && { require: required }),
+    ...(cover && { cover }),
   };
 }
 

@@ -74,9 +74,10 @@ export async function exploreScenario(file: string | undefined, flags: ExploreFl
   }
 
   const interrupt = new AbortController();
-  onFirstInterrupt(() => {
+  onFirstInterrupt((signal) => {
     interrupt.abort();
-    console.error('\nFinishing the runs that have begun. Press Ctrl-C again to quit without a report.');
+    const again = signal === 'SIGINT' ? 'Press Ctrl-C again' : 'Send SIGTERM again';
+    console.error(`\nFinishing the runs that have begun. ${again} to quit without a report.`);
   });
   const options = { ...flags, budgetMs: budget.data, signal: interrupt.signal, onRun, onFinding };
   const subject = file ?? flags.filename?.join(', ') ?? '';

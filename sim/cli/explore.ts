@@ -3,7 +3,7 @@
 import { availableParallelism } from 'node:os';
 import { Command, Option } from 'commander';
 import { optionalChaosKinds } from '../scenario/chaos-kinds.ts';
-import { crashGuarantees } from '../scenario/crash-guarantees.ts';
+import { coverages, crashGuarantees } from '../scenario/crash-guarantees.ts';
 import { BadInput } from '../world/artefact.ts';
 import type { ExploreFlags } from './explore-scenario.ts';
 import { integer, runImagesOption, seed, workersMax } from './options.ts';
@@ -62,6 +62,7 @@ function withCrashFlags(command: Command): Command {
       '--require <guarantees>',
       'make a half-done or lost step a finding: atomicity, durability or both, with a comma',
     ).argParser(guarantees),
+    new Option('--cover <states>', 'the crash states that a pass needs (default: minimum)').choices(coverages),
     new Option(
       '--crash-budget <duration>',
       "real time for crash states, or 0 for none (default: a third of a scenario's budget)",
@@ -89,7 +90,9 @@ async function search(file: string | undefined, flags: ExploreFlags): Promise<vo
   if (file !== undefined && flags.nodes !== undefined)
     throw new BadInput('--nodes goes with -f; a scenario names its own nodes');
   if (file === undefined && flags.runImages) throw new BadInput('--run-images needs a scenario; -f never runs code');
-  const crashFlag = (['step', 'look', 'upgrade', 'require'] as const).find((name) => flags[name] !== undefined);
+  const crashFlag = (['step', 'look', 'upgrade', 'require', 'cover'] as const).find(
+    (name) => flags[name] !== undefined,
+  );
   if (crashFlag !== undefined && !flags.runImages) throw new BadInput(`--${crashFlag} needs --run-images`);
   if (flags.crashBudget !== undefined && !flags.runImages) throw new BadInput('--crash-budget needs --run-images');
   const { exploreScenario } = await import('./explore-scenario.ts');

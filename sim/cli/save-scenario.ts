@@ -16,6 +16,18 @@ export function saveScenario(scenario: ScenarioInput, file: string): void {
   }
 }
 
+/** For a run that has failed without a crash, and so has no finding. Returns the file's name. */
+export function saveOutput(text: string, folder: string): string {
+  const file = join(folder, 'without-crash.log');
+  try {
+    mkdirSync(folder, { recursive: true });
+    writeFileSync(file, text);
+  } catch (error) {
+    throw new BadInput(`cannot write ${file}: ${messageOf(error)}`);
+  }
+  return file;
+}
+
 /** Creates an empty file with the first free number, so that the findings of another search stay. */
 export function reserveFile(folder: string): string {
   for (let number = 1; ; number += 1) {

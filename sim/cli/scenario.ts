@@ -15,6 +15,7 @@ import type { OpenOptions, OpenScenario } from '../scenario/runner/open.ts';
 import { conclude, writeReports } from './conclude.ts';
 import type { ReportFlags } from './conclude.ts';
 import { onFirstInterrupt } from './interrupt.ts';
+import type { StopSignal } from './interrupt.ts';
 import { shrinkDefaults } from './options.ts';
 import type { OutputFlags } from './outputs.ts';
 import { RunPrinter } from './print-runs.ts';
@@ -107,7 +108,7 @@ async function examineSeeds(file: string, opened: OpenScenario, flags: ScenarioF
   }
 
   /** Shrinking stops with what it has. A seed has nothing to offer until it ends, so the command quits. */
-  function onInterrupt(): void {
+  function onInterrupt(stopSignal: StopSignal): void {
     interrupt.abort();
     if (isShrinking) return;
     const soFar = examination.verdictSoFar();
@@ -121,7 +122,7 @@ async function examineSeeds(file: string, opened: OpenScenario, flags: ScenarioF
       console.error(messageOf(error));
     }
     stopListening();
-    process.kill(process.pid, 'SIGINT');
+    process.kill(process.pid, stopSignal);
   }
 
   function trace(line: string): void {

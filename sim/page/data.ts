@@ -103,7 +103,7 @@ export interface Recording {
   readonly version: 1;
   readonly title: string;
   /** Only if the lanes are a scenario's pods, which have no states or event numbers. The page opens at `item`. */
-  readonly pods?: { readonly originUs: number; readonly homeFromUs: number; readonly item: number };
+  readonly pods?: { readonly originUs: number; readonly homeFromUs: number; readonly item: number; readonly cursorUs?: number };
   /** Null: no oracle had anything to say. */
   readonly verdict: Verdict | null;
   /** Name and value, for people: seed, hash, … */

@@ -1,8 +1,8 @@
 // A scenario's field `crashStates`.
 
 import { z } from 'zod';
-import { losses } from '../programs/crashes/states.ts';
-import { crashGuarantees } from './crash-guarantees.ts';
+import { losses, restarts } from '../programs/crashes/states.ts';
+import { coverages, crashGuarantees } from './crash-guarantees.ts';
 import { count } from './values.ts';
 
 const savedCrash = z.strictObject({
@@ -23,9 +23,14 @@ export const crashStatesSchema = z.strictObject({
   looks: z.array(z.string().min(1)).optional().describe('Likewise what shows the data.'),
   upgrade: z.string().min(1).optional().describe('A second version of the compose project or of the scenario.'),
   require: z.array(z.enum(crashGuarantees)).optional().describe('What makes a half-done or lost step a finding.'),
+  cover: z.enum(coverages).optional().describe('The states that a pass needs. By default the minimum.'),
   state: savedCrash
     .extend({
       phase: count.describe('0 is the first start. The steps, the restart and the upgrade follow.'),
+      restart: z
+        .enum(restarts)
+        .optional()
+        .describe('With docker, containers keep their files. With boot, they also start at once.'),
       again: savedCrash.optional().describe('A second crash, during the recovery.'),
     })
     .optional()

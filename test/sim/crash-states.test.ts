@@ -1,8 +1,7 @@
 // Crash states of small programs whose faults are known, and the example with its corrected twin.
 
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -11,68 +10,13 @@ import { saveScenario } from '../../sim/cli/save-scenario.ts';
 import { shrinkScenarioFile } from '../../sim/cli/shrink-scenario.ts';
 import { runScenario, scenarioPage } from '../../sim/index.ts';
 import { imageOfExecutable } from '../../sim/programs/images/executable.ts';
-import { requireSupervisor } from '../../sim/programs/linux/computer.ts';
 import { Examination } from '../../sim/scenario/examine/examination.ts';
-import { CrashSearch } from '../../sim/scenario/explore/crashes/search.ts';
 import { crashStatesLines } from '../../sim/scenario/output/crash-states.ts';
 import { copyCrashState } from '../../sim/scenario/runner/crashes/replay.ts';
 import { openScenario } from '../../sim/scenario/runner/open.ts';
 import { BadInput, BadInputAtSeed } from '../../sim/world/artefact.ts';
+import { app, brief, dir, functions, idle, onLinux, open, root, search } from './crash-apps.ts';
 import { isPortable } from './warnings.ts';
-
-const dir = mkdtempSync(join(tmpdir(), 'shoal-crashes-'));
-process.env.XDG_CACHE_HOME = join(dir, 'cache');
-test.after(() => rmSync(dir, { recursive: true }));
-
-const hasPrograms =
-  existsSync('/bin/busybox') &&
-  spawnSync('sh', ['-c', 'python3 -V && { docker compose version || docker-compose version; }']).status === 0;
-const obstacle = hasPrograms
-  ? await requireSupervisor().then(() => '', String)
-  : 'BusyBox, Python or Compose is missing';
-if (obstacle) console.log(`SKIP crash states: ${obstacle}`);
-const onLinux = obstacle ? test.skip : test;
-
-const root = join(dir, 'busybox');
-if (!obstacle) {
-  mkdirSync(join(root, 'bin'), { recursive: true });
-  const links = 'for each in sh cat sleep sync mv rm mkdir httpd wget date tr wc; do ln -s busybox $each; done';
-  execFileSync('sh', ['-c', `cp /bin/busybox . && ${links}`], { cwd: join(root, 'bin') });
-  mkdirSync(join(root, 'data'));
-  writeFileSync(join(root, 'data/greeting'), 'hello\n');
-}
-
-const idle = 'trap exit TERM; : >/ready; sleep 9999 & wait';
-const functions = 'cd /data; save() { echo $2 >new; sync new; mv new $1; sync .; }';
-
-/** One container with a claim, which runs `start` and then idles. */
-function app(start, crashStates = {}) {
-  const container = {
-    name: 'app',
-    image: 'busybox',
-    command: ['sh', '-ec', `${functions}; ${start}; ${idle}`.replaceAll('$', () => '$$')],
-    readinessProbe: { exec: { command: ['cat', '/ready'] } },
-    volumeMounts: [{ name: 'data', mountPath: '/data' }],
-  };
-  const spec = { containers: [container], volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }] };
-  const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'app' }, spec };
-  return { nodes: [], manifests: [pod], images: [{ image: root }], crashStates };
-}
-
-async function open(scenario, setup = {}) {
-  const opened = await openScenario(scenario, { runImages: true });
-  const budget = { deadlineMs: Infinity, triesMax: 40, signal: undefined };
-  return { opened, source: new CrashSearch({ opened, seed: 1, isAlone: true, isAskedFor: true, ...budget, ...setup }) };
-}
-
-async function search(scenario, setup) {
-  const { opened, source } = await open(scenario, setup);
-  const verdict = await new Examination(opened.scenario, { finds: 'each' }).run(source);
-  if (verdict.error) throw verdict.error;
-  return { ...source.account(), verdict };
-}
-
-const brief = ({ findings }) => findings.map(({ symptom, needs, file }) => `${symptom}, ${needs}, ${file}`);
 
 onLinux('a kill between two files of a first start is found with its window, and replays', async () => {
   const keys = (first, second) => `[ -e certificate ] || { save ${first} 1; sleep 1; save ${second} 1; }; cat key`;
@@ -183,14 +127,15 @@ onLinux('data that a recovery drops late, replaces or no longer writes is a find
   assert.is(await symptomOf('{ sleep 15; rm key; } & :'), 'does not answer');
   assert.is(await symptomOf('save key k$(date +%s)'), 'loses older data');
   const renews = '[ -e key ] || save key k$(date +%s); { sleep 20; save key k$(date +%s); } & : >open; rm open';
-  assert.is((await search(app(renews, { looks: ['app: cat /data/key'] }), { triesMax: 4 })).verdict.exitCode, 0);
+  assert.is((await search(app(renews, { looks: ['app: cat /data/key'] }), { triesMax: 10 })).verdict.exitCode, 0);
   const use = { steps: ['app: [ -e /deaf ] || mkdir -p /data/x1'], looks: ['app: date +%s; echo /data/x*'] };
   assert.equal(brief(await search(app(recovering(': >/deaf'), use))), ['cannot write, kill, /data/dirty']);
 });
 
 onLinux('a busy program is watched on every state in the end', async () => {
   const busy = 'while :; do read -t 0.1 <>/pipe || :; done &';
-  const start = `busybox mkfifo /pipe; ${busy} ${recovering(': >/ready; sleep 25; exit 3')}`;
+  // The first state is always watched, and a file that the start reads makes that a harmless one.
+  const start = `cat read || :; : >read; echo 1 >read; : >read; busybox mkfifo /pipe; ${busy} ${recovering(': >/ready; sleep 25; exit 3')}`;
   const short = await search(app(start), { triesMax: 3 });
   assert.match(short.notes.join(), 'before it had watched 2 of the recoveries');
   const whole = await search(app(start));
@@ -236,8 +181,8 @@ onLinux('a service is not given up while another one waits for its next start', 
   const [{ spec }] = scenario.manifests;
   const command = ['sh', '-ec', `wget -qO- http://127.0.0.1/; ${idle}`];
   spec.containers.push({ name: 'web', image: 'busybox', command, readinessProbe: spec.containers[0].readinessProbe });
-  const { obstacle, verdict } = await search(scenario, { triesMax: 1 });
-  assert.equal([obstacle, verdict.exitCode], [undefined, 0]);
+  const { obstacle, findings, tried } = await search(scenario, { triesMax: 1 });
+  assert.equal([obstacle, findings, tried], [undefined, [], 1]);
 });
 
 onLinux('a service is restarted as its policy says', async () => {
@@ -255,7 +200,7 @@ onLinux('a service is restarted as its policy says', async () => {
     if (isJob) services.web = { image: 'busybox', entrypoint: ['sh', '-c', idle], depends_on: awaitsApp };
     writeFileSync(join(folder, 'compose.yaml'), JSON.stringify({ services }));
     const scenario = { nodes: [], compose: folder, images: [{ match: 'busybox', image: root }], crashStates: {} };
-    const { findings, notes, obstacle } = await search(scenario, { triesMax: 4 });
+    const { findings, notes, obstacle } = await search(scenario, { triesMax: 8 });
     return obstacle ?? findings[0]?.text ?? notes.find((note) => note.includes('policy'));
   }
   assert.is(await searchWith('always', 0), undefined);
@@ -275,7 +220,7 @@ onLinux('a step that shows only later is awaited, and a short search says what i
   const { obstacle, warnings, notes, phases } = await search(app('[ -e b ] || save a', use), { triesMax: 1 });
   assert.equal([obstacle, warnings.filter(isPortable)], [undefined, []]);
   assert.match(notes.join(), /reached only \d+ of \d+ kinds/);
-  assert.equal(phases, ['1 step']);
+  assert.equal(phases, ['the first start']);
   assert.not.match(notes.join(), 'shows the same after every step');
 });
 
@@ -384,7 +329,7 @@ onLinux(
       object('Service', 'front', { spec: { selector: { app: 'a' }, ports: [{ port: 80, targetPort: 'web' }] } }),
       object('Service', 'empty'),
     );
-    const { verdict } = await search(scenario, { triesMax: 1 });
+    const { verdict } = await search(scenario, { triesMax: 8 });
     assert.equal([verdict.problems, verdict.exitCode], [[], 0]);
   },
 );
@@ -487,7 +432,7 @@ onLinux("an upgrade may drop the last step's service", async () => {
   next.manifests[0].spec.containers[0].name = 'renamed';
   const upgrade = join(dir, 'renamed.yaml');
   writeFileSync(upgrade, JSON.stringify(next));
-  const { verdict } = await search(app('save a', { steps: ['app: true'], upgrade }), { triesMax: 1 });
+  const { verdict } = await search(app('save a', { steps: ['app: true'], upgrade }), { triesMax: 12 });
   assert.equal([verdict.problems, verdict.exitCode], [[], 0]);
 });
 
@@ -503,7 +448,7 @@ onLinux('the example has one finding, whose files can be copied, and its twin ha
   assert.is(readFileSync(join(dir, 'copy/notes-0/data/notes.json'), 'utf8'), '');
   const shrunk = await shrinkScenarioFile(join(out, '1.yaml'), { runImages: true }, { jobs: 1 }).catch(String);
   assert.match(shrunk, 'is one crash state, so it has no faults to remove');
-  const twin = await search('examples/crashes/fixed.yaml', { triesMax: 6 });
+  const twin = await search('examples/crashes/fixed.yaml', { triesMax: 12 });
   assert.equal([twin.verdict.exitCode, twin.findings], [0, []]);
 });
 

@@ -459,7 +459,7 @@ print(len(times), max(b - a for a, b in zip(times, times[1:])) > 2.5)`);
 onLinux('a program that outgrows a limit ends the run', async () => {
   assert.match(
     await lastCallOf('/app/awkward compute', { computeSeconds: 0.3 }),
-    'giveUp computes for more than 0.3 s',
+    /^giveUp computes for more than 0.3 s .*, last in awkward at .* in \/\S+;/,
   );
   assert.match(await lastCallOf('/app/awkward threads', { threadsMax: 20 }), /^giveUp .* 20 processes and threads/);
   assert.match(await lastCallOf('cat /dev/zero >file', { fileBytes: 2 ** 20 }), /^giveUp .* limit on files/);

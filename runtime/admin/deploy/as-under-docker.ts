@@ -7,6 +7,8 @@ import {
   fixedAddressAnnotation,
   mayExitAnnotation,
   networkOwnerAnnotation,
+  publishedPortsAnnotation,
+  publishedPortsMax,
   sharedAliasesAnnotation,
 } from '../../../cluster/objects/records/projects/test-template.ts';
 import { objectName } from './translate/context.ts';
@@ -91,11 +93,12 @@ function onNode({ source = '', ...mount }: Mount): Mount {
 }
 
 /** Nothing outside uses its ports. Whatever its policy says, it comes back after a fault has killed it. */
-function adapted({ ports: _ports, restart = 'no', ...service }: ComposeService): ComposeService {
+function adapted({ ports = [], restart = 'no', ...service }: ComposeService): ComposeService {
   const { restart_policy: policy, placement: _placement, ...deploy } = service.deploy ?? {};
   const mayExit = policy === undefined ? restart !== 'no' : policy.condition !== 'none';
   const networks = Object.entries(service.networks ?? {});
   const [address] = addressesOf(service);
+  const published = ports.slice(0, publishedPortsMax).map(({ target }) => target);
   return {
     ...service,
     ...(mayExit && { restart: policy === undefined ? restart : (policy.condition ?? 'always') }),
@@ -106,6 +109,7 @@ function adapted({ ports: _ports, restart = 'no', ...service }: ComposeService):
     annotations: {
       ...service.annotations,
       ...(address && { [fixedAddressAnnotation]: address }),
+      ...(published.length > 0 && { [publishedPortsAnnotation]: published.join() }),
       ...(mayExit && { [mayExitAnnotation]: 'true' }),
     },
   };

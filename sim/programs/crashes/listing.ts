@@ -1,13 +1,19 @@
 // Lists the crash states of a recording, and puts them in the order in which to try them. States of one kind follow
 // the same operation on the same kind of file, and tend to fail alike. So one of each kind comes before any second.
+// The kinds that are likeliest to fail come first.
 // All of a database's transactions are of one kind, though, so kills between its commits take turns with those.
 
 import { createRandom } from '../../../cluster/random.ts';
 import type { Random } from '../../../cluster/random.ts';
 import type { PathPatterns } from '../kernel/path-patterns.ts';
-import { changeOf, inodeOf } from './operations.ts';
+import { fileKindsOf } from './file-kinds.ts';
+import type { FileKind, Reads } from './file-kinds.ts';
+import { changeOf, inodeOf, isLayer } from './operations.ts';
 import type { Operation } from './operations.ts';
-import type { CrashState, FileId, LossKind } from './states.ts';
+import { bearsOn } from './states.ts';
+import type { CrashState, FileId, LossKind, Restart } from './states.ts';
+import { isInMinimum, urgencies, urgencyAtEnd, urgencyOfKill, urgencyOfLoss } from './urgency.ts';
+import type { Urgency } from './urgency.ts';
 
 /** A part of a recording, by the numbers of operations that were done at its start and at its end. It begins synced. */
 export interface Span {
@@ -21,18 +27,29 @@ export interface ListedState extends CrashState {
   /** An index into the spans. */
   readonly span: number;
   readonly kind: string;
+  readonly urgency: Urgency;
+}
+
+export interface ListOptions {
+  /** By default a failover. */
+  readonly restart?: Restart;
+  readonly reads?: Reads;
+  /** Large kinds aren't sampled. */
+  readonly isWhole?: boolean;
 }
 
 export interface Listing {
   readonly total: number;
   /** Of a large kind, it has only a sample. */
   readonly states: readonly ListedState[];
+  /** So many of the first states are the minimum. */
+  readonly minimum: number;
 }
 
 interface Kind {
   readonly group: string;
-  /** It is at the end of its span, where a program has said that it is done. */
-  readonly isAtEnd: boolean;
+  /** Its most urgent state, and of those the last, since a file has most to lose by then. */
+  best: ListedState;
   readonly first: ListedState;
   last: ListedState;
   /** A uniform sample of those in between. */
@@ -47,6 +64,8 @@ interface DirtyFile extends FileId {
 /** No budget reaches further into a kind, and together they bound the list at half a million states. */
 const statesPerKindMax = 250;
 const kindsMax = 2_000;
+/** Where all states are asked for, kinds are sampled only once there are this many states. */
+const wholeStatesMax = 1_000_000;
 /** Between its own operations, a file is lost alone only while it is among the last ones written. */
 const recentFilesMax = 8;
 /** Within a group, one state in this many is a kill at a commit, for as long as those last. */
@@ -58,31 +77,80 @@ export function listStates(
   spans: readonly Span[],
   patterns: PathPatterns,
   seed: number,
+  { restart = 'failover', reads, isWhole = false }: ListOptions = {},
 ): Listing {
   const random = createRandom(seed);
   const kinds = new Map<string, Kind>();
   const commits = new Map<string, ListedState[]>();
+  const kills = new Map<string, ListedState[]>();
+  let total = 0;
 
   for (const [span, { from, to, group }] of spans.entries()) {
     const commitCounts = new Set(spreadOut(commitsIn(operations, from, to), statesPerKindMax));
     const ownCommits = commits.get(group) ?? [];
     commits.set(group, ownCommits);
 
-    function add(count: number, loses: LossKind, place: string, victim?: FileId): void {
+    function add({ count, loses, victim, place, urgency: given }: Candidate): void {
       const isAtEnd = place === '';
-      const wanted = `${group} ${loses} ${isAtEnd ? span : place}`;
-      const kind = isAtEnd || kinds.size < kindsMax || kinds.has(wanted) ? wanted : `${group} ${loses}`;
-      const state = { span, kind, count, loses, victim };
+      const urgency =
+        restart === 'failover' ? given : urgencyOnDocker(operations[count - 1], loses, isAtEnd, group, spans[span + 1]);
+      const wanted = `${restart} ${group} ${loses} ${isAtEnd ? span : place}`;
+      const hasRoom = isAtEnd || kinds.size < kindsMax || kinds.has(wanted);
+      const kind = hasRoom ? wanted : `${restart} ${group} ${loses} ${urgency}`;
+      const state = { span, kind, urgency, count, loses, victim, restart };
+      total += 1;
       if (loses === 'nothing' && !isAtEnd && commitCounts.has(count)) ownCommits.push(state);
+      if (loses === 'nothing' && !isAtEnd && restart === 'failover') addTo(kills, writerOf(operations, state), state);
       const known = kinds.get(kind);
-      if (known === undefined) kinds.set(kind, { group, isAtEnd, first: state, last: state, others: [], count: 1 });
-      else addToKind(known, state, random);
+      if (known === undefined) kinds.set(kind, { group, best: state, first: state, last: state, others: [], count: 1 });
+      else addToKind(known, state, random, isWhole && total < wholeStatesMax ? Infinity : statesPerKindMax);
     }
-    listSpan(operations, from, to, patterns, add);
+    const fileKinds = fileKindsOf(operations.slice(from, to), patterns, reads);
+    listSpan(operations, { from, to, group, restart }, fileKinds, add);
   }
 
-  const total = kinds.values().reduce((sum, { count }) => sum + count, 0);
-  return { total, states: inOrder([...kinds.values()], commits, random) };
+  const all = shuffled([...kinds.values()], random).sort((a, b) => rankOf(a.best) - rankOf(b.best));
+  const urgent = takingTurns(all.filter(({ best }) => isInMinimum(best.urgency)));
+  // Each service that writes in a span is interrupted there at least once.
+  const struck = new Set(urgent.flatMap((state) => (state.loses === 'nothing' ? writerOf(operations, state) : [])));
+  const middles = [...kills].flatMap(([writer, own]) => (struck.has(writer) ? [] : spreadOut(own, 1)));
+  const minimum = [...urgent, ...middles];
+  return { total, minimum: minimum.length, states: [...new Set([...minimum, ...inOrder(all, commits, random)])] };
+}
+
+/** The volumes' own damage shows in a failover too. What is new on Docker is the containers' files, and the order. */
+function urgencyOnDocker(
+  last: Operation | undefined,
+  loses: LossKind,
+  isAtEnd: boolean,
+  group: string,
+  next: Span | undefined,
+): Urgency {
+  if (isAtEnd && next?.group !== group && loses === 'nothing') return next === undefined ? 'unsynced' : 'needed';
+  return isAtEnd || isLayer(last?.volume ?? '') ? 'likely' : 'other';
+}
+
+const rankOf = ({ urgency }: ListedState): number => urgencies.indexOf(urgency);
+
+const writerOf = (operations: readonly Operation[], { span, count }: ListedState): string =>
+  `${span} ${changeOf(operations[count - 1])?.pod.uid}`;
+
+function addTo<T>(lists: Map<string, T[]>, key: string, item: T): void {
+  const list = lists.get(key) ?? [];
+  list.push(item);
+  lists.set(key, list);
+}
+
+/** Their best states. Among equally urgent ones, the groups take turns, and the first start comes last. */
+function takingTurns(kinds: readonly Kind[]): ListedState[] {
+  const lanes = [...Map.groupBy(kinds, ({ group, best }) => `${group} ${best.urgency}`).values()];
+  const isOfFirstSpan = ({ span }: ListedState): number => Number(span === 0);
+  return lanes
+    .flatMap((lane) => lane.map(({ best: state }, turn) => ({ state, turn })))
+    .sort(
+      (a, b) => rankOf(a.state) - rankOf(b.state) || a.turn - b.turn || isOfFirstSpan(a.state) - isOfFirstSpan(b.state),
+    )
+    .map(({ state }) => state);
 }
 
 /** The counts at which a program has written a file that it syncs again and again, such as a database's log. */
@@ -116,39 +184,57 @@ function spreadOut<T>(items: readonly T[], countMax = Infinity): T[] {
   return spread;
 }
 
-type Add = (count: number, loses: LossKind, place: string, victim?: FileId) => void;
+interface Candidate extends CrashState {
+  /** The kind of operation and file, or nothing at the end of a span. */
+  readonly place: string;
+  readonly urgency: Urgency;
+}
 
-function listSpan(operations: readonly Operation[], from: number, to: number, patterns: PathPatterns, add: Add): void {
+/** Of a folder that is synced. */
+const unchangedFile: FileKind = { name: '/', reader: undefined, isRewritten: false, isTemporary: false };
+
+function listSpan(
+  operations: readonly Operation[],
+  span: Span & { readonly restart: Restart },
+  fileKinds: ReadonlyMap<string, FileKind>,
+  add: (candidate: Candidate) => void,
+): void {
+  const { from, to, group, restart } = span;
   const files = new DirtyFiles();
-  let lastPath = '';
-  let lastPattern = '';
+  const kindOf = (path: string): FileKind => fileKinds.get(path) ?? unchangedFile;
   let hasChanges = false;
 
-  function patternOf(path: string): string {
-    if (path !== lastPath) lastPattern = patterns.of(path);
-    lastPath = path;
-    return lastPattern;
+  function addVictims(count: number, victims: Iterable<DirtyFile>): void {
+    for (const victim of victims) {
+      const file = kindOf(victim.path);
+      for (const loses of lossesOfOneFile)
+        add({ count, loses, victim, place: file.name, urgency: urgencyOfLoss(loses, file, group === 'use') });
+    }
   }
 
-  function addVictims(count: number, victims: Iterable<DirtyFile>): void {
-    for (const victim of victims)
-      for (const loses of lossesOfOneFile) add(count, loses, patternOf(victim.path), victim);
+  function addAfter(count: number, operation: Operation): void {
+    const change = changeOf(operation);
+    const file = kindOf(change?.to ?? change?.path ?? files.pathOf(operation));
+    const place = `${change?.kind ?? 'sync'} ${file.name}`;
+    if (change !== undefined) add({ count, loses: 'nothing', place, urgency: urgencyOfKill(change, file) });
+    hasChanges ||= change !== undefined;
+    if (isLayer(operation.volume)) return;
+    const written = files.follow(operation);
+    if (!hasChanges) return;
+    if (change === undefined) add({ count, loses: 'everything', place, urgency: 'other' });
+    if (written === undefined && files.all.size > 0) add({ count, loses: 'all data', place, urgency: 'other' });
+    addVictims(count, written === undefined ? files.recent() : [written]);
   }
 
   for (let count = from + 1; count <= to; count += 1) {
     const operation = operations[count - 1] as Operation;
-    const change = changeOf(operation);
-    if (change === undefined && operation.kind !== 'sync') continue;
-    const place = `${change?.kind ?? 'sync'} ${patternOf(change?.path ?? files.pathOf(operation))}`;
-    const written = files.follow(operation);
-    hasChanges ||= change !== undefined;
-    if (!hasChanges) continue;
-    add(count, change === undefined ? 'everything' : 'nothing', place);
-    if (written === undefined && files.all.size > 0) add(count, 'all data', place);
-    addVictims(count, written === undefined ? files.recent() : [written]);
+    const isCall = changeOf(operation) !== undefined || operation.kind === 'sync';
+    if (isCall && bearsOn(span, operation)) addAfter(count, operation);
   }
-  if (!hasChanges) return;
-  for (const loses of ['nothing', 'everything', 'all data'] as const) add(to, loses, '');
+  // On Docker, earlier phases have left files behind, and the services start in another order.
+  if (!hasChanges && (restart === 'failover' || from === to)) return;
+  for (const loses of ['nothing', 'everything', 'all data'] as const)
+    add({ count: to, loses, place: '', urgency: urgencyAtEnd(loses, files.all.size > 0) });
   addVictims(to, files.all.values());
 }
 
@@ -205,40 +291,40 @@ class DirtyFiles {
 
 const keyOf = (operation: Operation): string => `${operation.volume} ${inodeOf(operation)}`;
 
-function addToKind(kind: Kind, state: ListedState, random: Random): void {
+function addToKind(kind: Kind, state: ListedState, random: Random, samplesMax: number): void {
   const { first, last, others } = kind;
+  if (rankOf(state) <= rankOf(kind.best)) kind.best = state;
   kind.last = state;
   kind.count += 1;
   if (last === first) return;
-  const place = others.length < statesPerKindMax ? others.length : random.below(kind.count - 2);
-  if (place < statesPerKindMax) others[place] = last;
+  const place = others.length < samplesMax ? others.length : random.below(kind.count - 2);
+  if (place < samplesMax) others[place] = last;
 }
 
-/** The ends of the spans come first, and then the groups take turns. */
+/** The groups take turns, each with its kinds in the given order. */
 function inOrder(
   kinds: readonly Kind[],
   commits: ReadonlyMap<string, readonly ListedState[]>,
   random: Random,
 ): ListedState[] {
   const ranked = [...Map.groupBy(kinds, ({ group }) => group)].flatMap(([group, ofGroup]) => [
-    ...shuffled(ofGroup, random).flatMap((kind, turn) => rankedStates(kind, turn, random)),
+    ...ofGroup.flatMap((kind, turn) => rankedStates(kind, turn, random)),
     ...spreadOut(commits.get(group) ?? []).map((state, index) => ({
       state,
       rank: Math.floor((index * (statesPerCommit - 1)) / ofGroup.length),
       turn: (index * (statesPerCommit - 1)) % ofGroup.length,
     })),
   ]);
-  return [...new Set(ranked.sort((a, b) => a.rank - b.rank || a.turn - b.turn).map(({ state }) => state))];
+  return ranked.sort((a, b) => a.rank - b.rank || a.turn - b.turn).map(({ state }) => state);
 }
 
-/** A kind begins with its last state, since a file has most to lose by then. */
 function rankedStates(
-  { first, last, others, isAtEnd }: Kind,
+  { best, first, last, others }: Kind,
   turn: number,
   random: Random,
 ): { state: ListedState; rank: number; turn: number }[] {
-  const states = [...new Set([last, first]), ...shuffled(others, random)];
-  return states.map((state, rank) => ({ state, rank: isAtEnd ? -1 : rank, turn }));
+  const states = [...new Set([best, last, first, ...shuffled(others, random)])];
+  return states.map((state, rank) => ({ state, rank, turn }));
 }
 
 const shuffled = <T>(items: readonly T[], random: Random): T[] =>

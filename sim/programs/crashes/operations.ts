@@ -7,7 +7,7 @@ import { programLimits } from '../limits.ts';
 export type Operation = { readonly volume: string; readonly atMs: number } & (
   | ({ readonly kind: 'inode'; readonly inode: number; readonly data: Uint8Array | undefined } & Attributes)
   | { readonly kind: 'names'; readonly names: readonly NumberedName[]; readonly change: FileChange | undefined }
-  | { readonly kind: 'stored'; readonly name: NumberedName }
+  | { readonly kind: 'stored'; readonly name: NumberedName; readonly adoptedPath?: string | undefined }
   | {
       readonly kind: 'data';
       readonly inode: number;
@@ -18,6 +18,8 @@ export type Operation = { readonly volume: string; readonly atMs: number } & (
   | { readonly kind: 'close'; readonly inode: number }
   | { readonly kind: 'sync'; readonly serial: number; readonly inode: number | undefined }
   | { readonly kind: 'commit' }
+  /** A container is replaced, and its layer goes with it. */
+  | { readonly kind: 'discard' }
 );
 
 export interface Attributes {
@@ -28,6 +30,10 @@ export interface Attributes {
 }
 
 export type NumberedName = readonly [folder: number, name: string, inode: number | undefined];
+
+/** The volume with a container's own files. No claim has a space in its name. */
+export const layerName = (podUid: string, container: string): string => `layer ${podUid}/${container}`;
+export const isLayer = (volume: string): boolean => volume.startsWith('layer ');
 
 export class Recording {
   readonly operations: Operation[] = [];

@@ -6,6 +6,7 @@ import { drawsFor } from '../kernel/contents.ts';
 import type { Fate } from '../kernel/contents.ts';
 import type { LostChange } from '../kernel/disk-events.ts';
 import type { Inode } from '../kernel/volume.ts';
+import { isLayer } from './operations.ts';
 import type { Operation } from './operations.ts';
 import type { Volumes } from './volumes.ts';
 
@@ -19,7 +20,19 @@ import type { Volumes } from './volumes.ts';
 export const losses = ['nothing', 'everything', 'all data', 'data', 'end', 'sectors'] as const;
 export type LossKind = (typeof losses)[number];
 
+/**
+ * How the project comes back.
+ *
+ * - `failover`: as on Shoal, in new containers, each after those that it depends on.
+ * - `docker`: in the same order, but the containers still have their own files, as after `docker kill`.
+ * - `boot`: they have those, and Docker starts them all at once, as after a reboot.
+ */
+export const restarts = ['failover', 'docker', 'boot'] as const;
+export type Restart = (typeof restarts)[number];
+
 export interface CrashState {
+  /** By default a failover. */
+  readonly restart?: Restart | undefined;
   /** So many operations are done. */
   readonly count: number;
   readonly loses: LossKind;
@@ -37,10 +50,16 @@ const victimFates: Readonly<Partial<Record<LossKind, Fate>>> = { data: 'lost', e
 /** With these, the journal commits nothing that it needn't. */
 const lowestDraws: Random = { u32: () => 0, below: () => 0, between: (low) => low, chance: (count) => count > 0 };
 
+export const isOnDocker = ({ restart = 'failover' }: Pick<CrashState, 'restart'>): boolean => restart !== 'failover';
+
+/** Whether the operation can matter after that restart. */
+export const bearsOn = (state: Pick<CrashState, 'restart'>, { volume }: Operation): boolean =>
+  isOnDocker(state) || !isLayer(volume);
+
 /** Replays the operations up to the crash, and cuts all volumes at that instant. Returns what they have lost. */
 export function crash(volumes: Volumes, operations: readonly Operation[], state: CrashState): LostChange[] {
   const { loses, victim } = state;
-  volumes.replay(operations, withOwners(operations, state.count));
+  volumes.replay(operations, withOwners(operations, state.count), isOnDocker(state));
   const lost: LostChange[][] = [];
   for (const [name, volume] of loses === 'nothing' ? [] : volumes.byName) {
     function drawsOf({ number }: Inode): Random {

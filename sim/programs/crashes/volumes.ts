@@ -7,7 +7,7 @@ import type { FileChange } from '../kernel/disk-events.ts';
 import { writeBackOf } from '../kernel/disks.ts';
 import { Volume } from '../kernel/volume.ts';
 import type { Inode, NameChange } from '../kernel/volume.ts';
-import { Recording } from './operations.ts';
+import { isLayer, Recording } from './operations.ts';
 import type { Attributes, NumberedName, Operation } from './operations.ts';
 
 export interface VolumeSettings {
@@ -41,14 +41,24 @@ export class Volumes {
     return this.recording;
   }
 
+  discard(name: string): void {
+    if (this.byName.delete(name)) this.recording?.add({ volume: name, atMs: this.nowMs(), kind: 'discard' });
+  }
+
+  discardLayers(): void {
+    for (const name of this.byName.keys()) if (isLayer(name)) this.discard(name);
+  }
+
   /** Replays the first `count` operations. */
-  replay(operations: readonly Operation[], count: number): void {
+  replay(operations: readonly Operation[], count: number, keepsLayers = false): void {
     let atMs = this.nowMs();
     this.nowMs = () => atMs;
     for (let index = 0; index < count; index += 1) {
       const operation = operations[index] as Operation;
       ({ atMs } = operation);
-      this.get(operation.volume).replay(operation);
+      if (!keepsLayers && isLayer(operation.volume)) continue;
+      if (operation.kind === 'discard') this.byName.delete(operation.volume);
+      else this.get(operation.volume).replay(operation);
     }
   }
 
@@ -56,9 +66,9 @@ export class Volumes {
     for (const volume of this.byName.values()) volume.store(volume.serial);
   }
 
-  /** It grows with every change. */
+  /** It grows with every change outside the containers' own files. */
   changeCount(): number {
-    return this.byName.values().reduce((sum, { serial }) => sum + serial, 0);
+    return this.byName.entries().reduce((sum, [name, { serial }]) => sum + (isLayer(name) ? 0 : serial), 0);
   }
 
   /** Equal for volumes with the same names, owners and contents. */
@@ -106,7 +116,8 @@ class RecordedVolume extends Volume {
     super.announce(inode, offset, origin);
   }
 
-  override changeNames(changes: readonly NameChange[], change?: FileChange): void {
+  override changeNames(changes: readonly NameChange[], given?: FileChange): void {
+    const change = this.isInSetUp ? undefined : given;
     super.changeNames(changes, change);
     const { recording } = this.#owner;
     if (recording === undefined) return;
@@ -115,10 +126,10 @@ class RecordedVolume extends Volume {
     for (const [folder] of changes) this.#noteModified(folder);
   }
 
-  override addStored(folder: Inode, text: string, inode: Inode): void {
-    super.addStored(folder, text, inode);
+  override addStored(folder: Inode, text: string, inode: Inode, adoptedPath?: string): void {
+    super.addStored(folder, text, inode, adoptedPath);
     const name = this.#numbered([folder, text, inode]);
-    this.#owner.recording?.add({ volume: this.#name, atMs: this.#owner.nowMs(), kind: 'stored', name });
+    this.#owner.recording?.add({ volume: this.#name, atMs: this.#owner.nowMs(), kind: 'stored', name, adoptedPath });
   }
 
   override changeData(file: Inode, offset: number, data: Uint8Array | null, change?: FileChange): void {
@@ -147,7 +158,7 @@ class RecordedVolume extends Volume {
     this.#owner.recording?.add({ volume: this.#name, atMs: this.#owner.nowMs(), kind: 'commit' });
   }
 
-  replay(operation: Operation): void {
+  replay(operation: Exclude<Operation, { kind: 'discard' }>): void {
     const modifiedMs = this.#wallMs();
     switch (operation.kind) {
       case 'inode': {
@@ -164,7 +175,7 @@ class RecordedVolume extends Volume {
       }
       case 'stored': {
         const [folder, name, inode] = this.#resolved(operation.name);
-        return super.addStored(folder, name, present(inode, 'a stored file'));
+        return super.addStored(folder, name, present(inode, 'a stored file'), operation.adoptedPath);
       }
       case 'data': {
         const inode = Object.assign(this.#numberedInode(operation.inode), { modifiedMs });

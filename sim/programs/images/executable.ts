@@ -146,7 +146,8 @@ function projectFiles(folder: string): string[] {
 
 /** Saving a failure beside a program must not change what the program sees, or the failure might not repeat. */
 function isSavedFailure(path: string): boolean {
-  if (basename(path) === 'findings') return isSavedFailure(join(path, '1.yaml'));
+  if (basename(path) === 'findings')
+    return isSavedFailure(join(path, '1.yaml')) || existsSync(join(path, 'without-crash.log'));
   try {
     return /\.ya?ml$/.test(path) && /^recorded:\s+(release|computer):/m.test(readFileSync(path, 'utf8'));
   } catch {

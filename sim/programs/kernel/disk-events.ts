@@ -7,6 +7,8 @@ export interface DiskObserver {
   changed?(change: FileChange, data: Uint8Array | null): void;
   /** A change was refused for lack of space, or because its volume has failed. */
   failed?(failure: Pick<FileChange, 'pod' | 'path' | 'kind'> & { readonly code: string }): void;
+  /** A Linux program opens a file to read it. */
+  read?(path: string): void;
   synced?(sync: FileSync): void;
   lost?(loss: DiskLoss): void;
   /** If true, the change survives, and so does whatever the file system stores before it. */

@@ -58,6 +58,10 @@ export class Volume {
   readonly watchers = new Set<VolumeWatcher>();
   /** Those of running containers. */
   readonly mounts = new Set<{ readonly inner: readonly string[] }>();
+  /** In a container's own layer: the image's files and folders that it has taken over, folders first. */
+  readonly adoptedPaths: string[] = [];
+  /** In such a layer: the changes are the container runtime's, since its program has yet to start. */
+  isInSetUp = false;
   /** It is mounted with ext4's `data=journal`, so a power cut leaves no zeros in place of appended data. */
   journalsData = false;
   usedBytes = 0;
@@ -117,7 +121,8 @@ export class Volume {
   }
 
   /** Adds a file as if it had always been on the disk. */
-  addStored(folder: Inode, name: string, inode: Inode): void {
+  addStored(folder: Inode, name: string, inode: Inode, adoptedPath?: string): void {
+    if (adoptedPath !== undefined) this.adoptedPaths.push(adoptedPath);
     this.#setName([folder, name, inode]);
     inode.changedSerial = 0;
   }

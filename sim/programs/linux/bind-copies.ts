@@ -10,6 +10,8 @@ import type { Inode, Volume } from '../kernel/volume.ts';
 
 /** A restart must not bring back what a program has deleted. */
 const copiedTo = new WeakMap<Volume, Set<string>>();
+/** The real dates differ between checkouts, and some formats, such as ZIP, have none before 1980. */
+const copiedAtMs = Date.UTC(2020, 0, 1);
 const ofKernel = /^\/((dev|proc|sys)(\/|$)|$)/;
 
 /** `volume` is the node's root. Sockets, devices and missing paths are left out. */
@@ -27,7 +29,7 @@ export function copyBindSource(volume: Volume, source: string): void {
 
   function add(path: string, stats: Stats, folder: Inode): Inode {
     if (stats.size > volume.availableBytes()) throw new VolumeLimitFailure();
-    const inode = volume.newInode(stats.mode, 0);
+    const inode = volume.newInode(stats.mode, copiedAtMs);
     if (stats.isFile()) inode.contents.change(0, readFileSync(path), null);
     if (stats.isSymbolicLink()) inode.contents.change(0, readlinkSync(path, 'buffer'), null);
     volume.addStored(folder, basename(path), inode);
@@ -39,6 +41,8 @@ export function copyBindSource(volume: Volume, source: string): void {
     if (stats !== undefined) copy(source, stats, plant(volume, namesIn(dirname(source)), null));
   } catch (error) {
     const why = error instanceof VolumeLimitFailure ? 'it is larger than a simulated volume' : messageOf(error);
-    throw new BadInput(`can't copy the bind mount ${source}: ${why}`);
+    const remedy =
+      'If it holds the data of an earlier run, move it away, or test a fresh checkout: a missing folder starts empty';
+    throw new BadInput(`can't copy the bind mount ${source}: ${why}. ${remedy}`);
   }
 }

@@ -46,6 +46,10 @@ export interface LinuxSetup {
   readonly isTraced?: boolean;
   /** A restarted container keeps its own files but not those of a tmpfs, and bind mounts have the real files. */
   readonly isAsUnderDocker?: boolean;
+  /** Whether a container's own files are on a volume that outlives it. By default only under Docker. */
+  readonly keepsFiles?: boolean;
+  /** Whether the disks' observer hears which files programs read, and a layer where its set-up ends. */
+  readonly reportsFiles?: boolean;
 }
 
 interface LinuxParts extends KernelParts {
@@ -78,7 +82,8 @@ function startContainer(parts: LinuxParts, setup: LinuxSetup, plan: ContainerPla
   const mounts = mountsOf(spec).map((given) => mountOne(disks, setup, plan, given));
   for (const mount of mounts) setVolumeOwners(pod, mount);
   mounts.push(...sharedMemory(plan, mounts));
-  const layer = setup.isAsUnderDocker && !spec.security?.readOnlyRoot ? openKeptLayer(disks, plan) : undefined;
+  const keepsFiles = setup.keepsFiles ?? setup.isAsUnderDocker;
+  const layer = keepsFiles && !spec.security?.readOnlyRoot ? openKeptLayer(disks, plan) : undefined;
   const allMounts = layer === undefined ? mounts : [...mounts, layer.mount];
   for (const field of unsimulatedFields(plan))
     plan.report('warning', `ran without ${field}, which the simulator lacks`);
@@ -111,13 +116,15 @@ function startContainer(parts: LinuxParts, setup: LinuxSetup, plan: ContainerPla
     surveys: holds.surveys,
     reached: holds.reached,
     unsafeCode: (why) => plan.report('note', `${why}; no thread is held there`),
-    polls: (file, offset) => kernel.pollingLoops?.add(spec.image, { file, offset }),
+    polls: (file, offset, isTimed) => kernel.pollingLoops?.add(spec.image, { file, offset, isTimed: isTimed === 1 }),
     pollsInVain: (file, offset) => kernel.pollingLoops?.ignore(spec.image, { file, offset }),
   };
   const scheduling = {
     stallOdds: isSpared ? 0 : stallOdds,
     allowsSurveys: Number(allowsSurveys),
-    pollingPlaces: (kernel.pollingLoops?.placesIn(spec.image) ?? []).map(({ file, offset }) => [file, offset] as const),
+    pollingPlaces: (kernel.pollingLoops?.placesIn(spec.image) ?? []).map(
+      ({ file, offset, isTimed }) => [file, offset, Number(isTimed === true)] as const,
+    ),
   };
 
   const onCall = setup.isTraced ? afterTrace(plan.onCall) : plan.onCall;
@@ -159,6 +166,8 @@ function startContainer(parts: LinuxParts, setup: LinuxSetup, plan: ContainerPla
     crashed: (name, signal, wasToldTo) => pods.events.emit('crash', source, name, signal, wasToldTo === 1),
     exceedsMemory: (bytes) => pods.events.emit('excess', source, bytes, spec.memoryLimitBytes),
     held: holds.held,
+    reads: (path) => kernel.diskObserver?.read?.(path),
+    isSetUp: () => layer?.endSetUp(),
     syncAll: () => disks.sync(machine),
   };
   base.start({
@@ -253,7 +262,7 @@ function stopSignalOf({ stopSignal }: ContainerSpec, image: LinuxImage | undefin
 
 /** Or why the container can't start. */
 function supervisorSetup(
-  { images, isTraced = false, cpus = 1, canStopFaults }: LinuxSetup,
+  { images, isTraced = false, cpus = 1, canStopFaults, reportsFiles }: LinuxSetup,
   plan: ContainerPlan,
   identity: Identity,
   mounts: readonly Mount[],
@@ -289,6 +298,7 @@ function supervisorSetup(
     cpus,
     ...(canStopFaults && { stopFaultsPath }),
     trace: Number(isTraced),
+    ...(reportsFiles && { reportsFiles: 1 }),
   };
   const variables = canStopFaults ? [...env, `${stopFaultsVariable}=${stopFaultsPath}`] : env;
   return [seed, image.root, words, variables, cwd, targetsOf(mounts), hostname, ip, uid, Object.entries(options)];

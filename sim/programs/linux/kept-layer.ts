@@ -5,7 +5,6 @@ import type { ContainerPlan } from '../kernel/container.ts';
 import { Contents } from '../kernel/contents.ts';
 import type { Disks, Mount } from '../kernel/disks.ts';
 import { namesIn, VolumeLimitFailure } from '../kernel/volume.ts';
-import type { Volume } from '../kernel/volume.ts';
 import { failCall } from '../protocol/messages.ts';
 import type { KeptLayerCalls } from './messages.ts';
 
@@ -14,16 +13,15 @@ export interface KeptLayer {
   /** The image's files and folders that the volume has taken over, folders first. */
   readonly adoptedPaths: readonly string[];
   readonly calls: KeptLayerCalls;
+  endSetUp(): void;
 }
-
-const adoptedBy = new WeakMap<Volume, string[]>();
 
 export function openKeptLayer(disks: Disks, { machine, pod, container }: ContainerPlan): KeptLayer {
   const disk = disks.keptLayer(machine, pod, container.spec.name);
   const { volume } = disk;
-  if (!adoptedBy.has(volume)) Object.assign(volume.root, { mode: constants.S_IFDIR | 0o755, uid: 0, gid: 0 });
-  const adoptedPaths = adoptedBy.get(volume) ?? [];
-  adoptedBy.set(volume, adoptedPaths);
+  if (volume.root.uid === null) Object.assign(volume.root, { mode: constants.S_IFDIR | 0o755, uid: 0, gid: 0 });
+  const { adoptedPaths } = volume;
+  volume.isInSetUp = true;
   let contents = new Contents();
 
   const calls: KeptLayerCalls = {
@@ -37,9 +35,9 @@ export function openKeptLayer(disks: Disks, { machine, pod, container }: Contain
       const names = namesIn(path);
       let folder = volume.root;
       for (const name of names.slice(0, -1)) folder = folder.entries?.get(name) ?? failCall('ENOENT');
-      volume.addStored(folder, names.at(-1) ?? '', inode);
-      adoptedPaths.push(path);
+      volume.addStored(folder, names.at(-1) ?? '', inode, path);
     },
   };
-  return { mount: { disk, target: [], inner: [], isReadOnly: false }, adoptedPaths, calls };
+  const endSetUp = (): void => void (volume.isInSetUp = false);
+  return { mount: { disk, target: [], inner: [], isReadOnly: false }, adoptedPaths, calls, endSetUp };
 }

@@ -39,7 +39,8 @@ export interface SupervisorOptions {
   readonly stallOdds: number;
   readonly cpus: number;
   readonly allowsSurveys: number;
-  readonly pollingPlaces: readonly (readonly [file: string, offset: number])[];
+  readonly pollingPlaces: readonly (readonly [file: string, offset: number, isTimed?: number])[];
+  readonly reportsFiles?: number;
   readonly stopFaultsPath?: string;
   readonly trace: number;
 }
@@ -62,6 +63,10 @@ export interface ContainerCalls {
   crashed(process: string, signal: string, wasToldTo: number): void;
   /** For the first time, the container uses more than `memoryExcessBytes`. */
   exceedsMemory(bytes: number): void;
+  /** With `reportsFiles`: a program opens this file of a volume to read it. */
+  reads(path: string): void;
+  /** With `reportsFiles`: the mount points are made, and the program is about to start. */
+  isSetUp(): void;
   syncAll(): void;
   /** Where the thread stands, after the answer to `reached` with this number. `caller` is empty if it is unknown. */
   held(number: number, thread: number, place: string, caller: string): void;

@@ -23,7 +23,7 @@ export interface CodeQuestions {
   /** Some code gets no breakpoints. The reason reads after the program's name. */
   unsafeCode(why: string): void;
   /** A thread seems to wait in a loop with this instruction. */
-  polls(file: string, offset: number): void;
+  polls(file: string, offset: number, isTimed: number): void;
   /** No other thread has ended that loop. */
   pollsInVain(file: string, offset: number): void;
 }

@@ -128,6 +128,7 @@ static void prepareSelf() {
   enterNamespaces();
   enterRoot();
   mountVolumes();
+  if (setup.reportsFiles) kernel::notify({"isSetUp"});
   shareVdso();
   trapInstructions();
   startWatchdog();

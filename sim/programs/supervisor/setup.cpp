@@ -10,7 +10,10 @@ static void readOption(const string &name, const Value &value) {
     return;
   }
   if (name == "pollingPlaces") {
-    for (const Value &place : value.list) setup.pollingPlaces.push_back({place[0].text, place[1].integer()});
+    for (const Value &place : value.list) {
+      setup.pollingPlaces.push_back({place[0].text, place[1].integer()});
+      if (place.list.size() > 2 && place[2].integer()) setup.timedPlaces.push_back(setup.pollingPlaces.back());
+    }
     return;
   }
   if (name == "gid") setup.gid = value.integer();
@@ -35,6 +38,7 @@ static void readOption(const string &name, const Value &value) {
   else if (name == "allowsSurveys") setup.allowsSurveys = value.integer();
   else if (name == "stopFaultsPath") setup.stopFaultsPath = value.text;
   else if (name == "trace") setup.sendsTrace = value.integer();
+  else if (name == "reportsFiles") setup.reportsFiles = value.integer();
   else if (name == "noNewPrivileges") setup.forbidsNewPrivileges = value.integer();
   else if (name == "capabilities") setup.capabilities = value.integer();
   else giveUp("can't run, because its supervisor has no option " + name);

@@ -50,12 +50,16 @@ struct Setup {
   int cpus = 1;
   /** See code/polling-loops.h. */
   vector<CodePlace> pollingPlaces;
+  /** Those of them that a program times, and that therefore matter in a process with one thread too. */
+  vector<CodePlace> timedPlaces;
   /** Whether breakpoints may survey its code from the start. Otherwise a later event may allow that. */
   bool allowsSurveys = false;
   bool forbidsNewPrivileges = false;
   /** Whether the command runs as the child of init/init.c. */
   bool hasInit = false;
   bool sendsTrace = false;
+  /** Whether the kernel hears of the end of the set-up, and of each file that a program opens to read it. */
+  bool reportsFiles = false;
   /** The bounding set, as bits. This is Docker's default. */
   uint32_t capabilities = 0xa80425fb;
 };

@@ -54,6 +54,8 @@ struct LoadedCode {
   long offset;
   /** At most this much has become private to the process, for the sake of breakpoints. */
   long copiedBytes = 0;
+  /** It has only the breakpoints of timed loops so far, since its process was alone. */
+  bool isOnlyTimed = false;
 
   long offsetOf(Address address) const { return offset + (address - start); }
   Address addressOf(long inFile) const { return start + (inFile - offset); }

@@ -170,6 +170,7 @@ bool runToNextCall(Thread &thread) {
   if (isAtEntry) observeCall(thread, thread.registers);
   resetPolling();
   resumeTimedLoop(thread);
+  noteClockReadings();
   noteProgress();
   for (int signal = 0;;) {
     int status = step(thread, PTRACE_CONT, std::exchange(signal, 0));
@@ -207,6 +208,10 @@ bool runToNextCall(Thread &thread) {
         if (WSTOPSIG(status) != SIGTRAP) {
           stopProcess(*thread.process);
           return false;
+        }
+        if (hasComputedTooLong()) {
+          if (!hasJustTrapped(thread)) lookForCalibration(thread);
+          giveUpOnComputing(thread, registersOf(thread).rip);
         }
         if (!isSuspectedOfSpinning() || hasJustTrapped(thread)) break;
         if (parkIfSpinning(thread)) return false;

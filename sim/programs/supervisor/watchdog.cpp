@@ -4,12 +4,21 @@
 #include <sys/statfs.h>
 #include <sys/time.h>
 
+#include "code/loaded-code.h"
 #include "setup.h"
 #include "tracer.h"
 
 constexpr long watchIntervalUs = 100'000;
 constexpr Nanoseconds cpuBeforeSuspicion = 100 * millisecond;
 constexpr int looksAsleepMax = 100;
+/** Beyond the limit on computing, for finding the loop that is to blame. */
+constexpr Nanoseconds cpuForLastLook = second;
+
+/** The real CPU time that the current simulated second has taken. */
+static struct {
+  long simulatedSecond = 0;
+  Nanoseconds used = 0;
+} computing;
 
 /** Since the running thread's last call. */
 static struct {
@@ -49,19 +58,31 @@ static Nanoseconds newRealCpuTime(Process &process) {
   return total - std::exchange(process.realCpuTime, total);
 }
 
+bool hasComputedTooLong() { return computing.used > setup.computeMax; }
+
+void giveUpOnComputing(const Thread &thread, Address instruction) {
+  string place;
+  if (!thread.isDead) {
+    string name = realProcFile(thread.process->realId, "comm");
+    findLoadedCode(*thread.process);
+    place = ", last in " + name.substr(0, name.find('\n')) + " at " + describePlace(*thread.process, instruction);
+  }
+  giveUp(formatted("computes for more than %g s within one simulated second",
+                   static_cast<double>(setup.computeMax) / second) +
+         place + "; SHOAL_SIM_COMPUTE_SECONDS raises that limit");
+}
+
 /** Returns the CPU time since the last look. */
-static Nanoseconds checkComputing() {
-  static long simulatedSecond;
-  static Nanoseconds usedInSecond;
+static Nanoseconds checkComputing(const Thread &running) {
   Nanoseconds used = 0;
   for (const auto &[id, process] : processes) used += newRealCpuTime(*process);
-  if (std::exchange(simulatedSecond, now() / second) != now() / second) usedInSecond = 0;
-  usedInSecond += used;
-  if (usedInSecond > setup.computeMax) {
-    giveUp(formatted(
-        "computes for more than %g s within one simulated second; SHOAL_SIM_COMPUTE_SECONDS raises that limit",
-        static_cast<double>(setup.computeMax) / second));
-  }
+  bool isNewSecond = std::exchange(computing.simulatedSecond, now() / second) != now() / second;
+  if (isNewSecond && !hasComputedTooLong()) computing.used = 0;
+  computing.used += used;
+  if (!hasComputedTooLong()) return used;
+  if (running.isDead || running.isInCall() || computing.used - setup.computeMax > cpuForLastLook)
+    giveUpOnComputing(running, running.registers.rip);
+  ptrace(PTRACE_INTERRUPT, running.realId, 0, 0);
   return used;
 }
 
@@ -91,7 +112,7 @@ void runWatchdog(const Thread &running) {
   pollfd link{STDIN_FILENO, POLLIN, 0};
   if (poll(&link, 1, 0) > 0) killAllAndExit(0);
   checkMemory();
-  Nanoseconds used = checkComputing();
+  Nanoseconds used = checkComputing(running);
   if (stretch.looks++ == 0 || running.isDead) return;
 
   // A thread that sleeps in the real kernel has made a blocking call that was let through. Nothing could wake it.

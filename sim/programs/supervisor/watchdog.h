@@ -21,3 +21,6 @@ struct WatchdogPause {
   WatchdogPause();
   ~WatchdogPause();
 };
+/** Whether the container has exceeded its limit. The watchdog then interrupts the thread to see where it is. */
+bool hasComputedTooLong();
+[[noreturn]] void giveUpOnComputing(const Thread &thread, Address instruction);

@@ -123,6 +123,8 @@ export interface ClusterEvents {
   ];
   /** Only from simulated programs. */
   activity: [activity: Activity];
+  /** Only from a crash state: a step, a look or the crash, for a lane of its own on the page. */
+  mark: [lane: string, kind: string, text: string];
   /** A replay has reached its stop, so no further fault or step begins. */
   halt: [];
   /** A step begins, other than a fault. */

@@ -2,7 +2,7 @@
 
 import { resources } from '../../../cluster/objects/objects.ts';
 import { list } from '../../../cluster/state/query.ts';
-import { BeginAgain, PollingLoops } from '../../programs/kernel/polling.ts';
+import { PollingLoops } from '../../programs/kernel/polling.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { withDrawnFaults } from './drawn-faults.ts';
 import type { OutputLine } from '../lines.ts';
@@ -112,14 +112,7 @@ export function runTwiceIfFailing(scenario: Scenario, options: PlayOptions, isSt
 
 export async function runLoaded(scenario: Scenario, options: PlayOptions): Promise<ScenarioResult> {
   const pollingLoops = new PollingLoops();
-  // Each loop is added once, and ignored once at most.
-  for (;;) {
-    try {
-      return await attempt(scenario, options, pollingLoops);
-    } catch (error) {
-      if (!(error instanceof BeginAgain)) throw error;
-    }
-  }
+  return pollingLoops.settle(() => attempt(scenario, options, pollingLoops));
 }
 
 async function attempt(scenario: Scenario, options: PlayOptions, pollingLoops: PollingLoops): Promise<ScenarioResult> {

@@ -2,6 +2,7 @@
 // The cluster ignores these annotations.
 
 import { shoalKey } from '../../keys.ts';
+import type { Pod } from '../../types.ts';
 
 export const asUnderDockerVariable = 'SHOAL_AS_UNDER_DOCKER';
 
@@ -15,6 +16,12 @@ export const fixedAddressAnnotation = shoalKey('test-address');
 
 /** With "true", the compose file has the service restarted, so its program may exit on purpose. */
 export const mayExitAnnotation = shoalKey('test-may-exit');
+
+/** The ports inside the container that the compose file publishes, separated by commas. */
+export const publishedPortsAnnotation = shoalKey('test-published-ports');
+export const publishedPortsMax = 100;
+export const publishedPortsOf = ({ metadata }: Pod): number[] =>
+  metadata.annotations?.[publishedPortsAnnotation]?.split(',').map(Number) ?? [];
 
 /** Such as `shop-db`, to which Compose adds the replica's number. Absent if the service has a `container_name`. */
 export const containerStemAnnotation = shoalKey('test-container-stem');

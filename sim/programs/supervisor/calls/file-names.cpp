@@ -124,6 +124,7 @@ long openFile(Thread &thread, PathArgument path, int flags, mode_t mode) {
   if (!(flags & (O_NONBLOCK | O_RDWR)) && isNamedPipe(place)) return openNamedPipe(thread, path, flags);
   if (!S_ISREG(place.status.st_mode) || (flags & O_DIRECTORY)) return passThrough;
   if (place.status.st_dev == procDevice) return openProcFile(thread, place, flags);
+  if (!(flags & (O_TRUNC | O_WRONLY))) reportReading(place);
   if (flags & O_TRUNC) {
     if (long error = truncatePath(thread, place, 0)) return error;
   } else if (accessFor(flags) & W_OK) {

@@ -51,14 +51,23 @@ static void keepTrapAction(Thread &thread) {
   if (!action.ignores()) setBlockedSignals(thread, blockedSignals(thread) | signalBit(SIGTRAP));
 }
 
-void updateBreakpoints(Thread &thread) {
+static void searchForNewCode(Thread &thread) {
   Process &process = *thread.process;
   bool isWanted = process.canRace() && (maySurvey || hasBeenAskedToBreak);
-  if (!(isWanted || (canPoll(process) && !setup.pollingPlaces.empty())) || now() < process.codeSearchAt) return;
+  bool needsAll = isWanted || (canPoll(process) && !setup.pollingPlaces.empty());
+  bool isBehind = needsAll && std::ranges::any_of(process.code, &LoadedCode::isOnlyTimed);
+  if ((!needsAll && setup.timedPlaces.empty()) || (now() < process.codeSearchAt && !isBehind)) return;
   if (process.auxiliaryVector.empty() || process.vforkParentId) return;
   process.codeSearchAt = now() + std::clamp(uptime() - process.startedAt, searchIntervalMin, searchIntervalMax);
-  for (size_t index = findLoadedCode(process); index < process.code.size(); index++) {
+  size_t known = findLoadedCode(process);
+  for (size_t index = isBehind ? 0 : known; index < process.code.size(); index++) {
     LoadedCode &code = process.code[index];
+    if (index < known && !code.isOnlyTimed) continue;
+    code.isOnlyTimed = !needsAll;
+    if (!needsAll) {
+      for (const CodePlace &place : setup.timedPlaces) setBreakpoint(process, code, place);
+      continue;
+    }
     if (isWanted && maySurvey && kernel::ask({"surveys", code.file->path}).integer())
       setAllBreakpoints(process, code, reachedPlaces);
     for (const CodePlace &place : wantedPlaces) {
@@ -66,6 +75,14 @@ void updateBreakpoints(Thread &thread) {
     }
     for (const CodePlace &place : setup.pollingPlaces) setBreakpoint(process, code, place);
   }
+}
+
+void updateBreakpoints(Thread &thread) {
+  searchForNewCode(thread);
+  // A library may time its loop as soon as it is loaded.
+  const auto &call = thread.registers;
+  bool loadsCode = call.orig_rax == SYS_mmap && (call.rdx & PROT_EXEC) && (call.r10 & MAP_PRIVATE);
+  if (loadsCode && !setup.timedPlaces.empty()) thread.process->codeSearchAt = 0;
 }
 
 /** Nothing if there is no breakpoint, or only one of the program's own. */

@@ -14,6 +14,9 @@ constexpr int lapsInSampleMin = 3;
 constexpr int changedBytesMax = 24;
 constexpr size_t comparedStackBytes = 512;
 
+/** A computation that is merely timed reads the clock once before it. A calibration does so after each batch. */
+constexpr long calibrationReadingsMin = 3;
+
 constexpr int lapsPerTurn = 100;
 /** After a second of polling. Each lap costs much real time. */
 constexpr int lapsPerLateTurn = 10;
@@ -30,9 +33,13 @@ static struct {
   unsigned interrupts = 0;
   Address suspect = 0;
   int laps = 0;
+  long readingsBefore = 0;
 } polling;
 
 void resetPolling() { polling = {}; }
+void noteClockReadings() { polling.readingsBefore = clockPage->readings; }
+
+static long clockReadings() { return clockPage->readings - polling.readingsBefore; }
 
 /** How often each instruction ran, and the highest stack pointer there. */
 struct Visits {
@@ -83,12 +90,23 @@ static bool changesLittle(Thread &thread, Stepping &stepping, Address goal) {
 }
 
 void lookForPolling(Thread &thread) {
+  bool isTimed = clockReadings() >= calibrationReadingsMin;
   // Stepping is slow, so a long computation is sampled ever more rarely.
-  if (!canPoll(*thread.process) || !std::has_single_bit(++polling.interrupts)) return;
+  if (!(isTimed || canPoll(*thread.process)) || !std::has_single_bit(++polling.interrupts)) return;
   Stepping stepping(thread);
   Address found = sampleLoop(thread, stepping);
   if (std::exchange(polling.suspect, found) != found || !found || !changesLittle(thread, stepping, found)) return;
-  if (auto place = placeAt(*thread.process, found)) kernel::ask({"polls", place->path, place->offset});
+  if (auto place = placeAt(*thread.process, found)) kernel::ask({"polls", place->path, place->offset, isTimed});
+}
+
+void lookForCalibration(Thread &thread) {
+  long call = thread.registers.orig_rax;
+  bool hasAskedForTime = call == SYS_clock_gettime || call == SYS_getrusage || call == SYS_times;
+  if (clockReadings() == 0 && !hasAskedForTime) return;
+  Stepping stepping(thread);
+  Address found = sampleLoop(thread, stepping);
+  if (!found) return;
+  if (auto place = placeAt(*thread.process, found)) kernel::ask({"polls", place->path, place->offset, true});
 }
 
 static Nanoseconds lengthIfOngoing(const PollingTime &poll) {

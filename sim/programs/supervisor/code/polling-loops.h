@@ -6,6 +6,9 @@
 //
 // A long computation can look the same. It never ends at that pace, and then the kernel begins once more, without the
 // breakpoint.
+//
+// A loop that a program times has the same cure. Computing takes no simulated time, so a calibration makes each batch
+// larger than the last, without end. With the breakpoint, a batch takes time in proportion to its laps.
 #pragma once
 
 #include "loaded-code.h"
@@ -16,6 +19,10 @@ inline bool canPoll(const Process &process) { return process.canRace() || !proce
 void resetPolling();
 /** Call it when the watchdog has interrupted the thread. If that polls, the kernel may end the run. */
 void lookForPolling(Thread &thread);
+/** Call it before the thread is given up for computing too long. If it times that loop, the kernel may end the run. */
+void lookForCalibration(Thread &thread);
+/** Call it when the thread goes on, after `resumeTimedLoop`. */
+void noteClockReadings();
 /** Call these when the thread stops at a system call, and before it gets a signal. */
 void noteCallInPoll(Thread &thread);
 void noteSignalInPoll(Thread &thread);

@@ -282,6 +282,11 @@ void recordAdoption(const Location &place) {
   addSimulatedFile(*folder, place, openSimulated(*folder->mount, place.path, place.status.st_mode));
 }
 
+void reportReading(const Location &place) {
+  if (!setup.reportsFiles) return;
+  if (VolumeFile *file = volumeFileOf(place.status)) kernel::notify({"reads", simulatedPath(*file)});
+}
+
 static void createSimulated(const Location &place) {
   VolumeFile *folder = volumeFileOf(place.folder().status);
   if (!folder) return;

@@ -55,6 +55,9 @@ void recordAdoption(const Location &place);
 /** Each change is [handle, the first offset that may differ]. */
 void refreshVolumes(const vector<Value> &changes);
 
+/** A program opens the file to read it. */
+void reportReading(const Location &place);
+
 /** These follow a real change, and do nothing outside volumes. If the volume refuses, they undo it and fail the call.
  */
 void recordCreation(const Location &place);

@@ -5,12 +5,13 @@ import { mayExitAnnotation } from '../../../../cluster/objects/records/projects/
 import type { Course } from '../../runner/crashes/course.ts';
 import { fits } from '../../runner/crashes/answers.ts';
 import { crashText } from '../../runner/crashes/description.ts';
-import type { PlannedPod } from '../../runner/crashes/project.ts';
-import { checkOf } from '../../runner/crashes/services.ts';
-import { phaseOf } from '../../runner/crashes/trial.ts';
+import { checkOf, keyOf } from '../../runner/crashes/services.ts';
+import { phaseOf, unorderedAt } from '../../runner/crashes/trial.ts';
 import type { Damage, Symptom } from '../../runner/crashes/trial.ts';
 import { counted } from '../../runner/explain/phrases.ts';
-import type { Cause, Severity, Window } from './causes.ts';
+import type { Cause, Reach, Severity, Window } from './causes.ts';
+import type { CoverageAccount } from './coverage.ts';
+import { differsOnDocker } from './plan.ts';
 import type { Trials } from './trials.ts';
 
 export interface CrashAccount {
@@ -18,6 +19,9 @@ export interface CrashAccount {
   readonly states: number;
   /** Those that were judged, have the files of one that was, or lie within a finding's window. */
   readonly covered: number;
+  /** Of a compose project: how many of those restart as on Docker, or `all` if that is no different from a failover. */
+  readonly onDocker?: number | 'all';
+  readonly coverage?: CoverageAccount;
   /** The restarts, which include the second crashes and the search for causes. */
   readonly tried: number;
   readonly secondCrashes: number;
@@ -42,6 +46,10 @@ export interface CrashFinding extends Omit<Damage, 'wasHidden'> {
   readonly crash: string;
   readonly file: string;
   readonly needs: Severity;
+  /** Only a compose project has it. */
+  readonly reach?: Reach;
+  /** If it takes Docker: what that does otherwise than a failover. */
+  readonly dockerCause?: 'kept files' | 'start order';
   readonly window: Window;
   readonly states: number;
 }
@@ -55,14 +63,15 @@ export interface Group extends Cause {
 export interface Tally {
   listed: number;
   covered: number;
+  coveredOnDocker: number;
   secondCrashes: number;
   /** How many kinds of states there are, and those of which one was covered. */
   kinds: number;
   readonly coveredKinds: Set<string>;
   /** The indexes of the phases of which a state was covered. */
   readonly coveredPhases: Set<number>;
-  /** The pods that came back only at a later start. */
-  readonly restarted: Set<PlannedPod>;
+  /** The uids of the pods that came back only at a later start. */
+  readonly restarted: Set<string>;
   readonly groups: Group[];
   /** Of the damage that isn't a finding: the first example, and how many states have it. */
   readonly remarks: Map<Symptom, { readonly states: number; readonly damage: Damage; readonly crash: string }>;
@@ -79,6 +88,7 @@ export function accountOf(trials: Trials | undefined, tally: Tally, obstacle: st
   return {
     ...counts,
     phases: phaseNames(course.phases.filter((_, index) => tally.coveredPhases.has(index))),
+    ...(course.subject.recordsLayers && { onDocker: differsOnDocker(course) ? tally.coveredOnDocker : 'all' }),
     judgedBy: judgedBy(course),
     findings: findings.sort((a, b) => a.index - b.index),
     notes: [
@@ -89,16 +99,31 @@ export function accountOf(trials: Trials | undefined, tally: Tally, obstacle: st
     ],
     warnings: [
       ...course.warnings,
+      ...sameImageWarnings(course),
       ...(unjudged > 0 ? [`${unjudged} of the states were not judged, the first ${firstObstacle}`] : []),
     ],
   };
 }
 
-function findingOf(course: Course, { example, file, needs, window, states }: Group, index: number): CrashFinding {
+function findingOf(course: Course, group: Group, index: number): CrashFinding {
+  const { example, file, needs, reach, window, states } = group;
   const { title, action } = phaseOf(course, example.crash);
   const crash = crashText(course, example.crash);
   const { wasHidden: _wasHidden, ...damage } = example.damage as Damage;
-  return { index, ...damage, phase: title, ...(action && { step: action.text }), crash, file, needs, window, states };
+  const dockerCause = unorderedAt(course, example.crash).length > 0 ? 'start order' : 'kept files';
+  return {
+    index,
+    ...damage,
+    phase: title,
+    ...(action && { step: action.text }),
+    crash,
+    file,
+    needs,
+    ...(course.subject.recordsLayers && { reach }),
+    ...(reach.failover === false && { dockerCause }),
+    window,
+    states,
+  };
 }
 
 function phaseNames(phases: Course['phases']): string[] {
@@ -108,10 +133,11 @@ function phaseNames(phases: Course['phases']): string[] {
 
 function judgedBy({ habits, subject }: Course): Record<string, string> {
   const ways: Record<string, string> = {};
-  for (const [{ pods }, { ports }] of habits) {
+  for (const [{ pods }, { ports, ending }] of habits) {
     for (const { service, role, pod, containers } of pods.filter((each) => each.role !== 'seed')) {
       const open = ports.get(pod.metadata.uid) ?? [];
-      if (service === subject.suite || role === 'job') ways[service] = 'its exit code';
+      const ends = role === 'job' || containers.every((own) => ending.has(keyOf({ own })));
+      if (service === subject.suite || ends) ways[service] = 'its exit code';
       else if (containers.some((own) => checkOf({ own }))) ways[service] = 'its health check';
       else if (open.length > 0) ways[service] = `staying up, and listening on ${open.join(' and ')}`;
       else ways[service] = 'staying up alone, since it has no health check and no port';
@@ -133,17 +159,32 @@ function remarkNotes({ remarks }: Tally): string[] {
   });
 }
 
+/** Two checkouts with one `image` or one project's name share whatever was built last. */
+function sameImageWarnings({ subject: { phases } }: Course): string[] {
+  const versions = phases.filter(({ kind }) => kind === 'first start' || kind === 'upgrade');
+  const [before, after] = versions.map(({ project: { pods, linux } }) => {
+    const containers = pods.flatMap(({ role, containers: own }) => (role === 'seed' ? [] : own));
+    return new Set(containers.map(({ spec }) => linux.images.get(spec.image)?.digest));
+  });
+  if (before === undefined || after === undefined || [...after].some((digest) => !before.has(digest))) return [];
+  return [
+    'the upgrade has the same images as the first version, so at most its settings and bind mounts differ. ' +
+      'Shoal builds nothing: build each version under its own image name',
+  ];
+}
+
 function watchNotes({ unwatched: { size } }: Trials): string[] {
   return size === 0 ? [] : [`the search ended before it had watched ${size} of the recoveries for a late failure`];
 }
 
 function restartNotes({ subject, restarted: inCleanRuns }: Course, { restarted }: Tally): string[] {
   if (!subject.isAsUnderDocker) return [];
-  const withoutPolicy = [...inCleanRuns, ...restarted].filter(
-    ({ pod, role }) => role === 'service' && !isMarked(pod, mayExitAnnotation),
-  );
+  const uids = new Set([...inCleanRuns, ...restarted]);
+  const withoutPolicy = subject.phases
+    .flatMap(({ project }) => project.pods)
+    .filter(({ pod, role }) => uids.has(pod.metadata.uid) && role === 'service' && !isMarked(pod, mayExitAnnotation));
   return [...new Set(withoutPolicy.map(({ service }) => service))].map((service) => {
-    const what = inCleanRuns.some((pod) => pod.service === service)
+    const what = withoutPolicy.some((each) => each.service === service && inCleanRuns.includes(each.pod.metadata.uid))
       ? `even without a crash, ${service} comes up`
       : `after some crashes, ${service} comes back`;
     return `${what} only at a later start. Shoal restarts it, but Docker needs a \`restart\` policy for that`;

@@ -4,15 +4,18 @@
 import { volumeEngineLimits } from '../../../../cluster/limits/volume-engine.ts';
 import { changeOf, inodeOf, pathOf } from '../../../programs/crashes/operations.ts';
 import type { Operation } from '../../../programs/crashes/operations.ts';
-import type { FileId } from '../../../programs/crashes/states.ts';
+import { bearsOn, isOnDocker } from '../../../programs/crashes/states.ts';
+import type { FileId, Restart } from '../../../programs/crashes/states.ts';
 import type { FileChange } from '../../../programs/kernel/disk-events.ts';
 import { writeBackOf } from '../../../programs/kernel/disks.ts';
 import type { Course } from '../../runner/crashes/course.ts';
 import { lastCall, victimPath } from '../../runner/crashes/description.ts';
-import { remainsOf, spanOf } from '../../runner/crashes/trial.ts';
+import { remainsOf, spanOf, unorderedAt } from '../../runner/crashes/trial.ts';
 import type { Crash } from '../../runner/crashes/trial.ts';
 import { changesData } from '../../runner/explain/phrases.ts';
-import { OutOfTime } from './trials.ts';
+import { OutOfTime } from './attempt.ts';
+import { differsOnDocker } from './plan.ts';
+import { singleCrashesLike } from './single-crash.ts';
 import type { Tried, Trials } from './trials.ts';
 
 export interface Cause {
@@ -20,9 +23,16 @@ export interface Cause {
   /** The file of the operation, or the one whose loss matters. */
   readonly file: string;
   readonly needs: Severity;
+  readonly reach: Reach;
   readonly window: Window;
   /** For a kill: the last count of operations at which it is known to do this. */
   readonly lastCount: number;
+}
+
+/** Whether the crash does its harm before each kind of restart. Null if that wasn't tried. */
+export interface Reach {
+  readonly failover: boolean | null;
+  readonly docker: boolean | null;
 }
 
 /** The least that it takes, the likeliest first. Zeros need a file system without a data journal. */
@@ -47,16 +57,29 @@ const openingProbesMax = 12;
 export async function findCause(trials: Trials, found: Tried, triesMax: number): Promise<Cause> {
   const { course } = trials;
   const countMax = trials.count + triesMax;
-  let example = found;
+  // A power cut that has lost nothing is a kill.
+  let base: Crash = found.lost.length > 0 ? found.crash : { ...found.crash, loses: 'nothing', victim: undefined };
+  let example = base === found.crash ? found : { ...found, crash: base, trial: undefined };
 
   /** Undefined once the budget has ended. */
   async function breaksAlike(change: Partial<Crash>): Promise<Tried | false | undefined> {
     if (!trials.mayGoOn() || trials.count >= countMax) return undefined;
-    const tried = await trials
-      .try({ ...found.crash, ...change, isSuspect: found.damage?.wasHidden })
-      .catch(ifOutOfTime);
+    const crash = { ...base, ...change, isSuspect: found.damage?.wasHidden };
+    const tried = await trials.try({ crash, mayBeBrief: false, needsWatch: true }).catch(ifOutOfTime);
     return tried && tried.isBroken && tried.damage?.symptom === found.damage?.symptom && tried;
   }
+
+  for (const single of base.earlier === undefined ? [] : singleCrashesLike(course, base)) {
+    const alone = await breaksAlike(single);
+    if (!alone) continue;
+    [example, base] = [alone, alone.crash];
+    break;
+  }
+  const reach = await findReach(course, base, async (restart) => {
+    const other = await breaksAlike({ restart });
+    if (other && restart !== 'boot') [example, base] = [other, other.crash];
+    return other === undefined ? null : other !== false;
+  });
 
   let isLeast = true;
   async function simplify(): Promise<void> {
@@ -71,11 +94,11 @@ export async function findCause(trials: Trials, found: Tried, triesMax: number):
 
   await simplify();
   // Only once the file that matters is known can a kill just before its oldest lost change be tried.
-  if (found.crash.victim === undefined && example.crash.victim !== undefined) await simplify();
+  if (base.victim === undefined && example.crash.victim !== undefined) await simplify();
   if (example.crash.loses !== 'nothing') {
     const needs = severityOf(course, example);
     const window = { ...windowOfLoss(course, example, needs), isExact: isLeast };
-    return { example, file: fileOf(example), needs, window, lastCount: 0 };
+    return { example, file: fileOf(example), needs, reach, window, lastCount: 0 };
   }
 
   const counts = killCounts(course, example.crash);
@@ -85,14 +108,29 @@ export async function findCause(trials: Trials, found: Tried, triesMax: number):
   const opening = await farthest(position, openingProbesMax, (distance) => killAt(position - distance));
   const closing = await farthest(counts.length - 1 - position, probesMax, (distance) => killAt(position + distance));
   // A kill after a sync leaves the same as one after the change before it, which is the one to name.
-  const followsSync =
-    opening.tried === undefined && lastCall(example.crash.operations, example.crash.count).kind === 'sync';
+  const followsSync = opening.tried === undefined && lastCall(example.crash).kind === 'sync';
   example = opening.tried ?? ((followsSync && position >= 0 && (await killAt(position))) || example);
-  const { operations, count } = example.crash;
+  const { operations } = example.crash;
   const next = counts[position + closing.distance + 1];
-  const ms = next === undefined ? null : timeOf(operations, next) - lastCall(operations, count).atMs;
+  const ms = next === undefined ? null : timeOf(operations, next) - lastCall(example.crash).atMs;
   const window = { localMs: ms, replicatedMs: ms, isExact: opening.isExact && closing.isExact };
-  return { example, file: fileOf(example), needs: 'kill', window, lastCount: (next ?? Infinity) - 1 };
+  return { example, file: fileOf(example), needs: 'kill', reach, window, lastCount: (next ?? Infinity) - 1 };
+}
+
+/** `breaks` tries the same crash before another restart. A failover is the simplest of them, and a boot the least so. */
+async function findReach(
+  course: Course,
+  crash: Crash,
+  breaks: (restart: Restart) => Promise<boolean | null>,
+): Promise<Reach> {
+  if (!course.subject.recordsLayers) return { failover: true, docker: null };
+  if (!differsOnDocker(course)) return { failover: true, docker: true };
+  // The operations of a recovery belong to one kind of restart.
+  if (crash.earlier !== undefined) return { failover: true, docker: null };
+  if (!isOnDocker(crash)) return { failover: true, docker: await breaks('boot') };
+  const failover = await breaks('failover');
+  if (!failover && unorderedAt(course, crash).length > 0) await breaks('docker');
+  return { failover, docker: true };
 }
 
 function ifOutOfTime(error: unknown): undefined {
@@ -125,7 +163,10 @@ const timeOf = (operations: readonly Operation[], count: number): number => oper
 function killCounts(course: Course, state: Crash): number[] {
   const { from, to } = spanOf(course, state);
   const counts: number[] = [];
-  for (let index = from; index < to; index += 1) if (changeOf(state.operations[index])) counts.push(index + 1);
+  for (let index = from; index < to; index += 1) {
+    const operation = state.operations[index] as Operation;
+    if (changeOf(operation) && bearsOn(state, operation)) counts.push(index + 1);
+  }
   return counts;
 }
 
@@ -156,7 +197,7 @@ export function severityOf(course: Course, { crash, digest, lost }: Tried): Seve
 }
 
 export function fileOf({ crash, lost }: Tried): string {
-  const call = lastCall(crash.operations, crash.count);
+  const call = lastCall(crash);
   const change = crash.loses === 'nothing' ? changeOf(call) : lost[0]?.change;
   const path = victimPath(crash) ?? change?.to ?? change?.path;
   return path ?? pathOf(crash.operations, call.index, call.volume, inodeOf(call)) ?? '';

@@ -1,11 +1,14 @@
 // Crash states as a source of runs: records the project once, and restarts it on what a crash may leave.
 
-import { listStates } from '../../../programs/crashes/listing.ts';
-import type { Span } from '../../../programs/crashes/listing.ts';
+import type { ListedState, Span } from '../../../programs/crashes/listing.ts';
+import { isOnDocker } from '../../../programs/crashes/states.ts';
 import { PathPatterns } from '../../../programs/kernel/path-patterns.ts';
 import { BadInput } from '../../../world/artefact.ts';
+import type { Coverage } from '../../crash-guarantees.ts';
 import type { Examination, RunSource } from '../../examine/examination.ts';
 import type { Problem } from '../../examine/verdict.ts';
+import { FailsWithoutCrash } from '../../runner/crashes/clean-run.ts';
+import { wordingOf } from '../../runner/crashes/complaints.ts';
 import { playCourse } from '../../runner/crashes/course.ts';
 import type { Course } from '../../runner/crashes/course.ts';
 import { crashText, plainResult } from '../../runner/crashes/description.ts';
@@ -16,12 +19,18 @@ import type { OpenScenario } from '../../runner/open.ts';
 import type { ScenarioInput } from '../../schema.ts';
 import { accountOf } from './account.ts';
 import type { CrashAccount, Group, Tally } from './account.ts';
+import { OutOfTime } from './attempt.ts';
 import { fileOf, findCause, severities, severityOf } from './causes.ts';
 import type { Cause } from './causes.ts';
+import { budgetAdvice, coverageText } from './coverage.ts';
+import type { CoverageAccount } from './coverage.ts';
+import { planStates, spansOf } from './plan.ts';
+import type { Plan } from './plan.ts';
+import { Pool, threadCountFor } from './pool.ts';
 import { SecondCrashes } from './second-crashes.ts';
 import { runThroughSetUp, showsTemplate, watchForTemplate } from './template-signs.ts';
-import { isOver, OutOfTime, Trials } from './trials.ts';
-import type { Budget, Tried } from './trials.ts';
+import { isOver, Trials } from './trials.ts';
+import type { Budget, Task, Tried } from './trials.ts';
 
 export interface CrashSearchSetup extends Budget {
   readonly opened: Pick<OpenScenario, 'scenario' | 'written'>;
@@ -30,13 +39,28 @@ export interface CrashSearchSetup extends Budget {
   readonly isAskedFor: boolean;
   /** Whether they are all that the command tests. */
   readonly isAlone: boolean;
+  /** The threads that try states. By default only this one does. */
+  readonly jobs?: number;
   readonly onProgress?: (text: string) => void;
+  /** Saves what the services printed in a run that failed without a crash, and returns the file's name. */
+  readonly saveOutput?: (text: string) => string;
+}
+
+interface Queued extends Task {
+  /** Absent for a second crash. */
+  readonly listed?: ListedState;
 }
 
 class IsTemplate extends Error {}
 
-/** While other states are left, one trial in this many is a second crash. */
+/** After the minimum and while other states are left, one trial in this many is a second crash. */
 const triesPerSecondCrash = 5;
+/** A second crash is queued behind this many tasks, so that another thread can begin it in time. */
+const secondCrashLead = 4;
+/** Where watching is costly, one state in this many gets it at first. */
+const statesPerWatch = 10;
+/** The threads look no further down the queue. */
+const upcomingMax = 1_000;
 /** The restarts that may go into the causes of a first start's findings: so many, and this share of all. */
 const firstStartProbes = { initial: 10, share: 1 / 4 };
 const property = 'it must survive every crash state that was tried';
@@ -51,6 +75,7 @@ export class CrashSearch implements RunSource {
   readonly #tally: Tally = {
     listed: 0,
     covered: 0,
+    coveredOnDocker: 0,
     secondCrashes: 0,
     kinds: 0,
     coveredKinds: new Set(),
@@ -61,6 +86,11 @@ export class CrashSearch implements RunSource {
   };
   readonly #seconds: SecondCrashes;
   #trials: Trials | undefined;
+  #pool: Pool | undefined;
+  #coverage: CoverageAccount | undefined;
+  /** The listed states that have had their turn. */
+  #reached = 0;
+  #preparationMs = 0;
   /** Why no state could be tried. */
   #obstacle: string | undefined;
   #mayBeTemplate = false;
@@ -80,6 +110,7 @@ export class CrashSearch implements RunSource {
     const { opened, seed } = this.#setup;
     this.#mayBeTemplate = mayBeTemplate;
     if (mayBeTemplate && showsTemplate(opened.scenario)) return false;
+    const startMs = performance.now();
     let isTemplate = false;
     const onPause = (): void => {
       if (isTemplate) throw new IsTemplate();
@@ -96,14 +127,20 @@ export class CrashSearch implements RunSource {
         this.#mayBeTemplate = !(await runThroughSetUp(subject, observer, patienceMs));
       }
       this.#stage = 'recording a run without a crash';
+      const threads = threadCountFor(Math.min(this.#setup.jobs ?? 1, this.#setup.triesMax));
+      if (threads > 1) this.#pool = new Pool(threads, { written: opened.written, linux: opened.scenario.linux, seed });
       const course = await playCourse(subject, observer, () => (this.#stage = 'making the control run'));
-      this.#trials = new Trials(course, this.#setup, { onPause });
+      await this.#pool?.learn(course);
+      this.#trials = new Trials(course, this.#setup, { onPause }, this.#pool);
     } catch (error) {
-      const flag = this.#setup.isAlone ? '--budget' : '--crash-budget';
+      await this.#pool?.close();
+      const flag = this.#budgetFlag();
       if (error instanceof OutOfTime) this.#obstacle = `the time ran out while ${this.#stage}; raise ${flag}`;
-      else if (error instanceof BadInput) this.#obstacle = error.message;
+      else if (error instanceof BadInput) this.#obstacle = error.message + this.#savedOutputOf(error);
       else if (!(error instanceof IsTemplate)) throw error;
     }
+    this.#preparationMs = performance.now() - startMs;
+    if (isTemplate) await this.#pool?.close();
     return !isTemplate;
   }
 
@@ -111,9 +148,16 @@ export class CrashSearch implements RunSource {
     if (this.#trials === undefined && this.#obstacle === undefined) await this.prepare();
     const trials = this.#trials;
     if (trials !== undefined) {
-      await this.#search(trials, examination).catch((error: unknown) => {
+      const startMs = performance.now();
+      const plan = planStates(trials.course, this.#patterns, this.#setup.seed, this.#level());
+      try {
+        await this.#search(plan, trials, examination);
+      } catch (error) {
         if (!(error instanceof OutOfTime)) throw error;
-      });
+      } finally {
+        await this.#pool?.close();
+      }
+      this.#coverage = this.#coverageOf(plan, trials, performance.now() - startMs);
       await this.#conclude(trials, examination);
     }
     return this.#setup.signal?.aborted !== true;
@@ -127,75 +171,137 @@ export class CrashSearch implements RunSource {
       return [{ kind: 'error', name: 'a crash state is tried', message: `no crash state was tried: ${obstacle}` }];
     // A program that loops for ever on a torn file must not pass.
     const unjudged = this.#trials?.firstObstacle;
-    if (unjudged === undefined) return [];
-    return [{ kind: 'error', name: 'every state is judged', message: `a crash state was not judged, ${unjudged}` }];
+    if (unjudged !== undefined)
+      return [{ kind: 'error', name: 'every state is judged', message: `a crash state was not judged, ${unjudged}` }];
+    const coverage = this.#coverage;
+    if (coverage === undefined || coverage.reached >= coverage.needed || this.#tally.groups.length > 0) return [];
+    return [
+      {
+        kind: 'error',
+        name: 'enough states are covered',
+        message: `inconclusive: the search ${coverageText(coverage)}`,
+      },
+    ];
   }
 
   account(): CrashAccount {
-    const account = accountOf(this.#trials, this.#tally, this.#obstacle);
+    const coverage = this.#coverage;
+    const account = { ...accountOf(this.#trials, this.#tally, this.#obstacle), ...(coverage && { coverage }) };
     if (!this.#mayBeTemplate) return account;
     if (account.obstacle === undefined) return { ...account, notes: [...account.notes, templateAdvice] };
     return { ...account, obstacle: `${account.obstacle}\nNote: ${templateAdvice}.` };
   }
 
-  async #search(trials: Trials, examination: Examination): Promise<void> {
-    const { phases, operations } = trials.course;
-    const spans = phases.map(({ from, to, kind }) => ({ from, to, group: kind === 'step' ? 'use' : kind }));
-    const { total, states } = listStates(operations, spans, this.#patterns, this.#setup.seed);
-    this.#tally.listed = total;
-    this.#tally.kinds = new Set(states.map(({ kind }) => kind)).size;
-    const briefs: Pick<Tried, 'crash' | 'damage'>[] = [];
-    for (const { span, kind, count, loses, victim } of states) {
+  #level(): Coverage {
+    return this.#setup.opened.scenario.crashStates?.cover ?? 'minimum';
+  }
+
+  #budgetFlag(): '--budget' | '--crash-budget' {
+    return this.#setup.isAlone ? '--budget' : '--crash-budget';
+  }
+
+  #savedOutputOf(error: BadInput): string {
+    const { saveOutput, isAskedFor } = this.#setup;
+    if (!(error instanceof FailsWithoutCrash) || error.lines.length === 0 || !isAskedFor || !saveOutput) return '';
+    const lines = error.lines.map(({ atMs, pod, text }) => `${(atMs / 1000).toFixed(3)} ${pod.name}  ${text}\n`);
+    return `\nThe services' output is in ${saveOutput(lines.join(''))}.`;
+  }
+
+  #coverageOf({ wanted: needed, states }: Plan, { count }: Trials, searchMs: number): CoverageAccount {
+    const level = this.#level();
+    const reached = Math.min(this.#reached, needed);
+    if (reached === needed || needed > states.length) return { level, needed, reached };
+    const flag = count >= this.#setup.triesMax ? '--runs' : this.#budgetFlag();
+    const effort = { preparationMs: this.#preparationMs, searchMs, restarts: count, flag } as const;
+    return { level, needed, reached, advice: budgetAdvice(level, needed - reached, effort) };
+  }
+
+  async #search(plan: Plan, trials: Trials, examination: Examination): Promise<void> {
+    const { operations } = trials.course;
+    const spans = spansOf(trials.course);
+    this.#tally.listed = plan.total;
+    this.#tally.kinds = plan.kinds;
+    const queue = plan.states.map((listed, index): Queued => {
+      const { span: phase, count, loses, victim, restart } = listed;
+      const mayBeBrief = index % statesPerWatch > 0 && this.#level() !== 'all';
+      return { listed, crash: { phase, operations, count, loses, victim, restart }, mayBeBrief };
+    });
+    const briefs = new Map<Crash, Damage | undefined>();
+    let triesAtLastSecond = 0;
+    await this.#work(queue, trials, async (task, position) => {
+      const { listed, crash } = task;
+      if (listed === undefined) return this.#crashAgain(task, trials, examination);
+      const tried = await this.#cover(task, listed, trials);
+      if (tried === undefined) return;
+      if (tried.trial?.isBrief) briefs.set(crash, tried.damage);
+      await this.#learn(trials, tried, examination);
+      if (tried.trial !== undefined && tried.damage === undefined && !isOnDocker(crash))
+        this.#seconds.offer(crash, tried.trial.recovery, (spans[listed.span] as Span).group);
+      if (this.#reached < plan.minimum || trials.count < triesAtLastSecond + triesPerSecondCrash) return;
+      triesAtLastSecond = trials.count;
+      const second = this.#seconds.next();
+      if (second !== undefined) queue.splice(position + 1 + secondCrashLead, 0, fullTrialOf(second));
+    });
+    // The states that have had a brief trial get a full one.
+    await this.#work([...briefs.keys()].map(fullTrialOf), trials, async (task) => {
+      const tried = await trials.try(task);
+      const isCounted = tried.damage?.symptom === briefs.get(task.crash)?.symptom;
+      await this.#learn(trials, isCounted ? { ...tried, damage: undefined } : tried, examination);
+    });
+    await this.#work(this.#seconds.rest().map(fullTrialOf), trials, (task) =>
+      this.#crashAgain(task, trials, examination),
+    );
+  }
+
+  /** Handles one task after the other while the budget lasts. `handle` may add later ones. */
+  async #work(
+    queue: Queued[],
+    trials: Trials,
+    handle: (task: Queued, position: number) => Promise<void>,
+  ): Promise<void> {
+    for (const [position, task] of queue.entries()) {
       if (!trials.mayGoOn()) return;
       this.#showProgress();
-      const state = { phase: span, operations, count, loses, victim };
-      // Kills between the two ends of a known window need no trial.
-      const known = this.#tally.groups.find((group) => loses === 'nothing' && isInWindow(state, group));
-      const tried = known === undefined ? await trials.try(state, true) : undefined;
-      if (tried?.isJudged !== false) this.#tally.covered += 1;
-      this.#tally.coveredKinds.add(kind);
-      this.#tally.coveredPhases.add(span);
-      if (known !== undefined) known.states += 1;
-      if (tried === undefined) continue;
-      if (tried.trial?.isBrief) briefs.push({ crash: state, damage: tried.damage });
-      await this.#learn(trials, tried, examination);
-      if (tried.trial !== undefined && tried.damage === undefined)
-        this.#seconds.offer(state, tried.trial.recovery, (spans[span] as Span).group);
-      const isDue = trials.count + 1 >= triesPerSecondCrash * (this.#tally.secondCrashes + 1);
-      if (isDue) await this.#crashAgain(trials, examination);
-    }
-    await this.#watch(briefs, trials, examination);
-    while (await this.#crashAgain(trials, examination)) this.#showProgress();
-  }
-
-  /** Gives a full trial to the states that have had a brief one. */
-  async #watch(
-    briefs: readonly Pick<Tried, 'crash' | 'damage'>[],
-    trials: Trials,
-    examination: Examination,
-  ): Promise<void> {
-    for (const { crash, damage } of briefs) {
-      if (!trials.mayGoOn()) return;
-      const tried = await trials.try(crash);
-      const isCounted = tried.damage?.symptom === damage?.symptom;
-      await this.#learn(trials, isCounted ? { ...tried, damage: undefined } : tried, examination);
+      const isWanted = (each: Queued): boolean => each.listed === undefined || !this.#windowAround(each.crash);
+      trials.upcoming = () =>
+        queue
+          .slice(position + 1, position + upcomingMax)
+          .values()
+          .filter(isWanted);
+      await handle(task, position);
     }
   }
 
-  /** Resolves to false if there was no state or no time for it. */
-  async #crashAgain(trials: Trials, examination: Examination): Promise<boolean> {
-    const state = trials.mayGoOn() ? this.#seconds.next() : undefined;
-    if (state === undefined) return false;
-    const tried = await trials.try(state);
+  /** Kills between the two ends of a known window need no trial. */
+  #windowAround(state: Crash): Group | undefined {
+    if (state.loses !== 'nothing') return undefined;
+    return this.#tally.groups.find((group) => reaches(group, state) && isInWindow(state, group));
+  }
+
+  /** Undefined if the state needed no trial. */
+  async #cover(task: Task, { kind, span }: ListedState, trials: Trials): Promise<Tried | undefined> {
+    const known = this.#windowAround(task.crash);
+    const tried = known === undefined ? await trials.try(task) : undefined;
+    trials.forget(task.crash);
+    this.#reached += 1;
+    if (tried?.isJudged !== false) this.#tally.covered += 1;
+    this.#tally.coveredKinds.add(kind);
+    this.#tally.coveredPhases.add(span);
+    this.#tally.coveredOnDocker += Number(isOnDocker(task.crash));
+    if (known !== undefined) known.states += 1;
+    return tried;
+  }
+
+  async #crashAgain(task: Task, trials: Trials, examination: Examination): Promise<void> {
+    const tried = await trials.try(task);
     this.#tally.secondCrashes += Number(tried.trial !== undefined);
     await this.#learn(trials, tried, examination);
-    return true;
   }
 
   async #learn(trials: Trials, tried: Tried, examination: Examination): Promise<void> {
     const { course } = trials;
     const { damage } = tried;
-    if (!tried.isBroken) for (const pod of tried.trial?.restarted ?? []) this.#tally.restarted.add(pod);
+    if (!tried.isBroken) for (const uid of tried.trial?.restarted ?? []) this.#tally.restarted.add(uid);
     if (damage === undefined) return;
     if (!tried.isBroken) {
       const remark = this.#tally.remarks.get(damage.symptom) ?? {
@@ -245,6 +351,7 @@ export class CrashSearch implements RunSource {
     const files = new Set([fileOf(tried), ...new Set(paths)].map((path) => this.#patterns.of(path)));
     return groups.find((group) => {
       const { example, file, needs } = group;
+      if (!reaches(group, tried.crash)) return false;
       if (isInWindow(tried.crash, group) && tried.damage?.symptom === example.damage?.symptom) return true;
       if (severities.indexOf(needs) > rank || (isFirstStart(example) && !isFirstStart(tried))) return false;
       if (isMild(example) && !isMild(tried)) return false;
@@ -266,7 +373,7 @@ export class CrashSearch implements RunSource {
     else if (trials.count === trials.unjudged)
       this.#obstacle = trials.firstObstacle ?? 'the time ran out after the runs without a crash; raise --budget';
     if (this.#obstacle !== undefined || groups.length > 0 || !this.#setup.isAlone) return;
-    const actual = `${trials.count} were tried`;
+    const actual = `${trials.count} were tried, which ${coverageText(this.#coverage as CoverageAccount)}`;
     const result = plainResult(trials.course, { expected: property, actual, passed: true });
     await examination.take({ scenario: this.#setup.opened.written, result });
   }
@@ -284,9 +391,14 @@ export class CrashSearch implements RunSource {
   }
 }
 
+const fullTrialOf = (crash: Crash): Task => ({ crash, mayBeBrief: false, needsWatch: true });
+
 const isMild = ({ damage }: Tried): boolean => damage?.symptom === 'lost step' || damage?.symptom === 'half-done step';
 
 const isFirstStart = ({ crash }: Tried): boolean => crash.phase === 0;
+
+const reaches = ({ reach }: Group, state: Crash): boolean =>
+  (isOnDocker(state) ? reach.docker : reach.failover) !== false;
 
 /** Whether a mere kill at that moment is known to do the group's harm. */
 function isInWindow(state: Crash, { example: { crash }, needs, lastCount }: Group): boolean {
@@ -294,6 +406,5 @@ function isInWindow(state: Crash, { example: { crash }, needs, lastCount }: Grou
   return needs === 'kill' && isSameRun && state.count >= crash.count && state.count <= lastCount;
 }
 
-/** Without its numbers, which differ from state to state. */
 const complaintOf = (damage: Damage | undefined): string =>
-  `${damage?.symptom} ${damage?.said || damage?.text}`.replaceAll(/\w*\d\w*/g, '').replaceAll(/\W+/g, ' ');
+  wordingOf(`${damage?.symptom} ${damage?.said || damage?.text}`);

@@ -38,6 +38,13 @@ export class SecondCrashes {
     }
   }
 
+  /** All that are left, in the order of `next`. */
+  rest(): Crash[] {
+    const states: Crash[] = [];
+    for (let state = this.next(); state !== undefined; state = this.next()) states.push(state);
+    return states;
+  }
+
   next(): Crash | undefined {
     if (this.#waiting.length === 0) return undefined;
     const [state] = this.#waiting.splice(this.#random.below(this.#waiting.length), 1) as [Crash];

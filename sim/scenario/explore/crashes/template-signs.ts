@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Volumes } from '../../../programs/crashes/volumes.ts';
+import { PollingLoops } from '../../../programs/kernel/polling.ts';
 import { BadInput, BadInputAtSeed } from '../../../world/artefact.ts';
 import { scenarioLimits } from '../../limits.ts';
 import type { Scenario } from '../../load.ts';
@@ -32,18 +33,22 @@ export async function runThroughSetUp(subject: Subject, given: HostObserver, pat
     given.onPause?.();
     if (performance.now() >= deadlineMs) throw new OutOfPatience();
   }
-  const volumes = new Volumes(subject.settings);
+  const pollingLoops = new PollingLoops();
   const observer = { ...given, onPause };
-  const setup = { subject, volumes, seed: subject.seed, startMs: 0, doneJobs: new Set<PlannedPod>(), observer };
+  const setup = { subject, seed: subject.seed, startMs: 0, pollingLoops, observer };
   const firstStart = subject.phases[0] as Phase;
-  subject.folders.fill(volumes);
-  try {
-    return await withSession(setup, async (session) => {
+  function attempt(): Promise<boolean> {
+    const volumes = new Volumes(subject.settings);
+    subject.folders.fill(volumes);
+    return withSession({ ...setup, volumes, doneJobs: new Set<PlannedPod>() }, async (session) => {
       await fillNewVolumes(session, firstStart, subject);
       const trouble = await session.boot(firstStart.project, undefined);
       await session.host.sleep(scenarioLimits.templateWaitMs);
       return trouble === undefined;
     });
+  }
+  try {
+    return await pollingLoops.settle(attempt);
   } catch (error) {
     if (error instanceof OutOfPatience) return false;
     if (!(error instanceof BadInputAtSeed)) throw error;

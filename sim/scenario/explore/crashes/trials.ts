@@ -1,6 +1,9 @@
 // Tries crash states within a budget, each set of files only once, and counts the trials.
+//
+// With a pool, the upcoming states are tried ahead of their turn. A trial counts only once the search asks for it, so
+// the search takes the same course with any number of threads.
 
-import { setImmediate } from 'node:timers/promises';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 import { BadInput } from '../../../world/artefact.ts';
 import type { Course } from '../../runner/crashes/course.ts';
 import { crashText, resultOf } from '../../runner/crashes/description.ts';
@@ -8,9 +11,23 @@ import type { HostObserver } from '../../runner/crashes/host.ts';
 import { isFinding, remainsOf, tryState } from '../../runner/crashes/trial.ts';
 import type { Crash, Damage, Remains, Trial } from '../../runner/crashes/trial.ts';
 import type { ScenarioResult } from '../../runner/result.ts';
+import { attempt, OutOfTime } from './attempt.ts';
+import type { Pool } from './pool.ts';
 
-/** Ends a run in the middle. */
-export class OutOfTime extends Error {}
+export interface Task {
+  readonly crash: Crash;
+  /** A costly watch for a late failure may be left out. */
+  readonly mayBeBrief: boolean;
+  /** An equal state's brief trial won't do. */
+  readonly needsWatch?: boolean;
+}
+
+type Facts = Pick<Remains, 'key' | 'lost' | 'digest'>;
+
+interface Ahead extends Facts {
+  /** Absent if an equal state has been tried, or is being tried. */
+  readonly trial: Promise<Trial> | undefined;
+}
 
 export interface Tried extends Pick<Remains, 'crash' | 'lost' | 'digest'> {
   /** Undefined if the application came back, or if the state wasn't judged. */
@@ -31,8 +48,11 @@ export interface Budget {
 export const isOver = ({ deadlineMs, signal }: Budget): boolean =>
   performance.now() >= deadlineMs || signal?.aborted === true;
 
-/** Where watching is costly, one trial in this many does it at first. */
-const triesPerWatch = 10;
+/** For each thread. A finished trial keeps its recovery's operations in memory until its turn. */
+const trialsAheadMax = 4;
+const statesAheadMax = 500;
+/** While a thread works, the progress line and the budget are looked at this often. */
+const pauseMs = 100;
 /** A trial that the budget cuts off must not pass if it has taken this much real time, and so many times the longest. */
 const stuck = { msMin: 30_000, factor: 10 };
 
@@ -45,14 +65,19 @@ export class Trials {
   firstObstacle: string | undefined;
   /** The keys of the remains that have passed without being watched. */
   readonly unwatched = new Set<string>();
+  /** The tasks that the search expects to ask for next. */
+  upcoming: () => Iterable<Task> = () => [];
   #longestMs = 0;
+  readonly #pool: Pool | undefined;
+  readonly #ahead = new Map<Crash, Ahead>();
   readonly #budget: Budget;
   readonly #observer: HostObserver;
   /** By the key of their remains. */
   readonly #damages = new Map<string, Damage | undefined>();
   readonly #unjudgedKeys = new Set<string>();
 
-  constructor(course: Course, budget: Budget, observer: HostObserver) {
+  constructor(course: Course, budget: Budget, observer: HostObserver, pool?: Pool) {
+    this.#pool = pool;
     this.course = course;
     this.#budget = budget;
     this.#observer = observer;
@@ -62,17 +87,24 @@ export class Trials {
     return this.count < this.#budget.triesMax && !isOver(this.#budget);
   }
 
-  /** Rejects with `OutOfTime` if the budget ends meanwhile. Only a full trial makes a finding, so that it replays. */
-  async try(given: Crash, mayBeBrief = false): Promise<Tried> {
+  /** Rejects with `OutOfTime` if the budget ends meanwhile. */
+  async try(task: Task): Promise<Tried> {
     // Many equal states in a row must not hold up Ctrl-C.
     await setImmediate();
-    const remains = remainsOf(this.course, given);
-    const { lost, digest, key } = remains;
-    const isKnown = this.#damages.has(key) && (mayBeBrief || !this.unwatched.has(key));
-    const trial = isKnown ? undefined : await this.#start(remains, mayBeBrief && this.count % triesPerWatch > 0);
+    const { crash } = task;
+    const ahead = this.#ahead.get(crash);
+    this.forget(crash);
+    const facts = ahead ?? remainsOf(this.course, crash);
+    const { lost, digest, key } = facts;
+    const trial = this.#isKnown(key, task) ? undefined : await this.#start(task, facts);
     const damage = this.#damages.get(key);
     const isBroken = damage !== undefined && isFinding(this.course, damage);
-    return { crash: given, lost, digest, damage, isBroken, isJudged: !this.#unjudgedKeys.has(key), trial };
+    return { crash, lost, digest, damage, isBroken, isJudged: !this.#unjudgedKeys.has(key), trial };
+  }
+
+  /** For an upcoming task that the search has skipped. */
+  forget(crash: Crash): void {
+    this.#ahead.delete(crash);
   }
 
   /** The run that `sim run` will repeat. It is made even after the budget, since a finding is nothing without it. */
@@ -81,26 +113,62 @@ export class Trials {
     return resultOf(this.course, remains, trial ?? (await tryState(this.course, remains)));
   }
 
-  async #start(remains: Remains, mayBeBrief: boolean): Promise<Trial | undefined> {
+  #isKnown(key: string, { needsWatch }: Task): boolean {
+    return this.#damages.has(key) && !(needsWatch && this.unwatched.has(key));
+  }
+
+  async #start(task: Task, facts: Ahead | Remains): Promise<Trial | undefined> {
+    const { key } = facts;
     let trial: Trial | undefined;
     const startMs = performance.now();
     try {
-      trial = await tryState(this.course, remains, this.#observer, mayBeBrief);
-      if (trial.isBrief && trial.damage !== undefined && isFinding(this.course, trial.damage))
-        trial = await tryState(this.course, remainsOf(this.course, remains.crash), this.#observer);
+      trial = await this.#attempt(task, facts);
       this.#longestMs = Math.max(this.#longestMs, performance.now() - startMs);
     } catch (error) {
       const obstacle = this.#obstacleOf(error, performance.now() - startMs);
-      trial = undefined;
       this.unjudged += 1;
-      this.#unjudgedKeys.add(remains.key);
-      this.firstObstacle ??= `after ${crashText(this.course, remains.crash)}: ${obstacle}`;
+      this.#unjudgedKeys.add(key);
+      this.firstObstacle ??= `after ${crashText(this.course, task.crash)}: ${obstacle}`;
     }
     this.count += 1;
-    this.unwatched.delete(remains.key);
-    if (trial?.isBrief) this.unwatched.add(remains.key);
-    this.#damages.set(remains.key, trial?.damage);
+    this.unwatched.delete(key);
+    if (trial?.isBrief) this.unwatched.add(key);
+    this.#damages.set(key, trial?.damage);
     return trial;
+  }
+
+  async #attempt({ crash, mayBeBrief }: Task, facts: Ahead | Remains): Promise<Trial> {
+    const pool = this.#pool;
+    if (pool === undefined) return attempt(this.course, facts as Remains, this.#observer, mayBeBrief);
+    const begun = 'trial' in facts ? facts.trial : undefined;
+    const trial = begun ?? pool.try(crash, mayBeBrief);
+    let isDone = false;
+    const done = trial.catch(() => undefined).then(() => (isDone = true));
+    while (!isDone) {
+      // A waiting trial keeps a thread from idling, but would hold up the next one that is asked for out of turn.
+      this.#workAhead(pool, facts.key, pool.size + Number(begun !== undefined));
+      await Promise.race([done, pool.anyEnd(), setTimeout(pauseMs)]);
+      if (!isDone) this.#observer.onPause?.();
+    }
+    return trial;
+  }
+
+  #workAhead(pool: Pool, awaitedKey: string, runningMax: number): void {
+    const begun = new Set(this.#ahead.values().flatMap(({ key, trial }) => (trial === undefined ? [] : [key])));
+    const begunMax = Math.min(trialsAheadMax * pool.size, this.#budget.triesMax - this.count - 1);
+    const untilMs = performance.now() + pauseMs;
+    for (const task of this.upcoming()) {
+      if (pool.running >= runningMax || begun.size >= begunMax || this.#ahead.size >= statesAheadMax) return;
+      if (performance.now() > untilMs) return;
+      if (this.#ahead.has(task.crash)) continue;
+      const { key, lost, digest } = remainsOf(this.course, task.crash);
+      const isNew = !this.#isKnown(key, task) && !begun.has(key) && key !== awaitedKey;
+      const trial = isNew ? pool.try(task.crash, task.mayBeBrief) : undefined;
+      // It is awaited in its turn, if ever.
+      trial?.catch(() => undefined);
+      if (isNew) begun.add(key);
+      this.#ahead.set(task.crash, { key, lost, digest, trial });
+    }
   }
 
   /** Throws the error unless the state is to blame for it. */

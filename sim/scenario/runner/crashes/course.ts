@@ -1,14 +1,19 @@
 // Takes a project through its phases without any crash, twice. The first run is recorded. The second is the control:
 // it has another seed and date, and restarts cleanly after each phase. What fails there can't be blamed on a crash.
 
+import type { Reads } from '../../../programs/crashes/file-kinds.ts';
+import { maskedPath } from '../../../programs/crashes/file-kinds.ts';
 import type { Operation } from '../../../programs/crashes/operations.ts';
 import { Volumes } from '../../../programs/crashes/volumes.ts';
+import { PollingLoops } from '../../../programs/kernel/polling.ts';
+import type { Loop } from '../../../programs/kernel/polling.ts';
 import { BadInput } from '../../../world/artefact.ts';
 import type { PrintedLine } from '../../../world/pods.ts';
 import { hasTarget } from './actions.ts';
 import type { Outcome } from './actions.ts';
 import { allowing, answerOf, fits, hasSameShape, quoted, storedIds } from './answers.ts';
 import type { Answer } from './answers.ts';
+import { withCleanRun, withComplaint } from './clean-run.ts';
 import type { HostObserver } from './host.ts';
 import { crashLimits } from './limits.ts';
 import type { PlannedPod, Project } from './project.ts';
@@ -25,8 +30,13 @@ export interface Course {
   /** How many operations were done when each Job completed. */
   readonly jobsDoneAt: ReadonlyMap<PlannedPod, number>;
   readonly lines: readonly PrintedLine[];
-  /** The pods that fail at first even without a crash. */
-  readonly restarted: readonly PlannedPod[];
+  /** The uids of the pods that fail at first even without a crash. */
+  readonly restarted: readonly string[];
+  /** What the control has read after its clean restarts. */
+  readonly reads: Reads;
+  /** The loops that the recorded run has met, and those with which every trial begins. */
+  readonly recordedLoops: readonly Loop[];
+  readonly loops: readonly Loop[];
   /** The last step succeeds if it is taken again after the last phase. */
   readonly canRepeatLastStep: boolean;
   /** How much it takes to watch a recovery. It is useless if the services or their data don't last without a crash. */
@@ -58,11 +68,22 @@ const controlLookPauseMs = 1_500;
 export async function playCourse(subject: Subject, observer?: HostObserver, onControl?: () => void): Promise<Course> {
   const recorded = await record(subject, observer);
   onControl?.();
-  return withControl(recorded, observer);
+  const pollingLoops = new PollingLoops(recorded.loops);
+  return pollingLoops.settle(() => withControl(recorded, observer, pollingLoops));
 }
 
-export async function record(subject: Subject, observer: HostObserver | undefined, given?: Volumes): Promise<Course> {
-  const volumes = given ?? new Volumes(subject.settings);
+export function record(subject: Subject, observer: HostObserver | undefined): Promise<Course> {
+  const pollingLoops = new PollingLoops();
+  return pollingLoops.settle(() => recordOn(new Volumes(subject.settings), subject, observer, pollingLoops));
+}
+
+/** Rejects with `BeginAgain` at a loop that it doesn't know. */
+export async function recordOn(
+  volumes: Volumes,
+  subject: Subject,
+  observer: HostObserver | undefined,
+  pollingLoops: PollingLoops,
+): Promise<Course> {
   const recording = volumes.record();
   const { operations } = recording;
   const jobsDoneAt = new Map<PlannedPod, number>();
@@ -78,67 +99,86 @@ export async function record(subject: Subject, observer: HostObserver | undefine
   const onJobDone = (job: PlannedPod): void => void jobsDoneAt.set(job, operations.length);
   subject.folders.fill(volumes);
 
-  return withSession({ ...setup, onJobDone, observer: { ...observer, onBoot } }, async (session) => {
-    for (const phase of subject.phases) {
-      await fillNewVolumes(session, phase, subject);
-      // Each phase begins on a clean disk, so that one finding doesn't hide the others.
-      volumes.sync();
-      const from = operations.length;
-      if (phase.kind === 'restart') await session.stop();
-      const stoppedAt = phase.kind === 'restart' ? operations.length : Infinity;
-      await begin(session, phase);
-      const answeredAt = operations.length;
-      await settle(session, phase);
-      if (isNewVersion(phase)) habits.set(phase.project, session.services.habits());
-      const { seen, to } = await lookAfter(session, phase, phases.at(-1)?.answer, operations);
-      if (recording.isFull) warnings.add(`the recording is full in ${phase.title}, so nothing later was crashed`);
-      for (const warning of session.host.kernel.warnings) warnings.add(warning);
-      phases.push({
-        ...phase,
-        from,
-        answeredAt: recording.isFull ? Infinity : answeredAt,
-        to,
-        answer: answerOf(seen),
-        storedIds: [],
-        stoppedAt,
-      });
-      if (recording.isFull) break;
-    }
-    requireLastLook(phases);
-    const lines = session.lines();
-    const course = {
-      subject,
-      operations,
-      phases,
-      habits,
-      jobsDoneAt,
-      lines,
-      mapsFiles,
-      restarted: session.restarted(),
-    };
-    return { ...course, canRepeatLastStep: false, watching: 'useless', warnings: [...warnings] };
-  });
+  const layers = subject.recordsLayers ? 'renewed' : undefined;
+  return withCleanRun(
+    { ...setup, layers, pollingLoops, onJobDone, observer: { ...observer, onBoot } },
+    async (session) => {
+      for (const phase of subject.phases) {
+        await fillNewVolumes(session, phase, subject);
+        if (isNewVersion(phase)) volumes.discardLayers();
+        // Each phase begins on a clean disk, so that one finding doesn't hide the others.
+        volumes.sync();
+        const from = operations.length;
+        if (phase.kind === 'restart') await session.stop();
+        const stoppedAt = phase.kind === 'restart' ? operations.length : Infinity;
+        await begin(session, phase);
+        const answeredAt = operations.length;
+        await settle(session, phase);
+        if (isNewVersion(phase)) habits.set(phase.project, session.services.habits());
+        const { seen, to } = await lookAfter(session, phase, phases.at(-1)?.answer, operations);
+        if (recording.isFull) warnings.add(`the recording is full in ${phase.title}, so nothing later was crashed`);
+        for (const warning of session.host.kernel.warnings) warnings.add(warning);
+        phases.push({
+          ...phase,
+          from,
+          answeredAt: recording.isFull ? Infinity : answeredAt,
+          to,
+          answer: answerOf(seen),
+          storedIds: [],
+          stoppedAt,
+        });
+        if (recording.isFull) break;
+      }
+      await requireLastLook(session, phases);
+      const lines = session.lines();
+      const course = {
+        subject,
+        operations,
+        phases,
+        habits,
+        jobsDoneAt,
+        lines,
+        mapsFiles,
+        restarted: session.restarted(),
+        reads: { atStart: new Set<string>(), byLooks: new Set<string>() },
+        recordedLoops: pollingLoops.known(),
+        loops: pollingLoops.known(),
+      };
+      return { ...course, canRepeatLastStep: false, watching: 'useless', warnings: [...warnings] };
+    },
+  );
 }
 
-function requireLastLook(phases: readonly PlayedPhase[]): void {
+async function requireLastLook(session: Session, phases: readonly PlayedPhase[]): Promise<void> {
   if (phases.at(-1)?.answer.isOk) return;
   const index = phases.findLastIndex(({ answer }) => answer.isOk);
   const worked = phases[index];
   if (worked === undefined)
-    throw new BadInput(`the look always fails, without any crash: ${quoted((phases.at(-1) as PlayedPhase).answer)}`);
+    throw await withComplaint(
+      session,
+      `the look always fails, without any crash: ${quoted((phases.at(-1) as PlayedPhase).answer)}`,
+    );
   const { answer, title, kind } = phases[index + 1] as PlayedPhase;
   const advice = kind === 'restart' ? '; check that the data is on a volume' : '';
-  throw new BadInput(
+  throw await withComplaint(
+    session,
     `the look works after ${worked.title}, but fails after ${title}, without any crash: ${quoted(answer)}${advice}`,
   );
 }
 
-async function withControl(recorded: Course, observer: HostObserver | undefined): Promise<Course> {
+async function withControl(
+  recorded: Course,
+  given: HostObserver | undefined,
+  pollingLoops: PollingLoops,
+): Promise<Course> {
   const { subject } = recorded;
   const volumes = new Volumes({ ...subject.settings, epochMs: subject.settings.epochMs + controlShiftMs });
   const habits = new Map<Project, Habits>();
   const phases: PlayedPhase[] = [];
   const warnings = new Set(recorded.warnings);
+  const reads = { atStart: new Set<string>(), byLooks: new Set<string>() };
+  let reading: Set<string> | undefined;
+  const observer = { ...given, onRead: (path: string) => void reading?.add(maskedPath(path)) };
   const setup = { subject, volumes, seed: subject.seed + 1, startMs: 0, doneJobs: new Set<PlannedPod>(), observer };
   subject.folders.fill(volumes);
 
@@ -155,12 +195,18 @@ async function withControl(recorded: Course, observer: HostObserver | undefined)
     if (subject.looks.length > 0) await session.host.sleep(controlLookPauseMs);
     const played = recorded.phases[phases.length] as PlayedPhase;
     const { seen: live } = await lookAfter(session, phase, before, []);
-    requireUp(await session.boot(phase.project, habits.get(phase.project)), `a clean restart after ${phase.title}`);
+    await session.stop();
+    session.title = `a clean restart after ${phase.title}`;
+    reading = reads.atStart;
+    requireUp(await session.boot(phase.project, habits.get(phase.project)), session.title);
+    reading = reads.byLooks;
     const expected = allowing(played.answer, live);
-    return [live, await lookUntil(session, (seen) => fits(expected, seen))];
+    const restarted = await lookUntil(session, (seen) => fits(expected, seen));
+    reading = undefined;
+    return [live, restarted];
   }
 
-  return withSession(setup, async (session) => {
+  return withCleanRun({ ...setup, pollingLoops }, async (session) => {
     let seen: [Outcome, Outcome] | undefined;
     for (const phase of recorded.phases) {
       if (seen === undefined || phase.kind !== 'restart') seen = await lookAroundRestart(session, phase, seen?.[1]);
@@ -177,7 +223,8 @@ async function withControl(recorded: Course, observer: HostObserver | undefined)
     const canRepeatLastStep =
       last !== undefined && hasTarget(session.host.project, last) && (await session.step(last)).isOk;
     const restarted = [...recorded.restarted, ...session.restarted()];
-    return { ...recorded, phases: agreed, habits, restarted, canRepeatLastStep, watching, warnings: [...warnings] };
+    const learned = { habits, restarted, reads, loops: pollingLoops.known() };
+    return { ...recorded, ...learned, phases: agreed, canRepeatLastStep, watching, warnings: [...warnings] };
   });
 }
 
@@ -212,17 +259,24 @@ export async function showsLater(
   const isLast = course.phases.slice(index + 1).every(({ kind }) => kind === 'restart');
   if (isLast || course.watching === 'useless' || !seen.isOk) return false;
   const phase = course.phases[index] as PlayedPhase;
-  const later = laterLooks.get(phase) ?? (await lookLater(course, index, { onPause: () => observer?.onPause?.() }));
+  const loops = new PollingLoops(course.loops);
+  const quiet = { onPause: () => observer?.onPause?.() };
+  const later = laterLooks.get(phase) ?? (await loops.settle(() => lookLater(course, index, quiet, loops)));
   laterLooks.set(phase, later);
   return hasSameShape(later, seen) && fits(allowing(phase.answer, later), seen);
 }
 
-function lookLater({ subject, phases, habits }: Course, last: number, observer: HostObserver): Promise<Outcome> {
+function lookLater(
+  { subject, phases, habits }: Course,
+  last: number,
+  observer: HostObserver,
+  pollingLoops: PollingLoops,
+): Promise<Outcome> {
   const volumes = new Volumes(subject.settings);
   const setup = { subject, volumes, seed: subject.seed, startMs: 0, doneJobs: new Set<PlannedPod>(), observer };
   const { project } = phases[last] as PlayedPhase;
   subject.folders.fill(volumes);
-  return withSession(setup, async (session) => {
+  return withSession({ ...setup, pollingLoops }, async (session) => {
     for (const [index, phase] of phases.slice(0, last + 1).entries()) {
       await fillNewVolumes(session, phase, subject);
       await begin(session, phase);
@@ -313,9 +367,11 @@ export async function fillNewVolumes(session: Session, phase: Phase, { phases: [
 }
 
 async function begin(session: Session, { action, project, title }: Phase): Promise<void> {
+  session.title = title;
   if (action === undefined) return requireUp(await session.boot(project, undefined), title);
   const outcome = await session.step(action);
-  if (!outcome.isOk) throw new BadInput(`${title} (${action.text}) fails without any crash: ${lastPart(outcome.text)}`);
+  if (!outcome.isOk)
+    throw await withComplaint(session, `${title} (${action.text}) fails without any crash: ${lastPart(outcome.text)}`);
 }
 
 /** Without a health check, only time tells that a service has finished starting. */

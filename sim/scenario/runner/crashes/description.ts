@@ -2,7 +2,9 @@
 
 import { changeOf, inodeOf, pathOf } from '../../../programs/crashes/operations.ts';
 import type { Operation } from '../../../programs/crashes/operations.ts';
+import { bearsOn, isOnDocker } from '../../../programs/crashes/states.ts';
 import type { LossKind } from '../../../programs/crashes/states.ts';
+import type { LostChange } from '../../../programs/kernel/disk-events.ts';
 import type { PrintedLine } from '../../../world/pods.ts';
 import type { OutputLine } from '../../lines.ts';
 import { counted, nameOfChange } from '../explain/phrases.ts';
@@ -11,8 +13,8 @@ import type { ExpectationResult, FaultResult, ScenarioResult } from '../result.t
 import type { Course } from './course.ts';
 import { crashLimits } from './limits.ts';
 import { hostName } from './mounts.ts';
-import { firstOf, isAnswered, isFinding, phaseOf } from './trial.ts';
-import type { Crash, Remains, Trial } from './trial.ts';
+import { firstOf, isAnswered, isFinding, phaseOf, unorderedAt } from './trial.ts';
+import type { Crash, Damage, Remains, Trial } from './trial.ts';
 
 const lossPhrases: Readonly<Record<Exclude<LossKind, 'nothing'>, (file: string) => string>> = {
   everything: () => 'loses all that is unsynced',
@@ -23,11 +25,12 @@ const lossPhrases: Readonly<Record<Exclude<LossKind, 'nothing'>, (file: string) 
 };
 
 const linesBeforeMax = 50;
+const damagedFilesMax = 20;
 
 /** Such as "a kill after the rename of /a to /b, in step 2". */
 export function crashText(course: Course, state: Crash): string {
-  const { loses, earlier, operations, count } = state;
-  const after = `after ${operationText(operations, count)}`;
+  const { loses, earlier } = state;
+  const after = `after ${operationText(state)}`;
   const { title, kind } = phaseOf(course, state);
   const ofPhase = kind === 'step' && isAnswered(course, state) ? `once ${title} has returned` : `in ${title}`;
   const when = earlier === undefined ? ofPhase : `in the recovery from ${crashText(course, earlier)}`;
@@ -38,15 +41,21 @@ export function crashText(course: Course, state: Crash): string {
 export const victimPath = ({ operations, count, victim }: Crash): string | undefined =>
   victim && pathOf(operations, count, victim.volume, victim.inode);
 
-/** The last of the first `count` operations that a program has asked for. */
-export function lastCall(operations: readonly Operation[], count: number): { readonly index: number } & Operation {
+type Moment = Pick<Crash, 'operations' | 'count' | 'restart'>;
+
+/** The last operation before the crash that a program has asked for. */
+export function lastCall(state: Moment): { readonly index: number } & Operation {
+  const { operations, count } = state;
+  const isCall = (each: Operation): boolean =>
+    bearsOn(state, each) && (changeOf(each) !== undefined || each.kind === 'sync');
   let index = Math.max(0, count - 1);
-  while (index > 0 && changeOf(operations[index]) === undefined && operations[index]?.kind !== 'sync') index -= 1;
+  while (index > 0 && !isCall(operations[index] as Operation)) index -= 1;
   return { ...(operations[index] as Operation), index };
 }
 
-export function operationText(operations: readonly Operation[], count: number): string {
-  const call = lastCall(operations, count);
+export function operationText(state: Moment): string {
+  const { operations } = state;
+  const call = lastCall(state);
   const change = changeOf(call);
   if (change !== undefined) return nameOfChange(change);
   if (inodeOf(call) === undefined) return 'a sync of all files';
@@ -59,7 +68,7 @@ export function resultOf(course: Course, remains: Remains, trial: Trial): Scenar
   const { damage } = trial;
   const at = toExactSeconds(trial.endMs - atMs);
   const isBroken = damage !== undefined && isFinding(course, damage);
-  const told = damage && (damage.said === '' ? damage.text : `${damage.text}: ${damage.said}`);
+  const told = damage && damageText(damage);
   const expected = `it must survive ${crashText(course, state)}`;
   const fault: FaultResult = {
     action: state.loses === 'nothing' ? 'crash' : 'kill',
@@ -76,7 +85,7 @@ export function resultOf(course: Course, remains: Remains, trial: Trial): Scenar
     ...plainResult(course, { expected, actual: told ?? 'it does', passed: !isBroken, ...(isBroken && { at }) }),
     durationSeconds: toSeconds(trial.endMs - atMs),
     faults: [fault],
-    effects: [{ fault: 0, at: 0, text: lossText(remains) }],
+    effects: [...lossTexts(remains).map((text) => ({ fault: 0, at: 0, text })), ...restartEffects(course, state)],
     ...(isBroken && { diagnosis: { isCause: true, at: 0, text: `${crashText(course, state)}.` } }),
     output: {
       pods: pods.map(({ pod: { metadata } }) => `${metadata.namespace}/${metadata.name}`),
@@ -88,11 +97,30 @@ export function resultOf(course: Course, remains: Remains, trial: Trial): Scenar
   };
 }
 
-function lossText({ lost }: Remains): string {
-  const [first, ...others] = lost;
-  if (first === undefined) return 'All programs stopped at once, and the volumes kept every change.';
-  const more = others.length === 0 ? '' : `, and ${counted(others.length, 'later change')}`;
-  return `All programs stopped at once, and the volumes lost ${first.fate === 'torn' ? 'a part of ' : ''}${nameOfChange(first.change)}${more}.`;
+function damageText({ text, said, logged }: Damage): string {
+  const told = said === '' ? text : `${text}: ${said}`;
+  return logged === undefined ? told : `${told}; ${logged.service} said: ${logged.line}`;
+}
+
+function restartEffects(course: Course, state: Crash): NonNullable<ScenarioResult['effects']> {
+  if (!isOnDocker(state)) return [];
+  const order = unorderedAt(course, state).length > 0 ? ', and ignored depends_on, as it does after a reboot' : '';
+  const text = `Docker started the same containers again, with their own files${order}.`;
+  return [{ fault: 0, at: toSeconds(crashLimits.downMs), text }];
+}
+
+/** What the crash has left of each file that it has damaged. */
+function lossTexts({ crash, lost }: Remains): string[] {
+  if (lost.length === 0)
+    return [`All programs stopped at once after ${operationText(crash)}, and the volumes kept every change.`];
+  const files = [...Map.groupBy(lost, ({ change }) => change.to ?? change.path).values()];
+  const shown = files.slice(0, damagedFilesMax).map((changes) => {
+    const { change, fate } = changes[0] as LostChange;
+    const more = changes.length === 1 ? '' : `, and ${counted(changes.length - 1, 'later change')} to that file`;
+    return `Lost ${fate === 'torn' ? 'a part of ' : ''}${nameOfChange(change)}${more}.`;
+  });
+  const which = files.length > shown.length ? `, of which these are the first ${shown.length}` : '';
+  return [`All programs stopped at once, and the crash damaged ${counted(files.length, 'file')}${which}.`, ...shown];
 }
 
 /** A result with nothing but this expectation. */

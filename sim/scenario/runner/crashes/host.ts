@@ -10,6 +10,7 @@ import type { KernelParts } from '../../../programs/kernel/container.ts';
 import { createKernel } from '../../../programs/kernel/kernel.ts';
 import type { Kernel } from '../../../programs/kernel/kernel.ts';
 import type { Network } from '../../../programs/kernel/network.ts';
+import type { PollingLoops } from '../../../programs/kernel/polling.ts';
 import type { Endpoint } from '../../../programs/kernel/socket.ts';
 import { linuxContainers } from '../../../programs/linux/container.ts';
 import { outcomesOf } from '../../../programs/protocol/outcomes.ts';
@@ -19,15 +20,17 @@ import type { RunningProgram } from '../../../world/ports/containers/program.ts'
 import { quietPlan } from '../../../world/quiet-plan.ts';
 import { createWorld } from '../../../world/world.ts';
 import type { World } from '../../../world/world.ts';
+import type { Action, Outcome } from './actions.ts';
 import { crashLimits } from './limits.ts';
 import { disksOver, hostIP, hostName } from './mounts.ts';
 import type { Storage } from './mounts.ts';
 import type { PlannedContainer, PlannedPod, Project } from './project.ts';
 
-export interface HostSetup extends Pick<Storage, 'volumes' | 'folders'> {
+export interface HostSetup extends Pick<Storage, 'volumes' | 'folders' | 'layers'> {
   readonly project: Project;
   readonly seed: number;
   readonly bootMs: number;
+  readonly pollingLoops: PollingLoops;
   readonly observer?: HostObserver | undefined;
 }
 
@@ -35,6 +38,10 @@ export interface HostSetup extends Pick<Storage, 'volumes' | 'folders'> {
 export interface HostObserver {
   onBoot?(host: Host): void;
   onActivity?(activity: Activity): void;
+  /** A step or a look begins, or has ended. */
+  onAction?(kind: 'step' | 'look', action: Action, outcome?: Outcome): void;
+  /** A program opens a file on a volume to read it. */
+  onRead?(path: string): void;
   /** Called now and then. It throws to end the run. */
   onPause?(): void;
 }
@@ -68,6 +75,10 @@ export class Host {
     this.pods = this.#world.pods;
     volumes.nowMs = this.nowMs;
     const onActivity = (activity: Activity): void => setup.observer?.onActivity?.(activity);
+    const read = (path: string): void => setup.observer?.onRead?.(path);
+    const isWatched = setup.observer?.onActivity !== undefined;
+    const keepsFiles = setup.layers !== undefined;
+    const reportsFiles = setup.layers === 'renewed' || setup.observer?.onRead !== undefined;
     let parts: KernelParts | undefined;
     this.kernel = createKernel({
       world: this.#world,
@@ -78,10 +89,12 @@ export class Host {
       programOf: () => undefined,
       startMsOf: () => undefined,
       notes: new Set(),
-      ...(setup.observer?.onActivity && { watcher: { onActivity }, diskObserver: observeDisks(onActivity) }),
+      pollingLoops: setup.pollingLoops,
+      diskObserver: { ...(isWatched && observeDisks(onActivity)), read },
+      ...(isWatched && { watcher: { onActivity } }),
       linux: (usual) => {
         parts = this.#partsFrom(usual);
-        return linuxContainers(parts, { ...project.linux, isAsUnderDocker: false });
+        return linuxContainers(parts, { ...project.linux, isAsUnderDocker: false, keepsFiles, reportsFiles });
       },
     });
     this.parts = present(parts, "the kernel's parts");
@@ -168,7 +181,7 @@ export class Host {
   }
 
   #partsFrom({ kernel, network, disks }: KernelParts): KernelParts {
-    const { project, volumes, folders } = this.#setup;
+    const { project, volumes, folders, layers } = this.#setup;
     const sourcesOf: Storage['sourcesOf'] = (uid, name) =>
       project.pods.find(({ pod }) => pod.metadata.uid === uid)?.containers.find(({ spec }) => spec.name === name)
         ?.sources;
@@ -186,7 +199,11 @@ export class Host {
         },
       };
     };
-    return { kernel, network: { ...network, listen }, disks: disksOver(disks, { volumes, folders, sourcesOf }) };
+    return {
+      kernel,
+      network: { ...network, listen },
+      disks: disksOver(disks, { volumes, folders, layers, sourcesOf }),
+    };
   }
 }
 

@@ -1,5 +1,5 @@
-// What the containers of one host mount. Claims and the host's folders outlive a crash. As after a failover, a
-// container's own files and its pod's scratch space don't.
+// What the containers of one host mount. Claims and the host's folders outlive a crash. A pod's scratch space
+// doesn't, and a container's own files do only on Docker.
 
 import { resolve } from 'node:path';
 import { expand } from '../../../../actors/agents/pod/env.ts';
@@ -12,6 +12,7 @@ import { mountTarget } from '../../../../cluster/objects/volumes.ts';
 import type { Volume as PodVolume } from '../../../../cluster/objects/volumes.ts';
 import type { ContainerMount, ContainerSpec } from '../../../../cluster/ports.ts';
 import type { State } from '../../../../cluster/state/state.ts';
+import { layerName } from '../../../programs/crashes/operations.ts';
 import type { Volumes } from '../../../programs/crashes/volumes.ts';
 import type { Disk, Disks, Mount } from '../../../programs/kernel/disks.ts';
 import { writeProjectedFiles } from '../../../programs/kernel/projected-files.ts';
@@ -110,12 +111,14 @@ export class HostFolders {
 export interface Storage {
   readonly volumes: Volumes;
   readonly folders: HostFolders;
+  /** Whether the containers' own files are among the volumes, and if so, whether a container's next start has them. */
+  readonly layers?: 'renewed' | 'kept' | undefined;
   /** By pod's uid and container's name. */
   sourcesOf(uid: string, container: string): ReadonlyMap<string, MountSource> | undefined;
 }
 
 /** The kernel's disks for one boot. */
-export function disksOver(usual: Disks, { volumes, folders, sourcesOf }: Storage): Disks {
+export function disksOver(usual: Disks, { volumes, folders, layers, sourcesOf }: Storage): Disks {
   const scratch = new Map<string, Disk>();
 
   function diskOf(source: MountSource): Disk {
@@ -134,6 +137,11 @@ export function disksOver(usual: Disks, { volumes, folders, sourcesOf }: Storage
   return {
     ...usual,
     sync: () => volumes.sync(),
+    keptLayer(_machine, pod, container) {
+      const name = layerName(pod.metadata.uid, container);
+      if (layers === 'renewed') volumes.discard(name);
+      return { volume: volumes.get(name), works: () => true };
+    },
     mount(_machine, pod, container, { target, readOnly }) {
       const source = present(sourcesOf(pod.metadata.uid, container)?.get(target), 'a planned mount');
       const disk = diskOf(source);

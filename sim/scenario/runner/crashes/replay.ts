@@ -6,6 +6,7 @@ import { present } from '../../../../cluster/assert.ts';
 import type { Operation } from '../../../programs/crashes/operations.ts';
 import { Volumes } from '../../../programs/crashes/volumes.ts';
 import type { Activity, StartedProgram } from '../../../programs/kernel/activity.ts';
+import { PollingLoops } from '../../../programs/kernel/polling.ts';
 import { BadInput } from '../../../world/artefact.ts';
 import { createSimPods } from '../../../world/pods.ts';
 import type { CrashSettings, SavedCrash } from '../../crash-schema.ts';
@@ -17,9 +18,10 @@ import type { PodSource, RerunOptions } from '../explain/reruns.ts';
 import type { CallListener } from '../repeat.ts';
 import type { ScenarioResult } from '../result.ts';
 import { replayWarnings } from '../saved-failure.ts';
-import { playCourse, record } from './course.ts';
+import { quoted } from './answers.ts';
+import { playCourse, record, recordOn } from './course.ts';
 import type { Course } from './course.ts';
-import { operationText, resultOf, victimPath } from './description.ts';
+import { crashText, operationText, resultOf, victimPath } from './description.ts';
 import type { HostObserver } from './host.ts';
 import { hostName, lastingMounts } from './mounts.ts';
 import { subjectOf } from './subject.ts';
@@ -34,6 +36,9 @@ export interface ReplayOptions extends RerunOptions {
 
 type SavedState = NonNullable<CrashSettings['state']>;
 
+/** On the page, beside those of the pods. No pod's name has a space. */
+const testLane = 'the test';
+
 /** A failure is played again to see whether it repeats, and again for its page. */
 const courses = new WeakMap<Scenario, Course>();
 
@@ -43,13 +48,14 @@ const courses = new WeakMap<Scenario, Course>();
  */
 export function savedStateOf(course: Course, state: Crash): SavedState {
   const again = state.earlier && savedCrashOf(course, state);
-  return { phase: state.phase, ...savedCrashOf(course, firstOf(state)), ...(again && { again }) };
+  const restart = state.restart ?? 'failover';
+  return { phase: state.phase, restart, ...savedCrashOf(course, firstOf(state)), ...(again && { again }) };
 }
 
 function savedCrashOf(course: Course, state: Crash): SavedCrash {
   const { count, operations, loses, victim } = state;
   const { from } = spanOf(course, state);
-  const saved = { operation: count - from, after: operationText(operations, count), loses };
+  const saved = { operation: count - from, after: operationText(state), loses };
   if (victim === undefined) return saved;
   const lastWrite = operations
     .slice(from, count)
@@ -64,7 +70,7 @@ function crashOf(course: Course, saved: SavedCrash, place: Omit<Crash, 'count' |
   if (phase >= course.phases.length) return undefined;
   const { from, to } = spanOf(course, place);
   const count = from + operation;
-  if (count <= from || count > to || operationText(operations, count) !== after) return undefined;
+  if (count <= from || count > to || operationText({ ...place, count }) !== after) return undefined;
   if (file === undefined) return { ...place, count, loses };
   const write = operations.slice(from, count)[file.writtenBy - 1];
   if (write?.kind !== 'data') return undefined;
@@ -128,7 +134,7 @@ async function savedCrashIn(course: Course, scenario: Scenario, observer: HostOb
   const saved = present(scenario.crashStates?.state, 'a saved state');
 
   function find(wanted: SavedCrash, operations: readonly Operation[], earlier?: Crash): Crash {
-    const state = crashOf(course, wanted, { phase: saved.phase, operations, earlier });
+    const state = crashOf(course, wanted, { phase: saved.phase, restart: saved.restart, operations, earlier });
     if (state !== undefined) return state;
     const { operation, after, file } = wanted;
     const ofFile = file === undefined ? '' : `, or operation ${file.writtenBy} no longer writes ${file.path}`;
@@ -166,11 +172,11 @@ class Relay implements PodSource {
     const { earlier } = remains.crash;
     const first = earlier === undefined ? remains : remainsOf(course, earlier);
     const volumes = new Volumes(course.subject.settings);
-    await record(course.subject, this.#until(first, volumes), volumes);
-    this.#showCrash(first);
+    await recordOn(volumes, course.subject, this.#until(first, volumes), new PollingLoops(course.recordedLoops));
+    this.#showCrash(course, first);
     if (first === remains) return;
     await tryState(course, first, this.#until(remains, first.volumes));
-    this.#showCrash(remains);
+    this.#showCrash(course, remains);
   }
 
   observer(isShown: () => boolean = () => true): HostObserver {
@@ -179,6 +185,10 @@ class Relay implements PodSource {
       onBoot: (host) => {
         this.#clock = host.nowMs;
         host.pods.events.on('line', (line) => isShown() && this.pods.events.emit('line', line));
+      },
+      onAction: (kind, { text }, outcome) => {
+        const end = outcome && `${outcome.isOk ? 'gives' : 'fails with'} ${quoted(outcome)}`;
+        if (isShown()) this.events.emit('mark', testLane, kind, `${text} ${end ?? 'begins'}`);
       },
       onActivity: (activity) => void (isShown() && this.#show(activity)),
     };
@@ -198,9 +208,10 @@ class Relay implements PodSource {
     this.events.emit('activity', activity);
   }
 
-  #showCrash({ crash, lost, atMs }: Remains): void {
+  #showCrash(course: Course, { crash, lost, atMs }: Remains): void {
     const hasPower = crash.loses === 'nothing';
     this.#clock = () => atMs;
+    this.events.emit('mark', testLane, 'crash', crashText(course, crash));
     this.events.emit('fault', [hostName], 'begin', hasPower ? 'crash' : 'kill', true);
     for (const program of this.#running) this.#show({ kind: 'stop', program, hasPower });
     if (lost.length > 0) this.#show({ kind: 'loss', loss: { cause: 'power cut', node: hostName, changes: lost } });

@@ -8,6 +8,7 @@ import {
   finishOnSuccessAnnotation,
   isMarked,
 } from '../../../../cluster/objects/records/projects/compose-annotations.ts';
+import { mayExitAnnotation } from '../../../../cluster/objects/records/projects/test-template.ts';
 import type { PlannedContainer, PlannedPod } from './project.ts';
 
 export interface Failure {
@@ -15,6 +16,10 @@ export interface Failure {
   /** 1 for the container's first. */
   readonly count: number;
 }
+
+/** With `restart: always` or `unless-stopped`, Docker starts it after a reboot, and ignores its `depends_on` then. */
+export const startsAtBoot = ({ pod, role }: PlannedPod): boolean =>
+  role === 'service' && isMarked(pod, mayExitAnnotation) && !isMarked(pod, finishOnSuccessAnnotation);
 
 /** Undefined if its policy leaves it down. */
 export function restartPauseMs(

@@ -4,11 +4,13 @@
 import { actionOf } from '../../../../actors/agents/pod/handler.ts';
 import type { Handler } from '../../../../cluster/objects/lifecycle-types.ts';
 import { readyPortsOf } from '../../../../cluster/objects/records/projects/compose-annotations.ts';
+import { publishedPortsOf } from '../../../../cluster/objects/records/projects/test-template.ts';
 import type { ProbeResult } from '../../../../cluster/ports/probes.ts';
 import type { RunningProgram } from '../../../world/ports/containers/program.ts';
 import { idOf } from '../../surroundings/objects.ts';
 import { allowanceMs } from '../checks/health.ts';
 import { followedMsMax } from '../start-order.ts';
+import { mostTelling } from './complaints.ts';
 import type { Host } from './host.ts';
 import { crashLimits } from './limits.ts';
 import type { PlannedContainer, PlannedPod } from './project.ts';
@@ -65,6 +67,7 @@ export class Services {
   readonly #slots = new Map<PlannedPod, Slot[]>();
   readonly #begunMs = new Map<PlannedPod, number>();
   readonly #onDone: (pod: PlannedPod) => void;
+  #unordered: readonly PlannedPod[] = [];
   #isStopping = false;
 
   constructor(host: Host, habits: Habits | undefined, onDone: (pod: PlannedPod) => void = () => {}) {
@@ -79,8 +82,9 @@ export class Services {
     host.after(tickMs, tick);
   }
 
-  /** Dependencies that were never added count as met. */
-  add(pods: readonly PlannedPod[]): void {
+  /** Dependencies that were never added count as met, and so do those of the `unordered` pods. */
+  add(pods: readonly PlannedPod[], unordered: readonly PlannedPod[] = []): void {
+    this.#unordered = unordered;
     for (const planned of pods) {
       const fresh = { state: 'waiting', sinceMs: 0, failures: 0, hasPassedCheck: false, nextCheckMs: 0 } as const;
       this.#slots.set(
@@ -122,9 +126,9 @@ export class Services {
     });
   }
 
-  /** The pods that have had to start a container again. */
-  restarted(): PlannedPod[] {
-    return this.#all().flatMap(({ failures, planned }) => (failures > 0 ? planned : []));
+  /** The uids of the pods that have had to start a container again. */
+  restarted(): string[] {
+    return this.#all().flatMap(({ failures, planned }) => (failures > 0 ? planned.pod.metadata.uid : []));
   }
 
   /** Whether one has gone down since `comeUp`. */
@@ -148,7 +152,7 @@ export class Services {
 
   habits(): Habits {
     const fixedPorts = (planned: PlannedPod): number[] =>
-      [...new Set(this.#host.portsOf(planned))].filter((port) => port <= fixedPortMax).sort((a, b) => a - b);
+      [...new Set(this.#host.portsOf(planned))].filter((port) => isFixed(planned, port)).sort((a, b) => a - b);
     return {
       ports: new Map(this.#slots.keys().map((planned) => [planned.pod.metadata.uid, fixedPorts(planned)])),
       ending: new Set(this.#all().flatMap((slot) => (slot.state === 'done' ? keyOf(slot) : []))),
@@ -224,7 +228,9 @@ export class Services {
     }
   }
 
-  #mayBegin({ needs, follows }: PlannedPod): boolean {
+  #mayBegin(planned: PlannedPod): boolean {
+    const { needs, follows } = planned;
+    if (this.#unordered.includes(planned)) return true;
     return this.#slots.entries().every(([other, slots]) => {
       const id = idOf(other.workload);
       if (!needs.includes(id) && !follows.includes(id)) return true;
@@ -294,7 +300,7 @@ export class Services {
   #onExit(slot: Slot, code: number): void {
     slot.program = undefined;
     if (this.#isStopping) return;
-    const mayEnd = this.#mustEnd(slot) || (this.#habits === undefined && checkOf(slot) === undefined);
+    const mayEnd = this.#mustEnd(slot) || (this.#habits === undefined && !isServer(slot));
     if (code === 0 && mayEnd) {
       slot.state = 'done';
       if (this.#slots.get(slot.planned)?.every(({ state }) => state === 'done')) this.#onDone(slot.planned);
@@ -346,19 +352,22 @@ export function checkOf({ own }: Pick<Slot, 'own'>): PlannedContainer['container
   return readinessProbe ?? startupProbe ?? livenessProbe;
 }
 
+/** A service that is none may do its work and end, like a migration that nothing waits for. */
+function isServer(slot: Slot): boolean {
+  const { planned, own } = slot;
+  if (checkOf(slot) !== undefined || publishedPortsOf(planned.pod).length > 0) return true;
+  return restartPauseMs(planned, own, { exitCode: 0, count: 1 }) !== undefined;
+}
+
 /** Each check may start a program, so they thin out in the middle of a long wait. */
 function checkPauseMs(waitedMs: number, leftMs: number): number {
   const longMs = Math.min(waitedMs, leftMs) / 2;
   return Math.min(waitedMs, Math.max(usualCheckPauseMs, longMs));
 }
 
-const keyOf = ({ own: { spec } }: Slot): string => `${spec.pod.uid} ${spec.name}`;
-
-function mostTelling(lines: readonly string[]): string {
-  const said = lines.map((line) => line.trim()).filter(Boolean);
-  const fatal = said.findLast((line) => /^panic|fatal|panicked/i.test(line));
-  const errors = said.filter((line) => /error|fail|corrupt|\bbad\b/i.test(line));
-  // MySQL and others end with an error that only says that they give up.
-  const reason = errors.findLast((line) => !/[\]:]\s*(aborting|exiting)\W*$/i.test(line));
-  return fatal ?? reason ?? errors.at(-1) ?? said.at(-1) ?? '';
+function isFixed({ pod }: PlannedPod, port: number): boolean {
+  if (port <= fixedPortMax || publishedPortsOf(pod).includes(port)) return true;
+  return pod.spec.containers.some(({ ports = [] }) => ports.some(({ containerPort }) => containerPort === port));
 }
+
+export const keyOf = ({ own: { spec } }: Pick<Slot, 'own'>): string => `${spec.pod.uid} ${spec.name}`;

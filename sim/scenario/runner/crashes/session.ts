@@ -5,23 +5,31 @@ import { present } from '../../../../cluster/assert.ts';
 import type { PrintedLine } from '../../../world/pods.ts';
 import { perform } from './actions.ts';
 import type { Action, Outcome } from './actions.ts';
+import { errorIn, wordingOf } from './complaints.ts';
 import { Host } from './host.ts';
-import type { HostObserver } from './host.ts';
+import type { HostObserver, HostSetup } from './host.ts';
 import { crashLimits } from './limits.ts';
 import type { PlannedPod, Project } from './project.ts';
 import { Services } from './services.ts';
 import type { Habits, Trouble } from './services.ts';
 import type { Subject } from './subject.ts';
 
-export interface SessionSetup {
+export interface SessionSetup extends Pick<HostSetup, 'layers' | 'pollingLoops'> {
   readonly subject: Subject;
   readonly volumes: Volumes;
   readonly seed: number;
   readonly startMs: number;
   /** The Jobs that have completed, which no boot runs again. The session adds to them. */
   readonly doneJobs: Set<PlannedPod>;
+  /** The services that don't wait for their dependencies at the first boot. */
+  readonly unordered?: readonly PlannedPod[];
   readonly onJobDone?: (job: PlannedPod) => void;
   readonly observer: HostObserver | undefined;
+}
+
+export interface Complaint {
+  readonly service: string;
+  readonly line: string;
 }
 
 /** From a clean stop until the next boot. */
@@ -38,15 +46,21 @@ export async function withSession<T>(setup: SessionSetup, work: (session: Sessio
 }
 
 export class Session {
+  /** The phase that it is in, for messages. */
+  title = 'the first start';
   readonly #setup: SessionSetup;
   #boot: { readonly host: Host; readonly services: Services } | undefined;
   #nextBootMs: number;
+  /** When the last step or look that has failed began. */
+  #failedAtMs = Infinity;
+  #unordered: readonly PlannedPod[];
   readonly #earlierLines: PrintedLine[] = [];
-  readonly #earlierRestarted: PlannedPod[] = [];
+  readonly #earlierRestarted: string[] = [];
 
   constructor(setup: SessionSetup) {
     this.#setup = setup;
     this.#nextBootMs = setup.startMs;
+    this.#unordered = setup.unordered ?? [];
   }
 
   get host(): Host {
@@ -70,16 +84,17 @@ export class Session {
     return [...this.#earlierLines, ...(this.#boot?.host.lines ?? [])];
   }
 
-  /** The pods that have had to start a container again in any boot. */
-  restarted(): PlannedPod[] {
+  /** The uids of the pods that have had to start a container again in any boot. */
+  restarted(): string[] {
     return [...this.#earlierRestarted, ...(this.#boot?.services.restarted() ?? [])];
   }
 
   /** Stops what runs, and starts these pods: by default the project's services, and its Jobs that haven't completed. */
   async boot(project: Project, habits: Habits | undefined, pods?: readonly PlannedPod[]): Promise<Trouble | undefined> {
     await this.stop();
-    const { subject, volumes, seed, observer, doneJobs, onJobDone } = this.#setup;
-    const host = new Host({ project, volumes, folders: subject.folders, seed, bootMs: this.#nextBootMs, observer });
+    const { subject, volumes, seed, observer, doneJobs, onJobDone, layers, pollingLoops } = this.#setup;
+    const storage = { volumes, folders: subject.folders, layers };
+    const host = new Host({ project, ...storage, seed, bootMs: this.#nextBootMs, pollingLoops, observer });
     const services = new Services(host, habits, (pod) => {
       if (pod.role !== 'job') return;
       doneJobs.add(pod);
@@ -88,19 +103,40 @@ export class Session {
     this.#boot = { host, services };
     const isDue = (pod: PlannedPod): boolean =>
       pod.role !== 'seed' && pod.service !== subject.suite && !doneJobs.has(pod);
-    services.add(pods ?? project.pods.filter(isDue));
+    services.add(pods ?? project.pods.filter(isDue), this.#unordered);
+    this.#unordered = [];
     return services.comeUp();
   }
 
   step(action: Action): Promise<Outcome> {
-    return perform(this.host, action, crashLimits.stepMs);
+    return this.#perform('step', action, crashLimits.stepMs);
   }
 
   /** What all looks show. */
   async look(): Promise<Outcome> {
     const outcomes: Outcome[] = [];
-    for (const look of this.#setup.subject.looks) outcomes.push(await perform(this.host, look, crashLimits.lookMs));
+    for (const look of this.#setup.subject.looks) outcomes.push(await this.#perform('look', look, crashLimits.lookMs));
     return { isOk: outcomes.every(({ isOk }) => isOk), text: outcomes.map(({ text }) => text).join('\n') };
+  }
+
+  /** The error that a service has printed during the last failed step or look, or else before. `usual` lines are none. */
+  complaint(usual: readonly PrintedLine[] = []): Complaint | undefined {
+    const known = new Set(usual.map(({ text }) => wordingOf(text)));
+    const lines = this.host.lines.filter(({ text }) => !known.has(wordingOf(text)));
+    const recent = lines.filter(({ atMs }) => atMs >= this.#failedAtMs);
+    const line = errorIn(recent.map(({ text }) => text)) ?? errorIn(lines.map(({ text }) => text));
+    const uid = lines.findLast(({ text }) => text.trim() === line)?.pod.uid;
+    const service = this.host.project.pods.find(({ pod }) => pod.metadata.uid === uid)?.service;
+    return line === undefined || service === undefined ? undefined : { service, line };
+  }
+
+  async #perform(kind: 'step' | 'look', action: Action, timeoutMs: number): Promise<Outcome> {
+    const startMs = this.host.nowMs();
+    this.observer?.onAction?.(kind, action);
+    const outcome = await perform(this.host, action, timeoutMs);
+    this.observer?.onAction?.(kind, action, outcome);
+    if (!outcome.isOk) this.#failedAtMs = startMs;
+    return outcome;
   }
 
   /** A clean stop. */

@@ -32,6 +32,8 @@ export interface Subject {
   readonly required: NonNullable<CrashSettings['require']>;
   /** It is a compose project whose pods show whether Docker would restart them. */
   readonly isAsUnderDocker: boolean;
+  /** The containers' own files are recorded too, for the restarts on Docker. */
+  readonly recordsLayers: boolean;
   /** The service that holds the tests, and only runs as a step. */
   readonly suite: string | undefined;
 }
@@ -74,9 +76,19 @@ export async function subjectOf(scenario: Scenario, seed: number = scenario.seed
     phases,
     looks,
     required,
-    isAsUnderDocker: scenario.project !== undefined && scenario.containerFiles === 'docker',
+    isAsUnderDocker: isAsUnderDocker(scenario),
+    recordsLayers: recordsLayers(scenario),
     suite: suite?.service,
   };
+}
+
+const isAsUnderDocker = ({ project, containerFiles }: Scenario): boolean =>
+  project !== undefined && containerFiles === 'docker';
+
+/** Findings from before 0.11.0 name no restart, and count only the operations on volumes. */
+function recordsLayers(scenario: Scenario): boolean {
+  const saved = scenario.crashStates?.state;
+  return isAsUnderDocker(scenario) && (saved === undefined || saved.restart !== undefined);
 }
 
 export const hasLastingMounts = ({ phases }: Subject): boolean =>

@@ -2,10 +2,11 @@
 
 import { changeOf } from '../../../programs/crashes/operations.ts';
 import type { Operation } from '../../../programs/crashes/operations.ts';
-import { crash } from '../../../programs/crashes/states.ts';
+import { bearsOn, crash, isOnDocker } from '../../../programs/crashes/states.ts';
 import type { CrashState } from '../../../programs/crashes/states.ts';
 import { Volumes } from '../../../programs/crashes/volumes.ts';
 import type { LostChange } from '../../../programs/kernel/disk-events.ts';
+import { PollingLoops } from '../../../programs/kernel/polling.ts';
 import type { PrintedLine } from '../../../world/pods.ts';
 import type { Outcome } from './actions.ts';
 import { answerOf, fits, lacksCommonWords, lacksOldAndNew, quoted } from './answers.ts';
@@ -15,9 +16,10 @@ import type { Course, PlayedPhase } from './course.ts';
 import type { HostObserver } from './host.ts';
 import { crashLimits } from './limits.ts';
 import type { PlannedPod } from './project.ts';
+import { startsAtBoot } from './restarts.ts';
 import type { Trouble } from './services.ts';
 import { withSession } from './session.ts';
-import type { Session, SessionSetup } from './session.ts';
+import type { Complaint, Session, SessionSetup } from './session.ts';
 
 /** A state of the course's operations, or of those of the recovery from an earlier crash. */
 export interface Crash extends CrashState {
@@ -60,6 +62,8 @@ export interface Damage {
   readonly text: string;
   /** What the program or the look said. */
   readonly said: string;
+  /** An error that a service has printed, if `said` is the look's or the step's. */
+  readonly logged?: Complaint;
   /** It showed only after a further, clean restart. */
   readonly wasHidden?: boolean;
 }
@@ -70,8 +74,8 @@ export interface Trial {
   readonly recovery: readonly Operation[];
   /** It came up, but was judged without being watched. */
   readonly isBrief: boolean;
-  /** The pods that failed at first. */
-  readonly restarted: readonly PlannedPod[];
+  /** The uids of the pods that failed at first. */
+  readonly restarted: readonly string[];
   readonly lines: readonly PrintedLine[];
   readonly endMs: number;
   readonly hash: string;
@@ -124,6 +128,8 @@ export function remainsOf(course: Course, state: Crash, journalsData = false): R
     isOnlySuspect,
     keepsStop,
     doneJobsAt(course, state).size,
+    isOnDocker(state),
+    unorderedAt(course, state).length,
   ].join(' ');
   const atMs = state.operations[state.count - 1]?.atMs ?? 0;
   return { crash: state, volumes, lost, atMs, key, digest, mayHideDamage, keepsStop };
@@ -136,10 +142,20 @@ function endsWithRename(course: Course, state: Crash, lost: readonly LostChange[
   const undone = new Set(lost.map(({ change }) => change));
   for (let index = count - 1; index >= from; index -= 1) {
     const change = changeOf(operations[index]);
-    if (change === undefined || undone.has(change)) continue;
-    return change.kind === 'rename' && operations.slice(index + 1, to).some(changeOf);
+    if (change === undefined || undone.has(change) || !bearsOn(state, operations[index] as Operation)) continue;
+    return (
+      change.kind === 'rename' && operations.slice(index + 1, to).some((each) => bearsOn(state, each) && changeOf(each))
+    );
   }
   return false;
+}
+
+/** The services that start before their dependencies. Until a version is up, Compose has yet to start some of them. */
+export function unorderedAt(course: Course, state: Crash): PlannedPod[] {
+  const { kind, project } = phaseOf(course, state);
+  const wasUp = kind === 'step' || kind === 'restart' || isAnswered(course, state);
+  if (state.restart !== 'boot' || !wasUp) return [];
+  return project.pods.filter((pod) => startsAtBoot(pod) && pod.needs.length + pod.follows.length > 0);
 }
 
 function doneJobsAt({ jobsDoneAt }: Course, state: Crash): Set<PlannedPod> {
@@ -153,9 +169,8 @@ export function tryState(
   observer?: HostObserver,
   mayBeBrief = false,
 ): Promise<Trial> {
-  const { crash: state, volumes } = remains;
-  const { project } = phaseOf(course, state);
-  return withSession(setupAfter(course, remains, observer), async (session) => {
+  const { project } = phaseOf(course, remains.crash);
+  return withRecovery(course, remains, observer, async (session, volumes) => {
     const { operations: recovery } = volumes.record();
     const atBoot = await session.boot(project, course.habits.get(project));
     volumes.recording = undefined;
@@ -164,17 +179,37 @@ export function tryState(
     const isBrief = trouble === undefined && mayBeBrief && course.watching === 'costly';
     if (!isBrief && course.watching !== 'useless') trouble ??= await services.watch(crashLimits.watchMs);
     const restarted = services.restarted();
-    const damage = trouble === undefined ? await judge(course, remains, session) : notStarted(trouble);
+    const found = trouble === undefined ? await judge(course, remains, session) : notStarted(trouble);
+    const logged = found && found.symptom !== 'does not start' && session.complaint(course.lines);
+    const damage = found && { ...found, ...(logged && { logged }) };
     const { host } = session;
     return { damage, recovery, isBrief, restarted, lines: session.lines(), endMs: host.nowMs(), hash: host.hash() };
   });
 }
 
-function setupAfter(course: Course, remains: Remains, observer: HostObserver | undefined): SessionSetup {
+/** A loop that one recovery finds stays unknown to the others, so that no trial depends on those before it. */
+function withRecovery<T>(
+  course: Course,
+  remains: Remains,
+  observer: HostObserver | undefined,
+  work: (session: Session, volumes: Volumes) => Promise<T>,
+): Promise<T> {
+  const pollingLoops = new PollingLoops(course.loops);
+  let attempts = 0;
+  return pollingLoops.settle(() => {
+    attempts += 1;
+    const own = attempts === 1 ? remains : remainsOf(course, remains.crash);
+    return withSession({ ...setupAfter(course, own), pollingLoops, observer }, (session) => work(session, own.volumes));
+  });
+}
+
+function setupAfter(course: Course, remains: Remains): Omit<SessionSetup, 'pollingLoops' | 'observer'> {
   const { subject } = course;
   const startMs = remains.atMs + crashLimits.downMs;
   const doneJobs = doneJobsAt(course, remains.crash);
-  return { subject, volumes: remains.volumes, seed: subject.seed, startMs, doneJobs, observer };
+  const layers = isOnDocker(remains.crash) ? 'kept' : undefined;
+  const unordered = unorderedAt(course, remains.crash);
+  return { subject, volumes: remains.volumes, seed: subject.seed, startMs, doneJobs, layers, unordered };
 }
 
 const notStarted = ({ service, what, line }: Trouble, when = ''): Damage => ({
@@ -271,7 +306,7 @@ async function storedBefore(course: Course, index: number, given: HostObserver |
   });
   const { answer } = phaseOf(course, { phase: index - 1 });
   const observer = { onPause: () => given?.onPause?.() };
-  const seen = await withSession(setupAfter(course, remains, observer), async (session) => {
+  const seen = await withRecovery(course, remains, observer, async (session) => {
     await session.boot(phase.project, course.habits.get(phase.project));
     return lookUntil(session, (each) => fits(answer, each));
   });

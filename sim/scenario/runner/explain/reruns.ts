@@ -132,6 +132,10 @@ function recordingOf(result: ScenarioResult, log: PodLog, { originMs, strikes }:
     event: 0,
     peers: lane === undefined ? [] : [lane],
   };
+  // A crash state's failure shows only at the end of its run, long after the cause.
+  const crash = log.events.findLastIndex(({ kind }) => kind === 'crash');
+  const crashUs = log.events[crash]?.atUs;
+  const nearest = line < 0 ? log.events.findLastIndex((event) => event.atUs <= atUs) : line;
   return packPods(log, {
     title: result.name,
     faults,
@@ -139,7 +143,8 @@ function recordingOf(result: ScenarioResult, log: PodLog, { originMs, strikes }:
     pods: {
       originUs: usOf(0),
       homeFromUs: causeUs - leadUs,
-      item: line < 0 ? log.events.findLastIndex((event) => event.atUs <= atUs) : line,
+      item: nearest,
+      ...(crashUs !== undefined && { item: crash, cursorUs: crashUs }),
     },
   });
 }

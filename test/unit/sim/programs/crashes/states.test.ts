@@ -26,7 +26,7 @@ function newDisk() {
     random: createRandom(1),
     outcomes: outcomesOf(1, 'calm'),
     events: {
-      describe: (step) => ({ ...step, atMs: 0 }),
+      describe: (step) => ({ pod: { uid: 'app' }, ...step, atMs: 0 }),
       changed() {},
       passes: () => false,
       beginSync: () => () => {},

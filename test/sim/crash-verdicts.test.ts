@@ -1,0 +1,200 @@
+// What a crash test's verdict covers: restarts as on Docker, the minimum for a pass, threads, and the report in CI.
+
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { text as textOf } from 'node:stream/consumers';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { runScenario } from '../../sim/index.ts';
+import { singleCrashesLike } from '../../sim/scenario/explore/crashes/single-crash.ts';
+import { crashStatesLines } from '../../sim/scenario/output/crash-states.ts';
+import { playCourse } from '../../sim/scenario/runner/crashes/course.ts';
+import { crashText } from '../../sim/scenario/runner/crashes/description.ts';
+import { subjectOf } from '../../sim/scenario/runner/crashes/subject.ts';
+import { remainsOf, tryState } from '../../sim/scenario/runner/crashes/trial.ts';
+import { app, brief, dir, functions, onLinux, open, root, search } from './crash-apps.ts';
+
+const wait = 'sleep 9999 & wait';
+const serve = (port = 80) => `trap exit TERM; httpd -f -p ${port} -h /data & wait`;
+
+function service(script, more = {}) {
+  const entrypoint = ['sh', '-ec', `${functions}; ${script}`.replaceAll('$', () => '$$')];
+  return { image: 'busybox', entrypoint, volumes: ['./data:/data'], restart: 'always', ...more };
+}
+
+function project(services, crashStates = {}) {
+  const folder = mkdtempSync(join(dir, 'project-'));
+  writeFileSync(join(folder, 'compose.yaml'), JSON.stringify({ name: 'shop', services }));
+  return { nodes: [], compose: folder, images: [{ match: 'busybox', image: root }], crashStates };
+}
+
+const reportOf = (found) => crashStatesLines(found, []).join('\n');
+
+onLinux("a stale file in a container's own layer is a finding on Docker alone, and replays", async () => {
+  // It also changes a file of the image, which the layer has to take over.
+  const start = `[ ! -e /pid ] || { echo error: already running; exit 1; }; rm /bin/wc; : >/pid; save a`;
+  const found = await search(project({ web: service(`${start}; trap 'rm /pid; exit' TERM; ${wait}`) }), {
+    triesMax: 9,
+  });
+  const [{ reach, dockerCause, said }] = found.findings;
+  assert.equal([reach, dockerCause], [{ failover: false, docker: true }, 'kept files']);
+  assert.match(said, /already running|can't remove '\/bin\/wc'/);
+  assert.match(reportOf(found), 'Applies: to a restart on Docker, which keeps the files of a container, but not');
+  const [{ scenario, result }] = found.verdict.findings;
+  const again = await runScenario(scenario, { runImages: true });
+  assert.equal([again.passed, again.trace], [false, result.trace]);
+});
+
+onLinux('a service that needs its depends_on is a finding on Docker, if that starts it after a reboot', async () => {
+  const healthcheck = { test: ['CMD', 'wget', '-qO-', 'http://127.0.0.1/a'], interval: '1s', retries: 9 };
+  const db = service(`sleep 2; save a 1; ${serve()}`, { healthcheck });
+  const script = `trap exit TERM; rm -f /got; wget -qO /got db/a || echo error: no database; ${wait}`;
+  const needsDb = { volumes: [], depends_on: { db: { condition: 'service_healthy' } } };
+  const searchWith = (restart) =>
+    search(project({ db, web: service(script, { ...needsDb, restart }) }, { looks: ['web: [ -s /got ]'] }), {
+      triesMax: 9,
+    });
+  const [{ dockerCause, logged }] = (await searchWith('always')).findings;
+  assert.equal([dockerCause, logged], ['start order', { service: 'web', line: 'error: no database' }]);
+  const byHand = await searchWith('no');
+  assert.equal(
+    [byHand.findings.filter(({ dockerCause: cause }) => cause === 'start order'), byHand.onDocker > 0],
+    [[], true],
+  );
+});
+
+onLinux('damage to a volume applies to both restarts, and a finding of release 0.10.0 still replays', async () => {
+  const scenario = project({ web: service(`: >/log; [ ! -e a ] || [ -s a ]; echo 1 >a; sync a; ${serve()}`) });
+  const found = await search(scenario, { triesMax: 6 });
+  assert.equal(found.findings[0].reach, { failover: true, docker: true });
+  const state = { phase: 1, operation: 1, after: 'the truncation of /data/a to 0 bytes', loses: 'nothing' };
+  const old = await runScenario({ ...scenario, crashStates: { state } }, { runImages: true, record: 'events' });
+  assert.match(old.expectations[0].actual, 'web does not come back');
+  assert.match(old.effects[0].text, 'after the truncation of /data/a');
+});
+
+onLinux(
+  'a server that exits with 0 is not up, but a one-off task may, and a high port counts if published',
+  async () => {
+    const givesUp = 'save a; echo error: no certificates';
+    for (const more of [{}, { restart: 'no', ports: ['80:80'] }]) {
+      const { obstacle } = await search(project({ web: service(givesUp, more) }));
+      assert.match(obstacle, /web exits with code 0.*It said: error: no certificates/);
+    }
+    const web = service(`save b; ${serve(61_616)}`, { ports: ['61616:61616'] });
+    const { judgedBy } = await search(project({ web, task: service('true', { restart: 'no' }) }), { triesMax: 1 });
+    assert.equal(judgedBy, { task: 'its exit code', web: 'staying up, and listening on 61616' });
+  },
+);
+
+onLinux('a search below the minimum is inconclusive, and the budget that it names will do', async () => {
+  const scenario = app('cat a || :; save a 1', { steps: [`app: ${functions}; save a 2`] });
+  const short = await search(scenario, { triesMax: 2 });
+  assert.equal([short.verdict.outcome, short.verdict.exitCode], ['inconclusive', 2]);
+  const [, runs] = /--runs (\d+) should do/.exec(short.verdict.problems[0].message);
+  const enough = await search(scenario, { triesMax: Number(runs) });
+  assert.equal([enough.verdict.exitCode, enough.coverage.reached], [0, short.coverage.needed]);
+  const all = await search(
+    { ...scenario, crashStates: { ...scenario.crashStates, cover: 'all' } },
+    { triesMax: Number(runs) },
+  );
+  assert.equal([all.verdict.exitCode, all.coverage.needed], [2, all.states]);
+  const unasked = await search(scenario, { triesMax: 2, isAskedFor: false });
+  assert.equal(unasked.verdict.problems, []);
+});
+
+onLinux('the one file that the next start reads is tried before many that it does not', async () => {
+  const copies = 'for x in a b c d e f; do for y in k l m n o; do echo 1 >$x.$y; done; done';
+  const found = await search(app(`${copies}; [ ! -e state ] || [ "$(cat state)" ]; echo 1 >state`), { triesMax: 1 });
+  assert.equal(brief(found), ['does not start, kill, /data/state']);
+  assert.ok(found.coverage.needed <= 10, String(found.coverage.needed));
+});
+
+onLinux('any number of threads tries the same states', async () => {
+  const recovers = 'if [ -e dirty ]; then mv db old; mv old db; rm dirty; sync .; fi';
+  const start = `[ -e made ] || { save db 1; save made 1; }; ${recovers}; cat db`;
+  const scenario = app(start, {
+    steps: ['app: cd /data; : >dirty; sync .; rm dirty; sync .'],
+    looks: ['app: cat /data/db'],
+  });
+  const { verdict: one, ...alone } = await search(scenario, { triesMax: 30 });
+  const { verdict: three, ...threaded } = await search(scenario, { triesMax: 30, jobs: 3 });
+  assert.ok(alone.secondCrashes > 0);
+  assert.equal(threaded, alone);
+  const savedOf = ({ findings }) => findings.map(({ scenario: saved, result }) => [saved.crashStates, result.trace]);
+  assert.equal(savedOf(three), savedOf(one));
+});
+
+onLinux('a second crash has a single crash like it in each start that does the same', async () => {
+  const { opened } = await open(app('echo 1 >a; sync a'));
+  const course = await playCourse(await subjectOf(opened.scenario));
+  const earlier = { phase: 0, operations: course.operations, count: course.phases[0].to, loses: 'nothing' };
+  const { recovery } = await tryState(course, remainsOf(course, earlier));
+  const count = recovery.findIndex(({ change }) => change?.kind === 'truncate') + 1;
+  const singles = singleCrashesLike(course, { phase: 0, operations: recovery, count, loses: 'nothing', earlier });
+  assert.equal(
+    singles.map((each) => crashText(course, each)),
+    ['a kill after the truncation of /data/a to 0 bytes, in a restart'],
+  );
+});
+
+onLinux('a step that fails without a crash quotes the server, whose output is saved', async () => {
+  const start = 'save a; { until [ -e /asked ]; do sleep 0.2; done; echo error: no such table; } & :';
+  let saved;
+  const saveOutput = (text) => ((saved = text), 'the.log');
+  const { obstacle } = await search(app(start, { steps: ['app: : >/asked; exit 22'] }), { saveOutput });
+  assert.match(obstacle, /exit code 22\)\napp said: error: no such table\n.* output is in the\.log/);
+  assert.match(saved, 'app  error: no such table');
+});
+
+onLinux('an upgrade to the same images gets a warning, and bind mounts have an ordinary date', async () => {
+  const web = service(`save a; ${serve()}`);
+  const scenario = project(
+    { web },
+    { upgrade: project({ web }).compose, steps: ['web: [ $(date -r /data/old +%Y) = 2020 ]'] },
+  );
+  mkdirSync(join(scenario.compose, 'data'));
+  writeFileSync(join(scenario.compose, 'data/old'), '');
+  const { obstacle, warnings } = await search(scenario, { triesMax: 1 });
+  assert.is(obstacle, undefined);
+  assert.match(warnings.join(), 'the upgrade has the same images');
+});
+
+(existsSync('/usr/bin/gcc') ? onLinux : test.skip)('programs that poll or calibrate a loop are judged', async () => {
+  const image = join(dir, 'with-loops');
+  execFileSync('cp', ['-a', root, image]);
+  for (const name of ['awkward', 'calibrate'])
+    execFileSync('gcc', ['-O2', '-pthread', '-static', '-o', join(image, 'bin', name), `test/sim/holds/${name}.c`], {
+      stdio: 'pipe',
+    });
+  // Only a recovery meets the loop that polls.
+  const start = 'calibrate; [ ! -e dirty ] || { awkward poll; calibrate hash; rm dirty; }; : >dirty; rm dirty; sync';
+  const scenario = { ...app(start), images: [{ image }] };
+  process.env.SHOAL_SIM_COMPUTE_SECONDS = '4';
+  const { verdict } = await search(scenario, { triesMax: 6 }).finally(
+    () => delete process.env.SHOAL_SIM_COMPUTE_SECONDS,
+  );
+  assert.equal([verdict.problems, verdict.exitCode], [[], 0]);
+});
+
+onLinux('SIGTERM ends a search with its report and its JUnit file', async () => {
+  const file = join(dir, 'terminated.json');
+  const junit = join(dir, 'terminated.xml');
+  const many = 'i=0; while [ $i -lt 200 ]; do i=$((i + 1)); echo $i >>log; done';
+  writeFileSync(file, JSON.stringify(app(`[ ! -e a ] || [ "$(cat a)" ]; echo 1 >a; ${many}`)));
+  const flags = ['--run-images', '--jobs=2', `--junit=${junit}`, `--out=${join(dir, 'terminated')}`];
+  const child = spawn(process.execPath, ['sim/main.ts', 'explore', file, ...flags]);
+  let progress = '';
+  child.stderr.on('data', (data) => {
+    progress += data;
+    if (progress.includes('Saved ') && !child.killed) child.kill('SIGTERM');
+  });
+  const [report, [code]] = await Promise.all([textOf(child.stdout), once(child, 'exit')]);
+  assert.equal([code, existsSync(junit)], [1, true], progress);
+  assert.match(report, 'Finding 1');
+  assert.match(readFileSync(junit, 'utf8'), '<failure');
+});
+
+test.run();
