@@ -16,7 +16,7 @@ async function passes(week) {
 }
 
 for (const [title, week] of Object.entries(namedWeeks))
-  test(title, async () => {
+  (week.team ? needingCompose(test) : test)(title, async () => {
     const { story } = await passes(week);
     const faults = week.steps.flatMap((step) => step.faults ?? []);
     assert.is(story.filter((line) => / ! /.test(line)).length, faults.length, 'a fault no longer strikes');

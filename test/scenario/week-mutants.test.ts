@@ -3,9 +3,10 @@
 import { spawnSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { needingCompose } from '../e2e/compose/desk.ts';
 import { mutants } from '../week/mutants.ts';
 
-test('each rule catches its mutant', () => {
+needingCompose(test)('each rule catches its mutant', () => {
   // The runner's flags for V8 make simulations faster.
   const words = [...process.execArgv, 'test/week/main.ts', '--each-mutant'];
   const { stdout, stderr } = spawnSync(process.execPath, words, { encoding: 'utf8' });

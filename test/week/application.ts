@@ -1,6 +1,7 @@
 // Runs the shop's programs in the simulated containers, and tells what truly runs and what the volumes hold.
 // While the site works it writes numbered rows, and so does every other service that has a volume.
 
+import { hasPassword } from '../../cluster/objects/network/site.ts';
 import { get, list } from '../../cluster/state/query.ts';
 import { pointSummaries } from '../../cluster/state/backups/restore-points.ts';
 import { isHelperPod } from '../../sim/world/check/facts/objects.ts';
@@ -163,6 +164,8 @@ export function createApplication(releases) {
     return !servers.includes(service) || status(service) === 200;
   }
 
+  const isClosed = () => objects('networking.k8s.io/ingresses').filter(isWebs).some(hasPassword);
+
   /** The state of the project at this moment. */
   function look() {
     const deployments = objects('apps/deployments');
@@ -174,6 +177,7 @@ export function createApplication(releases) {
       version,
       isRolledOut: containersOf('web').length > 0 && containersOf('web').every((each) => each.version === version),
       status: hasSite && !objects('networking.k8s.io/ingresses').some(isWebs) ? 404 : status('web'),
+      isClosed: isClosed(),
       wanted: deployments.filter(({ spec }) => spec.replicas > 0).map(nameOf),
       serving: deployments.map(nameOf).filter(isServing),
       services: deployments.map(({ metadata }) => metadata.name),
@@ -209,7 +213,10 @@ export function createApplication(releases) {
       return server && status(server);
     }
     const { pages, broken } = cluster.world.visits;
-    pages.get = (page) => statusAt(page.split('/')[0]);
+    pages.get = (page) => {
+      const [host, login] = page.split('/')[0].split('@').reverse();
+      return host === domains.web && login === undefined && isClosed() ? 401 : statusAt(host);
+    };
     broken.get = (host) => (statusAt(host) === null ? { error: 'timed out', wasConnected: true } : undefined);
     write();
   }

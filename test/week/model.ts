@@ -4,7 +4,7 @@
 // has the `current` and the `previous` release, the `unfinished` operation, and in `left` the restore points that were
 // announced when each release was left. A release is a version, null if there is none, and undefined if it is unknown.
 
-import { hasVerdict, isOnItsWayBack, kindOf, pointsTaken, pointsUntold, says } from './told.ts';
+import { deletesVolumes, hasVerdict, isOnItsWayBack, kindOf, pointsTaken, pointsUntold, says } from './told.ts';
 
 export const firstStory = { current: null, previous: null, unfinished: null, left: {} };
 const unknownStory = { unfinished: null, left: {} };
@@ -46,7 +46,7 @@ function continuations(story, turn, isMigratedSince) {
       if (line.includes('~/backup')) return [code === 0 ? { ...unknownStory, current: turn.restored } : unknownStory];
       return story.unfinished?.kind === 'rollback' ? [unknownStory] : [story];
     case 'down':
-      return line.includes('--volumes') || story.unfinished?.kind === 'rollback' ? [unknownStory] : [story];
+      return deletesVolumes(line) || story.unfinished?.kind === 'rollback' ? [unknownStory] : [story];
     default:
       return [story];
   }

@@ -162,6 +162,26 @@ export const mutants = {
       swap('actors/leader/controllers/volume-task/controller.ts', 'volumeTaskLimits.restoreRetryMs - ageMs', '0'),
     ],
   },
+  'runs-without-a-lease': {
+    check: 'team/lost-run',
+    week: 'a schedule goes on when a run loses its node',
+    swaps: [swap('actors/leader/controllers/job/run-lease.ts', 'withAlwaysFenced(pod)', 'pod')],
+  },
+  'rollback-rewrites-its-release': {
+    check: 'team/wrong-key',
+    week: "a rollback with a new key leaves the release's own key",
+    swaps: [swap('runtime/admin/deploy/releases.ts', 'isSame(base.units, units)', 'true')],
+  },
+  'down-deletes-the-secrets': {
+    check: 'team/empty-key',
+    week: 'undeleted data is not served without its password',
+    swaps: [swap('runtime/cli/compose/lifecycle.ts', 'protection.isProtected', 'false', '!removesAll || ')],
+  },
+  'any-file-may-be-left-out': {
+    check: 'team/left-out',
+    week: "a deployer who lacks production's file changes nothing",
+    swaps: [swap('runtime/admin/deploy/sources/left-out.ts', 'lacking.length === 0', 'true')],
+  },
 };
 
 /** Call it before the sources are loaded. Returns a function that switches on the named mutants, and no others. */

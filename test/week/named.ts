@@ -3,6 +3,7 @@
 import { repository } from './cluster.ts';
 import { backup as fullBackup } from './draw-chores.ts';
 import { photos } from './draw-large.ts';
+import { takeDown } from './kept-volumes.ts';
 
 const plain = { version: 1 };
 const migrated = { version: 1, migration: { schema: 1, effect: 'adds' } };
@@ -27,6 +28,10 @@ const failingWithPhotos = large(
   withPhotos,
   deploy({ ...withPhotos, version: 2, flaw: 'errs', undoes: 'data' }),
 );
+const shared = { ...laidOut({ isShared: true, hasPassword: true }), isScheduled: true };
+const inTeam = (...steps) => ({ ...week(shared, ...steps), team: { runSeconds: 50 } });
+const protect = { line: 'compose protect' };
+const pushBy = (deployer) => ({ line: 'deploy --yes', deployer, release: { ...shared, version: 2 } });
 const lose = (choose) => ({ event: 'lose', choose });
 
 export const namedWeeks = {
@@ -183,4 +188,17 @@ export const namedWeeks = {
     ...large({ precopy: 20 }, plain, { line: 'volume move shop/data --yes', job: { afterMs: 10_000, seconds: 60 } }),
     peers: 2,
   },
+  'a schedule goes on when a run loses its node': { ...inTeam({ event: 'lose-run' }), peers: 3 },
+  "a rollback with a new key leaves the release's own key": inTeam(
+    { line: 'compose env set SIGNING_KEY=secret-1' },
+    { line: 'deploy --rollback --to 1 --yes' },
+    { line: 'deploy --rollback --to 1 --release-variables --yes' },
+  ),
+  'undeleted data is not served without its password': inTeam(
+    protect,
+    { line: takeDown },
+    { undeletes: true },
+    pushBy('ci'),
+  ),
+  "a deployer who lacks production's file changes nothing": inTeam(protect, pushBy('newcomer')),
 };

@@ -164,13 +164,31 @@ export function createOwner(cluster, terminal, application, { log, team, dir }) 
     if (step.choose !== undefined) await pause(true);
     if (step.event === 'lose') await cluster.within(2 * returnMsMax, cluster.hasAllCopies);
     if (step.choose !== undefined) events.choose(step.choose);
-    if (step.event !== 'survive') await events.happen(step);
+    if (step.event === 'lose-run') await loseRun();
+    else if (step.event !== 'survive') await events.happen(step);
     else if (hasGoodPackages() && machines.all.every(machines.isOn)) {
       await chores.judgeSurvival(() => events.happen({ event: 'lose' }), previous?.event === 'go-away');
       if (events.chosen().isLost) await events.happen({ event: 'return' });
     }
     if (step.event === 'disaster') chores.start();
     if (step.event !== 'go-away') chores.excuse();
+  }
+
+  async function loseRun() {
+    await pause(true);
+    await cluster.within(2 * returnMsMax, cluster.hasAllCopies);
+    await team.loseRun((name) => {
+      chores.excuse();
+      events.choose(name);
+      return events.happen({ event: 'lose' });
+    });
+  }
+
+  async function undelete(step) {
+    deployer = step.deployer;
+    await pause(true);
+    await team.undelete(type);
+    await pause(true);
   }
 
   /** Types the command, and starts the step's Job unless the command has ended by then. */
@@ -216,6 +234,7 @@ export function createOwner(cluster, terminal, application, { log, team, dir }) 
     );
     for (const [index, step] of steps.entries()) {
       if (step.preview !== undefined) await pause(true).then(() => previews.play(step));
+      else if (step.undeletes) await undelete(step);
       else if (step.event === undefined) await carryOut(step, week);
       else await undergo(step, steps[index - 1]);
     }

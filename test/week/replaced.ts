@@ -1,6 +1,7 @@
 // Judges that the rows which a restore has replaced can be brought back, within the documented limits.
 
 import { pointLimits } from '../../cluster/limits/restore-points.ts';
+import { deletesVolumes } from './told.ts';
 import { demand } from './violation.ts';
 
 export function createReplacedRows(application) {
@@ -22,7 +23,7 @@ export function createReplacedRows(application) {
   }
 
   function note({ line, code, after, deployment }) {
-    if (line.includes('--volumes')) lastData = {};
+    if (line.includes('--volumes') || deletesVolumes(line)) lastData = {};
     if (line.endsWith('dismiss')) setAside = [];
     look(after);
     if (deployment === undefined || !line.includes('--data')) return;

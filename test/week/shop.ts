@@ -9,7 +9,7 @@
 // A `sideFlaw` leaves `web` alone: the `extra` service crashes, or `admin` crashes or errs.
 // The releases of a week share a `layout`: the number of `sites` (`web`, then `admin`), whether `web` `hasPort`, whether
 // it `isIndependent` of `db` in the file, the class of `storage`, whether it `needsPoint`, and whether it `isMonitored`.
-// If it `isShared`, the file has variables. A release that `isScheduled` runs a command of `web` every minute.
+// If it `isShared`, the file has variables, among them the site's login if it `hasPassword`. A release that `isScheduled` runs a command of `web` every minute.
 
 export const project = 'shop';
 export const domains = { web: 'shop.example.com', admin: 'admin.example.com' };
@@ -53,12 +53,16 @@ export function composeFileOf(release) {
   return { name: project, services, volumes, ...(Object.keys(options).length > 0 && { 'x-shoal': options }) };
 }
 
+/** The second file of a team's project. */
+export const productionFile = { services: { web: { environment: { DEBUG: 'false' } } } };
+
 function teamKeysOf(release) {
   if (!layoutOf(release).isShared) return {};
   const schedule = release.isScheduled ? { report: { cron: '* * * * *', command: 'report' } } : undefined;
+  const password = layoutOf(release).hasPassword ? '${LOGIN:-false}' : undefined;
   return {
-    environment: { SIGNING_KEY: '${SIGNING_KEY}' },
-    'x-shoal': { domain: `\${DOMAIN:-${domains.web}}`, schedule },
+    environment: { SIGNING_KEY: '${SIGNING_KEY}', DEBUG: 'true' },
+    'x-shoal': { domain: `\${DOMAIN:-${domains.web}}`, schedule, password },
   };
 }
 

@@ -1,20 +1,23 @@
-// Judges a team's week by the containers that run: which key they have, and when the scheduled command runs.
+// Judges a team's week by the containers that run: which values they have, and when the scheduled command runs.
 
 import { grantAccess } from '../../runtime/admin/access.ts';
 import { ownersKey } from './deployers.ts';
-import { programOf, project } from './shop.ts';
+import { createKeptVolumes } from './kept-volumes.ts';
+import { layoutOf, programOf, project } from './shop.ts';
 import { kindOf, says } from './told.ts';
 import { demand } from './violation.ts';
 
 const lookMs = 500;
 /** How long the next run may take to start, after the one in progress. */
 const nextRunMsMax = 90_000;
+/** A lost run's lease, and then its wait for a service that was on the same node. */
+const lostRunMsMax = 11 * 60_000;
 
 const isRun = ({ pod }) => pod.name.startsWith('web-report-');
 
 export function createTeamJudge({ runSeconds }, application) {
   /** By the uid of each pod of `web` or of a run. */
-  const keys = new Map();
+  const environments = new Map();
   const servers = new Map();
   const runs = new Map();
   const previewKeys = new Set();
@@ -25,7 +28,9 @@ export function createTeamJudge({ runSeconds }, application) {
   let isProtected = false;
   /** Whether the last command has left a release complete and running. */
   let isSettled = false;
+  let wasSettledAtBackup = false;
   let cluster;
+  let keptVolumes;
 
   const newestKey = () => [...servers.values()].at(-1)?.key;
   const database = () => application.data().data;
@@ -35,25 +40,29 @@ export function createTeamJudge({ runSeconds }, application) {
     const host = application.hostOf(number);
     return {
       behaviourOf(spec) {
-        if (spec.name === 'web') keys.set(spec.pod.uid, spec.env.find(({ name }) => name === 'SIGNING_KEY')?.value);
+        if (spec.name === 'web')
+          environments.set(spec.pod.uid, Object.fromEntries(spec.env.map(({ name, value }) => [name, value])));
         return { ...host.behaviourOf(spec), ...(isRun(spec) && { exitAfterMs: runSeconds * 1_000 }) };
       },
       observe(what, fact) {
         if (!isRun(fact)) host.observe(what, fact);
         if (fact.name !== 'web') return;
-        const key = keys.get(fact.pod.uid);
+        const { SIGNING_KEY: key, DEBUG: debug } = environments.get(fact.pod.uid);
         if (fact.pod.namespace !== project) return void previewKeys.add(key);
         const containers = isRun(fact) ? runs : servers;
         const id = `${number}/${fact.id}`;
-        if (what === 'started') containers.set(id, { key, ...programOf(fact.image), began: database() });
+        if (what === 'started') containers.set(id, { key, debug, number, ...programOf(fact.image), began: database() });
         else containers.delete(id);
       },
     };
   }
 
   function judgeMoment() {
-    for (const { key } of [...servers.values(), ...runs.values()])
+    for (const { key, debug } of [...servers.values(), ...runs.values()]) {
       demand(Boolean(key), 'team/empty-key', 'a container runs without its key');
+      demand(!isProtected || debug === 'false', 'team/left-out', "a container runs without production's file");
+    }
+    keptVolumes.judgeMoment();
     for (const key of previewKeys) demand(key === 'secret-of-branch', 'team/inherited', `a preview has the key ${key}`);
     demand(runs.size <= 1, 'team/overlap', 'two scheduled runs overlap');
     for (const { began } of runs.values()) {
@@ -67,6 +76,7 @@ export function createTeamJudge({ runSeconds }, application) {
   /** Call it after the first deployment. */
   async function start(given) {
     cluster = given;
+    keptVolumes = createKeptVolumes(cluster, () => isProtected);
     for (const name of ['colleague', 'ci']) await grantAccess(cluster.client, { name, namespaces: [project] }, 600_000);
     cluster.watch(lookMs, judgeMoment);
     demand(await cluster.within(nextRunMsMax, () => runs.size > 0), 'team/schedule', 'the first run did not start');
@@ -82,18 +92,31 @@ export function createTeamJudge({ runSeconds }, application) {
   function judgeTurn(turn) {
     const { line, code, before, after } = turn;
     demand(!says(turn, /secret-/), 'team/value-shown', 'the output shows the value of a variable');
-    const hasLostDomain = before.status !== 404 && after.status === 404;
+    const hasLostDomain = before.status !== 404 && after.status === 404 && !line.includes('--confirm');
     demand(!isProtected || !hasLostDomain, 'team/slip', 'the protected project has lost its domain');
+    const isOpen = layoutOf(turn.release).hasPassword && after.status !== 404 && !after.isClosed;
+    demand(!isOpen, 'team/open-site', 'the site has lost its password');
+    keptVolumes?.judgeTurn(turn);
     noteSettings(turn);
+    noteProgress(turn);
     const isRelease = ['deploy', 'rollback'].includes(kindOf(line));
-    isSettled = isRelease && code === 0;
+    if (kindOf(line) === 'restore') workingKey = undefined;
     if (!isRelease || turn.isUndone) return;
     if (code === 0) judgeKey(turn);
     workingKey = code === 0 ? newestKey() : undefined;
   }
 
-  function judgeKey({ deployment }) {
-    const due = deployment === undefined ? stored : [workingKey];
+  function noteProgress({ line, code }) {
+    const kind = kindOf(line);
+    if (kind === 'backup') wasSettledAtBackup = code === 0 && isSettled;
+    else if (kind === 'restore') isSettled = code === 0 && (line.includes('~/backup') ? wasSettledAtBackup : isSettled);
+    else if (kind !== 'other') isSettled = code === 0 && ['deploy', 'rollback'].includes(kind);
+  }
+
+  function judgeKey({ line, deployment }) {
+    let due = deployment === undefined ? stored : [workingKey];
+    // The owner has deployed the first release.
+    if (line.includes('--to 1 --release-variables')) due = [ownersKey];
     const key = newestKey();
     if (key === undefined || due.includes(undefined)) return;
     demand(due.includes(key), 'team/wrong-key', `web runs with ${key} instead of ${due.join(' or ')}`);
@@ -111,5 +134,16 @@ export function createTeamJudge({ runSeconds }, application) {
     demand(found === due, 'team/schedule', `the schedule runs ${found} instead of ${due}`);
   }
 
-  return { hostOf, start, judgeTurn, judgeSchedule };
+  /** Calls `lose` with the name of a run's machine. The schedule must then go on elsewhere. */
+  async function loseRun(lose) {
+    const { version, running } = application.look();
+    if (!isSettled || !running.includes('web') || !application.releaseOf(version).isScheduled) return;
+    demand(await cluster.within(nextRunMsMax, () => runs.size > 0), 'team/schedule', 'no run has started');
+    const [{ number }] = runs.values();
+    await lose(cluster.world.machine(number).name);
+    const goesOn = await cluster.within(lostRunMsMax, () => [...runs.values()].some((run) => run.number !== number));
+    demand(goesOn, 'team/lost-run', 'the schedule has not gone on since a run lost its node');
+  }
+
+  return { hostOf, start, judgeTurn, judgeSchedule, loseRun, undelete: (type) => keptVolumes.undelete(type) };
 }

@@ -52,7 +52,7 @@ export function createTerminal(cluster, { seed, dir, look, log }) {
 
   /**
    * Starts a command, in a folder with the compose file of `release`. Resolves with its record once it has ended. The
-   * record's `code` is null if the command was killed. The real Compose reads a `file`, and a `grant` limits the rights.
+   * record's `code` is null if the command was killed. The real Compose reads one `file` or several, and a `grant` limits the rights.
    */
   function run({ line, release, faults = [], answer, isQuiet, file, grant }, { onLock, onFault }) {
     const record = { line, release, said: [], isDisturbed: !cluster.isCalm() || loop.now() < lateUntilMs };
@@ -181,7 +181,8 @@ export function createTerminal(cluster, { seed, dir, look, log }) {
             }),
     };
     const words = line.replaceAll('~', dir).split(' ');
-    if (file !== undefined && ['deploy', 'compose'].includes(words[0])) words.splice(1, 0, '-f', file);
+    if (file !== undefined && ['deploy', 'compose'].includes(words[0]))
+      words.splice(1, 0, ...[file].flat().flatMap((each) => ['-f', each]));
     runOn(computer, () => runTyped(words, kubeconfig)).then(
       () => end(process.exitCode ?? 0),
       (error) => {

@@ -12,6 +12,8 @@ export function kindOf(line) {
   return ['deploy', 'start', 'stop', 'restart', 'down', 'backup', 'restore'].includes(verb) ? verb : 'other';
 }
 
+export const deletesVolumes = (line) => kindOf(line) === 'down' && / (-v|--volumes)\b/.test(line);
+
 const chorePattern = /^(?:volume )?(reboot|leave|role|add|upgrade|recover|move|salvage)\b/;
 
 export const isChore = (line) => chorePattern.test(line);
