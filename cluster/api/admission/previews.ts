@@ -63,7 +63,8 @@ function refusalOf(write: Admission, preview: Preview): string | null {
 
 /** A volume that outlasts its claim would no longer count against the quota. */
 function claimRefusal({ writing: { state, route }, old }: Admission, claim: PersistentVolumeClaim): string | null {
-  if (claim.metadata.annotations?.[keepVolumeAnnotation] === 'true' && isDisposable(state, route.namespace))
+  const isKept = (each: KubeObject | null): boolean => each?.metadata.annotations?.[keepVolumeAnnotation] === 'true';
+  if (isKept(claim) && !isKept(old) && isDisposable(state, route.namespace))
     return "its volumes can't be kept after their deletion, unless an administrator protects it";
   const className = classNameOf(claim);
   const isNewClass = old === null || classNameOf(old as PersistentVolumeClaim) !== className;

@@ -16,7 +16,7 @@ import { kinds } from '../deploy/installed.ts';
 import { askDeployFacts } from '../deploy/surroundings.ts';
 import { sourceAnnotation } from '../deploy/translate/context.ts';
 import type { Manifest } from '../deploy/translate/context.ts';
-import { recordDeletion, recordedVolumes, volumeOf } from './recorded-deletions.ts';
+import { pruneRecord, recordDeletion, recordedVolumes, volumeOf } from './recorded-deletions.ts';
 
 /** The volumes that one command has deleted. */
 export interface Deletion {
@@ -39,7 +39,8 @@ export async function keepVolumeOf(client: Client, claim: KubeObject, time: stri
   const isListed = await listsKeptVolumes(client, claim.metadata.namespace ?? '');
   const annotations = { [keepVolumeAnnotation]: 'true', ...(isListed && { [keptAtAnnotation]: time }) };
   await client.patch(claim, { metadata: { annotations } });
-  if (!isListed) await recordDeletion(client, claim, time);
+  if (isListed) await pruneRecord(client, claim.metadata.namespace ?? '');
+  else await recordDeletion(client, claim, time);
   return true;
 }
 
@@ -85,12 +86,15 @@ export const replaces = (newer: KubeObject | Manifest, old: Manifest): boolean =
 
 /** False if the cluster no longer has the volume. */
 export async function claimAgain(client: Client, namespace: string, saved: Manifest): Promise<boolean> {
-  const claim = { ...saved, metadata: { ...saved.metadata, namespace } };
+  // If this command gives up just as the claim is bound, the volume must be kept again.
+  const annotations = { ...saved.metadata.annotations, [keepVolumeAnnotation]: 'true' };
+  const claim = { ...saved, metadata: { ...saved.metadata, namespace, annotations } };
   if ((await client.get(claim)) === null) await client.create(claim);
   const isBound = async (): Promise<boolean> => textAt(await client.get(claim), 'status.phase') === 'Bound';
-  if (await within({ pollMs: 300, timeoutMs: bindMsMax }, isBound)) return true;
-  await client.delete(claim);
-  return false;
+  const isBack = await within({ pollMs: 300, timeoutMs: bindMsMax }, isBound);
+  if (isBack) await pruneRecord(client, namespace);
+  else await client.delete(claim);
+  return isBack === true;
 }
 
 /** After an interrupted `down`, a claim may be about to go, and its volume is kept only once it has. */

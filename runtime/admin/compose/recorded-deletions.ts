@@ -19,7 +19,21 @@ export async function recordDeletion(client: Client, claim: KubeObject, time: st
   const requests = at(claim, 'status.capacity') ?? at(claim, 'spec.resources.requests');
   const spec = { accessModes, storageClassName, volumeMode, volumeName, resources: { requests } };
   const added = { at: time, claim: { metadata: { name, ...lastingMetadataOf(claim) }, spec } };
-  const all = [...(await recordedVolumes(client, namespace)), added].slice(-volumeKeepingLimits.perNamespaceMax);
+  await record(client, namespace, [...(await recordedVolumes(client, namespace)), added]);
+}
+
+/** Drops the volumes that are back, or their next deletion would be listed under the old time. */
+export async function pruneRecord(client: Client, namespace: string): Promise<void> {
+  const { deletions = [] } = await readChoices(client, namespace);
+  if (deletions.length > 0) await record(client, namespace, await recordedVolumes(client, namespace));
+}
+
+async function record(
+  client: Client,
+  namespace: string,
+  volumes: readonly Omit<KeptVolume, 'hoursLeft'>[],
+): Promise<void> {
+  const all = volumes.slice(-volumeKeepingLimits.perNamespaceMax);
   const deletions = [...Map.groupBy(all, (each) => each.at)].map(([when, group]) => ({
     at: when,
     claims: group.map((each) => ({ ...kinds.claim, ...each.claim })),

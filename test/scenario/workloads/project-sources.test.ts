@@ -15,6 +15,8 @@ withCompose('a compose file that is left out stops a protected project if that c
   withTeamShop({ file: debugging, variables, files: { 'production.yaml': production } }, async (shop) => {
     const whole = `deploy -f ${shop.dir}/production.yaml`;
     await shop.succeeds(whole);
+    const [{ files, user }] = JSON.parse(await shop.succeeds('compose history -o json')).releases;
+    assert.equal([files, user], [['compose.yaml', 'production.yaml'], 'admin']);
     assert.match(await shop.succeeds('compose history'), 'Release 2 was made from compose.yaml, production.yaml.');
     assert.match(
       await shop.succeeds('deploy --dry-run'),

@@ -111,6 +111,9 @@ test('the protection and the deletions that release 0.10.0 recorded still count'
     await shop.succeeds('compose data undelete --at 1970-01-01T00:01:00Z');
     assert.is(shop.volume(), claim.spec.volumeName);
     assert.equal(get(shop.cluster.state(), 'core/persistentvolumeclaims/shop/data').metadata.labels, metadata.labels);
+    await shop.succeeds('deploy');
+    await shop.succeeds('compose down -v --confirm shop');
+    assert.match(await shop.fails('compose data undelete --at 1970-01-01T00:01:00Z'), /--at 2026/);
   }));
 
 test('an undelete names the volumes that the other half of an interrupted `down -v` has removed', () => {

@@ -114,8 +114,7 @@ async function withValues(flags: ComposeFlags, own: Compose, file: unknown, stor
       // A line such as an image's tag may have left the store. The deployer's value takes its place only if the
       // compose file reads that variable anyway.
       const unstored = Object.entries(values).filter(([name]) => imported.names.includes(name) && used.includes(name));
-      const absent = isMissing(template) && { ...imported.lines, ...Object.fromEntries(unstored) };
-      return { ...absent, ...valuesFor(imported, imports, stored) };
+      return { ...imported.lines, ...Object.fromEntries(unstored), ...valuesFor(imported, imports, stored) };
     });
     return Object.assign({}, ...lines) as Values;
   }
