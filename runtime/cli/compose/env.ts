@@ -12,7 +12,7 @@ import { envFilesOf, envFileText, readEnvFile, withEnvFile } from '../../admin/d
 import { valueIn } from '../../admin/deploy/translate/interpolation.ts';
 import type { Values } from '../../admin/deploy/translate/interpolation.ts';
 import { compare } from '../../admin/deploy/variables/differences.ts';
-import { importsKey, withImport } from '../../admin/deploy/variables/imported-files.ts';
+import { importsKey, withImport, withStraysTied } from '../../admin/deploy/variables/imported-files.ts';
 import type { ImportedFile } from '../../admin/deploy/variables/imported-files.ts';
 import { imageVariablesIn } from '../../admin/deploy/variables/usage.ts';
 import { changeStored, readStored, whyNotStorable } from '../../admin/deploy/variables/stored.ts';
@@ -133,11 +133,12 @@ async function store(
   const { added, changed, imports } = await withOwnNamespace(project, 'env', async ({ client, namespace }) => {
     const before = await readStored(client, namespace);
     const difference = compare(before.values ?? {}, values);
+    if (files.length > 0) checkSharedNames(difference.changed, files, before.imports, mayReplace);
     if (difference.changed.length > 0 && !mayReplace)
       throw new Error(
         `nothing was stored, because ${project.name} has other values for ${difference.changed.join(', ')}; to replace them, pass --replace`,
       );
-    const all = files.reduce(withImport, [...before.imports]);
+    const all = files.reduce(withImport, withStraysTied(before.imports, before.values ?? {}));
     await changeStored(client, namespace, {
       ...values,
       ...(files.length > 0 && { [importsKey]: JSON.stringify(all) }),
@@ -155,6 +156,24 @@ async function store(
   if (unused.length > 0)
     warn(`no service uses ${unused.join(', ')}. To pass a variable on, list it under a service's \`environment\``);
   if (unused.length < news.length) log(nextDeployment);
+}
+
+/** A stored variable has one value, so replacing it also changes it for the services that read another file. */
+function checkSharedNames(
+  changed: readonly string[],
+  files: readonly ImportedFile[],
+  imports: readonly ImportedFile[],
+  mayReplace: boolean,
+): void {
+  for (const { path, names } of imports.filter((other) => !files.some((each) => each.path === other.path))) {
+    const shared = changed.filter((name) => names.includes(name)).join(', ');
+    if (shared === '') continue;
+    if (!mayReplace)
+      throw new Error(
+        `nothing was stored, because ${path} was imported with other values for ${shared}, and a stored variable has one value for all services. If they must differ, rename one`,
+      );
+    warn(`the services that read ${path} get the new values of ${shared} too`);
+  }
 }
 
 const nextDeployment = 'The services get this change with the next `shoal deploy`.';

@@ -30,16 +30,21 @@ withCompose('a compose file that is left out stops a protected project if that c
     rmSync(`${shop.dir}/production.yaml`);
     assert.match(await shop.fails('deploy'), /production.yaml .* changes settings of web\n/);
 
-    shop.write('live.yaml', production.replace('8', '9'));
+    shop.write('compose.override.yaml', production.replace('false', 'true'));
+    await shop.fails(`deploy -f ${shop.dir}/compose.override.yaml`);
+    shop.write('live.yaml', production);
     assert.not.match(await shop.succeeds(`deploy -f ${shop.dir}/live.yaml`), 'left out');
     renameSync(`${shop.dir}/live.yaml`, `${shop.dir}/old.yaml`);
-    shop.write('compose.yaml', debugging.replace("DEBUG: 'true'", "DEBUG: 'false'\n      WORKERS: 9"));
+    shop.write('compose.yaml', debugging.replace("DEBUG: 'true'", "DEBUG: 'false'\n      WORKERS: 8"));
     await shop.succeeds('deploy --dry-run');
     shop.write('compose.yaml', debugging);
     await shop.fails('deploy');
     await shop.succeeds('deploy --unset live.yaml');
     assert.is(shop.environmentOf('web').DEBUG, 'true');
-    await shop.succeeds('deploy');
+
+    rmSync(`${shop.dir}/compose.yaml`);
+    shop.write('main.yaml', debugging.replace('db:1', 'db:2'));
+    assert.not.match(await shop.succeedsWith('main.yaml', 'deploy --dry-run'), 'left out');
   }),
 );
 
@@ -79,6 +84,8 @@ withCompose('stored variables stand in for the env files that they were imported
     assert.match(await shop.fails('deploy'), 'runs `shoal compose env import db.env`');
     renameSync(`${shop.dir}/kept`, `${shop.dir}/db.env`);
     await shop.succeeds(`compose env import ${shop.dir}/db.env`);
+    shop.write('db.env', 'THEME=light\n');
+    assert.match(await shop.fails(`compose env import ${shop.dir}/db.env`), '.env was imported with other values');
     rmSync(`${shop.dir}/db.env`);
     assert.not.match(await shop.succeeds('deploy'), 'restarts');
     assert.match(await shop.succeeds('compose ps'), 'web');

@@ -67,6 +67,7 @@ export async function withTeamShop({ file = shopFile, variables, files = {} }, p
       send,
       environmentOf: (service) => secret(podOf(service).containers[0].envFrom[0].secretRef.name),
       succeeds: (line, answer) => shop.succeeds(inFolder(line), realCompose, [], answer),
+      succeedsWith: (name, line) => shop.succeeds(`${line} -f ${dir}/${name}`, realCompose),
       fails: (line, answer) => shop.fails(inFolder(line), realCompose, [], answer),
       killedAfter: (match, line) => shop.killedAfter(match, inFolder(line), realCompose),
     };

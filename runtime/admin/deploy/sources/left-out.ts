@@ -33,10 +33,11 @@ export function leftOutFiles(checkout: Checkout, units: readonly Unit[]): LeftOu
     return present === undefined ? decodeSettings(file.settings) : settingsOfUnit(checkout, unit, present);
   }
   const actual = merged(checkout.files.flatMap(({ settings }) => settings));
-  const newcomers = checkout.files.filter(({ path }) => !recorded.includes(path)).flatMap(({ settings }) => settings);
+  const [main] = checkout.files;
+  const newcomer = main === undefined || recorded.includes(main.path) ? [] : main.settings;
   return lacking.flatMap((path) => {
     const all = units.flatMap((unit) => settingsOf(unit, path));
-    if (atHand.get(path) === undefined && isRenamed(all, merged(newcomers))) return [];
+    if (path === recorded[0] && atHand.get(path) === undefined && isRenamed(all, merged(newcomer))) return [];
     const losses = units.flatMap((unit) => {
       const expected = merged(filesIn([unit]).flatMap((each) => settingsOf(unit, each)));
       const lost = settingsOf(unit, path).filter(({ id }) => expected.get(id) !== actual.get(id));
@@ -51,10 +52,12 @@ export function leftOutFiles(checkout: Checkout, units: readonly Unit[]): LeftOu
 const merged = (settings: readonly Setting[]): Map<string, string> =>
   new Map(settings.map(({ id, hash }) => [id, hash]));
 
-/** A file may be edited as it is renamed. So it counts if the new files set all of its keys, or half of its values. */
-const isRenamed = (old: readonly Setting[], newcomers: ReadonlyMap<string, string>): boolean =>
-  old.every(({ id }) => newcomers.has(id)) ||
-  2 * old.filter(({ id, hash }) => newcomers.get(id) === hash).length >= old.length;
+/**
+ * The main file changes with most deployments, so half of its settings suffice. Any other file must match exactly,
+ * because development's overrides resemble production's.
+ */
+const isRenamed = (old: readonly Setting[], newcomer: ReadonlyMap<string, string>): boolean =>
+  2 * old.filter(({ id, hash }) => newcomer.get(id) === hash).length >= old.length;
 
 /** A deployed service of the file that the plan leaves out, although it isn't as the file describes it. */
 export interface Straggler {

@@ -1,5 +1,6 @@
 // Records the compose files and profiles that made each service of a release.
 
+import { canonicalText } from '../../../../cluster/canonical.ts';
 import { pathInProject } from '../compose-files.ts';
 import type { Compose, ComposeFlags } from '../compose.ts';
 import type { Releases } from '../releases.ts';
@@ -42,7 +43,7 @@ export function settingsOfUnit(checkout: Checkout, unit: Unit, settings: readonl
 
 /** It is the same in every deployer's folder. */
 export const digestOf = ({ directory }: Checkout, service: ComposeService): string =>
-  hashOf(JSON.stringify(service).replaceAll(JSON.stringify(directory).slice(1, -1), ''));
+  hashOf(canonicalText(service).replaceAll(JSON.stringify(directory).slice(1, -1), ''));
 
 /** A service that is deployed by its name keeps the profiles that it had `before`. */
 export function withSources(unit: Unit, checkout: Checkout, before: readonly Unit[]): Unit {

@@ -36,6 +36,13 @@ export function withImport(imports: readonly ImportedFile[], added: ImportedFile
   return [...imports.filter(({ path }) => path !== added.path), { ...added, names }];
 }
 
+/** Ties the variables that came from no file to `.env`, so that the import of another file doesn't take them away. */
+export const withStraysTied = (imports: readonly ImportedFile[], stored: Values): ImportedFile[] =>
+  imports.map((file) => ({
+    ...file,
+    names: [...new Set([...file.names, ...Object.keys(valuesFor(file, imports, stored))])].sort(),
+  }));
+
 /** Those of `values` that belong in this file. A variable that came from no file belongs in `.env`. */
 export function valuesFor(file: ImportedFile, imports: readonly ImportedFile[], values: Values): Values {
   const belongs = (name: string): boolean =>
