@@ -14,6 +14,10 @@ export const sharingLimits = {
   fastestPerSecond: { bytes: 8 * 2 ** 30, inodes: 400_000 },
   /** A writer is stopped when the disk would be full within this time, at its latest rate. */
   horizonMs: 2_000,
+  /** The same above the eviction threshold, where a burst may well end in time. */
+  earlyHorizonMs: 750,
+  /** A stopped writer waits at least this long, even if there is room. */
+  holdMsMin: 10_000,
   /** The writers are measured whenever the disk has lost this share of its free space. */
   sampleShare: 1 / 8,
   samplesMax: 64,

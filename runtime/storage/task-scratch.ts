@@ -1,8 +1,9 @@
 // Where a session keeps its snapshot: beside the volumes, where there is most room and a copy may be a reflink.
 
-import { existsSync, readdirSync, statfsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { mainSession } from '../../cluster/ports/volume-tasks.ts';
+import { spaceAtSync } from '../host/reserve-size.ts';
 
 export const scratchOf = (dir: string, session: number): string =>
   join(dir, 'volumes', `shoal-snapshot${sessionSuffix(session)}`);
@@ -23,7 +24,7 @@ const freeShareMin = 0.1;
 
 /** The bytes that a snapshot must leave free, as of now. Only on a disk that is already below `floorBytes` is it less. */
 export function reserveBytes(path: string, floorBytes: number): number {
-  const { bavail, bsize, blocks } = statfsSync(path);
+  const { bavail, bsize, blocks } = spaceAtSync(path);
   const share = Math.min(blocks * freeShareMin, bavail / 2) * bsize;
   return bavail * bsize > floorBytes ? Math.max(share, floorBytes) : share;
 }

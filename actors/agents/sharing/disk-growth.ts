@@ -15,7 +15,7 @@ export type Series = readonly Sample[];
 
 export interface Writer {
   readonly uid: string;
-  /** The sizes of its claims, as walks have found them. */
+  /** The sizes of its claims, as walks have found them. Pods that share a claim have the same object. */
   readonly claims: readonly Series[];
   /** The sizes of the files that it has open. They show growth sooner than a walk, and include deleted files. */
   readonly files: readonly Series[];
@@ -24,7 +24,8 @@ export interface Writer {
 }
 
 export interface Culprit {
-  readonly uid: string;
+  /** Several if they all may write to the claim that grew, and no open file shows which of them does. */
+  readonly uids: readonly string[];
   readonly growth: number;
   /** Most of the growth goes with the pod, so that nothing but its eviction makes room. */
   readonly isEphemeral: boolean;
@@ -32,16 +33,16 @@ export interface Culprit {
 
 /**
  * The free space below which a growing writer is stopped. It is well below the eviction threshold for a slow writer,
- * and never so high that a burst which fits with room to spare is stopped.
+ * and above it only if the disk would be full almost at once.
  */
 export function stopLine(threshold: number, fallPerMs: number): number {
-  return Math.min(2 * threshold, Math.max(threshold / 4, fallPerMs * sharingLimits.horizonMs));
+  const usual = Math.min(threshold, fallPerMs * sharingLimits.horizonMs);
+  const early = Math.min(2 * threshold, fallPerMs * sharingLimits.earlyHorizonMs);
+  return Math.max(threshold / 4, usual, early);
 }
 
-/** The free space at which a stopped writer restarts: clear of disk pressure, and well above where it was stopped. */
-export function resumeLine(threshold: number, freeAtStop: number): number {
-  return Math.ceil(Math.max(1.25 * threshold, freeAtStop + threshold / 2));
-}
+/** The free space at which a stopped writer restarts. It is clear of disk pressure. */
+export const resumeLine = (threshold: number): number => Math.ceil(1.25 * threshold);
 
 /**
  * The writer to stop, or null if the writers don't account for the disk's loss. `free` is the history of its free
@@ -55,15 +56,28 @@ export function culpritOf(unit: SpaceUnit, free: Series, now: Sample, writers: r
   const fall = start.amount - now.amount;
   const since = (all: readonly Series[]): number => sum(all.map((series) => growthSince(series, start.atMs)));
   const ranked = writers
-    .map(({ uid, claims, files }) => ({ uid, inFiles: since(files), growth: Math.max(since(claims), since(files)) }))
+    .map((writer) => {
+      const inFiles = since(writer.files);
+      return { ...writer, inFiles, growth: Math.max(since(writer.claims), inFiles) };
+    })
     // Pods that share a claim have the same growth in it, and the open files tell which of them writes.
     .sort((a, b) => b.growth - a.growth || b.inFiles - a.inFiles || (a.uid < b.uid ? -1 : 1));
   const [first] = ranked;
   if (first === undefined || first.growth < growthMin / 2) return null;
-  const total = sum(ranked.map(({ growth }) => growth));
+
+  const counted = new Set<Series>();
+  let total = 0;
+  for (const { claims, inFiles } of ranked) {
+    total += Math.max(since(claims.filter((claim) => !counted.has(claim))), inFiles);
+    for (const claim of claims) counted.add(claim);
+  }
   if (total < fall / 2) return null;
-  const { ephemeralFiles = [] } = writers.find(({ uid }) => uid === first.uid) ?? {};
-  return { uid: first.uid, growth: first.growth, isEphemeral: since(ephemeralFiles) > first.growth / 2 };
+
+  const { growth, ephemeralFiles = [] } = first;
+  const grown = first.claims.filter((claim) => since([claim]) >= growth / 2);
+  const sharers = ranked.filter((writer) => writer === first || writer.claims.some((claim) => grown.includes(claim)));
+  const suspects = first.inFiles >= growth / 2 ? [first] : sharers;
+  return { uids: suspects.map(({ uid }) => uid), growth, isEphemeral: since(ephemeralFiles) > growth / 2 };
 }
 
 /** A series that began later counts from its first sample, because its size then may be years old. */

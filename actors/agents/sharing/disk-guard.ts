@@ -33,6 +33,8 @@ interface Gauge {
   history: Series;
   latest: Sample | null;
   fallPerMs: number;
+  /** The same, but zero unless the last reading and an earlier one both fell. A single step says nothing of the next. */
+  lastingFallPerMs: number;
   releasedAtMs: number;
 }
 
@@ -51,7 +53,7 @@ export function createDiskGuard(
 
   function newGauge(unit: SpaceUnit): Gauge {
     const meter = createWriterMeter(services, host, port, unit, () => judge(gauges[unit]));
-    return { unit, meter, history: [], latest: null, fallPerMs: 0, releasedAtMs: -Infinity };
+    return { unit, meter, history: [], latest: null, fallPerMs: 0, lastingFallPerMs: 0, releasedAtMs: -Infinity };
   }
 
   /** Shoal's own pods, such as the ingress, are neither stopped nor anybody's neighbour. */
@@ -75,6 +77,7 @@ export function createDiskGuard(
     if (capacity[unit] === 0 || threshold[unit] === 0) return;
     const now = { atMs: services.nowMs(), amount: free[unit] + reserve[unit] };
     const rate = latest === null ? 0 : (latest.amount - now.amount) / Math.max(1, now.atMs - latest.atMs);
+    gauge.lastingFallPerMs = Math.max(0, Math.min(rate, gauge.fallPerMs));
     // Writers work in bursts, so the rate rises at once and decays slowly.
     gauge.fallPerMs = Math.max(rate, (gauge.fallPerMs + rate) / 2, 0);
     gauge.latest = now;
@@ -91,19 +94,19 @@ export function createDiskGuard(
   }
 
   function judge(gauge: Gauge): void {
-    const { unit, latest, history, fallPerMs } = gauge;
+    const { unit, latest, history, fallPerMs, lastingFallPerMs } = gauge;
     if (space === null || latest === null) return;
     const threshold = space.threshold[unit];
     const free = space.free[unit];
-    if (free >= stopLine(threshold, fallPerMs)) return;
+    if (free >= stopLine(threshold, lastingFallPerMs)) return;
     const running = tenants().filter((facts) => runningIn(facts).length > 0);
     const culprit = culpritOf(unit, history, latest, gauge.meter.writers(running));
-    const facts = running.find(({ pod }) => pod.metadata.uid === culprit?.uid);
-    if (culprit === null || facts === undefined || !hasNeighbour(facts)) return;
-    stop(facts, culprit, unit, resumeLine(threshold, latest.amount));
+    const suspects = running.filter((facts) => culprit?.uids.includes(facts.pod.metadata.uid) && hasNeighbour(facts));
+    if (culprit === null || suspects.length === 0) return;
+    for (const facts of suspects) stop(facts, culprit, unit, resumeLine(threshold));
     // The engine is too slow for a disk that won't outlast the grace period by far.
     if (free < fallPerMs * 5 * sharingLimits.stopGraceMs)
-      for (const { id } of runningIn(facts)) host.ports.pressure?.kill?.(id);
+      for (const { id } of suspects.flatMap(runningIn)) host.ports.pressure?.kill?.(id);
     // Another writer is stopped only for what it takes from now on.
     gauge.history = [];
   }
@@ -136,7 +139,8 @@ export function createDiskGuard(
     for (const hold of holds()) {
       const unit = hold.resource === 'inodes' ? 'inodes' : 'bytes';
       const hasRoom = capacity[unit] === 0 || free[unit] + reserve[unit] >= (hold.resumeAt ?? 0);
-      if (!hasRoom && parts.mayRun(hold.uid)) continue;
+      const isRecent = Math.abs(services.wallMs() - hold.atMs) < sharingLimits.holdMsMin;
+      if ((isRecent || !hasRoom) && parts.mayRun(hold.uid)) continue;
       reports.add({ ...hold, resumeAt: undefined });
       parts.pods.get(hold.uid)?.hold(undefined);
     }

@@ -22,6 +22,19 @@ interface Mount {
   readonly type: string;
 }
 
+/** The processes and the mounts of each container. */
+interface Scan {
+  readonly atMs: number;
+  readonly processes: Promise<Map<string, string[]>>;
+  readonly mounts: Map<string, Map<string, Mount>>;
+}
+
+const newScan = (): Scan => ({ atMs: performance.now(), processes: processesByContainer(), mounts: new Map() });
+
+/** A node measures its claims one after another, and they share a scan of this age. */
+const scanReuseMs = 5_000;
+let recentScan: Scan | null = null;
+
 const localFileSystems = new Set(['ext2', 'ext3', 'ext4', 'xfs', 'btrfs', 'zfs', 'f2fs', 'overlay', 'tmpfs']);
 /** A proxy has tens of thousands of sockets. Files get the lowest free numbers, so most are among the first. */
 const descriptorsPerProcessMax = 4_096;
@@ -33,11 +46,15 @@ const processesPerTurn = 64;
 /** `isWanted` chooses the containers, by their ID and the folders that they mount. */
 export async function writtenFiles(
   isWanted: (container: string, mountRoots: () => readonly string[]) => boolean,
+  scan: Scan = newScan(),
 ): Promise<WrittenFile[]> {
   const files: WrittenFile[] = [];
-  for (const [container, pids] of await processesByContainer()) {
-    let mounts: Map<string, Mount> | undefined;
-    const mountsOnce = (): Map<string, Mount> => (mounts ??= mountsOf(pids[0] ?? ''));
+  for (const [container, pids] of await scan.processes) {
+    const mountsOnce = (): Map<string, Mount> => {
+      const mounts = scan.mounts.get(container) ?? mountsOf(pids[0] ?? '');
+      scan.mounts.set(container, mounts);
+      return mounts;
+    };
     if (!isWanted(container, () => [...mountsOnce().values()].map(({ root }) => root))) continue;
     const seen = new Set<string>();
     let budget = descriptorsPerContainerMax;
@@ -60,8 +77,9 @@ export async function writtenFiles(
 /** The bytes of the files in a local claim that are deleted, but that a container still writes to. */
 export async function deletedBytesIn(handle: string): Promise<number> {
   if (process.platform !== 'linux') return 0;
+  if (recentScan === null || performance.now() - recentScan.atMs > scanReuseMs) recentScan = newScan();
   const isInClaim = (root: string): boolean => root.split('/').includes(handle);
-  const files = await writtenFiles((_, mountRoots) => mountRoots().some(isInClaim));
+  const files = await writtenFiles((_, mountRoots) => mountRoots().some(isInClaim), recentScan);
   const deleted = files.filter(({ stats, mountRoot }) => stats.nlink === 0 && isInClaim(mountRoot));
   const bytesByInode = new Map(deleted.map(({ stats }) => [stats.ino, stats.blocks * 512]));
   return bytesByInode.values().reduce((sum, bytes) => sum + bytes, 0);

@@ -57,9 +57,9 @@ function diskMessage({ resource, namespace, pod, amount, resumeAt }: ReachedLimi
   const show = (count: number): string => (resource === 'inodes' ? `${count} inodes` : mebibytes(count));
   const cause =
     `The project ${namespace} was filling the disk of ${node}, which other projects write to. ` +
-    `Its pod ${pod} had just taken ${show(amount)}, and was stopped.`;
+    `Its pod ${pod} had just taken ${show(amount)}, and was ${resumeAt === undefined ? 'stopped or evicted' : 'stopped'}.`;
   if (resumeAt === undefined)
-    return `${cause} It may run again. Find what grew, such as a log that is deleted but still open, or enlarge the disk.`;
+    return `${cause} It, or its replacement, may run again. Find what grew, such as a log that is deleted but still open, or enlarge the disk.`;
   return (
     `${cause} It restarts once ${show(resumeAt)} are free. Enlarge the disk, or delete some of the project's data, ` +
     `for example in \`shoal compose -p ${namespace} run --entrypoint sh SERVICE\`.`

@@ -86,7 +86,7 @@ test('a stopped writer stays stopped when the peer restarts, and runs again when
   disk.freeMib = 2_000;
   world.run(10_000);
   assert.is(line('logs', 'db'), `${running}(1)`);
-  assert.match(problems()[0].message, 'It may run again');
+  assert.match(problems()[0].message, 'may run again');
   world.killPeer();
   world.run(3_600_000);
   world.startPeer();
@@ -100,6 +100,27 @@ test('a pod that fills its writable layer is evicted, since stopping it would ma
   assert.match(line('tmp', 'db'), 'Failed Evicted');
   assert.is(line('shop', 'db'), running);
   assert.is(problems()[0].subject, 'namespace/tmp');
+});
+
+test('a burst that fits is not stopped, nor is one step that leaves little room', () => {
+  const { write, line } = startDisk('shop', 'copy');
+  write({ copy: 1_000 }, 2.4);
+  write({}, 10);
+  write({ copy: 9_000 }, 0.1);
+  write({}, 10);
+  assert.is(line('copy', 'db'), running);
+});
+
+test('a claim that several pods mount counts once, and they are stopped together unless one has the file open', () => {
+  const series = (...amounts) => amounts.map((amount, second) => ({ atMs: second * 1_000, amount: amount * mib }));
+  const free = series(330, 200);
+  const culprit = (claim, files = []) => {
+    const writers = ['a', 'b', 'c', 'd'].map((uid) => ({ uid, claims: [claim], files: uid === 'b' ? files : [] }));
+    return culpritOf('bytes', free, free[1], writers)?.uids;
+  };
+  assert.is(culprit(series(0, 20)), undefined);
+  assert.equal(culprit(series(0, 130)), ['a', 'b', 'c', 'd']);
+  assert.equal(culprit(series(0, 130), [series(0, 130)]), ['b']);
 });
 
 test('a writer is stopped without a quorum', () => {
@@ -157,7 +178,11 @@ test('inodes are judged by the walks of claims, and a claim that is walked for t
   const free = series(9_000, 5_000, 1_000);
   const old = { uid: 'old', claims: [[{ atMs: 2_000, amount: 500_000 }]], files: [] };
   const carts = { uid: 'carts', claims: [series(10, 4_010, 8_010)], files: [] };
-  assert.equal(culpritOf('inodes', free, free[2], [old, carts]), { uid: 'carts', growth: 4_000, isEphemeral: false });
+  assert.equal(culpritOf('inodes', free, free[2], [old, carts]), {
+    uids: ['carts'],
+    growth: 4_000,
+    isEphemeral: false,
+  });
   assert.is(culpritOf('inodes', free, free[2], [old]), null);
 });
 
