@@ -51,6 +51,10 @@ export const features = {
   'control-plane-label': { level: 7, help: 'New members take the control-plane label if the others have it.' },
   'copy-estimates': { level: 9, help: 'The time left for comparing or resyncing a copy.' },
   csi: { level: 3, help: 'CSI drivers.' },
+  'database-volumes': {
+    level: 11,
+    help: 'Mounting the replicated claim of a recognised database [without the data journal](../guides/replicated-volumes.md#data-journaling), and with write-through.',
+  },
   deltas: { level: 3, help: 'Log entries that carry only what an update changed.' },
   'dns-test': { level: 6, help: 'The daily test of the DNS credential.' },
   'dns-zone': { level: 5, help: 'The [DNS zone](../guides/rented-servers.md).' },

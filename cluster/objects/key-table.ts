@@ -161,7 +161,7 @@ export const keyTable = {
   },
   'data-journal': {
     is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'user', value: boolean, restore: 'keep', needs: 'optional-data-journal',
-    help: 'With `false`, the replicated volume [journals only metadata](../guides/replicated-volumes.md#data-journaling) from its next mount on.',
+    help: 'Whether the replicated volume [journals its data](../guides/replicated-volumes.md#data-journaling) from its next mount on. Without it, all do but those of recognised databases.',
   },
   'deleting-data-since': {
     is: 'annotation', on: ['PersistentVolume'], setBy: 'node', restore: 'keep', needs: null,

@@ -731,6 +731,14 @@ export const problemKinds = {
     fix: 'Check that disk, and replace it if this recurs. A comparison that finds no more ends the warning.',
     page: 'guides/replicated-volumes.md',
   },
+  VolumeLacksJournal: {
+    severity: 'warning',
+    headline: 'The claim % needs its data journal',
+    rest: more.volumes,
+    meaning: 'A replicated claim was mounted without its data journal for a database, and now has another writer.',
+    fix: 'Stop all pods of the claim, and start them again.',
+    page: 'guides/replicated-volumes.md#data-journaling',
+  },
   VolumeNearlyFull: {
     severity: 'warning',
     headline: 'The claim % is nearly full',

@@ -16,7 +16,7 @@ export const copiesAnnotation = 'shoal.dev/copies';
 export const minCopiesAnnotation = 'shoal.dev/min-copies';
 /** Likewise, but a claim may have it too, and then takes precedence. */
 export const writeThroughAnnotation = 'shoal.dev/write-through';
-/** With the value `false` on a claim, its file system journals only metadata. */
+/** On a claim. With `false`, its file system journals only metadata, and with `true` also a database's data. */
 export const dataJournalAnnotation = shoalKey('data-journal');
 
 const writeThroughSettings = ['auto', 'always', 'never'] as const;

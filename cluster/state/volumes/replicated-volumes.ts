@@ -68,6 +68,8 @@ export interface VolumeHealth {
   readonly attachedTo: string | null;
   /** The choice for the current mount, once it is made. */
   readonly writeThrough?: { readonly enabled: boolean; readonly reason: string };
+  /** Likewise. Unset for a mount from before feature level 11. */
+  readonly dataJournal?: { readonly enabled: boolean; readonly reason: string };
   readonly copies: readonly CopyHealth[];
   readonly comparison: Comparison | null;
   /** The blocks with sectors that no current copy can read. `shoal volume repair --accept-loss` gives those up. */
@@ -160,6 +162,7 @@ export function volumeHealth(state: State, record: VolumeRecord): VolumeHealth {
     primary,
     attachedTo: record.attachment?.node ?? null,
     ...writeThroughField(record),
+    ...dataJournalField(record),
     copies,
     comparison,
     ...lossField(record),
@@ -187,6 +190,11 @@ function writeThroughField({ attachment }: VolumeRecord): Pick<VolumeHealth, 'wr
   if (attachment === null || attachment.writeMode === 'undecided') return {};
   const reason = attachment.writeModeReason ?? "the volume was mounted before the cluster's upgrade had finished";
   return { writeThrough: { enabled: attachment.writeMode === 'through', reason } };
+}
+
+function dataJournalField({ attachment }: VolumeRecord): Pick<VolumeHealth, 'dataJournal'> {
+  if (attachment?.dataJournalReason === undefined) return {};
+  return { dataJournal: { enabled: attachment.skipsDataJournal !== true, reason: attachment.dataJournalReason } };
 }
 
 export const unconfirmedText = ({ lost }: NonNullable<VolumeRecord['unconfirmed']>): string =>

@@ -59,8 +59,10 @@ export async function list(claim: string | undefined, flags: ListFlags): Promise
   const leftovers = (all.leftovers ?? []).filter(({ volume }) => claim === undefined || volume === volumes[0]?.name);
   const shown = { volumes, tasks, leftovers };
   computer().console.log(flags.output === 'json' ? JSON.stringify(shown, null, 2) : page(shown));
-  const choice = claim !== undefined && flags.output !== 'json' && volumes[0]?.writeThrough;
-  if (choice) computer().console.log(`Write-through is ${onOrOff(choice.enabled)}: ${choice.reason}.`);
+  if (claim === undefined || flags.output === 'json') return;
+  const choices = { 'The data journal': volumes[0]?.dataJournal, 'Write-through': volumes[0]?.writeThrough };
+  for (const [subject, choice] of Object.entries(choices))
+    if (choice) computer().console.log(`${subject} is ${onOrOff(choice.enabled)}: ${choice.reason}.`);
 }
 
 const onOrOff = (isOn: boolean): string => (isOn ? 'on' : 'off');

@@ -9,6 +9,7 @@ import { quantityValue } from '../../../cluster/objects/quantity.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { ContainerMount } from '../../../cluster/ports/containers.ts';
 import { get } from '../../../cluster/state/query.ts';
+import { recordOf } from '../../../cluster/state/volumes/replicated-volumes.ts';
 import type { Machine } from '../../world/machine.ts';
 import type { FileSystem } from '../../world/ports/replicated/file-system.ts';
 import type { FileSystemModel } from './contents.ts';
@@ -141,7 +142,10 @@ export function createDisks(kernel: KernelWorld, epochMs: number): Disks {
     const volume = before?.disk.volume ?? new Volume({ nowMs, model, observer, capacityBytes, writeBack: noWriteBack });
     if (before?.fileSystem?.wasUnmounted === true) volume.store(volume.serial);
     if (before !== undefined) dropCache(volume, before.node, `${name} ${attachment}`);
-    volume.journalsData = model === 'ext4' && !kernel.lacksDataJournal && !skipsDataJournal(claimed?.claim ?? null);
+    const mounted = recordOf(kernel.state(), name)?.attachment;
+    const skipsJournal =
+      mounted?.id === attachment ? mounted.skipsDataJournal : skipsDataJournal(claimed?.claim ?? null);
+    volume.journalsData = model === 'ext4' && !kernel.lacksDataJournal && skipsJournal !== true;
     let isWriteBackDue = false;
 
     function writeBack(): void {

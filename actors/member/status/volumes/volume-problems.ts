@@ -22,6 +22,7 @@ import type { PersistentVolumeClaim } from '../../../../cluster/objects/kinds/st
 import type { VolumeSummary } from '../../../../cluster/state/volumes/volume-listing.ts';
 import { replicationFinder } from '../../dependencies/own-claims.ts';
 import type { ReplicationFinder } from '../../dependencies/own-claims.ts';
+import { journalProblems } from './journal-problems.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { isWitness } from '../../../../cluster/state/nodes/servers.ts';
 
@@ -46,6 +47,7 @@ export function volumeProblems(state: State): Problem[] {
     ),
     ...volumes.flatMap(dataInDoubt),
     ...repairedDisks(volumes),
+    ...journalProblems(state),
     ...allTasks(state)
       .filter((task) => task.action === 'restore' && !isFinished(task) && !isPartOfGroup(state, task))
       .map((task): Problem => ({

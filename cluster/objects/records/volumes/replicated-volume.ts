@@ -84,6 +84,11 @@ export interface VolumeRecord extends KubeObject {
   /** Its copies save their own doubtful blocks. Set from feature level 11, for which `doubt` waits too. */
   readonly keepsDoubts?: true;
   readonly doubt?: Doubt | null;
+  /**
+   * When it was first mounted for databases alone, by the wall clock, or null until then. Unset if it was made before
+   * feature level 11, or for a restore or a move.
+   */
+  readonly firstDatabaseMountMs?: number | null;
   /** What is wrong with the file system, until it is mounted again. */
   readonly damage?: string | null;
   /** The repair that the owner has asked for. The volume as it was before is kept as a leftover with this id. */
@@ -339,8 +344,11 @@ export interface Attachment {
   readonly writeModeReason?: string;
   /** Its snapshots outlast a new epoch. Set if it began at feature level 9 or later. */
   readonly hasLastingSnapshots?: boolean;
-  /** The claim had opted out of data journaling when the attachment began. Never set below feature level 10. */
+  /** Its file system journals only metadata. Never set below feature level 10. */
   readonly skipsDataJournal?: boolean;
+  /** It does so because all of its writers were databases. These two need feature level 11. */
+  readonly isForDatabase?: true;
+  readonly dataJournalReason?: string;
 }
 
 export interface AttachmentReport {

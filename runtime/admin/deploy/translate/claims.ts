@@ -99,7 +99,7 @@ export function claimOf(
         ...(declared?.pathHash && { [pathAnnotation]: declared.pathHash }),
         ...(declared?.hasInner && { [innerAnnotation]: 'true' }),
         ...(extension['backup'] === false && { 'shoal.dev/backup': 'false' }),
-        ...dataJournalAnnotations(extension['data_journal'] ?? true, surroundings, findings),
+        ...dataJournalAnnotations(extension['data_journal'], surroundings, findings),
         ...(asked === 'local' && { [singleCopyAnnotation]: 'true' }),
         ...(drillService !== undefined && { [shoalKey('drill-service')]: objectName(String(drillService)) }),
         ...(drill !== '' && { [drillCommandAnnotation]: String(drill) }),
@@ -126,8 +126,10 @@ function dataJournalAnnotations(
   findings: Findings,
 ): Record<string, string> {
   const key = 'x-shoal.data_journal';
+  if (given === undefined || given === null) return {};
   // An interpolated variable is always a string.
-  if (given === true || given === 'true') return {};
+  if (given === true || given === 'true')
+    return mayUse(surroundings, 'database-volumes') ? { [dataJournalAnnotation]: 'true' } : {};
   if (given !== false && given !== 'false') findings.refuse(key, 'expected true or false');
   else if (mayUse(surroundings, 'optional-data-journal')) return { [dataJournalAnnotation]: 'false' };
   else findings.warn(key, `ignored: ${lackOf('optional-data-journal')}`);

@@ -5,6 +5,7 @@ import { replicatedLimits } from '../../../../../cluster/limits/replicated-volum
 import { inSyncSet, isOpen } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Attachment, VolumeRecord } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { VolumeFacts, VolumeUser } from './facts.ts';
+import { changesJournal, journalFields } from './data-journal.ts';
 import { initialWriteMode } from './write-mode.ts';
 import { shutdownLimits } from '../../../../../cluster/limits/shutdown.ts';
 
@@ -15,7 +16,8 @@ export function reviewAttachment(record: VolumeRecord, facts: VolumeFacts): Volu
   const state = attachment.report?.state;
   const isFormatted = state === 'mounted' || (state === 'formatted' && record.formattedBytes === 0);
   const next = isFormatted ? { ...record, formattedBytes: record.sizeBytes } : record;
-  const current = { ...attachment, pods: podsOf(attachment, facts, canGrow(record, facts)) };
+  const isRemountDue = (): boolean => canGrow(record, facts) || changesJournal(record, facts);
+  const current = { ...attachment, pods: podsOf(attachment, facts, isRemountDue) };
   return { ...next, attachment: hasEnded(record, current, facts) ? null : current };
 }
 
@@ -46,8 +48,10 @@ function attach(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   if (facts.node(node).isShuttingDown === true) return record;
   const serial = record.serial + 1,
     pods = users.filter((user) => user.node === node).map(({ uid }) => uid);
+  const journal = journalFields(record, facts);
   return {
     ...record,
+    ...journal.record,
     serial,
     attachment: {
       id: `a${serial}-${facts.suffix()}`,
@@ -56,7 +60,7 @@ function attach(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
       report: null,
       ...initialWriteMode(facts),
       ...(facts.hasLastingSnapshots && { hasLastingSnapshots: true }),
-      ...(facts.skipsDataJournal && { skipsDataJournal: true }),
+      ...journal.attachment,
     },
     // An epoch that has had no attachment has had no writer either, so it can serve this one.
     identical: record.identical && !isOpen(record),
@@ -65,13 +69,14 @@ function attach(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
 
 /**
  * Pods join only while an earlier one remains, so that the node never unmounts under a pod that it has been given.
- * A volume grows only while it is unmounted, so a pod that waits for another anyway then waits for the next attachment.
+ * A volume grows or changes its journal only while it is unmounted, so a pod that waits for another anyway then waits
+ * for the next attachment.
  */
-function podsOf({ node, pods }: Attachment, facts: VolumeFacts, isGrowthDue: boolean): readonly string[] {
+function podsOf({ node, pods }: Attachment, facts: VolumeFacts, isRemountDue: () => boolean): readonly string[] {
   const here = facts.users.filter((user) => user.node === node);
   if (!here.some(({ uid }) => pods.includes(uid))) return [];
   const mayJoin = ({ isTerminating, waitsFor = [] }: VolumeUser): boolean =>
-    !isTerminating && !(isGrowthDue && waitsFor.length > 0);
+    !isTerminating && !(waitsFor.length > 0 && isRemountDue());
   return here.filter((user) => pods.includes(user.uid) || mayJoin(user)).map(({ uid }) => uid);
 }
 

@@ -69,6 +69,7 @@ import {
 import { reviewRetention } from './retention.ts';
 import { reviewSalvage } from './salvage.ts';
 import { storageServersIn } from '../../../../../cluster/state/nodes/servers.ts';
+import { chooseJournal } from '../../../../../cluster/state/volumes/data-journal.ts';
 import { currentRedundancy } from '../../../../../cluster/state/volumes/min-copies.ts';
 import { reviewMinimum } from './min-copies.ts';
 
@@ -198,6 +199,7 @@ function factsOf(
     checksCopies: supports(state, 'checked-copies'),
     ...(supports(state, 'write-through') && { writeThrough: writeThroughOf(claim, volume) }),
     skipsDataJournal: supports(state, 'optional-data-journal') && skipsDataJournal(claim),
+    ...(claim !== null && supports(state, 'database-volumes') && { chooseJournal: () => chooseJournal(state, claim) }),
     syncsAfterWrite: supports(state, 'sync-after-write'),
     countsDaemonTime: supports(state, 'lan-write-through'),
     hasLastingSnapshots: supports(state, 'lasting-snapshots'),

@@ -2,6 +2,7 @@
 
 import type { Redundancy, WriteThroughSetting } from '../../../../../cluster/objects/kinds/replicated-class.ts';
 import type { Copy, VolumeRecord } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
+import type { JournalChoice } from '../../../../../cluster/state/volumes/data-journal.ts';
 import type { NodeDomains } from '../../../../../cluster/objects/kinds/failure-domains.ts';
 
 export interface VolumeFacts {
@@ -12,6 +13,8 @@ export interface VolumeFacts {
   readonly writeThrough?: WriteThroughSetting;
   /** The claim has opted out of data journaling, and every node knows how to. */
   readonly skipsDataJournal?: boolean;
+  /** Takes the place of `skipsDataJournal` from feature level 11. It reads all workloads of the claim's namespace. */
+  chooseJournal?(): JournalChoice;
   /**
    * Whether the cluster's feature level lets stores sync after each write, and lets an attachment leave write-through
    * mode.

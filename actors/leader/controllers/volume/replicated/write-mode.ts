@@ -5,6 +5,9 @@
 // With a round trip R and a disk flush F, write-through shortens a commit from about 3R + 3F to R + F, but adds at
 // least F to each request of a bulk write. It is therefore chosen when R is at least F. R includes the time
 // that a request spends in the daemons, which on a LAN is more than its time on the wire.
+//
+// A volume without the data journal is a database's, whose commits matter most. It also writes through on somewhat
+// slower disks, but not on slow ones, where its checkpoints would take twice as long.
 
 import { isServing, writeSet } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Attachment, VolumeRecord } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
@@ -17,6 +20,9 @@ const levelCheckMs = 5_000;
 
 /** What the front, the writer and a store add to the round trip of a request. A TCP handshake doesn't show it. */
 const daemonTimeUs = 500;
+
+/** Without the data journal, a flush may take this much longer than a round trip. */
+const databaseFlushUsMax = 3_000;
 
 /** For a new attachment. */
 export function initialWriteMode({ writeThrough }: VolumeFacts): Choice {
@@ -56,7 +62,14 @@ function withChoice(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const roundTripUs = attachment?.report?.roundTripUs;
   if (attachment?.writeMode !== 'undecided' || roundTripUs === undefined) return record;
   const flushTimesUs = copies.flatMap(({ node }) => facts.node(node).flushUs ?? []);
-  const choice = choose(roundTripUs, flushTimesUs, facts.countsDaemonTime === true ? daemonTimeUs : 0);
+  const usual = choose(roundTripUs, flushTimesUs, facts.countsDaemonTime === true ? daemonTimeUs : 0);
+  const isDatabase = attachment.skipsDataJournal === true && attachment.dataJournalReason !== undefined;
+  const isQuick =
+    roundTripUs > 0 && flushTimesUs.length > 0 && Math.max(...flushTimesUs) <= roundTripUs + databaseFlushUsMax;
+  const choice: Choice =
+    usual.writeMode === 'flush' && isDatabase && isQuick
+      ? { writeMode: 'through', writeModeReason: `it has no data journal, and ${usual.writeModeReason}` }
+      : usual;
   return { ...record, attachment: { ...attachment, ...choice } };
 }
 

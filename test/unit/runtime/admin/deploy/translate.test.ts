@@ -81,6 +81,7 @@ test('a volume can turn data journaling off, once every node knows how', () => {
   }
   for (const off of [false, 'false']) assert.equal(outcome(off), ['false', []]);
   for (const on of [true, 'true', undefined]) assert.equal(outcome(on), [undefined, []]);
+  assert.equal([outcome(true, 11)[0], outcome(undefined, 11)[0]], ['true', undefined]);
   assert.match(outcome('no')[1][0], 'expected true or false');
   assert.is(outcome(false, 9)[0], undefined);
   assert.match(outcome(false, 9)[1][0], 'ignored');

@@ -4,9 +4,9 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createDisks } from '../../../../../sim/programs/kernel/disks.ts';
 
-function journalsData({ annotations, ...settings } = {}) {
-  // It stands for the claim and for its volume.
-  const claim = { metadata: { annotations }, spec: { volumeName: 'v' } };
+function journalsData({ annotations, attachment, ...settings } = {}) {
+  // It stands for the claim, its volume and its record.
+  const claim = { metadata: { annotations }, spec: { volumeName: 'v' }, attachment };
   const kernel = { nowMs: () => 0, fileSystem: 'ext4', state: () => ({ objects: { get: () => claim } }), ...settings };
   const machine = { name: 'a', engine: { mountedAt: () => undefined }, storage: { files: new Map() } };
   const spec = {
@@ -21,6 +21,11 @@ test('a replicated claim journals its data, unless it opts out or an earlier rel
   assert.is(journalsData(), true);
   assert.is(journalsData({ annotations: { 'shoal.dev/data-journal': 'false' } }), false);
   assert.is(journalsData({ lacksDataJournal: true }), false);
+});
+
+test("a mount follows the leader's choice, such as that for a database", () => {
+  assert.is(journalsData({ attachment: { id: '1', skipsDataJournal: true } }), false);
+  assert.is(journalsData({ attachment: { id: '1' }, annotations: { 'shoal.dev/data-journal': 'false' } }), true);
 });
 
 test.run();

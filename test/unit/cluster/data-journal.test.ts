@@ -1,0 +1,44 @@
+// Which replicated claims go without the data journal.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { databaseAt } from '../../../cluster/state/volumes/known-databases.ts';
+
+const data = '/var/lib/postgresql/data';
+const moved = (value) => ({ env: [{ name: 'PGDATA', value }] });
+
+test('the official image is recognised at its data directory, under any tag and from a mirror', () => {
+  for (const [fields, path] of [
+    [{}, data],
+    [{}, `${data}/`],
+    [{ image: 'postgres' }, '/var/lib/postgresql'],
+    [{ image: `docker.io/library/postgres:18-alpine@sha256:${'a'.repeat(64)}` }, '/var/lib/postgresql/18/docker'],
+    [{ image: 'mirror.example.com/docker/library/postgres:17' }, data],
+    [{ args: ['-c', 'max_connections=50'] }, data],
+    [{ args: ['postgres', '-c', 'max_connections=50'] }, data],
+    [{ command: ['/usr/local/bin/docker-entrypoint.sh'], args: ['postgres'] }, data],
+    [{ command: ['postgres'] }, data],
+    [moved(`${data}/pgdata`), data],
+    [moved('/db'), '/db'],
+  ])
+    assert.is(databaseAt({ image: 'postgres:17', ...fields }, path), 'PostgreSQL', JSON.stringify([fields, path]));
+});
+
+test('other images, programs and directories are not', () => {
+  for (const [fields, path] of [
+    [{ image: 'shop/all-in-one:1', ...moved(data) }, data],
+    [{ image: 'shop/postgres:17' }, data],
+    [{ image: 'postgres-backup:17' }, data],
+    [{ image: 'not an image' }, data],
+    [{ args: ['pg_dump', '-f', `${data}/dump`] }, data],
+    [{ command: ['sh', '-c', 'valkey-server & postgres'] }, data],
+    [{}, '/backups'],
+    [{}, `${data}/archive`],
+    [moved('/db'), data],
+    [moved('/dbase'), '/db'],
+    [{ env: [{ name: 'PGDATA', valueFrom: {} }] }, data],
+  ])
+    assert.is(databaseAt({ image: 'postgres:17', ...fields }, path), null, JSON.stringify([fields, path]));
+});
+
+test.run();
