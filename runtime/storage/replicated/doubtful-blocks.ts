@@ -16,16 +16,24 @@ import type { Work } from './transfer-list.ts';
 const { hashBlockBytes, voteBlockBytes, toolTimeoutMs } = volumeEngineLimits;
 
 /** A full or failing disk must not keep a volume from getting its copies back, so the reply counts what was missed. */
-export async function saveDoubtfulBlocks(
+export async function saveDoubtfulBlocks(paths: VolumePaths, call: SaveCall, work: Work): Promise<StorageResult> {
+  const { name } = call;
+  const directory = join(doubtsDirectory(requireStore(paths).file), safeName(name));
+  const blocks = await saveInto(directory, paths, call, work).catch(() => 0);
+  work.signal.throwIfAborted();
+  return { saved: { name, directory, blocks, missed: call.blocks.length - blocks } };
+}
+
+/** Resolves to the number of blocks that are safely on disk. */
+async function saveInto(
+  directory: string,
   paths: VolumePaths,
   { name, blocks, keeps }: SaveCall,
   work: Work,
-): Promise<StorageResult> {
+): Promise<number> {
   const { file, sizeBytes } = requireStore(paths);
-  const parent = doubtsDirectory(file);
-  const directory = join(parent, safeName(name));
-  const { ok: hasDirectory } = await runTool('sh', mkdirCommand(0o700, directory).slice(1));
-  if (!hasDirectory) return { saved: { name, directory, blocks: 0, missed: blocks.length } };
+  const parent = dirname(directory);
+  await tool(...mkdirCommand(0o700, directory));
   const outdated = (await tool('ls', parent)).split('\n').filter((each) => ![name, ...keeps].includes(each));
   if (outdated.length > 0) await tool('rm', '-rf', ...outdated.map((each) => join(parent, each)));
 
@@ -44,7 +52,7 @@ export async function saveDoubtfulBlocks(
     }
   }
   await flushPaths([directory, parent, dirname(parent)]);
-  return { saved: { name, directory, blocks: files.length, missed: blocks.length - files.length } };
+  return files.length;
 }
 
 /** Parts that the disk can't read become zeros. */

@@ -281,7 +281,7 @@ export interface Verdict {
   readonly undecidedBytes: number;
   /**
    * From a comparison, the blocks that differ, and from a vote, those without a majority. If there are more than a vote
-   * repairs, only one more is listed.
+   * repairs or a copy saves, only one more is listed.
    */
   readonly blocks: readonly number[];
   /** From a vote: the directory on the primary's node that has what was overwritten. */

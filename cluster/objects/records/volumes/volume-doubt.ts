@@ -22,6 +22,8 @@ export interface Doubt {
   /** The nodes whose disks may be at fault. */
   readonly suspects: readonly string[];
   readonly saved: readonly SavedBlocks[];
+  /** More blocks were in doubt than a copy saves. */
+  readonly exceedsLimit?: true;
 }
 
 export interface SavedBlocks {
@@ -53,9 +55,12 @@ export interface NewDoubt {
   readonly blocks: readonly number[];
   /** The copies that may hold the good version. */
   readonly holders: readonly Copy[];
+  /** How many blocks are in doubt, if `blocks` may not list them all. */
+  readonly total?: number;
 }
 
-export function withDoubt(record: VolumeRecord, { cause, suspects, blocks, holders }: NewDoubt): VolumeRecord {
+export function withDoubt(record: VolumeRecord, added: NewDoubt): VolumeRecord {
+  const { cause, suspects, blocks, holders, total = blocks.length } = added;
   const { doubt } = record;
   const serial = record.serial + 1;
   const id = `doubt-${serial}`;
@@ -75,6 +80,7 @@ export function withDoubt(record: VolumeRecord, { cause, suspects, blocks, holde
       causes: union(doubt?.causes ?? [], [cause]),
       suspects: union(doubt?.suspects ?? [], suspects).slice(-volumeEngineLimits.savedDoubtsMax),
       saved: doubt?.saved ?? [],
+      ...((doubt?.exceedsLimit ?? total > volumeEngineLimits.savedBlocksMax) && { exceedsLimit: true }),
     },
   };
 }
@@ -98,7 +104,11 @@ export function withSavedBlocks(record: VolumeRecord): VolumeRecord {
     if (toSave?.isDone !== false || !answers(report, toSave)) return copy;
     const { name, directory, blocks, missed } = report;
     const others = saved.filter((each) => each.copy !== id || each.name !== name);
-    saved = [...others, { node, copy: id, name, directory, blocks, missed }].slice(-volumeEngineLimits.savedDoubtsMax);
+    // The oldest stay, because they have the versions from before the damage.
+    saved = [
+      ...others.slice(0, volumeEngineLimits.savedDoubtsMax - 1),
+      { node, copy: id, name, directory, blocks, missed },
+    ];
     return { ...copy, toSave: { ...toSave, isDone: true } };
   });
   return { ...record, copies, doubt: { ...record.doubt, saved } };
@@ -107,17 +117,17 @@ export function withSavedBlocks(record: VolumeRecord): VolumeRecord {
 /** For a copy that has been overwritten, and so no longer holds what it was to save. */
 export const withoutSaveOrder = (copy: Copy): Copy => (copy.toSave ? { ...copy, toSave: null } : copy);
 
-/** The saved files stay. A copy that has yet to save its blocks no longer has to. */
+/** The owner may now delete the saved files, so a later doubt has them saved anew. */
 export const withoutDoubt = (record: VolumeRecord): VolumeRecord => ({
   ...record,
   doubt: null,
-  copies: record.copies.map((copy) => (mustSave(copy) ? withoutSaveOrder(copy) : copy)),
+  copies: record.copies.map(withoutSaveOrder),
 });
 
 const causeTexts: Readonly<Record<DoubtCause, (nodes: string) => string>> = {
   resync: (nodes) =>
     `Blocks that may be damaged on ${nodes} replace those of another copy. ` +
-    'If the only copy in sync had crashed, they may just be its last writes.',
+    'If that node lost power while the other copies were away, they may just be its last writes.',
   vote: (nodes) =>
     `Copies that were known to differ had no majority after an unclean stop, so the version on ${nodes} was kept.`,
   'accepted-loss': (nodes) =>
@@ -125,17 +135,20 @@ const causeTexts: Readonly<Record<DoubtCause, (nodes: string) => string>> = {
 };
 
 /** Says what has happened, and where the other versions are. */
-export function doubtText({ causes, suspects, saved }: Doubt, copies: readonly Copy[]): string {
-  const awaited = copies.filter(mustSave).map(({ node }) => `The copy on ${node} has yet to save what it holds there.`);
+export function doubtText({ causes, suspects, saved, exceedsLimit }: Doubt, copies: readonly Copy[]): string {
+  const awaited = copies.filter(mustSave).map(({ node }) => `The copy on ${node} has yet to save its version.`);
   const places = [...saved.map(savedText), ...awaited];
   return [
     ...causes.map((cause) => causeTexts[cause](suspects.join(' or '))),
     ...(places.length > 0 ? places : ['No other version of them could be saved.']),
+    ...(exceedsLimit
+      ? [`More blocks were in doubt than the ${volumeEngineLimits.savedBlocksMax} that a copy saves.`]
+      : []),
   ].join(' ');
 }
 
 function savedText({ node, directory, blocks, missed }: SavedBlocks): string {
-  if (blocks === 0) return `${node} could not save what it held there.`;
+  if (blocks === 0) return `${node} could not save its version.`;
   const rest = missed > 0 ? ` It could not save ${missed} more.` : '';
   return `What ${node} held in ${blocks === 1 ? '1 block' : `${blocks} blocks`} is saved on ${node} in ${directory}.${rest}`;
 }

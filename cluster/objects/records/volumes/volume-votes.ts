@@ -108,7 +108,7 @@ export function verdictOf(outcomes: readonly BlockOutcome[], savedIn: string): V
     blocks: outcomes
       .filter(({ undecidedBytes }) => undecidedBytes > 0)
       .map(({ block }) => block)
-      .slice(0, replicatedLimits.repairBlocksMax + 1),
+      .slice(0, volumeEngineLimits.savedBlocksMax + 1),
     savedIn: outcomes.some(({ isSaved }) => isSaved) ? savedIn : null,
     ...(Object.keys(rewritten).length > 0 && { rewritten }),
     ...(Object.keys(unreadable).length > 0 && { unreadable }),

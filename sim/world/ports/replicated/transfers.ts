@@ -40,10 +40,11 @@ export function transfer(context: TransferContext, call: Exclude<TransferCall, {
 }
 
 function saveBlocks({ host, reply }: TransferContext, { file }: Store, { name, blocks, keeps }: SaveCall): void {
-  if (host.faults['bad-disk'] + host.faults.paused > 0) return reply({ ok: false, message: 'input/output error' });
+  if (host.faults.paused > 0) return reply({ ok: false, message: 'the store does not answer' });
   const kept = Object.entries(file.doubtful ?? {}).filter(([each]) => keeps.includes(each));
   const saved = { ...file.doubtful?.[name] };
-  if (host.hasRoomToSave()) for (const block of blocks) saved[block] ??= file.blocks[block] ?? 0;
+  const canSave = host.hasRoomToSave() && host.faults['bad-disk'] === 0;
+  if (canSave) for (const block of blocks) saved[block] ??= file.blocks[block] ?? 0;
   file.doubtful = { ...Object.fromEntries(kept), [name]: saved };
   const missed = blocks.filter((block) => saved[block] === undefined).length;
   reply({ ok: true, saved: { name, directory: `/doubts/${name}`, blocks: blocks.length - missed, missed } });

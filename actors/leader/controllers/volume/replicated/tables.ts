@@ -48,20 +48,28 @@ export function withMismatch(record: VolumeRecord, transfer: Transfer, facts: Vo
   });
   const next = { ...marked, ...(mismatch.isDamaged && { damagedBlocks: [] }) };
   if (!isDoubtful) return next;
-  if (record.keepsDoubts === true) return withDoubtOfResync(next, transfer);
+  const wasTold = Boolean(copyOn(record, node)?.takesDoubtfulFrom);
+  if (record.keepsDoubts === true) return withDoubtOfResync(next, transfer, mismatch, wasTold);
   const scrubAtMs = Math.max(record.scrubAtMs ?? 0, facts.wallMs + replicatedLimits.noticeMsMin);
   return { ...next, overruled: noticeOf(record, node, mismatch), scrubAtMs };
 }
 
 /** A resync that has succeeded has nothing left to save on its target. It may have found damage only afterwards. */
-function withDoubtOfResync(record: VolumeRecord, { node, mismatch, outcome }: Transfer): VolumeRecord {
-  const { blocks = [], held = 0 } = mismatch?.listed ?? {};
-  const saved = copyOn(record, node)?.toSave?.blocks;
-  const isKnown = saved !== undefined && blocks.every((block) => saved.includes(block));
-  if (outcome === 'synced' && isKnown) return record;
-  const target = outcome === 'failed' && held > 0 ? record.copies.filter((copy) => copy.node === node) : [];
+function withDoubtOfResync(
+  record: VolumeRecord,
+  transfer: Transfer,
+  mismatch: Mismatch,
+  wasTold: boolean,
+): VolumeRecord {
+  const { blocks = [], held = 0 } = mismatch.listed ?? {};
+  const isSynced = transfer.outcome === 'synced';
+  // The owner has dismissed the doubt while the blocks were being sent.
+  if (isSynced && wasTold && !record.doubt && !mismatch.isDamaged) return record;
   const suspects = record.primary === null ? [] : [record.primary];
-  return withDoubt(record, { cause: 'resync', suspects, blocks, holders: [...target, ...staleHolders(record)] });
+  const doubt = { cause: 'resync', suspects, total: mismatch.doubtfulBlocks } as const;
+  const target = isSynced ? [] : record.copies.filter(({ node }) => node === transfer.node);
+  const next = withDoubt(record, { ...doubt, blocks: blocks.slice(0, held), holders: target });
+  return withDoubt(next, { ...doubt, blocks, holders: staleHolders(record) });
 }
 
 function noticeOf({ primary }: VolumeRecord, node: string, { doubtfulBlocks, saved }: Mismatch): string {
