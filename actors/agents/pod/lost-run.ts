@@ -2,7 +2,7 @@
 
 import { fencedReason } from '../../../cluster/objects/records/nodes/fencing.ts';
 import { scheduleOf } from '../../../cluster/objects/records/projects/schedules.ts';
-import { currentSandbox } from './context.ts';
+import { currentSandbox, newest } from './context.ts';
 import type { PodContext, Verdict } from './context.ts';
 
 /** What engines report for a container that was running when the host or the engine went down. */
@@ -14,6 +14,8 @@ const exitCodesOfLoss = [137, 255];
  */
 export function lostRunVerdict(facts: PodContext): Verdict | null {
   if (scheduleOf(facts.pod) === undefined || facts.finished) return null;
+  const commands = facts.pod.spec.containers.map(({ name }) => newest(facts, name));
+  if (commands.every((run) => run?.fact.state === 'exited' && run.fact.exitCode === 0)) return null;
   const hasLostSandbox = currentSandbox(facts)?.fact.running !== true;
   const wasLost = facts.containers.some(({ cause, fact }) => {
     if (cause === fencedReason || cause === 'ContainerStatusUnknown') return true;

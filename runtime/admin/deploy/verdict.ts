@@ -12,6 +12,7 @@ import { fencedReason } from '../../../cluster/objects/records/nodes/fencing.ts'
 import { endOf } from '../../../cluster/objects/kinds/job.ts';
 import type { Job } from '../../../cluster/objects/kinds/job.ts';
 import { controllerOf } from '../../../cluster/objects/objects.ts';
+import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
 import { serviceOf } from './installed.ts';
@@ -36,7 +37,7 @@ const restartsMax = 3;
 const neighbourStartMs = 120_000;
 /** A pull is retried after 10 s and 30 s. No health check gets less time either. */
 export const patienceMs = 40_000;
-/** By exit code. No restart and no other service changes these. */
+/** By exit code. No restart changes these, unless another service is still filling a shared volume. */
 const shellErrors = new Map<number | undefined, string>([
   [126, "a command can't be executed"],
   [127, 'a command or a library was not found'],
@@ -135,7 +136,8 @@ function podVerdict(pod: Pod, neighbours: readonly Pod[]): Verdict {
       return { state: 'waiting', text: `${exit}; restarting`, pod };
     const end = terminationOf(pod);
     const shellError = shellErrors.get(end?.exitCode);
-    if (shellError !== undefined) return { state: 'failed', text: `${exit}, which means that ${shellError}`, pod };
+    if (shellError !== undefined && !neighbours.some((other) => sharesClaim(pod, other)))
+      return { state: 'failed', text: `${exit}, which means that ${shellError}`, pod };
     const hasSucceeded = end?.exitCode === 0 && end.reason !== 'OOMKilled';
     const mayFinish = hasSucceeded && isMarked(pod, finishOnSuccessAnnotation);
     if (restartCount + 1 < restartsMax)
@@ -156,6 +158,9 @@ function podVerdict(pod: Pod, neighbours: readonly Pod[]): Verdict {
   const text = port === undefined ? 'it has not passed its health check' : `it does not listen on port ${ports}`;
   return startOf(pod) ?? { state: 'unready', text, pod };
 }
+
+const sharesClaim = (pod: Pod, other: Pod): boolean =>
+  claimNamesOf(pod).some((name) => claimNamesOf(other).includes(name));
 
 export function terminationOf({ status }: Pod): NonNullable<ContainerStatus['state']>['terminated'] {
   const { state, lastState } = laggardOf({ status }) ?? {};

@@ -85,6 +85,10 @@ test('a quota for one pod makes the old one stop first', () =>
     await shop.sleep(5_000);
     const changed = version(1, { className: 'local', environment: { MODE: 'new' } });
     assert.equal((await update(shop, changed)).seen, stopFirst);
+
+    const larger = version(1, { className: 'local', deploy: { resources: { reservations: { cpus: '1' } } } });
+    const refused = await update(shop, larger, shop.fails);
+    assert.equal([refused.seen.fewest, shop.tagsOf('web')], [1, '1']);
   }));
 
 test('a mark that is no boolean is refused', () =>

@@ -37,6 +37,7 @@ export function withCauses(status: PeerStatus, state: State): PeerStatus {
       case 'IngressDown':
       case 'Ipv6Unavailable':
       case 'ImageShortOfCopies':
+        // Their subjects name nodes, except that of an image which is short of copies for another reason.
         return kind === 'image' ? undefined : parts.find((name) => lost.has(name));
       case 'VolumeDegraded':
       case 'VolumeBlocked':

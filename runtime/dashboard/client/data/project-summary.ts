@@ -22,6 +22,9 @@ export const releaseTones: Record<ReleaseView['status'], Tone> = {
   'rollback failed': 'bad',
 };
 
+/** A run that is this late is held back, as by a restore or a service that is down. */
+const lateMs = 60_000;
+
 const hidden: Finding = { status: 'Not shown', tone: 'idle', detail: 'Your roles don’t allow this.' };
 const unreported: Finding = { status: 'Not shown', tone: 'idle', detail: 'This peer runs an older release.' };
 
@@ -87,6 +90,10 @@ function schedulesOf(schedules: readonly ScheduleView[] | null | undefined, nowM
   if (failing.length > 0) return share(failing, 'failing', 'bad');
   const suspended = schedules.filter(({ isSuspended }) => isSuspended);
   if (suspended.length > 0) return share(suspended, 'suspended', 'warn');
+  const late = schedules.filter(
+    ({ nextAtMs, last }) => last?.outcome !== 'running' && (nextAtMs ?? Infinity) < nowMs - lateMs,
+  );
+  if (late.length > 0) return share(late, 'waiting', 'warn');
   const nextMs = Math.min(...schedules.map(({ nextAtMs }) => nextAtMs ?? Infinity));
   const detail = nextMs === Infinity ? '' : `Next run: ${nextRunText(nextMs, nowMs)}`;
   return { status: `${schedules.length} active`, tone: 'good', detail };
