@@ -58,7 +58,7 @@ const entries = [
   /^tools\/\w+\/main\.ts$/, /^test\/(conformance|coverage|dense|extremes|machines|mover|newer|week|differential(\/lab|\/node|\/scheduler|\/rehearse)?)\/main\.ts$/, /^test\/conformance\/archive-registry\.ts$/, /^test\/e2e\/(fuzz-main|compose\/planted-faults)\.ts$/,
   /^runtime\/engines\/watchdog\/main\.ts$/, /^runtime\/storage\/(volumes\/worker-main|replicated\/hasher-main|tasks\/main)\.ts$/,
   /^runtime\/engines\/process\/planner-main\.ts$/, /^runtime\/rig\/dialer-main\.ts$/, /^runtime\/peer\/stop-volumes-main\.ts$/,
-  /^test\/differential\/rehearse\/findings\.ts$/,
+  /^test\/differential\/rehearse\/findings\.ts$/, /^test\/unit\/actors\/leader\/count-work\.ts$/,
   /^sim\/swarm\/mutants\/(hook|worker)\.ts$/,
   /^sim\/programs\/bindings\/(main|self-test)\.ts$/,
   /^sim\/real\/image\/launcher\.ts$/,

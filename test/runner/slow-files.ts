@@ -108,6 +108,7 @@ const unitTests = [
   'log-random',
   'sparse-objects',
   'state-random',
+  'work',
 ];
 
 export function isSlow(file) {

@@ -1,0 +1,239 @@
+// A leader's world of any size that uses every feature, and the ordinary events whose cost `work.test.ts` counts.
+// Each node runs about two replicas at any size, so that an event affects equally much in a small and a large cluster.
+
+import { isReady } from '../../../../cluster/objects/conditions.ts';
+import { networkConfigObject, defaultNetworkConfig } from '../../../../cluster/objects/network/network-config.ts';
+import { deleteOp, resources, updateOp } from '../../../../cluster/objects/objects.ts';
+import { thisRelease } from '../../../../cluster/release.ts';
+import { get, list, podsOnNode } from '../../../../cluster/state/query.ts';
+import { contentsOf, createState, stateOf } from '../../../../cluster/state/state.ts';
+import { create, createWorld, patch, remove } from './leader-world.ts';
+import { ingressNames } from '../../../../cluster/objects/network/ingress.ts';
+import { zoneLabel } from '../../../../cluster/objects/network/node-network.ts';
+
+const subnetOf = (number) => `100.${64 + (number >> 8)}.${number & 255}`;
+const labelsOf = (app) => ({ app });
+
+function template(app, more = {}) {
+  const container = {
+    name: 'main',
+    image: `example/${app}:1`,
+    ports: [{ name: 'http', containerPort: 8080 }],
+    resources: { requests: { cpu: '100m', memory: '128Mi' }, limits: { memory: '256Mi' } },
+  };
+  return { metadata: { labels: labelsOf(app) }, spec: { containers: [container], ...more } };
+}
+
+function workload(kind, name, spec, podSpec) {
+  const whole = { selector: { matchLabels: labelsOf(name) }, template: template(name, podSpec), ...spec };
+  return { apiVersion: 'apps/v1', kind, metadata: { name }, spec: whole };
+}
+
+function service(name, spec = {}) {
+  const ports = [{ port: 80, targetPort: 'http' }];
+  return { apiVersion: 'v1', kind: 'Service', metadata: { name }, spec: { selector: labelsOf(name), ports, ...spec } };
+}
+
+function ingress(name) {
+  const paths = [{ path: '/', pathType: 'Prefix', backend: { service: { name, port: { number: 80 } } } }];
+  const spec = { ingressClassName: ingressNames.proxy, rules: [{ host: `${name}.example.com`, http: { paths } }] };
+  return { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', metadata: { name }, spec };
+}
+
+/** A Deployment whose replicas avoid each other, with a Service, a budget and a policy. */
+function application(name) {
+  const selector = { matchLabels: labelsOf(name) };
+  const apart = [{ topologyKey: 'kubernetes.io/hostname', labelSelector: selector }];
+  const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: apart } };
+  const networking = { apiVersion: 'networking.k8s.io/v1', metadata: { name } };
+  return [
+    workload('Deployment', name, { replicas: 2 }, { affinity }),
+    service(name),
+    { apiVersion: 'policy/v1', kind: 'PodDisruptionBudget', metadata: { name }, spec: { selector, maxUnavailable: 1 } },
+    { ...networking, kind: 'NetworkPolicy', spec: { podSelector: selector, ingress: [{}] } },
+  ];
+}
+
+function job(name) {
+  return {
+    apiVersion: 'batch/v1',
+    kind: 'Job',
+    metadata: { name },
+    spec: { template: template(name, { restartPolicy: 'Never' }) },
+  };
+}
+
+/** What a cluster has a few of, whatever its size. */
+function singletons() {
+  const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'app-9' };
+  const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+  const volumeClaimTemplates = [{ metadata: { name: 'data' }, spec: claim }];
+  return [
+    workload('DaemonSet', 'agent', {}),
+    workload('StatefulSet', 'database', { replicas: 2, serviceName: 'database', volumeClaimTemplates }),
+    workload('Deployment', 'pooled', { replicas: 1 }, { nodeSelector: { pool: 'small' } }),
+    workload('Deployment', 'door', { replicas: 2 }),
+    service('door', { type: 'LoadBalancer' }),
+    job('report'),
+    {
+      apiVersion: 'networking.k8s.io/v1',
+      kind: 'IngressClass',
+      metadata: { name: ingressNames.proxy, labels: { 'app.kubernetes.io/managed-by': 'shoal' } },
+      spec: { controller: 'traefik.io/ingress-controller' },
+    },
+    { ...job('nightly'), kind: 'CronJob', spec: { schedule: '0 0 * * *', jobTemplate: { spec: job('nightly').spec } } },
+    {
+      apiVersion: 'autoscaling/v2',
+      kind: 'HorizontalPodAutoscaler',
+      metadata: { name: 'app-9' },
+      spec: { scaleTargetRef, maxReplicas: 4 },
+    },
+    {
+      apiVersion: 'v1',
+      kind: 'ResourceQuota',
+      metadata: { name: 'all' },
+      spec: { hard: { pods: '100000', 'requests.cpu': '10000' } },
+    },
+    { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'settings' }, data: { mode: 'old' } },
+  ];
+}
+
+function node(number) {
+  const name = `node-${number}`;
+  const capacity = { cpu: '16', memory: '64Gi', pods: '110' };
+  const labels = { 'kubernetes.io/hostname': name, [zoneLabel]: `zone-${number % 3}` };
+  return {
+    apiVersion: 'v1',
+    kind: 'Node',
+    metadata: {
+      name,
+      annotations: { 'shoal.dev/peer-id': `id-${number}`, 'shoal.dev/api-port': '6443' },
+      labels: number < 4 ? { ...labels, pool: 'small' } : labels,
+    },
+    status: {
+      capacity,
+      allocatable: capacity,
+      addresses: [{ type: 'InternalIP', address: `10.1.${number >> 8}.${number & 255}` }],
+      nodeInfo: { architecture: 'amd64', operatingSystem: 'linux', containerRuntimeVersion: 'containerd://2.1.0' },
+      conditions: [
+        { type: 'Ready', status: 'True', reason: 'KubeletReady', message: 'kubelet is posting ready status' },
+      ],
+    },
+  };
+}
+
+/** `size` nodes and as many applications, all in one namespace. */
+export function createBusyCluster(size) {
+  const world = createWorld(stateOf({ ...contentsOf(createState()), level: thisRelease.maxLevel }));
+  const dead = new Set();
+  let bound = 0;
+  const addresses = new Map();
+  const add = (objects) => accept(create(world, objects.map((object) => JSON.stringify(object)).join('\n---\n')));
+  const change = (plural, name, fields) => accept(patch(world, plural, name, JSON.stringify(fields)));
+
+  function join(number) {
+    world.setLiveness(`id-${number}`, 'alive');
+    add([node(number)]);
+  }
+
+  function fail(name) {
+    dead.add(name);
+    world.setLiveness(`id-${name.slice(5)}`, 'dead');
+  }
+
+  function report(pod, ready) {
+    const { nodeName } = pod.spec;
+    addresses.set(nodeName, (addresses.get(nodeName) ?? 1) + 1);
+    const podIP = pod.status.podIP ?? `${subnetOf(Number(nodeName.slice(5)))}.${addresses.get(nodeName)}`;
+    const others = (pod.status.conditions ?? []).filter(({ type }) => type !== 'Ready');
+    const conditions = [...others, { type: 'Ready', status: ready ? 'True' : 'False' }];
+    const status = { ...pod.status, phase: 'Running', podIP, podIPs: [{ ip: podIP }], conditions };
+    world.write([updateOp(resources.pods, pod, { ...pod, status })]);
+  }
+
+  /** A new leader. All periodic reviews begin anew with it, so none of them falls into the next few seconds. */
+  function lead(paused) {
+    world.services.paused = paused;
+    const leader = world.lead();
+    world.run(500);
+    return leader;
+  }
+
+  function nextLiveNode() {
+    const name = `node-${bound++ % size}`;
+    return dead.has(name) ? nextLiveNode() : name;
+  }
+
+  /** Stands in for a paused scheduler. */
+  function bind(pod) {
+    const [term] =
+      pod.spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms ?? [];
+    const nodeName = term?.matchFields[0].values[0] ?? (pod.spec.nodeSelector ? 'node-0' : nextLiveNode());
+    world.write([updateOp(resources.pods, pod, { ...pod, spec: { ...pod.spec, nodeName } })]);
+  }
+
+  function kubelet(key) {
+    const pod = get(world.state, key);
+    if (pod !== null && !pod.spec.nodeName && world.services.paused.includes('scheduler')) return bind(pod);
+    if (!pod?.spec.nodeName || dead.has(pod.spec.nodeName)) return;
+    if (pod.metadata.deletionTimestamp !== undefined) world.write([deleteOp(resources.pods, pod)]);
+    else if (pod.status.phase === 'Pending') report(pod, true);
+  }
+
+  world.listen((changes) => {
+    for (const { key, object } of changes)
+      if (object.kind === 'Pod') world.services.clock.setTimeout(() => kubelet(key), 5);
+  });
+  lead(['scheduler']);
+  add([networkConfigObject({ ...defaultNetworkConfig, clusterCIDR: '100.64.0.0/10' }).object]);
+  for (let number = 0; number < size; number++) join(number);
+  world.run(500);
+  add(singletons());
+  for (let number = 0; number < size; number++) add([...application(`app-${number}`), ingress(`app-${number}`)]);
+  world.run(2_000);
+  // Indexes are built on their first use, which is no cost of an event.
+  for (const unschedulable of [true, null]) change('nodes', 'node-5', { spec: { unschedulable } });
+  fail('node-6');
+  world.run(11_000);
+
+  const podOf = (app) => list(world.state, resources.pods).find(({ metadata }) => metadata.labels.app === app);
+  const runsApplication = (name) =>
+    podsOnNode(world.state, name).some(({ metadata }) => metadata.name.startsWith('app-'));
+  const [cordoned, moved, failing] = Array.from({ length: size - 20 }, (_, at) => `node-${size - 1 - at}`).filter(
+    runsApplication,
+  );
+  const flapping = podOf('app-1');
+  const balanced = podOf('door');
+  const doomed = podOf('app-2').metadata.name;
+  // The parts that are paused for an event, because their result does depend on the whole. The scheduler compares
+  // nodes, and a quota recounts its namespace once a pod is gone. A DaemonSet counts its nodes, a load balancer and the
+  // API's Service list their addresses, and a new subnet must avoid all others.
+  const placesPods = ['scheduler'];
+  const endsPods = [...placesPods, 'resourcequota'];
+  const changesNodes = [...endsPods, 'daemonset', 'load-balancer', 'bootstrap', 'node-subnets'];
+  const again = { template: { metadata: { annotations: { again: '1' } } } };
+  const events = [
+    ['a ConfigMap changes', [], () => change('configmaps', 'settings', { data: { mode: 'new' } })],
+    ['a node is annotated', [], () => change('nodes', cordoned, { metadata: { annotations: { note: 'old disks' } } })],
+    ['a node is cordoned', [], () => change('nodes', cordoned, { spec: { unschedulable: true } })],
+    ['a node is uncordoned', [], () => change('nodes', cordoned, { spec: { unschedulable: null } })],
+    ['a node changes its zone', [], () => change('nodes', moved, { metadata: { labels: { [zoneLabel]: 'new' } } })],
+    ['a pod fails its probe', [], () => report(flapping, false)],
+    ['a pod behind a load balancer fails its probe', [], () => report(balanced, false)],
+    ['a Service changes', [], () => change('services', 'app-6', { metadata: { labels: { tier: 'front' } } })],
+    ['a Deployment grows', placesPods, () => change('deployments', 'app-3', { spec: { replicas: 3 } })],
+    ['an application is created', placesPods, () => add(application('fresh'))],
+    ['a Job is created', placesPods, () => add([job('once')])],
+    ['a pod is deleted', endsPods, () => accept(remove(world, 'pods', doomed))],
+    ['a Deployment is rolled out', endsPods, () => change('deployments', 'app-4', { spec: again })],
+    ['a Deployment is deleted', endsPods, () => accept(remove(world, 'deployments', 'app-5'))],
+    ['a node joins', changesNodes, () => join(size)],
+    ['a node fails', changesNodes, () => fail(failing), 11_000],
+  ].map(([name, without, perform, forMs = 350]) => ({ name, without, perform, forMs }));
+  const readyPods = () => list(world.state, resources.pods).filter(isReady).length;
+  return { world, lead, events, readyPods };
+}
+
+function accept(refusal) {
+  if (refusal !== '') throw new Error(refusal);
+}
