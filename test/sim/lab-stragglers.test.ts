@@ -160,6 +160,21 @@ test('without room elsewhere a gang keeps running, and an elastic one shrinks un
   assert.equal([bindings(elastic).at(-1), elastic.tasks[0].completed], ['420 node-2', 670]);
 });
 
+test('a gang within a zone restarts in another zone only if all its pods leave', async () => {
+  const leaveAll = `(_, { speed, nodes }) =>
+    speed < 1 ? { avoid: Object.fromEntries(nodes.map(({ name }) => [name, Infinity])), restart: true } : null`;
+  const inZones = (body) =>
+    run(4, [job({ size: 2, within: 'zone' }, '200s')], {
+      nodes: [{ count: 4, zones: ['a', 'b'] }],
+      faults: [{ at: '100s', degrade: 'zone a', by: { slowdown: 4 } }],
+      policy: checking(body),
+    });
+  const whole = await inZones(leaveAll);
+  assert.equal([bindings(whole).slice(2), whole.tasks[0].completed], [['120 node-2', '120 node-4'], 320]);
+  const part = await inZones(leaveSlowest);
+  assert.equal([bindings(part), part.tasks[0].completed], [['0 node-1', '0 node-3'], 500]);
+});
+
 test('a slow elastic gang grows at its delayed checkpoint, and loses nothing', async () => {
   const tasks = [job({ size: 2, min: 1 }, '300s', { checkpoint: { every: '100s' } })];
   const faults = [kill('node node-2', '20s'), slow('node-1', 2, '60s', '130s')];
@@ -236,6 +251,20 @@ test("a run's slow outages can be replayed from CSV", async () => {
     files: { 'o.csv': rows.map((row) => row.join()).join('\n') },
   });
   assert.ok(first.tasks[0].slow > 0);
+  assert.equal(again.tasks, first.tasks);
+});
+
+test('the outages of a run that began within a file can be replayed', async () => {
+  const replay = (text, more) =>
+    run(1, [job(1, '600s')], {
+      failures: { trace: { format: 'csv', file: 'o.csv', ...more } },
+      files: { 'o.csv': text },
+    });
+  const text = 'node,start,end,action,factor\nnode-1,10,20,kill,\nnode-1,49.5,200,slow,2';
+  const first = await replay(text, { from: '1m' });
+  const rows = [Object.keys(first.nodeOutages[0]), ...first.nodeOutages.map(Object.values)];
+  const again = await replay(rows.map((row) => row.join()).join('\n'));
+  assert.equal([again.nodeOutages.map(({ start }) => start), again.tasks[0].slow], [[-10.5], 70]);
   assert.equal(again.tasks, first.tasks);
 });
 

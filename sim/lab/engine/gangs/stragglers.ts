@@ -50,6 +50,8 @@ export class Stragglers {
     this.#placer.forgetRoom();
     const bindings = this.#placer.place({
       ...this.#placer.needOf(gang),
+      // Only the pods that stay tie a gang to its rack or zone.
+      ...(leaving.length === gang.members.size && { domain: undefined }),
       usesSpares: true,
       least,
       most: leaving.length,

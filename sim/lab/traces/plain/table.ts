@@ -178,6 +178,10 @@ export class Cells<Column extends string> {
       const { origin, dates } = this.#source;
       if (dates === undefined && hasSlashDate(cell))
         this.refuse(column, 'a date such as 2025-06-21, or the setting dates: month-first or day-first');
+      if (mayBeNegative && origin === undefined && /^-[\d.,]+$/.test(cell)) {
+        const agoMs = this.#parseSpan(column, cell.slice(1), delimiter);
+        return agoMs && -agoMs;
+      }
       const dateMs = parseTimestamp(cell, dates);
       if (dateMs === null && origin === undefined) return this.#parseSpan(column, cell, delimiter);
       if (origin === undefined) this.refuse(column, 'a duration; for dates, add origin: DATE, the date of time 0');
