@@ -13,6 +13,8 @@ interface KnownDatabase {
   readonly mountPaths: RegExp;
   /** The variable that moves its data directory. */
   readonly variable?: string;
+  /** Matches an argument with which it may write without syncing. Only the journal then keeps its writes in order. */
+  readonly riskyArgument: RegExp;
 }
 
 const knownDatabases: readonly KnownDatabase[] = [
@@ -22,6 +24,7 @@ const knownDatabases: readonly KnownDatabase[] = [
     servers: ['postgres'],
     mountPaths: /^\/var\/lib\/postgresql(\/data|\/\d+\/docker)?$/,
     variable: 'PGDATA',
+    riskyArgument: /^-F$|(fsync|full[_-]page[_-]writes|archive[_-]command|config[_-]file)=/i,
   },
 ];
 
@@ -30,6 +33,8 @@ export function databaseAt(container: Container, mountPath: string): string | nu
   const repository = parseImageName(container.image)?.repository ?? '';
   const known = knownDatabases.find(({ image }) => repository.endsWith(`/library/${image}`));
   if (known === undefined || !runsServer(container, known)) return null;
+  const { command = [], args = [] } = container;
+  if ([...command, ...args].some((word) => known.riskyArgument.test(word))) return null;
   const place = mountPath.replace(/\/+$/, '');
   const moved = container.env?.findLast(({ name }) => name === known.variable);
   const isData = moved === undefined ? known.mountPaths.test(place) : `${moved.value}/`.startsWith(`${place}/`);

@@ -41,4 +41,16 @@ test('other images, programs and directories are not', () => {
     assert.is(databaseAt({ image: 'postgres:17', ...fields }, path), null, JSON.stringify([fields, path]));
 });
 
+test('a server that may not sync what it writes keeps the journal', () => {
+  for (const fields of [
+    { args: ['-c', 'fsync=off'] },
+    { args: ['postgres', '-F'] },
+    { command: ['postgres', '--full-page-writes=off'] },
+    { args: ['-c', 'FULL_PAGE_WRITES=0'] },
+    { args: ['-c', `archive_command=cp %p ${data}/archive/%f`] },
+    { args: ['-c', 'config_file=/etc/postgresql/postgresql.conf'] },
+  ])
+    assert.is(databaseAt({ image: 'postgres:17', ...fields }, data), null, JSON.stringify(fields));
+});
+
 test.run();
