@@ -12,6 +12,8 @@ export const ingressLoadLimits = {
   openRequestsMax: 10_000_000,
   /** Traefik is restarted only if it has grown by this much. Less isn't worth interrupting every site. */
   restartGrowthBytesMin: 48 * 1024 * 1024,
+  /** Nor is it restarted if, within this time, another pod has grown by that much, and by more than Traefik. */
+  latelyMs: 30_000,
   /** How long a node keeps reporting a refusal or a restart, so that a site that hangs now and then is one problem. */
   reportMs: 10 * 60_000,
   /** The backends that a node reports at once. */

@@ -39,6 +39,14 @@ export function settledBytes(history: SizeHistory, nowMs: number): number {
   return Math.min(sizeAt(history, nowMs), sizeAt(history, nowMs - lookBackMs(history, nowMs)));
 }
 
+/** How much the container has grown in the last `spanMs`. For a younger container, that is all of its memory. */
+export const grownWithin = (history: SizeHistory, nowMs: number, spanMs: number): number =>
+  sizeAt(history, nowMs) -
+  sizeAt(history, Math.max(nowMs - spanMs, wasSeenStarting(history) ? -Infinity : history.watchedSinceMs));
+
+const wasSeenStarting = ({ startedAtMs, watchedSinceMs }: SizeHistory): boolean =>
+  watchedSinceMs - startedAtMs < pressureLimits.newcomerMs;
+
 /** Whether the container grew in both halves of the look-back window, which rules out a single jump. */
 export function keepsGrowing(history: SizeHistory, nowMs: number): boolean {
   if (nowMs - history.watchedSinceMs < trendMsMin) return false;

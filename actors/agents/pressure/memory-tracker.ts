@@ -12,7 +12,7 @@ import type { PeerServices } from '../../core/services.ts';
 import { containersOf, identityOf } from '../pod/context.ts';
 import type { PodContext } from '../pod/context.ts';
 import { oomScoreAdj } from '../pod/oom-score.ts';
-import { keepsGrowing, recordSize, settledBytes } from './growth.ts';
+import { grownWithin, keepsGrowing, recordSize, settledBytes } from './growth.ts';
 import type { SizeHistory } from './growth.ts';
 
 export interface MemoryTracker {
@@ -27,6 +27,8 @@ export interface MemoryTracker {
   needsEngine(): boolean;
   bytesOf(container: string): number | undefined;
   growthOf(pod: PodContext): Growth;
+  /** The bytes by which the pod has grown in the last `spanMs`. */
+  grownWithin(pod: PodContext, spanMs: number): number;
   /** The memory usage of the node and its pods. Undefined if the pressure port doesn't measure containers. */
   figures(): NodeMemory | undefined;
 }
@@ -160,6 +162,7 @@ export function createMemoryTracker(services: PeerServices, pods: () => readonly
     needsEngine: () => needsEngine,
     bytesOf: (id) => containers.get(id)?.bytes,
     growthOf,
+    grownWithin: (pod, spanMs) => sum(trackedIn(pod).map((each) => grownWithin(each, services.nowMs(), spanMs))),
     figures() {
       if (node === undefined) return undefined;
       const outsideBytes = outside.toSorted((a, b) => a - b)[Math.floor((outside.length - 1) / 2)] ?? 0;

@@ -12,7 +12,7 @@ import type { MemoryTracker } from './memory-tracker.ts';
 export function swollenProxy(
   pods: readonly PodContext[],
   missingBytes: number,
-  memory: Pick<MemoryTracker, 'growthOf'>,
+  memory: Pick<MemoryTracker, 'growthOf' | 'grownWithin'>,
   nowWallMs: number,
 ): PodContext | null {
   const [largest] = pods
@@ -21,6 +21,9 @@ export function swollenProxy(
   if (largest === undefined || !isProxyPod(largest.facts.pod)) return null;
   const { facts, growth } = largest;
   if (growth.bytes < Math.max(missingBytes, ingressLoadLimits.restartGrowthBytesMin)) return null;
+  // Traefik keeps its memory for minutes after a rush. A pod that is growing faster now is the likelier cause.
+  const lately = (pod: PodContext): number => memory.grownWithin(pod, ingressLoadLimits.latelyMs);
+  if (pods.some((pod) => lately(pod) > Math.max(lately(facts), ingressLoadLimits.restartGrowthBytesMin))) return null;
   // All of a new container's memory counts as growth, but the next Traefik would need the same to start.
   const isNew = runningIn(facts).some(({ startedAtMs }) => nowWallMs - startedAtMs < pressureLimits.newcomerMs);
   return isNew && !growth.isGrowing ? null : facts;

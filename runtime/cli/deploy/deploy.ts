@@ -222,7 +222,7 @@ async function withPrepared<T>(
       deployed.map(objectName).includes(name) || (isWhole && serviceNamed(checkout, name) === undefined);
     checkFiles(leftOutFiles(checkout, before.filter(isAffected)), strictness);
     checkVanishing(vanishingValues(comparison, deployed), strictness);
-    const isFirst = flags.dryRun !== true && !isForRun && before.length === 0;
+    const isFirst = flags.dryRun !== true && before.length === 0 && (!isForRun || draft.facts.closing === 'due');
     const note = isFirst ? await settleNeighbours(locked, namespace, draft.facts) : null;
     if (note !== null) computer().console.error(note);
     const prepared = await prepare(locked, request, draft);

@@ -140,6 +140,15 @@ test('Traefik is not restarted for a shortage that it has not caused', () => {
   }
 });
 
+test('a leak is evicted, even while Traefik still holds more memory from an earlier rush', () => {
+  const node = startNode();
+  node.add('db', () => 300);
+  node.add('traefik', (seconds) => (seconds < 200 ? 50 : 350), asProxy);
+  node.add('worker', (seconds) => 10 + Math.max(0, seconds - 250) * 20);
+  node.run(270);
+  assert.equal([node.killed.includes('traefik'), node.evicted], [false, ['worker DoesNotFit']]);
+});
+
 test('a Traefik that has just started on a full node is not restarted, because the next would need as much', () => {
   const node = startNode();
   node.add('db', () => 750, { startedAtMs: -3_600_000 });
