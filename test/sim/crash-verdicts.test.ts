@@ -8,6 +8,7 @@ import { text as textOf } from 'node:stream/consumers';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { runScenario } from '../../sim/index.ts';
+import { programLimits } from '../../sim/programs/limits.ts';
 import { singleCrashesLike } from '../../sim/scenario/explore/crashes/single-crash.ts';
 import { crashStatesLines } from '../../sim/scenario/output/crash-states.ts';
 import { playCourse } from '../../sim/scenario/runner/crashes/course.ts';
@@ -103,6 +104,26 @@ onLinux('a search below the minimum is inconclusive, and the budget that it name
   assert.equal([all.verdict.exitCode, all.coverage.needed], [2, all.states]);
   const unasked = await search(scenario, { triesMax: 2, isAskedFor: false });
   assert.equal(unasked.verdict.problems, []);
+});
+
+onLinux('a step that meets its own scratch files on Docker is no finding', async () => {
+  const web = service(`[ -e a ] || save a 1; ${serve()}`);
+  const steps = [`web: set -e; mkdir /work; ${functions}; save a 2`];
+  const { findings, verdict } = await search(project({ web }, { steps, looks: ['web: cat /data/a'] }), {
+    triesMax: 16,
+  });
+  assert.equal([findings, verdict.exitCode], [[], 0]);
+});
+
+onLinux('a search whose recording is full before its last step is inconclusive', async () => {
+  const { recordedBytesMax } = programLimits;
+  Object.assign(programLimits, { recordedBytesMax: 100_000 });
+  const steps = ['app: cat /bin/busybox >/data/big', 'app: echo 2 >/data/a'];
+  const { verdict } = await search(app('save a 1', { steps })).finally(() =>
+    Object.assign(programLimits, { recordedBytesMax }),
+  );
+  assert.equal([verdict.outcome, verdict.exitCode], ['inconclusive', 2]);
+  assert.match(verdict.problems[0].message, 'covered nothing from step 2 on, because the recording was full');
 });
 
 onLinux('the one file that the next start reads is tried before many that it does not', async () => {

@@ -10,6 +10,8 @@ export interface CoverageAccount {
   readonly reached: number;
   /** If those are fewer: a flag that should let the search reach them all, such as `--budget 12m`. */
   readonly advice?: string;
+  /** The first phase that wasn't crashed at all, because the recording was full. */
+  readonly unrecorded?: string;
 }
 
 export interface Effort {
@@ -37,7 +39,12 @@ export function budgetAdvice(level: Coverage, left: number, effort: Effort): str
   return seconds <= 90 ? `${flag} ${seconds}s` : `${flag} ${Math.ceil(seconds / 60)}m`;
 }
 
-export function coverageText({ level, needed, reached, advice }: CoverageAccount): string {
+export const isCovered = ({ needed, reached, unrecorded }: CoverageAccount): boolean =>
+  reached >= needed && unrecorded === undefined;
+
+export function coverageText({ level, needed, reached, advice, unrecorded }: CoverageAccount): string {
+  if (unrecorded !== undefined)
+    return `covered nothing from ${unrecorded} on, because the recording was full; write less, or put scratch files on a tmpfs`;
   const what = level === 'minimum' ? 'the minimum for a pass' : `what --cover ${level} asks for`;
   if (reached >= needed) return `covered ${what}, which is ${counted(needed, 'state')}`;
   const fix = advice === undefined ? 'they are too many to list, so pass --cover kinds' : `${advice} should do`;

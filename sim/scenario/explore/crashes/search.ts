@@ -22,7 +22,7 @@ import type { CrashAccount, Group, Tally } from './account.ts';
 import { OutOfTime } from './attempt.ts';
 import { fileOf, findCause, severities, severityOf } from './causes.ts';
 import type { Cause } from './causes.ts';
-import { budgetAdvice, coverageText } from './coverage.ts';
+import { budgetAdvice, coverageText, isCovered } from './coverage.ts';
 import type { CoverageAccount } from './coverage.ts';
 import { planStates, spansOf } from './plan.ts';
 import type { Plan } from './plan.ts';
@@ -174,7 +174,7 @@ export class CrashSearch implements RunSource {
     if (unjudged !== undefined)
       return [{ kind: 'error', name: 'every state is judged', message: `a crash state was not judged, ${unjudged}` }];
     const coverage = this.#coverage;
-    if (coverage === undefined || coverage.reached >= coverage.needed || this.#tally.groups.length > 0) return [];
+    if (coverage === undefined || isCovered(coverage) || this.#tally.groups.length > 0) return [];
     return [
       {
         kind: 'error',
@@ -207,9 +207,11 @@ export class CrashSearch implements RunSource {
     return `\nThe services' output is in ${saveOutput(lines.join(''))}.`;
   }
 
-  #coverageOf({ wanted: needed, states }: Plan, { count }: Trials, searchMs: number): CoverageAccount {
+  #coverageOf({ wanted: needed, states }: Plan, { count, course }: Trials, searchMs: number): CoverageAccount {
     const level = this.#level();
     const reached = Math.min(this.#reached, needed);
+    const unrecorded = course.subject.phases[course.phases.length]?.title;
+    if (unrecorded !== undefined) return { level, needed, reached, unrecorded };
     if (reached === needed || needed > states.length) return { level, needed, reached };
     const flag = count >= this.#setup.triesMax ? '--runs' : this.#budgetFlag();
     const effort = { preparationMs: this.#preparationMs, searchMs, restarts: count, flag } as const;

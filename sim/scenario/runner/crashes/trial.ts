@@ -374,11 +374,20 @@ async function judgeWrite(
     result = await takeSteps(session, again, before, expected);
   }
   if (!result.hasWritten) {
+    if (meetsOwnScratch(course, state, steps)) return undefined;
     const what = result.hasReturned ? "succeeds afterwards, but the look doesn't show it" : 'fails afterwards';
     return { symptom: 'cannot write', text: `${target.title} ${what}`, said: result.said };
   }
   const hidden = result.isAsExpected && checksNextStart ? await judgeNextStart(course, session, target) : undefined;
   return hidden && { ...hidden, wasHidden: true };
+}
+
+/** Whether a step is taken again in the container that still has its scratch files, so that it fails by itself. */
+function meetsOwnScratch(course: Course, state: Crash, steps: readonly PlayedPhase[]): boolean {
+  if (!isOnDocker(state) || phaseOf(course, state).kind !== 'step') return false;
+  return course.scratchSteps.some(
+    (phase) => phase === state.phase || (phase < state.phase && steps.includes(phaseOf(course, { phase }))),
+  );
 }
 
 /** The steps up to the first that the look can show. After the last step, that one is taken again if it can be. */
