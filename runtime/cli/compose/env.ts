@@ -170,7 +170,7 @@ function checkSharedNames(
     if (shared === '') continue;
     if (!mayReplace)
       throw new Error(
-        `nothing was stored, because ${path} was imported with other values for ${shared}, and a stored variable has one value for all services. If they must differ, rename one`,
+        `nothing was stored, because ${path} was imported with other values for ${shared}, and a stored variable has one value for all services. To replace them for all, pass --replace. If they must differ, rename one`,
       );
     warn(`the services that read ${path} get the new values of ${shared} too`);
   }

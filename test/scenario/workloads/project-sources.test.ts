@@ -85,7 +85,8 @@ withCompose('stored variables stand in for the env files that they were imported
     renameSync(`${shop.dir}/kept`, `${shop.dir}/db.env`);
     await shop.succeeds(`compose env import ${shop.dir}/db.env`);
     shop.write('db.env', 'THEME=light\n');
-    assert.match(await shop.fails(`compose env import ${shop.dir}/db.env`), '.env was imported with other values');
+    const refusal = await shop.fails(`compose env import ${shop.dir}/db.env`);
+    assert.match(refusal, /\.env was imported with other values.* pass --replace/);
     rmSync(`${shop.dir}/db.env`);
     assert.not.match(await shop.succeeds('deploy'), 'restarts');
     assert.match(await shop.succeeds('compose ps'), 'web');
