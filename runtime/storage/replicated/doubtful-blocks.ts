@@ -35,7 +35,8 @@ async function saveInto(
   const parent = dirname(directory);
   await tool(...mkdirCommand(0o700, directory));
   const outdated = (await tool('ls', parent)).split('\n').filter((each) => ![name, ...keeps].includes(each));
-  if (outdated.length > 0) await tool('rm', '-rf', ...outdated.map((each) => join(parent, each)));
+  // Old blocks that can't be removed are no reason to leave the new ones unsaved.
+  if (outdated.length > 0) await runTool('rm', ['-rf', ...outdated.map((each) => join(parent, each))], toolTimeoutMs);
 
   let room = await roomForBlocks(paths.home);
   const files: string[] = [];

@@ -76,25 +76,28 @@ export async function busyReplicas({ containersOf, runIn, shared }) {
   assert.ok(percent >= 30);
 }
 
-export async function memoryLeak(stage) {
+/** Starts a script in the careless app, and waits until its node has stopped that container. */
+async function runUntilStopped(stage, script) {
   const app = await appOf(stage);
-  await stage.runIn(app, 'careless leak');
-  await poll('an eviction', async () => !(await stage.containersOf('careless', 'app')).includes(app));
+  // Docker may never end an attached `exec` whose container is killed.
+  await stage.shared.ok(['docker', 'exec', '--detach', app, 'sh', '-c', script]);
+  await poll('the app to be stopped', async () => !(await stage.containersOf('careless', 'app')).includes(app));
+}
+
+export async function memoryLeak(stage) {
+  await runUntilStopped(stage, 'careless leak');
   await calm(stage);
 }
 
 export async function processLeak(stage) {
-  await stage.runIn(await appOf(stage), 'careless forks');
+  await runUntilStopped(stage, 'careless forks');
   await stage.awaitProblem('ProcessLimitReached', 'careless');
   await calm(stage);
 }
 
 /** Runs a script that fills the disk, and then cleans up as the manual says. */
 async function fillDisk(stage, script) {
-  const app = await appOf(stage);
-  // Docker may never end an attached `exec` whose container is killed.
-  await stage.shared.ok(['docker', 'exec', '--detach', app, 'sh', '-c', `cd /data; ${script}`]);
-  await poll('the writer to be stopped', async () => !(await stage.containersOf('careless', 'app')).includes(app));
+  await runUntilStopped(stage, `cd /data; ${script}`);
   await stage.awaitProblem('DiskWriterStopped', 'careless');
   const { bavail, bsize, ffree } = statfsSync(stage.shared.dir);
   say(`${Math.round((bavail * bsize) / 2 ** 20)} MiB and ${ffree} inodes are free`);
