@@ -11,6 +11,7 @@ const adapters = [
   // Peers of earlier releases send no code.
   'cluster/protocol/old-peers.ts',
   // Kubernetes' API reports these in text alone, and Shoal copies its wording.
+  'actors/leader/controllers/deployment/room.ts',
   'sim/scenario/runner/obstacles.ts',
   'sim/scenario/surroundings/validate.ts',
   // These read what the engines, restic, ssh, commander and other programs print. Shoal happens to use the same words.
@@ -29,6 +30,7 @@ const adapters = [
   'runtime/replication/libp2p/clocks.ts',
   'runtime/storage/',
   'sim/programs/images/sources.ts',
+  'sim/scenario/runner/crashes/complaints.ts',
   // These look for values, such as the names of key usages, and not in messages.
   'sim/programs/bindings/self-test.ts',
   'cluster/api/certificates/leaf.ts',

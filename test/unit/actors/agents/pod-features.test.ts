@@ -25,10 +25,19 @@ const limited = { resources: { limits: { cpu: '1', memory: '64Mi' } } };
 const recursive = (recursiveReadOnly) => ({ containers: [container('a', { volumeMounts: [{ recursiveReadOnly }] })] });
 
 test('DaemonSets look at a node again when its engine, its features or its readiness change', () => {
-  const set = { metadata: { namespace: 'default', name: 'logs' } };
-  const state = { objects: Objects.none.with('apps/daemonsets/default/logs', set) };
+  const needs = { plain: {}, sized: limited, host: { containers: [{ name: 'a', image: 'shoal.dev/host' }] } };
+  const objects = Object.entries(needs).reduce(
+    (all, [name, spec]) =>
+      all.with(`apps/daemonsets/default/${name}`, {
+        metadata: { namespace: 'default', name },
+        spec: { template: podWith(spec) },
+      }),
+    Objects.none,
+  );
+  const state = { objects };
   const node = ({ features = '', engine = 'docker://20', ready = 'True' }) => ({
-    metadata: { annotations: { 'shoal.dev/runtime-features': features } },
+    metadata: { name: 'a', annotations: { 'shoal.dev/runtime-features': features } },
+    spec: {},
     status: { nodeInfo: { containerRuntimeVersion: engine }, conditions: [{ type: 'Ready', status: ready }] },
   });
   const woken = (now) =>
@@ -39,8 +48,10 @@ test('DaemonSets look at a node again when its engine, its features or its readi
       previous: node({}),
     });
   assert.equal(woken({ engine: 'docker://28' }), []);
-  for (const now of [{ features: 'PodLevelResources' }, { engine: 'containerd://2' }, { ready: 'Unknown' }])
-    assert.equal(woken(now), ['apps/daemonsets/default/logs']);
+  const names = (now) => woken(now).map((key) => key.split('/').at(-1));
+  assert.equal(names({ features: 'PodLevelResources' }), ['sized']);
+  assert.equal(names({ engine: 'process://24' }), ['host', 'plain']);
+  assert.equal(names({ ready: 'Unknown' }), ['host', 'plain', 'sized']);
 });
 
 test('the scheduler avoids a node that lacks a feature, and says why', () => {
