@@ -97,7 +97,15 @@ test("the project page shows only what the user's roles allow, and tolerates a c
       ['previous', true, 1],
     ],
   );
-  assert.equal(project('pod-lister'), { deployments: null, releases: null, points: null, excludedClaims: null });
+  assert.equal(project('pod-lister'), {
+    deployments: null,
+    releases: null,
+    points: null,
+    excludedClaims: null,
+    schedules: null,
+    protection: 'none',
+    variables: null,
+  });
   assert.equal(
     ask('memory?namespace=default', { user: 'pod-lister' })
       .json.items.map(({ name }) => name)
