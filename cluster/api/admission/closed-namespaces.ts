@@ -1,13 +1,13 @@
 // Closed namespaces: closes new projects if the cluster asks for that, and keeps a namespace's own users from reopening it.
 
 import { networkPolicies } from '../../objects/kinds/network-policy.ts';
+import { openToAnnotation } from '../../objects/kinds/open-volumes.ts';
 import {
   closedLabel,
   everyNamespace,
   isClosed,
   isClosingPolicy,
   isNamespaceName,
-  openToAnnotation,
 } from '../../objects/network/closed-namespace.ts';
 import { ingressNames } from '../../objects/network/ingress.ts';
 import { shoalKey } from '../../objects/keys.ts';

@@ -3,10 +3,10 @@
 
 import { shoalKey } from '../keys.ts';
 import { boundaryOf } from '../kinds/network-policy.ts';
+import { openToAnnotation } from '../kinds/open-volumes.ts';
 import type { KubeObject } from '../types.ts';
 
 export const closedLabel = shoalKey('closed');
-export const openToAnnotation = shoalKey('open-to');
 /** In `open-to`, this stands for every namespace. */
 export const everyNamespace = '*';
 
