@@ -53,12 +53,13 @@ export class Volumes {
   replay(operations: readonly Operation[], count: number, keepsLayers = false): void {
     let atMs = this.nowMs();
     this.nowMs = () => atMs;
+    const ends = writtenEnds(operations, count);
     for (let index = 0; index < count; index += 1) {
       const operation = operations[index] as Operation;
       ({ atMs } = operation);
       if (!keepsLayers && isLayer(operation.volume)) continue;
       if (operation.kind === 'discard') this.byName.delete(operation.volume);
-      else this.get(operation.volume).replay(operation);
+      else this.get(operation.volume).replay(operation, ends.get(operation.volume));
     }
   }
 
@@ -84,6 +85,19 @@ export class Volumes {
     }
     return hash.digest('hex');
   }
+}
+
+/** By volume and inode, how far the first `count` operations write into each file. */
+function writtenEnds(operations: readonly Operation[], count: number): Map<string, Map<number, number>> {
+  const byVolume = new Map<string, Map<number, number>>();
+  for (let index = 0; index < count; index += 1) {
+    const operation = operations[index] as Operation;
+    if (operation.kind !== 'data' || operation.data === null) continue;
+    const { volume, inode, offset, data } = operation;
+    const ends = byVolume.get(volume) ?? new Map<number, number>();
+    byVolume.set(volume, ends.set(inode, Math.max(ends.get(inode) ?? 0, offset + data.length)));
+  }
+  return byVolume;
 }
 
 /** The kernel stamps a change with the time of its operation, so only a larger difference was set by a program. */
@@ -158,7 +172,8 @@ class RecordedVolume extends Volume {
     this.#owner.recording?.add({ volume: this.#name, atMs: this.#owner.nowMs(), kind: 'commit' });
   }
 
-  replay(operation: Exclude<Operation, { kind: 'discard' }>): void {
+  /** `ends` says how large each file will grow. */
+  replay(operation: Exclude<Operation, { kind: 'discard' }>, ends?: ReadonlyMap<number, number>): void {
     const modifiedMs = this.#wallMs();
     switch (operation.kind) {
       case 'inode': {
@@ -179,6 +194,7 @@ class RecordedVolume extends Volume {
       }
       case 'data': {
         const inode = Object.assign(this.#numberedInode(operation.inode), { modifiedMs });
+        inode.contents.reserve(ends?.get(operation.inode) ?? 0);
         return super.changeData(inode, operation.offset, operation.data, operation.change);
       }
       case 'close':

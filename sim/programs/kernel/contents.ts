@@ -54,6 +54,8 @@ const sectorBytes = 512;
 /** The unit of the page cache, and the size of ext4's blocks. */
 export const pageBytes = 4_096;
 
+const noBytes = new Uint8Array();
+
 const roundDown = (offset: number, unit: number): number => offset - (offset % unit);
 
 const resizes = ({ offset, data, sizeBefore }: Change): boolean => data === null || offset + data.length > sizeBefore;
@@ -64,7 +66,7 @@ export class Contents {
   /** The rest of the file has never been written, and takes no memory. */
   filledBytes = 0;
   /** It is zero beyond `filledBytes`. */
-  #buffer = new Uint8Array();
+  #buffer = noBytes;
   /** The oldest first. */
   #unsynced: Change[] = [];
   #unsyncedBytes = 0;
@@ -96,14 +98,32 @@ export class Contents {
   /** Writes the data, or without any sets the size to `offset`. A change without a stamp is durable at once. */
   change(offset: number, data: Uint8Array | null, stamp: Stamp | null): void {
     if (stamp !== null) {
-      const replaced = this.read(offset, data?.length ?? this.filledBytes - offset).slice();
-      const change = { ...stamp, offset, data, sizeBefore: this.size, replaced };
+      const replaced = this.#copy(offset, data?.length ?? this.filledBytes - offset);
+      const { serial, atMs, origin, isKept } = stamp;
+      const change = { serial, atMs, origin, isKept, offset, data, sizeBefore: this.size, replaced };
       this.#unsynced.push(change);
       this.#unsyncedBytes += costOf(change);
       if (this.#unsyncedBytes > programLimits.dirtyBytesMax) this.store(() => true);
     }
     this.#retryFailedPages(offset, data === null ? this.filledBytes : offset + data.length);
     this.#apply(offset, data);
+  }
+
+  /** Makes room for so many bytes, so that a file that grows to that size is never copied. */
+  reserve(bytes: number): void {
+    if (bytes <= this.#buffer.length) return;
+    const larger = new Uint8Array(bytes);
+    larger.set(this.read(0, this.filledBytes));
+    this.#buffer = larger;
+  }
+
+  #copy(offset: number, length: number): Uint8Array {
+    const count = Math.min(length, this.size - offset);
+    if (count <= 0) return noBytes;
+    const copy = new Uint8Array(count);
+    // Untouched zeros take no memory.
+    copy.set(this.#buffer.subarray(offset, Math.min(offset + count, this.filledBytes)));
+    return copy;
   }
 
   /** A page that changes again is written again, whole. */
@@ -241,11 +261,7 @@ export class Contents {
     const end = offset + data.length;
     this.size = Math.max(this.size, end);
     if (data.length === 0) return;
-    if (end > this.#buffer.length) {
-      const larger = new Uint8Array(Math.max(end, Math.ceil(this.#buffer.length * 1.5)));
-      larger.set(this.read(0, this.filledBytes));
-      this.#buffer = larger;
-    }
+    if (end > this.#buffer.length) this.reserve(Math.max(end, Math.ceil(this.#buffer.length * 1.5)));
     this.#buffer.set(data, offset);
     this.filledBytes = Math.max(this.filledBytes, end);
   }
