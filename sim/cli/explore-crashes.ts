@@ -17,6 +17,7 @@ import { duration } from '../scenario/values.ts';
 import { BadInput } from '../world/artefact.ts';
 import { conclude } from './conclude.ts';
 import type { ReportFlags } from './conclude.ts';
+import { finalExitCode } from './interrupt.ts';
 import type { ProgressLine } from './progress.ts';
 import { saveOutput } from './save-scenario.ts';
 
@@ -168,6 +169,7 @@ export async function exploreCrashStates(
 
 /** The report of a command that has searched no cluster. */
 export function crashStatesJson(verdict: Verdict, crashStates: CrashAccount, files: readonly string[]): string {
-  const { findings, table, outcome, exitCode, problems } = verdict;
+  const { findings, table, outcome, problems } = verdict;
+  const exitCode = finalExitCode(verdict.exitCode);
   return JSON.stringify({ findings, crashStates, table, verdict: { outcome, exitCode, problems }, files }, null, 2);
 }

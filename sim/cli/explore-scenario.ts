@@ -27,7 +27,7 @@ import { conclude } from './conclude.ts';
 import type { ReportFlags } from './conclude.ts';
 import { crashStatesJson, exploreCrashStates, planCrashStates } from './explore-crashes.ts';
 import type { CrashFlags } from './explore-crashes.ts';
-import { onFirstInterrupt } from './interrupt.ts';
+import { finalExitCode, onFirstInterrupt } from './interrupt.ts';
 import { createProgressLine } from './progress.ts';
 import { checkFolder, reserveFile, saveScenario } from './save-scenario.ts';
 import { optimizeLater, tuneForImages } from './v8-flags.ts';
@@ -108,7 +108,8 @@ function print(
   files: readonly string[],
   flags: ExploreFlags,
 ): void {
-  if (flags.output === 'json') return console.log(JSON.stringify({ ...exploration, files }, null, 2));
+  const verdict = { ...exploration.verdict, exitCode: finalExitCode(exploration.verdict.exitCode) };
+  if (flags.output === 'json') return console.log(JSON.stringify({ ...exploration, verdict, files }, null, 2));
   // The findings have said all that a table of symptoms could.
   const isWorthShowing = hasAssertions(table) || exploration.hasPrograms;
   const lines = isWorthShowing ? propertyLines(table, fileOfProperty(exploration, files)) : [];

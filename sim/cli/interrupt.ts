@@ -8,6 +8,8 @@ export type StopSignal = (typeof stopSignals)[number];
 /** A signal to the whole process group arrives twice, because `shoal` passes it on. */
 const echoMs = 500;
 
+let received: StopSignal = 'SIGINT';
+
 /** A later signal quits at once. Returns a function that stops listening. */
 export function onFirstInterrupt(handle: (signal: StopSignal) => void): () => void {
   let isInterrupted = false;
@@ -18,14 +20,15 @@ export function onFirstInterrupt(handle: (signal: StopSignal) => void): () => vo
     if (isInterrupted) return;
     isInterrupted = true;
     setTimeout(stop, echoMs).unref();
-    // The exit code of an interrupted command names its signal, as in a shell.
-    process.once('exit', (code) => {
-      if (code === exitCodeOf('SIGINT')) process.exitCode = exitCodeOf(signal);
-    });
+    received = signal;
+    process.once('exit', (code) => void (process.exitCode = finalExitCode(code)));
     handle(signal);
   }
   for (const signal of stopSignals) process.on(signal, listen);
   return stop;
 }
+
+/** The exit code of an interrupted command names its signal, as in a shell. Other codes stay as they are. */
+export const finalExitCode = (code: number): number => (code === exitCodeOf('SIGINT') ? exitCodeOf(received) : code);
 
 const exitCodeOf = (signal: StopSignal): number => 128 + constants.signals[signal];
