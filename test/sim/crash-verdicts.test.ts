@@ -9,7 +9,9 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { runScenario } from '../../sim/index.ts';
 import { programLimits } from '../../sim/programs/limits.ts';
+import { findCause } from '../../sim/scenario/explore/crashes/causes.ts';
 import { singleCrashesLike } from '../../sim/scenario/explore/crashes/single-crash.ts';
+import { Trials } from '../../sim/scenario/explore/crashes/trials.ts';
 import { crashStatesLines } from '../../sim/scenario/output/crash-states.ts';
 import { playCourse } from '../../sim/scenario/runner/crashes/course.ts';
 import { crashText } from '../../sim/scenario/runner/crashes/description.ts';
@@ -106,13 +108,24 @@ onLinux('a search below the minimum is inconclusive, and the budget that it name
   assert.equal(unasked.verdict.problems, []);
 });
 
-onLinux('a step that meets its own scratch files on Docker is no finding', async () => {
+onLinux('a step that meets its own scratch files on Docker is no finding, but gets a warning', async () => {
   const web = service(`[ -e a ] || save a 1; ${serve()}`);
   const steps = [`web: set -e; mkdir /work; ${functions}; save a 2`];
-  const { findings, verdict } = await search(project({ web }, { steps, looks: ['web: cat /data/a'] }), {
+  const { findings, verdict, warnings } = await search(project({ web }, { steps, looks: ['web: cat /data/a'] }), {
     triesMax: 16,
   });
   assert.equal([findings, verdict.exitCode], [[], 0]);
+  assert.match(warnings.join(), /step 1 can't run twice in one container: .*\/work.*as mktemp does/);
+});
+
+onLinux("a step's scratch files don't excuse a write that fails for another reason", async () => {
+  const web = service(`[ ! -e /work ] || : >/read-only; [ -e a ] || save a 1; ${serve()}`);
+  const refusal = '[ ! -e /read-only ] || { echo read-only mode; exit 1; }';
+  const steps = [`web: set -e; ${refusal}; mkdir /work; ${functions}; save a 2`];
+  const { findings } = await search(project({ web }, { steps, looks: ['web: cat /data/a'] }), { triesMax: 24 });
+  const inUse = findings.find(({ phase }) => phase === 'step 1');
+  assert.equal([inUse.symptom, inUse.dockerCause], ['cannot write', 'kept files']);
+  assert.match(inUse.said, 'read-only mode');
 });
 
 onLinux('a search whose recording is full before its last step is inconclusive', async () => {
@@ -159,6 +172,34 @@ onLinux('a second crash has a single crash like it in each start that does the s
     singles.map((each) => crashText(course, each)),
     ['a kill after the truncation of /data/a to 0 bytes, in a restart'],
   );
+});
+
+/** The cause of a second kill, which follows the recovery's first change of that kind. */
+async function causeOfSecondCrash(start, firstKind, secondKind) {
+  const { opened } = await open(app(start));
+  const course = await playCourse(await subjectOf(opened.scenario));
+  const trials = new Trials(course, { deadlineMs: Infinity, triesMax: 40, signal: undefined }, {});
+  const killAfter = (kind, operations) => {
+    const count = operations.findIndex(({ change }) => change?.kind === kind) + 1;
+    return { phase: 0, operations, count, loses: 'nothing' };
+  };
+  const earlier = killAfter(firstKind, course.operations);
+  const first = await trials.try({ crash: earlier, mayBeBrief: false });
+  const crash = { ...killAfter(secondKind, first.trial.recovery), earlier };
+  const second = await trials.try({ crash, mayBeBrief: false });
+  assert.equal([first.isBroken, second.isBroken], [false, true]);
+  return crashText(course, (await findCause(trials, second, Infinity)).example.crash);
+}
+
+onLinux('a finding blames two crashes in a row only if the second does no harm alone', async () => {
+  const check = '[ ! -e a ] || [ -s a ]';
+  assert.is(
+    await causeOfSecondCrash(`${check}; echo 1 >a; sync a`, 'write', 'truncate'),
+    'a kill after the truncation of /data/a to 0 bytes, in a restart',
+  );
+  // Only the recovery from an unfinished first start rewrites the file.
+  const start = `${check}; if [ ! -e a ]; then save a 1; elif [ ! -e made ]; then echo 1 >a; fi; save made 1`;
+  assert.match(await causeOfSecondCrash(start, 'rename', 'truncate'), /truncation of \/data\/a.* rename /);
 });
 
 onLinux('a step that fails without a crash quotes the server, whose output is saved', async () => {
@@ -216,6 +257,20 @@ onLinux('SIGTERM ends a search with its report and its JUnit file', async () => 
   assert.equal([code, existsSync(junit)], [1, true], progress);
   assert.match(report, 'Finding 1');
   assert.match(readFileSync(junit, 'utf8'), '<failure');
+});
+
+onLinux("after SIGTERM, the JSON has the command's own exit code", async () => {
+  const file = join(dir, 'unfinished.json');
+  // All these states would take far longer than the first line of progress.
+  const many = 'i=0; [ -e log ] || while [ $i -lt 5000 ]; do i=$((i + 1)); echo $i >>log; done';
+  writeFileSync(file, JSON.stringify(app(many, { cover: 'all' })));
+  const child = spawn(process.execPath, ['sim/main.ts', 'explore', file, '--run-images', '--jobs=1', '--output=json']);
+  child.stderr.on('data', (data) => {
+    if (String(data).includes('crash states: ') && !child.killed) child.kill('SIGTERM');
+  });
+  const [report, [code]] = await Promise.all([textOf(child.stdout), once(child, 'exit')]);
+  const { outcome, exitCode } = JSON.parse(report).verdict;
+  assert.equal([outcome, exitCode, code], ['interrupted', 143, 143]);
 });
 
 test.run();

@@ -5,6 +5,7 @@ import { mayExitAnnotation } from '../../../../cluster/objects/records/projects/
 import type { Course } from '../../runner/crashes/course.ts';
 import { fits } from '../../runner/crashes/answers.ts';
 import { crashText } from '../../runner/crashes/description.ts';
+import { scratchWarnings } from '../../runner/crashes/scratch-files.ts';
 import { checkOf, keyOf } from '../../runner/crashes/services.ts';
 import { phaseOf, unorderedAt } from '../../runner/crashes/trial.ts';
 import type { Damage, Symptom } from '../../runner/crashes/trial.ts';
@@ -100,6 +101,7 @@ export function accountOf(trials: Trials | undefined, tally: Tally, obstacle: st
     warnings: [
       ...course.warnings,
       ...sameImageWarnings(course),
+      ...scratchWarnings(course),
       ...(unjudged > 0 ? [`${unjudged} of the states were not judged, the first ${firstObstacle}`] : []),
     ],
   };

@@ -3,7 +3,6 @@
 
 import type { Reads } from '../../../programs/crashes/file-kinds.ts';
 import { maskedPath } from '../../../programs/crashes/file-kinds.ts';
-import { changeOf, isLayer } from '../../../programs/crashes/operations.ts';
 import type { Operation } from '../../../programs/crashes/operations.ts';
 import { Volumes } from '../../../programs/crashes/volumes.ts';
 import { PollingLoops } from '../../../programs/kernel/polling.ts';
@@ -18,6 +17,7 @@ import { withCleanRun, withComplaint } from './clean-run.ts';
 import type { HostObserver } from './host.ts';
 import { crashLimits } from './limits.ts';
 import type { PlannedPod, Project } from './project.ts';
+import { findScratchFailures } from './scratch-files.ts';
 import type { Habits, Trouble } from './services.ts';
 import { withSession } from './session.ts';
 import type { Session } from './session.ts';
@@ -40,8 +40,8 @@ export interface Course {
   readonly loops: readonly Loop[];
   /** The last step succeeds if it is taken again after the last phase. */
   readonly canRepeatLastStep: boolean;
-  /** The phases whose step can be taken again only in a new container, since it leaves scratch files there. */
-  readonly scratchSteps: readonly number[];
+  /** By phase, what a step says when it is taken again in a container that still has its scratch files. */
+  readonly scratchFailures: ReadonlyMap<number, Outcome>;
   /** How much it takes to watch a recovery. It is useless if the services or their data don't last without a crash. */
   readonly watching: 'cheap' | 'costly' | 'useless';
   /** A program maps files into its memory, so the kernel learns late of its stores. */
@@ -147,7 +147,8 @@ export async function recordOn(
         recordedLoops: pollingLoops.known(),
         loops: pollingLoops.known(),
       };
-      return { ...course, canRepeatLastStep: false, scratchSteps: [], watching: 'useless', warnings: [...warnings] };
+      const unlearned = { canRepeatLastStep: false, scratchFailures: new Map(), watching: 'useless' } as const;
+      return { ...course, ...unlearned, warnings: [...warnings] };
     },
   );
 }
@@ -226,28 +227,10 @@ async function withControl(
     const canRepeatLastStep =
       last !== undefined && hasTarget(session.host.project, last) && (await session.step(last)).isOk;
     const restarted = [...recorded.restarted, ...session.restarted()];
-    const scratchSteps = await findScratchSteps(session, recorded, habits);
-    const learned = { habits, restarted, reads, scratchSteps, loops: pollingLoops.known() };
+    const scratchFailures = await findScratchFailures(session, recorded, habits);
+    const learned = { habits, restarted, reads, scratchFailures, loops: pollingLoops.known() };
     return { ...recorded, ...learned, phases: agreed, canRepeatLastStep, watching, warnings: [...warnings] };
   });
-}
-
-/** It spoils the session's data, so it comes last. */
-async function findScratchSteps(
-  session: Session,
-  { phases, operations }: Course,
-  habits: Course['habits'],
-): Promise<number[]> {
-  const { project } = session.host;
-  const found: number[] = [];
-  for (const [index, { action, from, to }] of phases.entries()) {
-    if (action?.kind !== 'command' || !hasTarget(project, action)) continue;
-    if (!operations.slice(from, to).some((each) => isLayer(each.volume) && changeOf(each))) continue;
-    if ((await session.step(action)).isOk && (await session.step(action)).isOk) continue;
-    if ((await session.boot(project, habits.get(project))) !== undefined) break;
-    if ((await session.step(action)).isOk && !(await session.step(action)).isOk) found.push(index);
-  }
-  return found;
 }
 
 async function tryWatching(

@@ -17,6 +17,7 @@ import type { HostObserver } from './host.ts';
 import { crashLimits } from './limits.ts';
 import type { PlannedPod } from './project.ts';
 import { startsAtBoot } from './restarts.ts';
+import { isScratchFailure } from './scratch-files.ts';
 import type { Trouble } from './services.ts';
 import { withSession } from './session.ts';
 import type { Complaint, Session, SessionSetup } from './session.ts';
@@ -363,7 +364,7 @@ async function judgeWrite(
   const expected = course.phases.indexOf(target) > reached ? target.answer : undefined;
   const { answer } = phaseOf(course, { phase: reached });
   const before = fits(answer, seen) ? { ...answer, ...seen } : answerOf(seen);
-  let result = await takeSteps(session, steps, before, expected);
+  let result = await takeSteps(course, session, steps, before, expected);
   if (!result.hasWritten) {
     await session.host.sleep(writePauseMs);
     const trouble = session.services.isDown() ? await session.services.comeUp() : undefined;
@@ -371,23 +372,18 @@ async function judgeWrite(
     // The next step may need the interrupted one, whose loss no look need show.
     const interrupted = phaseOf(course, state);
     const again = interrupted.kind === 'step' ? [...new Set([interrupted, ...steps])] : steps;
-    result = await takeSteps(session, again, before, expected);
+    const retried = await takeSteps(course, session, again, before, expected);
+    // Scratch files that the first attempt has only just left don't explain its own failure.
+    const metOwn = retried.metScratch.some((step) => steps.includes(step) && !result.metScratch.includes(step));
+    if (retried.hasWritten || !metOwn) result = retried;
   }
   if (!result.hasWritten) {
-    if (meetsOwnScratch(course, state, steps)) return undefined;
+    if (isOnDocker(state) && result.metScratch.length > 0) return undefined;
     const what = result.hasReturned ? "succeeds afterwards, but the look doesn't show it" : 'fails afterwards';
     return { symptom: 'cannot write', text: `${target.title} ${what}`, said: result.said };
   }
   const hidden = result.isAsExpected && checksNextStart ? await judgeNextStart(course, session, target) : undefined;
   return hidden && { ...hidden, wasHidden: true };
-}
-
-/** Whether a step is taken again in the container that still has its scratch files, so that it fails by itself. */
-function meetsOwnScratch(course: Course, state: Crash, steps: readonly PlayedPhase[]): boolean {
-  if (!isOnDocker(state) || phaseOf(course, state).kind !== 'step') return false;
-  return course.scratchSteps.some(
-    (phase) => phase === state.phase || (phase < state.phase && steps.includes(phaseOf(course, { phase }))),
-  );
 }
 
 /** The steps up to the first that the look can show. After the last step, that one is taken again if it can be. */
@@ -405,24 +401,32 @@ interface Written {
   readonly hasWritten: boolean;
   readonly isAsExpected: boolean;
   readonly said: string;
+  /** The steps that have failed on their own scratch files. */
+  readonly metScratch: readonly PlayedPhase[];
 }
 
 /** A crash may use up a serial number, so a step has worked if it succeeds and changes what the look shows. */
 async function takeSteps(
+  course: Course,
   session: Session,
   steps: readonly PlayedPhase[],
   before: Answer,
   expected: Answer | undefined,
 ): Promise<Written> {
   let last: Outcome = before;
-  for (const { action } of steps) if (action !== undefined) last = await session.step(action);
+  const metScratch: PlayedPhase[] = [];
+  for (const step of steps) {
+    if (step.action === undefined) continue;
+    last = await session.step(step.action);
+    if (isScratchFailure(course, step, last)) metScratch.push(step);
+  }
   if (expected === undefined || fits(expected, before))
-    return { hasReturned: last.isOk, hasWritten: last.isOk, isAsExpected: false, said: quoted(last) };
+    return { hasReturned: last.isOk, hasWritten: last.isOk, isAsExpected: false, said: quoted(last), metScratch };
   const seen = await lookUntil(session, (each) => fits(expected, each));
   const isAsExpected = fits(expected, seen);
   const hasChanged = last.isOk && seen.isOk && !fits(before, seen);
   const said = last.isOk ? insteadOf(seen, expected) : quoted(last);
-  return { hasReturned: last.isOk, hasWritten: isAsExpected || hasChanged, isAsExpected, said };
+  return { hasReturned: last.isOk, hasWritten: isAsExpected || hasChanged, isAsExpected, said, metScratch };
 }
 
 async function judgeNextStart(course: Course, session: Session, step: PlayedPhase): Promise<Damage | undefined> {
