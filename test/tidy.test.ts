@@ -61,6 +61,7 @@ const entries = [
   /^test\/differential\/rehearse\/findings\.ts$/, /^test\/unit\/actors\/leader\/count-work\.ts$/,
   /^sim\/swarm\/mutants\/(hook|worker)\.ts$/,
   /^sim\/programs\/bindings\/(main|self-test)\.ts$/,
+  /^sim\/scenario\/runner\/calls\/module-main\.ts$/,
   /^sim\/real\/image\/launcher\.ts$/,
   /^sim\/page\/client\/main\.ts$/, /^runtime\/dashboard\/client\/main\.tsx$/,
   /^(runtime|sim)\/index\.ts$/, /^sim\/(lab|rehearse|scenario\/examine|scenario\/explore\/crashes)\/worker\.ts$/, /^sim\/scenario\/runner\/seed-worker\.ts$/,

@@ -4,10 +4,13 @@ import { relative, resolve } from 'node:path';
 import { Examination } from '../scenario/examine/examination.ts';
 import type { Found, Verdict } from '../scenario/examine/examination.ts';
 import { Replayer } from '../scenario/examine/replayer.ts';
+import { callsSchema } from '../scenario/calls/schema.ts';
+import type { WrittenCalls } from '../scenario/calls/schema.ts';
 import type { CrashSettings } from '../scenario/crash-schema.ts';
 import type { CrashAccount } from '../scenario/explore/crashes/account.ts';
 import { CrashSearch } from '../scenario/explore/crashes/search.ts';
 import { budgetMsDefault } from '../scenario/explore/search.ts';
+import { check, locator, readDocuments } from '../scenario/file.ts';
 import type { Scenario } from '../scenario/load.ts';
 import { crashStatesLines } from '../scenario/output/crash-states.ts';
 import { fileOfProperty } from '../scenario/output/exploration.ts';
@@ -49,6 +52,8 @@ export interface CrashPlan {
 const plainProgressMs = 10_000;
 /** Of the time of a scenario's search. */
 const crashShare = 1 / 3;
+/** A workload's long runs find much of what crash states do, and more. */
+const crashShareOfWorkload = 1 / 10;
 /** The search for faults keeps the rest, whatever `--crash-budget` asks for. */
 const crashShareMax = 2 / 3;
 
@@ -64,7 +69,7 @@ export async function planCrashStates(
   const given = settingsIn(search, scenario.baseDir);
   const isAskedFor = Object.keys(given).length > 0 || scenario.crashStates !== undefined;
   const { isPlain, isAlone, isTemplate } = kindOf(scenario, isProject);
-  const budgetMs = budgetOf(search, isAlone);
+  const budgetMs = budgetOf(search, isAlone, shareOf(scenario, isAskedFor));
   if (budgetMs === 0 && isAskedFor && isAlone) throw new BadInput('--crash-budget 0 leaves nothing to test');
   if (scenario.linux === undefined || budgetMs === 0 || (isTemplate && !isAskedFor)) return undefined;
   if (!isAlone && !isAskedFor && isExempt(written, search)) {
@@ -100,11 +105,12 @@ export async function planCrashStates(
 }
 
 function kindOf(scenario: Scenario, isProject: boolean): Record<'isPlain' | 'isAlone' | 'isTemplate', boolean> {
-  const { suite, hasNoCluster = false, crashStates, testTemplate } = scenario;
+  const { suite, workload, hasNoCluster = false, crashStates, testTemplate } = scenario;
+  const hasOwnTest = (suite ?? workload) !== undefined;
   // Whether a project is a template shows only once it is looked into.
-  const isPlain = isProject && suite === undefined;
+  const isPlain = isProject && !hasOwnTest;
   const isAlone = isPlain || hasNoCluster || crashStates?.state !== undefined;
-  return { isPlain, isAlone, isTemplate: !isProject && testTemplate !== undefined && suite === undefined };
+  return { isPlain, isAlone, isTemplate: !isProject && testTemplate !== undefined && !hasOwnTest };
 }
 
 /** Crash states hit every pod and judge every recovery, whatever the scenario spares or waives. */
@@ -115,19 +121,32 @@ function isExempt({ spare = [], waive = [] }: OpenScenario['written'], { crashBu
 /** Only those that were given. */
 function settingsIn({ step, look, upgrade, require: required, cover }: CrashFlags, baseDir: string): CrashSettings {
   return {
-    ...(step && { steps: step }),
-    ...(look && { looks: look }),
+    ...(step && { steps: step.map((text) => callsIn(text, '--step')) }),
+    ...(look && { looks: look.map((text) => callsIn(text, '--look')) }),
     ...(upgrade && { upgrade: relative(baseDir, resolve(upgrade)) || '.' }),
     ...(required && { require: required }),
     ...(cover && { cover }),
   };
 }
 
-function budgetOf({ crashBudget, budgetMs, runs }: Search, isAlone: boolean): number {
+/** A mapping or a list is YAML, as in a scenario. */
+function callsIn(text: string, flag: string): WrittenCalls {
+  if (!/^\s*[[{]/.test(text)) return text;
+  return check(
+    readDocuments(flag, Buffer.from(text))[0]?.value,
+    callsSchema,
+    locator(() => flag),
+  );
+}
+
+const shareOf = ({ workload }: Scenario, isAskedFor: boolean): number =>
+  workload === undefined || isAskedFor ? crashShare : crashShareOfWorkload;
+
+function budgetOf({ crashBudget, budgetMs, runs }: Search, isAlone: boolean, share: number): number {
   const given = duration.optional().safeParse(crashBudget === '0' ? 0 : crashBudget);
   if (!given.success) throw new BadInput(`--crash-budget needs a duration such as 90s, or 0, not ${crashBudget}`);
   const wholeMs = budgetMs ?? (runs === undefined ? budgetMsDefault : Infinity);
-  if (given.data === undefined) return isAlone ? wholeMs : wholeMs * crashShare;
+  if (given.data === undefined) return isAlone ? wholeMs : wholeMs * share;
   if (!isAlone && given.data > wholeMs * crashShareMax) {
     const needed = `${Math.ceil(given.data / crashShareMax / 1000)}s`;
     throw new BadInput(

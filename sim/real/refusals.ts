@@ -29,7 +29,7 @@ const imageModel = ['pull', 'startup', 'run', 'crashAfter', 'memory'] as const;
 
 /** Throws `BadInput` that names every such field. */
 export function refuseUnreal(scenario: Scenario): void {
-  const refusals = [...inCluster(scenario), ...inImages(scenario), ...inFaults(scenario)];
+  const refusals = [...inCluster(scenario), ...inWorkload(scenario), ...inImages(scenario), ...inFaults(scenario)];
   const lines = refusals.map(([path, why]) => `${scenario.locate(path)}: not supported with --real: ${why}`);
   if (lines.length > 0) throw new BadInput([...new Set(lines)].join('\n'));
 }
@@ -67,6 +67,10 @@ function* inCluster(scenario: Scenario): Generator<Refusal> {
     if (resource !== undefined) yield [['nodes'], `the group ${group} can't have the resource ${resource}`];
     if (capacity.pods !== usual.pods) yield [['nodes'], `the group ${group} can't set "pods"`];
   }
+}
+
+function* inWorkload({ workload }: Scenario): Generator<Refusal> {
+  if (workload !== undefined) yield [['workload'], 'use --run-images, or send requests from a pod'];
 }
 
 function* inImages({ images }: Scenario): Generator<Refusal> {

@@ -6,10 +6,16 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, extname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { at } from '../../cluster/objects/fields.ts';
 import { imageConfigOf, imageConfigsVariable } from '../../cluster/objects/records/images/image-config.ts';
 import type { ImageConfig } from '../../cluster/objects/records/images/image-config.ts';
 import { seedAnnotation } from '../../cluster/objects/records/projects/start-order.ts';
-import { asUnderDockerVariable, suiteVariable } from '../../cluster/objects/records/projects/test-template.ts';
+import {
+  asUnderDockerVariable,
+  suiteVariable,
+  workloadKind,
+  workloadVariable,
+} from '../../cluster/objects/records/projects/test-template.ts';
 import { BadInput } from '../world/artefact.ts';
 import type { ComposeField } from './compose-schema.ts';
 import { readDocuments } from './file.ts';
@@ -25,6 +31,8 @@ export interface ComposeProject {
   /** Jobs that fill new volumes with their images' files. Only real images have files. */
   readonly seeds: readonly Manifest[];
   readonly notes: readonly string[];
+  /** Its `x-shoal.workload`, which nothing has checked yet. */
+  readonly workload?: unknown;
 }
 
 export interface ComposeRequest {
@@ -65,9 +73,11 @@ export async function loadComposeProject(field: ComposeField, request: ComposeRe
   }));
   const groups = Object.groupBy(all, ({ object }) => {
     if (object.kind === 'Ingress') return 'ingresses';
+    if (object.kind === workloadKind) return 'workloads';
     return object.metadata.annotations?.[seedAnnotation] === 'true' ? 'seeds' : 'manifests';
   });
-  const { manifests = [], seeds = [], ingresses = [] } = groups;
+  const { manifests = [], seeds = [], ingresses = [], workloads = [] } = groups;
+  const workload = at(workloads[0]?.object, 'spec');
   const notes = [
     ...notesIn(printed.stderr),
     ...ingresses.map(
@@ -75,7 +85,7 @@ export async function loadComposeProject(field: ComposeField, request: ComposeRe
         `services.${metadata.name}: no Ingress controller serves its domains here; pods reach it as ${metadata.name}.${metadata.namespace}`,
     ),
   ];
-  return { folder, manifests, seeds, notes: notes.map((note) => `compose: ${note}`) };
+  return { folder, manifests, seeds, workload, notes: notes.map((note) => `compose: ${note}`) };
 }
 
 /** Compose logs with the time of day, which would make one warning a new note in every run. */
@@ -162,6 +172,7 @@ async function print(
         [imageConfigsVariable]: JSON.stringify(configs),
         [asUnderDockerVariable]: isAsUnderDocker ? '1' : undefined,
         [suiteVariable]: suite,
+        [workloadVariable]: '1',
       },
       maxBuffer: scenarioLimits.fileBytesMax,
       timeout: printMsMax,

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { losses, restarts } from '../programs/crashes/states.ts';
+import { callsSchema } from './calls/schema.ts';
 import { coverages, crashGuarantees } from './crash-guarantees.ts';
 import { count } from './values.ts';
 
@@ -19,8 +20,9 @@ const savedCrash = z.strictObject({
 });
 
 export const crashStatesSchema = z.strictObject({
-  steps: z.array(z.string().min(1)).optional().describe('Ordinary use, each as "SERVICE: COMMAND" or a URL.'),
-  looks: z.array(z.string().min(1)).optional().describe('Likewise what shows the data.'),
+  login: callsSchema.optional().describe('Made after each start, before the first step or look.'),
+  steps: z.array(callsSchema).optional().describe('Ordinary use, each as "SERVICE: COMMAND", a URL or another call.'),
+  looks: z.array(callsSchema).optional().describe('Likewise what shows the data.'),
   upgrade: z.string().min(1).optional().describe('A second version of the compose project or of the scenario.'),
   require: z.array(z.enum(crashGuarantees)).optional().describe('What makes a half-done or lost step a finding.'),
   cover: z.enum(coverages).optional().describe('The states that a pass needs. By default the minimum.'),

@@ -27,6 +27,7 @@ import {
   share,
   timings,
 } from './values.ts';
+import { workloadSchema } from './workload/schema.ts';
 import { outcomeSettings } from '../programs/protocol/outcomes.ts';
 
 const bytes = quantity.transform((text) => quantityValue(text) ?? 0).prefault(0);
@@ -219,7 +220,9 @@ export const scenarioSchema = z
       .optional()
       .describe('Supply what the manifests expect from a cluster. By default only for Kubernetes.'),
     fastForward: z.boolean().default(true).describe('Leave out most heartbeats and probes while nothing changes.'),
-    nodes: z.array(firstNodeGroup).describe('Empty only with "testTemplate", "exitCodeFrom" or "crashStates".'),
+    nodes: z
+      .array(firstNodeGroup)
+      .describe('Empty only with "testTemplate", "exitCodeFrom", "crashStates", or a project and its "workload".'),
     bootTime: duration.optional().describe("From the return of a node's power until it is back. By default no time."),
     workers: count.default(0).describe('So many of the nodes, the last ones, are workers.'),
     voters: z.array(z.string()).optional().describe('The nodes that vote at first. By default the first 1, 3 or 5.'),
@@ -243,6 +246,9 @@ export const scenarioSchema = z
       .describe(
         'How `sim explore --run-images` uses the application that it crashes. Without nodes, it does only that.',
       ),
+    workload: workloadSchema
+      .optional()
+      .describe('How to add and read values. Shoal then generates the load, and judges what comes back.'),
     images: z.array(imageRule).default([]),
     outcomes: z
       .enum(outcomeSettings)
@@ -279,6 +285,7 @@ export const scenarioSchema = z
       .describe('Answers to commands that are run in pods, for `sim serve` and `sim test`.'),
     changes: z.array(stepSchema).default([]).describe('Steps to take during the run, such as a rollout or a deletion.'),
     traffic: trafficSchema.optional().describe('Clients that send requests, and what those cost.'),
+    dense: z.boolean().optional().describe('The workload makes many calls at once, as in some runs of a search.'),
     faults: z.array(faultRule).default([]),
     chaos: chaosSchema
       .optional()

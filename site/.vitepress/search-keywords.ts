@@ -142,6 +142,7 @@ export const keywords: Readonly<Record<string, string>> = {
   'simulating/results': 'exit code, JUnit, CI, inconclusive, saved failure, replay',
   'simulating/crashes': 'crash consistency, crash recovery, power loss, corruption, fsync, interrupted migration',
   'simulating/test-suites': 'exit-code-from, flaky test, integration tests, pytest, docker compose up, rerun',
+  'simulating/workloads': 'Jepsen, Elle, lost update, duplicate, at least once, dual write, isolation level, adapter',
   'simulating/track-record': 'track record, known bugs, evidence',
   'reference/simulated-machine': `run-images, Antithesis, Shadow, Hermit, deterministic Go, Python, Java, Rust, native binary,
     executable, ptrace`,

@@ -1,10 +1,16 @@
 // `shoal deploy --print --nodes N`: prints what a first deployment would write to a new cluster. It asks no cluster, and
 // only reads the project and the user's Docker. Scenarios get a compose project from here.
 
+import { at } from '../../../cluster/objects/fields.ts';
 import { replicatedClassName } from '../../../cluster/objects/kinds/replicated-class.ts';
 import { thisRelease } from '../../../cluster/release.ts';
 import { imageConfigsVariable } from '../../../cluster/objects/records/images/image-config.ts';
-import { asUnderDockerVariable, suiteVariable } from '../../../cluster/objects/records/projects/test-template.ts';
+import {
+  asUnderDockerVariable,
+  suiteVariable,
+  workloadKind,
+  workloadVariable,
+} from '../../../cluster/objects/records/projects/test-template.ts';
 import { asUnderDocker } from '../../admin/deploy/as-under-docker.ts';
 import type { Compose } from '../../admin/deploy/compose.ts';
 import { imageNameOf } from '../../admin/deploy/images.ts';
@@ -62,5 +68,8 @@ export async function objectsForNewCluster(
       warn(`services.${name}.build: using ${image} as it is; after a change, run \`docker compose build\``);
     }
   }
-  return orderedObjectsOf(plan);
+  const workload = process.env[workloadVariable] ? at(written, 'x-shoal.workload') : undefined;
+  if (workload === undefined) return orderedObjectsOf(plan);
+  const carrier = { apiVersion: 'shoal.dev/v1', kind: workloadKind, metadata: { name: namespace }, spec: workload };
+  return [...orderedObjectsOf(plan), carrier];
 }

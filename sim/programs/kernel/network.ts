@@ -106,7 +106,7 @@ export function createNetwork(kernel: KernelWorld, onStandIn: (pod: string) => v
     if (peer === undefined) return undefined;
     socket.peer = peer;
     peer.peer = socket;
-    if (from.machine === to.machine) return null;
+    if (from.machine === to.machine || from.isOutside) return null;
     track(socket, to.ip);
     if (!isApi) track(peer, from.ip);
     return null;

@@ -16,6 +16,19 @@ export interface Resolver {
   lookUp(name: string, type: string, done: (found: Lookup) => void): void;
 }
 
+/** For a program that has no DNS server. It knows only addresses. */
+export function listResolver(addressesOf: (name: string) => readonly string[]): Resolver {
+  return {
+    files: {},
+    lookUp(given, type, done) {
+      const name = given.toLowerCase().replace(/\.$/, '');
+      const found = name === 'localhost' ? ['127.0.0.1'] : [...addressesOf(name)];
+      if (found.length === 0) done('ENOTFOUND');
+      else done(type === 'host' || type === 'A' ? found : 'ENODATA');
+    },
+  };
+}
+
 /** As in glibc. */
 const timeoutMs = 5_000;
 const rounds = 2;

@@ -65,6 +65,7 @@ function hostPortOn({ podNetwork, host }: Machine, port: number, protocol: Proto
 
 /** Whether NetworkPolicies let a connection through. A pod is always open to itself and to its own node. */
 export function isAllowed(from: Endpoint, to: Endpoint, port: number, protocol: Protocol = 'TCP'): boolean {
+  if (from.isOutside) return true;
   if (from.machine === to.machine && (from.pod === to.pod || from.ip === from.machine.hostIP)) return true;
   return passes(from, 'egress', to.ip, port, protocol) && passes(to, 'ingress', from.ip, port, protocol);
 }

@@ -16,6 +16,8 @@ export interface Endpoint extends PathEnd {
   readonly random: Random;
   /** The kubelet's probes pass whatever faults and policies there are. */
   readonly isKubelet?: boolean;
+  /** A test's client, outside the cluster. It reaches every node, and only the faults of pods come between them. */
+  readonly isOutside?: boolean;
   /** Whether anything answers at its address, if only with a reset. */
   isUp(): boolean;
   /** All data that it has sent on one of its connections has arrived. */
@@ -51,8 +53,10 @@ const segmentBytesMax = 65_536;
 const shareNetwork = (from: Endpoint, to: Partial<Endpoint>): boolean =>
   from.ip === to.ip && from.pod !== to.pod && from.ip !== from.machine.hostIP && from.isUp() && to.isUp?.() === true;
 
-const pathBetween = ({ world }: KernelWorld, from: Endpoint, to: PathEnd & Partial<Endpoint>): PathState =>
-  from.isKubelet === true || to.isKubelet === true || shareNetwork(from, to) ? clearPath : world.pods.path(from, to);
+function pathBetween({ world }: KernelWorld, from: Endpoint, to: PathEnd & Partial<Endpoint>): PathState {
+  if (from.isKubelet === true || to.isKubelet === true || shareNetwork(from, to)) return clearPath;
+  return from.isOutside || to.isOutside ? world.pods.disturbance(from, to) : world.pods.path(from, to);
+}
 
 /** Loopback neither splits a segment nor lets one connection's packets overtake another's. */
 const isOnLoopback = ({ outcomes }: KernelWorld, from: Endpoint, to: PathEnd): boolean =>

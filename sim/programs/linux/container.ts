@@ -205,7 +205,7 @@ function startContainer(parts: LinuxParts, setup: LinuxSetup, plan: ContainerPla
       if (isSpared && stallOdds > 0) process.post(['stallOdds', stallOdds]);
       if (isSpared && kernel.holds.isDrawing) holds.allowSurveys();
     },
-    exec: (words, done) => commands.run(words, outputOf(kernel, { ...plan, isExec: true }), done),
+    exec: (words, done, output) => commands.run(words, outputOf(kernel, { ...plan, isExec: true, output }), done),
     signal() {
       isStopping = true;
       base.container.signal(stopSignalOf(spec, setup.images.get(spec.image)));

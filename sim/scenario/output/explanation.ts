@@ -117,6 +117,11 @@ export function debuggerPage(
       ({ expected, actual, at }) =>
         html`<p><strong>Failed expectation:</strong> ${expected} (${actual}) ${jump(at)}</p>`,
     );
+  const stories = expectations.flatMap(({ expected, at, story = [] }) =>
+    at === undefined || story.length === 0
+      ? []
+      : html`<h2>${expected}</h2><ul>${story.map((line) => html`<li>${jump(line.at)} ${line.text}</li>`)}</ul>`,
+  );
   const passWord = expectations.length === 0 && result.assertions === undefined ? 'No expectations' : 'Passed';
   const isGood = word === 'Passed';
   const overall = html`<p><strong>${word} over all runs${reasons.length === 0 ? '' : ':'}</strong> ${reasons.join('; ')}</p>`;
@@ -130,7 +135,7 @@ export function debuggerPage(
   return podPage(recording, {
     title: `${name} · Shoal scenario`,
     header: header.markup,
-    story: effectsList(result, jump).markup,
+    story: html`${stories}${effectsList(result, jump)}`.markup,
     report: report.markup,
     style: `#report {\n${pageRules.markup.replace(':root', '&')}\n}`,
   });

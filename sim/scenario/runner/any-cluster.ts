@@ -123,7 +123,7 @@ export interface ClusterEvents {
   ];
   /** Only from simulated programs. */
   activity: [activity: Activity];
-  /** Only from a crash state: a step, a look or the crash, for a lane of its own on the page. */
+  /** A workload's call, or a crash state's step, look or crash, for a lane of its own on the page. */
   mark: [lane: string, kind: string, text: string];
   /** A replay has reached its stop, so no further fault or step begins. */
   halt: [];

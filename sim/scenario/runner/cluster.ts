@@ -17,6 +17,7 @@ import { loadPolicy } from '../../world/policy/load.ts';
 import { worldEpochMs } from '../../world/ports/clock.ts';
 import { quietPlan } from '../../world/quiet-plan.ts';
 import { scenarioLimits } from '../limits.ts';
+import { hasJavaScript } from '../load.ts';
 import type { ClusterSpec } from '../load.ts';
 import type { Machine, NodeSetup } from '../../world/machine.ts';
 import { createWorld } from '../../world/world.ts';
@@ -97,7 +98,9 @@ export async function withCluster<T>(
     throw new BadInput('a cluster that serves real programs runs no images; remove "testTemplate"');
   if (live !== undefined && spec.dateMs !== undefined)
     throw new BadInput('a cluster that serves real programs has the real date; remove "date"');
-  const runsJavaScript = spec.runsPrograms && spec.images.some(({ program }) => program);
+  if (live !== undefined && spec.workload !== undefined)
+    throw new BadInput('a cluster that serves real programs plays no workload; remove "workload"');
+  const runsJavaScript = spec.runsPrograms && hasJavaScript(spec);
   if (runsJavaScript && !spec.isSelfTest) await (await import('./node-check.ts')).requireWorkingBindings();
   const kernelSetup = spec.runsPrograms ? await loadKernel(spec.linux, spec.dateMs) : undefined;
   const scheduler = await loadPolicy(spec.scheduler, spec.baseDir);

@@ -37,7 +37,7 @@ import { traceCauses } from './symptoms/causes.ts';
 import { recordExceptions } from './symptoms/exceptions.ts';
 import { watchSymptoms } from './symptoms/watch.ts';
 import { playTimeline } from './timeline.ts';
-import type { ChaosSetting, FaultPlayer, Stage } from './stage.ts';
+import type { ChaosSetting, FaultPlayer, Stage, WorkloadPlayer } from './stage.ts';
 import type { startTraffic } from './traffic/measure.ts';
 import { watchExpectations } from './violations.ts';
 
@@ -64,7 +64,18 @@ interface Models {
   startLoad(rest: Rest): ReturnType<typeof startTraffic> | undefined;
   /** Undefined without `chaos`. */
   createChaos(stage: Stage, setting: ChaosSetting): FaultPlayer | undefined;
+  readonly workload: WorkloadPlayer | undefined;
 }
+
+const noWorkload: Omit<WorkloadPlayer, 'lastArrivalSentMs'> = {
+  async tryOut() {},
+  start() {},
+  stop() {},
+  async finish() {},
+  verdicts: () => [],
+};
+
+const workloadOf = ({ models }: Playing): typeof noWorkload => models?.workload ?? noWorkload;
 
 export async function play(
   cluster: AnyCluster,
@@ -72,6 +83,7 @@ export async function play(
   options: Playing,
 ): Promise<Omit<ScenarioResult, 'trace'>> {
   const { models, outputChecks } = options;
+  const workload = workloadOf(options);
   const causes = traceCauses(cluster);
   const reportExceptions = recordExceptions(cluster, causes);
   const record = recordOutput(cluster);
@@ -106,6 +118,7 @@ export async function play(
   }
   const controllers = scenario.controllers.flatMap((controller) => models?.hostController(controller, addToLog) ?? []);
   const unreadyAtFirst = await phases.start();
+  await workload.tryOut();
   endSetup();
   const warnings = setupWarnings(cluster, scenario, unreadyAtFirst);
 
@@ -118,6 +131,7 @@ export async function play(
   const traffic = models?.startLoad(rest);
   // Steps and controllers may still create what the traffic names.
   if (scenario.changes.length + controllers.length === 0) traffic?.checkNames();
+  workload.start();
   const timeline = await playTimeline(cluster, scenario, {
     isDecided: phases.isOver ?? isDecided,
     output: record,
@@ -125,8 +139,15 @@ export async function play(
     quietUntilMs,
     createChaos: (stage) => models?.createChaos(stage, { ...phases, expectations: live, output: record }),
   });
+  workload.stop();
   const { durationSeconds } = timeline;
-  const remaining = remainingChecks(timeline.isCutShort, { scenario, judges, outputChecks, finish: phases.finish });
+  const remaining = remainingChecks(timeline.isCutShort, {
+    scenario,
+    judges,
+    outputChecks,
+    workload,
+    finish: phases.finish,
+  });
   traffic?.checkNames();
   const measures = { ...measured(), ...(traffic && { traffic: traffic.result(timeline.faults) }) };
   const verdicts = controllers.map((verdict) => verdict());
@@ -140,6 +161,7 @@ export async function play(
   options.onPlayed?.(timeline.heal, timeline.struck);
   const playedLines = record.lines.length;
   const { warnings: lateWarnings, ...ofPhases } = await remaining.finish(timeline.heal);
+  await remaining.workload.finish(timeline.heal);
   const last = await runLastCommands(cluster, remaining.scenario, timeline.heal, originMs);
   const ignoredLines = countIgnored(cluster, scenario, record.lines.length - playedLines);
   await options.endOutput();
@@ -150,6 +172,7 @@ export async function play(
   const { violations, ...checked } = checks.finish(originMs);
   const ofOutput = [
     ...asserted.violations,
+    ...workload.verdicts(timeline.faults),
     ...remaining.scenario.expect.flatMap((each) => judgeLines(each, judged)),
     ...remaining.outputChecks.map((each) => runOutputCheck(each, judged, { faults: timeline.faults, durationSeconds })),
     ...last.expectations,
@@ -199,6 +222,7 @@ export async function play(
 interface LaterChecks extends Pick<Phases, 'finish'>, Pick<Playing, 'outputChecks'> {
   readonly scenario: Scenario;
   readonly judges: readonly Judge[];
+  readonly workload: Pick<WorkloadPlayer, 'finish'>;
 }
 
 /** What needs the whole run can't be judged after an early end. */
@@ -207,7 +231,7 @@ function remainingChecks(isCutShort: boolean, all: LaterChecks): LaterChecks {
   const { scenario } = all;
   const expect = scenario.expect.map(({ prints: _prints, command: _command, ...others }) => others);
   const finish = async (): Promise<Ending> => ({ warnings: [], ...(scenario.testTemplate && { symptoms: [] }) });
-  return { scenario: { ...scenario, expect }, judges: [], outputChecks: [], finish };
+  return { scenario: { ...scenario, expect }, judges: [], outputChecks: [], workload: noWorkload, finish };
 }
 
 /** If only the check of recovery has prolonged the run, its lines must not change what the scenario's expectations mean. */
@@ -228,7 +252,8 @@ function allAssertions(
 
 function phasesOf(cluster: AnyCluster, scenario: Scenario, checks: Checks): Phases {
   if (scenario.suite !== undefined) return suitePhases(cluster, scenario, scenario.suite, checks);
-  if (scenario.testTemplate !== undefined) return templatePhases(cluster, scenario, checks);
+  const isAsUnderDocker = scenario.testTemplate !== undefined;
+  if (isAsUnderDocker && scenario.workload === undefined) return templatePhases(cluster, scenario, checks);
   return {
     async start() {
       if (!scenario.standIns || scenario.controllers.length > 0) await settle(cluster);
@@ -238,7 +263,7 @@ function phasesOf(cluster: AnyCluster, scenario: Scenario, checks: Checks): Phas
     },
     async finish(heal) {
       await checks.awaitRecovery(heal);
-      return { warnings: [] };
+      return { warnings: [], ...(isAsUnderDocker && { symptoms: [] }) };
     },
   };
 }

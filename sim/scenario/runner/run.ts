@@ -35,6 +35,7 @@ import type { ScenarioResult } from './result.ts';
 import { requireFlagIfNeeded, sameImageWarnings, withImages } from './run-images.ts';
 import { replayWarnings } from './saved-failure.ts';
 import { startTraffic } from './traffic/measure.ts';
+import { createWorkloadPlayer } from './workload/player.ts';
 import { patternOf } from '../image-names.ts';
 
 // Released programs import it from here.
@@ -165,13 +166,13 @@ async function attempt(scenario: Scenario, options: PlayOptions, pollingLoops: P
     });
 }
 
-/** Adds what only the simulator has: users' controllers, idle time, memory and traffic. */
+/** Adds what only the simulator has: users' controllers, idle time, memory, traffic and the workload. */
 async function playSimulated(
   cluster: Cluster,
   scenario: Scenario,
   options: Omit<Playing, 'models' | 'endOutput'> & RerunOptions & Pick<PlayOptions, 'isTimeUp'>,
 ): Promise<ScenarioResult> {
-  const { chaos } = scenario;
+  const { chaos, workload, isDense = false } = scenario;
   const incidents = watchIncidents(cluster);
   for (const note of dateNotes(scenario)) cluster.notes.add(note);
   let originMs = 0;
@@ -190,6 +191,7 @@ async function playSimulated(
       watchRest: () => (scenario.fastForward === false ? neverRests : watchRest(cluster)),
       createChaos: (stage, setting) =>
         chaos && new ChaosPlayer(cluster, { ...scenario, chaos }, stage, { ...setting, isTimeUp: options.isTimeUp }),
+      workload: workload && createWorkloadPlayer(cluster, workload, isDense),
       startLoad(rest) {
         enforceMemory(cluster);
         return scenario.traffic && startTraffic(cluster, scenario.traffic, scenario.durationMs, rest);

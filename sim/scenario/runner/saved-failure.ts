@@ -1,6 +1,7 @@
 // What a saved failure records besides its scenario, and what a replay says if that no longer fits.
 
 import { thisRelease } from '../../../cluster/release.ts';
+import { hasJavaScript } from '../load.ts';
 import type { Scenario } from '../load.ts';
 import type { ScenarioInput } from '../schema.ts';
 import { failuresOf, mainFailureOf } from './failures.ts';
@@ -12,8 +13,7 @@ const releaseBeforeRecords = '0.9.0';
 /** What a run depends on besides its scenario. */
 export function recordOf(scenario: Scenario): Pick<ScenarioInput, 'cpus' | 'holds' | 'recorded'> {
   const { linux, cpus, holds, isOldFailure } = scenario;
-  const hasJavaScript = scenario.images.some(({ program }) => program !== undefined);
-  const versions = { release: thisRelease.version, ...(hasJavaScript && { node: process.version }) };
+  const versions = { release: thisRelease.version, ...(hasJavaScript(scenario) && { node: process.version }) };
   if (linux === undefined) return { recorded: versions };
   const images = Object.fromEntries([...linux.images].map(([name, { digest }]) => [name, digest]));
   // The lack of `cpus` is what keeps an old failure's programs in their old surroundings.

@@ -1,11 +1,11 @@
-// What a timeline and the player of its `chaos` know of each other.
+// What a timeline and the players of its `chaos` and its `workload` know of each other.
 
 import type { HeldThread } from '../../programs/kernel/holds.ts';
-import type { TimedFault } from '../faults.ts';
+import type { FaultResult, TimedFault } from '../faults.ts';
 import type { Aiming } from './aiming.ts';
 import type { Moments } from './moments.ts';
 import type { OutputRecord } from './output.ts';
-import type { ChaosResult } from './result.ts';
+import type { ChaosResult, ExpectationResult } from './result.ts';
 import type { Phases } from './template/phases.ts';
 import type { LiveExpectations } from './violations.ts';
 
@@ -32,6 +32,21 @@ export interface ChaosSetting extends Pick<Phases, 'testers' | 'hasWorkload'> {
   readonly output: OutputRecord;
   /** No further fault is drawn once this is true. */
   readonly isTimeUp?: (() => boolean) | undefined;
+}
+
+export interface WorkloadPlayer {
+  /** When the youngest value that has gone all the way was sent. */
+  readonly lastArrivalSentMs: number;
+  /** Makes each call once the applications have started. Rejects with `BadInput` if they can't serve as a workload. */
+  tryOut(): Promise<void>;
+  /** The clock starts now. */
+  start(): void;
+  /** No further operation begins. */
+  stop(): void;
+  /** Ends the faults with `heal`, and makes the last checks. */
+  finish(heal: () => void): Promise<void>;
+  /** Without `finish`, only the violations that are certain. */
+  verdicts(faults: readonly FaultResult[]): ExpectationResult[];
 }
 
 export interface FaultPlayer {

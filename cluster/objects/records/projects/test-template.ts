@@ -9,6 +9,10 @@ export const asUnderDockerVariable = 'SHOAL_AS_UNDER_DOCKER';
 /** Names the service that is the test, as objects spell it. It always gets a pod of its own. */
 export const suiteVariable = 'SHOAL_SUITE_SERVICE';
 
+/** Asks for the project's `x-shoal.workload` too, as the `spec` of a further object of this kind. No cluster has one. */
+export const workloadVariable = 'SHOAL_PRINT_WORKLOAD';
+export const workloadKind = 'TestWorkload';
+
 /** The service whose network the suite shares, with `network_mode: service:NAME`. */
 export const networkOwnerAnnotation = shoalKey('test-network-owner');
 

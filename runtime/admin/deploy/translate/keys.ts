@@ -131,13 +131,17 @@ const projectKeys: ReadonlyMap<string, readonly string[]> = new Map([
   ['closed', ['true', 'false']],
 ]);
 
+/** Only `shoal sim` reads and checks it. */
+const simulatorsKey = 'workload';
+
 function checkProjectExtension(value: unknown, findings: Findings): void {
   const entries = Object.entries(fieldsOf(value));
-  if (entries.length === 0 || entries.some(([key]) => !projectKeys.has(key))) {
-    const keys = [...projectKeys.keys()].join(', ').replace(/, (?=\w+$)/, ' and ');
+  const known = [...projectKeys.keys(), simulatorsKey];
+  if (entries.length === 0 || entries.some(([key]) => !known.includes(key))) {
+    const keys = known.join(', ').replace(/, (?=\w+$)/, ' and ');
     return findings.refuse('x-shoal', `move it into a service, a mount or a volume; only ${keys} belong here`);
   }
-  for (const [key, given] of entries) {
+  for (const [key, given] of entries.filter(([name]) => name !== simulatorsKey)) {
     const values = projectKeys.get(key) ?? [];
     if (typeof given === 'object' || !values.includes(String(given)))
       findings.refuse(`x-shoal.${key}`, `expected ${values.join(' or ')}`);

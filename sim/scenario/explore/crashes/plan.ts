@@ -55,7 +55,11 @@ function merged(failovers: Listing, onDocker: Listing): Listing {
 }
 
 export const spansOf = ({ phases }: Course): Span[] =>
-  phases.map(({ from, to, kind }) => ({ from, to, group: kind === 'step' ? 'use' : kind }));
+  phases.map(({ from, to, kind, isSpared }) => ({
+    from,
+    to: isSpared ? from : to,
+    group: kind === 'step' ? 'use' : kind,
+  }));
 
 /** Whether a program changes its container's own files, or Docker would start a service before its dependencies. */
 export function differsOnDocker({ subject, operations, phases }: Course): boolean {

@@ -1,20 +1,40 @@
-// Steps and looks: a command in a service's container, an HTTP request, or a run of the service that holds the tests.
+// Steps and looks: calls to the application, or a run of the service that holds the tests.
 
-import { unescape } from 'node:querystring';
+import { setImmediate } from 'node:timers/promises';
 import { objectName } from '../../../../cluster/objects/records/projects/object-name.ts';
-import { parseRequest } from '../../../programs/kernel/http.ts';
-import { Socket } from '../../../programs/kernel/socket.ts';
 import { BadInput } from '../../../world/artefact.ts';
 import type { PrintedLine } from '../../../world/pods.ts';
+import { readCalls } from '../../calls/call.ts';
+import type { Call } from '../../calls/call.ts';
+import type { Variables } from '../../calls/placeholders.ts';
+import type { WrittenCalls } from '../../calls/schema.ts';
+import { Client } from '../calls/client.ts';
+import { Modules } from '../calls/modules.ts';
+import { clientsName } from '../calls/reach.ts';
+import type { Answer, Reach } from '../calls/reach.ts';
 import type { Host } from './host.ts';
 import { crashLimits } from './limits.ts';
 import type { PlannedContainer, PlannedPod, Project } from './project.ts';
 
-export type Action = { readonly text: string } & (
-  | { readonly kind: 'command'; readonly service: string; readonly words: readonly string[] }
-  | { readonly kind: 'request'; readonly method: string; readonly url: URL; readonly body: string }
-  | { readonly kind: 'suite'; readonly service: string; readonly timeoutMs: number }
-);
+export type Action = CallAction | SuiteAction;
+
+export interface CallAction {
+  readonly kind: 'calls';
+  readonly text: string;
+  readonly calls: readonly Call[];
+  /** Made first, unless the client has logged in since the boot. */
+  readonly login: readonly Call[];
+  readonly variables?: Variables;
+  /** What it shows of the answers to its calls, if not the text of the last. */
+  show?(data: readonly string[]): string;
+}
+
+interface SuiteAction {
+  readonly kind: 'suite';
+  readonly text: string;
+  readonly service: string;
+  readonly timeoutMs: number;
+}
 
 export interface Outcome {
   readonly isOk: boolean;
@@ -22,43 +42,24 @@ export interface Outcome {
   readonly text: string;
 }
 
-const clientPort = 50_001;
-const forms = `write "SERVICE: COMMAND", or a request such as "POST http://web:8080/items BODY"`;
-
-export function parseAction(given: string): Action {
-  const text = given.trim();
-  const [, method = 'GET', address, body = ''] = /^(?:([A-Z]+)\s+)?(\w+:\/\/\S+)\s*(.*)$/s.exec(text) ?? [];
-  if (address !== undefined) {
-    const url = URL.parse(address);
-    if (url?.protocol !== 'http:') throw new BadInput(`"${text}" is no http:// URL; ${forms}`);
-    if (body !== '' && method === 'GET') throw new BadInput(`"${text}" has a body, so name its method; ${forms}`);
-    return { kind: 'request', text, method, url, body };
-  }
-  const [, service, command = ''] = /^([\w.-]+):\s*(.*)$/s.exec(text) ?? [];
-  if (service === undefined) throw new BadInput(`"${text}" names no service; ${forms}`);
-  if (command === '') throw new BadInput(`"${text}" has no command; ${forms}`);
-  return { kind: 'command', text, service, words: wordsOf(command) };
+/** Throws `BadInput` if it is written wrongly. */
+export function parseAction(written: WrittenCalls, baseDir = '.', login: readonly Call[] = []): CallAction {
+  const calls = readCalls(written, { baseDir, mayRedirect: true });
+  return { kind: 'calls', text: calls.map(({ text }) => text).join(', then '), calls, login };
 }
 
-/** As in a Dockerfile, a JSON list needs no shell. */
-function wordsOf(command: string): readonly string[] {
-  const list = jsonIn(command);
-  const isList = Array.isArray(list) && list.length > 0 && list.every((word) => typeof word === 'string');
-  return isList ? list : ['/bin/sh', '-c', command];
-}
-
-function jsonIn(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
+export const runsCommand = (action: Action | undefined): action is CallAction =>
+  action?.kind === 'calls' && action.calls.some(({ target }) => target.kind === 'command');
 
 /** Throws `BadInput` if the project lacks what the action names. */
 export function checkAction(project: Project, action: Action): void {
-  if (action.kind === 'request') addressOf(project, action.url);
-  else targetOf(project, action.service);
+  if (action.kind === 'suite') return void targetOf(project, action.service);
+  for (const { target } of [...action.login, ...action.calls]) {
+    if (target.kind === 'command') targetOf(project, target.service);
+    if (target.kind !== 'request' || addressOf(project, target.host) !== undefined) continue;
+    const known = [...project.addresses.keys()].filter((name) => !name.includes('.')).join(', ');
+    throw new BadInput(`${target.url} names no service; use one of ${known}, with the port inside its container`);
+  }
 }
 
 export function hasTarget(project: Project, action: Action): boolean {
@@ -87,45 +88,29 @@ function targetOf({ pods }: Project, given: string): [PlannedPod, PlannedContain
   throw new BadInput(`there is no service "${given}"; the project has ${known}`);
 }
 
-function addressOf({ addresses }: Project, { hostname, href }: URL): string {
-  const ip = addresses.get(hostname) ?? addresses.get(objectName(hostname));
-  if (ip !== undefined) return ip;
-  const known = [...addresses.keys()].filter((name) => !name.includes('.')).join(', ');
-  throw new BadInput(`${href} names no service; use one of ${known}, with the port inside its container`);
-}
+const addressOf = ({ addresses }: Project, hostname: string): string | undefined =>
+  addresses.get(hostname) ?? addresses.get(objectName(hostname));
+
+const callers = new WeakMap<Host, Caller>();
 
 export function perform(host: Host, action: Action, timeoutMs: number): Promise<Outcome> {
-  if (action.kind === 'request') return request(host, action, timeoutMs);
-  const [planned, own] = targetOf(host.project, action.service);
-  if (action.kind === 'suite') {
-    return run(host, own, false, action.timeoutMs, (onExit) => {
-      const program = host.start(planned, own, onExit);
-      return () => host.kill(program);
-    });
-  }
-  return run(host, own, true, timeoutMs, (onExit) =>
-    host.kernel.exec(planned.pod, own.spec.name, action.words, onExit),
-  );
+  if (action.kind === 'suite') return runSuite(host, action);
+  const caller = callers.get(host) ?? new Caller(host);
+  callers.set(host, caller);
+  return caller.perform(action, timeoutMs);
 }
 
-/** `begin` returns a function that kills the process, or why it can't run. */
-async function run(
-  host: Host,
-  { spec }: PlannedContainer,
-  isExec: boolean,
-  timeoutMs: number,
-  begin: (onExit: (code: number) => void) => (() => void) | string,
-): Promise<Outcome> {
+async function runSuite(host: Host, { service, timeoutMs }: SuiteAction): Promise<Outcome> {
+  const [planned, own] = targetOf(host.project, service);
   let text = '';
   let code: number | undefined;
   function collect(line: PrintedLine): void {
-    const isOwn = line.pod.uid === spec.pod.uid && (line.isFromExec ?? false) === isExec;
+    const isOwn = line.pod.uid === own.spec.pod.uid && !line.isFromExec;
     if (isOwn && text.length < crashLimits.answerCharactersMax) text += `${line.text}\n`;
   }
-  const kill = begin((given) => (code = given));
-  if (typeof kill === 'string') return { isOk: false, text: `(${spec.name} is not running)` };
+  const program = host.start(planned, own, (given) => (code = given));
   host.pods.events.on('line', collect);
-  if (!(await host.until(() => code !== undefined, timeoutMs))) kill();
+  if (!(await host.until(() => code !== undefined, timeoutMs))) host.kill(program);
   host.pods.events.off('line', collect);
   if (code === 0) return { isOk: true, text: text.trimEnd() };
   return {
@@ -134,50 +119,74 @@ async function run(
   };
 }
 
-async function request(host: Host, action: Action & { kind: 'request' }, timeoutMs: number): Promise<Outcome> {
-  const { kernel, network } = host.parts;
-  let received = Buffer.alloc(0);
-  let outcome: Outcome | undefined;
-  const socket: Socket = new Socket(kernel, host.end, {
-    data(bytes) {
-      socket.consumed(bytes.length);
-      received = Buffer.concat([received, bytes]);
-      outcome ??= responseIn(received, received.length > crashLimits.answerCharactersMax);
-    },
-    ended: () => void (outcome ??= responseIn(received, true)),
-  });
-  const address = { ip: addressOf(host.project, action.url), port: Number(action.url.port || 80) };
-  network.connect(socket, address, clientPort, (error) => {
-    if (error === null) socket.send(bytesOf(action));
-    else outcome = { isOk: false, text: `(can't connect: ${error})` };
-  });
-  await host.until(() => outcome !== undefined, timeoutMs);
-  socket.close();
-  return outcome ?? { isOk: false, text: `(no answer after ${timeoutMs / 1000} s)` };
-}
+/** The client of one boot. Without a login, it keeps nothing from one action to the next. */
+class Caller {
+  readonly #host: Host;
+  readonly #client: Client;
+  #isLoggedIn = false;
+  #isWoken = false;
 
-function bytesOf({ method, url, body }: Action & { kind: 'request' }): Buffer {
-  const fields = [`host: ${url.host}`, 'accept: */*', 'connection: close'];
-  if (method !== 'GET') fields.push(`content-length: ${Buffer.byteLength(body)}`);
-  if (body !== '')
-    fields.push(`content-type: application/${jsonIn(body) === undefined ? 'x-www-form-urlencoded' : 'json'}`);
-  if (url.username !== '') {
-    const credentials = Buffer.from(unescape(`${url.username}:${url.password}`));
-    fields.push(`authorization: Basic ${credentials.toString('base64')}`);
+  constructor(host: Host) {
+    const reach = reachOf(host, () => (this.#isWoken = true));
+    this.#host = host;
+    this.#client = new Client(reach, new Modules(reach), 1);
   }
-  return Buffer.from([`${method} ${url.pathname}${url.search} HTTP/1.1`, ...fields, '', body].join('\r\n'));
+
+  async perform(action: CallAction, timeoutMs: number): Promise<Outcome> {
+    const outcome = await this.#drive(this.#call(action, timeoutMs));
+    this.#isLoggedIn = outcome.isOk && action.login.length > 0;
+    if (!this.#isLoggedIn) this.#client.reset();
+    return outcome;
+  }
+
+  async #call({ calls, login, variables = new Map(), show }: CallAction, timeoutMs: number): Promise<Outcome> {
+    const answers: Answer[] = [];
+    for (const call of this.#isLoggedIn ? calls : [...login, ...calls]) {
+      const answer = await this.#client.call([call], variables, timeoutMs);
+      const text = answer.text.slice(0, crashLimits.answerCharactersMax).trimEnd();
+      if (answer.failure !== undefined) return { isOk: false, text: `${text}\n(${answer.failure.reason})`.trimStart() };
+      if (calls.includes(call)) answers.push({ ...answer, text });
+    }
+    return { isOk: true, text: show?.(answers.map(({ data, text }) => data ?? text)) ?? answers.at(-1)?.text ?? '' };
+  }
+
+  /** Lets time pass until the task has settled. Each call has a timeout, so something always wakes it. */
+  async #drive<T>(task: Promise<T>): Promise<T> {
+    let isDone = false;
+    const finish = (): void => void (isDone = true);
+    task.then(finish, finish);
+    for (;;) {
+      await setImmediate();
+      if (isDone) return task;
+      this.#isWoken = false;
+      await this.#host.until(() => this.#isWoken, Infinity);
+    }
+  }
 }
 
-/** Undefined while more is to come. A response frames its body as a request does, unless that lasts until the end. */
-function responseIn(received: Buffer, isAll: boolean): Outcome | undefined {
-  const lineEnd = received.indexOf('\r\n');
-  const status = Number(/^HTTP\/1\.[01] (\d{3})/.exec(received.toString('latin1', 0, Math.max(0, lineEnd)))?.[1]);
-  const parsed = parseRequest(Buffer.concat([Buffer.from('GET / HTTP/1.1'), received.subarray(lineEnd)]));
-  const isFramed =
-    typeof parsed !== 'string' && ('content-length' in parsed.headers || 'transfer-encoding' in parsed.headers);
-  if (!isFramed && !isAll) return undefined;
-  if (Number.isNaN(status)) return { isOk: false, text: '(no HTTP response)' };
-  const body = isFramed ? parsed.body : received.subarray(received.indexOf('\r\n\r\n') + 4);
-  const text = body.toString('utf8', 0, crashLimits.answerCharactersMax).trimEnd();
-  return status < 400 ? { isOk: true, text } : { isOk: false, text: `${text}\n(status ${status})` };
+function reachOf(host: Host, wake: () => void): Reach {
+  const { kernel, project, nowMs } = host;
+  return {
+    kernel,
+    end: { ...host.end, pod: clientsName },
+    answerBytesMax: crashLimits.answerCharactersMax,
+    nowMs,
+    wake,
+    after(ms, work) {
+      let isCancelled = false;
+      host.after(ms, () => {
+        if (isCancelled) return;
+        wake();
+        work();
+      });
+      return () => void (isCancelled = true);
+    },
+    addressesOf: (name) => [addressOf(project, name) ?? []].flat(),
+    containerOf(service) {
+      const [{ pod }, { spec }] = targetOf(project, service);
+      return { pod, name: spec.name };
+    },
+    // No crash comes during a call, and a program that exits by itself is judged for that.
+    hasStoppedSince: () => false,
+  };
 }

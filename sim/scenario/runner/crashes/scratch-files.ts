@@ -2,7 +2,7 @@
 // crash, so that failure is the step's own, and says nothing about the application.
 
 import { changeOf, isLayer } from '../../../programs/crashes/operations.ts';
-import { hasTarget } from './actions.ts';
+import { hasTarget, runsCommand } from './actions.ts';
 import type { Outcome } from './actions.ts';
 import { quoted } from './answers.ts';
 import { wordingOf } from './complaints.ts';
@@ -18,7 +18,7 @@ export async function findScratchFailures(
   const { project } = session.host;
   const failures = new Map<number, Outcome>();
   for (const [index, { action, from, to }] of phases.entries()) {
-    if (action?.kind !== 'command' || !hasTarget(project, action)) continue;
+    if (!runsCommand(action) || !hasTarget(project, action)) continue;
     if (!operations.slice(from, to).some((each) => isLayer(each.volume) && changeOf(each))) continue;
     if ((await session.step(action)).isOk && (await session.step(action)).isOk) continue;
     if ((await session.boot(project, habits.get(project))) !== undefined) break;

@@ -14,12 +14,13 @@ import type { Manifest } from '../../manifests.ts';
 import { fileOrProject } from '../../project-scenario.ts';
 import { namespaceOf, templateOf } from '../../surroundings/objects.ts';
 import { withImagesIf } from '../run-images.ts';
-import { checkAction, parseAction } from './actions.ts';
+import { checkAction } from './actions.ts';
 import type { Action } from './actions.ts';
 import { HostFolders, isLasting } from './mounts.ts';
 import type { MountSource } from './mounts.ts';
 import { planProject } from './project.ts';
 import type { Project } from './project.ts';
+import { usageOf } from './usage.ts';
 
 export interface Subject {
   readonly name: string;
@@ -45,24 +46,25 @@ export interface Phase {
   readonly project: Project;
   /** Only a step has one. */
   readonly action?: Action;
+  /** No crash interrupts it. */
+  readonly isSpared?: boolean;
 }
 
 /** The scenario has its images. Rejects with `BadInput` if a step, a look or the second version is wrong. */
 export async function subjectOf(scenario: Scenario, seed: number = scenario.seed): Promise<Subject> {
-  const { crashStates: settings = {}, suite } = scenario;
+  const { suite } = scenario;
   const project = planProject(scenario.manifests, present(scenario.linux, 'the images'));
-  const steps = (settings.steps ?? []).map(parseAction);
-  const looks = (settings.looks ?? []).map(parseAction);
+  const { setup, steps, looks, required } = usageOf(scenario);
   if (suite !== undefined)
     steps.push({ kind: 'suite', text: suite.service, service: suite.service, timeoutMs: scenario.durationMs });
-  const required = settings.require ?? [];
   if (required.length > 0 && (looks.length === 0 || steps.length === 0))
     throw new BadInput(`${required.join(' and ')} can only be judged with a step and a look; add --step and --look`);
-  for (const action of [...steps, ...looks]) checkAction(project, action);
+  for (const action of [...setup, ...steps, ...looks]) checkAction(project, action);
   const next = await nextVersionOf(scenario);
   if (next !== undefined) for (const look of looks) checkAction(next, look);
   const phases: Phase[] = [
     { kind: 'first start', title: 'the first start', project },
+    ...setup.map((action): Phase => ({ kind: 'step', title: 'the set-up', project, action, isSpared: true })),
     ...steps.map((action, index): Phase => ({ kind: 'step', title: `step ${index + 1}`, project, action })),
     { kind: 'restart', title: 'a restart', project },
     ...(next === undefined ? [] : [{ kind: 'upgrade', title: 'the upgrade', project: next } as const]),

@@ -3,7 +3,6 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../../../../../cluster/random.ts';
-import { parseAction } from '../../../../../../sim/scenario/runner/crashes/actions.ts';
 import {
   allowing,
   answerOf,
@@ -13,18 +12,6 @@ import {
 } from '../../../../../../sim/scenario/runner/crashes/answers.ts';
 
 const shown = (text) => ({ isOk: true, text });
-
-test('a step is a command for a shell, a list of words, or a request', () => {
-  assert.equal(parseAction('db: [ -f /a ] && curl http://x').words, ['/bin/sh', '-c', '[ -f /a ] && curl http://x']);
-  assert.equal(parseAction('my_db:["get", "a b"]\r\n').words, ['get', 'a b']);
-  const { method, url, body } = parseAction('PUT http://web:8080/a?b=1 {"c": "d e"}');
-  assert.equal([method, url.href, body], ['PUT', 'http://web:8080/a?b=1', '{"c": "d e"}']);
-  assert.is(parseAction('http://web/').method, 'GET');
-  assert.throws(() => parseAction('https://web/'), /no http:\/\/ URL/);
-  assert.throws(() => parseAction('http://web/ a=1'), /name its method/);
-  for (const text of ['ls /data', '']) assert.throws(() => parseAction(text), /names no service/);
-  assert.throws(() => parseAction('db:'), /has no command/);
-});
 
 test('only the words that differ between clean runs are ignored', () => {
   const row = (id, time, name) => shown(`{"id":"${id}","at":"${time}","name":"${name}"}`);

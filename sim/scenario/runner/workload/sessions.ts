@@ -1,0 +1,175 @@
+// A workload's clients. Each logs in when it has to, and makes one operation or transaction at a time.
+
+import type { Call } from '../../calls/call.ts';
+import type { Exchange } from '../../workload/history.ts';
+import type { Operation, Workload } from '../../workload/workload.ts';
+import { Client } from '../calls/client.ts';
+import type { Answered } from '../calls/client.ts';
+import { Modules } from '../calls/modules.ts';
+import type { ClusterReach } from './reach.ts';
+
+export interface Reply extends Exchange {
+  /** `login` if the client never got to the operation. */
+  readonly operation: Operation | 'read';
+  readonly answer: Answered;
+}
+
+export type Arguments = Readonly<Partial<Record<'key' | 'value' | 'from', string>>>;
+
+export interface SessionParts {
+  readonly workload: Workload;
+  readonly reach: ClusterReach;
+  /** For the debugger's page. */
+  mark(kind: string, text: string): void;
+}
+
+/** For the calls that must not fail for lack of time: logins, the first try and the last reads. */
+export const patientMs = 30_000;
+/** More of them wait on a frozen server than most servers have workers. */
+const clientsMax = 16;
+/** An application may answer a lost session with nothing but errors of its own. */
+const failuresInRowMax = 5;
+const quotedCharactersMax = 200;
+
+export class Sessions {
+  readonly #parts: SessionParts;
+  readonly #modules: Modules;
+  /** The last one was used last. Preferring it saves logins and connections. */
+  readonly #idle: Session[] = [];
+  #count = 0;
+
+  constructor(parts: SessionParts) {
+    this.#parts = parts;
+    this.#modules = new Modules(parts.reach);
+  }
+
+  get busy(): number {
+    return this.#count - this.#idle.length;
+  }
+
+  get areAllBusy(): boolean {
+    return this.busy >= clientsMax;
+  }
+
+  async lend<T>(work: (session: Session) => Promise<T>): Promise<T> {
+    let session = this.#idle.pop();
+    if (session === undefined) {
+      this.#count += 1;
+      session = new Session(new Client(this.#parts.reach, this.#modules, this.#count), this.#parts);
+    }
+    try {
+      return await work(session);
+    } finally {
+      session.resetIfSpoiled();
+      this.#idle.push(session);
+    }
+  }
+}
+
+export class Session {
+  readonly #client: Client;
+  readonly #parts: SessionParts;
+  #isLoggedIn = false;
+  /** Its session or connection may be unfit for further calls. */
+  #isSpoiled = false;
+  #failuresInRow = 0;
+
+  constructor(client: Client, parts: SessionParts) {
+    this.#client = client;
+    this.#parts = parts;
+  }
+
+  call(operation: Operation, given: Arguments, timeoutMs: number): Promise<Reply> {
+    return this.#callLoggedIn(operation, this.#parts.workload.calls[operation], given, timeoutMs);
+  }
+
+  read(key: string, view: number, timeoutMs: number): Promise<Reply> {
+    return this.#callLoggedIn('read', this.#parts.workload.views[view] ?? [], { key }, timeoutMs);
+  }
+
+  /** Makes one call of the set-up, which comes before any login. The next client starts afresh. */
+  async setUp(call: Call): Promise<Reply> {
+    const reply = await this.#exchange('setup', [call], {}, patientMs);
+    if (reply.error !== undefined && call.target.kind === 'function') this.#client.reset();
+    this.#isSpoiled = true;
+    return reply;
+  }
+
+  /** After a step of a transaction has failed. A client that can't roll back starts afresh, which must do that too. */
+  async rollBack({ operation, answer }: Reply): Promise<void> {
+    // A call that got no answer may still be using the connection.
+    const isStuck = answer.failure?.kind === 'unanswered' && answer.call.target.kind === 'function';
+    const canRollBack = operation !== 'login' && !isStuck && this.#parts.workload.calls.rollback.length > 0;
+    const isClean = canRollBack && (await this.call('rollback', {}, patientMs)).error === undefined;
+    this.#isSpoiled = !isClean;
+  }
+
+  resetIfSpoiled(): void {
+    if (!this.#isSpoiled) return;
+    this.#client.reset();
+    this.#isLoggedIn = false;
+    this.#isSpoiled = false;
+    this.#failuresInRow = 0;
+  }
+
+  async #callLoggedIn(
+    operation: Reply['operation'],
+    calls: readonly Call[],
+    given: Arguments,
+    timeoutMs: number,
+  ): Promise<Reply> {
+    const { login } = this.#parts.workload.calls;
+    if (!this.#isLoggedIn && login.length > 0) {
+      const reply = await this.#exchange('login', login, {}, patientMs);
+      this.#isSpoiled ||= reply.error !== undefined;
+      if (reply.error !== undefined) return reply;
+    }
+    this.#isLoggedIn = true;
+    return this.#exchange(operation, calls, given, timeoutMs);
+  }
+
+  async #exchange(
+    operation: Reply['operation'],
+    calls: readonly Call[],
+    given: Arguments,
+    timeoutMs: number,
+  ): Promise<Reply> {
+    const { reach, mark } = this.#parts;
+    const client = this.#client.number;
+    const subject = [`client ${client}`, given.key, given.from, given.value].filter(Boolean).join(' ');
+    const calledMs = reach.nowMs();
+    mark(operation, `${subject} begins`);
+    const answer = await this.#client.call(calls, new Map(Object.entries(given)), timeoutMs);
+    const error = errorOf(answer, operation);
+    mark(operation, `${subject} ${error === undefined ? `gives ${quoted(answer.text)}` : `fails: ${error}`}`);
+    this.#failuresInRow = error === undefined ? 0 : this.#failuresInRow + 1;
+    this.#isSpoiled ||= spoilsSession(answer) || this.#failuresInRow >= failuresInRowMax;
+    const server = reach.serverName(answer.server, calledMs);
+    return { operation, answer, client, calledMs, returnedMs: reach.nowMs(), server, error };
+  }
+}
+
+function errorOf({ failure, text, isCut }: Answered, operation: Reply['operation']): string | undefined {
+  if (failure !== undefined) return text.trim() === '' ? failure.reason : `${failure.reason}, ${quoted(text)}`;
+  // The rest may hold values, which must not count as lost.
+  return isCut && operation === 'read' ? 'the answer is too long to be read whole' : undefined;
+}
+
+/** A connection is suspect after any error. A login outlasts an outage, and is costly to repeat. */
+function spoilsSession({ failure, call }: Answered): boolean {
+  if (failure === undefined || failure.kind === 'declined') return false;
+  return call.target.kind === 'function' || failure.kind === 'unexpected';
+}
+
+/** On one line. */
+export function quoted(text: string): string {
+  const flat = text
+    .slice(0, 10 * quotedCharactersMax)
+    .trim()
+    .replaceAll(/\s+/g, ' ');
+  if (flat === '') return 'nothing';
+  return `"${flat.length > quotedCharactersMax ? `${flat.slice(0, quotedCharactersMax)}…` : flat}"`;
+}
+
+/** What a read has shown. A command's errors are no part of that. */
+export const dataOf = ({ answer }: Reply): string => answer.data ?? answer.text;

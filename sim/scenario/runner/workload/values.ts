@@ -1,0 +1,240 @@
+// The workload `values`: adds unique values and reads them back. It suits stores, queues, locks and dual writes.
+
+import { valuesIn } from '../../workload/history.ts';
+import type { Anomaly, AnomalyKind } from '../../workload/history.ts';
+import { isAbsent, Ledger } from '../../workload/ledger.ts';
+import type { Entry } from '../../workload/ledger.ts';
+import { oneOf, timeoutOf } from '../../workload/spells.ts';
+import type { Spell } from '../../workload/spells.ts';
+import { ValueStories } from '../../workload/value-stories.ts';
+import { lengthOfTime } from '../explain/phrases.ts';
+import { graceMs, Unfit } from './driver.ts';
+import type { Driver, DriverParts } from './driver.ts';
+import { dataOf, patientMs, quoted } from './sessions.ts';
+import type { Reply } from './sessions.ts';
+
+/** They fit on the first page of most APIs. A key is put aside before it is full, so that clients can return to it. */
+const valuesOfKey = { usual: 6, most: 10 };
+/** Without keys, every read returns all values. */
+const valuesWithoutKeysMax = 2_000;
+const recentKeys = 12;
+/** No value is added while so many are on their way. A queue would need longer than `within` to catch up. */
+const backlogMax = 30;
+
+export class ValuesDriver implements Driver {
+  readonly kinds: readonly AnomalyKind[];
+  readonly #parts: DriverParts;
+  readonly #ledger: Ledger;
+  readonly #stories: ValueStories;
+  readonly #keys: string[] = [];
+  /** The keys that get most of the load. */
+  readonly #current: string[] = [];
+  /** When the last checks first found each value to be owed. */
+  readonly #owedSinceMs = new Map<Entry, number>();
+  readonly #found: Anomaly[] = [];
+
+  constructor(parts: DriverParts) {
+    const { views, withinMs, allowsRepeats } = parts.workload;
+    const isImmediate = withinMs === 0;
+    const applies = { stale: isImmediate, doubled: !allowsRepeats, partial: views.length > 1 } as Record<
+      string,
+      boolean
+    >;
+    this.kinds = (['lost', 'stale', 'doubled', 'foreign', 'partial'] as const).filter((kind) => applies[kind] ?? true);
+    this.#parts = parts;
+    this.#ledger = new Ledger({ views: views.length, isImmediate, allowsRepeats }, ({ sentMs }) =>
+      parts.noteArrival(sentMs),
+    );
+    this.#stories = new ValueStories(views.map((calls) => `"${calls.at(-1)?.text}"`));
+  }
+
+  /** A full key shows whether `read` is paged, and a second key whether it keeps them apart. */
+  async tryOut(): Promise<void> {
+    const { insist } = this.#parts;
+    await insist(() => this.#add(this.#newKey(), patientMs));
+    const key = this.#newKey();
+    for (let count = 0; count < valuesOfKey.most; count += 1) await insist(() => this.#add(key, patientMs));
+    const replies = await this.#awaitOwed();
+    const flaw = this.#flawOfFirstTry(
+      key,
+      replies.filter((reply) => reply.key === key),
+    );
+    if (flaw !== undefined) throw new Unfit(flaw);
+  }
+
+  async step(spell: Spell): Promise<void> {
+    const { random, workload } = this.#parts;
+    const timeoutMs = timeoutOf(spell, random);
+    const backlog = this.#ledger.backlog();
+    const isFull = !workload.hasKeys && this.#ledger.entriesOf(this.#newKey()).length >= valuesWithoutKeysMax;
+    if (isFull)
+      this.#parts.note(`the workload added only ${valuesWithoutKeysMax} values, because its calls have no {key}`);
+    const mayAdd = !isFull && backlog.length < backlogMax;
+    if (mayAdd && !random.chance(spell.readPercent, 100))
+      return void (await this.#add(this.#keyToAdd(spell), timeoutMs));
+    // Reads in the place of adds would only repeat each other.
+    if (!mayAdd && random.chance(3, 4)) return;
+    const key = backlog.length > 0 && random.chance(2, 3) ? oneOf(backlog, random).key : this.#keyToRead();
+    await this.#read(key, random.below(workload.views.length), timeoutMs);
+  }
+
+  /** It first waits without adding anything, since a new value could wake a worker that is stuck. */
+  async finish(): Promise<void> {
+    const { insist, nowMs, workload } = this.#parts;
+    const startMs = nowMs();
+    await this.#readAll(this.#ledger.usedKeys());
+    await this.#awaitOwed();
+    const overdue = workload.withinMs === 0 ? [] : [...this.#ledger.owed].filter(hasNeverArrived);
+    this.#noteAbsent((entry) => !overdue.includes(entry));
+    const { entry: probe } = await insist(() => this.#add(this.#newKey(), patientMs));
+    await this.#awaitOwed();
+    const allowance = lengthOfTime(this.#allowanceMs());
+    if (this.#ledger.owed.has(probe)) {
+      const oldest = this.#ledger.backlog()[0] ?? probe;
+      const summary = `nothing arrives any more: ${oldest.value} did not within ${allowance}, nor did a new value`;
+      return this.#noteStall(summary, oldest, probe, startMs);
+    }
+    // Replicas may discard values only as they find each other again.
+    await this.#readAll(this.#ledger.usedKeys());
+    await this.#awaitOwed();
+    const woken = overdue.find((entry) => !this.#ledger.owed.has(entry));
+    if (woken !== undefined) {
+      const summary = `${woken.value} had not arrived after ${allowance}, and did only once a new value was added`;
+      this.#noteStall(summary, woken, probe, startMs);
+    }
+    this.#noteAbsent(() => true);
+  }
+
+  anomalies(): Anomaly[] {
+    return [...this.#ledger.evidence.values().map((each) => this.#stories.ofEvidence(each)), ...this.#found];
+  }
+
+  #allowanceMs(): number {
+    return this.#parts.workload.withinMs || graceMs;
+  }
+
+  #newKey(): string {
+    if (this.#parts.workload.hasKeys || this.#keys.length === 0) this.#keys.push(this.#parts.newKey());
+    return this.#keys.at(-1) as string;
+  }
+
+  /** A client that has been frozen does harm only if the others still use its key when it wakes. */
+  #keyToAdd({ keys }: Spell): string {
+    const { random } = this.#parts;
+    const hasFewer = (key: string | undefined, count: number): key is string =>
+      key !== undefined && this.#ledger.entriesOf(key).length < count;
+    const recent = oneOf(this.#keys.slice(-recentKeys), random);
+    if (random.chance(1, 4) && hasFewer(recent, valuesOfKey.most)) return recent;
+    const slot = random.below(keys);
+    const current = this.#current[slot];
+    const key = hasFewer(current, valuesOfKey.usual) ? current : this.#newKey();
+    this.#current[slot] = key;
+    return key;
+  }
+
+  #keyToRead(): string {
+    const { random } = this.#parts;
+    return oneOf(this.#keys.slice(-oneOf([2, recentKeys, this.#keys.length], random)), random);
+  }
+
+  async #add(key: string, timeoutMs: number): Promise<Reply & { readonly entry: Entry }> {
+    const { sessions, newValue, nowMs } = this.#parts;
+    const entry = this.#ledger.send(key, newValue(), nowMs());
+    const reply = await sessions.lend((session) => session.call('add', { key, value: entry.value }, timeoutMs));
+    this.#ledger.noteAdd(entry, withoutAnswer(reply));
+    return { ...reply, entry };
+  }
+
+  async #read(key: string, view: number, timeoutMs: number): Promise<KeyReply> {
+    const reply = await this.#parts.sessions.lend((session) => session.read(key, view, timeoutMs));
+    if (reply.error === undefined)
+      this.#ledger.noteRead({ ...withoutAnswer(reply), key, view, values: valuesIn(dataOf(reply)) });
+    return { ...reply, key, view };
+  }
+
+  async #readAll(keys: Iterable<string>): Promise<KeyReply[]> {
+    const { insist, workload } = this.#parts;
+    const replies: KeyReply[] = [];
+    for (const key of keys)
+      for (const view of workload.views.keys()) replies.push(await insist(() => this.#read(key, view, patientMs)));
+    return replies;
+  }
+
+  /** Reads until each owed value has arrived, or has had its time. Resolves to the last round of reads. */
+  async #awaitOwed(): Promise<KeyReply[]> {
+    const { nowMs, sleep } = this.#parts;
+    const startMs = nowMs();
+    const awaited = new Set<Entry>();
+    const replies = new Map<string, KeyReply>();
+    for (;;) {
+      const roundMs = nowMs();
+      for (const entry of this.#ledger.owed) {
+        if (this.#owedSinceMs.has(entry)) continue;
+        this.#owedSinceMs.set(entry, roundMs);
+        awaited.add(entry);
+      }
+      const keys = new Set([...awaited].filter((entry) => this.#ledger.owed.has(entry)).map(({ key }) => key));
+      for (const reply of await this.#readAll(keys)) replies.set(`${reply.key} ${reply.view}`, reply);
+      const endsMs = [...this.#ledger.owed].map(
+        (entry) => (this.#owedSinceMs.get(entry) ?? nowMs()) + this.#allowanceMs(),
+      );
+      const endMs = Math.max(...endsMs);
+      if (roundMs >= endMs) break;
+      await sleep(Math.max(1, Math.min(50 + (nowMs() - startMs) / 2, endMs - nowMs())));
+    }
+    // What has come back may go missing again, and then gets its time anew.
+    for (const entry of this.#owedSinceMs.keys()) if (!this.#ledger.owed.has(entry)) this.#owedSinceMs.delete(entry);
+    return [...replies.values()];
+  }
+
+  #flawOfFirstTry(key: string, replies: readonly KeyReply[]): string | undefined {
+    const { evidence, owed } = this.#ledger;
+    const answerIn = (view: number): string => {
+      const reply = replies.find((each) => each.view === view) as KeyReply;
+      return `read (${reply.answer.call.text}) gave ${quoted(dataOf(reply))}`;
+    };
+    const { foreign, doubled, stale } = Object.fromEntries(evidence);
+    if (foreign !== undefined)
+      return `${this.#stories.ofEvidence(foreign).summary}. Have "read" return only the values of its key, or leave {key} out of it.\n${answerIn(foreign.read.view)}`;
+    if (doubled !== undefined)
+      return `${this.#stories.ofEvidence(doubled).summary}. Name the part of the answer that has it once in "values", or say "twice: allowed".\n${answerIn(doubled.read.view)}`;
+    const [missing] = owed;
+    if (missing !== undefined) {
+      const view = missing.sightings.findIndex(isAbsent);
+      const entries = this.#ledger.entriesOf(key);
+      const shown = entries.filter(({ sightings }) => sightings[view]?.first !== undefined).length;
+      const advice =
+        shown === 0
+          ? 'Check that "add" stores it where "read" looks; many applications answer 200 even to a request that they reject. If it takes longer, raise "within"'
+          : `It shows only ${shown} of ${entries.length} values; if the answer has pages, ask for a larger one`;
+      return `${missing.value} was acknowledged, but had not shown after ${lengthOfTime(this.#allowanceMs())}. ${advice}.\n${answerIn(view)}`;
+    }
+    if (stale?.entry === undefined) return undefined;
+    const lagMs = stale.read.returnedMs - stale.entry.sentMs;
+    return `${stale.entry.value} did not show at once, but within ${lengthOfTime(lagMs)}. If values may take time, as in a queue, say how long in "within".`;
+  }
+
+  /** It replaces what an earlier call has found. */
+  #noteAbsent(isCertain: (entry: Entry) => boolean): void {
+    const absent = [...this.#ledger.owed].filter(isCertain);
+    const byKind = Map.groupBy(absent, ({ sightings }) => (sightings.every(isAbsent) ? 'lost' : 'partial'));
+    const stalls = this.#found.splice(0).filter(({ kind }) => kind === 'stalled');
+    this.#found.push(...stalls, ...[...byKind].map(([kind, entries]) => this.#stories.ofAbsent(kind, entries)));
+  }
+
+  #noteStall(summary: string, entry: Entry, probe: Entry, atMs: number): void {
+    const ofProbe = entry === probe ? [] : [{ atMs: probe.sentMs, text: `a client sends a new value, ${probe.value}` }];
+    const story = [...this.#stories.of(entry), ...ofProbe];
+    this.#found.push({ kind: 'stalled', summary, sinceMs: entry.sentMs, atMs, story });
+  }
+}
+
+interface KeyReply extends Reply {
+  readonly key: string;
+  readonly view: number;
+}
+
+/** The ledger outlives the answers, which may be large. */
+const withoutAnswer = ({ answer: _answer, ...exchange }: Reply): Omit<Reply, 'answer'> => exchange;
+
+const hasNeverArrived = ({ sightings }: Entry): boolean => sightings.every(({ missedBy }) => missedBy === undefined);

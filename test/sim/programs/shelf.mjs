@@ -1,0 +1,69 @@
+// Keeps lists and registers on its volume, behind a login. Its argument names the mistake that it makes, if any.
+
+import { randomUUID } from 'node:crypto';
+import { appendFileSync, existsSync, fsyncSync, openSync, readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+const mistake = process.argv[2];
+const isRestart = existsSync('/data/log');
+const log = isRestart ? [...readFileSync('/data/log', 'utf8').matchAll(/<(\w+) (\w+)>/g)] : [];
+const entries = log.map(([, key, value]) => ({ key, value, atMs: -Infinity }));
+const sessions = new Set();
+const token = `a&b="${randomUUID()}"`;
+const waiting = [];
+appendFileSync('/data/log', '', { flush: true });
+fsyncSync(openSync('/data'));
+
+function store(key, value) {
+  appendFileSync('/data/log', `<${key} ${value}>`, { flush: mistake !== 'unsynced' });
+  entries.push({ key, value, atMs: performance.now() });
+}
+
+/** Mistakes wait for a restart, so that the first try passes. */
+const errs = (name) => mistake === name && isRestart;
+
+function list(key, view) {
+  const isShown = (entry) => {
+    if (errs('stale') || mistake === 'slow') return entry.atMs < performance.now() - 300;
+    return !(errs('partial') && view === 'copy' && entry.atMs > 0 && entry.atMs < 2_000);
+  };
+  const own = entries.filter((entry) => (entry.key === key || errs('foreign')) && isShown(entry));
+  return own.map(({ value }) => value).slice(0, mistake === 'paged' ? 5 : Infinity);
+}
+
+function add(key, value) {
+  if (errs('stuck')) return;
+  // The worker sleeps until a job comes after the load has ended.
+  if (errs('asleep') && performance.now() < 15_000) return void waiting.push({ key, value });
+  for (const job of waiting.splice(0)) store(job.key, job.value);
+  store(key, value);
+  if (errs('doubled') || mistake === 'always doubled') store(key, value);
+}
+
+async function answer({ method, url, headers }, body, response) {
+  const [, view, key] = url.split('/');
+  const form = new URLSearchParams(body);
+  if (view === 'login' && method === 'GET') return `<input name="token" value='${token.replace('&', '&amp;')}'>`;
+  if (view === 'login') {
+    const session = `session=${randomUUID()}`;
+    if (form.get('token') === token) sessions.add(session);
+    return void response.writeHead(303, { location: '/', 'set-cookie': `${session}; HttpOnly` });
+  }
+  if (!sessions.has(headers.cookie)) return void response.writeHead(303, { location: '/login' });
+  if (errs('failing')) return void response.writeHead(500);
+  if (view === 'register' && form.has('from') && form.get('from') !== list(key).at(-1))
+    return void response.writeHead(409);
+  if (method === 'GET') return JSON.stringify({ items: list(key, view).slice(view === 'register' ? -1 : 0) });
+  add(key, form.get('value'));
+  await sleep(1);
+  return void response.writeHead(303, { location: `/lists/${key}` });
+}
+
+createServer(async (request, response) => {
+  const body = await text(request).catch(() => undefined);
+  response.end(body === undefined ? undefined : await answer(request, body, response));
+}).listen(8080);
+
+process.on('SIGTERM', () => process.exit(0));
