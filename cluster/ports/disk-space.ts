@@ -4,10 +4,12 @@
 export interface DiskSpacePort {
   /** Replies with `space`. It is cheap enough to be called ten times a second. */
   read(op: string): void;
-  /** Replies with `files`: those on this disk that the containers have open for writing, deleted or not. */
+  /** Replies with `written`, and with `files`: those on this disk that the containers have open for writing. */
   listOpenFiles(op: string, containers: readonly string[]): void;
   /** Replies with the amount that the claim's files take, as `used`. It takes as long as `du` does. */
   walkClaim(op: string, handle: string, unit: SpaceUnit): void;
+  /** Replies with the bytes in a folder of the node, as `used`, if it is on this disk. */
+  walkNodeFolder(op: string, path: string): void;
   /** Grows or shrinks the reserve. It grows in the background, and ends with the peer. */
   setReserve(wanted: Amounts): void;
 }
@@ -42,5 +44,7 @@ export interface OpenFile {
 export interface DiskSpaceReply {
   readonly space?: DiskSpace;
   readonly files?: readonly OpenFile[];
+  /** The bytes that each container's processes have written to any disk since they started. */
+  readonly written?: Readonly<Record<string, number>>;
   readonly used?: number;
 }

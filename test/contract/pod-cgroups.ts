@@ -1,9 +1,11 @@
 // Contract tests for a pod's cgroup, which Docker and containerd must pass with either cgroup driver and version.
 
+import { EventEmitter, once } from 'node:events';
 import { existsSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import * as assert from 'uvu/assert';
+import { createDiskSpace } from '../../runtime/host/sharing/disk-space.ts';
 import { deletedBytesIn } from '../../runtime/host/sharing/open-files.ts';
 import { until } from '../until.ts';
 import { launch, makePod } from './engine.ts';
@@ -53,6 +55,25 @@ export function podCgroupContract(it) {
       await launch(harness, script, { mounts: [{ source, target: '/data', readOnly: false }] });
       await until('the deleted log is counted', async () => (await deletedBytesIn(basename(source))) >= 3 * 2 ** 20);
       assert.is(await deletedBytesIn('pvc-other'), 0);
+    } finally {
+      rmSync(source, { recursive: true });
+    }
+  });
+
+  it("what a container's ended processes wrote counts, and so does the size of a node's folder", async (harness) => {
+    // A tmpfs counts no writes.
+    const source = mkdtempSync('/var/tmp/media-');
+    const replies = new EventEmitter();
+    const storage = { root: async () => source };
+    const port = createDiskSpace({ folder: source, storage, deliver: ({ op, event }) => replies.emit(op, event) });
+    const ask = async (call, argument) => (await Promise.all([once(replies, call), port[call](call, argument)]))[0][0];
+    try {
+      const script = 'for n in 1 2 3; do busybox head -c 1048576 /dev/zero >/m/$n; done; busybox sleep 600; exit';
+      const id = await launch(harness, script, { mounts: [{ source, target: '/m', readOnly: false }] });
+      await until('the writes count', async () => (await ask('listOpenFiles', [id])).written[id] >= 3 * 2 ** 20);
+      assert.is(Math.round((await ask('walkNodeFolder', source)).used / 2 ** 20), 3);
+      assert.equal(await ask('walkNodeFolder', '/dev'), {});
+      assert.equal(await ask('walkNodeFolder', join(source, '1')), {});
     } finally {
       rmSync(source, { recursive: true });
     }

@@ -17,6 +17,10 @@ export interface Writer {
   readonly uid: string;
   /** The sizes of its claims, as walks have found them. Pods that share a claim have the same object. */
   readonly claims: readonly Series[];
+  /** The sizes of the node's folders that it mounts. The host or other pods may write there too. */
+  readonly folders?: readonly Series[];
+  /** The bytes that its containers have written, which is the most that it can have added to `folders`. */
+  readonly written?: readonly Series[];
   /** The sizes of the files that it has open. They show growth sooner than a walk, and include deleted files. */
   readonly files: readonly Series[];
   /** Those of `files` that go with the pod. */
@@ -26,6 +30,7 @@ export interface Writer {
 export interface Culprit {
   /** Several if they all may write to the claim that grew, and no open file shows which of them does. */
   readonly uids: readonly string[];
+  /** What it has taken within the last hour, as far as it was measured. */
   readonly growth: number;
   /** Most of the growth goes with the pod, so that nothing but its eviction makes room. */
   readonly isEphemeral: boolean;
@@ -54,12 +59,9 @@ export function culpritOf(unit: SpaceUnit, free: Series, now: Sample, writers: r
   const start = free.findLast(({ amount }) => amount - now.amount >= fallMin);
   if (start === undefined || now.atMs - start.atMs > sharingLimits.growthWindowMs) return null;
   const fall = start.amount - now.amount;
-  const since = (all: readonly Series[]): number => sum(all.map((series) => growthSince(series, start.atMs)));
+  const since = (all: readonly Series[]): number => growthSince(all, start.atMs);
   const ranked = writers
-    .map((writer) => {
-      const inFiles = since(writer.files);
-      return { ...writer, inFiles, growth: Math.max(since(writer.claims), inFiles) };
-    })
+    .map((writer) => ({ ...writer, ...growthOf(writer, start.atMs) }))
     // Pods that share a claim have the same growth in it, and the open files tell which of them writes.
     .sort((a, b) => b.growth - a.growth || b.inFiles - a.inFiles || (a.uid < b.uid ? -1 : 1));
   const [first] = ranked;
@@ -77,13 +79,30 @@ export function culpritOf(unit: SpaceUnit, free: Series, now: Sample, writers: r
   const grown = first.claims.filter((claim) => since([claim]) >= growth / 2);
   const sharers = ranked.filter((writer) => writer === first || writer.claims.some((claim) => grown.includes(claim)));
   const suspects = first.inFiles >= growth / 2 ? [first] : sharers;
-  return { uids: suspects.map(({ uid }) => uid), growth, isEphemeral: since(ephemeralFiles) > growth / 2 };
+  return {
+    uids: suspects.map(({ uid }) => uid),
+    growth: Math.max(growth, growthOf(first, now.atMs - sharingLimits.growthWindowMs, 'within').growth),
+    isEphemeral: since(ephemeralFiles) > growth / 2,
+  };
 }
 
+/** `inFiles` is the part of a writer's growth that is certainly its own, and not that of a pod with the same claim. */
+function growthOf(writer: Writer, timeMs: number, baseline?: Baseline): { growth: number; inFiles: number } {
+  const since = (all: readonly Series[] = []): number => growthSince(all, timeMs, baseline);
+  const inFiles = Math.max(since(writer.files), Math.min(since(writer.folders), since(writer.written)));
+  return { inFiles, growth: Math.max(since(writer.claims), inFiles) };
+}
+
+/** Whether growth counts from the last sample before a time, which may be much older, or from the first one after it. */
+type Baseline = 'before' | 'within';
+
 /** A series that began later counts from its first sample, because its size then may be years old. */
-function growthSince(series: Series, timeMs: number): number {
-  const before = series.findLast(({ atMs }) => atMs <= timeMs) ?? series[0];
-  return Math.max(0, (series.at(-1)?.amount ?? 0) - (before?.amount ?? 0));
+function growthSince(all: readonly Series[], timeMs: number, baseline: Baseline = 'before'): number {
+  const startOf = (series: Series): Sample | undefined =>
+    baseline === 'within'
+      ? (series.find(({ atMs }) => atMs >= timeMs) ?? series.at(-1))
+      : (series.findLast(({ atMs }) => atMs <= timeMs) ?? series[0]);
+  return sum(all.map((series) => Math.max(0, (series.at(-1)?.amount ?? 0) - (startOf(series)?.amount ?? 0))));
 }
 
 export const withSample = (series: Series, sample: Sample): Series =>

@@ -9,7 +9,8 @@ import type { Pod } from '../../../cluster/objects/types.ts';
 import type { DiskSpacePort, OpenFile, SpaceUnit } from '../../../cluster/ports/disk-space.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
-import { writtenClaimsOf } from '../../../cluster/state/volumes/enforced-sizes.ts';
+import { writtenClaimsOf, writtenVolumesOf } from '../../../cluster/state/volumes/enforced-sizes.ts';
+import { sum } from '../../../cluster/sum.ts';
 import type { HostServices, PeerServices } from '../../core/services.ts';
 import type { PodContext } from '../pod/context.ts';
 import { runningIn } from '../pressure/memory-tracker.ts';
@@ -23,11 +24,22 @@ export interface WriterMeter {
 }
 
 /** The handles of the local claims that the pod may write to. */
-export function localClaimsOf(state: State, pod: Pod): string[] {
+export const localClaimsOf = (state: State, pod: Pod): string[] =>
+  claimedVolumesOf(state, pod).flatMap((volume) => localVolumeOf(volume)?.handle ?? []);
+
+/** The node's own folders that the pod may write to, as absolute paths. */
+function nodeFoldersOf(state: State, pod: Pod): string[] {
+  const sources = [...writtenVolumesOf(pod), ...claimedVolumesOf(state, pod).map(({ spec }) => spec)];
+  const paths = sources.map((source) => textAt(source, 'hostPath.path') || textAt(source, 'local.path'));
+  return [...new Set(paths.filter(isNodeFolder))];
+}
+
+const isNodeFolder = (place: string): boolean => place.startsWith('/');
+
+function claimedVolumesOf(state: State, pod: Pod): PersistentVolume[] {
   return writtenClaimsOf(pod).flatMap((name) => {
     const claim = get(state, claimKey(pod.metadata.namespace, name));
-    const volume = claim && get<PersistentVolume>(state, volumeKey(textAt(claim, 'spec.volumeName')));
-    return (volume && localVolumeOf(volume)?.handle) ?? [];
+    return (claim && get<PersistentVolume>(state, volumeKey(textAt(claim, 'spec.volumeName')))) ?? [];
   });
 }
 
@@ -46,9 +58,12 @@ export function createWriterMeter(
   unit: SpaceUnit,
   measured: () => void,
 ): WriterMeter {
-  const claims = new Map<string, Walked>();
-  /** The claims that wait for a walk, by handle. */
+  /** Claims by their handle, and the node's folders by their path. */
+  const places = new Map<string, Walked>();
+  /** The places that wait for a walk. */
   const due = new Set<string>();
+  /** The bytes that each container has written. */
+  let written = new Map<string, Series>();
   let openFiles: readonly OpenFile[] = [];
   let fileSizes = new Map<string, Series>();
   let isListing = false;
@@ -57,6 +72,15 @@ export function createWriterMeter(
   const sizesOf = (files: readonly OpenFile[]): Series[] =>
     [...new Set(files.map(({ id }) => id))].map((id) => fileSizes.get(id) ?? []);
 
+  const writtenBy = (facts: PodContext): Series[] => containersOf(facts).map((id) => written.get(id) ?? []);
+  const walkedSizes = (place: string): Series => places.get(place)?.sizes ?? [];
+
+  /** A media library can be huge, so the folders of a pod that has hardly written are not walked. */
+  function foldersOf(facts: PodContext): string[] {
+    const total = sum(writtenBy(facts).map((series) => series.at(-1)?.amount ?? 0));
+    return total < sharingLimits.growthMin.bytes / 4 ? [] : nodeFoldersOf(services.state(), facts.pod);
+  }
+
   function listOpenFiles(pods: readonly PodContext[]): void {
     const atMs = services.nowMs();
     isListing = true;
@@ -64,41 +88,44 @@ export function createWriterMeter(
       isListing = false;
       openFiles = reply?.files ?? [];
       fileSizes = withOpenFiles(fileSizes, openFiles, atMs);
+      const totals = Object.entries(reply?.written ?? {});
+      written = new Map(totals.map(([id, amount]) => [id, withSample(written.get(id) ?? [], { atMs, amount })]));
       measured();
     });
     port.listOpenFiles(op, pods.flatMap(containersOf));
   }
 
   function startWalks(): void {
-    for (const handle of due) {
-      if ([...claims.values()].filter(({ isWalking }) => isWalking).length >= sharingLimits.walksMax) return;
-      due.delete(handle);
-      const claim = claims.get(handle);
-      if (claim !== undefined) walk(handle, claim);
+    for (const place of due) {
+      if ([...places.values()].filter(({ isWalking }) => isWalking).length >= sharingLimits.walksMax) return;
+      due.delete(place);
+      const walked = places.get(place);
+      if (walked !== undefined) walk(place, walked);
     }
   }
 
-  function walk(handle: string, claim: Walked): void {
+  function walk(place: string, walked: Walked): void {
     const atMs = services.nowMs();
-    claim.isWalking = true;
+    walked.isWalking = true;
     const op = host.expect('diskSpace', volumeLimits.callTimeoutMs, (reply) => {
-      claim.isWalking = false;
-      claim.restsUntilMs = atMs + (services.nowMs() - atMs) / sharingLimits.walkTimeShareMax;
-      if (reply?.used !== undefined) claim.sizes = withSample(claim.sizes, { atMs, amount: reply.used });
+      walked.isWalking = false;
+      walked.restsUntilMs = atMs + (services.nowMs() - atMs) / sharingLimits.walkTimeShareMax;
+      if (reply?.used !== undefined) walked.sizes = withSample(walked.sizes, { atMs, amount: reply.used });
       startWalks();
       measured();
     });
-    port.walkClaim(op, handle, unit);
+    if (isNodeFolder(place)) port.walkNodeFolder(op, place);
+    else port.walkClaim(op, place, unit);
   }
 
   return {
     sample(pods, isUrgent) {
-      const handles = new Set(pods.flatMap(handlesOf));
-      for (const handle of claims.keys()) if (!handles.has(handle)) claims.delete(handle);
-      for (const handle of handles) {
-        const claim = claims.get(handle) ?? { sizes: [], isWalking: false, restsUntilMs: 0 };
-        claims.set(handle, claim);
-        if (!claim.isWalking && (isUrgent || services.nowMs() >= claim.restsUntilMs)) due.add(handle);
+      const wanted = new Set([...pods.flatMap(handlesOf), ...pods.flatMap(foldersOf)]);
+      for (const place of places.keys()) if (!wanted.has(place)) places.delete(place);
+      for (const place of wanted) {
+        const walked = places.get(place) ?? { sizes: [], isWalking: false, restsUntilMs: 0 };
+        places.set(place, walked);
+        if (!walked.isWalking && (isUrgent || services.nowMs() >= walked.restsUntilMs)) due.add(place);
       }
       startWalks();
       if (unit === 'bytes' && !isListing) listOpenFiles(pods);
@@ -109,7 +136,9 @@ export function createWriterMeter(
         const own = openFiles.filter(({ container }) => containers.includes(container));
         return {
           uid: facts.pod.metadata.uid,
-          claims: handlesOf(facts).map((handle) => claims.get(handle)?.sizes ?? []),
+          claims: handlesOf(facts).map(walkedSizes),
+          folders: foldersOf(facts).map(walkedSizes),
+          written: writtenBy(facts),
           files: sizesOf(own),
           ephemeralFiles: sizesOf(own.filter(({ isEphemeral }) => isEphemeral)),
         };

@@ -33,16 +33,19 @@ export function overflowOf(state: State, namespace: string, pod: Pod): string | 
   return null;
 }
 
-export function writtenClaimsOf({ metadata, spec }: Pod): string[] {
+export function writtenClaimsOf(pod: Pod): string[] {
+  return writtenVolumesOf(pod).flatMap((volume) => {
+    if (at(volume, 'ephemeral') !== undefined) return `${pod.metadata.name}-${textAt(volume, 'name')}`;
+    return textAt(volume, 'persistentVolumeClaim.claimName') || [];
+  });
+}
+
+/** The entries of `spec.volumes` that a container mounts for writing. */
+export function writtenVolumesOf({ spec }: Pod): unknown[] {
   const written = ['containers', 'initContainers', 'ephemeralContainers']
     .flatMap((key) => listAt(spec, key))
     .flatMap((container) => listAt(container, 'volumeMounts'))
     .filter((mount) => at(mount, 'readOnly') !== true)
     .map((mount) => textAt(mount, 'name'));
-  return listAt(spec, 'volumes').flatMap((volume) => {
-    const name = textAt(volume, 'name');
-    if (!written.includes(name)) return [];
-    if (at(volume, 'ephemeral') !== undefined) return `${metadata.name}-${name}`;
-    return textAt(volume, 'persistentVolumeClaim.claimName') || [];
-  });
+  return listAt(spec, 'volumes').filter((volume) => written.includes(textAt(volume, 'name')));
 }

@@ -1,13 +1,14 @@
 // Restores one snapshot into scratch space beside the volumes, without taking the room or the I/O that those need.
 
 import { existsSync } from 'node:fs';
-import { mkdir, realpath, statfs } from 'node:fs/promises';
+import { mkdir, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { drillLimits } from '../../../cluster/limits/drills.ts';
 import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
 import type { Repository, Snapshot } from '../../../cluster/objects/records/backups/volume-task.ts';
 import { isLinuxRoot } from '../../host/command.ts';
 import { drillScratch } from '../../host/data-layout.ts';
+import { spaceAt } from '../../host/reserve-size.ts';
 import { damageOf } from '../../storage/replicated/filesystem-check.ts';
 import { mountImageScript } from '../../storage/loop-mount.ts';
 import { makeFilesystem } from '../../storage/replicated/filesystem.ts';
@@ -77,7 +78,7 @@ export async function clearScratch(dir: string): Promise<void> {
 
 /** Returns the bytes that must stay free. */
 async function requireRoom(path: string, neededBytes: number): Promise<number> {
-  const { bavail, blocks, bsize } = await statfs(path);
+  const { bavail, blocks, bsize } = await spaceAt(path);
   const share = blocks * bsize * drillLimits.freeShareMin,
     free = bavail * bsize;
   // A disk that is that full already may still give a small drill a hundredth of what it has left.
@@ -89,7 +90,7 @@ async function requireRoom(path: string, neededBytes: number): Promise<number> {
 }
 
 async function freeBytes(path: string): Promise<number> {
-  const { bavail, bsize } = await statfs(join(path, '..'));
+  const { bavail, bsize } = await spaceAt(join(path, '..'));
   return bavail * bsize;
 }
 

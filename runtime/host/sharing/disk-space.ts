@@ -3,13 +3,14 @@
 import { stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
-import type { DiskSpace, DiskSpacePort, DiskSpaceReply, OpenFile } from '../../../cluster/ports/disk-space.ts';
+import type { DiskSpace, DiskSpacePort, DiskSpaceReply, SpaceUnit } from '../../../cluster/ports/disk-space.ts';
 import type { HostEvent } from '../../../cluster/ports/host.ts';
 import type { Thresholds } from '../../../cluster/ports/pressure.ts';
+import { runTool } from '../command.ts';
 import { diskUsage } from '../disk-usage.ts';
 import { singleFlight, thresholdOf } from '../pressure.ts';
 import type { RuntimeStorage } from '../pressure.ts';
-import { writtenFiles } from './open-files.ts';
+import { newScan, writtenBytes, writtenFiles } from './open-files.ts';
 import { createReserve } from './reserve.ts';
 
 export interface DiskSpaceOptions {
@@ -21,6 +22,7 @@ export interface DiskSpaceOptions {
 }
 
 const tmpfsMagic = 0x0102_1994;
+const statTimeoutMs = 2_000;
 /** A pod's own volumes, and those that Docker and containerd make for an image's VOLUME. */
 const ephemeralFolder = /\/pods\/[\w-]+\/volumes\/|\/volumes\/[0-9a-f]{64}/;
 
@@ -60,10 +62,11 @@ export function createDiskSpace(options: DiskSpaceOptions): DiskSpacePort & { cl
     };
   });
 
-  async function listOpenFiles(containers: readonly string[]): Promise<OpenFile[]> {
+  async function listOpenFiles(containers: readonly string[]): Promise<DiskSpaceReply> {
     const { dev } = await stat(folder);
-    const files = await writtenFiles((container) => containers.includes(container));
-    return files
+    const scan = newScan();
+    const all = await writtenFiles((container) => containers.includes(container), scan);
+    const files = all
       .filter(({ stats, isInLayer }) => (isInLayer ? holdsLayers : stats.dev === dev))
       .map(({ container, stats, isInLayer, mountRoot }) => ({
         container,
@@ -72,6 +75,19 @@ export function createDiskSpace(options: DiskSpaceOptions): DiskSpacePort & { cl
         bytes: stats.blocks * 512,
         ageMs: Math.round(Date.now() - stats.birthtimeMs),
       }));
+    return { files, written: await writtenBytes(containers, scan) };
+  }
+
+  /** Another program looks at the path, because it may be on a network file system that hangs. */
+  async function walkNodeFolder(path: string): Promise<DiskSpaceReply> {
+    const inside = `${path}/.`;
+    const { output } = await runTool('stat', ['-c', '%d', '--', inside], statTimeoutMs);
+    return parseInt(output) === (await stat(folder)).dev ? walk(inside, 'bytes') : {};
+  }
+
+  async function walk(path: string, unit: SpaceUnit): Promise<DiskSpaceReply> {
+    const used = await diskUsage(path, unit, volumeLimits.measureTimeoutMs);
+    return used === null ? {} : { used };
   }
 
   function answer(op: string, work: Promise<DiskSpaceReply>): void {
@@ -83,15 +99,9 @@ export function createDiskSpace(options: DiskSpaceOptions): DiskSpacePort & { cl
       const reply = readSpace(folder).then((space) => ({ space }));
       answer(op, reply);
     },
-    listOpenFiles(op, containers) {
-      const reply = listOpenFiles(containers).then((files) => ({ files }));
-      answer(op, reply);
-    },
-    walkClaim(op, handle, unit) {
-      const walk = diskUsage(join(folder, handle), unit, volumeLimits.measureTimeoutMs);
-      const reply = walk.then((used) => (used === null ? {} : { used }));
-      answer(op, reply);
-    },
+    listOpenFiles: (op, containers) => answer(op, listOpenFiles(containers)),
+    walkClaim: (op, handle, unit) => answer(op, walk(join(folder, handle), unit)),
+    walkNodeFolder: (op, path) => answer(op, walkNodeFolder(path)),
     setReserve(wanted) {
       if (!isInMemory) void reserve.resize(wanted);
     },

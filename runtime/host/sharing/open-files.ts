@@ -23,13 +23,13 @@ interface Mount {
 }
 
 /** The processes and the mounts of each container. */
-interface Scan {
+export interface Scan {
   readonly atMs: number;
   readonly processes: Promise<Map<string, string[]>>;
   readonly mounts: Map<string, Map<string, Mount>>;
 }
 
-const newScan = (): Scan => ({ atMs: performance.now(), processes: processesByContainer(), mounts: new Map() });
+export const newScan = (): Scan => ({ atMs: performance.now(), processes: processesByContainer(), mounts: new Map() });
 
 /** A node measures its claims one after another, and they share a scan of this age. */
 const scanReuseMs = 5_000;
@@ -72,6 +72,21 @@ export async function writtenFiles(
     }
   }
   return files;
+}
+
+/** The bytes that each container has written. The kernel adds those of a process that has ended to its parent's. */
+export async function writtenBytes(containers: readonly string[], scan: Scan): Promise<Record<string, number>> {
+  const processes = await scan.processes;
+  const written: Record<string, number> = {};
+  let count = 0;
+  for (const container of containers) {
+    for (const pid of processes.get(container) ?? []) {
+      const counters = unlessGone(() => readFileSync(`/proc/${pid}/io`, 'latin1')) ?? '';
+      written[container] = (written[container] ?? 0) + Number(/^write_bytes: (\d+)/m.exec(counters)?.[1] ?? 0);
+      if (++count % processesPerTurn === 0) await nextTurn();
+    }
+  }
+  return written;
 }
 
 /** The bytes of the files in a local claim that are deleted, but that a container still writes to. */

@@ -13,6 +13,10 @@ import type { State } from '../../../../cluster/state/state.ts';
 import type { Problem } from '../../../peer/status.ts';
 
 const errorLengthMax = 300;
+/** A stopped project that took this many times as much as another is the cause of both stops. */
+const blameRatio = 4;
+
+type LimitOnNode = ReachedLimit & { readonly node: string };
 
 export const limitProblems = (state: State): Problem[] => [...reachedLimitProblems(state), ...ioCostProblems(state)];
 
@@ -39,7 +43,7 @@ function reachedLimitProblems(state: State): Problem[] {
     const reason = resource === 'processes' ? 'ProcessLimitReached' : 'DiskWriterStopped';
     const key = `${reason}/${namespace}`;
     if (problems.has(key)) continue;
-    const message = resource === 'processes' ? processMessage(limit, node) : diskMessage(limit, node);
+    const message = resource === 'processes' ? processMessage(limit, node) : diskMessage(limit, node, worstFirst);
     problems.set(key, { reason, subject: `namespace/${namespace}`, namespace, message });
   }
   return [...problems.values()];
@@ -53,8 +57,25 @@ function processMessage({ namespace, pod, amount }: ReachedLimit, node: string):
   );
 }
 
-function diskMessage({ resource, namespace, pod, amount, resumeAt }: ReachedLimit, node: string): string {
+function diskMessage(limit: ReachedLimit, node: string, all: readonly LimitOnNode[]): string {
+  const { resource, namespace, pod, amount, resumeAt } = limit;
   const show = (count: number): string => (resource === 'inodes' ? `${count} inodes` : mebibytes(count));
+  const larger = all.find(
+    (other) =>
+      other.node === node &&
+      other.resource === resource &&
+      other.namespace !== namespace &&
+      other.resumeAt !== undefined &&
+      other.amount >= amount * blameRatio,
+  );
+  // The project's own people read this, so it doesn't name the other.
+  if (larger !== undefined && resumeAt !== undefined) {
+    return (
+      `Another project took ${show(larger.amount)} of the disk of ${node}, and was stopped. The pod ${pod} of ${namespace} ` +
+      `was using up the rest, so it was stopped too. It restarts once ${show(resumeAt)} are free. ` +
+      "An administrator should enlarge the disk, or delete some of that other project's data."
+    );
+  }
   const cause =
     `The project ${namespace} was filling the disk of ${node}, which other projects write to. ` +
     `Its pod ${pod} had just taken ${show(amount)}, and was ${resumeAt === undefined ? 'stopped or evicted' : 'stopped'}.`;

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { withRestored } from '../../../../runtime/admin/backup/drill-scratch.ts';
 import { heldReserve, noteReserve, spaceAtSync } from '../../../../runtime/host/reserve-size.ts';
 import { createReserve } from '../../../../runtime/host/sharing/reserve.ts';
 import { freeBytes } from '../../../../runtime/storage/room.ts';
@@ -47,6 +48,22 @@ onLinux('the reserve counts as room for a restore, on its own disk only', () => 
     assert.ok(freeBytes(tmpdir()) < bytes);
   } finally {
     noteReserve(undefined);
+  }
+});
+
+onLinux('the reserve counts as room for a drill', async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'reserve-'));
+  const { blocks, bsize } = spaceAtSync(dir);
+  const snapshot = { id: 'a', bytes: blocks * bsize };
+  // The aborted signal ends the drill right after its check of the room.
+  const drill = () => withRestored(dir, { snapshot, sizeBytes: null, signal: AbortSignal.abort() }).catch(String);
+  try {
+    assert.match(await drill(), 'there is no room');
+    noteReserve({ bytes: 2 * snapshot.bytes, inodes: 0, diskBlocks: blocks });
+    assert.not.match(await drill(), 'there is no room');
+  } finally {
+    noteReserve(undefined);
+    rmSync(dir, { recursive: true });
   }
 });
 

@@ -11,9 +11,11 @@ const mib = 2 ** 20;
 /** A disk of 10,000 MiB with 4,000 free, and an eviction threshold of 1,000. Each pod has one open file. */
 function startDisk(...namespaces) {
   const disk = { freeMib: 4_000, leastMib: Infinity, reserve: { bytes: 0, inodes: 0 }, fileMib: {} };
+  Object.assign(disk, { writtenMib: {}, folderMib: 0, walked: new Set() });
   const freeBytes = () => disk.freeMib * mib - disk.reserve.bytes;
   const fileOf = (name) => ({ container: node.containerOf(name, 'db'), id: name, bytes: disk.fileMib[name] * mib });
   const node = startNode((reply) => ({
+    volumes: { skipsEtcFiles: true, call: (op) => reply(op, { ok: true, path: '/media', pods: [] }) },
     diskSpace: {
       read: (op) =>
         reply(op, {
@@ -31,7 +33,12 @@ function startDisk(...namespaces) {
           ageMs: 1e9,
           isEphemeral: name === 'tmp',
         }));
-        reply(op, { files }, 30);
+        const written = Object.entries(disk.writtenMib).map(([name, size]) => [fileOf(name).container, size * mib]);
+        reply(op, { files, written: Object.fromEntries(written) }, 30);
+      },
+      walkNodeFolder(op, path) {
+        disk.walked.add(path);
+        reply(op, { used: disk.folderMib * mib }, 100);
       },
       setReserve(wanted) {
         disk.reserve = wanted;
@@ -48,13 +55,21 @@ function startDisk(...namespaces) {
         if (name !== 'host' && !node.line(name, 'db').includes('main=running')) continue;
         const written = Math.min(rate / 10, freeBytes() / mib);
         disk.freeMib -= written;
-        if (name !== 'host') disk.fileMib[name] += written;
+        if (name in disk.fileMib) disk.fileMib[name] += written;
+        else disk.folderMib += written;
+        if (name !== 'host') disk.writtenMib[name] = (disk.writtenMib[name] ?? 0) + written;
       }
       disk.leastMib = Math.min(disk.leastMib, freeBytes() / mib);
       node.world.run(100);
     }
   }
-  return { ...node, disk, write };
+
+  /** Its pod writes many files to the node's /media, and has none open for long. So does the host. */
+  function addFolderUser(name) {
+    const containers = [{ name: 'main', image: 'app:1', volumeMounts: [{ name: 'm', mountPath: '/m' }] }];
+    node.addPod(name, 'db', { containers, volumes: [{ name: 'm', hostPath: { path: '/media' } }] });
+  }
+  return { ...node, disk, write, addFolderUser };
 }
 
 const running = 'db Running Ready main=running';
@@ -152,6 +167,34 @@ test('no pod is stopped for what the host writes, even one that grew before', ()
   assert.equal([line('shop', 'db'), line('import', 'db'), problems()], [running, running, []]);
 });
 
+test('a pod that fills a folder of the node is stopped, and not another that mounts it', () => {
+  const { write, line, disk, addFolderUser } = startDisk('shop');
+  addFolderUser('batch');
+  addFolderUser('player');
+  write({ batch: 40, player: 0.2 }, 130);
+  assert.equal([line('batch', 'db'), line('player', 'db'), line('shop', 'db')], [stopped, running, running]);
+  assert.ok(disk.leastMib > 100, `${disk.leastMib} MiB were left`);
+});
+
+test("no pod is stopped for what the host writes to its folder, and an idle pod's folder is not walked", () => {
+  const { write, line, disk, addFolderUser } = startDisk('shop');
+  addFolderUser('player');
+  write({ host: 40 }, 50);
+  assert.is(disk.walked.size, 0);
+  write({ host: 40, player: 0.5 }, 60);
+  assert.equal([line('player', 'db'), [...disk.walked]], [running, ['/media']]);
+});
+
+test('a project that only used up what another had left is not told to delete its data', () => {
+  const { write, problems } = startDisk('shop', 'forge', 'noisy');
+  write({ noisy: 100 }, 60);
+  write({ forge: 5 }, 60);
+  const messageOf = (name) => problems().find(({ namespace }) => namespace === name).message;
+  assert.match(messageOf('noisy'), /^The project noisy was filling .* had just taken 3\d{3}Mi/);
+  assert.match(messageOf('forge'), /^Another project took 3\d{3}Mi .* that other project's data\.$/);
+  assert.not.match(messageOf('forge'), 'noisy');
+});
+
 test('two writers are both stopped', () => {
   const { write, line, disk } = startDisk('shop', 'a', 'b');
   write({ a: 20, b: 20, shop: 0.1 }, 130);
@@ -180,7 +223,7 @@ test('inodes are judged by the walks of claims, and a claim that is walked for t
   const carts = { uid: 'carts', claims: [series(10, 4_010, 8_010)], files: [] };
   assert.equal(culpritOf('inodes', free, free[2], [old, carts]), {
     uids: ['carts'],
-    growth: 4_000,
+    growth: 8_000,
     isEphemeral: false,
   });
   assert.is(culpritOf('inodes', free, free[2], [old]), null);
