@@ -193,8 +193,9 @@ function container(options: ManifestOptions): object {
     ports: Object.entries(ports).map(([entryPoint, containerPort]) => ({ name: entryPoint, containerPort })),
     env: [...quickPings, ...openRequestsEnv(options.openRequests)],
     // Traefik answers the ping before it has read the Ingresses, and has no page that tells when it has.
-    readinessProbe: { httpGet, initialDelaySeconds: 6, periodSeconds: 2, timeoutSeconds: 2 },
-    livenessProbe: { httpGet, initialDelaySeconds: 30, timeoutSeconds: 5 },
+    // A flood of one site's visitors slows the ping too, and failing it would turn every other site's away.
+    readinessProbe: { httpGet, initialDelaySeconds: 6, periodSeconds: 2, timeoutSeconds: 10 },
+    livenessProbe: { httpGet, initialDelaySeconds: 30, timeoutSeconds: 10, failureThreshold: 6 },
     // Keeps serving until the node's rules no longer lead to this pod.
     lifecycle: { preStop: { sleep: { seconds: 3 } } },
     resources: { requests: { cpu: '50m', memory: '64Mi' } },

@@ -29,7 +29,11 @@ interface ProxyReading {
   readonly totals: Counters;
   /** The growth since the reading before. */
   readonly recent: Counters;
+  /** The totals are older than one call, so the growth since then can't be assigned to a minute. */
+  readonly isStale: boolean;
 }
+
+const newProxy: ProxyReading = { totals: new Map(), recent: new Map(), isStale: true };
 
 export interface RequestCounts {
   readonly scopes: UsageReading['scopes'];
@@ -41,23 +45,29 @@ export interface RequestCounts {
 export function createRequestCounter(
   dial: Dial,
 ): (reading: Pick<UsageReading, 'proxies' | 'sites'>) => Promise<RequestCounts> {
-  let last: ReadonlyMap<string, ProxyReading> = new Map();
+  let last: ReadonlyMap<string, ProxyReading | undefined> | undefined;
   return async ({ proxies, sites }) => {
     const scopes = new Map<string, Record<string, Sample>>();
     const fullBackends: string[] = [];
-    const latest = new Map<string, ProxyReading>();
+    const latest = new Map<string, ProxyReading | undefined>();
     for (const sandbox of proxies) {
+      // A proxy that has started since the last call counts from zero. An older one's counts may be months old.
+      const before = last?.has(sandbox) === false ? newProxy : last?.get(sandbox);
       const totals = await readCounters(dial, sandbox).catch(() => null);
-      if (totals === null) continue;
-      const before = last.get(sandbox);
+      if (totals === null) {
+        // A flooded proxy may not answer, and that is just when it turns visitors away.
+        latest.set(sandbox, before && { ...before, isStale: true });
+        continue;
+      }
       const recent = new Map<string, Totals>();
-      latest.set(sandbox, { totals, recent });
+      latest.set(sandbox, { totals, recent, isStale: false });
       if (before === undefined) continue;
       for (const [backend, now] of totals) {
         const grown = growth(before.totals.get(backend), now);
         recent.set(backend, grown);
         if (hasTurnedAway(grown, before.recent.get(backend))) fullBackends.push(backend);
       }
+      if (before.isStale) continue;
       for (const [backend, { scope, series }] of sites) {
         const { requests, errors } = recent.get(backend) ?? none;
         addSample(scopes, scope, series, { requests, errors });

@@ -11,6 +11,14 @@ import { list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Problem } from '../../../peer/status.ts';
 
+interface FullSite {
+  readonly namespace: string;
+  readonly service: string;
+  readonly hosts: Set<string>;
+}
+
+const hostsShownMax = 3;
+
 export function ingressLoadProblems(state: State): Problem[] {
   const fullBackends = new Set<string>();
   const restarts: Problem[] = [];
@@ -26,20 +34,29 @@ export function ingressLoadProblems(state: State): Problem[] {
 
 function fullSiteProblems(state: State, fullBackends: ReadonlySet<string>): Problem[] {
   if (fullBackends.size === 0) return [];
-  const bySubject = new Map<string, Problem>();
+  const sites = new Map<string, FullSite>();
   for (const ingress of servedIngresses(state).filter(hasOnlyShoalsMiddlewares)) {
     const { namespace = '' } = ingress.metadata;
     for (const { host, service, port } of routesOf(ingress)) {
       const subject = `service/${namespace}/${service}`;
-      if (bySubject.has(subject) || !fullBackends.has(proxyBackendName(namespace, service, port))) continue;
-      const message =
-        `Visitors of ${host || 'a site'} were turned away with status 429, because ${service} in ${namespace} had ` +
-        'too many unanswered requests. Check whether it hangs. If it needs that many, an administrator can raise the ' +
-        'bound with `shoal ingress enable --open-requests N`.';
-      bySubject.set(subject, { reason: 'TooManyOpenRequests', subject, namespace, message });
+      if (!fullBackends.has(proxyBackendName(namespace, service, port))) continue;
+      const site = sites.get(subject) ?? { namespace, service, hosts: new Set() };
+      sites.set(subject, site);
+      site.hosts.add(host || 'a site');
     }
   }
-  return [...bySubject.values()];
+  return [...sites].map(([subject, site]) => fullSiteProblem(subject, site));
+}
+
+/** Traefik's counters are read by backend, so any of the service's hosts may be the one that was full. */
+function fullSiteProblem(subject: string, { namespace, service, hosts }: FullSite): Problem {
+  const names =
+    hosts.size > hostsShownMax ? [...[...hosts].slice(0, hostsShownMax), 'another of its hosts'] : [...hosts];
+  const message =
+    `Visitors of ${names.join(' or ')} were turned away with status 429, because ${service} in ${namespace} had ` +
+    'too many unanswered requests. Check whether it hangs. If it needs that many, an administrator can raise the ' +
+    'bound with `shoal ingress enable --open-requests N`.';
+  return { reason: 'TooManyOpenRequests', subject, namespace, message };
 }
 
 /** Another middleware may be a rate limit, whose 429 can't be told from the bound's. */

@@ -59,7 +59,7 @@ test('a full site and a restart are problems for ten minutes, and cost one write
   const rateLimit = { 'traefik.ingress.kubernetes.io/router.middlewares': 'api-rate@kubernetescrd' };
   for (const [namespace, annotations] of [['api', rateLimit], ['blog'], ['shop']]) {
     const paths = [{ path: '/', pathType: 'Prefix', backend: { service: { name: 'web', port: { number: 80 } } } }];
-    const spec = { rules: [{ host: `${namespace}.example.com`, http: { paths } }] };
+    const spec = { rules: ['', '*.'].map((start) => ({ host: `${start}${namespace}.example.com`, http: { paths } })) };
     put('networking.k8s.io/ingresses', { metadata: { namespace, name: 'web', annotations }, spec });
   }
   let minute = 0;
@@ -77,7 +77,7 @@ test('a full site and a restart are problems for ten minutes, and cost one write
   const problems = () => ingressLoadProblems(state).map(({ reason, subject }) => `${reason} ${subject}`);
 
   for (; minute < 3; minute++) report.event({ fullBackends: ['api-web-80', 'blog-web-80'] });
-  assert.match(ingressLoadProblems(state)[0].message, /blog.example.com .* web in blog .* --open-requests/);
+  assert.match(ingressLoadProblems(state)[0].message, /of blog.example.com or \*.blog.* web in blog .* --open-req/);
   report.restarted();
   assert.equal([problems(), writes], [['TooManyOpenRequests service/blog/web', 'IngressRestarted node/a'], 2]);
   minute = 12;

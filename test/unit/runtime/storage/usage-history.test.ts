@@ -161,6 +161,22 @@ test("a backend counts as full if Traefik answers 429, but not for the applicati
   assert.equal(seen, ['', '', '', '', '', 'shop-web-80']);
 });
 
+test('visitors that a new Traefik turns away count, and so do those while it is too busy to answer', async () => {
+  const line = (count) => `traefik_router_requests_total{code="429",method="GET",service="web@kubernetes"} ${count}\n`;
+  let page;
+  const server = createServer((request, response) => (page === null ? request.destroy() : response.end(page)));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const count = createRequestCounter(() => connect(server.address().port, '127.0.0.1'));
+  const seen = [];
+  const readings = ['old', 'old 5', 'old 5', 'old', 'old 9', 'new 2', 'new 2', 'newer', 'newer 1'];
+  for (const [sandbox, total] of readings.map((text) => text.split(' '))) {
+    page = total === undefined ? null : line(total);
+    seen.push((await count({ proxies: [sandbox], sites: new Map() })).fullBackends.length);
+  }
+  server.close();
+  assert.equal(seen, [0, 0, 0, 0, 1, 1, 0, 0, 1]);
+});
+
 test("a reading has each service's CPU time, its largest replica, and why its containers ended", () => {
   const state = emptyContents('10.96.0.0/12');
   const put = (resource, object) => place(state, keyOf(resource, object), object);
