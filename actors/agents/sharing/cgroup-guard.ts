@@ -4,6 +4,7 @@
 import { pressureLimits } from '../../../cluster/limits/pressure.ts';
 import { sharingLimits } from '../../../cluster/limits/sharing.ts';
 import { requestOf } from '../../../cluster/objects/kinds/requests.ts';
+import type { ReachedLimit } from '../../../cluster/objects/records/nodes/reached-limits.ts';
 import { defaultCpuShares, processLimitsOf } from '../../../cluster/objects/records/projects/process-limits.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type {
@@ -90,6 +91,18 @@ export function createCgroupGuard(
     return demand;
   }
 
+  const isLeaking = ({ namespace, tasks }: TenantCgroup): boolean =>
+    tasks?.hasHitLimit === true || evictedAtMs.has(namespace);
+
+  /** A namespace may sit at its limit for hours, and each report is a write. */
+  function reportOnce(limit: Omit<ReachedLimit, 'atMs'>): void {
+    const isRecent = ({ resource, namespace, atMs }: ReachedLimit): boolean =>
+      resource === limit.resource &&
+      namespace === limit.namespace &&
+      Math.abs(services.wallMs() - atMs) < sharingLimits.reportMs / 2;
+    if (!reports.all().some(isRecent)) reports.add(limit);
+  }
+
   function relieve({ namespace, pods, tasks }: TenantCgroup): void {
     if (evictedAtMs.has(namespace)) return;
     const report = { resource: 'processes', namespace, amount: tasks?.limit ?? 0 } as const;
@@ -97,10 +110,11 @@ export function createCgroupGuard(
       .filter((cgroup) => cgroup.tasks !== undefined)
       .sort((a, b) => (b.tasks ?? 0) - (a.tasks ?? 0) || (a.uid < b.uid ? -1 : 1));
     const pod = largest && podOf(largest.uid);
-    // A namespace that another has squeezed is not at fault.
-    const isLargest = previous.groups.every((other) => (other.tasks?.current ?? 0) <= (tasks?.current ?? 0));
-    if (largest !== undefined && !isLargest) return;
-    if (pod === undefined || isCritical(pod)) return reports.add({ ...report, pod: '', uid: '' });
+    const larger = previous.groups.filter((other) => (other.tasks?.current ?? 0) > (tasks?.current ?? 0));
+    // A namespace that another's leak has squeezed is not at fault.
+    if (largest !== undefined && larger.some(isLeaking)) return;
+    // Beside a larger and steady one it may only want its fair part, so it keeps its pods.
+    if (pod === undefined || isCritical(pod) || larger.length > 0) return reportOnce({ ...report, pod: '', uid: '' });
 
     const { name, uid } = pod.metadata;
     const message =

@@ -67,6 +67,8 @@ export async function startSandbox(host: SandboxHost, spec: SandboxSpec, dir: st
     ExposedPorts: Object.fromEntries(Object.keys(bindings).map((port) => [port, {}])),
     HostConfig: {
       OomScoreAdj: allowedScore(sandboxScore),
+      // In a pod that shares its processes, /proc/1/fd/1 is the sandbox's output.
+      LogConfig: { Type: 'json-file', Config: { 'max-size': '1m' } },
       NetworkMode: mode,
       IpcMode: 'shareable',
       PortBindings: bindings,

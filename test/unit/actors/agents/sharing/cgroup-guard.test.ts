@@ -141,6 +141,26 @@ test('a namespace at its limit loses the pod with the most processes, and a prob
   assert.match(message, 'reached 8999 processes and threads on n1');
 });
 
+test('a namespace at its limit beside a larger one is reported, unless that one leaks', () => {
+  for (const reported of ['small', 'large']) {
+    const { host, world, addPod, line, problems } = startCgroups();
+    for (const name of ['large', 'small']) addPod(name, 'db');
+    host.tasks['large-db'] = 6_000;
+    world.run(4_000);
+    if (reported === 'large') {
+      host.tasks['large-db'] = host.limits.large;
+      host.limits.small = 500;
+    }
+    host.tasks['small-db'] = host.limits.small;
+    world.run(10_000);
+    assert.equal(
+      problems().map(({ subject }) => subject),
+      [`namespace/${reported}`],
+    );
+    assert.is(line('small', 'db'), 'db Running Ready main=running');
+  }
+});
+
 test("what is left of a container that ended with 137 is killed once, before the container's replacement", () => {
   const killed = [];
   const pressure = { measure() {}, kill: (id) => killed.push([id, node.containerOf('shop', 'db')]) };
