@@ -1,5 +1,6 @@
 // Eight busy stores on replicated claims come back from failovers, backups and restore points. Each must start, answer,
 // and take a write, with all that it has synced. For comparison, they also run on one plain ext4 disk that loses power.
+// PostgreSQL and MariaDB go without the data journal, as their official images do.
 // Needs root, QEMU and restic. STORES names a folder that stores/install.sh has filled.
 //
 //     npm run trial stores -- [--failovers 20] [--backups 5] [--points 5] [--plain-cuts 20] [--no-data-journal]

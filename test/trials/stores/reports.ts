@@ -25,6 +25,7 @@ interface Report {
   readonly atMs: number;
   readonly number?: number;
   readonly message?: string;
+  readonly hasDataJournal?: boolean;
 }
 
 export interface Outcome {
@@ -47,6 +48,10 @@ function reportsOf(reports: string, { name }: Store): Report[] {
   const lines = existsSync(path) ? readFileSync(path, 'utf8').split('\n').slice(0, -1) : [];
   return lines.map((line) => JSON.parse(line) as Report);
 }
+
+/** What the kernel said of the store's mount at its last start. */
+export const hasDataJournal = (reports: string, store: Store): boolean | undefined =>
+  reportsOf(reports, store).findLast(({ event }) => event === 'started')?.hasDataJournal;
 
 /** Waits until each store has acknowledged a write from now on. */
 export async function awaitWrites(reports: string): Promise<void> {

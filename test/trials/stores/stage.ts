@@ -1,5 +1,6 @@
 // The stores in one pod of a three-host cluster, each on a replicated claim, and the three ways to bring them back.
 
+import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,7 +13,7 @@ import { shoalCommand } from '../../e2e/host-cluster.ts';
 import { until } from '../../until.ts';
 import type { DatabaseCluster } from '../volumes/database.ts';
 import { forgetVolumes, killProcessesOf } from '../volumes/power.ts';
-import { awaitWrites, outcomeOf, patienceMs, storeCommand, stores } from './reports.ts';
+import { awaitWrites, hasDataJournal, outcomeOf, patienceMs, storeCommand, stores } from './reports.ts';
 import type { Outcome } from './reports.ts';
 import { startUnpacked } from './unpacked.ts';
 
@@ -30,6 +31,10 @@ interface Save {
 
 const namespace = 'stores';
 const claims = stores.map(({ name }) => name);
+
+/** Shoal recognises these by their images. The process runtime has no images, so their claims are annotated instead. */
+const databases = ['postgres', 'mariadb'];
+const needsJournal = (claim: string, { journalsData }: Options): boolean => journalsData && !databases.includes(claim);
 
 export async function deployStores(cluster: DatabaseCluster, options: Options) {
   const { tools, reports } = options;
@@ -53,6 +58,8 @@ export async function deployStores(cluster: DatabaseCluster, options: Options) {
     await awaitWrites(reports);
     const host = await until('healthy volumes', home, patienceMs);
     await awaitWrites(reports);
+    for (const store of stores)
+      assert.equal(hasDataJournal(reports, store), needsJournal(store.name, options), `${store.name}'s data journal`);
     await sleep(1_000 + 2_000 * Math.random());
     return host;
   }
@@ -115,7 +122,8 @@ export async function deployStores(cluster: DatabaseCluster, options: Options) {
   };
 }
 
-function objectsOf({ tools, reports, journalsData }: Options): object[] {
+function objectsOf(options: Options): object[] {
+  const { tools, reports } = options;
   const labels = { app: 'stores' };
   const containers = stores.map((store) => ({
     name: store.name,
@@ -143,7 +151,11 @@ function objectsOf({ tools, reports, journalsData }: Options): object[] {
     ...stores.map(({ name, size }) => ({
       apiVersion: 'v1',
       kind: 'PersistentVolumeClaim',
-      metadata: { name, namespace, annotations: journalsData ? {} : { [dataJournalAnnotation]: 'false' } },
+      metadata: {
+        name,
+        namespace,
+        annotations: needsJournal(name, options) ? {} : { [dataJournalAnnotation]: 'false' },
+      },
       spec: {
         storageClassName: 'replicated',
         accessModes: ['ReadWriteOnce'],

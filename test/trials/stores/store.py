@@ -2,7 +2,7 @@
 
 It appends a line of JSON to REPORTS/NAME for each of these events:
 
-    started   the store has answered, with the number of records that it has
+    started   the store has answered, with the number of records that it has, and whether its mount journals data
     wrote     it has acknowledged the record with this number
     unlocked  stale lock files had to be removed first
     failed    it didn't start, answer or take its first write; it then starts again without its data
@@ -235,7 +235,8 @@ def main():
     try:
         await_answer(store, server)
         number = store.count()
-        report("started", number=number)
+        options = run("findmnt", "--noheadings", "--output", "FS-OPTIONS", "--target", folder)
+        report("started", number=number, hasDataJournal="data=journal" in options)
         store.write(number + 1)
     except Exception as error:
         report("failed", message=str(error) or repr(error))
