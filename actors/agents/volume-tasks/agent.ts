@@ -13,6 +13,7 @@ import {
 import type { Task } from '../../../cluster/objects/records/backups/volume-task.ts';
 import { mainSession } from '../../../cluster/ports/volume-tasks.ts';
 import { get, list } from '../../../cluster/state/query.ts';
+import { mayPrecopyEarly } from '../../../cluster/state/backups/snapshot-order.ts';
 import { claimOfTask } from '../../../cluster/state/backups/volume-tasks.ts';
 import type { Unit } from '../../core/failures.ts';
 import { startRoot } from '../../core/root.ts';
@@ -97,8 +98,8 @@ export function createVolumeTaskAgent(services: PeerServices): Agent | null {
 
   /** A restore follows its claim, and names a node only once that has begun it. */
   function isLocal(task: Task): boolean {
-    // Only an early copy can have begun before it has to wait. It keeps its session, and holds back its snapshot.
-    if (isFinished(task) || (task.after !== undefined && task.attempts === 0)) return false;
+    // A task that has begun its precopy before or while it waits keeps its session, and holds back its snapshot.
+    if (isFinished(task) || (task.after !== undefined && task.attempts === 0 && !mayPrecopyEarly(task))) return false;
     if (task.node === node || task.action !== 'restore') return task.node === node;
     return attempt(services, unitOf(task), () => jobOf(services.state(), task, node) !== null) === true;
   }

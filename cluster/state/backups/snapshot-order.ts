@@ -46,6 +46,10 @@ const instantPrefix = 'instant/';
 /** An entry of `after` that waits only until the backup's pods run again, and not for its copy. */
 export const instantOf = ({ metadata }: BackupTask): string => `${instantPrefix}${metadata.name}`;
 
+/** Whether the task may begin its precopy while it waits, because it waits only for the pauses of other replicas. */
+export const mayPrecopyEarly = ({ precopy, after = [] }: Task): boolean =>
+  precopy !== undefined && after.every((entry) => entry.startsWith(instantPrefix));
+
 /** Whether an entry of `after` still blocks the task that waits for it. */
 export function isInTheWay(state: State, entry: string): boolean {
   const isInstant = entry.startsWith(instantPrefix);

@@ -430,6 +430,16 @@ for (const templates of [['data'], ['data', 'log']]) {
   });
 }
 
+test('replicas make their precopies side by side, so that the gap holds only their pauses', () => {
+  const shop = openShop();
+  const seen = addQueue(shop, ['data']);
+  shop.takesMs = ({ call }) => (call === 'precopy' ? 30_000 : undefined);
+  const startMs = shop.scene.nowMs();
+  const { phase } = shop.point();
+  const tookMs = shop.scene.nowMs() - startMs;
+  assert.equal([phase, seen.pausedAtOnce, tookMs > 30_000, tookMs < 60_000], ['stored', 1, true, true]);
+});
+
 test('a budget over a site and its database does not part their volumes', async () => {
   const shop = openShop();
   const { scene } = shop;
