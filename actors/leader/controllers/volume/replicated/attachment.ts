@@ -4,6 +4,7 @@
 import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
 import { inSyncSet, isOpen } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Attachment, VolumeRecord } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { failuresOf } from './facts.ts';
 import type { VolumeFacts, VolumeUser } from './facts.ts';
 import { changesJournal, journalFields } from './data-journal.ts';
 import { initialWriteMode } from './write-mode.ts';
@@ -90,8 +91,14 @@ function hasEnded(record: VolumeRecord, { id, node, pods, report }: Attachment, 
   if (isShuttingDown)
     return record.phase === 'blocked' || facts.hasWaited(`${id} shutting down`, shutdownLimits.unmountMs);
   if (presence !== 'up') return true;
-  // Taking it by force loses what the pods wrote without syncing, and is of no use while writes wait.
-  return (
-    facts.users.length > 0 && isOpen(record) && facts.hasWaited(`${id} releasing`, replicatedLimits.releaseTimeoutMs)
-  );
+  // Taking it by force loses what the pods wrote without syncing, and is seldom of use while writes wait.
+  const isUseful = facts.users.length > 0 && (isOpen(record) || holdsBackCopy(record));
+  return isUseful && facts.hasWaited(`${id} releasing`, replicatedLimits.releaseTimeoutMs);
 }
+
+/**
+ * A copy that has restarted under the attachment doesn't become the primary while another can. If it keeps failing, that
+ * other one may be cut off, and only the end of the attachment gives it its turn.
+ */
+const holdsBackCopy = (record: VolumeRecord): boolean =>
+  inSyncSet(record).some((copy) => copy.restarted && failuresOf(copy) >= 2);
