@@ -53,7 +53,7 @@ export const features = {
   csi: { level: 3, help: 'CSI drivers.' },
   'database-volumes': {
     level: 11,
-    help: 'Mounting the replicated claim of a recognised database [without the data journal](../guides/replicated-volumes.md#data-journaling), and with write-through.',
+    help: 'Mounting the replicated claim of a recognised database [without the data journal](../guides/replicated-volumes.md#data-journaling).',
   },
   deltas: { level: 3, help: 'Log entries that carry only what an update changed.' },
   'dns-test': { level: 6, help: 'The daily test of the DNS credential.' },
@@ -61,7 +61,7 @@ export const features = {
   'domain-checks': { level: 5, help: 'The record of domains, and their checks through each node.' },
   'doubtful-blocks': {
     level: 11,
-    help: "Saving a volume's [doubtful blocks](../guides/replicated-volumes.md#data-in-doubt) on the node that held them, and the problem `VolumeDataInDoubt`.",
+    help: "Saving a volume's [doubtful blocks](../guides/replicated-volumes.md#data-in-doubt) on the node that held them, and the problems `VolumeDataInDoubt` and `VolumeBlocksUnverified`.",
   },
   drills: { level: 5, help: '[Drills](../operating/drills.md).' },
   'exclusive-claims': { level: 4, help: 'Pods that take turns on a replicated claim.' },
@@ -87,6 +87,10 @@ export const features = {
   'kept-volumes': {
     level: 10,
     help: 'Keeping the volumes that `down -v` removes from a [protected project](../guides/protection.md).',
+  },
+  'kernel-round-trip': {
+    level: 11,
+    help: "Choosing [write-through](../guides/replicated-volumes.md#speed) by the kernel's figure for a round trip.",
   },
   'lan-write-through': { level: 8, help: 'Write-through for fast disks on a LAN, from the next mount of a volume on.' },
   'lasting-snapshots': {

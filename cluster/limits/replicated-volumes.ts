@@ -50,6 +50,9 @@ export const replicatedLimits = {
   noticeMsMin: 3 * 86_400_000,
   /** Writes wait for a vote, so it waits no longer than this for the copies to save their doubtful blocks. */
   voteSaveMsMax: 60_000,
+  /** A copy that misses doubtful blocks tries again. Its resync waits meanwhile, and so may the volume's writes. */
+  saveAttemptsMax: 4,
+  saveRetryMs: 5_000,
   /** A database may still be setting itself up this long after its first mount, so further mounts keep the data journal. */
   databaseSetUpMs: 60_000,
   /** After a failed comparison, the pause before the tables of hashes are searched for a copy's damage. */

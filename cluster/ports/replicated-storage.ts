@@ -118,7 +118,13 @@ export type TransferCall =
   /** Succeeds if a store's port greets a new connection within `timeoutMs`, whatever it serves. */
   | { readonly call: 'greet'; readonly node: string; readonly address: StoreAddress; readonly timeoutMs: number }
   /** Replies with the longest `roundTripUs` among the stores that answer within `timeoutMs`, or 0 if none does. */
-  | { readonly call: 'time-round-trip'; readonly addresses: readonly StoreAddress[]; readonly timeoutMs: number }
+  | {
+      readonly call: 'time-round-trip';
+      readonly addresses: readonly StoreAddress[];
+      readonly timeoutMs: number;
+      /** Otherwise the figure includes the time that the peer takes to notice an answer. */
+      readonly asksKernel?: boolean;
+    }
   /** Succeeds if the store answers a request within `timeoutMs`. Needs no local store. */
   | {
       readonly call: 'probe';

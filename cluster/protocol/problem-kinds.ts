@@ -697,6 +697,15 @@ export const problemKinds = {
     fix: 'Bring back the nodes of its copies, and check their disks and ports.',
     page: 'guides/replicated-volumes.md',
   },
+  VolumeBlocksUnverified: {
+    severity: 'warning',
+    headline: 'Some blocks of % could not be verified',
+    rest: more.volumes,
+    meaning:
+      "A replicated volume's only current copy restarted while another was away, so its last writes can't be told from damage.",
+    fix: 'To be sure, check the data and the disk. The warning ends after three days, or with `shoal volume dismiss CLAIM`.',
+    page: 'guides/replicated-volumes.md#data-in-doubt',
+  },
   VolumeDamaged: {
     severity: 'outage',
     headline: 'The file system of % is damaged',
@@ -710,7 +719,7 @@ export const problemKinds = {
     headline: 'Data of % may be damaged',
     rest: more.volumes,
     meaning:
-      'Shoal has overwritten blocks of a replicated volume without proof that the version it kept is the good one.',
+      'A replicated volume shows signs of damage, and Shoal has overwritten blocks that may have been the good ones.',
     fix: 'Check the data and the disk, and restore a backup if the data is damaged. Then run `shoal volume dismiss CLAIM`.',
     page: 'guides/replicated-volumes.md#data-in-doubt',
   },

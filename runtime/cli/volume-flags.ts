@@ -54,7 +54,9 @@ export function addVolumeCommands(program: Command, clientFlags: AddFlags): void
       (await import('./volume/volume-repair.ts')).repair(claim, flags),
     );
   withClaim(volume.command('dismiss'), '<claim>')
-    .description('end the problem VolumeDataInDoubt, once you have checked the data of a replicated claim')
+    .description(
+      'end the problem VolumeDataInDoubt or VolumeBlocksUnverified, once you have checked the data of a replicated claim',
+    )
     .action(async (claim: string, flags: DismissFlags) =>
       (await import('./volume/volume-dismiss.ts')).dismiss(claim, flags),
     );

@@ -490,6 +490,9 @@ step("the engine measures a disk's flush, and the round trip to the stores that 
     (await a.must('time-round-trip', { addresses, timeoutMs: patienceMs })).roundTripUs;
   assert.ok((await time(live, closed)) > 0);
   assert.is(await time(closed), 0);
+  const fromKernel = async (...addresses) =>
+    (await a.must('time-round-trip', { addresses, timeoutMs: patienceMs, asksKernel: true })).roundTripUs;
+  assert.equal([(await fromKernel(live, closed)) > 0, await fromKernel(closed)], [true, 0]);
 });
 
 test.run();

@@ -228,6 +228,7 @@ export function createCluster({ shape, random, hashMs, pauseMsMax, latePercent }
     writeThrough: 'auto',
     syncsAfterWrite: true,
     countsDaemonTime: true,
+    hasKernelRoundTrip: true,
     hasLastingSnapshots: true,
     repairsBlocks: true,
     keepsHashes: cluster.keepsHashes,

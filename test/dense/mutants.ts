@@ -49,6 +49,14 @@ export const denseMutants: readonly Pick<Mutant, 'name' | 'edits'>[] = [
   },
   { name: 'doubt-goes-unreported', edits: [noDoubts] },
   {
+    name: 'every-doubt-lasts',
+    edits: [{ file: `${leader}/tables.ts`, find: 'if (isDamaged || primary', replace: 'if (true || primary' }],
+  },
+  {
+    name: 'every-doubt-passes',
+    edits: [{ file: `${leader}/tables.ts`, find: 'mayBeWrites(record, transfer.node, mismatch)', replace: 'true' }],
+  },
+  {
     name: 'doubt-is-not-saved',
     edits: [
       {

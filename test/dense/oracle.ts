@@ -1,6 +1,7 @@
 // Judges what the pod reads, and what Shoal overwrites or deletes. Writes are numbered in order, so a block is good if
 // it holds at least the last write that was synced.
 
+import { transferTo } from '../../actors/leader/controllers/volume/replicated/reports.ts';
 import {
   comparisonBefore,
   copyOn,
@@ -15,6 +16,7 @@ import { allBlocks, badSector, coldBlock, hashOf, isSavedBeside } from '../../si
 import type { CopyFile } from '../../sim/world/ports/replicated/store.ts';
 import { volume } from './cluster.ts';
 import type { Cluster } from './cluster.ts';
+import { createRestarts } from './restarts.ts';
 import { count } from './tally.ts';
 import type { Check, Exception, Tally } from './tally.ts';
 
@@ -43,7 +45,6 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
   const earlierDoubts = new Map<number, string | undefined>();
   /** The blocks whose last good version Shoal has destroyed. */
   const lost: { readonly block: number; readonly isGuarded: boolean; readonly earlierDoubt?: string }[] = [];
-  let hasExcusedDoubt = false;
   /** The in-sync copies that were ready, but had no say, when the last tie was given to the primary. */
   let unheard: readonly Copy[] = [];
   /** By export, the resyncs that have sent rot which the comparison before them can show. */
@@ -53,6 +54,7 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
   /** The order of the latest front that has been mounted. */
   let owner = 0;
 
+  const restarts = createRestarts(() => cluster().clock.nowMs());
   const nowMs = (): number => cluster().clock.nowMs();
   const isRot = (value: number, block: number): boolean =>
     value !== badSector && (value < 0 || rots.get(block)?.value === value);
@@ -205,14 +207,15 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
   function finish(): void {
     const { doubt } = cluster().record;
     for (const { block, isGuarded, earlierDoubt } of lost) {
-      const hasProblem = Boolean(doubt) && doubt?.id !== earlierDoubt;
-      except(hasProblem ? 'lost-with-problem' : 'lost-unnoticed');
-      if (isGuarded) judge('losses-are-announced', hasProblem, () => `block ${block} was lost without the problem`);
+      const isTold = Boolean(doubt) && doubt?.id !== earlierDoubt;
+      if (isTold) except(doubt?.endsAtMs === undefined ? 'lost-with-problem' : 'lost-with-warning');
+      else except('lost-unnoticed');
+      if (isGuarded) judge('losses-are-announced', isTold, () => `block ${block} was lost silently`);
     }
     if (rots.size > 0 || hadBadSector.size > 0) return;
     count(tally.work, 'runs without damage');
-    if (doubt && hasExcusedDoubt) except('problem-without-damage');
-    else judge('no-doubt-without-cause', !doubt, () => `the causes are ${doubt?.causes}`);
+    if (doubt?.endsAtMs !== undefined) except('warning-without-damage');
+    judge('no-doubt-without-cause', !doubt || doubt.endsAtMs !== undefined, () => `the causes are ${doubt?.causes}`);
   }
 
   /** How the owner learns that rot overwrites this copy's good block, if they do. */
@@ -307,13 +310,20 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
     const report = copyOn(record, record.primary)?.report;
     if (rots.size > 0 || !report || report.transfers === copyOn(before, record.primary)?.report?.transfers) return;
     for (const { node, export: name, mismatch } of report.transfers) {
-      const { session, agreed } = copyOn(record, node) ?? {};
+      const { session } = copyOn(record, node) ?? {};
       if (session?.export !== name || session.resync !== 'hashes') continue;
-      const isTracked = agreed && agreed.since === agreed.base && report.marks.includes(agreed.since);
-      const isExcused = mismatch?.isDamaged === false && !isTracked;
-      if (isExcused) except('doubt-without-damage');
-      hasExcusedDoubt ||= isExcused;
+      const isExcused = mismatch?.isDamaged === false && restarts.hideWritesFrom(record, node);
       judge('catch-ups-are-quiet', mismatch === undefined || isExcused, () => `the resync of ${node} raised an alarm`);
+    }
+  }
+
+  function judgeWarnings(record: VolumeRecord, before: VolumeRecord): void {
+    if (record.doubt?.endsAtMs === undefined || record.doubt.id === before.doubt?.id) return;
+    for (const copy of before.copies) {
+      const mismatch = transferTo(before, copy)?.mismatch;
+      if (!mismatch?.doubtfulBlocks) continue;
+      const isRight = !mismatch.isDamaged && restarts.hideWritesFrom(before, copy.node);
+      judge('warnings-follow-crashes', isRight, () => `the resync of ${copy.node} raised only the warning`);
     }
   }
 
@@ -340,7 +350,9 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
     committed(record: VolumeRecord, before: VolumeRecord): void {
       for (const { session } of record.copies)
         if (session?.resync === 'hashes' && !sessionsMs.has(session.export)) sessionsMs.set(session.export, nowMs());
+      restarts.committed(record, before);
       judgeAlarms(record, before);
+      judgeWarnings(record, before);
       followRepairs(record, before);
       const writer = before.attachment?.report;
       const wasBusy = before.phase === 'checkpointing' && writer?.needsEpoch === true && writer.isStalled !== true;

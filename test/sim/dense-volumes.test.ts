@@ -17,6 +17,11 @@ test('every shape passes every theme, and every check has something to judge', (
   assert.not.match(stdout, 'had nothing to judge');
 });
 
+test('an isolated node that cannot unmount does not keep a restarted copy from taking over', () => {
+  const { status, stdout } = dense('--seeds 5066 --shape three --theme lasting');
+  assert.is(status, 0, stdout);
+});
+
 test('every mutant still fits the sources', () => {
   for (const mutant of denseMutants) assert.not.throws(() => patchedSources(mutant), mutant.name);
 });
@@ -27,6 +32,8 @@ for (const [mutant, flags, check] of [
   ['zeros-unasked', '--shape witness --theme sector', '(synced-writes-survive|last-version-survives)'],
   ['outdated-entry-is-trusted', '--shape witness --theme wipe', '(catch-ups-are-quiet|copies-are-equal)'],
   ['doubt-is-not-saved', '--shape witness --theme sector', 'doubts-are-saved'],
+  ['every-doubt-lasts', '--shape witness --theme wipe', 'no-doubt-without-cause'],
+  ['every-doubt-passes', '--shape witness --theme rot', 'warnings-follow-crashes'],
   ['slow-copy-stays', '--shape three --theme lasting', 'writes-resume'],
   ['comparison-is-forgotten', '--shape three --theme rot', 'good-copies-win'],
 ]) {

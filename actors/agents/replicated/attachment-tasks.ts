@@ -62,7 +62,11 @@ function writeBackTasks({ status: { front } }: View, { id }: Attachment): readon
 }
 
 /** The leader chooses the write mode from this measurement, which runs while the epoch is being prepared. */
-function roundTripTasks({ node, memory }: View, record: VolumeRecord, { id }: Attachment): readonly Task[] {
+function roundTripTasks(
+  { node, memory }: View,
+  record: VolumeRecord,
+  { id, hasKernelRoundTrip }: Attachment,
+): readonly Task[] {
   if (record.phase === 'blocked' || memory.device.roundTripUs !== undefined) return [];
   const addresses = record.copies
     .filter((copy) => copy.node !== node && copy.role !== 'idle')
@@ -70,7 +74,12 @@ function roundTripTasks({ node, memory }: View, record: VolumeRecord, { id }: At
   return [
     {
       key: `round trip ${id}`,
-      command: { call: 'time-round-trip', addresses, timeoutMs: replicatedLimits.stallMs },
+      command: {
+        call: 'time-round-trip',
+        addresses,
+        timeoutMs: replicatedLimits.stallMs,
+        ...(hasKernelRoundTrip && { asksKernel: true }),
+      },
       done: (now, reply) =>
         reply.ok && now.device.attachment === id
           ? { ...now, device: { ...now.device, roundTripUs: reply.roundTripUs ?? 0 } }

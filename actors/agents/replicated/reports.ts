@@ -41,6 +41,7 @@ export function withoutOutdated(memory: Memory, record: VolumeRecord | null): Me
   if (record === null) return memory;
   return {
     ...memory,
+    deleted: record.retired.some(({ id }) => id === memory.deleted) ? memory.deleted : null,
     transfers: memory.transfers.filter((each) => copyOn(record, each.node)?.session?.export === each.export),
     compared: memory.compared.filter(({ id }) => id === comparisonRun(record)),
     finding: [comparisonRun(record), voteId(record)].includes(memory.finding?.id ?? '') ? memory.finding : null,

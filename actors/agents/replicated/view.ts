@@ -59,6 +59,8 @@ export interface Memory {
   readonly transfers: readonly Transfer[];
   readonly compared: CopyReport['compared'];
   readonly finding: Finding | null;
+  /** How many attempts at the `SaveOrder` with this name have missed blocks. */
+  readonly failedSaves?: { readonly name: string; readonly count: number } | undefined;
   /** The last scan, unless it has failed. */
   readonly scan?: (Scan & { readonly copy: string }) | undefined;
   readonly scanAgainMs?: number;

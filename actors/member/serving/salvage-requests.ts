@@ -18,7 +18,12 @@ import {
 import type { Copy, VolumeRecord } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { setAside } from '../../../cluster/objects/records/volumes/volume-salvage.ts';
 import { blocksToGiveUp } from '../../../cluster/objects/records/volumes/unreadable-blocks.ts';
-import { staleHolders, withDoubt, withoutDoubt } from '../../../cluster/objects/records/volumes/volume-doubt.ts';
+import {
+  staleHolders,
+  withDoubt,
+  withoutDoubt,
+  withRetiredCopies,
+} from '../../../cluster/objects/records/volumes/volume-doubt.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { badRequest, isProblem, problem } from '../../../cluster/protocol/status.ts';
@@ -287,8 +292,7 @@ function takesLastCopy(state: State, volume: string, doomed: readonly Leftover[]
 }
 
 function withRetired(record: VolumeRecord, files: readonly Leftover[]): VolumeRecord {
-  const retired = [...record.retired, ...files.map(({ node, id }) => ({ node, id }))];
-  return { ...withoutFiles(record, files), retired };
+  return withRetiredCopies(withoutFiles(record, files), files);
 }
 
 /** Removes these files from the record's copies, retained copies and `beforeSalvage`, so that nothing can reuse them. */

@@ -78,7 +78,7 @@ export interface VolumeHealth {
   readonly isAcceptingLoss?: boolean;
   /** What happened to its data that its owner should know. */
   readonly notice?: string;
-  /** Blocks that may have been the good ones were overwritten. It lasts until `shoal volume dismiss`. */
+  /** Blocks that may have been the good ones were overwritten. It lasts until `shoal volume dismiss`, or its `endsAtMs`. */
   readonly doubt?: Doubt & { readonly message: string };
   /**
    * The volume is being rebuilt from one chosen copy (a salvage). That copy hasn't opened yet, so the salvage can still

@@ -1,4 +1,4 @@
-// `shoal volume dismiss` ends the problem `VolumeDataInDoubt`, once the owner has checked the claim's data.
+// `shoal volume dismiss` ends a volume's doubt, once the owner has checked the claim's data.
 
 import { volumesPath } from '../../../cluster/state/volumes/volume-listing.ts';
 import { computer } from '../../client/computer.ts';
@@ -17,6 +17,9 @@ export async function dismiss(given: string, flags: DismissFlags): Promise<void>
   if (doubt === undefined) return computer().console.log(`None of the data of ${given} is in doubt.`);
   await client.json('POST', `${volumesPath}/dismiss`, { volume: name, id: doubt.id });
   computer().console.log(`Dismissed the doubt about ${given}: ${doubt.message}`);
-  if (doubt.saved.some(({ blocks }) => blocks > 0))
+  const saved = doubt.saved.filter(({ blocks }) => blocks > 0);
+  for (const { node, directory } of saved.filter(({ isRetired }) => isRetired))
+    computer().console.log(`${node} no longer has that copy, so it now deletes ${directory}.`);
+  if (saved.some(({ isRetired }) => !isRetired))
     computer().console.log('Delete the saved blocks when you no longer need them. Shoal may now do so too.');
 }

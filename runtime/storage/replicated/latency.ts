@@ -2,36 +2,55 @@
 
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import type { StoreAddress } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { runTool } from '../../host/command.ts';
 import { toolWithin } from './tools.ts';
 
 const { roundTripSamples, flushSamples, flushTimingMs, flushTimeKeptMs } = volumeEngineLimits;
 
 /** The round trip to the most distant store that answers, in microseconds, or 0 if none does. */
-export async function longestRoundTripUs(addresses: readonly StoreAddress[], timeoutMs: number): Promise<number> {
+export async function longestRoundTripUs(
+  addresses: readonly StoreAddress[],
+  timeoutMs: number,
+  asksKernel = false,
+): Promise<number> {
   const signal = AbortSignal.timeout(timeoutMs);
-  const times = await Promise.all(addresses.map((address) => quickestHandshakeMs(address, signal)));
+  const times = await Promise.all(addresses.map((address) => quickestHandshakeMs(address, asksKernel, signal)));
   return Math.ceil(1_000 * Math.max(0, ...times.filter(Number.isFinite)));
 }
 
 /** Lost packets and a busy peer only ever add time, so the quickest TCP handshake is the best estimate. */
-async function quickestHandshakeMs({ host, port }: StoreAddress, signal: AbortSignal): Promise<number> {
+async function quickestHandshakeMs(
+  { host, port }: StoreAddress,
+  asksKernel: boolean,
+  signal: AbortSignal,
+): Promise<number> {
+  const sockets: Socket[] = [];
   let quickestMs = Infinity;
-  for (let sample = 0; sample < roundTripSamples; sample += 1) {
-    const socket = connect(port, host);
-    const startMs = performance.now();
-    try {
+  try {
+    while (sockets.length < roundTripSamples) {
+      const socket = connect(port, host).on('error', () => undefined);
+      sockets.push(socket);
+      const startMs = performance.now();
       await once(socket, 'connect', { signal });
       quickestMs = Math.min(quickestMs, performance.now() - startMs);
-    } catch {
-      break;
-    } finally {
-      socket.on('error', () => undefined).destroy();
     }
+  } catch {
+    // The earlier handshakes count.
   }
-  return quickestMs;
+  const kernelMs = asksKernel && Number.isFinite(quickestMs) ? await kernelTimesMs(sockets, port) : [];
+  for (const socket of sockets) socket.destroy();
+  return Math.min(quickestMs, ...kernelMs);
+}
+
+/** How long the kernel found these handshakes to take. Empty if `ss` is missing, or doesn't say. */
+async function kernelTimesMs(sockets: readonly Socket[], port: number): Promise<number[]> {
+  const own = sockets.flatMap(({ localPort }) => (localPort ? `sport = :${localPort}` : [])).join(' or ');
+  const { output } = await runTool('ss', ['--tcp', '--info', '--numeric', `dport = :${port} and ( ${own} )`]);
+  return [...output.matchAll(/\bminrtt:([\d.]+)/g)].map(([, ms]) => Number(ms)).filter((ms) => ms > 0);
 }
 
 /** Prints the median time of a synced overwrite. It runs in a process of its own, because the disk may hang. */

@@ -186,7 +186,7 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
       case 'greet':
         return greet(command);
       case 'time-round-trip':
-        return { roundTripUs: await longestRoundTripUs(command.addresses, command.timeoutMs) };
+        return { roundTripUs: await longestRoundTripUs(command.addresses, command.timeoutMs, command.asksKernel) };
       case 'start-writer':
         abortStart(paths, command.epoch).catch(() => undefined);
         return writerLane(() =>

@@ -2,9 +2,10 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts';
 import { badSector, coldBlock, writeBlock } from '../../../sim/world/ports/replicated/store.ts';
 import { accepted } from '../world.ts';
-import { database, podPath } from './replicated.ts';
+import { database, podPath, sets } from './replicated.ts';
 
 const twoServers = { plan: { witnessPeer: 3 }, node: 1 };
 
@@ -248,18 +249,57 @@ function unevenCut(damage) {
   return { scene, other, savedOn };
 }
 
-test('a block that may be rot replaces no other until that is saved, and is a problem until it is dismissed', () => {
-  const { scene, other, savedOn } = unevenCut(-1);
-  scene.until('the resync', () => scene.file(other).blocks[coldBlock] === -1, 90_000);
-  assert.equal([savedOn(other), savedOn(scene.primary)], [[1], []]);
+test('a block that may be rot or a last write is saved before it is replaced, with a warning that passes', () => {
+  const { noticeMsMin } = replicatedLimits;
+  replicatedLimits.noticeMsMin = 60_000;
+  try {
+    const { scene, other, savedOn } = unevenCut(-1);
+    scene.until('the resync', () => scene.file(other).blocks[coldBlock] === -1, 90_000);
+    assert.equal([savedOn(other), savedOn(scene.primary)], [[1], []]);
+    const advice = `peer-${scene.primary} restarted .* is saved on peer-${other} in .* This warning ends at 20`;
+    assert.match(scene.problem('VolumeBlocksUnverified'), new RegExp(advice));
+    assert.is(scene.problem('VolumeDataInDoubt'), undefined);
+    scene.until('its end', () => !scene.problem('VolumeBlocksUnverified'), 70_000);
+  } finally {
+    replicatedLimits.noticeMsMin = noticeMsMin;
+  }
+});
+
+/** As `unevenCut`, but no pod has used the volume since before the first cut. */
+function idleCut() {
+  const scene = start(twoServers);
+  const [other] = scene.others;
+  scene.rot(scene.primary);
+  accepted(scene.call(1, 'PATCH', `${sets}/db`, { spec: { replicas: 0 } }), 200);
+  scene.until('the unmount', () => scene.record().attachment === null && scene.record().identical, 60_000);
+  scene.power([other], 60_000);
+  scene.pass(35_000);
+  scene.power([scene.primary], 2_000);
+  scene.until('the doubt', () => scene.record().doubt, 90_000);
+  const dismiss = (id) => scene.ask('POST', 'volumes/dismiss', { volume: scene.volume, id });
+  return { scene, other, dismiss };
+}
+
+test('a block that no write explains is a problem until it is dismissed', () => {
+  const { scene, other, dismiss } = idleCut();
   scene.healthy();
   scene.compare();
   const advice = `may be damaged on peer-${scene.primary} .* is saved on peer-${other} in .*shoal volume dismiss default/data-db-0`;
   assert.match(scene.problem('VolumeDataInDoubt'), new RegExp(advice));
-  const dismiss = (id) => scene.ask('POST', 'volumes/dismiss', { volume: scene.volume, id });
   accepted(dismiss('an earlier one'), 409);
   accepted(dismiss(scene.record().doubt.id), 200);
   assert.is(scene.problem('VolumeDataInDoubt'), undefined);
+});
+
+test('a doubt that is dismissed before its resync has ended does not return', () => {
+  const { scene, other, dismiss } = idleCut();
+  scene.engine(other).faults.paused += 1;
+  scene.pass(1_000);
+  assert.is(scene.file(other).blocks[coldBlock], 1);
+  accepted(dismiss(scene.record().doubt.id), 200);
+  scene.engine(other).faults.paused -= 1;
+  scene.healthy();
+  assert.equal([scene.file(other).blocks[coldBlock], scene.record().doubt], [-1, null]);
 });
 
 test('a stale copy saves a sector that the owner gives up, before it gets zeros', () => {
@@ -272,7 +312,7 @@ test('a stale copy saves a sector that the owner gives up, before it gets zeros'
   assert.match(scene.problem('VolumeDataInDoubt'), new RegExp(`Zeros replace .* is saved on peer-${other} in `));
 });
 
-test('a power cut of both servers during writes raises no lasting problem', () => {
+test('a power cut of both servers during writes raises no doubt', () => {
   const scene = start(twoServers);
   for (let cuts = 0; cuts < 3; cuts += 1) {
     for (const peer of [scene.primary, ...scene.others]) scene.engine(peer).tearWrites();
@@ -281,7 +321,7 @@ test('a power cut of both servers during writes raises no lasting problem', () =
     scene.writes(90_000);
     scene.healthy();
   }
-  assert.is(scene.problem('VolumeDataInDoubt'), undefined);
+  assert.is(scene.record().doubt, undefined);
 });
 
 test('a copy catches up although the volume is mounted more often than it can be hashed', () => {

@@ -12,7 +12,7 @@ import { claims, database, podPath, onLevel } from './replicated.ts';
 const choiceOf = (scene) => volumeHealth(scene.state(), scene.record()).writeThrough;
 
 function setRoundTrip({ world }, us) {
-  for (const { engine } of world.machines) engine.roundTripUs = () => us;
+  for (const { engine } of world.machines) Object.assign(engine, { flushUs: 1_000, roundTripUs: () => us });
 }
 
 const ofClass = (writeThrough) => ({
@@ -47,13 +47,13 @@ test('each mount compares the round trip with the slowest disk, and keeps its ch
   const first = { enabled: true, reason: 'a round trip took 5 ms, and a flush of the slowest disk 1 ms' };
   assert.equal(choiceOf(scene), first);
   const { engine } = scene.world.machine(3);
-  engine.flushUs = 10_000;
+  engine.flushUs = 12_000;
   scene.pass(11_000);
   engine.kill('writer');
   scene.writes();
   assert.equal(choiceOf(scene), first);
   remount(scene);
-  assert.equal(choiceOf(scene), { enabled: false, reason: first.reason.replace('1 ms', '10 ms') });
+  assert.equal(choiceOf(scene), { enabled: false, reason: first.reason.replace('1 ms', '12 ms') });
 });
 
 test('a class overrides the measurement, and a claim the class, from the next mount on', () => {
@@ -186,10 +186,25 @@ test('reads become local, and fast disks on a LAN write through, at the first mo
   assert.equal([scene.running(), modes()], [running, [false, false]]);
   remount(scene);
   assert.equal(modes(), [true, true]);
+});
+
+test("a peer's own round trip gets a margin of 0.5 ms, and the kernel's one of 6 ms", () => {
+  const scene = database({ plan: onLevel(10), prepare: (formed) => setRoundTrip(formed, 600) });
   assert.match(choiceOf(scene).reason, 'the daemons add 0.5 ms');
   setRoundTrip(scene, 400);
   remount(scene);
-  assert.equal(modes(), [true, false]);
+  assert.equal([choiceOf(scene).enabled, scene.record().attachment.hasKernelRoundTrip], [false, undefined]);
+  for (const n of [1, 2, 3]) upgrade(scene, n);
+  scene.until('the next level', () => supports(scene.state(), 'kernel-round-trip'), 60_000);
+  for (const [flushUs, isThrough] of [
+    [6_400, true],
+    [20_000, false],
+  ]) {
+    scene.world.machine(3).engine.flushUs = flushUs;
+    scene.pass(11_000);
+    remount(scene);
+    assert.equal([choiceOf(scene).enabled, scene.record().attachment.hasKernelRoundTrip], [isThrough, true]);
+  }
 });
 
 test.run();

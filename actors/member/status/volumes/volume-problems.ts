@@ -22,6 +22,7 @@ import type { PersistentVolumeClaim } from '../../../../cluster/objects/kinds/st
 import type { VolumeSummary } from '../../../../cluster/state/volumes/volume-listing.ts';
 import { replicationFinder } from '../../dependencies/own-claims.ts';
 import type { ReplicationFinder } from '../../dependencies/own-claims.ts';
+import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import { journalProblems } from './journal-problems.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { isWitness } from '../../../../cluster/state/nodes/servers.ts';
@@ -66,11 +67,19 @@ const formerClaimText = ({ formerClaim }: VolumeSummary): string =>
 function dataInDoubt(volume: VolumeHealth): Problem[] {
   const { doubt, claim, name } = volume;
   if (doubt === undefined) return [];
+  const subject = volumeText(volume).replace(' ', '/');
+  const checks = `the data, as with \`pg_amcheck\` or \`CHECK TABLE\`, and the disk of ${doubt.suspects.join(' and ')}`;
+  const dismissal = `\`shoal volume dismiss ${claim ?? name}\``;
+  if (doubt.endsAtMs !== undefined) {
+    const message =
+      `Some blocks of the ${volumeText(volume)} could not be verified. ${doubt.message} ` +
+      `To be sure, check ${checks}. This warning ends at ${rfc3339(doubt.endsAtMs)}, or with ${dismissal}.`;
+    return [{ reason: 'VolumeBlocksUnverified', subject, message }];
+  }
   const message =
-    `Data of the ${volumeText(volume)} may be damaged. ${doubt.message} ` +
-    `Check the data, as with \`pg_amcheck\` or \`CHECK TABLE\`, and the disk of ${doubt.suspects.join(' and ')}. ` +
-    `If the data is damaged, restore a backup. Then run \`shoal volume dismiss ${claim ?? name}\`.`;
-  return [{ reason: 'VolumeDataInDoubt', subject: volumeText(volume).replace(' ', '/'), message }];
+    `Data of the ${volumeText(volume)} may be damaged. ${doubt.message} Check ${checks}. ` +
+    `If the data is damaged, restore a backup. Then run ${dismissal}.`;
+  return [{ reason: 'VolumeDataInDoubt', subject, message }];
 }
 
 function repairedDisks(volumes: readonly VolumeHealth[]): Problem[] {

@@ -7,7 +7,7 @@ import type { ObjectKey } from '../../../ids.ts';
 import { newborn } from '../../objects.ts';
 import type { Birth } from '../../objects.ts';
 import type { KubeObject } from '../../types.ts';
-import type { Doubt, SaveOrder, SaveReport } from './volume-doubt.ts';
+import type { Doubt, DoubtfulResync, SaveOrder, SaveReport } from './volume-doubt.ts';
 
 export const volumeRecords = resourceName('_shoal/replicatedvolumes');
 export const storageNodes = resourceName('_shoal/storagenodes');
@@ -158,9 +158,9 @@ export interface Copy {
   /**
    * Unlike `base`, this outlasts a restart of its store. The copy has every synced write from before the mark `since`,
    * unless its disk has gone back to before the mark `base`. So even while it is stale, it is current wherever the
-   * primary has tracked no write since.
+   * primary has tracked no write since. With `isExact`, no unsynced write was missing at `since` either.
    */
-  readonly agreed?: { readonly since: number; readonly base: number } | null;
+  readonly agreed?: { readonly since: number; readonly base: number; readonly isExact?: true } | null;
   /** The blocks in which its disk has unreadable sectors. */
   readonly unreadable?: readonly number[];
   /** The last `scan` of its reports that `unreadable` includes. */
@@ -171,6 +171,8 @@ export interface Copy {
   readonly rollbacks?: number;
   /** The owner has been told that its resync has doubtful blocks, so the store with this run may send them. */
   readonly takesDoubtfulFrom?: string | null;
+  /** What the owner has been told. It is set and removed with `takesDoubtfulFrom`, from feature level 11. */
+  readonly doubted?: DoubtfulResync | null;
   readonly toSave?: SaveOrder | null;
   /** It has been away for long, so the tables are compared once it has joined. Until then it abstains from votes. */
   readonly needsComparison?: boolean;
@@ -342,6 +344,8 @@ export interface Attachment {
    */
   readonly writeMode?: 'undecided' | 'through' | 'flush';
   readonly writeModeReason?: string;
+  /** Its node takes `roundTripUs` from the kernel. Needs feature level 11. */
+  readonly hasKernelRoundTrip?: true;
   /** Its snapshots outlast a new epoch. Set if it began at feature level 9 or later. */
   readonly hasLastingSnapshots?: boolean;
   /** Its file system journals only metadata. Never set below feature level 10. */

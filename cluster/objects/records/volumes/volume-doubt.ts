@@ -1,18 +1,19 @@
 // The one path for a block that Shoal overwrites although it may be the good version.
 //
 // A resync, a vote and the owner's acceptance of a loss all call `withDoubt`. The record then has a `doubt`, which is a
-// problem until the owner dismisses it. Each copy that may hold the good version saves that on its own disk, and is
-// neither overwritten nor deleted before it has.
+// problem until the owner dismisses it, or a passing warning if ordinary writes explain all of it. Each copy that may
+// hold the good version saves that on its own disk, and is neither overwritten nor deleted before it has.
 
 import { volumeEngineLimits } from '../../../limits/volume-engine.ts';
 import type { Copy, VolumeRecord } from './replicated-volume.ts';
 
 /**
- * - `resync`: a copy gets blocks that may be damaged on the primary.
+ * - `resync`: a copy gets blocks from a primary that shows signs of damage.
+ * - `untracked`: it gets blocks that are either damaged or newer, because the primary has lost track of its writes.
  * - `vote`: copies that were known to differ had no majority after an unclean stop, so the primary won.
  * - `accepted-loss`: zeros replace unreadable sectors, of which a stale copy may have had the latest contents.
  */
-export type DoubtCause = 'resync' | 'vote' | 'accepted-loss';
+export type DoubtCause = 'resync' | 'untracked' | 'vote' | 'accepted-loss';
 
 /** All that has been in doubt since the owner last dismissed it. */
 export interface Doubt {
@@ -24,6 +25,8 @@ export interface Doubt {
   readonly saved: readonly SavedBlocks[];
   /** More blocks were in doubt than a copy saves. */
   readonly exceedsLimit?: true;
+  /** When it ends by itself, by the wall clock. Set while `untracked` is its only cause. */
+  readonly endsAtMs?: number;
 }
 
 export interface SavedBlocks {
@@ -36,6 +39,15 @@ export interface SavedBlocks {
   readonly blocks: number;
   /** How many more the node could not save. */
   readonly missed: number;
+  /** The copy has been retired, and its node has kept only these blocks. */
+  readonly isRetired?: true;
+}
+
+/** The doubtful blocks of one copy's resync, up to `savedBlocksMax`. Further attempts find them again. */
+export interface DoubtfulResync {
+  readonly blocks: readonly number[];
+  readonly isDamaged: boolean;
+  readonly isDismissed?: true;
 }
 
 /** The blocks that a copy must save. Until the copy is overwritten, the list only grows, and keeps its name. */
@@ -46,7 +58,7 @@ export interface SaveOrder {
 }
 
 /** A node's answer to the `SaveOrder` with this name, when that listed `blocks + missed` blocks. */
-export type SaveReport = Omit<SavedBlocks, 'node' | 'copy'>;
+export type SaveReport = Omit<SavedBlocks, 'node' | 'copy' | 'isRetired'>;
 
 export interface NewDoubt {
   readonly cause: DoubtCause;
@@ -57,11 +69,14 @@ export interface NewDoubt {
   readonly holders: readonly Copy[];
   /** How many blocks are in doubt, if `blocks` may not list them all. */
   readonly total?: number;
+  /** Set if this doubt alone would end by itself. */
+  readonly endsAtMs?: number;
 }
 
 export function withDoubt(record: VolumeRecord, added: NewDoubt): VolumeRecord {
-  const { cause, suspects, blocks, holders, total = blocks.length } = added;
+  const { cause, suspects, blocks, holders, total = blocks.length, endsAtMs } = added;
   const { doubt } = record;
+  const isPassing = endsAtMs !== undefined && (!doubt || doubt.endsAtMs !== undefined);
   const serial = record.serial + 1;
   const id = `doubt-${serial}`;
   const copies = record.copies.map((copy) => {
@@ -81,6 +96,7 @@ export function withDoubt(record: VolumeRecord, added: NewDoubt): VolumeRecord {
       suspects: union(doubt?.suspects ?? [], suspects).slice(-volumeEngineLimits.savedDoubtsMax),
       saved: doubt?.saved ?? [],
       ...((doubt?.exceedsLimit ?? total > volumeEngineLimits.savedBlocksMax) && { exceedsLimit: true }),
+      ...(isPassing && { endsAtMs }),
     },
   };
 }
@@ -111,23 +127,50 @@ export function withSavedBlocks(record: VolumeRecord): VolumeRecord {
     ];
     return { ...copy, toSave: { ...toSave, isDone: true } };
   });
-  return { ...record, copies, doubt: { ...record.doubt, saved } };
+  const dropped = record.doubt.saved.filter((each) => !saved.includes(each));
+  return { ...retiringAgain(record, dropped), copies, doubt: { ...record.doubt, saved } };
+}
+
+/** Tells the nodes to delete these copies. They keep the saved blocks for as long as the doubt names them. */
+export function withRetiredCopies(record: VolumeRecord, copies: VolumeRecord['retired']): VolumeRecord {
+  const { doubt } = record;
+  const retired = [...record.retired, ...copies.map(({ node, id }) => ({ node, id }))];
+  if (!doubt) return { ...record, retired };
+  const saved = doubt.saved.map((each): SavedBlocks =>
+    copies.some(({ id }) => id === each.copy) ? { ...each, isRetired: true } : each,
+  );
+  return { ...record, retired, doubt: { ...doubt, saved } };
+}
+
+/** A node deletes what a retired copy has saved once that copy is retired again, and the doubt no longer names it. */
+function retiringAgain(record: VolumeRecord, dropped: readonly SavedBlocks[]): VolumeRecord {
+  const retired = [...record.retired];
+  for (const { node, copy: id, isRetired } of dropped)
+    if (isRetired && !retired.some((each) => each.id === id)) retired.push({ node, id });
+  return { ...record, retired };
 }
 
 /** For a copy that has been overwritten, and so no longer holds what it was to save. */
 export const withoutSaveOrder = (copy: Copy): Copy => (copy.toSave ? { ...copy, toSave: null } : copy);
 
-/** The owner may now delete the saved files, so a later doubt has them saved anew. */
+/** For a dismissal, an expiry or the volume's deletion. The saved files may now go, so a later doubt has them saved anew. */
 export const withoutDoubt = (record: VolumeRecord): VolumeRecord => ({
-  ...record,
+  ...retiringAgain(record, record.doubt?.saved ?? []),
   doubt: null,
-  copies: record.copies.map(withoutSaveOrder),
+  copies: record.copies
+    .map(withoutSaveOrder)
+    .map((copy) => (copy.doubted ? { ...copy, doubted: { ...copy.doubted, isDismissed: true } } : copy)),
 });
 
+/** The blocks that a resync from the store with this run may overwrite unsaved. A further crash is a further doubt. */
+export const dismissedBlocks = ({ doubted, takesDoubtfulFrom }: Copy, run: string | null): readonly number[] =>
+  doubted?.isDismissed === true && takesDoubtfulFrom === run ? doubted.blocks : [];
+
 const causeTexts: Readonly<Record<DoubtCause, (nodes: string) => string>> = {
-  resync: (nodes) =>
-    `Blocks that may be damaged on ${nodes} replace those of another copy. ` +
-    'If that node lost power while the other copies were away, they may just be its last writes.',
+  resync: (nodes) => `Blocks that may be damaged on ${nodes} replace those of another copy.`,
+  untracked: (nodes) =>
+    `While a copy was away, ${nodes} restarted and lost track of its writes. ` +
+    "Blocks that differ there replace that copy's. They are most likely those writes, but damage would look the same.",
   vote: (nodes) =>
     `Copies that were known to differ had no majority after an unclean stop, so the version on ${nodes} was kept.`,
   'accepted-loss': (nodes) =>

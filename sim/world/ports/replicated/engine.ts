@@ -354,13 +354,13 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     canWriteThrough: true,
     frontProblem: null,
     runsOldQemu: false,
-    flushUs: 1_000,
+    flushUs: 7_000,
     fenceMs: latencyMs,
     unmountMs: 0,
     roundTripUs() {
-      // Half of them are shorter than a flush, also with the time that the leader adds for the daemons.
+      // Half of them are too short for write-through, and the others long enough, at every feature level.
       const us = fabric.random.between(500, 1_500);
-      return us < 1_000 ? Math.floor(us / 2) : us;
+      return us < 1_000 ? Math.floor(us / 2) : us + 6_000;
     },
     open(deliver) {
       changed = (volume) => deliver({ type: 'host', port: 'replicatedStorage', event: { changed: volume } });

@@ -2,6 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { saveTasks } from '../../../../actors/agents/replicated/save-tasks.ts';
+import { retire } from '../../../../actors/leader/controllers/volume/replicated/placement.ts';
 import { withMismatch } from '../../../../actors/leader/controllers/volume/replicated/tables.ts';
 import { newCopy } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import {
@@ -13,6 +15,7 @@ import {
 
 const start = {
   serial: 0,
+  retired: [],
   primary: 'a',
   keepsDoubts: true,
   copies: [
@@ -22,9 +25,12 @@ const start = {
 };
 const orderOf = ({ copies }) => copies[1].toSave;
 
-function resync(record, { blocks = [5], held = 1, doubtfulBlocks = blocks.length, outcome = 'failed' } = {}) {
-  const mismatch = { isDamaged: false, doubtfulBlocks, listed: { blocks, held } };
-  return withMismatch(record, { node: 'b', outcome, mismatch }, {});
+function resync(
+  record,
+  { blocks = [5], held = 1, doubtfulBlocks = blocks.length, outcome = 'failed', isDamaged = false } = {},
+) {
+  const mismatch = { isDamaged, doubtfulBlocks, listed: { blocks, held } };
+  return withMismatch(record, { node: 'b', outcome, mismatch }, { wallMs: 0 });
 }
 
 function save(record) {
@@ -37,13 +43,46 @@ test('a target saves only the blocks in which it holds data', () => {
   assert.equal(orderOf(resync(start, { blocks: [5, 1, 2] })).blocks, [5]);
 });
 
-test('after a dismissal, the same block is saved anew', () => {
-  assert.is(orderOf(resync(withoutDoubt(save(resync(start))))).isDone, false);
+test('no attempt of the same resync brings a dismissed doubt back', () => {
+  for (const isDamaged of [false, true]) {
+    const dismissed = withoutDoubt(resync(start, { isDamaged }));
+    for (const outcome of ['failed', 'synced']) assert.is(resync(dismissed, { outcome, isDamaged }).doubt, null);
+  }
 });
 
-test('the end of a resync does not bring a dismissed doubt back', () => {
-  const dismissed = withoutDoubt(resync(start, { held: 0 }));
-  assert.is(resync(dismissed, { held: 0, outcome: 'synced' }).doubt, null);
+test('after a dismissal, a further block, proof of damage or a further crash is a new doubt, and is saved anew', () => {
+  const dismissed = withoutDoubt(save(resync(start)));
+  const crashed = { ...dismissed, copies: [{ ...dismissed.copies[0], run: 'next' }, dismissed.copies[1]] };
+  for (const record of [
+    resync(dismissed, { blocks: [5, 6], held: 2 }),
+    resync(dismissed, { isDamaged: true }),
+    resync(crashed),
+  ])
+    assert.equal([Boolean(record.doubt), orderOf(record).isDone, orderOf(record).blocks[0]], [true, false, 5]);
+});
+
+test('a doubt that has seen damage never ends by itself', () => {
+  const passing = resync(start);
+  assert.type(passing.doubt.endsAtMs, 'number');
+  assert.is(resync(resync(passing, { isDamaged: true })).doubt.endsAtMs, undefined);
+});
+
+test('the blocks of a retired copy are deleted when the doubt ends, and those of no other copy', () => {
+  const saved = save(resync(start));
+  const deleted = { ...retire(saved, [saved.copies[1]]), retired: [] };
+  assert.equal(withoutDoubt(deleted).retired, [{ node: 'b', id: '2' }]);
+  // After a salvage, the copy's file is a leftover, which retiring it would delete.
+  assert.equal(withoutDoubt({ ...saved, copies: [saved.copies[0]] }).retired, []);
+});
+
+test('a node reports missed blocks only after four attempts', () => {
+  const record = resync(start);
+  const attempt = (memory, missed) => {
+    const [task] = saveTasks({ node: 'b', record, memory, status: { store: { copy: '2' } } });
+    return task.done(memory, { ok: true, saved: { name: orderOf(record).name, blocks: 1 - missed, missed } });
+  };
+  const third = attempt(attempt(attempt({}, 1), 1), 1);
+  assert.equal([third.saved, attempt(third, 0).saved.blocks, attempt(third, 1).saved.missed], [undefined, 1, 1]);
 });
 
 test('the problem says if more blocks were in doubt than are saved', () => {

@@ -69,6 +69,7 @@ import {
 import { reviewRetention } from './retention.ts';
 import { reviewSalvage } from './salvage.ts';
 import { storageServersIn } from '../../../../../cluster/state/nodes/servers.ts';
+import { withoutDoubt } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
 import { chooseJournal } from '../../../../../cluster/state/volumes/data-journal.ts';
 import { currentRedundancy } from '../../../../../cluster/state/volumes/min-copies.ts';
 import { reviewMinimum } from './min-copies.ts';
@@ -202,6 +203,7 @@ function factsOf(
     ...(claim !== null && supports(state, 'database-volumes') && { chooseJournal: () => chooseJournal(state, claim) }),
     syncsAfterWrite: supports(state, 'sync-after-write'),
     countsDaemonTime: supports(state, 'lan-write-through'),
+    hasKernelRoundTrip: supports(state, 'kernel-round-trip'),
     hasLastingSnapshots: supports(state, 'lasting-snapshots'),
     repairsBlocks: supports(state, 'block-repairs'),
     keepsHashes: supports(state, 'block-hashes'),
@@ -236,6 +238,7 @@ function evictionsOf(state: State, record: VolumeRecord, { nowWallMs }: Reconcil
 /** The PersistentVolume doesn't wait for absent nodes. The record does, and tells them what to delete. */
 function finishDeletion(record: VolumeRecord, volume: PersistentVolume | null, facts: VolumeFacts): Reconciliation {
   if (record.retained !== undefined) return nothing;
+  if (record.doubt) return writeOne(updateOp(volumeRecords, record, withoutDoubt(record)));
   if (record.retired.length === 0) return writeOne(deleteOp(volumeRecords, record));
   return record.retired.some(({ node }) => facts.node(node).presence === 'up') ? nothing : releaseVolume(volume);
 }

@@ -25,7 +25,7 @@ import { canRepair, hasBetterSource } from './comparison.ts';
 import { isCutFrom } from './cut-off.ts';
 import { failuresOf, hasSounderLearner, isUsable, rankedBy, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
-import { lacksTables } from './tables.ts';
+import { hasMissedNothing, lacksTables } from './tables.ts';
 import { agreeingAt, blocksToRewrite, blocksToZero } from './unreadable.ts';
 import { isUnverified } from './votes.ts';
 import type { Absence } from './votes.ts';
@@ -269,13 +269,25 @@ export function withCheckpoint(record: VolumeRecord): VolumeRecord {
 function withAgreementsRenewed(record: VolumeRecord): VolumeRecord {
   if (copyOn(record, record.primary)?.base !== null) return record;
   return withCopies(record, (copy) =>
-    copy.inSync && copy.agreed ? { ...copy, agreed: { ...copy.agreed, since: record.mark } } : copy,
+    copy.inSync && copy.agreed && copy.agreed.since !== record.mark
+      ? { ...copy, agreed: { base: copy.agreed.base, since: record.mark } }
+      : copy,
+  );
+}
+
+/** While no writer runs, a copy that is left behind misses nothing, whichever stores restart. */
+function withIdleAgreements(record: VolumeRecord): VolumeRecord {
+  if (record.keepsDoubts !== true) return record;
+  return withCopies(record, (copy) =>
+    copy.agreed && hasMissedNothing(record, copy)
+      ? { ...copy, agreed: { ...copy.agreed, since: record.mark, isExact: true } }
+      : copy,
   );
 }
 
 /** The only step that adds to the in-sync set, and the one that lets a writer run. */
 export function openEpoch(record: VolumeRecord): VolumeRecord {
-  const next = withCopies(withCheckpoint(withAgreementsRenewed(record)), (copy) =>
+  const next = withCopies(withCheckpoint(withAgreementsRenewed(withIdleAgreements(record))), (copy) =>
     copy.role === 'member'
       ? { ...withoutSaveOrder(copy), inSync: true, restarted: false, caughtUp: null }
       : { ...copy, inSync: false },

@@ -22,6 +22,8 @@ export interface VolumeFacts {
   readonly syncsAfterWrite?: boolean;
   /** Whether the cluster's feature level lets the choice of the write mode count the daemons' own time. */
   readonly countsDaemonTime?: boolean;
+  /** Every node can take a round trip from its kernel. */
+  readonly hasKernelRoundTrip?: boolean;
   /** Whether the cluster's feature level lets snapshots outlast an epoch. */
   readonly hasLastingSnapshots?: boolean;
   /** Whether the cluster's feature level lets single blocks be unreadable, and be repaired. */

@@ -37,6 +37,7 @@ export function advanceLearners(record: VolumeRecord, facts: VolumeFacts): Volum
       ...withoutSaveOrder(copy.session.resync === 'hashes' ? afterFullResync(copy, transfer.rewrittenBlocks) : copy),
       ...(isChecked(record) && { suspect: suspicionAfter(record, copy) }),
       ...(copy.takesDoubtfulFrom && { takesDoubtfulFrom: null }),
+      ...(copy.doubted && { doubted: null }),
       caughtUp: passMark(copy.session),
       session: isReady ? null : sessionOf(record, copy, serial, 'caughtUp', pass),
     };

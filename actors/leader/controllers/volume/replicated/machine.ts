@@ -44,7 +44,7 @@ import { advanceLearners, startLearners } from './learners.ts';
 import { retire, reviewPlacement } from './placement.ts';
 import { withRecoveries } from './recovery.ts';
 import { absorbReports, transferTo, withFault } from './reports.ts';
-import { withDoubtsKept, withLongAbsences } from './tables.ts';
+import { withDoubtsKept, withLongAbsences, withoutExpiredDoubt } from './tables.ts';
 import { withoutSettledBlocks, withRepairsAllowed } from './unreadable.ts';
 import { absenceOf, closeVote, isDeadlocked, isVoteOver, withFinalVote } from './votes.ts';
 import type { Absence } from './votes.ts';
@@ -59,6 +59,7 @@ export function reviewVolume(before: VolumeRecord, facts: VolumeFacts): VolumeRe
     withDoubtsKept,
     absorbReports,
     withSavedBlocks,
+    withoutExpiredDoubt,
     withTimeouts,
     finishComparison,
     advanceLearners,

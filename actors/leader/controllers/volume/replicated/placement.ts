@@ -11,7 +11,7 @@ import {
 } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Copy, VolumeRecord } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { lostBlocks } from '../../../../../cluster/objects/records/volumes/unreadable-blocks.ts';
-import { mustSave } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
+import { mustSave, withRetiredCopies } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
 import { isUsable, rankedBy } from './facts.ts';
 import type { NodeFacts, VolumeFacts } from './facts.ts';
 import { betterHome, crowdingOf, incomingCopy } from './spread.ts';
@@ -42,11 +42,7 @@ export function reviewPlacement(given: VolumeRecord, facts: VolumeFacts): Volume
 }
 
 export function retire(record: VolumeRecord, copies: readonly Copy[]): VolumeRecord {
-  return {
-    ...record,
-    copies: record.copies.filter((copy) => !copies.includes(copy)),
-    retired: [...record.retired, ...copies.map(({ node, id }) => ({ node, id }))],
-  };
+  return { ...withRetiredCopies(record, copies), copies: record.copies.filter((copy) => !copies.includes(copy)) };
 }
 
 /** A new volume may start with fewer copies than its minimum, if the cluster has no more nodes that could hold one. */

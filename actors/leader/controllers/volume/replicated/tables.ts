@@ -1,14 +1,21 @@
 // The leader's part in the copies' tables of hashes: it names them, and acts on what a resync finds with them.
 
 import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
-import { copyOn, writeSet } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { copyOn, hasMark, writeSet } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type {
   Copy,
   Mismatch,
   Transfer,
   VolumeRecord,
 } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
-import { staleHolders, withDoubt } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
+import {
+  dismissedBlocks,
+  mustSave,
+  staleHolders,
+  withDoubt,
+  withoutDoubt,
+} from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
+import { awaitsSaving } from '../../../../../cluster/objects/records/volumes/volume-votes.ts';
 import { withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
 import { withoutAgreement } from './unreadable.ts';
@@ -48,10 +55,18 @@ export function withMismatch(record: VolumeRecord, transfer: Transfer, facts: Vo
   });
   const next = { ...marked, ...(mismatch.isDamaged && { damagedBlocks: [] }) };
   if (!isDoubtful) return next;
-  const wasTold = Boolean(copyOn(record, node)?.takesDoubtfulFrom);
-  if (record.keepsDoubts === true) return withDoubtOfResync(next, transfer, mismatch, wasTold);
+  if (record.keepsDoubts === true)
+    return isDismissed(record, node, mismatch) ? next : withDoubtOfResync(next, transfer, mismatch, facts);
   const scrubAtMs = Math.max(record.scrubAtMs ?? 0, facts.wallMs + replicatedLimits.noticeMsMin);
   return { ...next, overruled: noticeOf(record, node, mismatch), scrubAtMs };
+}
+
+/** Whether a resync has only found again what the owner has dismissed while it was under way. */
+function isDismissed(record: VolumeRecord, node: string, { listed, isDamaged }: Mismatch): boolean {
+  const target = copyOn(record, node);
+  if (target === undefined || (isDamaged && target.doubted?.isDamaged !== true)) return false;
+  const dismissed = dismissedBlocks(target, copyOn(record, record.primary)?.run ?? null);
+  return dismissed.length > 0 && !awaitsSaving(listed?.blocks ?? [], dismissed);
 }
 
 /** A resync that has succeeded has nothing left to save on its target. It may have found damage only afterwards. */
@@ -59,17 +74,47 @@ function withDoubtOfResync(
   record: VolumeRecord,
   transfer: Transfer,
   mismatch: Mismatch,
-  wasTold: boolean,
+  facts: VolumeFacts,
 ): VolumeRecord {
   const { blocks = [], held = 0 } = mismatch.listed ?? {};
   const isSynced = transfer.outcome === 'synced';
-  // The owner has dismissed the doubt while the blocks were being sent.
-  if (isSynced && wasTold && !record.doubt && !mismatch.isDamaged) return record;
+  const doubted = { blocks, isDamaged: mismatch.isDamaged };
+  const told = withCopies(record, (copy) => (copy.node === transfer.node ? { ...copy, doubted } : copy));
   const suspects = record.primary === null ? [] : [record.primary];
-  const doubt = { cause: 'resync', suspects, total: mismatch.doubtfulBlocks } as const;
+  const kind = mayBeWrites(record, transfer.node, mismatch)
+    ? ({ cause: 'untracked', endsAtMs: facts.wallMs + replicatedLimits.noticeMsMin } as const)
+    : ({ cause: 'resync' } as const);
+  const doubt = { ...kind, suspects, total: mismatch.doubtfulBlocks };
   const target = isSynced ? [] : record.copies.filter(({ node }) => node === transfer.node);
-  const next = withDoubt(record, { ...doubt, blocks: blocks.slice(0, held), holders: target });
+  const next = withDoubt(told, { ...doubt, blocks: blocks.slice(0, held), holders: target });
   return withDoubt(next, { ...doubt, blocks, holders: staleHolders(record) });
+}
+
+/**
+ * Whether ordinary writes can explain a resync's doubtful blocks. A store tracks writes only in memory, so after its
+ * restart, a block that was written while the target was away looks just like a damaged one.
+ */
+function mayBeWrites(record: VolumeRecord, node: string, { isDamaged }: Mismatch): boolean {
+  const [primary, target] = [copyOn(record, record.primary), copyOn(record, node)];
+  if (isDamaged || primary === undefined || primary.suspect || target === undefined) return false;
+  const since = exactMarkOf(target);
+  return !hasMissedNothing(record, target) && (since === null || !hasMark(primary, since));
+}
+
+/** The last mark at which the copy is known to have equalled the members in every block. */
+const exactMarkOf = ({ agreed }: Copy): number | null =>
+  agreed && (agreed.isExact === true || agreed.since === agreed.base) ? agreed.since : null;
+
+/** Whether no writer can have run since the copy last equalled the members. */
+export const hasMissedNothing = (record: VolumeRecord, copy: Copy): boolean =>
+  record.identical && exactMarkOf(copy) === record.checkpoint;
+
+/** A doubt that ordinary writes explain ends by itself, but not before its blocks are saved. */
+export function withoutExpiredDoubt(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
+  const leftMs = (record.doubt?.endsAtMs ?? Infinity) - facts.wallMs;
+  if (leftMs <= 0) return record.copies.some(mustSave) ? record : withoutDoubt(record);
+  if (Number.isFinite(leftMs)) facts.reviewAfter(leftMs);
+  return record;
 }
 
 function noticeOf({ primary }: VolumeRecord, node: string, { doubtfulBlocks, saved }: Mismatch): string {

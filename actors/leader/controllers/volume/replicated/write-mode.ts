@@ -2,18 +2,15 @@
 // write-through can't be turned on later. It can be turned off, because a node can re-enable write barriers on a
 // mounted file system.
 //
-// With a round trip R and a disk flush F, write-through shortens a commit from about 3R + 3F to R + F, but adds at
-// least F to each request of a bulk write. It is therefore chosen when R is at least F. R includes the time
-// that a request spends in the daemons, which on a LAN is more than its time on the wire.
-//
-// A volume without the data journal is a database's, whose commits matter most. It also writes through on somewhat
-// slower disks, but not on slow ones, where its checkpoints would take twice as long.
+// With a round trip R and a disk flush F, write-through shortens each synced write from about 3R + 3F to R + F, but
+// adds F to each request of a bulk write. Commits therefore always gain, and bulk writes lose the more, the longer F is.
+// It is chosen unless F is well above R.
 
 import { isServing, writeSet } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Attachment, VolumeRecord } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { VolumeFacts } from './facts.ts';
 
-type Choice = Pick<Attachment, 'writeMode' | 'writeModeReason'>;
+type Choice = Pick<Attachment, 'writeMode' | 'writeModeReason' | 'hasKernelRoundTrip'>;
 
 /** How often a volume that waits for a higher feature level rechecks it. A level change triggers no reconciliation. */
 const levelCheckMs = 5_000;
@@ -21,13 +18,16 @@ const levelCheckMs = 5_000;
 /** What the front, the writer and a store add to the round trip of a request. A TCP handshake doesn't show it. */
 const daemonTimeUs = 500;
 
-/** Without the data journal, a flush may take this much longer than a round trip. */
-const databaseFlushUsMax = 3_000;
+/**
+ * How much longer than the kernel's round trip a flush may take. A peer's own figure gets no such margin, because a
+ * peer that is starting a pod adds about as much to it.
+ */
+const flushMarginUs = 6_000;
 
 /** For a new attachment. */
-export function initialWriteMode({ writeThrough }: VolumeFacts): Choice {
+export function initialWriteMode({ writeThrough, hasKernelRoundTrip }: VolumeFacts): Choice {
   if (writeThrough === undefined) return {};
-  if (writeThrough === 'auto') return { writeMode: 'undecided' };
+  if (writeThrough === 'auto') return { writeMode: 'undecided', ...(hasKernelRoundTrip && { hasKernelRoundTrip }) };
   const writeModeReason = `it was set to "${writeThrough}" when the volume was mounted`;
   return { writeMode: writeThrough === 'always' ? 'through' : 'flush', writeModeReason };
 }
@@ -62,24 +62,25 @@ function withChoice(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const roundTripUs = attachment?.report?.roundTripUs;
   if (attachment?.writeMode !== 'undecided' || roundTripUs === undefined) return record;
   const flushTimesUs = copies.flatMap(({ node }) => facts.node(node).flushUs ?? []);
-  const usual = choose(roundTripUs, flushTimesUs, facts.countsDaemonTime === true ? daemonTimeUs : 0);
-  const isDatabase = attachment.skipsDataJournal === true && attachment.dataJournalReason !== undefined;
-  const isQuick =
-    roundTripUs > 0 && flushTimesUs.length > 0 && Math.max(...flushTimesUs) <= roundTripUs + databaseFlushUsMax;
-  const choice: Choice =
-    usual.writeMode === 'flush' && isDatabase && isQuick
-      ? { writeMode: 'through', writeModeReason: `it has no data journal, and ${usual.writeModeReason}` }
-      : usual;
+  const choice = choose(roundTripUs, flushTimesUs, attachment, facts);
   return { ...record, attachment: { ...attachment, ...choice } };
 }
 
-function choose(roundTripUs: number, flushTimesUs: readonly number[], addedUs: number): Choice {
+function choose(
+  roundTripUs: number,
+  flushTimesUs: readonly number[],
+  attachment: Attachment,
+  facts: VolumeFacts,
+): Choice {
   if (roundTripUs === 0)
     return { writeMode: 'flush', writeModeReason: 'no other node had a working copy when the volume was mounted' };
   if (flushTimesUs.length === 0)
     return { writeMode: 'flush', writeModeReason: 'the disks had not been measured when the volume was mounted' };
   const flushUs = Math.max(...flushTimesUs);
   const times = `a round trip took ${msText(roundTripUs)}, and a flush of the slowest disk ${msText(flushUs)}`;
+  if (attachment.hasKernelRoundTrip === true)
+    return { writeMode: flushUs <= roundTripUs + flushMarginUs ? 'through' : 'flush', writeModeReason: times };
+  const addedUs = facts.countsDaemonTime === true ? daemonTimeUs : 0;
   if (roundTripUs >= flushUs) return { writeMode: 'through', writeModeReason: times };
   if (roundTripUs + addedUs < flushUs) return { writeMode: 'flush', writeModeReason: times };
   return { writeMode: 'through', writeModeReason: `${times}; the daemons add ${msText(addedUs)} to each round trip` };
