@@ -28,6 +28,7 @@ import { checkPodResize } from './pod-resize.ts';
 import { podSecurity } from './podsecurity/podsecurity.ts';
 import { checkPreview, checkVolumeSizes } from './previews.ts';
 import { oneDefault, ranked } from './priority.ts';
+import { checkProtection } from './protection.ts';
 import { noteRescheduling } from './rescheduling.ts';
 import { checkServiceAddresses, reserveBalancerPorts } from './service-addresses.ts';
 import { warnOfSharedClaims } from './shared-claims.ts';
@@ -70,6 +71,7 @@ const builtIn: readonly Plugin[] = [
   { name: 'Domains', mutate: markSharedDomains, validate: checkDomains },
   { name: 'Middlewares', mutate: attachMiddlewares, validate: checkMiddlewares },
   { name: 'Previews', validate: checkPreview },
+  { name: 'Protection', validate: checkProtection },
   { name: 'ClosedNamespaces', mutate: closeNewProject, validate: checkClosedNamespace },
   { name: 'EnforcedSizes', validate: checkVolumeSizes },
   { name: 'LastVolumeCopy', validate: checkLastCopies },

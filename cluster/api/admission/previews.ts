@@ -147,7 +147,7 @@ function podRefusal(pod: KubeObject): string | null {
   return unlimited === undefined ? null : `a limit of ${unlimited} must be above 0`;
 }
 
-function mayChangeNamespace({ writing: { request, state, route } }: Admission): boolean {
+export function mayChangeNamespace({ writing: { request, state, route } }: Admission): boolean {
   const { namespace } = route;
   const access = { verb: 'update', group: '', version: 'v1', resource: 'namespaces', subresource: '' };
   return request.user !== null && authorize({ ...access, namespace, name: namespace }, request.user, state).allowed;

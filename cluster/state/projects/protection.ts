@@ -2,6 +2,7 @@
 
 import { objectKey } from '../../ids.ts';
 import { volumeKeepingLimits } from '../../limits/kept-volumes.ts';
+import { isDeleting } from '../../objects/finalizers.ts';
 import { keepingOf } from '../../objects/kinds/kept-volumes.ts';
 import type { KeptVolume } from '../../objects/kinds/kept-volumes.ts';
 import { storage } from '../../objects/kinds/storage.ts';
@@ -9,6 +10,7 @@ import type { PersistentVolume } from '../../objects/kinds/storage.ts';
 import { resources } from '../../objects/objects.ts';
 import { choicesIn, choicesRecordName, protectorOf } from '../../objects/records/projects/protection.ts';
 import type { Protector } from '../../objects/records/projects/protection.ts';
+import { supports } from '../level.ts';
 import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
 import { namespaceNamed } from './previews.ts';
@@ -18,6 +20,13 @@ import { namespaceUidOf } from './project-runs.ts';
 export function protectorIn(state: State, namespace: string): Protector | null {
   const choices = choicesIn(get(state, objectKey(resources.configMaps, namespace, choicesRecordName)));
   return protectorOf(namespaceNamed(state, namespace), choices);
+}
+
+/** Whether the cluster itself enforces the protection. An administrator who deletes the namespace ends it. */
+export function isProtectedByAdministrator(state: State, name: string): boolean {
+  const namespace = namespaceNamed(state, name);
+  if (namespace === null || isDeleting(namespace)) return false;
+  return protectorOf(namespace) === 'administrator' && supports(state, 'protection-marks');
 }
 
 export function keptVolumesIn(state: State, namespace: string): KeptVolume[] {

@@ -6,6 +6,7 @@ import * as assert from 'uvu/assert';
 import { userNameOf } from '../../../cluster/objects/records/grants.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import { grantAccess } from '../../../runtime/admin/access.ts';
+import { remember } from '../../../runtime/admin/deploy/choices.ts';
 import { tokenKeysObject } from '../../../runtime/peer/authority.ts';
 import { composeFile, withShop } from './deployed-shop.ts';
 import { plannedClaims } from '../../../cluster/state/backups/backup-claims.ts';
@@ -30,6 +31,7 @@ async function withPreviews(play, peers = 1) {
     const holder = {
       succeeds: (...args) => asHolder(() => shop.succeeds(...args)),
       fails: (...args) => asHolder(() => shop.fails(...args)),
+      does: asHolder,
     };
     const namespaces = () =>
       list(cluster.state(), 'core/namespaces')
@@ -140,6 +142,34 @@ test("a preview's deleted volume is kept only if an administrator has protected 
     await shop.succeeds(`${own} protect`);
     await holder.succeeds(`${own} down -v --confirm shop-pr-1`);
     assert.match(await holder.succeeds(`${own} data undelete`), 'volume data: back');
+  }));
+
+test("a holder's command of release 0.10.0 can neither end an administrator's protection nor destroy a volume", () =>
+  withPreviews(async ({ shop, holder }) => {
+    const { cluster } = shop;
+    const namespace = 'shop-pr-1';
+    const claim = () => get(cluster.state(), `core/persistentvolumeclaims/${namespace}/data`);
+    // These are the writes of that command's `unprotect` and `down -v`.
+    const unprotect = () => remember(cluster.client, namespace, { isProtected: false });
+    const removeClaim = () => cluster.client.delete(claim());
+    await holder.succeeds(openLine);
+    await holder.succeeds(deployLine, previewFile(namespace));
+    await holder.succeeds(`compose -p ${namespace} protect`);
+    await holder.does(unprotect);
+
+    await shop.succeeds(`compose -p ${namespace} protect`);
+    const refusal = await holder.does(unprotect).catch((error) => error);
+    assert.match(refusal?.message, `an administrator has protected ${namespace}, so only one can end that`);
+    await holder.does(() => remember(cluster.client, namespace, { warned: [1] }));
+    await unprotect();
+
+    const { volumeName } = claim().spec;
+    await holder.succeeds(`compose -p ${namespace} down --confirm ${namespace}`);
+    await holder.does(removeClaim);
+    await shop.sleep(30_000);
+    assert.is(claim(), null);
+    assert.match(await holder.succeeds(`compose -p ${namespace} data undelete`), 'volume data: back');
+    assert.is(claim().spec.volumeName, volumeName);
   }));
 
 test('a preview expires by the time that has passed, unless an administrator has protected it', () =>

@@ -82,6 +82,14 @@ test('a restore changes neither the protection nor the list of deleted volumes',
     await shop.succeeds('compose down');
   }));
 
+test("deleting a protected project's namespace frees its volumes at once", () =>
+  withShop(composeFile({}), async (shop) => {
+    const key = `core/persistentvolumes//${shop.volume()}`;
+    await shop.succeeds('compose protect');
+    await shop.cluster.client.delete(get(shop.cluster.state(), 'core/namespaces//shop'));
+    assert.ok(await shop.cluster.within(120_000, () => get(shop.cluster.state(), key) === null));
+  }));
+
 test('a restored cluster has no kept volumes, because no backup has their contents', () =>
   withShop(composeFile({}), async (shop) => {
     const key = `core/persistentvolumes//${shop.volume()}`;

@@ -1,4 +1,5 @@
-// Keeps the volume of a deleted claim for a day if the claim asked for that, and gives it to a claim that wants it back.
+// Keeps the volume of a deleted claim for a day if the claim asked for that or an administrator has protected its project,
+// and gives it to a claim that wants it back.
 
 import { splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
@@ -17,7 +18,9 @@ import type { Keeping } from '../../../../cluster/objects/kinds/kept-volumes.ts'
 import { claimKey, storage, volumeKey } from '../../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/kinds/storage.ts';
 import { updateOp } from '../../../../cluster/objects/objects.ts';
+import { isOfProject } from '../../../../cluster/objects/records/projects/project-runs.ts';
 import { namespaceUidOf } from '../../../../cluster/state/projects/project-runs.ts';
+import { isProtectedByAdministrator } from '../../../../cluster/state/projects/protection.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { nothing } from '../controller.ts';
@@ -32,7 +35,8 @@ const policyPath = 'spec.persistentVolumeReclaimPolicy';
 /** The write that must come before a deleted claim goes. Null if it needs none. */
 export function keepVolumeOp(state: State, claim: PersistentVolumeClaim): Op | null {
   const { annotations, namespace = '', uid, deletionTimestamp } = claim.metadata;
-  if (annotations?.[keepVolumeAnnotation] !== 'true') return null;
+  const isGuarded = isOfProject(claim) && isProtectedByAdministrator(state, namespace);
+  if (annotations?.[keepVolumeAnnotation] !== 'true' && !isGuarded) return null;
   const volume = get<PersistentVolume>(state, volumeKey(claim.spec.volumeName ?? ''));
   if (volume === null || volume.spec.claimRef?.uid !== uid || keepingOf(volume) !== null) return null;
   const policy = volume.spec.persistentVolumeReclaimPolicy ?? 'Retain';
@@ -40,7 +44,7 @@ export function keepVolumeOp(state: State, claim: PersistentVolumeClaim): Op | n
     namespaceUid: namespaceUidOf(state, namespace) ?? '',
     policy,
     hours: 0,
-    at: annotations[keptAtAnnotation] ?? deletionTimestamp,
+    at: annotations?.[keptAtAnnotation] ?? deletionTimestamp,
     metadata: lastingMetadataOf(claim),
   };
   return updateOp(storage.volumes, volume, withAt(withKeeping(volume, keeping), policyPath, 'Retain'));
