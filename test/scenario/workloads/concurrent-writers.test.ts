@@ -15,6 +15,15 @@ function version(tag, { className = 'replicated', size = '16Mi', isMarked = true
   return file;
 }
 
+const reserving = (tag, cpus, className = 'local') =>
+  version(tag, { className, deploy: { resources: { reservations: { cpus } } } });
+
+async function limit(shop, hard) {
+  const metadata = { name: 'share', namespace: 'shop' };
+  await shop.cluster.client.create({ apiVersion: 'v1', kind: 'ResourceQuota', metadata, spec: { hard } });
+  await shop.sleep(5_000);
+}
+
 /** Deploys the file, and reports the most containers and the fewest ready pods that the service had meanwhile. */
 async function update(shop, file, command = shop.succeeds) {
   const pods = () =>
@@ -65,30 +74,53 @@ test('an unmarked volume, stop-first and a larger size each make the service sto
 
 for (const className of ['replicated', 'local'])
   test(`without room for two pods beside a ${className} volume, the old one stops first, unless that is in vain`, () => {
-    const reserving = (tag, cpus) => version(tag, { className, deploy: { resources: { reservations: { cpus } } } });
-    return onThree(reserving(1, '1.2'), async (shop) => {
-      assert.equal((await update(shop, reserving(2, '1.2'))).seen, stopFirst);
-      const tooLarge = await update(shop, reserving(3, '2.5'), (_, file) => shop.fails('deploy --timeout 60s', file));
+    return onThree(reserving(1, '1.2', className), async (shop) => {
+      assert.equal((await update(shop, reserving(2, '1.2', className))).seen, stopFirst);
+      const tooLarge = await update(shop, reserving(3, '2.5', className), (_, file) =>
+        shop.fails('deploy --timeout 60s', file),
+      );
       assert.equal([tooLarge.seen.fewest, shop.tagsOf('web')], [1, '2']);
     });
   });
 
 test('a quota for one pod makes the old one stop first', () =>
   withShop(version(1, { className: 'local' }), async (shop) => {
-    const metadata = { name: 'one', namespace: 'shop' };
-    await shop.cluster.client.create({
-      apiVersion: 'v1',
-      kind: 'ResourceQuota',
-      metadata,
-      spec: { hard: { pods: '1' } },
-    });
-    await shop.sleep(5_000);
+    await limit(shop, { pods: '1' });
     const changed = version(1, { className: 'local', environment: { MODE: 'new' } });
     assert.equal((await update(shop, changed)).seen, stopFirst);
 
-    const larger = version(1, { className: 'local', deploy: { resources: { reservations: { cpus: '1' } } } });
-    const refused = await update(shop, larger, shop.fails);
+    assert.equal((await update(shop, reserving(1, '1'))).seen, stopFirst);
+    const tooLargeForTheNode = await update(shop, reserving(1, '2.5'), shop.fails);
+    assert.equal([tooLargeForTheNode.seen.fewest, shop.tagsOf('web')], [1, '1']);
+  }));
+
+test('under a full quota, the old pod stops first for a new one of any size that the quota allows', () =>
+  withShop(reserving(1, '0.5'), async (shop) => {
+    await limit(shop, { 'requests.cpu': '700m' });
+    assert.equal((await update(shop, reserving(2, '0.7'))).seen, stopFirst);
+    assert.equal((await update(shop, reserving(3, '0.3'))).seen, stopFirst);
+    assert.equal((await update(shop, reserving(4, '0.4'))).seen, startFirst);
+    const refused = await update(shop, reserving(5, '0.8'), shop.fails);
+    assert.equal([refused.seen.fewest, shop.tagsOf('web')], [1, '4']);
+    assert.match(refused.said, 'exceeded quota');
+  }));
+
+test("a quota's room for the new pod is judged with the defaults of a LimitRange", () =>
+  withShop(reserving(1, '0.5'), async (shop) => {
+    const limits = [{ type: 'Container', defaultRequest: { cpu: '800m' } }];
+    const metadata = { name: 'defaults', namespace: 'shop' };
+    await shop.cluster.client.create({ apiVersion: 'v1', kind: 'LimitRange', metadata, spec: { limits } });
+    await limit(shop, { 'requests.cpu': '700m' });
+    const refused = await update(shop, version(2, { className: 'local' }), shop.fails);
     assert.equal([refused.seen.fewest, shop.tagsOf('web')], [1, '1']);
+  }));
+
+test('without room on the node, the old pod also stops first for one that has another volume', () =>
+  withShop(reserving(1, '1.2'), async (shop) => {
+    const file = reserving(2, '1.2');
+    file.services.web.volumes.push(mount('previews'));
+    file.volumes.previews = { ...file.volumes.uploads, name: 'shop_previews' };
+    assert.equal((await update(shop, file, () => shop.succeeds('deploy --yes', file))).seen, stopFirst);
   }));
 
 test('a mark that is no boolean is refused', () =>

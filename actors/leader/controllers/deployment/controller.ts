@@ -166,7 +166,7 @@ function handOver(state: State, rollout: Rollout, newSet: ReplicaSet, context: R
   if (shrunk.length === 0) return null;
   const pod = claimable<Pod>(state, resources.pods, newSet)
     .find((each) => controllerOf(each)?.uid === newSet.metadata.uid && awaitsHandOver(each));
-  if (pod === undefined && !needsOldPodsRoom(state, rollout.deployment, newSet, rollout.oldSets)) return null;
+  if (pod === undefined && !needsOldPodsRoom(state, rollout.deployment, newSet, rollout.oldSets, context)) return null;
   const message = pod === undefined ? 'Stopping the old pod first: there is no room for the new pod beside it'
     : `Stopping the old pod first: the new pod ${pod.metadata.name} has its images, `
     + 'and only one of them may write to their claim at a time';
