@@ -64,8 +64,10 @@ export interface ProjectDetails {
   /** Also null if Shoal 0.7.0 or older made the last deployment. Then only `deployments` is known. */
   readonly releases: readonly ReleaseView[] | null;
   readonly points: readonly PointView[] | null;
-  /** The claims that are marked to stay out of backups. */
+  /** The claims that stay out of backups on purpose. */
   readonly excludedClaims: readonly string[] | null;
+  /** The other claims that the last backup is too old to have. Absent if there are none. */
+  readonly newerClaims?: readonly string[];
   /** Absent before release 0.11.0, like the next two. */
   readonly schedules?: readonly ScheduleView[] | null;
   /** Who has protected the project. */

@@ -49,7 +49,8 @@ export function fateOf(state: State, claim: PersistentVolumeClaim): Pick<Planned
     : { fate: 'saved', reason: '' };
 }
 
-function exclusionOf(state: State, claim: PersistentVolumeClaim): string | null {
+/** Why backups leave the claim out on purpose, or null. */
+export function exclusionOf(state: State, claim: PersistentVolumeClaim): string | null {
   if (claim.metadata.annotations?.[backupAnnotation] === 'false') return `it is annotated ${backupAnnotation}=false`;
   if (isDisposable(state, claim.metadata.namespace ?? '')) return 'it belongs to a preview';
   return controllerOf(claim)?.kind === 'Pod' ? 'it is ephemeral' : null;

@@ -81,6 +81,25 @@ test('every peer reports the actors of any pod and of the leader, without their 
   }
 });
 
+test('the project page names the claims that are excluded from backups, or newer than the last one', () => {
+  const own = createScene(calmPlan(1, 1));
+  const post = (path, body) => own.call(1, 'POST', path, body).object;
+  const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '16Mi' } } };
+  const claim = (name, annotations) =>
+    post('/api/v1/namespaces/default/persistentvolumeclaims', { metadata: { name, annotations }, spec });
+  own.form();
+  claim('old');
+  const destination = { key: 'a2V5', repository: null, directory: '/backups' };
+  accepted(own.call(1, 'PATCH', '/shoal/v1/backup/schedule', { destination, now: true }), 200);
+  const run = post('/shoal/v1/backup/runs', { node: 'peer-1' });
+  post('/shoal/v1/backup/results', { ...run, outcome: 'complete', message: '' });
+  own.pass(2_000);
+  claim('new');
+  claim('cache', { 'shoal.dev/backup': 'false' });
+  const { excludedClaims, newerClaims } = ask('project?namespace=default', { of: own }).json;
+  assert.equal([excludedClaims, newerClaims], [['cache'], ['new']]);
+});
+
 test("the project page shows only what the user's roles allow, and tolerates a corrupt project record", () => {
   const maps = '/api/v1/namespaces/default/configmaps';
   const current = [{ workload: deployment('web', 1) }];

@@ -3,8 +3,8 @@
 import { objectKey } from '../../../../cluster/ids.ts';
 import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
 import { at, fieldsOf, listAt, textAt } from '../../../../cluster/objects/fields.ts';
-import { shoalKey } from '../../../../cluster/objects/keys.ts';
 import { storage } from '../../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolumeClaim } from '../../../../cluster/objects/kinds/storage.ts';
 import type { DomainStatus } from '../../../../cluster/objects/network/domain.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import {
@@ -24,6 +24,9 @@ import type {
   TimelineEntry,
 } from '../../../../cluster/protocol/dashboard.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
+import { exclusionOf } from '../../../../cluster/state/backups/backup-claims.ts';
+import { backupRecordKey } from '../../../../cluster/objects/records/backups/backup-record.ts';
+import type { BackupRecord } from '../../../../cluster/objects/records/backups/backup-record.ts';
 import { pointRecordOf, pointSummaries } from '../../../../cluster/state/backups/restore-points.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { protectorIn } from '../../../../cluster/state/projects/protection.ts';
@@ -115,10 +118,19 @@ export function projectDetails(state: State, namespace: string, mayList: MayList
       isSetAside: name === setAside,
     }),
   );
-  const excludedClaims = list(state, storage.claims, namespace)
-    .filter(({ metadata }) => metadata.annotations?.[shoalKey('backup')] === 'false')
-    .map(({ metadata }) => metadata.name);
-  return { deployments, releases, points, excludedClaims };
+  return { deployments, releases, points, ...unsavedClaims(state, namespace) };
+}
+
+function unsavedClaims(state: State, namespace: string): Pick<ProjectDetails, 'excludedClaims' | 'newerClaims'> {
+  const backupAtMs = get<BackupRecord>(state, backupRecordKey(null))?.last?.startedAtMs ?? Infinity;
+  const excludedClaims: string[] = [];
+  const newerClaims: string[] = [];
+  for (const claim of list<PersistentVolumeClaim>(state, storage.claims, namespace)) {
+    const { name, creationTimestamp = '' } = claim.metadata;
+    if (exclusionOf(state, claim) !== null) excludedClaims.push(name);
+    else if (Date.parse(creationTimestamp) > backupAtMs) newerClaims.push(name);
+  }
+  return { excludedClaims, ...(newerClaims.length > 0 && { newerClaims }) };
 }
 
 /** What the project's page opens with, beside its details. */

@@ -1,5 +1,6 @@
 // Works out the five things that a project's page opens with.
 
+import { backupLimits } from '../../../../cluster/limits/backup.ts';
 import { outcomeWord } from '../../../../cluster/objects/records/backups/backup-record.ts';
 import type { BackupStatus } from '../../../../cluster/protocol/backups.ts';
 import type { ProjectDetails, ReleaseView, ScheduleView } from '../../../../cluster/protocol/dashboard.ts';
@@ -104,20 +105,30 @@ export const nextRunText = (atMs: number, nowMs: number): string => (atMs <= now
 function backupsOf(
   backups: readonly BackupStatus[],
   { claims }: ShownProject,
-  { excludedClaims }: ProjectDetails,
+  details: ProjectDetails,
   nowMs: number,
 ): Finding {
   const backup = backups.find(({ owner }) => owner === null) ?? backups[0];
   if (backup === undefined)
     return { status: 'None', tone: claims.length > 0 ? 'warn' : 'idle', detail: 'See `shoal backup schedule`.' };
-  const { last, completeAtMs, isPaused } = backup;
+  const { last, completeAtMs, nextAtMs, isPaused } = backup;
   const lastGood = completeAtMs === null ? 'None is complete.' : `Last good: ${duration(nowMs - completeAtMs)} ago`;
   if (isPaused === true) return { status: 'Paused', tone: 'warn', detail: lastGood };
+  if (nowMs >= (nextAtMs ?? Infinity) + backupLimits.overdueMs)
+    return { status: 'Overdue', tone: 'warn', detail: lastGood };
   if (last === null) return { status: 'None yet', tone: 'idle', detail: 'The first is scheduled.' };
   const word = outcomeWord(last);
-  const leftOut = excludedClaims?.length ? `, without ${plural(excludedClaims.length, 'volume')}` : '';
-  const detail = word === 'complete' ? `${duration(nowMs - last.startedAtMs)} ago${leftOut}` : lastGood;
-  return { status: capitalize(word), tone: backupTones[word], detail };
+  if (word !== 'complete') return { status: capitalize(word), tone: backupTones[word], detail: lastGood };
+  const age = `${duration(nowMs - last.startedAtMs)} ago`;
+  const newer = details.newerClaims?.length ?? 0;
+  if (newer > 0)
+    return { status: 'Not yet complete', tone: 'warn', detail: `${age}, before ${plural(newer, 'volume')} existed` };
+  const excluded = details.excludedClaims?.length ?? 0;
+  if (excluded === 0) return { status: 'Complete', tone: 'good', detail: age };
+  const detail = `${age}, without ${plural(excluded, 'volume')}`;
+  return excluded < claims.length
+    ? { status: 'Complete', tone: 'good', detail }
+    : { status: 'Without data', tone: 'idle', detail };
 }
 
 export const backupTones: Record<ReturnType<typeof outcomeWord>, Tone> = {

@@ -1,7 +1,8 @@
-// Tests the status that the dashboard's project page shows for each of the project's domains.
+// Tests what the dashboard's project page says of the project's domains and backups.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { summaryOf } from '../../../../runtime/dashboard/client/data/project-summary.ts';
 import { shownProject } from '../../../../runtime/dashboard/client/data/projects.ts';
 
 function shown(domain) {
@@ -25,6 +26,25 @@ test('a failing domain shows its own error message instead of the general outage
     shown({ state: 'Failing', outage: 'down', message: 'no certificate' }).addresses[0].cause,
     'no certificate',
   );
+});
+
+test("a project's backup is called complete only if it is on time and has the project's data", () => {
+  const hourMs = 3_600_000;
+  const claims = ['data', 'cache'].map((name) => ({ name, status: 'Healthy' }));
+  const project = { namespace: 'shop', services: [], addresses: [], claims };
+  const last = { outcome: 'complete', startedAtMs: 0 };
+  const backups = [{ owner: null, last, completeAtMs: 0, nextAtMs: 6 * hourMs }];
+  for (const [hours, unsaved, expected] of [
+    [6.5, {}, ['Complete', 'good']],
+    [7, {}, ['Overdue', 'warn']],
+    [1, { excludedClaims: ['cache'] }, ['Complete', 'good']],
+    [1, { excludedClaims: ['cache', 'data'] }, ['Without data', 'idle']],
+    [1, { newerClaims: ['data'] }, ['Not yet complete', 'warn']],
+  ]) {
+    const view = { cluster: { backups }, nowMs: hours * hourMs };
+    const { status, tone } = summaryOf(project, { deployments: null, ...unsaved }, view).Backups;
+    assert.equal([status, tone], expected);
+  }
 });
 
 test.run();
