@@ -10,6 +10,7 @@ const usage = `npm run week -- --seeds 1..100     run these seeds
 npm run week -- --seeds 7 --story  print every command and its output
 npm run week -- --replay FILE      run a saved week, or a named one by its title, and print its story
 npm run week -- --each-mutant      run each mutant on its named week; all of them must fail
+  --team          skip the seeds that don't draw a team's week
   --shrink DIR    shrink each failing week, and save it there
   --mutant NAME   plant a bug first: ${Object.keys(mutants).join(', ')}`;
 
@@ -19,6 +20,7 @@ const { values: flags } = parseArgs({
     story: { type: 'boolean' },
     replay: { type: 'string', multiple: true, default: [] },
     'each-mutant': { type: 'boolean' },
+    team: { type: 'boolean' },
     shrink: { type: 'string' },
     mutant: { type: 'string', multiple: true, default: [] },
   },
@@ -47,7 +49,10 @@ function* weeks() {
     yield namedWeeks[mutants[name].week];
   }
   for (const name of flags.replay) yield namedWeeks[name] ?? JSON.parse(readFileSync(name, 'utf8'));
-  for (let seed = Number(first); seed <= Number(last); seed++) yield drawWeek(seed);
+  for (let seed = Number(first); seed <= Number(last); seed++) {
+    const week = drawWeek(seed);
+    if (flags.team !== true || week.team !== undefined) yield week;
+  }
 }
 
 let passed = 0;
