@@ -1,7 +1,9 @@
 // `shoal recover` by the command line: two of three machines are gone for good, the third goes on, and a new
 // one takes the place of one that was lost. Then `shoal backup` and `shoal restore`.
 
+import { once } from 'node:events';
 import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -57,11 +59,21 @@ on('a new peer joins it', async (cluster) => {
   assert.is((await fourth.api.send('GET', `${paths.configMaps}/after`)).status, 200);
 });
 
-on('a backup starts a separate cluster, which takes backups on a schedule', async (cluster) => {
+let heartbeats = 0;
+const monitor = createServer((_, response) => {
+  heartbeats += 1;
+  response.end();
+}).unref();
+
+on('a backup starts a separate cluster, which takes backups on a schedule, and notifies once resumed', async (cluster) => {
+  await once(monitor.listen(0, '127.0.0.1'), 'listening');
+  const notify = async ({ kubeconfig }, ...args) => (await shoalCommand('notify', ...args, '--kubeconfig', kubeconfig)).stdout;
+  assert.match(await notify(last, '--heartbeat', `http://127.0.0.1:${monitor.address().port}/`), 'URL answered');
   const [file, key, otherKey, scheduled] = ['backup', 'key', 'other-key', 'scheduled'].map((name) => join(cluster.dir, name));
   assert.match((await last.kubectl('get', '--raw', '/shoal/v1/backup', '--as', 'somebody')).stderr, 'Forbidden');
   const saved = await shoalCommand('backup', file, '--key-file', key, '--kubeconfig', last.kubeconfig);
   assert.match(saved.stdout, 'contents of volumes are not included', saved.stderr);
+  await notify(last, '--off');
 
   // One of the lost machines is set up again, under its old name and address.
   const fresh = cluster.peers.find((peer) => peer.pid() === 0), oldId = fresh.id();
@@ -76,6 +88,7 @@ on('a backup starts a separate cluster, which takes backups on a schedule', asyn
   assert.match((await restore(otherKey)).stderr, 'wrong key');
   assert.not.ok(existsSync(fresh.dir));
   assert.is((await restore(key)).stderr, '');
+  heartbeats = 0;
   await fresh.start();
 
   await until('a scheduled backup', async () =>
@@ -86,6 +99,11 @@ on('a backup starts a separate cluster, which takes backups on a schedule', asyn
   assert.is.not(fresh.id(), oldId);
   const { server, ca } = readCredentials(fresh.kubeconfig), stranger = clientOf(server, { ...old, ca });
   assert.is((await stranger.send('GET', paths.configMaps)).status, 401);
+
+  assert.match(await notify(fresh), 'Notifications are paused');
+  assert.is(heartbeats, 0);
+  assert.match(await notify(fresh, '--resume'), 'The leader calls the heartbeat URL');
+  await until('a heartbeat', async () => heartbeats > 0, 120_000);
 });
 
 test.run();

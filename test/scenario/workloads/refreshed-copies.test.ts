@@ -1,0 +1,26 @@
+// What `shoal restore --refresh` says of the copy's sites.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { get } from '../../../cluster/state/query.ts';
+import { backUp, composeFile, withShop } from './deployed-shop.ts';
+
+const production = composeFile({});
+const { volumes } = production.services.db;
+const web = { image: 'shop/web:1', expose: ['80'], volumes, 'x-shoal': { domain: 'web.staging.example.com' } };
+const staging = { ...production, name: 'shop-staging', services: { web } };
+
+test("a refresh says whether the copy's site still answers", () =>
+  withShop(production, async (shop) => {
+    await shop.succeeds('deploy --yes', staging);
+    const annotations = { 'shoal.dev/copied-from': 'shop' };
+    const namespace = get(shop.cluster.state(), 'core/namespaces//shop-staging');
+    await shop.cluster.client.patch(namespace, { metadata: { annotations } });
+    await shop.succeeds(backUp);
+    const refresh = 'restore ~/backup --key-file ~/key --namespace shop --as shop-staging --refresh --yes';
+    assert.match(await shop.succeeds(refresh), /web.staging.example.com.* answers/);
+    shop.startAs('errs');
+    assert.match(await shop.succeeds(refresh), /warning: .*web.staging.example.com.* 500[^]*reset it with --hook/);
+  }));
+
+test.run();
