@@ -34,6 +34,8 @@ export interface Compose {
     readonly overridden: readonly string[];
     /** Those of them that select an image, and that the user's shell sets. */
     readonly overriddenImages?: readonly string[];
+    /** The lines that only the user's copy of an imported env file has, and that reach a service. */
+    readonly unstored?: readonly { readonly path: string; readonly names: readonly string[] }[];
   };
   /** The absolute paths of the compose files, without those that they include. */
   files(): Promise<readonly string[]>;

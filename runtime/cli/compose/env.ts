@@ -12,10 +12,10 @@ import { envFilesOf, envFileText, readEnvFile, withEnvFile } from '../../admin/d
 import { valueIn } from '../../admin/deploy/translate/interpolation.ts';
 import type { Values } from '../../admin/deploy/translate/interpolation.ts';
 import { compare } from '../../admin/deploy/variables/differences.ts';
-import { importsKey, withImport, withStraysTied } from '../../admin/deploy/variables/imported-files.ts';
+import { importsKey, valuesFor, withImport, withStraysTied } from '../../admin/deploy/variables/imported-files.ts';
 import type { ImportedFile } from '../../admin/deploy/variables/imported-files.ts';
 import { imageVariablesIn } from '../../admin/deploy/variables/usage.ts';
-import { changeStored, readStored, whyNotStorable } from '../../admin/deploy/variables/stored.ts';
+import { changeStored, readStored, selectsSources, whyNotStorable } from '../../admin/deploy/variables/stored.ts';
 import { computer } from '../../client/computer.ts';
 import { warn } from '../deploy/report.ts';
 import { WrongCall } from '../terminal/arguments.ts';
@@ -65,12 +65,14 @@ export async function importFile(file: string | undefined, flags: ImportFlags): 
   let values: Values = {};
   const files: ImportedFile[] = [];
   for (const path of paths) {
-    const { storable, others } = sortedOut(await valuesIn(path));
+    const found = await valuesIn(path);
+    const isInFolder = folder !== null && path !== '-' && statSync(path).isFile();
+    const own = isInFolder ? pathInProject(folder.directory, resolve(path)) : null;
+    // A line that can't be stored may hold the deployer's own credentials, so it is kept only if a service gets it anyway.
+    const keepsLines = own !== null && folder?.envFiles.includes(own) === true;
+    const { storable, others } = sortedOut(found, keepsLines ? own : null);
     values = { ...values, ...storable };
-    if (folder === null || path === '-' || !statSync(path).isFile()) continue;
-    const own = pathInProject(folder.directory, resolve(path));
-    // Such a line may hold the deployer's own credentials, so it is kept only if a service gets it anyway.
-    files.push({ path: own, names: Object.keys(storable), lines: folder.envFiles.includes(own) ? others : {} });
+    if (own !== null) files.push({ path: own, names: Object.keys(storable), lines: keepsLines ? others : {} });
   }
   if (Object.keys(values).length === 0) throw new Error(`${paths.join(', ')} has no variables to store`);
   await store(await nameProject(flags), { values, files, mayReplace: flags.replace === true }, folder);
@@ -78,13 +80,16 @@ export async function importFile(file: string | undefined, flags: ImportFlags): 
     warn(`${name} selects an image. To let each deployment set it, run \`shoal compose env rm ${name}\``);
 }
 
-function sortedOut(found: Values): { storable: Values; others: Values } {
+/** `envFile` is the path of the file if services read it. */
+function sortedOut(found: Values, envFile: string | null): { storable: Values; others: Values } {
   const storable: [string, string][] = [];
   const others: [string, string][] = [];
   for (const [name, value] of Object.entries(found)) {
     const problem = whyNotStorable(name, value);
-    if (problem !== null) warn(`${name} is left out: ${problem}`);
     (problem === null ? storable : others).push([name, value]);
+    if (problem === null) continue;
+    if (envFile === null || selectsSources(name)) warn(`${name} is left out: ${problem}`);
+    else computer().console.log(`${name} is kept only for the services that read ${envFile}.`);
   }
   return { storable: Object.fromEntries(storable), others: Object.fromEntries(others) };
 }
@@ -130,7 +135,7 @@ async function store(
   { values, files, mayReplace }: Addition,
   folder: Folder | null,
 ): Promise<void> {
-  const { added, changed, imports } = await withOwnNamespace(project, 'env', async ({ client, namespace }) => {
+  const { added, changed, imports, earlier } = await withOwnNamespace(project, 'env', async ({ client, namespace }) => {
     const before = await readStored(client, namespace);
     const difference = compare(before.values ?? {}, values);
     if (files.length > 0) checkSharedNames(difference.changed, files, before.imports, mayReplace);
@@ -143,13 +148,24 @@ async function store(
       ...values,
       ...(files.length > 0 && { [importsKey]: JSON.stringify(all) }),
     });
-    return { ...difference, imports: all };
+    return { ...difference, imports: all, earlier: before.values ?? {} };
   });
   const { log } = computer().console;
   if (added.length > 0) log(`Stored for ${project.name}: ${added.join(', ')}`);
   if (changed.length > 0) log(`Replaced for ${project.name}: ${changed.join(', ')}`);
   for (const { path } of files)
     if (folder?.envFiles.includes(path)) log(`The stored variables stand in for ${path} where a deployer lacks it.`);
+  for (const file of imports.filter(({ path }) => files.some((each) => each.path === path))) {
+    const isElsewhere = (name: string): boolean =>
+      imports.some((other) => other !== file && other.names.includes(name));
+    const gone = Object.keys(valuesFor(file, imports, earlier)).filter(
+      (name) => !Object.hasOwn(values, name) && !isElsewhere(name),
+    );
+    if (gone.length > 0)
+      log(
+        `Still stored, but not in ${file.path}: ${gone.join(', ')}. To remove that, run \`shoal compose env rm ${gone.join(' ')}\`.`,
+      );
+  }
   const news = [...added, ...changed];
   if (news.length === 0) return log(`${project.name} already has these values.`);
   const unused = folder === null ? [] : (await unusedOf(folder, values, imports)).filter((name) => news.includes(name));

@@ -28,7 +28,7 @@ import { refuse } from '../../admin/deploy/request.ts';
 import { needsSeed } from '../../admin/deploy/rollout.ts';
 import { selectServices } from '../../admin/deploy/selection.ts';
 import type { SelectionFlags } from '../../admin/deploy/selection.ts';
-import { leftOutFiles, stragglersOf } from '../../admin/deploy/sources/left-out.ts';
+import { leftOutFiles, overruledFiles, stragglersOf } from '../../admin/deploy/sources/left-out.ts';
 import { checkoutOf, serviceNamed, withSources } from '../../admin/deploy/sources/record.ts';
 import { askCluster, factsWithoutCluster, surroundingsOf } from '../../admin/deploy/surroundings.ts';
 import type { ClusterFacts } from '../../admin/deploy/surroundings.ts';
@@ -64,7 +64,7 @@ import { addressLines, reportDomains, warn } from './report.ts';
 import { shortageWarnings } from './shortages.ts';
 import { rollBackProject } from './rollback.ts';
 import { checkStored, openIfReachable } from './stored-variables.ts';
-import { checkVanishing } from './vanishing.ts';
+import { checkVanishing, warnOfVanishing } from './vanishing.ts';
 
 export interface DeployFlags extends ClientFlags, ComposeFlags, SelectionFlags {
   readonly pull?: boolean;
@@ -213,15 +213,17 @@ async function withPrepared<T>(
     checkStored(compose, installed, project.name, flags);
     const before = deployedUnits(store.get());
     const comparison = { usage, plan: draft.plan, installed, before };
-    // `run` leaves the deployment of its own service as it is.
-    const deployed = services.filter((name) => name !== oneOff);
     const isStrict = draft.facts.isProtected === true || Object.keys(storedIn(installed) ?? {}).length > 0;
     const strictness = { isStrict, unset: flags.unset ?? [] };
     const isWhole = !flags.services?.length;
     const isAffected = ({ name }: Unit): boolean =>
-      deployed.map(objectName).includes(name) || (isWhole && serviceNamed(checkout, name) === undefined);
-    checkFiles(leftOutFiles(checkout, before.filter(isAffected)), strictness);
+      services.map(objectName).includes(name) || (isWhole && serviceNamed(checkout, name) === undefined);
+    const affected = before.filter(isAffected);
+    checkFiles([...leftOutFiles(checkout, affected), ...overruledFiles(checkout, affected)], strictness);
+    // `run` leaves the deployment of its own service as it is, and may get values from --env.
+    const deployed = services.filter((name) => name !== oneOff);
     checkVanishing(vanishingValues(comparison, deployed), strictness);
+    if (isForRun && isStrict) warnOfVanishing(vanishingValues(comparison, [oneOff]));
     const isFirst = flags.dryRun !== true && before.length === 0 && (!isForRun || draft.facts.closing === 'due');
     const note = isFirst ? await settleNeighbours(locked, namespace, draft.facts) : null;
     if (note !== null) computer().console.error(note);

@@ -10,13 +10,15 @@ const keysShownMax = 5;
 
 export function checkFiles(found: readonly LeftOutFile[], { isStrict, unset }: Strictness): void {
   const files = found.filter(({ path }) => !unset.some((each) => each.replace(/^\.\//, '') === path));
-  const lines = files.map(({ path, services, keys }) => {
+  const lines = files.map(({ path, services, keys, isOverruled }) => {
     const more = keys.length > keysShownMax ? ` and ${keys.length - keysShownMax} more` : '';
     const changes = keys.length === 0 ? `settings of ${services.join(', ')}` : keys.slice(0, keysShownMax).join(', ');
-    return `the file ${path} was deployed, but is left out here, which changes ${changes}${more}`;
+    const slip = isOverruled ? 'comes earlier here than when it was deployed' : 'was deployed, but is left out here';
+    return `the file ${path} ${slip}, which changes ${changes}${more}`;
   });
   const names = files.map(({ path }) => path);
-  stopOrWarn(lines, names, isStrict, 'Name every file with -f, or in COMPOSE_FILE.');
+  const order = files.some(({ isOverruled }) => isOverruled) ? ', in the order that `shoal compose history` shows' : '';
+  stopOrWarn(lines, names, isStrict, `Name every file with -f, or in COMPOSE_FILE${order}.`);
 }
 
 const consequences: Record<Straggler['state'], (image: string) => string> = {

@@ -34,6 +34,11 @@ export function checkStored(
   if (stored === undefined) return;
   if (!sameContent(stored.values, storedIn(installed)))
     throw new Error("nothing was changed, because the project's stored variables have just changed; run this again");
+  for (const { path, names } of stored.unstored ?? [])
+    warn(
+      `your ${path} has ${names.join(', ')}, which ${project} doesn't store, so other deployers get another result. ` +
+        `Remove that from the file, or run \`shoal compose env import ${path}\``,
+    );
   if (stored.overridden.length === 0) return;
   const { overriddenImages: tags = [] } = stored;
   if (tags.length > 0)

@@ -37,6 +37,9 @@ export function checkVanishing(found: readonly Vanishing[], { isStrict, unset }:
   );
 }
 
+/** For a one-off command, which takes no value away from the deployed service. */
+export const warnOfVanishing = (found: readonly Vanishing[]): void => describe(found).forEach(warn);
+
 function describe(found: readonly Vanishing[]): string[] {
   const groups = Map.groupBy(found, ({ variable, effect }) => `${variable} ${effect}`);
   return [...groups.values()].flatMap(([first, ...others]) => {

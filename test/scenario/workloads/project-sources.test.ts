@@ -48,6 +48,49 @@ withCompose('a compose file that is left out stops a protected project if that c
   }),
 );
 
+withCompose(
+  'files in another order stop a protected project if that changes the result, and `run` checks them too',
+  () => {
+    const files = { 'production.yaml': production, 'more.yaml': 'services: {web: {environment: [THEME=dark]}}\n' };
+    return withTeamShop({ file: debugging, variables, files }, async (shop) => {
+      const flagsOf = (...names) => names.map((name) => `-f ${shop.dir}/${name}.yaml`).join(' ');
+      await shop.succeeds(`deploy ${flagsOf('production', 'more')}`);
+      await shop.succeeds('compose protect');
+      await shop.succeeds(`deploy --dry-run ${flagsOf('more', 'production')}`);
+      shop.write('more.yaml', 'services: {web: {environment: [WORKERS=1]}}\n');
+      const swapped = `deploy ${flagsOf('more', 'production')}`;
+      assert.match(
+        await shop.fails(swapped),
+        /more.yaml comes earlier .* services.web.environment.WORKERS\n.*in the order/,
+      );
+      await shop.succeeds(`${swapped} --unset more.yaml`);
+      assert.is(shop.environmentOf('web').WORKERS, '8');
+
+      assert.match(await shop.fails('compose run -d web true'), /production.yaml was deployed, but is left out/);
+      shop.useVariables({});
+      const said = await shop.succeeds(`compose ${flagsOf('more', 'production')} run -d web true`);
+      assert.match(said, 'warning: SIGNING_KEY had a value, but is not set here');
+    });
+  },
+);
+
+withCompose('an env file that has drifted from its import is named, in both directions', () => {
+  const file = shopFile.replace('expose: [80]', 'expose: [80]\n    env_file: [.env, public.env]');
+  const own = { ...variables, THEME: 'dark', NO_PROXY: 'db' };
+  return withTeamShop({ file, variables: own, files: { 'public.env': 'TITLE=Shop\n' } }, async (shop) => {
+    const imported = await shop.succeeds('compose env import');
+    assert.match(imported, 'NO_PROXY is kept only for the services that read .env');
+    assert.not.match(imported, /warning|Still stored/);
+    shop.useVariables({ ...own, TAG: '1' });
+    assert.not.match(await shop.succeeds('deploy --dry-run'), "doesn't store");
+    await shop.succeeds('compose env rm THEME');
+    assert.match(await shop.succeeds('deploy --dry-run'), "warning: your .env has THEME, which shop doesn't store");
+    await shop.succeeds('compose env set THEME=dark');
+    shop.useVariables(variables);
+    assert.match(await shop.succeeds('compose env import'), /Still stored, but not in .env: THEME. .*env rm THEME`/);
+  });
+});
+
 withCompose('a profile that is left out stops a deployment that its service would miss', () => {
   const worker = "services:\n  worker: {image: 'shop/worker:${TAG:-1}', expose: [80], profiles: [jobs]}\n";
   const file = shopFile.replace('services:\n', () => worker);

@@ -1,4 +1,4 @@
-// Finds the compose files and profiles that made the deployed services, and without which this deployment differs.
+// Finds the compose files and profiles that made the deployed services, and that this deployment lacks or overrules.
 
 import { resolve } from 'node:path';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
@@ -18,6 +18,8 @@ export interface LeftOutFile {
   readonly services: readonly string[];
   /** The keys that would, such as `services.web.environment.DEBUG`. Empty if the deployer doesn't have the file. */
   readonly keys: readonly string[];
+  /** The deployer names it, but before a file that it used to override. */
+  readonly isOverruled?: boolean;
 }
 
 /** `units` are the deployed services that this deployment replaces or drops. */
@@ -43,10 +45,31 @@ export function leftOutFiles(checkout: Checkout, units: readonly Unit[]): LeftOu
       const lost = settingsOf(unit, path).filter(({ id }) => expected.get(id) !== actual.get(id));
       return lost.map((setting) => ({ service: unit.name, key: setting.path.join('.') }));
     });
-    const services = [...new Set(losses.map(({ service }) => service))];
-    const keys = [...new Set(losses.map(({ key }) => key).filter(Boolean))];
-    return services.length === 0 ? [] : { path, services, keys };
+    return fileWith(path, losses);
   });
+}
+
+/** The files whose settings would no longer count, because the deployer names the files in another order. */
+export function overruledFiles(checkout: Checkout, units: readonly Unit[]): LeftOutFile[] {
+  return checkout.files.flatMap(({ path, settings }) => {
+    const losses = units.flatMap((unit) => {
+      const recorded = filesIn([unit]);
+      const named = checkout.files.filter((each) => recorded.includes(each.path));
+      const asRecorded = named.toSorted((a, b) => recorded.indexOf(a.path) - recorded.indexOf(b.path));
+      const expected = merged(asRecorded.flatMap((each) => each.settings));
+      const actual = merged(named.flatMap((each) => each.settings));
+      const own = recorded.includes(path) ? settingsOfUnit(checkout, unit, settings) : [];
+      const lost = own.filter(({ id, hash }) => expected.get(id) === hash && actual.get(id) !== hash);
+      return lost.map((setting) => ({ service: unit.name, key: setting.path.join('.') }));
+    });
+    return fileWith(path, losses).map((file) => ({ ...file, isOverruled: true }));
+  });
+}
+
+function fileWith(path: string, losses: readonly { service: string; key: string }[]): LeftOutFile[] {
+  const services = [...new Set(losses.map(({ service }) => service))];
+  const keys = [...new Set(losses.map(({ key }) => key).filter(Boolean))];
+  return services.length === 0 ? [] : [{ path, services, keys }];
 }
 
 const merged = (settings: readonly Setting[]): Map<string, string> =>

@@ -69,9 +69,11 @@ const programSettings = [
   /^(GIT_(SSH|SSL|CONFIG|EXEC|ASKPASS|PROXY|DIR|TEMPLATE|TRACE|ALLOW)|SSH_(ASKPASS|AUTH_SOCK))/i,
 ];
 
+export const selectsSources = (name: string): boolean => name === 'COMPOSE_FILE' || name === 'COMPOSE_PROFILES';
+
 export function whyNotStorable(name: string, value: string): string | null {
   if (!isVariableName(name)) return 'a name has only letters, digits and _, and starts with no digit';
-  if (/^COMPOSE_(FILE|PROFILES)$/.test(name))
+  if (selectsSources(name))
     return 'it tells Compose what to deploy; give every deployer, such as a CI job, the same setting';
   if (programSettings.some((pattern) => pattern.test(name)))
     return "it would configure programs on each deployer's computer; if a service needs it, store it under another name";

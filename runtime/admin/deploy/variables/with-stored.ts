@@ -5,8 +5,9 @@ import { isAbsolute, resolve } from 'node:path';
 import { at, fieldsOf } from '../../../../cluster/objects/fields.ts';
 import type { Client } from '../../../../sdk/client.ts';
 import { pathInProject, withOptionalEnvFiles } from '../compose-files.ts';
-import { openCompose } from '../compose.ts';
+import { findCompose, openCompose } from '../compose.ts';
 import type { Compose, ComposeFlags } from '../compose.ts';
+import { readEnvFile } from '../env-files.ts';
 import { namespaceFor } from '../history.ts';
 import { objectName } from '../translate/context.ts';
 import { interpolate, namesIn, valueIn } from '../translate/interpolation.ts';
@@ -138,7 +139,31 @@ async function withValues(flags: ComposeFlags, own: Compose, file: unknown, stor
   const overriddenImages = overridden.filter(
     (each) => imageVariablesIn(file).includes(each) && (process.env[each] ?? stored[each]) !== stored[each],
   );
-  return { ...compose, stored: { values: stored, overridden, overriddenImages }, read };
+  // Each deployment is meant to choose its images.
+  const isOnlyLocal = (name: string): boolean => !Object.hasOwn(stored, name) && !imageVariablesIn(file).includes(name);
+  const present = envFileTemplatesIn(file).filter((each) => !isMissing(each));
+  const unstored = await unstoredLines(
+    directory,
+    imports.filter(({ path }) => present.map(pathOf).includes(path)),
+    inFiles.flatMap(Object.keys).filter(isOnlyLocal),
+  );
+  return { ...compose, stored: { values: stored, overridden, overriddenImages, unstored }, read };
+}
+
+/** Those of the `names` that the deployer's copy of each file has, and its import hasn't. */
+async function unstoredLines(
+  directory: string,
+  files: readonly ImportedFile[],
+  names: readonly string[],
+): Promise<{ path: string; names: string[] }[]> {
+  const found = [];
+  for (const { path, lines } of files) {
+    const suspects = [...new Set(names)].filter((name) => !Object.hasOwn(lines, name));
+    if (suspects.length === 0) continue;
+    const own = await readEnvFile(await findCompose(), resolve(directory, path)).catch(() => null);
+    found.push({ path, names: suspects.filter((name) => Object.hasOwn(own?.values ?? {}, name)) });
+  }
+  return found.filter((each) => each.names.length > 0);
 }
 
 async function refuseOutside(compose: Compose, paths: readonly OutsidePath[]): Promise<void> {
