@@ -1,8 +1,10 @@
-// What a restore in place leaves to a compose project: its stored variables, its protection and its list of deletions.
+// What a restore in place leaves to a compose project: its stored variables, its protection, its list of deletions, and
+// the release numbers that it has used.
 
+import { canonicalText } from '../../../cluster/canonical.ts';
 import { at, fieldsOf, withAt } from '../../../cluster/objects/fields.ts';
 import { choicesIn, choicesRecordName } from '../../../cluster/objects/records/projects/protection.ts';
-import { releasesRecordName } from '../../../cluster/objects/records/projects/releases.ts';
+import { releaseListIn, releasesRecordName } from '../../../cluster/objects/records/projects/releases.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { decodeReleases } from '../deploy/release-store.ts';
 import { deployedUnits, noReleases } from '../deploy/releases.ts';
@@ -17,10 +19,19 @@ const isRecord = ({ apiVersion, kind, metadata }: KubeObject, name: string): boo
 export function withPresentFacts(saved: KubeObject, present: KubeObject): KubeObject {
   if (isStoredRecord(saved))
     return withAt(saved, 'data', { ...fieldsOf(at(saved, 'data')), ...fieldsOf(at(present, 'data')) });
+  if (isRecord(saved, releasesRecordName)) return withUsedNumbers(saved, present);
   if (!isRecord(saved, choicesRecordName)) return saved;
   const old = fieldsOf(choicesIn(saved));
   const { isProtected = old['isProtected'], deletions } = fieldsOf(choicesIn(present));
   return withAt(saved, 'data.choices', JSON.stringify({ ...old, isProtected, deletions }));
+}
+
+/** The timeline and the webhook have named the newer releases, so no other may get their numbers. */
+function withUsedNumbers(saved: KubeObject, present: KubeObject): KubeObject {
+  const list = releaseListIn(saved);
+  const lastNumber = releaseListIn(present)?.lastNumber ?? 0;
+  if (list === null || lastNumber <= list.lastNumber) return saved;
+  return withAt(saved, 'data.releases', canonicalText({ ...list, lastNumber }));
 }
 
 /** Says how the backup's variables differ from those in `present`, the Secret that stores them now. */

@@ -82,6 +82,19 @@ test('a restore changes neither the protection nor the list of deleted volumes',
     await shop.succeeds('compose down');
   }));
 
+test('a release that a restore has dropped keeps its number', () =>
+  withShop(composeFile({}), async (shop) => {
+    await shop.succeeds(backUp);
+    await shop.succeeds('deploy', composeFile({ worker }));
+    await shop.succeeds(restore);
+    await shop.succeeds('deploy', composeFile({ worker: { ...worker, image: 'shop/worker:2' } }));
+    const { releases } = JSON.parse(await shop.succeeds('compose history -o json'));
+    assert.equal(
+      releases.map(({ number }) => number),
+      [3, 1],
+    );
+  }));
+
 test("deleting a protected project's namespace frees its volumes at once", () =>
   withShop(composeFile({}), async (shop) => {
     const key = `core/persistentvolumes//${shop.volume()}`;
