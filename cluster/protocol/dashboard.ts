@@ -68,6 +68,8 @@ export interface ProjectDetails {
   readonly excludedClaims: readonly string[] | null;
   /** The other claims that the last backup is too old to have. Absent if there are none. */
   readonly newerClaims?: readonly string[];
+  /** The last backup is older than the namespace. */
+  readonly isNewerThanBackup?: true;
   /** Absent before release 0.11.0, like the next two. */
   readonly schedules?: readonly ScheduleView[] | null;
   /** Who has protected the project. */

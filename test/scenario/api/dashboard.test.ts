@@ -96,8 +96,10 @@ test('the project page names the claims that are excluded from backups, or newer
   own.pass(2_000);
   claim('new');
   claim('cache', { 'shoal.dev/backup': 'false' });
-  const { excludedClaims, newerClaims } = ask('project?namespace=default', { of: own }).json;
-  assert.equal([excludedClaims, newerClaims], [['cache'], ['new']]);
+  post('/api/v1/namespaces', { metadata: { name: 'later' } });
+  const { excludedClaims, newerClaims, isNewerThanBackup } = ask('project?namespace=default', { of: own }).json;
+  assert.equal([excludedClaims, newerClaims, isNewerThanBackup], [['cache'], ['new'], undefined]);
+  assert.is(ask('project?namespace=later', { of: own }).json.isNewerThanBackup, true);
 });
 
 test("the project page shows only what the user's roles allow, and tolerates a corrupt project record", () => {

@@ -14,7 +14,7 @@ import {
   rollbackTargetOf,
   statusOf,
 } from '../../../../cluster/objects/records/projects/releases.ts';
-import type { ConfigMap } from '../../../../cluster/objects/types.ts';
+import type { ConfigMap, KubeObject } from '../../../../cluster/objects/types.ts';
 import type {
   DeploymentView,
   PointView,
@@ -29,6 +29,7 @@ import { backupRecordKey } from '../../../../cluster/objects/records/backups/bac
 import type { BackupRecord } from '../../../../cluster/objects/records/backups/backup-record.ts';
 import { pointRecordOf, pointSummaries } from '../../../../cluster/state/backups/restore-points.ts';
 import type { State } from '../../../../cluster/state/state.ts';
+import { namespaceNamed } from '../../../../cluster/state/projects/previews.ts';
 import { protectorIn } from '../../../../cluster/state/projects/protection.ts';
 import { schedulesOf } from './schedules.ts';
 import type { MayList } from './workloads.ts';
@@ -118,19 +119,28 @@ export function projectDetails(state: State, namespace: string, mayList: MayList
       isSetAside: name === setAside,
     }),
   );
-  return { deployments, releases, points, ...unsavedClaims(state, namespace) };
+  return { deployments, releases, points, ...unsavedParts(state, namespace) };
 }
 
-function unsavedClaims(state: State, namespace: string): Pick<ProjectDetails, 'excludedClaims' | 'newerClaims'> {
+function unsavedParts(
+  state: State,
+  namespace: string,
+): Pick<ProjectDetails, 'excludedClaims' | 'newerClaims' | 'isNewerThanBackup'> {
   const backupAtMs = get<BackupRecord>(state, backupRecordKey(null))?.last?.startedAtMs ?? Infinity;
+  const isNewer = (object: KubeObject | null): boolean =>
+    Date.parse(object?.metadata.creationTimestamp ?? '') > backupAtMs;
   const excludedClaims: string[] = [];
   const newerClaims: string[] = [];
   for (const claim of list<PersistentVolumeClaim>(state, storage.claims, namespace)) {
-    const { name, creationTimestamp = '' } = claim.metadata;
+    const { name } = claim.metadata;
     if (exclusionOf(state, claim) !== null) excludedClaims.push(name);
-    else if (Date.parse(creationTimestamp) > backupAtMs) newerClaims.push(name);
+    else if (isNewer(claim)) newerClaims.push(name);
   }
-  return { excludedClaims, ...(newerClaims.length > 0 && { newerClaims }) };
+  return {
+    excludedClaims,
+    ...(newerClaims.length > 0 && { newerClaims }),
+    ...(isNewer(namespaceNamed(state, namespace)) && { isNewerThanBackup: true }),
+  };
 }
 
 /** What the project's page opens with, beside its details. */

@@ -32,12 +32,18 @@ const unreported: Finding = { status: 'Not shown', tone: 'idle', detail: 'This p
 export function summaryOf(project: ShownProject, details: ProjectDetails, view: View): Record<string, Finding> {
   const backups = view.cluster?.backups?.map((backup) => withClaimsOf(project.namespace, backup));
   return {
-    Health: healthOf(project),
+    Health: healthOf(withSchedules(project, details)),
     Release: releaseOf(details, view.nowMs),
     Schedules: schedulesOf(details.schedules, view.nowMs),
     Backups: backups === undefined ? hidden : backupsOf(backups, project, details, view.nowMs),
     Protection: protectionOf(details),
   };
+}
+
+/** A service that exists only for its scheduled commands has no replicas, and `stop` suspends those commands. */
+export function withSchedules(project: ShownProject, details: ProjectDetails | null): ShownProject {
+  const isScheduled = details?.schedules?.some(({ isSuspended }) => !isSuspended) === true;
+  return isScheduled && project.tone === 'idle' ? { ...project, status: 'Runs on a schedule' } : project;
 }
 
 function healthOf({ status, tone, services, addresses, claims }: ShownProject): Finding {
@@ -119,6 +125,8 @@ function backupsOf(
   if (last === null) return { status: 'None yet', tone: 'idle', detail: 'The first is scheduled.' };
   const word = outcomeWord(last);
   if (word !== 'complete') return { status: capitalize(word), tone: backupTones[word], detail: lastGood };
+  if (details.isNewerThanBackup)
+    return { status: 'None yet', tone: 'warn', detail: 'The project is newer than the last backup.' };
   const age = `${duration(nowMs - last.startedAtMs)} ago`;
   const newer = details.newerClaims?.length ?? 0;
   if (newer > 0)

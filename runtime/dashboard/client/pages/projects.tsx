@@ -4,7 +4,7 @@ import type { VNode } from 'preact';
 import type { ProjectDetails } from '../../../../cluster/protocol/dashboard.ts';
 import { dashboardPath, getJson } from '../data/api.ts';
 import { usePoll } from '../data/poll.ts';
-import { summaryOf } from '../data/project-summary.ts';
+import { summaryOf, withSchedules } from '../data/project-summary.ts';
 import type { Finding } from '../data/project-summary.ts';
 import { shownProject } from '../data/projects.ts';
 import type { ShownProject } from '../data/projects.ts';
@@ -54,7 +54,8 @@ function Project({ project, view, route }: PageProps & { project: ShownProject }
   return (
     <>
       <Heading title={name} tone={project.tone}>
-        {project.status}, in the namespace <a href={href(['applications'], { namespace })}>{namespace}</a>
+        {withSchedules(project, details).status}, in the namespace{' '}
+        <a href={href(['applications'], { namespace })}>{namespace}</a>
       </Heading>
       <Loaded from={polled}>{(loaded) => <Summary findings={summaryOf(project, loaded, view)} />}</Loaded>
       <Card title="Addresses">

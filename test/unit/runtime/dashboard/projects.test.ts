@@ -40,11 +40,19 @@ test("a project's backup is called complete only if it is on time and has the pr
     [1, { excludedClaims: ['cache'] }, ['Complete', 'good']],
     [1, { excludedClaims: ['cache', 'data'] }, ['Without data', 'idle']],
     [1, { newerClaims: ['data'] }, ['Not yet complete', 'warn']],
+    [1, { isNewerThanBackup: true }, ['None yet', 'warn']],
   ]) {
     const view = { cluster: { backups }, nowMs: hours * hourMs };
     const { status, tone } = summaryOf(project, { deployments: null, ...unsaved }, view).Backups;
     assert.equal([status, tone], expected);
   }
+});
+
+test('a project that only runs scheduled commands is not called stopped', () => {
+  const project = { status: 'Stopped', tone: 'idle', services: [], addresses: [], claims: [] };
+  const healthWith = (isSuspended) =>
+    summaryOf(project, { deployments: null, schedules: [{ isSuspended, last: null }] }, { nowMs: 0 }).Health.status;
+  assert.equal([healthWith(false), healthWith(true)], ['Runs on a schedule', 'Stopped']);
 });
 
 test.run();
