@@ -3,12 +3,14 @@
 
 import { limits } from '../../../cluster/limits.ts';
 import { pressureLimits } from '../../../cluster/limits/pressure.ts';
+import { isOverloadedProxy } from '../../../cluster/objects/network/ingress-load.ts';
 import { memoryBytes } from '../../../cluster/objects/quantity.ts';
 import type { PressureReading, RunningContainer } from '../../../cluster/ports/pressure.ts';
 import type { ContainerFact } from '../../../cluster/ports.ts';
 import type { NodeMemory, PodMemory, RuntimeUsage } from '../../../cluster/usage.ts';
 import { sum } from '../../../cluster/sum.ts';
 import type { PeerServices } from '../../core/services.ts';
+import { ownNode } from '../own-node.ts';
 import { containersOf, identityOf } from '../pod/context.ts';
 import type { PodContext } from '../pod/context.ts';
 import { oomScoreAdj } from '../pod/oom-score.ts';
@@ -114,6 +116,7 @@ export function createMemoryTracker(services: PeerServices, pods: () => readonly
     let outsideBytes = supply.capacity - supply.available;
     for (const each of all) {
       const bytes = sizeOf(each);
+      if (isOverloadedProxy(each.pod, ownNode(services))) peaks.delete(each.pod.metadata.uid);
       if (bytes > 0) recordPeak(each.pod.metadata.uid, bytes);
       outsideBytes -= bytes;
     }

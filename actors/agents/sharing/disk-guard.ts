@@ -13,6 +13,7 @@ import { runningIn } from '../pressure/memory-tracker.ts';
 import { culpritOf, resumeLine, stopLine, withSample } from './disk-growth.ts';
 import type { Culprit, Sample, Series } from './disk-growth.ts';
 import { wantedReserve } from './disk-reserve.ts';
+import type { Release } from './disk-reserve.ts';
 import { createWriterMeter, localClaimsOf } from './disk-writers.ts';
 import type { WriterMeter } from './disk-writers.ts';
 import { isHeld } from './reports.ts';
@@ -146,9 +147,16 @@ export function createDiskGuard(
     }
   }
 
+  /** The engine is slow to report an exit on a full disk, but a stopped writer is killed after its grace period. */
+  const hasEnded = ({ atMs }: ReachedLimit): boolean => Math.abs(services.wallMs() - atMs) > sharingLimits.stopGraceMs;
+
+  function releaseOf({ unit, releasedAtMs }: Gauge): Release {
+    if (holds().some((hold) => hold.resource === unit && hasEnded(hold))) return 'all';
+    return services.nowMs() - releasedAtMs >= sharingLimits.reserveReleaseMs ? 'part' : 'nothing';
+  }
+
   function reserveOf(gauge: Gauge, reading: DiskSpace): number {
-    const mayRelease = services.nowMs() - gauge.releasedAtMs >= sharingLimits.reserveReleaseMs;
-    const wanted = wantedReserve(gauge.unit, reading, mayRelease);
+    const wanted = wantedReserve(gauge.unit, reading, releaseOf(gauge));
     if (wanted < reading.reserve[gauge.unit]) gauge.releasedAtMs = services.nowMs();
     return wanted;
   }

@@ -3,8 +3,13 @@
 import { sharingLimits } from '../../../cluster/limits/sharing.ts';
 import type { DiskSpace, SpaceUnit } from '../../../cluster/ports/disk-space.ts';
 
-/** `mayRelease` is false for a while after a release, in which a writer that took that part can be found and stopped. */
-export function wantedReserve(unit: SpaceUnit, space: DiskSpace, mayRelease: boolean): number {
+/**
+ * How much of the reserve a full disk may get. After each `part` there is a pause of `nothing`, in which a writer that
+ * took that part can be found and stopped. Once it has been, the neighbours get `all`.
+ */
+export type Release = 'nothing' | 'part' | 'all';
+
+export function wantedReserve(unit: SpaceUnit, space: DiskSpace, release: Release): number {
   const free = space.free[unit];
   const held = space.reserve[unit];
   const threshold = space.threshold[unit];
@@ -14,5 +19,6 @@ export function wantedReserve(unit: SpaceUnit, space: DiskSpace, mayRelease: boo
   const part = Math.floor(size / reserveParts);
   const whole = part * reserveParts;
   if (free + held - whole > threshold / 2) return whole;
-  return free < part / 2 && mayRelease ? Math.max(0, held - part) : held;
+  if (release === 'all' && free < whole) return 0;
+  return free < part / 2 && release === 'part' ? Math.max(0, held - part) : held;
 }

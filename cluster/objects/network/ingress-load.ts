@@ -26,5 +26,9 @@ export function ingressLoadOf({ metadata }: KubeObject): IngressLoad | null {
   }
 }
 
+/** Whether the pod is the node's Traefik, and its size is the result of a site's accident, and not a peak to plan for. */
+export const isOverloadedProxy = (pod: Pod, node: KubeObject | null): boolean =>
+  isProxyPod(pod) && node !== null && ingressLoadOf(node) !== null;
+
 export const isProxyPod = ({ metadata }: Pod): boolean =>
   metadata.namespace === ingressNames.namespace && metadata.labels?.['app.kubernetes.io/name'] === ingressNames.proxy;

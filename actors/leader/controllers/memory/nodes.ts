@@ -4,6 +4,7 @@ import { sameContent } from '../../../../cluster/canonical.ts';
 import { estimateLimits } from '../../../../cluster/limits/memory-estimates.ts';
 import { conditionOf, isDisrupted, isReady } from '../../../../cluster/objects/conditions.ts';
 import { isEnded } from '../../../../cluster/objects/kinds/pod-state.ts';
+import { isOverloadedProxy } from '../../../../cluster/objects/network/ingress-load.ts';
 import { createOp, newborn, updateOp } from '../../../../cluster/objects/objects.ts';
 import { memoryBytes } from '../../../../cluster/objects/quantity.ts';
 import {
@@ -50,7 +51,7 @@ export function nodeRecordOp(
   const figures: NodeFigures = {
     roomBytes: followRoom(history, storedRoom, readingBytes, nowWallMs),
     isWorker: workerNamed(state, name) !== null,
-    pods: peaksOf(state, podsOnNode(state, name), pods, stored, nowWallMs),
+    pods: peaksOf(state, node, pods, stored, nowWallMs),
   };
   if (stored === null) {
     const record = { apiVersion: 'shoal.dev/v1', kind: 'NodeEstimate', metadata: { name }, ...figures };
@@ -88,14 +89,14 @@ function hasGrowingPod(reported: readonly PodMemory[], stored: NodeEstimate, nex
 
 function peaksOf(
   state: State,
-  pods: readonly Pod[],
+  node: Node,
   reported: readonly PodMemory[],
   stored: NodeEstimate | null,
   nowWallMs: number,
 ): NodeFigures['pods'] {
   const measured = new Map(reported.map(({ uid, peakBytes }) => [uid, peakBytes]));
   const peaks = new Map<string, Peak>();
-  for (const pod of pods) {
+  for (const pod of podsOnNode(state, node.metadata.name)) {
     // A terminated pod counts toward its workload's estimate only for `endedKeptMs`, even if its Pod object remains.
     if (isEnded(pod) && readinessAgeMs(pod, nowWallMs) > estimateLimits.endedKeptMs) continue;
     const { uid } = pod.metadata;
@@ -103,6 +104,8 @@ function peaksOf(
     const bytes = measured.get(uid) ?? 0;
     if (bytes === 0) {
       if (before !== undefined) peaks.set(uid, before);
+    } else if (isOverloadedProxy(pod, node)) {
+      peaks.set(uid, { bytes: roundUp(bytes) });
     } else if (before !== undefined || hasReachedPeak(state, pod, bytes, nowWallMs)) {
       peaks.set(uid, atMost(followPeak(before, bytes, nowWallMs), memoryLimitOf(pod)));
     }

@@ -3,6 +3,11 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createIngressReport } from '../../../../actors/agents/stats/ingress-report.ts';
+import { createMemoryTracker } from '../../../../actors/agents/pressure/memory-tracker.ts';
+import { nodeRecordOp } from '../../../../actors/leader/controllers/memory/nodes.ts';
+import { ingressLoadAnnotation } from '../../../../cluster/objects/network/ingress-load.ts';
+import { nodeMemories, nodeMemoryKey } from '../../../../cluster/objects/records/memory/memory-estimates.ts';
+import { get } from '../../../../cluster/state/query.ts';
 import { ingressLoadProblems } from '../../../../actors/member/status/ingress/load-problems.ts';
 import { keyOf, resources } from '../../../../cluster/objects/objects.ts';
 import { place } from '../../../../cluster/state/indexes.ts';
@@ -86,6 +91,31 @@ test('a full site and a restart are problems for ten minutes, and cost one write
   minute = 13;
   report.publish();
   assert.equal([problems(), writes], [[], 4]);
+});
+
+test("Traefik's peak is remembered after a rush, but not after a hung site", () => {
+  const state = emptyContents('10.96.0.0/12');
+  const put = (resource, object) => place(state, keyOf(resource, object), object);
+  const labels = { 'app.kubernetes.io/name': 'traefik' };
+  const metadata = { namespace: 'shoal-ingress', name: 'traefik', uid: 'uid', labels };
+  const pod = { metadata, spec: { nodeName: 'a', containers: [{ name: 'traefik' }] } };
+  put(resources.pods, pod);
+  const services = { self: { name: 'a' }, state: () => state, nowMs: () => 0, wallMs: () => 0 };
+  const fact = { id: 'id', state: 'running', startedAtMs: 0 };
+  const tracker = createMemoryTracker(services, () => [{ pod, containers: [{ fact }] }]);
+  function storedPeak(mib, annotations = {}) {
+    const node = { metadata: { name: 'a', annotations } };
+    put(resources.nodes, node);
+    const signals = { 'memory.available': { capacity: 2 ** 30, available: 0, threshold: 0 } };
+    tracker.observe({ signals, heldBytes: { id: mib * 2 ** 20 } });
+    const context = { newUid: () => 'record', nowWallMs: 0 };
+    const op = nodeRecordOp(state, node, { memory: tracker.figures() }, { readings: [] }, context);
+    if (op !== null) put(nodeMemories, op.object);
+    return get(state, nodeMemoryKey('a')).pods.uid.bytes / 2 ** 20;
+  }
+  const hung = { [ingressLoadAnnotation]: '{"wasRestarted":true}' };
+  assert.equal([storedPeak(128), storedPeak(64)], [128, 128]);
+  assert.equal([storedPeak(512), storedPeak(512, hung), storedPeak(64, hung), storedPeak(64)], [512, 512, 64, 64]);
 });
 
 test.run();

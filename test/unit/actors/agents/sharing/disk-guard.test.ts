@@ -202,15 +202,17 @@ test('two writers are both stopped', () => {
   assert.ok(disk.leastMib > 0);
 });
 
-test('a program that takes the rest in one step is stopped, and the reserve is released in parts', () => {
+test('a program that takes the rest in one step is stopped, and then the whole reserve is released', () => {
   const { write, disk, line, world } = startDisk('shop', 'logs');
   write({ host: 1_000 }, 1);
   world.run(1_000);
   assert.is(disk.reserve.bytes, 200 * mib);
   write({ logs: 1e6 }, 0.1);
+  world.run(700);
+  assert.is(disk.reserve.bytes, 150 * mib);
   world.run(5_000);
   assert.is(line('logs', 'db'), stopped);
-  assert.is(disk.reserve.bytes, 150 * mib);
+  assert.is(disk.reserve.bytes, 0);
   disk.freeMib = 4_000;
   world.run(1_000);
   assert.is(disk.reserve.bytes, 200 * mib);
