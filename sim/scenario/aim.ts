@@ -1,9 +1,9 @@
-// A fault's `aim`: the step of a program at which a crash or a power cut strikes.
+// A fault's `aim`: the step of a program at which a crash, a power cut or a pause strikes.
 
 import { z } from 'zod';
 import { crashPointKinds } from '../world/pods.ts';
 
-const aimPoints = [...crashPointKinds, 'after line'] as const;
+const aimPoints = [...crashPointKinds, 'after line', 'after reply'] as const;
 
 const aimAtPoint = z
   .strictObject({
@@ -14,6 +14,7 @@ const aimAtPoint = z
       .optional()
       .describe('Its path, before any rename. A * matches any text.'),
     line: z.string().optional().describe('For "after line": its beginning, with a * for each word that has a digit.'),
+    request: z.string().optional().describe('For "after reply": the first words of the request, without any that has a digit.'),
     previous: z.string().optional().describe("Only if this was the pod's step before, as a search has saved it."),
     unsynced: z.array(z.string()).optional().describe('Only while just these files have unsynced writes.'),
     within: z.int().min(1).max(60).optional().describe('Wait up to this many seconds instead of one.'),
@@ -21,7 +22,9 @@ const aimAtPoint = z
   })
   .refine(({ point, file }) => point !== 'after answer' || file === undefined, 'an answer has no "file"')
   .refine(({ point, file }) => point !== 'after line' || file === undefined, 'a line has no "file"')
-  .refine(({ point, line }) => point === 'after line' || line === undefined, '"line" goes with "after line"');
+  .refine(({ point, line }) => point === 'after line' || line === undefined, '"line" goes with "after line"')
+  .refine(({ point, file }) => point !== 'after reply' || file === undefined, 'a reply has no "file"')
+  .refine(({ point, request }) => point === 'after reply' || request === undefined, '"request" goes with "after reply"');
 
 export const faultAim = z
   .union(
@@ -53,9 +56,11 @@ const phrases: Readonly<Record<Aim['point'], string>> = {
   'before sync': 'just before a sync of',
   'after answer': 'just after an answer that left changes unsynced',
   'after line': 'just after the line',
+  'after reply': 'just as it got the reply to',
 };
 
-export function describeAim({ point, file = 'a file', line = '…' }: Aim): string {
+export function describeAim({ point, file = 'a file', line = '…', request }: Aim): string {
+  if (point === 'after reply') return `${phrases[point]} ${request ? `"${request}"` : 'a request'}`;
   if (point === 'after answer') return phrases[point];
   return `${phrases[point]} ${point === 'after line' ? `"${line}"` : file}`;
 }

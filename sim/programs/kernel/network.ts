@@ -147,6 +147,7 @@ export function createNetwork(kernel: KernelWorld, onStandIn: (pod: string) => v
       });
     }
 
+    socket.isClient = true;
     attempt(0);
   }
 

@@ -83,6 +83,8 @@ export class Socket {
   peer: Socket | undefined;
   /** `closed` by its owner, although it may still be sending; or `gone` without a trace. */
   state: 'open' | 'closed' | 'gone' = 'open';
+  /** It has opened the connection, so what it receives are replies. */
+  isClient = false;
   /** What it has sent and the other program has not read. */
   unreadBytes = 0;
   /** Called once, when it stops being open. */

@@ -37,6 +37,8 @@ export interface ExamineOptions {
   readonly shrinks?: ShrinkLimits | undefined;
   /** In place of those, for a long run whose faults were drawn as it went. */
   readonly shrinksDrawn?: ShrinkLimits;
+  /** Findings are shrunk and explained only once the source has ended, so that a shallow bug can't use up its time. */
+  readonly shrinksLast?: boolean;
   /** The run to explain is the one that the report shows. Absent if none is. */
   readonly explains?: { readonly run: 'found' | 'smallest'; readonly budgetMs: number };
   /** Called as soon as there is a finding, and again once it has been shrunk. `index` is its place in the verdict. */
@@ -84,6 +86,16 @@ const asWrittenOut = ({ scenario, result, symptoms }: Run): Run => ({
   ...(symptoms && { symptoms }),
 });
 
+/** `found` is the run in which these failures were found, and the first may be a smaller one. */
+function findingOf({ scenario, result }: Run, found: Run, failures: readonly Failure[]): Found {
+  const keys = failures.map(({ key }) => key);
+  return {
+    scenario: withViolation(scenario, keys, result),
+    failures: result === found.result ? failures : failuresOf(result).filter(({ key }) => keys.includes(key)),
+    result,
+  };
+}
+
 export class Examination {
   readonly findings: Found[] = [];
   readonly #scenario: Scenario;
@@ -93,6 +105,8 @@ export class Examination {
   readonly #problems: Problem[] = [];
   readonly #failedSeeds: number[] = [];
   #shown: { readonly run: Run; readonly rank: number } | undefined;
+  /** With `shrinksLast`, for each finding so far. */
+  readonly #followUps: (() => Promise<void>)[] = [];
   #runs = 0;
   #mindsBreakpoints = false;
   #hasStruck = false;
@@ -104,12 +118,18 @@ export class Examination {
     this.#properties = new PropertyTally(options);
   }
 
+  /** Whether a finding waits to be shrunk. */
+  get hasWorkLeft(): boolean {
+    return this.#followUps.length > 0;
+  }
+
   /** Never rejects, so that an error gets its report too. */
   async run(source: RunSource): Promise<Verdict> {
     let isComplete = false;
     let error: unknown;
     try {
       isComplete = await source.play(this);
+      for (const followUp of this.#followUps.splice(0)) await followUp();
     } catch (thrown) {
       error = thrown;
     }
@@ -136,12 +156,19 @@ export class Examination {
     if (counts) this.#properties.add(judged);
     if (counts && isFailed) this.#failedSeeds.push(judged.seed);
     const rank = 2 * Number(isFailed) + Number(counts);
-    const isShown = rank > (this.#shown?.rank ?? -1);
-    if (isShown) this.#shown = { run, rank };
+    if (rank > (this.#shown?.rank ?? -1)) this.#shown = { run, rank };
     const failures = counts && isFailed ? this.#newFailures(judged) : [];
-    const explained = failures.length === 0 ? run : await this.#followUp(run, failures);
-    if (isShown) this.#shown = { run: explained, rank };
-    return { result: explained.result, hasFailed: isFailed, isFinding: failures.length > 0 };
+    if (failures.length === 0) return { result: run.result, hasFailed: isFailed, isFinding: false };
+    const index = this.findings.length;
+    this.#keep(findingOf(run, run, failures), index);
+    let explained = run;
+    const followUp = async (): Promise<void> => {
+      explained = await this.#followUp(run, failures, index);
+      if (this.#shown?.run === run) this.#shown = { run: explained, rank };
+    };
+    if (this.#options.shrinksLast && !run.isFinal) this.#followUps.push(followUp);
+    else await followUp();
+    return { result: explained.result, hasFailed: true, isFinding: true };
   }
 
   /** Only the first is a finding, since one spinning program would otherwise make dozens. */
@@ -182,16 +209,9 @@ export class Examination {
   }
 
   /** Resolves to the run that the report shows for these failures. */
-  async #followUp(run: Run, failures: readonly Failure[]): Promise<Run> {
+  async #followUp(run: Run, failures: readonly Failure[], index: number): Promise<Run> {
     const { replayer, finds, shrinks, explains } = this.#options;
-    const index = this.findings.length;
     const keys = failures.map(({ key }) => key);
-    const findingOf = ({ scenario, result }: Run): Found => ({
-      scenario: withViolation(scenario, keys, result),
-      failures: result === run.result ? failures : failuresOf(result).filter(({ key }) => keys.includes(key)),
-      result,
-    });
-    this.#keep(findingOf(run), index);
     if (replayer === undefined || run.isFinal) return run;
     // Long runs are slow to repeat, and a few findings must not use up the search's time.
     const share = run.isDrawn ? 2 ** -index : 1;
@@ -205,7 +225,7 @@ export class Examination {
         counts: ({ wording }) => finds === 'first' || failures.some((each) => each.wording === wording),
       });
       ({ smallest } = shrunk);
-      this.#keep({ ...findingOf(smallest), shrunk: { runs, isCutShort } }, index);
+      this.#keep({ ...findingOf(smallest, run, failures), shrunk: { runs, isCutShort } }, index);
     }
     if (explains === undefined) return run;
     if (explains.run === 'found') return replayer.explain(run, explains.budgetMs);

@@ -1,6 +1,6 @@
 // Adds up what a search's long runs have done, so that its report can say how much was tested.
 
-import { optionalChaosKinds, usualChaosKinds } from '../chaos-kinds.ts';
+import { chaosKinds, optionalChaosKinds } from '../chaos-kinds.ts';
 import type { OptionalChaosKind } from '../chaos-kinds.ts';
 import { scenarioLimits } from '../limits.ts';
 import type { ChaosResult, ScenarioResult } from '../runner/result.ts';
@@ -35,7 +35,7 @@ export class ChaosTally {
 
   add({ chaos, holds }: ScenarioResult): void {
     this.#heldThreads += holds?.count ?? 0;
-    for (const kind of [...usualChaosKinds, ...optionalChaosKinds]) {
+    for (const kind of chaosKinds) {
       const count = chaos?.kinds[kind];
       if (count === undefined) continue;
       const { faults = 0, whileWorking = 0 } = this.#kinds[kind] ?? {};

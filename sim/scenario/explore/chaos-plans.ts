@@ -21,7 +21,7 @@ interface Mix {
   readonly faults: number;
 }
 
-export type ChaosTitle = 'mixed faults' | 'power cuts' | 'crashes' | 'partitions' | 'long partitions' | 'no faults';
+export type ChaosTitle = 'mixed faults' | 'power cuts' | 'crashes' | 'partitions' | 'long partitions' | 'crashes at replies' | 'pauses at replies' | 'long stops' | 'dense load' | 'no faults';
 
 const mixed: Mix = {
   title: 'mixed faults',
@@ -42,26 +42,59 @@ const mixes: readonly Mix[] = [mixed, powerCuts, crashes, partitions, mixed, pow
 /** Programs that write no files have little to lose in a power cut, but they may act on a lease that has run out. */
 const mixesWithoutFiles: readonly Mix[] = [partitions, partitions, mixed, partitions, crashes, longPartitions];
 
+const replyCrashes: Mix = { title: 'crashes at replies', kinds: ['reply-crashes'], faults: 16 };
+const replyPauses: Mix = { title: 'pauses at replies', kinds: ['reply-pauses'], faults: 8 };
+/** It ends once each service has had its stop. */
+const longStops: Mix = { title: 'long stops', kinds: ['long-stops'], faults: 12 };
+/** A bug of concurrency needs no fault, and faults would only thin out the load. */
+const denseLoad: Mix = { title: 'dense load', kinds: [], faults: 0 };
+const denseSeconds = 8;
+/** A violation doesn't end a workload's run. With fewer faults, every mix has had its turn within minutes. */
+const shortened = (mix: Mix): Mix => ({ ...mix, faults: mix.faults / 2 });
+const mixesOfValues: readonly Mix[] = [
+  shortened(crashes),
+  replyCrashes,
+  longStops,
+  denseLoad,
+  replyPauses,
+  shortened(powerCuts),
+  shortened(mixed),
+  partitions,
+  replyCrashes,
+  replyPauses,
+  shortened(powerCuts),
+  longPartitions,
+];
+/** Transactions and registers are mostly about concurrency. */
+const mixesOfOtherWorkloads: readonly Mix[] = mixesOfValues.flatMap((mix) => (mix === denseLoad ? [] : [denseLoad, mix]));
+
 /** A suite's result is known only at its end, so a few faults are enough. */
 const suiteFaults = 4;
 /** Enough for the kubelet's back-offs. A run ends as soon as its faults have healed. */
 const runSecondsMin = 600;
 
-export const isChaos = ({ kind }: Move): boolean => kind === 'no faults' || mixes.some(({ title }) => title === kind);
+export const isChaos = ({ kind }: Move): boolean => kind === 'no faults' || mixesOfValues.some(({ title }) => title === kind);
+
+function mixesFor({ workload, testTemplate }: Scenario, calm: ScenarioResult): readonly Mix[] {
+  if (workload !== undefined) return workload.kind === 'values' ? mixesOfValues : mixesOfOtherWorkloads;
+  // A template's first run may not have drawn the commands that write.
+  return calm.crashPoints === undefined && testTemplate === undefined ? mixesWithoutFiles : mixes;
+}
 
 export function chaosMoves(scenario: Scenario, calm: ScenarioResult, { faultsMax, also }: ChaosOptions): Move[] {
   const seconds = scenario.durationMs / 1000;
   const suiteMs = calm.suite && Math.max(100, Math.ceil(calm.suite.seconds * 1000));
-  // A template's first run may not have drawn the commands that write.
-  const turns = calm.crashPoints === undefined && scenario.testTemplate === undefined ? mixesWithoutFiles : mixes;
+  const turns = mixesFor(scenario, calm);
   return Array.from({ length: scenarioLimits.chaosRunsMax }, (_, index): Move => {
     const seed = calm.seed + index + 1;
     const timing = { atSeconds: 0, forSeconds: 0, aftermathSeconds: 0 };
-    if (faultsMax === 0) return { kind: 'no faults', ...timing, addTo: (given) => ({ ...given, seed }) };
     const mix = turns[index % turns.length] as Mix;
+    if (mix === denseLoad || (faultsMax === 0 && scenario.workload !== undefined))
+      return { kind: denseLoad.title, ...timing, aftermathSeconds: runSecondsMin, addTo: (given) => ({ ...forDenseRun(given), seed }) };
+    if (faultsMax === 0) return { kind: 'no faults', ...timing, addTo: (given) => ({ ...given, seed }) };
     const chaos = {
       faults: faultsMax ?? (suiteMs === undefined ? mix.faults : suiteFaults),
-      kinds: [...mix.kinds, ...(mix.title === 'power cuts' ? [] : also)],
+      kinds: [...mix.kinds, ...(mix.kinds.length === 1 && mix !== longPartitions ? [] : also)],
       // Some runs strike early, and others anywhere in the suite.
       ...(suiteMs !== undefined && { pace: `${Math.ceil(suiteMs / (index % 3 === 2 ? 1 : 3))}ms` }),
     };
@@ -91,6 +124,15 @@ function forLongRun(given: ScenarioInput, seconds: number, chaos: NonNullable<Sc
     }),
     ...(expect && { expect: expect.flatMap(withoutOutageLimits) }),
   };
+}
+
+/** It is too short for the scenario's own faults and steps, and so for what they are expected to bring about. */
+function forDenseRun(given: ScenarioInput): ScenarioInput {
+  const expect = (given.expect ?? []).flatMap(({ neverPrints, pod, after }) =>
+    neverPrints === undefined || after !== undefined ? [] : { neverPrints, ...(pod && { pod }) },
+  );
+  const chaos = { faults: 0, atLeast: `${denseSeconds}s` };
+  return { ...given, dense: true, chaos, faults: [], changes: [], expect, untilSettled: false, untilViolation: true };
 }
 
 function withoutOutageLimits(expectation: object): object[] {

@@ -59,10 +59,14 @@ interface Begun {
 }
 
 const timerMsMax = 2 ** 31;
+/** Of the budget. */
+export const shrinkingShare = 1 / 4;
 
 export class PlannedRuns implements RunSource {
   readonly #setup: SearchSetup;
   readonly #deadlineMs: number;
+  /** It holds once a finding waits to be shrunk. */
+  readonly #earlyDeadlineMs: number;
   readonly #missed: Plan[] = [];
   readonly #tally: ChaosTally;
   #begun: Begun | undefined;
@@ -71,6 +75,7 @@ export class PlannedRuns implements RunSource {
   constructor(setup: SearchSetup) {
     this.#setup = setup;
     this.#deadlineMs = performance.now() + setup.budgetMs;
+    this.#earlyDeadlineMs = performance.now() + setup.budgetMs * (1 - shrinkingShare);
     this.#tally = new ChaosTally(setup.also);
   }
 
@@ -157,7 +162,8 @@ export class PlannedRuns implements RunSource {
     // A suite ends its run early, but its limit has to stay.
     const measures = suite === undefined ? calm : { ...calm, durationSeconds: durationMs / 1000 };
     const batch = round.slice(0, Math.max(0, runsMax - this.#runs)).map((plan) => scenarioOf(base, plan, measures));
-    const mayBegin = (): boolean => performance.now() < this.#deadlineMs && !signal?.aborted;
+    const endMs = (): number => (examination.hasWorkLeft ? this.#earlyDeadlineMs : this.#deadlineMs);
+    const mayBegin = (): boolean => performance.now() < endMs() && !signal?.aborted;
     let done = 0;
     for await (const result of calm.output ? outcomesOf(threads, batch, mayBegin) : threads.map(batch, mayBegin)) {
       const scenario = batch[done] as ScenarioInput;

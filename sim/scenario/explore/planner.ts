@@ -42,7 +42,8 @@ export class Planner {
     this.#calm = calm;
     this.#faultsMax = faultsMax;
     this.#random = createRandom(calm.seed);
-    const hasLongRuns = scenario.testTemplate !== undefined || (calm.output !== undefined && faultsMax !== 0);
+    const hasOwnTest = (scenario.testTemplate ?? scenario.workload) !== undefined;
+    const hasLongRuns = hasOwnTest || (calm.output !== undefined && faultsMax !== 0);
     this.#longRuns = hasLongRuns ? chaosMoves(scenario, calm, options) : [];
     this.#suiteFailure = calm.suite?.fails;
   }

@@ -16,7 +16,7 @@ import type { PropertyTable } from '../runner/properties.ts';
 import type { ScenarioResult } from '../runner/result.ts';
 import type { RunOptions } from '../runner/run.ts';
 import type { ScenarioInput } from '../schema.ts';
-import { PlannedRuns } from './planned-runs.ts';
+import { PlannedRuns, shrinkingShare } from './planned-runs.ts';
 import type { SearchAccount } from './planned-runs.ts';
 
 /** With `always`, `finally` or a function in the scenario, the search uses only this thread. */
@@ -100,7 +100,8 @@ export async function search(
     finds: 'each',
     replayer,
     shrinks: { runs: Infinity, seconds: Infinity },
-    shrinksDrawn: { runs: drawnShrinkRunsMax, seconds: Math.max(drawnShrinkSecondsMin, budgetMs / 4_000) },
+    shrinksDrawn: { runs: drawnShrinkRunsMax, seconds: Math.max(drawnShrinkSecondsMin, (budgetMs * shrinkingShare) / 1_000) },
+    shrinksLast: scenario.workload !== undefined,
     explains: {
       run: 'smallest',
       budgetMs: options.explainMs ?? (options.budgetMs ?? budgetMsDefault) * explainingShare,

@@ -1,4 +1,4 @@
-// Holds a crash or a power cut back for a moment, until a program that it will hit reaches a crash point.
+// Holds a fault back for a moment, until a program that it will hit reaches a crash point or gets a reply.
 
 import { createRandom, hash32, hashText } from '../../../cluster/random.ts';
 import type { Random } from '../../../cluster/random.ts';
@@ -63,7 +63,7 @@ export function createAiming(cluster: AnyCluster, timeline: Timeline): Aiming {
   });
 
   function strikeAfter(blow: Blow, aim: Aim, moment: Moment, since: number): void {
-    const isOnlyVictim = blow.action === 'crash' && blow.targets.length === 1;
+    const isOnlyVictim = blow.action !== 'kill' && blow.targets.length === 1;
     const step = describeAim({ ...aim, file: moment.path }) + (isOnlyVictim ? '' : ` in ${displayName(moment.pod)}`);
     const how = blow.inPlace ? `in place, ${step}` : step;
     loop.after(0, () => {
@@ -76,7 +76,7 @@ export function createAiming(cluster: AnyCluster, timeline: Timeline): Aiming {
     const blow = { ...given, targets: victims.targets };
     const since = toSeconds(elapsedMs());
     const matches = momentMatcher(aim);
-    const { listeners } = timeline.moments;
+    const listeners = aim.point === 'after reply' ? timeline.moments.replyListeners : timeline.moments.listeners;
     let skipsLeft = aim.skip ?? 0;
 
     function listener(moment: Moment): boolean {

@@ -6,16 +6,17 @@ import type { PodIdentity } from '../../../cluster/ports.ts';
 import type { Activity } from '../../programs/kernel/activity.ts';
 import type { Aim } from '../aim.ts';
 import type { AnyCluster } from './any-cluster.ts';
+import { watchReplies } from './replies.ts';
 
 export interface Moment {
   readonly pod: PodIdentity;
   readonly node: string;
   readonly point: Aim['point'];
-  /** Empty for an answer or a line. */
+  /** Empty for an answer, a line or a reply. */
   readonly path: string;
-  /** The path or the line, with `*` for the parts that vary. */
+  /** The path or the line, with `*` for the parts that vary. For a reply, the first words of its request. */
   readonly shape: string;
-  /** The pod's last different step. */
+  /** The pod's last different step. For a reply, the connection's request before. */
   readonly previous: string;
   /** The shapes of the files that it has written and not synced, sorted. */
   readonly unsynced: readonly string[];
@@ -24,6 +25,8 @@ export interface Moment {
 export interface Moments {
   /** One returns true if a fault is about to strike the moment's pod. */
   readonly listeners: Set<(moment: Moment) => boolean>;
+  /** Only these hear of replies, which are no steps of the program itself. */
+  readonly replyListeners: Moments['listeners'];
 }
 
 interface PodSteps {
@@ -48,7 +51,8 @@ export const stepOf = ({ point, shape }: Pick<Moment, 'point' | 'shape'>): strin
 /** Watching draws nothing, so it never changes a run. */
 export function watchMoments({ kernel, pods, events }: AnyCluster): Moments {
   const listeners: Moments['listeners'] = new Set();
-  if (kernel === undefined) return { listeners };
+  const replyListeners: Moments['listeners'] = new Set();
+  if (kernel === undefined) return { listeners, replyListeners };
   const byUid = new Map<string, PodSteps>();
 
   function stepsOf(uid: string): PodSteps {
@@ -90,7 +94,13 @@ export function watchMoments({ kernel, pods, events }: AnyCluster): Moments {
   pods.events.on('line', ({ pod, node, text }) =>
     pass({ pod, node, point: 'after line', path: '', shape: shapeOf(text) }),
   );
-  return { listeners };
+  watchReplies(kernel, events, {
+    isWanted: () => replyListeners.size > 0,
+    onReply(reply) {
+      for (const listener of replyListeners) listener({ ...reply, point: 'after reply', path: '', unsynced: [] });
+    },
+  });
+  return { listeners, replyListeners };
 }
 
 function noteWrite(steps: PodSteps, shape: string): void {
@@ -98,12 +108,12 @@ function noteWrite(steps: PodSteps, shape: string): void {
     steps.unsynced = [...steps.unsynced, shape].sort();
 }
 
-export function momentMatcher({ point, file = '*', line = '', previous, unsynced }: Aim): (moment: Moment) => boolean {
+export function momentMatcher({ point, file = '*', line = '', request = '', previous, unsynced }: Aim): (moment: Moment) => boolean {
   const literals = file.split('*').map((text) => RE2JS.quote(text));
   const pattern = RE2JS.compile(literals.join('.*'), RE2JS.DOTALL);
   return (moment) =>
     moment.point === point &&
-    moment.shape.startsWith(line) &&
+    moment.shape.startsWith(line || request) &&
     (previous === undefined || moment.previous === previous) &&
     (unsynced === undefined || moment.unsynced.join('\n') === unsynced.toSorted().join('\n')) &&
     pattern.matches(moment.path);
@@ -112,5 +122,6 @@ export function momentMatcher({ point, file = '*', line = '', previous, unsynced
 /** The aim that waits for a step like this one, whatever its circumstances. */
 export function aimAtStep({ point, shape }: Pick<Moment, 'point' | 'shape'>): Aim {
   if (point === 'after answer') return { point };
+  if (point === 'after reply') return { point, request: shape };
   return point === 'after line' ? { point, line: shape } : { point, file: shape };
 }

@@ -30,6 +30,7 @@ export interface Stage {
 export interface ChaosSetting extends Pick<Phases, 'testers' | 'hasWorkload'> {
   readonly expectations: LiveExpectations;
   readonly output: OutputRecord;
+  readonly workload?: Pick<WorkloadPlayer, 'lastArrivalSentMs'> | undefined;
   /** No further fault is drawn once this is true. */
   readonly isTimeUp?: (() => boolean) | undefined;
 }

@@ -42,6 +42,11 @@ const aftermathMs = 2_000;
 /** A saved failure lasts this much longer than its faults, so that a corrected program shows its recovery. */
 const savedAftermathMs = 10_000;
 
+/** Of a workload's `within`, for a new value. A run that waits longer has time for few faults anyway. */
+const arrivalMsMax = 60_000;
+
+const isAtReplies = (kind: ChaosKind): boolean => kind === 'reply-crashes' || kind === 'reply-pauses';
+
 export class ChaosPlayer implements FaultPlayer {
   readonly #cluster: Cluster;
   readonly #scenario: Scenario;
@@ -69,7 +74,7 @@ export class ChaosPlayer implements FaultPlayer {
     this.#stage = stage;
     this.#setting = setting;
     this.#random = createRandom(hash32(cluster.spec.seed, hashText('chaos')));
-    this.#script = new Script(cluster, stage);
+    this.#script = new Script(cluster, stage, this.#chaos.kinds.some(isAtReplies));
     this.#progress = new Progress(cluster, moments);
     this.#patienceMs = resumeMsMax + Math.min(cluster.nowMs(), scenarioLimits.programStartMsMax);
     moments.listeners.add((moment) => {
@@ -87,7 +92,7 @@ export class ChaosPlayer implements FaultPlayer {
       this.#chaos.pace === undefined && (this.#setting.hasWorkload === undefined || this.#random.chance(3, 4));
     for (let round = 0; round < 4 * this.#chaos.faults && this.#mayStrike(); round += 1) {
       if (mayLearn) await this.#learn();
-      mayLearn = this.#chaos.pace === undefined && round === 0 && !this.#progress.hasHabits;
+      mayLearn = this.#chaos.pace === undefined && round === 0 && !this.#knowsWork();
       if (!(await this.#playRound())) break;
     }
     if (this.#drawn === 0 && this.#idleRounds > 0 && this.#mayStrike()) {
@@ -142,7 +147,13 @@ export class ChaosPlayer implements FaultPlayer {
     return hasWorkload?.() !== false && isTimeUp?.() !== true;
   }
 
+  /** Whether the run can tell when the application works. */
+  #knowsWork(): boolean {
+    return this.#setting.workload !== undefined || this.#progress.hasHabits;
+  }
+
   async #learn(): Promise<void> {
+    if (this.#setting.workload !== undefined) return void (await this.#awaitArrival(this.#cluster.nowMs()));
     this.#progress.beginLearning();
     await this.#cluster.sleep(learningMs.least);
     await this.#waitFor(() => this.#progress.hasHabits, learningMs.most - learningMs.least);
@@ -181,7 +192,7 @@ export class ChaosPlayer implements FaultPlayer {
   /** A second fault while the first lasts, or at a step of the recovery from it. */
   async #followUp(targets: Targets): Promise<readonly Target[]> {
     const leftMs = Math.max(0, Math.floor(this.#script.lastEndMs - this.#script.elapsedMs()));
-    const kinds = this.#kinds().filter((kind) => kind !== 'long-outages');
+    const kinds = this.#kinds().filter((kind) => kind !== 'long-outages' && kind !== 'long-stops');
     const hitsRecovery = this.#random.chance(1, 2);
     await this.#cluster.sleep(hitsRecovery ? leftMs + 1 : this.#random.below(leftMs));
     return this.#strike(targets, kinds, hitsRecovery ? 'after a rare event' : 'at once');
@@ -195,7 +206,7 @@ export class ChaosPlayer implements FaultPlayer {
       this.#chaos.pace !== undefined && this.#drawn === 0 ? 'at once' : this.#striker.drawTiming(kind, targets);
     const victims = await this.#striker.strike(kind, timing ?? usual, targets);
     if (victims.length === 0) return victims;
-    const hasWork = this.#setting.hasWorkload?.() !== false && (this.#progress.hasHabits || this.#drawn === 0);
+    const hasWork = this.#setting.hasWorkload?.() !== false && (this.#knowsWork() || this.#drawn === 0);
     const { faults = 0, whileWorking = 0 } = this.#counts[kind] ?? {};
     this.#counts[kind] = { faults: faults + 1, whileWorking: whileWorking + Number(this.#isWorking && hasWork) };
     this.#drawn += 1;
@@ -216,6 +227,13 @@ export class ChaosPlayer implements FaultPlayer {
     const listens = ({ uid }: Target): boolean =>
       !serving.some((each) => each.uid === uid) ||
       kernel?.programs().some(({ pod, ip }) => pod.metadata.uid === uid && kernel.serves(ip)) === true;
+    if (this.#setting.workload !== undefined) {
+      if (!(await this.#waitFor(() => lasting().every(listens), this.#patienceMs))) return false;
+      if (await this.#awaitArrival(sinceMs)) return true;
+      // A further fault could cure a stall before the last checks see it.
+      if (!this.#stage.isOver()) notes.add('a run got no further faults, because no new value had gone all the way');
+      return false;
+    }
     const isBack = (): boolean =>
       lasting().every(listens) &&
       this.#progress.hasResumed(
@@ -228,6 +246,12 @@ export class ChaosPlayer implements FaultPlayer {
     if (missed !== undefined)
       notes.add(`a run got no further faults, because the programs had stopped their regular work (${missed})`);
     return missed === undefined;
+  }
+
+  /** Resolves to whether a value that the workload has sent since then has arrived. */
+  #awaitArrival(sinceMs: number): Promise<boolean> {
+    const patienceMs = this.#patienceMs + Math.min(this.#scenario.workload?.withinMs ?? 0, arrivalMsMax);
+    return this.#waitFor(() => (this.#setting.workload?.lastArrivalSentMs ?? Infinity) >= sinceMs, patienceMs);
   }
 
   #stillExists({ metadata: { uid, namespace = '', name } }: Pod): boolean {

@@ -13,7 +13,8 @@ export interface DrawnFault {
 }
 
 /** The kinds that need more than this module knows are drawn elsewhere. */
-export type PlainKind = Exclude<ChaosKind, 'holds' | 'damaged-files'>;
+export type PlainKind = Exclude<ChaosKind, 'holds' | 'damaged-files' | ReplyKind | 'long-stops'>;
+export type ReplyKind = 'reply-crashes' | 'reply-pauses';
 
 /** One stop in this many goes through the kubelet, with its silence, its back-off and its failover. */
 const ordinaryOdds = 12;
@@ -41,11 +42,14 @@ export function candidatesFor(kind: ChaosKind, targets: Targets): readonly Targe
       return targets.onOwnNodes;
     case 'crashes':
     case 'long-outages':
+    case 'reply-crashes':
       return targets.mortal;
     case 'clean-stops':
+    case 'long-stops':
       return targets.mortal.filter(({ canRestartInPlace }) => canRestartInPlace);
     case 'pauses':
     case 'holds':
+    case 'reply-pauses':
       return targets.victims;
     case 'partitions':
     case 'long-partitions':
@@ -113,6 +117,16 @@ export function drawFault(kind: PlainKind, first: Target, targets: Targets, rand
     }
   }
 }
+
+/** A pause should outlast a lease, and most leases last from a few seconds to half a minute. */
+export function drawFaultAtReply(kind: ReplyKind, client: Target, random: Random): DrawnFault {
+  if (kind === 'reply-crashes') return crash([client], timeText(drawLengthMs(25, 4, random)), false);
+  return { fault: { pause: client.name, for: timeText(drawLengthMs(5_000, 3, random)) }, victims: [client] };
+}
+
+/** Longer than clients usually go on reconnecting. */
+export const drawLongStop = (replicas: readonly Target[], random: Random): DrawnFault =>
+  crash(replicas, timeText(drawLengthMs(45_000, 1, random)), false);
 
 function powerCut(group: readonly Target[], { all }: Targets, length: string, isOrdinary: boolean): DrawnFault {
   const nodes = [...new Set(group.map(({ node }) => node))];

@@ -1,13 +1,11 @@
 // Tells when an application has recovered, without knowing what it is for: it does again what it did regularly before
 // the faults, such as printing a kind of line, syncing a file, or answering another pod.
 
-import { controllerOf } from '../../../../cluster/objects/objects.ts';
-import type { Pod } from '../../../../cluster/objects/types.ts';
 import { scenarioLimits } from '../../limits.ts';
-import { serviceLabel } from '../../template-replicas.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import { stepOf } from '../moments.ts';
 import type { Moments } from '../moments.ts';
+import { serviceOf } from './targets.ts';
 
 interface Habit {
   /** The slots of time in which it was seen while the habits were being learned. */
@@ -24,9 +22,6 @@ const slotsOfHabit = 3;
 /** Waiting for the last of many irregular habits would take long. */
 const resumedShareMin = 0.75;
 
-const workloadOf = (pod: Pod): string =>
-  pod.metadata.labels?.[serviceLabel] ?? controllerOf(pod)?.name ?? pod.metadata.name;
-
 export class Progress {
   readonly #nowMs: () => number;
   /** By the pod's uid. */
@@ -38,7 +33,7 @@ export class Progress {
 
   constructor({ events, pods, kernel, nowMs }: AnyCluster, moments: Moments) {
     this.#nowMs = nowMs;
-    for (const { pod } of kernel?.programs() ?? []) this.#workloads.set(pod.metadata.uid, workloadOf(pod));
+    for (const { pod } of kernel?.programs() ?? []) this.#workloads.set(pod.metadata.uid, serviceOf(pod));
     moments.listeners.add((moment) => {
       this.#note(moment.pod.uid, stepOf(moment));
       return false;
@@ -48,7 +43,7 @@ export class Progress {
     });
     events.on('activity', (activity) => {
       if (activity.kind === 'start')
-        this.#workloads.set(activity.program.pod.metadata.uid, workloadOf(activity.program.pod));
+        this.#workloads.set(activity.program.pod.metadata.uid, serviceOf(activity.program.pod));
       if (activity.kind !== 'receive') return;
       const { end, peer } = activity.socket;
       const sender = this.#workloads.get(peer?.end.pod);

@@ -27,18 +27,20 @@ export class Script {
   #lastAtMs = 0;
 
   /** Create it as the clock starts, before any other listener of the moments. */
-  constructor(cluster: Cluster, stage: Stage) {
+  constructor(cluster: Cluster, stage: Stage, aimsAtReplies: boolean) {
     this.#cluster = cluster;
     this.#stage = stage;
     this.#originMs = cluster.nowMs();
     this.#anchor = cluster.world.heap.at(this.#originMs, () => {});
-    stage.moments.listeners.add((moment) => {
+    const remember = (moment: Moment): boolean => {
       const atMs = cluster.nowMs();
       if ((this.#recent.at(-1)?.atMs ?? atMs) < atMs)
         this.#recent = this.#recent.filter((each) => each.atMs >= atMs - 2);
       this.#recent.push({ atMs, moment });
       return false;
-    });
+    };
+    stage.moments.listeners.add(remember);
+    if (aimsAtReplies) stage.moments.replyListeners.add(remember);
   }
 
   elapsedMs(): number {

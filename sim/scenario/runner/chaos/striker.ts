@@ -9,10 +9,12 @@ import type { Cluster } from '../cluster.ts';
 import { aimAtStep, stepOf } from '../moments.ts';
 import type { Moment, Moments } from '../moments.ts';
 import { drawDamage } from '../program-faults.ts';
-import { candidatesFor, drawFault, drawLengthMs, drawTarget, pickWeighted, timeText } from './draw.ts';
-import type { DrawnFault, PlainKind } from './draw.ts';
+import { candidatesFor, drawFault, drawFaultAtReply, drawLengthMs, drawLongStop, drawTarget, pickWeighted, timeText } from './draw.ts';
+import type { DrawnFault, PlainKind, ReplyKind } from './draw.ts';
 import type { Rarity } from './rarity.ts';
+import { ReplyTurns } from './reply-turns.ts';
 import type { Script } from './script.ts';
+import { serviceOf } from './targets.ts';
 import type { Target, Targets } from './targets.ts';
 
 export interface StrikerParts {
@@ -44,6 +46,9 @@ const kindWeights: Readonly<Record<ChaosKind, number>> = {
   'long-partitions': 2,
   'bad-networks': 1,
   'slow-disks': 1,
+  'reply-crashes': 4,
+  'reply-pauses': 2,
+  'long-stops': 1,
   'clock-jumps': 4,
   'full-disks': 4,
   'failing-disks': 4,
@@ -53,6 +58,8 @@ const kindWeights: Readonly<Record<ChaosKind, number>> = {
 const aimedActions: Partial<Record<ChaosKind, 'kill' | 'crash'>> = { 'power-cuts': 'kill', crashes: 'crash' };
 
 const momentPatienceSeconds = 1;
+/** A workload may idle for four seconds. */
+const replyPatienceSeconds = 6;
 /** Long enough for a timer of the program to fire meanwhile, and shorter than a lock that spins may wait. */
 const holdMs = 1_000;
 const holdPatienceMs = 200;
@@ -60,6 +67,9 @@ const holdAttemptsMax = 3;
 
 export class Striker {
   readonly #parts: StrikerParts;
+  readonly #replyTurns = { 'reply-crashes': new ReplyTurns(), 'reply-pauses': new ReplyTurns() };
+  /** The services that have had their long stop. */
+  readonly #stopped = new Set<string>();
 
   constructor(parts: StrikerParts) {
     this.#parts = parts;
@@ -68,7 +78,7 @@ export class Striker {
   /** Undefined if none of them has anything to strike. */
   drawKind(kinds: readonly ChaosKind[], targets: Targets): ChaosKind | undefined {
     const weightOf = (kind: ChaosKind): number => {
-      const candidates = candidatesFor(kind, targets);
+      const candidates = kind === 'long-stops' ? this.#notYetStopped(targets) : candidatesFor(kind, targets);
       if (candidates.length === 0 || (kind === 'holds' && !this.#canHold(candidates))) return 0;
       // Without a volume, a power cut is little more than a crash.
       return kind === 'power-cuts' && !candidates.some(({ hasVolume }) => hasVolume) ? 1 : kindWeights[kind];
@@ -88,6 +98,8 @@ export class Striker {
   /** Resolves once the fault has begun, to its victims. There are none if it found nothing to strike. */
   async strike(kind: ChaosKind, timing: Timing, targets: Targets): Promise<readonly Target[]> {
     const { random } = this.#parts;
+    if (kind === 'reply-crashes' || kind === 'reply-pauses') return this.#strikeAtReply(kind, targets);
+    if (kind === 'long-stops') return this.#stopForLong(targets);
     const first = drawTarget(candidatesFor(kind, targets), random);
     if (kind === 'holds') return this.#hold([first], drawLengthMs(60, 4, random));
     if (kind === 'damaged-files') return this.#damage(first, targets);
@@ -153,6 +165,43 @@ export class Striker {
         resolve(undefined);
       });
     });
+  }
+
+  #strikeAtReply(kind: ReplyKind, targets: Targets): Promise<readonly Target[]> {
+    const { cluster, script, moments, random } = this.#parts;
+    const candidates = candidatesFor(kind, targets);
+    const startMs = cluster.nowMs();
+    return new Promise((resolve) => {
+      const listener = (moment: Moment): boolean => {
+        const client = candidates.find(({ uid }) => uid === moment.pod.uid);
+        if (client === undefined || !this.#replyTurns[kind].takes(client, moment, cluster.nowMs() - startMs)) return false;
+        moments.replyListeners.delete(listener);
+        cancel();
+        const aim = { ...aimAtStep(moment), previous: moment.previous, within: replyPatienceSeconds };
+        script.beginAt(drawFaultAtReply(kind, client, random).fault, aim, moment, ({ pod }) => pod.uid === client.uid);
+        cluster.loop.after(0, () => resolve([client]));
+        return true;
+      };
+      moments.replyListeners.add(listener);
+      const cancel = cluster.loop.after(replyPatienceSeconds * 1000, () => {
+        moments.replyListeners.delete(listener);
+        resolve([]);
+      });
+    });
+  }
+
+  #notYetStopped(targets: Targets): Target[] {
+    return candidatesFor('long-stops', targets).filter(({ pod }) => !this.#stopped.has(serviceOf(pod)));
+  }
+
+  /** Stops all replicas of one service. */
+  #stopForLong(targets: Targets): Promise<readonly Target[]> {
+    const { random } = this.#parts;
+    const candidates = this.#notYetStopped(targets);
+    const service = serviceOf(drawTarget(candidates, random).pod);
+    this.#stopped.add(service);
+    const replicas = candidates.filter(({ pod }) => serviceOf(pod) === service);
+    return this.#begin(drawLongStop(replicas, random));
   }
 
   #canHold(candidates: readonly Target[]): boolean {

@@ -8,6 +8,7 @@ import type { KubeObject, Pod } from '../../../../cluster/objects/types.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import type { RunningContainer } from '../../../programs/kernel/kernel.ts';
 import { isPodTarget } from '../../pod-target.ts';
+import { serviceLabel } from '../../template-replicas.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import { podsNamedBy } from '../pod-faults.ts';
 import { findPod } from '../select.ts';
@@ -79,6 +80,10 @@ export function findTargets(cluster: AnyCluster, spare: readonly string[], teste
     connected: hasOthers ? all.filter((each) => !each.isSpared) : [],
   };
 }
+
+/** Replicas have the same one. */
+export const serviceOf = (pod: Pod): string =>
+  pod.metadata.labels?.[serviceLabel] ?? controllerOf(pod)?.name ?? pod.metadata.name;
 
 function targetOf(
   cluster: AnyCluster,
