@@ -14,7 +14,10 @@ const aimAtPoint = z
       .optional()
       .describe('Its path, before any rename. A * matches any text.'),
     line: z.string().optional().describe('For "after line": its beginning, with a * for each word that has a digit.'),
-    request: z.string().optional().describe('For "after reply": the first words of the request, without any that has a digit.'),
+    request: z
+      .string()
+      .optional()
+      .describe('For "after reply": the first words of the request, without any that has a digit.'),
     previous: z.string().optional().describe("Only if this was the pod's step before, as a search has saved it."),
     unsynced: z.array(z.string()).optional().describe('Only while just these files have unsynced writes.'),
     within: z.int().min(1).max(60).optional().describe('Wait up to this many seconds instead of one.'),
@@ -24,7 +27,10 @@ const aimAtPoint = z
   .refine(({ point, file }) => point !== 'after line' || file === undefined, 'a line has no "file"')
   .refine(({ point, line }) => point === 'after line' || line === undefined, '"line" goes with "after line"')
   .refine(({ point, file }) => point !== 'after reply' || file === undefined, 'a reply has no "file"')
-  .refine(({ point, request }) => point === 'after reply' || request === undefined, '"request" goes with "after reply"');
+  .refine(
+    ({ point, request }) => point === 'after reply' || request === undefined,
+    '"request" goes with "after reply"',
+  );
 
 export const faultAim = z
   .union(

@@ -170,7 +170,8 @@ function readBlow(fault: z.output<typeof blowFields>): Blow | string {
     ...(from && { apartFrom: [from].flat() }),
     ...(direction !== 'both' && { direction }),
   };
-  if (read.aim !== undefined && !takesAim(read)) return '"aim" goes with "crash" or "pause" of a pod, or "kill" of a node';
+  if (read.aim !== undefined && !takesAim(read))
+    return '"aim" goes with "crash" or "pause" of a pod, or "kill" of a node';
   const pods = everyTargetOf(read).filter((each) => isPodTarget(each) && each !== printingPod);
   const [issue] = pods.flatMap((pod) => podTarget.safeParse(withoutAmount(pod)).error?.issues ?? []);
   return programsError(read) ?? podsError(read) ?? reachError(read) ?? issue?.message ?? read;
@@ -181,7 +182,8 @@ export const canAim = ({ action, targets: named }: Blow): boolean =>
   action === (named.some(isPodTarget) ? 'crash' : 'kill');
 
 /** The seed never aims a pause, but a scenario may. */
-const takesAim = (fault: Blow): boolean => canAim(fault) || (fault.action === 'pause' && fault.targets.some(isPodTarget));
+const takesAim = (fault: Blow): boolean =>
+  canAim(fault) || (fault.action === 'pause' && fault.targets.some(isPodTarget));
 
 const everyTargetOf = ({ targets: near, apartFrom = [] }: Blow): string[] => [...near, ...apartFrom];
 

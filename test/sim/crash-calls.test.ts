@@ -18,6 +18,16 @@ onLinux('without steps, the crash test adds and reads, and requires durability',
   assert.equal([sound.obstacle, brief(sound), sound.verdict.exitCode], [undefined, [], 0]);
   const unsynced = await search({ ...app(':'), workload: files(':') });
   assert.match(brief(unsynced).join(), 'lost step, power cut');
+  const blind = await search({ ...app(':'), workload: { ...files(':'), read: 'app: echo {key}' } });
+  assert.match(blind.obstacle, "the workload's read does not show value00001 after step 1");
+  assert.is(blind.verdict.exitCode, 2);
+});
+
+onLinux('a response may end the lines of its head without a carriage return', async () => {
+  const script = '#!/bin/sh\\necho Content-type: text/plain; echo; echo a >/data/a; cat /data/a';
+  const start = `mkdir -p /www/cgi-bin; printf '${script}' >/www/cgi-bin/a; /bin/busybox chmod +x /www/cgi-bin/a; httpd -p 8080 -h /www`;
+  const found = await search(app(start, { steps: ['http://app:8080/cgi-bin/a'] }), { triesMax: 2 });
+  assert.is(found.obstacle, undefined);
 });
 
 /** Its sessions are in memory, and adding needs both the cookie and the token. */

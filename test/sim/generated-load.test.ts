@@ -51,6 +51,20 @@ test('"within" and "twice" allow delays and repeats', async () => {
   await assertFails(shelf('doubled', { ...values, twice: 'allowed' }));
 });
 
+test('"within" does not excuse a replica that lacks values for good', async () => {
+  assert.match(told(await run(shelf('replica', { ...values, within: '1m' }))).join(), 'still missing from some reads');
+});
+
+test('a status 404 can stand for an empty key', async () => {
+  assert.match(await run(shelf('not found')).catch(String), /for a key without values: status 404\nAdd "status/);
+  await assertFails(shelf('not found', { ...values, read: { ...values.read, status: [200, 404] } }));
+});
+
+test('transactions that can only read any more are a stall', async () => {
+  const result = await run(shelf('read-only', { kind: 'transactions', module: adapter, isolation: 'read-committed' }));
+  assert.match(told(result).join(), 'work goes on after the faults: commit still fails');
+});
+
 test('a stall is no loss, whether or not a new value ends it, and neither is an error', async () => {
   const queue = { ...values, within: '20s' };
   await assertFails(shelf('stuck', queue), /work goes on after the faults: nothing arrives any more/);
@@ -85,7 +99,8 @@ test('the first try says what is wrong with the calls', async () => {
 
 test('a module gets the simulated network, and a new connection after an error', async () => {
   await assertFails(shelf('', { module: adapter }));
-  await assertFails(shelf('unsynced', { module: adapter }), /no value is lost/);
+  // The seed decides what the power cut keeps.
+  await assertFails(shelf('unsynced', { module: adapter }, { seed: 3 }), /no value is lost/);
 });
 
 test('transactions that isolate nothing fail, and those under one lock pass', async () => {

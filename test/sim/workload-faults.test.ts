@@ -29,7 +29,11 @@ function queue(mistake, kind, faults) {
     duration: '10m',
     nodes: [{ name: 'server' }],
     images: [{ program: 'test/sim/programs/jobs.mjs' }],
-    manifests: [pod('broker'), pod('worker'), { apiVersion: 'v1', kind: 'Service', metadata: { name: 'broker' }, spec }],
+    manifests: [
+      pod('broker'),
+      pod('worker'),
+      { apiVersion: 'v1', kind: 'Service', metadata: { name: 'broker' }, spec },
+    ],
     workload: { ...calls, within: '10s', twice: 'allowed' },
     chaos: { faults, kinds: [kind] },
   };
@@ -41,7 +45,10 @@ test('a crash just as a reply arrives loses a job that was popped, and the saved
   assert.equal(failed(result), ['workload: no value is lost']);
   const { story } = result.expectations.find(({ passed }) => !passed);
   assert.match(story.map(({ text }) => text).join('\n'), /FAULT crash pod worker.* got the reply to "GET take HTTP"/);
-  assert.equal([...new Set(result.chaos.faults.map(({ aim }) => aim.request))].sort(), ['GET done HTTP', 'GET take HTTP']);
+  assert.equal([...new Set(result.chaos.faults.map(({ aim }) => aim.request))].sort(), [
+    'GET done HTTP',
+    'GET take HTTP',
+  ]);
   assert.is((await run(withDrawnFaults(scenario, result))).trace, result.trace);
   assert.equal(failed(await run(queue('', 'reply-crashes', 4))), []);
 });
@@ -53,7 +60,10 @@ test('a pause at a reply comes before the client can act, and repeats too', asyn
     events.on('activity', ({ kind, socket }) => kind === 'send' && requests.push(pods.isPaused(socket.end.pod)));
   const result = await runLoaded(await loadScenario(scenario), { onCluster });
   assert.equal([failed(result), requests.includes(true)], [[], false]);
-  assert.match(`${result.faults[0].action} ${result.faults[0].how}`, /^pause just as it got the reply to "GET \w+ HTTP"$/);
+  assert.match(
+    `${result.faults[0].action} ${result.faults[0].how}`,
+    /^pause just as it got the reply to "GET \w+ HTTP"$/,
+  );
   assert.is((await run(withDrawnFaults(scenario, result))).trace, result.trace);
 });
 
@@ -61,7 +71,10 @@ test('each service gets one long stop, and no fault follows one that stalls the 
   const sound = await run(queue('', 'long-stops', 5));
   assert.equal([failed(sound), sound.faults.map(({ target }) => target).sort()], [[], ['pod broker', 'pod worker']]);
   const stalled = await run(queue('gives up', 'long-stops', 5));
-  assert.equal([failed(stalled), stalled.faults.at(-1).target], [['workload: work goes on after the faults'], 'pod broker']);
+  assert.equal(
+    [failed(stalled), stalled.faults.at(-1).target],
+    [['workload: work goes on after the faults'], 'pod broker'],
+  );
   assert.match(stalled.notes.join(), 'no new value had gone all the way');
 });
 
@@ -74,6 +87,8 @@ test("a dense run has none of the scenario's faults, and comes first for a regis
   assert.equal([first.kind, dense, faults, chaos.faults], ['dense load', true, [], 0]);
   const early = (await movesOf(shelf(''))).slice(0, 5).map(({ kind }) => kind);
   assert.equal(early, ['crashes', 'crashes at replies', 'long stops', 'dense load', 'pauses at replies']);
+  const alone = chaosMoves(await loadScenario(shelf('')), await run(shelf('')), { also: [] });
+  assert.not(alone.some(({ kind }) => kind.includes('replies')));
 });
 
 test('a search shrinks its findings only after its last run', async () => {

@@ -3,7 +3,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { BadInput } from '../../world/artefact.ts';
-import { jsonIn } from './placeholders.ts';
+import { jsonIn, placeholdersIn } from './placeholders.ts';
 import type { CallFields, WrittenCalls } from './schema.ts';
 import { parseSelector } from './selectors.ts';
 import type { Selector } from './selectors.ts';
@@ -77,6 +77,11 @@ function readCall(fields: CallFields, context: CallContext): Call {
 function requestIn(text: string, fields: CallFields, { mayRedirect }: CallContext): RequestTarget | undefined {
   const [, method = 'GET', url, inline = ''] = /^(?:([A-Z]+)\s+)?(\w+:\/\/\S+)\s*(.*)$/s.exec(text) ?? [];
   if (url === undefined) return undefined;
+  const [, authority = ''] = /\/\/(?:[^/@]*@)?([^/?]*)/.exec(url) ?? [];
+  if (placeholdersIn(authority).length > 0)
+    throw new BadInput(
+      `"${text}" has a placeholder in its host; pick only the part of the path that varies, as with /PATTERN/`,
+    );
   const parsed = URL.parse(url);
   if (parsed?.protocol !== 'http:') throw new BadInput(`"${text}" is no http:// URL; ${forms}`);
   const body = bodyOf(text, inline, fields);

@@ -34,32 +34,44 @@ export function fillJson(json: unknown, variables: Variables): unknown {
 }
 
 /**
- * The command that runs the script. A value with special characters becomes an argument of the shell, and the script
- * only refers to it. So it is never parsed, even where this function misjudges the quotes around it.
+ * The command that runs the script. A value with special characters goes into a variable of the shell, and the script
+ * only refers to that. So this shell never parses it, even where this function misjudges the quotes around it.
+ * Undefined if such a value may stand in a here-document, where quotes mean something else.
  */
-export function shellCommand(script: string, variables: Variables): string[] {
+export function shellCommand(script: string, variables: Variables): string[] | undefined {
   const args: string[] = [];
+  let followsHereDocument = false;
   const filled = script.replaceAll(placeholder, (whole, name: string, offset: number) => {
     const value = variables.get(name);
     if (value === undefined || /^\w[\w.-]*$/.test(value)) return value ?? whole;
-    const reference = `\${${args.push(value)}}`;
-    const quote = openQuoteIn(script.slice(0, offset));
+    const before = script.slice(0, offset);
+    followsHereDocument ||= /(?<!<)<<(?!<).*\n/s.test(before);
+    const reference = `\${shoal_${args.push(value)}}`;
+    const quote = openQuoteIn(before);
     if (quote === '"') return reference;
     return quote === "'" ? `'"${reference}"'` : `"${reference}"`;
   });
-  return ['/bin/sh', '-c', filled, ...(args.length > 0 ? ['sh', ...args] : [])];
+  if (followsHereDocument) return undefined;
+  if (args.length === 0) return ['/bin/sh', '-c', filled];
+  const assignments = args.map((_, index) => `shoal_${index + 1}=\${${index + 1}}`).join(' ');
+  return ['/bin/sh', '-c', `${assignments}; set --; ${filled}`, 'sh', ...args];
 }
 
-/** The quote that is open at the end of this part of a script, or an empty string. */
-function openQuoteIn(script: string): string {
-  let quote = '';
+/** The quote that is open at the end of this part of a script, if any. A substitution begins without one. */
+function openQuoteIn(script: string): string | undefined {
+  const open: string[] = [];
   for (let index = 0; index < script.length; index += 1) {
-    const character = script[index];
-    if (character === '\\' && quote !== "'") index += 1;
-    else if (character === quote) quote = '';
-    else if (quote === '' && (character === '"' || character === "'")) quote = character;
+    const character = script.charAt(index);
+    const innermost = open.at(-1);
+    if (character === (innermost === '(' ? ')' : innermost)) open.pop();
+    else if (innermost === "'" || innermost === '\n') continue;
+    else if (character === '\\') index += 1;
+    else if (character === '`' || (character === '(' && script[index - 1] === '$')) open.push(character);
+    else if (innermost === '"') continue;
+    else if (`"'(`.includes(character)) open.push(character);
+    else if (character === '#' && script.charAt(index - 1).trim() === '') open.push('\n');
   }
-  return quote;
+  return open.at(-1);
 }
 
 /** Undefined if the text is no JSON. */

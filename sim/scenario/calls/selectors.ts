@@ -64,7 +64,8 @@ export function select(selector: Selector, answer: Selectable): string[] | undef
     case 'field':
       return fieldsNamed(selector.name, answer.text);
     case 'pattern':
-      return matchesOf(selector.source, answer.text);
+      // A redirect says where it leads in a header, and seldom in its body.
+      return matchesOf(selector.source, [answer.headers['location'] ?? [], answer.text].flat().join('\n'));
   }
 }
 

@@ -21,7 +21,17 @@ interface Mix {
   readonly faults: number;
 }
 
-export type ChaosTitle = 'mixed faults' | 'power cuts' | 'crashes' | 'partitions' | 'long partitions' | 'crashes at replies' | 'pauses at replies' | 'long stops' | 'dense load' | 'no faults';
+export type ChaosTitle =
+  | 'mixed faults'
+  | 'power cuts'
+  | 'crashes'
+  | 'partitions'
+  | 'long partitions'
+  | 'crashes at replies'
+  | 'pauses at replies'
+  | 'long stops'
+  | 'dense load'
+  | 'no faults';
 
 const mixed: Mix = {
   title: 'mixed faults',
@@ -65,18 +75,23 @@ const mixesOfValues: readonly Mix[] = [
   shortened(powerCuts),
   longPartitions,
 ];
-/** Transactions and registers are mostly about concurrency. */
-const mixesOfOtherWorkloads: readonly Mix[] = mixesOfValues.flatMap((mix) => (mix === denseLoad ? [] : [denseLoad, mix]));
 
 /** A suite's result is known only at its end, so a few faults are enough. */
 const suiteFaults = 4;
 /** Enough for the kubelet's back-offs. A run ends as soon as its faults have healed. */
 const runSecondsMin = 600;
 
-export const isChaos = ({ kind }: Move): boolean => kind === 'no faults' || mixesOfValues.some(({ title }) => title === kind);
+export const isChaos = ({ kind }: Move): boolean =>
+  kind === 'no faults' || mixesOfValues.some(({ title }) => title === kind);
 
 function mixesFor({ workload, testTemplate }: Scenario, calm: ScenarioResult): readonly Mix[] {
-  if (workload !== undefined) return workload.kind === 'values' ? mixesOfValues : mixesOfOtherWorkloads;
+  if (workload !== undefined) {
+    const fitting = mixesOfValues.filter(
+      (mix) => calm.hasReplies !== false || (mix !== replyCrashes && mix !== replyPauses),
+    );
+    // Transactions and registers are mostly about concurrency.
+    return workload.kind === 'values' ? fitting : fitting.flatMap((mix) => (mix === denseLoad ? [] : [denseLoad, mix]));
+  }
   // A template's first run may not have drawn the commands that write.
   return calm.crashPoints === undefined && testTemplate === undefined ? mixesWithoutFiles : mixes;
 }
@@ -90,7 +105,12 @@ export function chaosMoves(scenario: Scenario, calm: ScenarioResult, { faultsMax
     const timing = { atSeconds: 0, forSeconds: 0, aftermathSeconds: 0 };
     const mix = turns[index % turns.length] as Mix;
     if (mix === denseLoad || (faultsMax === 0 && scenario.workload !== undefined))
-      return { kind: denseLoad.title, ...timing, aftermathSeconds: runSecondsMin, addTo: (given) => ({ ...forDenseRun(given), seed }) };
+      return {
+        kind: denseLoad.title,
+        ...timing,
+        aftermathSeconds: runSecondsMin,
+        addTo: (given) => ({ ...forDenseRun(given), seed }),
+      };
     if (faultsMax === 0) return { kind: 'no faults', ...timing, addTo: (given) => ({ ...given, seed }) };
     const chaos = {
       faults: faultsMax ?? (suiteMs === undefined ? mix.faults : suiteFaults),

@@ -100,7 +100,10 @@ export async function search(
     finds: 'each',
     replayer,
     shrinks: { runs: Infinity, seconds: Infinity },
-    shrinksDrawn: { runs: drawnShrinkRunsMax, seconds: Math.max(drawnShrinkSecondsMin, (budgetMs * shrinkingShare) / 1_000) },
+    shrinksDrawn: {
+      runs: drawnShrinkRunsMax,
+      seconds: Math.max(drawnShrinkSecondsMin, (budgetMs * shrinkingShare) / 1_000),
+    },
     shrinksLast: scenario.workload !== undefined,
     explains: {
       run: 'smallest',

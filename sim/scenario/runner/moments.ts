@@ -27,6 +27,8 @@ export interface Moments {
   readonly listeners: Set<(moment: Moment) => boolean>;
   /** Only these hear of replies, which are no steps of the program itself. */
   readonly replyListeners: Moments['listeners'];
+  /** Whether any pod has got one so far. */
+  hasReplies(): boolean;
 }
 
 interface PodSteps {
@@ -52,7 +54,7 @@ export const stepOf = ({ point, shape }: Pick<Moment, 'point' | 'shape'>): strin
 export function watchMoments({ kernel, pods, events }: AnyCluster): Moments {
   const listeners: Moments['listeners'] = new Set();
   const replyListeners: Moments['listeners'] = new Set();
-  if (kernel === undefined) return { listeners, replyListeners };
+  if (kernel === undefined) return { listeners, replyListeners, hasReplies: () => false };
   const byUid = new Map<string, PodSteps>();
 
   function stepsOf(uid: string): PodSteps {
@@ -94,13 +96,13 @@ export function watchMoments({ kernel, pods, events }: AnyCluster): Moments {
   pods.events.on('line', ({ pod, node, text }) =>
     pass({ pod, node, point: 'after line', path: '', shape: shapeOf(text) }),
   );
-  watchReplies(kernel, events, {
+  const hasReplies = watchReplies(kernel, events, {
     isWanted: () => replyListeners.size > 0,
     onReply(reply) {
       for (const listener of replyListeners) listener({ ...reply, point: 'after reply', path: '', unsynced: [] });
     },
   });
-  return { listeners, replyListeners };
+  return { listeners, replyListeners, hasReplies };
 }
 
 function noteWrite(steps: PodSteps, shape: string): void {
@@ -108,7 +110,14 @@ function noteWrite(steps: PodSteps, shape: string): void {
     steps.unsynced = [...steps.unsynced, shape].sort();
 }
 
-export function momentMatcher({ point, file = '*', line = '', request = '', previous, unsynced }: Aim): (moment: Moment) => boolean {
+export function momentMatcher({
+  point,
+  file = '*',
+  line = '',
+  request = '',
+  previous,
+  unsynced,
+}: Aim): (moment: Moment) => boolean {
   const literals = file.split('*').map((text) => RE2JS.quote(text));
   const pattern = RE2JS.compile(literals.join('.*'), RE2JS.DOTALL);
   return (moment) =>

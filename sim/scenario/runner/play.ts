@@ -137,7 +137,8 @@ export async function play(
     output: record,
     violated: live.violated,
     quietUntilMs,
-    createChaos: (stage) => models?.createChaos(stage, { ...phases, expectations: live, output: record, workload: models.workload }),
+    createChaos: (stage) =>
+      models?.createChaos(stage, { ...phases, expectations: live, output: record, workload: models.workload }),
   });
   workload.stop();
   const { durationSeconds } = timeline;

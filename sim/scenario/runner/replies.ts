@@ -23,11 +23,14 @@ const requestBytesKept = 160;
 const requestWords = 3;
 const tlsApplicationData = '\x17\x03\x03';
 
-export function watchReplies(kernel: Kernel, events: AnyCluster['events'], watcher: ReplyWatcher): void {
+/** Returns a function that tells whether any pod has got a reply so far. */
+export function watchReplies(kernel: Kernel, events: AnyCluster['events'], watcher: ReplyWatcher): () => boolean {
+  let hasClients = false;
   const bySocket = new WeakMap<Socket, Requests>();
   events.on('activity', (activity) => {
     if ((activity.kind !== 'send' && activity.kind !== 'receive') || !activity.socket.isClient) return;
     const { socket, data } = activity;
+    if (socket.end.isOutside || socket.end.isKubelet) return;
     const requests = bySocket.get(socket) ?? { last: '', previous: '', isAnswered: true };
     bySocket.set(socket, requests);
     if (activity.kind === 'send' && requests.isAnswered) {
@@ -35,6 +38,7 @@ export function watchReplies(kernel: Kernel, events: AnyCluster['events'], watch
       requests.last = Buffer.from(data.subarray(0, requestBytesKept)).toString('latin1');
     }
     requests.isAnswered = activity.kind === 'receive';
+    hasClients ||= requests.isAnswered;
     if (!requests.isAnswered || !watcher.isWanted()) return;
     const client = kernel.programs().find(({ pod }) => pod.metadata.uid === socket.end.pod);
     if (client === undefined) return;
@@ -42,6 +46,7 @@ export function watchReplies(kernel: Kernel, events: AnyCluster['events'], watch
     const names = { shape: nameOfRequest(requests.last), previous: nameOfRequest(requests.previous) };
     watcher.onReply({ pod: { uid, namespace, name }, node: socket.end.node, ...names });
   });
+  return () => hasClients;
 }
 
 /** Most protocols begin with a verb and its object. Words with a digit vary from one request to the next. */

@@ -51,6 +51,8 @@ export interface ScenarioResult {
   readonly output?: PodOutput;
   /** The steps of programs at which a fault can aim, the rarest first. Absent if there are none. */
   readonly crashPoints?: readonly PassedPoint[];
+  /** Only with a workload: whether any pod was another's client, so that a fault could aim at its replies. */
+  readonly hasReplies?: boolean;
   /** Whether a second run was the same. Only a failing run with programs gets one. */
   readonly repeats?: boolean;
   /** What the faults did to simulated programs. */

@@ -29,7 +29,7 @@ import type { RunningStep } from './steps.ts';
 import { beginLasting, hitsPodsAtOnce } from './strike.ts';
 
 interface Played extends Pick<ScenarioResult, 'faults' | 'expectations' | 'warnings' | 'durationSeconds'> {
-  readonly ofPrograms: Pick<ScenarioResult, 'crashPoints' | 'chaos'>;
+  readonly ofPrograms: Pick<ScenarioResult, 'crashPoints' | 'chaos' | 'hasReplies'>;
   /** Ends the faults that are still in force. No fault or step begins after that. */
   heal(): void;
   /** Those of the warnings that say that a fault found no pod. */
@@ -303,7 +303,11 @@ export async function playTimeline(
     faults,
     misses,
     durationSeconds,
-    ofPrograms: { ...(crashPoints.length > 0 && { crashPoints }), ...(player && { chaos: player.result() }) },
+    ofPrograms: {
+      ...(scenario.workload && { hasReplies: moments.hasReplies() }),
+      ...(crashPoints.length > 0 && { crashPoints }),
+      ...(player && { chaos: player.result() }),
+    },
     faultsAt: faults.map((fault) => beginnings.get(fault) ?? fault.from),
     heal,
     struck,

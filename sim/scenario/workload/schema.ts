@@ -29,7 +29,7 @@ export const workloadSchema = z.strictObject({
   within: duration
     .refine((ms) => ms <= withinMsMax, 'must be at most 2h')
     .optional()
-    .describe('How long a value may take to show while no fault is in force. By default no time.'),
+    .describe('How long the last checks wait for a value. By default no time.'),
   twice: z.literal('allowed', 'expected "allowed"').optional().describe('A value may show more than once.'),
   isolation: z.enum(isolationLevels).optional().describe('What the transactions must satisfy.'),
   begin: optionalCalls('Begins a transaction.'),

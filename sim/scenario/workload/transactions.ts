@@ -55,8 +55,8 @@ export function findViolation<T extends Transaction>(
   history: readonly T[],
   level: IsolationLevel,
 ): Violation<T> | undefined {
-  const authors: Authors<T> = new Map(history.flatMap((each) => addsOf(each).map(({ value }) => [value, each])));
-  const committed = committedIn(history, authors);
+  const authors = authorsIn(history);
+  const committed = committedIn(history);
   const views: View<T>[] = [];
   for (const reader of committed) {
     for (const [index, step] of reader.steps.entries()) {
@@ -94,6 +94,9 @@ export function findViolation<T extends Transaction>(
 
 export const addsOf = ({ steps }: Transaction): Add[] => steps.filter((step) => step.kind === 'add');
 
+const authorsIn = <T extends Transaction>(history: readonly T[]): Authors<T> =>
+  new Map(history.flatMap((each) => addsOf(each).map(({ value }) => [value, each])));
+
 const valuesAdded = (transaction: Transaction, key: string): string[] =>
   addsOf(transaction).flatMap((add) => (add.key === key ? add.value : []));
 
@@ -107,7 +110,8 @@ const violation = <T extends Transaction>(summary: string, ...transactions: T[])
 });
 
 /** A transaction with an unknown outcome has committed if a committed one has seen it. Otherwise it is left out. */
-function committedIn<T extends Transaction>(history: readonly T[], authors: Authors<T>): T[] {
+export function committedIn<T extends Transaction>(history: readonly T[]): T[] {
+  const authors = authorsIn(history);
   const committed = new Set(history.filter(({ outcome }) => outcome === 'committed'));
   for (const { steps } of committed) {
     for (const value of steps.flatMap((step) => (step.kind === 'read' ? step.values : []))) {

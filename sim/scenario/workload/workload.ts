@@ -51,16 +51,17 @@ export function loadWorkload(written: WrittenWorkload, baseDir: string, locate: 
   checkFields(written, locate);
 
   function read(name: Operation | 'read', given: WrittenCalls | undefined): Call[] {
-    const isForKind = name === 'setup' || fieldsOfKind(kind).includes(name);
+    const isPreparation = name === 'setup' || name === 'login';
+    const isForKind = isPreparation || fieldsOfKind(kind).includes(name);
     const source = given ?? (isForKind ? module : undefined);
     if (source === undefined) return [];
     // Forms answer with a redirect, but so does an application to a client whose session has ended.
-    const context = { baseDir, functionName: name, mayRedirect: name === 'setup' || name === 'login' };
+    const context = { baseDir, functionName: name, mayRedirect: isPreparation };
     const calls = placed(locate([given === undefined ? 'module' : name]), () => readCalls(source, context));
     if (given !== undefined) return calls;
     return calls.map((call) => {
       if (call.target.kind !== 'function') throw new BadInput(`${locate(['module'])}: expected a JavaScript file`);
-      return functionCall({ ...call.target, name, isOptional: name === 'setup' }, call.text);
+      return functionCall({ ...call.target, name, isOptional: isPreparation }, call.text);
     });
   }
 

@@ -23,7 +23,12 @@ function serve() {
   createServer(({ url }, response) => {
     const [, verb, job] = url.split('/');
     if (verb === 'take') return response.end(take());
-    if (verb === 'read') return response.end(logged('done').filter((each) => each.startsWith(job)).join());
+    if (verb === 'read')
+      return response.end(
+        logged('done')
+          .filter((each) => each.startsWith(job))
+          .join(),
+      );
     appendFileSync('/data/log', `${verb} ${job}\n`, { flush: true });
     log.push(`${verb} ${job}`);
     return response.end();
@@ -31,10 +36,12 @@ function serve() {
 }
 
 const ask = (path) =>
-  new Promise((resolve, reject) => get(`http://broker:8080/${path}`, (reply) => resolve(text(reply))).on('error', reject));
+  new Promise((resolve, reject) =>
+    get(`http://broker:8080/${path}`, (reply) => resolve(text(reply))).on('error', reject),
+  );
 
 async function work() {
-  for (let failures = 0; mistake !== 'gives up' || failures < 20; ) {
+  for (let failures = 0; mistake !== 'gives up' || failures < 20;) {
     try {
       const job = await ask('take');
       await (job === '' ? sleep(300) : ask(`done/${job}`));

@@ -25,7 +25,9 @@ function store(key, value) {
 const errs = (name) => mistake === name && isRestart;
 
 function list(key, view) {
+  const isBehind = errs('replica') && Math.random() < 0.5;
   const isShown = (entry) => {
+    if (isBehind) return entry.atMs > 0;
     if (errs('stale') || mistake === 'slow') return entry.atMs < performance.now() - 300;
     return !(errs('partial') && view === 'copy' && entry.atMs > 0 && entry.atMs < 2_000);
   };
@@ -55,6 +57,8 @@ async function answer({ method, url, headers }, body, response) {
   if (errs('failing')) return void response.writeHead(500);
   if (view === 'register' && form.has('from') && form.get('from') !== list(key).at(-1))
     return void response.writeHead(409);
+  if (errs('read-only') && method === 'POST') return void response.writeHead(500);
+  if (mistake === 'not found' && method === 'GET' && list(key).length === 0) return void response.writeHead(404);
   if (method === 'GET') return JSON.stringify({ items: list(key, view).slice(view === 'register' ? -1 : 0) });
   add(key, form.get('value'));
   await sleep(1);

@@ -88,7 +88,8 @@ export class Client {
       if (picked === undefined) return lacking(selector.text);
       this.#variables.set(name, picked);
     }
-    if (values === undefined) return answer;
+    // A call that accepts 404 takes it for an empty list.
+    if (values === undefined || answer.status === 404) return answer;
     const selected = select(values, { text, headers, cookies })?.join('\n');
     return selected === undefined ? lacking(values.text) : { ...answer, text: selected, data: selected };
   }

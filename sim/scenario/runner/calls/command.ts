@@ -19,6 +19,11 @@ export async function runCommand(
   if (container === undefined) return failed('unanswered', `${service} is not running`);
   const words =
     typeof command === 'string' ? shellCommand(command, variables) : command.map((word) => fill(word, variables));
+  if (words === undefined)
+    return failed(
+      'unexpected',
+      "a value with special characters can't follow a here-document; put it in a variable first",
+    );
   const chunks: { readonly stream: number; readonly bytes: Buffer }[] = [];
   let length = 0;
 

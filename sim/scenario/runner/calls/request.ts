@@ -24,6 +24,7 @@ interface Response {
 
 const jsonType = 'application/json';
 const formType = 'application/x-www-form-urlencoded';
+const headBytesMax = 65_536;
 const conflictStatuses = [409, 412];
 
 export async function sendRequest(
@@ -119,11 +120,12 @@ function headersOf(
 
 /** Undefined until its head is there. A response frames its body as a request does, unless that lasts until the end. */
 function parseResponse(received: Buffer, method: string): Response | undefined {
-  const headEnd = received.indexOf('\r\n\r\n');
-  if (headEnd < 0) return undefined;
-  const [firstLine = '', ...lines] = received.toString('latin1', 0, headEnd).split('\r\n');
+  // CGI scripts end their lines without a carriage return, and some servers pass that on.
+  const [head] = /^.*?\n\r?\n/s.exec(received.toString('latin1', 0, headBytesMax)) ?? [];
+  if (head === undefined) return undefined;
+  const [firstLine = '', ...lines] = head.trimEnd().split(/\r?\n/);
   const status = Number(/^HTTP\/1\.[01] (\d{3})/.exec(firstLine)?.[1]);
-  const rest = received.subarray(headEnd + 4);
+  const rest = received.subarray(head.length);
   if (Number.isNaN(status)) return undefined;
   if (status < 200) return parseResponse(rest, method);
   const headers: Record<string, string> = Object.create(null);
@@ -134,7 +136,8 @@ function parseResponse(received: Buffer, method: string): Response | undefined {
   }
   const isFramed = method !== 'HEAD' && ('content-length' in headers || 'transfer-encoding' in headers);
   if (!isFramed) return { status, headers, body: rest, extent: 'until closed' };
-  const parsed = parseRequest(Buffer.concat([Buffer.from('GET / HTTP/1.1'), received.subarray(firstLine.length)]));
+  const asRequest = Buffer.from(['GET / HTTP/1.1', ...lines, '\r\n'].join('\r\n'), 'latin1');
+  const parsed = parseRequest(Buffer.concat([asRequest, rest]));
   if (parsed === 'malformed') return { status, headers, body: rest, extent: 'until closed' };
   if (parsed === 'incomplete') return { status, headers, body: rest, extent: 'partial' };
   return { status, headers, body: parsed.body, extent: 'whole' };

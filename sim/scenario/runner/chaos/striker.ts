@@ -1,6 +1,7 @@
 // Chooses the kind, the victims and the moment of one fault, and strikes.
 
 import type { Random } from '../../../../cluster/random.ts';
+import type { Activity } from '../../../programs/kernel/activity.ts';
 import { drawSteps } from '../../../programs/kernel/holds.ts';
 import type { Aim } from '../../aim.ts';
 import type { ChaosKind } from '../../chaos-kinds.ts';
@@ -9,7 +10,16 @@ import type { Cluster } from '../cluster.ts';
 import { aimAtStep, stepOf } from '../moments.ts';
 import type { Moment, Moments } from '../moments.ts';
 import { drawDamage } from '../program-faults.ts';
-import { candidatesFor, drawFault, drawFaultAtReply, drawLengthMs, drawLongStop, drawTarget, pickWeighted, timeText } from './draw.ts';
+import {
+  candidatesFor,
+  drawFault,
+  drawFaultAtReply,
+  drawLengthMs,
+  drawLongStop,
+  drawTarget,
+  pickWeighted,
+  timeText,
+} from './draw.ts';
 import type { DrawnFault, PlainKind, ReplyKind } from './draw.ts';
 import type { Rarity } from './rarity.ts';
 import { ReplyTurns } from './reply-turns.ts';
@@ -64,6 +74,8 @@ const replyPatienceSeconds = 6;
 const holdMs = 1_000;
 const holdPatienceMs = 200;
 const holdAttemptsMax = 3;
+const lullMs = 150;
+const lullPatienceMs = 6_000;
 
 export class Striker {
   readonly #parts: StrikerParts;
@@ -174,7 +186,8 @@ export class Striker {
     return new Promise((resolve) => {
       const listener = (moment: Moment): boolean => {
         const client = candidates.find(({ uid }) => uid === moment.pod.uid);
-        if (client === undefined || !this.#replyTurns[kind].takes(client, moment, cluster.nowMs() - startMs)) return false;
+        if (client === undefined || !this.#replyTurns[kind].takes(client, moment, cluster.nowMs() - startMs))
+          return false;
         moments.replyListeners.delete(listener);
         cancel();
         const aim = { ...aimAtStep(moment), previous: moment.previous, within: replyPatienceSeconds };
@@ -194,9 +207,17 @@ export class Striker {
     return candidatesFor('long-stops', targets).filter(({ pod }) => !this.#stopped.has(serviceOf(pod)));
   }
 
-  /** Stops all replicas of one service. */
-  #stopForLong(targets: Targets): Promise<readonly Target[]> {
-    const { random } = this.#parts;
+  /** Stops all replicas of one service. Other faults mostly find the programs at work, so this one waits for a lull. */
+  async #stopForLong(targets: Targets): Promise<readonly Target[]> {
+    const { cluster, random } = this.#parts;
+    let isBusy = true;
+    const noteSend = ({ kind }: Activity): void => void (isBusy ||= kind === 'send');
+    cluster.events.on('activity', noteSend);
+    for (let waitedMs = 0; isBusy && waitedMs < lullPatienceMs; waitedMs += lullMs) {
+      isBusy = false;
+      await cluster.sleep(lullMs);
+    }
+    cluster.events.off('activity', noteSend);
     const candidates = this.#notYetStopped(targets);
     const service = serviceOf(drawTarget(candidates, random).pod);
     this.#stopped.add(service);

@@ -25,6 +25,8 @@ export interface CallAction {
   /** Made first, unless the client has logged in since the boot. */
   readonly login: readonly Call[];
   readonly variables?: Variables;
+  /** Without a crash, the looks must show this afterwards. */
+  readonly adds?: string | undefined;
   /** What it shows of the answers to its calls, if not the text of the last. */
   show?(data: readonly string[]): string;
 }

@@ -119,6 +119,7 @@ export async function recordOn(
         await settle(session, phase);
         if (isNewVersion(phase)) habits.set(phase.project, session.services.habits());
         const { seen, to } = await lookAfter(session, phase, phases.at(-1)?.answer, operations);
+        await requireAdded(session, phase, seen);
         if (recording.isFull) warnings.add(`the recording is full in ${phase.title}, so nothing later was crashed`);
         for (const warning of session.host.kernel.warnings) warnings.add(warning);
         phases.push({
@@ -151,6 +152,12 @@ export async function recordOn(
       return { ...course, ...unlearned, warnings: [...warnings] };
     },
   );
+}
+
+async function requireAdded(session: Session, { action, title }: Phase, seen: Outcome): Promise<void> {
+  if (action?.kind !== 'calls' || action.adds === undefined || seen.text.includes(action.adds)) return;
+  const message = `the workload's read does not show ${action.adds} after ${title} (${action.text}), without any crash`;
+  throw await withComplaint(session, `${message}: it gives ${quoted(seen)}`);
 }
 
 async function requireLastLook(session: Session, phases: readonly PlayedPhase[]): Promise<void> {

@@ -68,5 +68,12 @@ function actionOf(
   given: Readonly<Record<string, string>>,
 ): CallAction {
   const variables = new Map(Object.entries(given));
-  return { kind: 'calls', text: fill(main.at(-1)?.text ?? '', variables), calls, login, variables };
+  return {
+    kind: 'calls',
+    text: fill(main.at(-1)?.text ?? '', variables),
+    calls,
+    login,
+    variables,
+    adds: given['value'],
+  };
 }

@@ -1,11 +1,19 @@
 // Says why a call keeps failing before any fault, and what usually mends that.
 
+import { Unfit } from './driver.ts';
 import type { Reply } from './sessions.ts';
 
 export function explainFailure(reply: Reply, serviceNames: readonly string[]): string {
   const { operation, answer, error } = reply;
   const advice = adviceFor(reply, serviceNames);
   return `${operation} (${answer.call.text}) fails: ${error}${advice === undefined ? '' : `\n${advice}.`}`;
+}
+
+/** Otherwise a key that has lost all its values would look like an outage. Throws `Unfit`. */
+export function requireEmptyKey({ answer, error }: Reply): void {
+  if (error === undefined) return;
+  const advice = answer.status === 404 ? 'Add "status: [200, 404]"' : 'It must succeed, and show nothing';
+  throw new Unfit(`read (${answer.call.text}) fails for a key without values: ${error}\n${advice}.`);
 }
 
 function adviceFor({ operation, answer }: Reply, serviceNames: readonly string[]): string | undefined {
@@ -18,8 +26,6 @@ function adviceFor({ operation, answer }: Reply, serviceNames: readonly string[]
     return operation === 'login'
       ? 'Check the credentials, and whether the form has a token to "pick"'
       : 'Give the workload a "login", or send what that has picked in "headers"';
-  if (status === 404 && operation === 'read')
-    return 'If that is the answer for a key without values, add "status: [200, 404]"';
   if (status < 300 || status >= 400) return undefined;
   return operation === 'read'
     ? 'Redirects are not followed. Name the final address, or check the "login"'

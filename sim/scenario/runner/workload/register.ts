@@ -9,6 +9,7 @@ import { timeoutOf } from '../../workload/spells.ts';
 import type { Spell } from '../../workload/spells.ts';
 import { Unfit } from './driver.ts';
 import type { Driver, DriverParts } from './driver.ts';
+import { requireEmptyKey } from './first-try.ts';
 import { dataOf, patientMs, quoted } from './sessions.ts';
 import type { Reply } from './sessions.ts';
 
@@ -44,6 +45,7 @@ export class RegisterDriver implements Driver {
     await insist(() => this.#change(register, undefined, patientMs));
     await insist(() => this.#change(this.#newRegister(), undefined, patientMs));
     await this.#requireLastValue(register, 'write');
+    requireEmptyKey(await this.#read(this.#newRegister(), patientMs));
     if (workload.calls.swap.length === 0) return;
     const swap = await this.#change(register, lastValueOf(register), patientMs);
     if (swap.answer.failure?.kind === 'missing') return;

@@ -97,11 +97,15 @@ export class Session {
 
   /** After a step of a transaction has failed. A client that can't roll back starts afresh, which must do that too. */
   async rollBack({ operation, answer }: Reply): Promise<void> {
-    // A call that got no answer may still be using the connection.
-    const isStuck = answer.failure?.kind === 'unanswered' && answer.call.target.kind === 'function';
+    const { failure, call } = answer;
+    const isFunction = call.target.kind === 'function';
+    // The connection of a function that has not returned is still in use.
+    const isStuck = isFunction && failure?.kind === 'unanswered';
     const canRollBack = operation !== 'login' && !isStuck && this.#parts.workload.calls.rollback.length > 0;
-    const isClean = canRollBack && (await this.call('rollback', {}, patientMs)).error === undefined;
-    this.#isSpoiled = !isClean;
+    const hasRolledBack = canRollBack && (await this.call('rollback', {}, patientMs)).error === undefined;
+    // Any other step may still be on its way, and would then land in the session's next transaction.
+    const isOver = failure?.kind === 'declined' || (isFunction && failure?.kind === 'failed');
+    this.#isSpoiled = !(hasRolledBack && isOver);
   }
 
   resetIfSpoiled(): void {
@@ -168,7 +172,9 @@ export function quoted(text: string): string {
     .trim()
     .replaceAll(/\s+/g, ' ');
   if (flat === '') return 'nothing';
-  return `"${flat.length > quotedCharactersMax ? `${flat.slice(0, quotedCharactersMax)}…` : flat}"`;
+  // A slice would keep the whole answer in memory.
+  const start = Buffer.from(flat.slice(0, quotedCharactersMax)).toString();
+  return `"${start}${flat.length > quotedCharactersMax ? '…' : ''}"`;
 }
 
 /** What a read has shown. A command's errors are no part of that. */

@@ -5,7 +5,7 @@ import { valuesIn } from '../../workload/history.ts';
 import type { Anomaly, StoryEvent } from '../../workload/history.ts';
 import { oneOf, timeoutOf } from '../../workload/spells.ts';
 import type { Spell } from '../../workload/spells.ts';
-import { addsOf, findViolation } from '../../workload/transactions.ts';
+import { addsOf, committedIn, findViolation } from '../../workload/transactions.ts';
 import type { Step, Transaction } from '../../workload/transactions.ts';
 import { graceMs, Unfit } from './driver.ts';
 import type { Driver, DriverParts } from './driver.ts';
@@ -91,7 +91,9 @@ export class TransactionsDriver implements Driver {
 
   /** Only a read of its keys tells in which order a group's last transactions wrote, and which of them committed. */
   async finish(): Promise<void> {
-    const { insist, nowMs, sleep } = this.#parts;
+    const { insist, nowMs, sleep, newValue } = this.#parts;
+    const fresh = this.#newGroup(1);
+    await insist(() => this.#transact(fresh, [{ key: fresh.keys[0] ?? '', value: newValue() }], unhurried));
     const endMs = nowMs() + graceMs;
     for (const group of this.#groups) {
       const plan = group.keys.map((key) => ({ key }));
@@ -167,7 +169,7 @@ export class TransactionsDriver implements Driver {
 /** `reader` has read all of the group's keys. */
 function lossIn({ history }: Group, reader: Made): Anomaly | undefined {
   const shown = new Set(reader.steps.flatMap((step) => (step.kind === 'read' ? step.values : [])));
-  for (const writer of history.filter(({ outcome }) => outcome === 'committed')) {
+  for (const writer of committedIn(history)) {
     const lost = addsOf(writer).find(({ value }) => !shown.has(value));
     if (lost === undefined) continue;
     const sees = ({ steps }: Made): boolean =>

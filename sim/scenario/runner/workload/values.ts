@@ -10,6 +10,7 @@ import { ValueStories } from '../../workload/value-stories.ts';
 import { lengthOfTime } from '../explain/phrases.ts';
 import { graceMs, Unfit } from './driver.ts';
 import type { Driver, DriverParts } from './driver.ts';
+import { requireEmptyKey } from './first-try.ts';
 import { dataOf, patientMs, quoted } from './sessions.ts';
 import type { Reply } from './sessions.ts';
 
@@ -20,6 +21,8 @@ const valuesWithoutKeysMax = 2_000;
 const recentKeys = 12;
 /** No value is added while so many are on their way. A queue would need longer than `within` to catch up. */
 const backlogMax = 30;
+/** Enough to meet each of a few replicas. */
+const rereads = 10;
 
 export class ValuesDriver implements Driver {
   readonly kinds: readonly AnomalyKind[];
@@ -31,16 +34,17 @@ export class ValuesDriver implements Driver {
   readonly #current: string[] = [];
   /** When the last checks first found each value to be owed. */
   readonly #owedSinceMs = new Map<Entry, number>();
+  /** Those that a read of the last checks has lacked, although an earlier read had shown them. */
+  readonly #wavering = new Set<Entry>();
   readonly #found: Anomaly[] = [];
 
   constructor(parts: DriverParts) {
     const { views, withinMs, allowsRepeats } = parts.workload;
     const isImmediate = withinMs === 0;
-    const applies = { stale: isImmediate, doubled: !allowsRepeats, partial: views.length > 1 } as Record<
-      string,
-      boolean
-    >;
-    this.kinds = (['lost', 'stale', 'doubled', 'foreign', 'partial'] as const).filter((kind) => applies[kind] ?? true);
+    const all = ['lost', 'stale', 'doubled', 'foreign', 'partial'] as const;
+    this.kinds = all.filter(
+      (kind) => !(kind === 'doubled' && allowsRepeats) && !(kind === 'partial' && views.length === 1),
+    );
     this.#parts = parts;
     this.#ledger = new Ledger({ views: views.length, isImmediate, allowsRepeats }, ({ sentMs }) =>
       parts.noteArrival(sentMs),
@@ -60,6 +64,9 @@ export class ValuesDriver implements Driver {
       replies.filter((reply) => reply.key === key),
     );
     if (flaw !== undefined) throw new Unfit(flaw);
+    const { hasKeys, views } = this.#parts.workload;
+    for (const view of hasKeys ? views.keys() : [])
+      requireEmptyKey(await this.#read(this.#parts.newKey(), view, patientMs));
   }
 
   async step(spell: Spell): Promise<void> {
@@ -103,6 +110,7 @@ export class ValuesDriver implements Driver {
       this.#noteStall(summary, woken, probe, startMs);
     }
     this.#noteAbsent(() => true);
+    if (workload.withinMs > 0) await this.#rereadWavering(startMs + workload.withinMs);
   }
 
   anomalies(): Anomaly[] {
@@ -169,6 +177,7 @@ export class ValuesDriver implements Driver {
     for (;;) {
       const roundMs = nowMs();
       for (const entry of this.#ledger.owed) {
+        if (!hasNeverArrived(entry)) this.#wavering.add(entry);
         if (this.#owedSinceMs.has(entry)) continue;
         this.#owedSinceMs.set(entry, roundMs);
         awaited.add(entry);
@@ -185,6 +194,27 @@ export class ValuesDriver implements Driver {
     // What has come back may go missing again, and then gets its time anew.
     for (const entry of this.#owedSinceMs.keys()) if (!this.#ledger.owed.has(entry)) this.#owedSinceMs.delete(entry);
     return [...replies.values()];
+  }
+
+  /** One of several replicas may lack a value for good. Once its time is up, every read must show it. */
+  async #rereadWavering(dueMs: number): Promise<void> {
+    const { nowMs, sleep } = this.#parts;
+    const back = [...this.#wavering].filter((entry) => !this.#ledger.owed.has(entry));
+    if (back.length === 0) return;
+    await sleep(Math.max(1, dueMs - nowMs()));
+    for (let round = 0; round < rereads; round += 1) {
+      await this.#readAll(new Set(back.map(({ key }) => key)));
+      const entry = back.find((each) => this.#ledger.owed.has(each));
+      if (entry === undefined) continue;
+      const summary = `${entry.value} is still missing from some reads after ${lengthOfTime(this.#allowanceMs())}`;
+      return void this.#found.push({
+        kind: 'stale',
+        summary,
+        sinceMs: entry.sentMs,
+        atMs: nowMs(),
+        story: this.#stories.of(entry),
+      });
+    }
   }
 
   #flawOfFirstTry(key: string, replies: readonly KeyReply[]): string | undefined {

@@ -26,6 +26,7 @@ test('a call is a command for a shell, a list of words, a request or a function'
   assert.is(targetOf('http://web/app.js').method, 'GET');
   assert.is(targetOf('test/sim/programs/shelf-adapter.mjs#add').name, 'add');
   assert.throws(() => targetOf('test/sim/programs/shelf-adapter.mjs'), /names no function/);
+  assert.throws(() => targetOf('http://web{path}'), /placeholder in its host/);
   assert.throws(() => targetOf('https://web/'), /no http:\/\/ URL/);
   assert.throws(() => targetOf('http://web/ a=1'), /name its method/);
   for (const text of ['ls /data', '']) assert.throws(() => targetOf(text), /names no service/);
@@ -46,6 +47,16 @@ test('any value stays text in a URL and in JSON', () => {
     assert.equal(JSON.parse(fill('{"a": "{v}"}', variables, escapeForJson)), { a: value });
     assert.equal(fillJson({ a: ['{v}', 1, null] }, variables), { a: [value, 1, null] });
   }
+});
+
+test('a value stays text after a comment, in a function and in a substitution, and no here-document gets it', () => {
+  const variables = new Map([['v', 'a;  b=*']]);
+  const scripts = [`# it's\necho {v}`, 'f() { echo {v}; }; f other', `echo "$(printf '%s' {v})"`, 'echo "$(:){v}$1"'];
+  for (const script of scripts) {
+    const [shell, ...args] = shellCommand(script, variables);
+    assert.is(String(execFileSync(shell, args)), 'a;  b=*\n', script);
+  }
+  assert.is(shellCommand('cat <<END\n{v}\nEND', variables), undefined);
 });
 
 test('any value stays text in a script, in any quotes', () => {
