@@ -1,15 +1,15 @@
 // Decides whether a replicated claim is mounted with ext4's data journal. It needs none if only databases that check
 // their own logs write to it.
 
-import { resourceName } from '../../ids.ts';
+import { objectKey, resourceName } from '../../ids.ts';
 import { at, listAt, textAt } from '../../objects/fields.ts';
 import { podTemplateOf } from '../../objects/kinds/pod-images.ts';
 import { isEnded, isTerminating } from '../../objects/kinds/pod-state.ts';
 import { dataJournalAnnotation } from '../../objects/kinds/replicated-class.ts';
 import { ephemeralClaimName } from '../../objects/kinds/storage.ts';
 import { controllerOf, resources } from '../../objects/objects.ts';
-import type { KubeObject, Pod, PodSpec } from '../../objects/types.ts';
-import { list } from '../query.ts';
+import type { Container, EnvVar, KubeObject, Pod, PodSpec } from '../../objects/types.ts';
+import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
 import { databaseAt } from './known-databases.ts';
 
@@ -61,7 +61,7 @@ export function writersOf(state: State, claim: KubeObject): readonly ClaimWriter
   const { namespace, name } = claim.metadata;
   const templates = workloads.flatMap((resource) => list(state, resource, namespace)).filter(mayMakePods);
   const pods = list<Pod>(state, resources.pods, namespace).filter((pod) => !isEnded(pod));
-  return [...templates, ...pods].flatMap((object) => writersIn(object, name));
+  return [...templates, ...pods].flatMap((object) => writersIn(state, object, name));
 }
 
 /** A Deployment's old ReplicaSets start no pods, and the current one has the Deployment's template. */
@@ -73,7 +73,7 @@ function mayMakePods(workload: KubeObject): boolean {
   return !listAt(workload, 'status.conditions').some(isOver);
 }
 
-function writersIn(object: KubeObject, claim: string): readonly ClaimWriter[] {
+function writersIn(state: State, object: KubeObject, claim: string): readonly ClaimWriter[] {
   const spec = podTemplateOf(object)?.spec;
   const names = spec === undefined ? [] : volumeNamesOf(object, spec, claim);
   if (spec === undefined || names.length === 0) return [];
@@ -83,10 +83,22 @@ function writersIn(object: KubeObject, claim: string): readonly ClaimWriter[] {
       .filter(({ name, readOnly }) => names.includes(name) && readOnly !== true)
       .map(({ mountPath }) => ({
         subject: `container ${container.name} of ${object.kind} ${object.metadata.name}`,
-        database: databaseAt(container, mountPath),
+        database: databaseAt(container, mountPath, () => inheritedVariables(state, object, container)),
         isLasting,
       })),
   );
+}
+
+/** A compose service gets all of its variables this way. A value beyond ASCII is garbled, and so matches no path. */
+function inheritedVariables(state: State, { metadata }: KubeObject, { envFrom = [] }: Container): readonly EnvVar[] {
+  return envFrom.flatMap(({ prefix = '', configMapRef, secretRef }) => {
+    const resource = resourceName(secretRef ? 'core/secrets' : 'core/configmaps');
+    const source = get(state, objectKey(resource, metadata.namespace ?? '', (secretRef ?? configMapRef)?.name ?? ''));
+    return Object.entries((at(source, 'data') ?? {}) as Record<string, string>).map(([key, value]) => ({
+      name: prefix + key,
+      value: secretRef ? atob(value) : value,
+    }));
+  });
 }
 
 function lasts(object: KubeObject, { restartPolicy = 'Always' }: PodSpec): boolean {

@@ -2,7 +2,7 @@
 // image's entrypoint. docs/internals/volumes.md has the figures, also of those that haven't.
 
 import { parseImageName } from '../../objects/records/images/image-name.ts';
-import type { Container } from '../../objects/types.ts';
+import type { Container, EnvVar } from '../../objects/types.ts';
 
 interface KnownDatabase {
   readonly name: string;
@@ -15,6 +15,9 @@ interface KnownDatabase {
   readonly variable?: string;
   /** Matches an argument with which it may write without syncing. Only the journal then keeps its writes in order. */
   readonly riskyArgument: RegExp;
+  /** Match the mounts and variables through which it can get such settings unseen. */
+  readonly riskyMount?: RegExp;
+  readonly riskyVariable?: RegExp;
 }
 
 const knownDatabases: readonly KnownDatabase[] = [
@@ -26,19 +29,47 @@ const knownDatabases: readonly KnownDatabase[] = [
     variable: 'PGDATA',
     riskyArgument: /^-F$|(fsync|full[_-]page[_-]writes|archive[_-]command|config[_-]file)=/i,
   },
+  {
+    name: 'MariaDB',
+    image: 'mariadb',
+    servers: ['mariadbd', 'mysqld'],
+    mountPaths: /^\/var\/lib\/mysql$/,
+    // It doesn't sync its binary and relay logs, and can't read one that ends in zeros.
+    riskyArgument: /^-h|log[_-]bin|relay|wsrep|defaults|datadir|sync|doublewrite|flush[_-]method|storage[_-]engine/i,
+    riskyMount: /^\/etc(\/mysql(\/.*)?)?\/?$|my\.cnf/,
+    riskyVariable: /^(MARIADB|MYSQL)_(HOME|MASTER_HOST)$/,
+  },
 ];
 
-/** The database whose data directory this container has at `mountPath`, or null. */
-export function databaseAt(container: Container, mountPath: string): string | null {
+/** An argument whose name comes from a variable. */
+const hiddenSetting = /^[^=]*\$\(/;
+
+/** The database whose data directory this container has at `mountPath`, or null. `inherited` resolves its `envFrom`. */
+export function databaseAt(
+  container: Container,
+  mountPath: string,
+  inherited = (): readonly EnvVar[] => [],
+): string | null {
   const repository = parseImageName(container.image)?.repository ?? '';
   const known = knownDatabases.find(({ image }) => repository.endsWith(`/library/${image}`));
   if (known === undefined || !runsServer(container, known)) return null;
-  const { command = [], args = [] } = container;
-  if ([...command, ...args].some((word) => known.riskyArgument.test(word))) return null;
+  const env = [...inherited(), ...(container.env ?? [])];
+  if (mayNotSync({ ...container, env }, known)) return null;
   const place = mountPath.replace(/\/+$/, '');
-  const moved = container.env?.findLast(({ name }) => name === known.variable);
+  const moved = env.findLast(({ name }) => name === known.variable);
   const isData = moved === undefined ? known.mountPaths.test(place) : `${moved.value}/`.startsWith(`${place}/`);
   return isData ? known.name : null;
+}
+
+function mayNotSync(
+  { command = [], args = [], volumeMounts = [], env = [] }: Container,
+  known: KnownDatabase,
+): boolean {
+  return (
+    [...command, ...args].some((word) => known.riskyArgument.test(word) || hiddenSetting.test(word)) ||
+    volumeMounts.some(({ mountPath }) => known.riskyMount?.test(mountPath)) ||
+    env.some(({ name }) => known.riskyVariable?.test(name))
+  );
 }
 
 /** The same image also runs dumps and scripts. Its entrypoint takes a first argument with a dash for the server's. */

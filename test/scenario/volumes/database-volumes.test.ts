@@ -128,4 +128,19 @@ test('an update to another program gets a mount with the journal', () => {
   assert.equal([scene.volume().dataJournal.enabled, scene.problem()], [true, undefined]);
 });
 
+test('variables from a Secret count, as a compose service has them', () => {
+  const scene = start();
+  const stringData = { MARIADB_MASTER_HOST: 'primary', PGDATA: '/data/pg' };
+  scene.create('/api/v1/namespaces/default/secrets', { metadata: { name: 'variables' }, stringData });
+  function add(name, program) {
+    const object = deployment(name, program, 0);
+    object.spec.template.spec.containers[0].envFrom = [{ secretRef: { name: 'variables' } }];
+    scene.create(deploymentsPath, object);
+  }
+  add('moved', { ...postgres, mountPath: '/data' });
+  assert.is(scene.problem(), undefined);
+  add('replica', { image: 'mariadb:11', mountPath: '/var/lib/mysql' });
+  assert.match(scene.problem(), 'Deployment replica');
+});
+
 test.run();

@@ -45,12 +45,38 @@ test('a server that may not sync what it writes keeps the journal', () => {
   for (const fields of [
     { args: ['-c', 'fsync=off'] },
     { args: ['postgres', '-F'] },
+    { args: ['postgres', '-c', '$(OPTIONS)'] },
     { command: ['postgres', '--full-page-writes=off'] },
     { args: ['-c', 'FULL_PAGE_WRITES=0'] },
     { args: ['-c', `archive_command=cp %p ${data}/archive/%f`] },
     { args: ['-c', 'config_file=/etc/postgresql/postgresql.conf'] },
   ])
     assert.is(databaseAt({ image: 'postgres:17', ...fields }, data), null, JSON.stringify(fields));
+});
+
+test('MariaDB is recognised only if nothing that Shoal sees can give it a binary or relay log', () => {
+  const mounting = (mountPath) => ({ volumeMounts: [{ name: 'other', mountPath }] });
+  const found = (fields) => databaseAt({ image: 'mariadb:11', ...fields }, '/var/lib/mysql');
+  for (const fields of [
+    {},
+    { args: ['--transaction-isolation=READ-COMMITTED', '--character-set-server=utf8mb4'] },
+    { args: ['mariadbd'], env: [{ name: 'MARIADB_ROOT_PASSWORD', value: 'secret' }] },
+    mounting('/docker-entrypoint-initdb.d'),
+    mounting('/etc/localtime'),
+  ])
+    assert.is(found(fields), 'MariaDB', JSON.stringify(fields));
+  for (const fields of [
+    { args: ['--log-bin=binlog'] },
+    { args: ['mysqld', '--log_bin'] },
+    { args: ['--defaults-extra-file=/config/server.cnf'] },
+    { args: ['--skip-name-resolve', '$(OPTIONS)'] },
+    { args: ['mariadb-dump'] },
+    { env: [{ name: 'MARIADB_MASTER_HOST', value: 'primary' }] },
+    mounting('/etc/mysql/conf.d/server.cnf'),
+    mounting('/etc/mysql/'),
+    mounting('/etc/my.cnf.d'),
+  ])
+    assert.is(found(fields), null, JSON.stringify(fields));
 });
 
 test.run();
