@@ -61,8 +61,8 @@ export const denseMutants: readonly Pick<Mutant, 'name' | 'edits'>[] = [
     edits: [
       {
         file: 'cluster/objects/records/volumes/volume-doubt.ts',
-        find: 'blocks: all, isDone: false',
-        replace: 'blocks: all, isDone: true',
+        find: 'name: id, blocks, isDone: false',
+        replace: 'name: id, blocks, isDone: true',
       },
     ],
   },

@@ -63,7 +63,8 @@ export function storeTasks(view: View): readonly Task[] {
 }
 
 function deletionTask(record: VolumeRecord, copy: string): Task {
-  const keepsDoubtful = record.phase !== 'deleted' && savedNames(record, copy).length > 0;
+  const isGone = record.phase === 'deleted' && record.retained === undefined;
+  const keepsDoubtful = !isGone && savedNames(record, copy).length > 0;
   return {
     key: 'store',
     command: { call: 'delete-copy', copy, ...(keepsDoubtful && { keepsDoubtful }) },

@@ -19,6 +19,7 @@ import type { Copy, VolumeRecord } from '../../../cluster/objects/records/volume
 import { setAside } from '../../../cluster/objects/records/volumes/volume-salvage.ts';
 import { blocksToGiveUp } from '../../../cluster/objects/records/volumes/unreadable-blocks.ts';
 import {
+  mustSave,
   staleHolders,
   withDoubt,
   withoutDoubt,
@@ -181,6 +182,12 @@ export function planDismissal(state: State, request: unknown): Plan | Problem {
   if (!record.doubt) return { ops: [], answer: {} };
   if (textAt(request, 'id') !== record.doubt.id)
     return conflict('"id" is not that of the volume\'s latest doubt; see `shoal status`, and try again');
+  const unsaved = record.copies.find(mustSave);
+  if (unsaved !== undefined)
+    return conflict(
+      `the copy on ${unsaved.node} may hold the only good version, and has yet to save it; ` +
+        'bring that node back, or remove it from the cluster if it is lost',
+    );
   return { ops: [updateOp(volumeRecords, record, withoutDoubt(record))], answer: {} };
 }
 

@@ -256,7 +256,7 @@ test('a block that may be rot or a last write is saved before it is replaced, wi
     const { scene, other, savedOn } = unevenCut(-1);
     scene.until('the resync', () => scene.file(other).blocks[coldBlock] === -1, 90_000);
     assert.equal([savedOn(other), savedOn(scene.primary)], [[1], []]);
-    const advice = `peer-${scene.primary} restarted .* is saved on peer-${other} in .* This warning ends at 20`;
+    const advice = `peer-${scene.primary} restarted .* is saved on peer-${other} in .* this warning ends at 20`;
     assert.match(scene.problem('VolumeBlocksUnverified'), new RegExp(advice));
     assert.is(scene.problem('VolumeDataInDoubt'), undefined);
     scene.until('its end', () => !scene.problem('VolumeBlocksUnverified'), 70_000);
@@ -272,6 +272,7 @@ function idleCut() {
   scene.rot(scene.primary);
   accepted(scene.call(1, 'PATCH', `${sets}/db`, { spec: { replicas: 0 } }), 200);
   scene.until('the unmount', () => scene.record().attachment === null && scene.record().identical, 60_000);
+  scene.hashingTakes(20_000);
   scene.power([other], 60_000);
   scene.pass(35_000);
   scene.power([scene.primary], 2_000);
@@ -283,6 +284,7 @@ function idleCut() {
 test('a block that no write explains is a problem until it is dismissed', () => {
   const { scene, other, dismiss } = idleCut();
   scene.healthy();
+  scene.hashingTakes(0);
   scene.compare();
   const advice = `may be damaged on peer-${scene.primary} .* is saved on peer-${other} in .*shoal volume dismiss default/data-db-0`;
   assert.match(scene.problem('VolumeDataInDoubt'), new RegExp(advice));
@@ -293,13 +295,24 @@ test('a block that no write explains is a problem until it is dismissed', () => 
 
 test('a doubt that is dismissed before its resync has ended does not return', () => {
   const { scene, other, dismiss } = idleCut();
-  scene.engine(other).faults.paused += 1;
-  scene.pass(1_000);
+  scene.until('the saved block', () => scene.record().doubt.saved.length > 0, 30_000);
   assert.is(scene.file(other).blocks[coldBlock], 1);
   accepted(dismiss(scene.record().doubt.id), 200);
-  scene.engine(other).faults.paused -= 1;
   scene.healthy();
   assert.equal([scene.file(other).blocks[coldBlock], scene.record().doubt], [-1, null]);
+});
+
+test('a doubt cannot be dismissed while a copy that is away has yet to save', () => {
+  const scene = start(twoServers);
+  scene.power(scene.others, 200_000);
+  scene.until('its absence', () => scene.inSync().length === 1, 40_000);
+  scene.spoil(scene.primary);
+  [...scene.engine(scene.primary).stores.values()][0].hasReadError = true;
+  scene.until('the loss', () => scene.record().copies.some(({ unreadable }) => unreadable?.length), 60_000);
+  scene.world.replication.accepted(`peer-${scene.primary}`, scene.volume);
+  accepted(scene.ask('POST', 'volumes/accept-loss', { volume: scene.volume, blocks: [coldBlock] }), 200);
+  const refusal = scene.ask('POST', 'volumes/dismiss', { volume: scene.volume, id: scene.record().doubt.id });
+  assert.equal([refusal.status, /has yet to save/.test(refusal.object.message)], [409, true]);
 });
 
 test('a stale copy saves a sector that the owner gives up, before it gets zeros', () => {

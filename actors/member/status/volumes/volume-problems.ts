@@ -73,7 +73,7 @@ function dataInDoubt(volume: VolumeHealth): Problem[] {
   if (doubt.endsAtMs !== undefined) {
     const message =
       `Some blocks of the ${volumeText(volume)} could not be verified. ${doubt.message} ` +
-      `To be sure, check ${checks}. This warning ends at ${rfc3339(doubt.endsAtMs)}, or with ${dismissal}.`;
+      `To be sure, check ${checks}. Once the blocks are saved, this warning ends at ${rfc3339(doubt.endsAtMs)}, or with ${dismissal}.`;
     return [{ reason: 'VolumeBlocksUnverified', subject, message }];
   }
   const message =

@@ -41,24 +41,30 @@ export interface SavedBlocks {
   readonly missed: number;
   /** The copy has been retired, and its node has kept only these blocks. */
   readonly isRetired?: true;
+  /** As in the `SaveOrder`. */
+  readonly isPassing?: true;
 }
 
 /** The doubtful blocks of one copy's resync, up to `savedBlocksMax`. Further attempts find them again. */
 export interface DoubtfulResync {
   readonly blocks: readonly number[];
+  /** The copy holds data in this many of them, which come first. */
+  readonly held: number;
   readonly isDamaged: boolean;
   readonly isDismissed?: true;
 }
 
-/** The blocks that a copy must save. Until the copy is overwritten, the list only grows, and keeps its name. */
+/** The blocks that a copy must save. Until the copy is overwritten, the list grows under one name. */
 export interface SaveOrder {
   readonly name: string;
   readonly blocks: readonly number[];
   readonly isDone: boolean;
+  /** Ordinary writes explain all of its blocks, so it gives way to those of a lasting doubt. */
+  readonly isPassing?: true;
 }
 
 /** A node's answer to the `SaveOrder` with this name, when that listed `blocks + missed` blocks. */
-export type SaveReport = Omit<SavedBlocks, 'node' | 'copy' | 'isRetired'>;
+export type SaveReport = Omit<SavedBlocks, 'node' | 'copy' | 'isRetired' | 'isPassing'>;
 
 export interface NewDoubt {
   readonly cause: DoubtCause;
@@ -73,19 +79,21 @@ export interface NewDoubt {
   readonly endsAtMs?: number;
 }
 
+const { savedBlocksMax, savedDoubtsMax } = volumeEngineLimits;
+
 export function withDoubt(record: VolumeRecord, added: NewDoubt): VolumeRecord {
   const { cause, suspects, blocks, holders, total = blocks.length, endsAtMs } = added;
   const { doubt } = record;
   const isPassing = endsAtMs !== undefined && (!doubt || doubt.endsAtMs !== undefined);
   const serial = record.serial + 1;
   const id = `doubt-${serial}`;
-  const copies = record.copies.map((copy) => {
-    if (!holders.some((holder) => holder.id === copy.id)) return copy;
-    const known = copy.toSave?.blocks ?? [];
-    const all = union(known, blocks).slice(0, volumeEngineLimits.savedBlocksMax);
-    if (all.length === known.length) return copy;
-    return { ...copy, toSave: { name: copy.toSave?.name ?? id, blocks: all, isDone: false } };
-  });
+  const isHolder = (copy: Copy): boolean => holders.some((holder) => holder.id === copy.id);
+  const wanted = { name: id, blocks, isDone: false, ...(endsAtMs !== undefined && { isPassing: true as const }) };
+  const copies = record.copies.map((copy) =>
+    isHolder(copy) && blocks.length > 0 ? { ...copy, toSave: mergedOrder(copy.toSave ?? null, wanted) } : copy,
+  );
+  const isCut = ({ toSave }: Copy): boolean => union(toSave?.blocks ?? [], blocks).length > savedBlocksMax;
+  const exceedsLimit = total > savedBlocksMax || record.copies.filter(isHolder).some(isCut);
   return {
     ...record,
     serial,
@@ -93,12 +101,22 @@ export function withDoubt(record: VolumeRecord, added: NewDoubt): VolumeRecord {
     doubt: {
       id,
       causes: union(doubt?.causes ?? [], [cause]),
-      suspects: union(doubt?.suspects ?? [], suspects).slice(-volumeEngineLimits.savedDoubtsMax),
+      suspects: union(doubt?.suspects ?? [], suspects).slice(-savedDoubtsMax),
       saved: doubt?.saved ?? [],
-      ...((doubt?.exceedsLimit ?? total > volumeEngineLimits.savedBlocksMax) && { exceedsLimit: true }),
+      ...((doubt?.exceedsLimit ?? exceedsLimit) && { exceedsLimit: true }),
       ...(isPassing && { endsAtMs }),
     },
   };
+}
+
+function mergedOrder(known: SaveOrder | null, wanted: SaveOrder): SaveOrder {
+  const all = union(known?.blocks ?? [], wanted.blocks);
+  if (known === null || (known.isPassing && !wanted.isPassing && all.length > savedBlocksMax))
+    return { ...wanted, blocks: union(wanted.blocks, known?.isDone === false ? all : []).slice(0, savedBlocksMax) };
+  const blocks = all.slice(0, savedBlocksMax);
+  const isPassing = known.isPassing && wanted.isPassing;
+  const isDone = known.isDone && blocks.length === known.blocks.length && isPassing === known.isPassing;
+  return { name: known.name, blocks, isDone, ...(isPassing && { isPassing }) };
 }
 
 /** The stale copies that have once been complete, and that no resync is changing. */
@@ -111,24 +129,48 @@ export const answers = (report: SaveReport | undefined, order: SaveOrder): repor
   report?.name === order.name && report.blocks + report.missed === order.blocks.length;
 
 /** Takes in what the nodes have saved. */
-export function withSavedBlocks(record: VolumeRecord): VolumeRecord {
+export const withSavedBlocks = (record: VolumeRecord): VolumeRecord =>
+  withAnswers(record, ({ report }) => report?.saved);
+
+/** For copies that are overwritten before they have saved. Whatever they save from now on is no longer their version. */
+export const withSavesMissed = (record: VolumeRecord, copies: readonly Copy[]): VolumeRecord =>
+  withAnswers(record, (copy) =>
+    copy.toSave && copies.includes(copy)
+      ? { name: copy.toSave.name, directory: '', blocks: 0, missed: copy.toSave.blocks.length }
+      : undefined,
+  );
+
+function withAnswers(record: VolumeRecord, answerOf: (copy: Copy) => SaveReport | undefined): VolumeRecord {
   if (!record.doubt || !record.copies.some(mustSave)) return record;
   let { saved } = record.doubt;
   const copies = record.copies.map((copy) => {
     const { node, id, toSave } = copy;
-    const report = copy.report?.saved;
+    const report = answerOf(copy);
     if (toSave?.isDone !== false || !answers(report, toSave)) return copy;
     const { name, directory, blocks, missed } = report;
     const others = saved.filter((each) => each.copy !== id || each.name !== name);
-    // The oldest stay, because they have the versions from before the damage.
-    saved = [
-      ...others.slice(0, volumeEngineLimits.savedDoubtsMax - 1),
-      { node, copy: id, name, directory, blocks, missed },
-    ];
+    const entry = {
+      node,
+      copy: id,
+      name,
+      directory,
+      blocks,
+      missed,
+      ...(toSave.isPassing && { isPassing: true as const }),
+    };
+    saved = [...withRoomForOne(others, record.copies), entry];
     return { ...copy, toSave: { ...toSave, isDone: true } };
   });
   const dropped = record.doubt.saved.filter((each) => !saved.includes(each));
   return { ...retiringAgain(record, dropped), copies, doubt: { ...record.doubt, saved } };
+}
+
+/** The oldest stay, because they have the versions from before the damage. So do those of the copies' present orders. */
+function withRoomForOne(saved: readonly SavedBlocks[], copies: readonly Copy[]): readonly SavedBlocks[] {
+  if (saved.length < savedDoubtsMax) return saved;
+  const past = saved.filter(({ copy, name }) => !copies.some(({ id, toSave }) => id === copy && toSave?.name === name));
+  const dropped = saved.findLast(({ isPassing }) => isPassing) ?? past.at(-1) ?? saved.at(-1);
+  return saved.filter((each) => each !== dropped);
 }
 
 /** Tells the nodes to delete these copies. They keep the saved blocks for as long as the doubt names them. */
@@ -162,9 +204,15 @@ export const withoutDoubt = (record: VolumeRecord): VolumeRecord => ({
     .map((copy) => (copy.doubted ? { ...copy, doubted: { ...copy.doubted, isDismissed: true } } : copy)),
 });
 
-/** The blocks that a resync from the store with this run may overwrite unsaved. A further crash is a further doubt. */
-export const dismissedBlocks = ({ doubted, takesDoubtfulFrom }: Copy, run: string | null): readonly number[] =>
-  doubted?.isDismissed === true && takesDoubtfulFrom === run ? doubted.blocks : [];
+/** What the owner has dismissed of this copy's resync from the store with this run. A further crash is a further doubt. */
+export const dismissalOf = ({ doubted, takesDoubtfulFrom }: Copy, run: string | null): DoubtfulResync | null =>
+  doubted?.isDismissed === true && takesDoubtfulFrom === run ? doubted : null;
+
+/** The blocks in which this copy holds data that such a resync need not wait for. */
+export function settledBlocks(copy: Copy, run: string | null): readonly number[] {
+  const { blocks = [], held = 0 } = dismissalOf(copy, run) ?? {};
+  return union(copy.toSave?.isDone ? copy.toSave.blocks : [], blocks.slice(0, held));
+}
 
 const causeTexts: Readonly<Record<DoubtCause, (nodes: string) => string>> = {
   resync: (nodes) => `Blocks that may be damaged on ${nodes} replace those of another copy.`,
@@ -184,9 +232,7 @@ export function doubtText({ causes, suspects, saved, exceedsLimit }: Doubt, copi
   return [
     ...causes.map((cause) => causeTexts[cause](suspects.join(' or '))),
     ...(places.length > 0 ? places : ['No other version of them could be saved.']),
-    ...(exceedsLimit
-      ? [`More blocks were in doubt than the ${volumeEngineLimits.savedBlocksMax} that a copy saves.`]
-      : []),
+    ...(exceedsLimit ? [`More blocks were in doubt than the ${savedBlocksMax} that a copy saves.`] : []),
   ].join(' ');
 }
 

@@ -8,9 +8,11 @@ import { withMismatch } from '../../../../actors/leader/controllers/volume/repli
 import { newCopy } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import {
   doubtText,
+  settledBlocks,
   withoutDoubt,
   withoutSaveOrder,
   withSavedBlocks,
+  withSavesMissed,
 } from '../../../../cluster/objects/records/volumes/volume-doubt.ts';
 
 const start = {
@@ -97,6 +99,32 @@ test('the oldest saved blocks outlast later doubts', () => {
     record = save(resync({ ...record, copies: record.copies.map(withoutSaveOrder) }));
   const { saved } = record.doubt;
   assert.equal([saved.length, saved[0], saved.at(-1).name], [8, first, orderOf(record).name]);
+});
+
+const many = Array.from({ length: 256 }, (_, block) => block);
+
+test('empty blocks do not let a dismissal cover further ones', () => {
+  const dismissed = withoutDoubt(save(resync(start, { blocks: many })));
+  assert.equal(settledBlocks(dismissed.copies[1], 'r'), [0]);
+  assert.equal(orderOf(resync(dismissed, { blocks: [900] })).blocks, [900]);
+});
+
+test('the blocks of a warning give way to damaged ones', () => {
+  const full = resync(start, { blocks: many, held: 256 });
+  for (const record of [full, save(full)]) {
+    const next = resync(record, { blocks: [900], isDamaged: true });
+    assert.equal([orderOf(next).blocks[0], orderOf(next).isDone, next.doubt.exceedsLimit], [900, false, true]);
+  }
+  let record = start;
+  for (const isDamaged of [...Array(8).fill(false), true, true])
+    record = save(resync({ ...record, copies: record.copies.map(withoutSaveOrder) }, { isDamaged }));
+  assert.is(record.doubt.saved.filter(({ isPassing }) => !isPassing).length, 2);
+});
+
+test('a copy that is overwritten before it has saved is not said to have saved', () => {
+  const ordered = resync(start);
+  const { doubt, copies } = save(withSavesMissed(ordered, ordered.copies));
+  assert.match(doubtText(doubt, copies), 'b could not save its version');
 });
 
 test.run();

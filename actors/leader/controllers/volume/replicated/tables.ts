@@ -1,6 +1,7 @@
 // The leader's part in the copies' tables of hashes: it names them, and acts on what a resync finds with them.
 
 import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
+import { volumeEngineLimits } from '../../../../../cluster/limits/volume-engine.ts';
 import { copyOn, hasMark, writeSet } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type {
   Copy,
@@ -9,13 +10,12 @@ import type {
   VolumeRecord,
 } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import {
-  dismissedBlocks,
+  dismissalOf,
   mustSave,
   staleHolders,
   withDoubt,
   withoutDoubt,
 } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
-import { awaitsSaving } from '../../../../../cluster/objects/records/volumes/volume-votes.ts';
 import { withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
 import { withoutAgreement } from './unreadable.ts';
@@ -64,9 +64,11 @@ export function withMismatch(record: VolumeRecord, transfer: Transfer, facts: Vo
 /** Whether a resync has only found again what the owner has dismissed while it was under way. */
 function isDismissed(record: VolumeRecord, node: string, { listed, isDamaged }: Mismatch): boolean {
   const target = copyOn(record, node);
-  if (target === undefined || (isDamaged && target.doubted?.isDamaged !== true)) return false;
-  const dismissed = dismissedBlocks(target, copyOn(record, record.primary)?.run ?? null);
-  return dismissed.length > 0 && !awaitsSaving(listed?.blocks ?? [], dismissed);
+  const dismissed = target && dismissalOf(target, copyOn(record, record.primary)?.run ?? null);
+  if (!dismissed || (isDamaged && !dismissed.isDamaged)) return false;
+  // The owner has then been told that there were more than a copy saves.
+  if (dismissed.held >= volumeEngineLimits.savedBlocksMax) return true;
+  return (listed?.blocks ?? []).every((block) => dismissed.blocks.includes(block));
 }
 
 /** A resync that has succeeded has nothing left to save on its target. It may have found damage only afterwards. */
@@ -78,7 +80,7 @@ function withDoubtOfResync(
 ): VolumeRecord {
   const { blocks = [], held = 0 } = mismatch.listed ?? {};
   const isSynced = transfer.outcome === 'synced';
-  const doubted = { blocks, isDamaged: mismatch.isDamaged };
+  const doubted = { blocks, held, isDamaged: mismatch.isDamaged };
   const told = withCopies(record, (copy) => (copy.node === transfer.node ? { ...copy, doubted } : copy));
   const suspects = record.primary === null ? [] : [record.primary];
   const kind = mayBeWrites(record, transfer.node, mismatch)

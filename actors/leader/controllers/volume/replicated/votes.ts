@@ -10,7 +10,7 @@ import {
   voters,
 } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Copy, Finding, VolumeRecord } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
-import { mustSave, withDoubt } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
+import { mustSave, withDoubt, withSavesMissed } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
 import { isUsable, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
 import { asRolledBack } from './tables.ts';
@@ -91,7 +91,7 @@ export function withFinalVote(record: VolumeRecord, facts: VolumeFacts): VolumeR
     };
   }
   if (holders.some(mustSave) && !facts.hasWaited(`epoch ${epoch} saves`, replicatedLimits.voteSaveMsMax)) return record;
-  return { ...record, vote: { blocks: null, isFinal: true } };
+  return { ...withSavesMissed(record, holders), vote: { blocks: null, isFinal: true } };
 }
 
 export function closeVote(given: VolumeRecord): VolumeRecord {
