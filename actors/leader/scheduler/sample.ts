@@ -20,15 +20,20 @@ export function sampleOf(nodes: number, view: ClusterView, profile: Profile): Sa
   return { order: orderOf(nodes, hash32(batch) % nodes, strideFor(nodes)), enough };
 }
 
-/** Consecutive pods share an order. */
-let last = { stride: 1, order: new Int32Array(0) };
+/** Two rounds through the nodes, so that every order is a part of them, and where each node comes in the first. */
+let last = { stride: 1, rounds: new Int32Array(0), turns: new Int32Array(0) };
 
 function orderOf(nodes: number, start: number, stride: number): Int32Array {
-  if (last.order.length === nodes && last.order[0] === start && last.stride === stride) return last.order;
-  const order = new Int32Array(nodes);
-  for (let at = 0, next = start; at < nodes; at++, next = (next + stride) % nodes) order[at] = next;
-  last = { stride, order };
-  return order;
+  if (last.turns.length !== nodes || last.stride !== stride) {
+    last = { stride, rounds: new Int32Array(2 * nodes), turns: new Int32Array(nodes) };
+    for (let turn = 0, next = 0; turn < nodes; turn++, next = (next + stride) % nodes) {
+      last.rounds[turn] = next;
+      last.rounds[turn + nodes] = next;
+      last.turns[next] = turn;
+    }
+  }
+  const first = last.turns[start] ?? 0;
+  return last.rounds.subarray(first, first + nodes);
 }
 
 /** Coprime to the count, so that every node is visited, and near the golden ratio, so that visits spread evenly. */

@@ -15,6 +15,7 @@ export function pickBest(
   ties: Profile['ties'],
   uid: string,
 ): number {
+  if (positions.length === 1) return positions[0] as number;
   const { podCounts } = view,
     names = namesOf(view.ordered),
     seed = hashText(`${uid}/${names.prefix}`) | 0;

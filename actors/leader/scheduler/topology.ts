@@ -21,6 +21,13 @@ export interface Topology {
   readonly size: number;
 }
 
+interface ScopedTopology extends Topology {
+  readonly scope: NodeScope | undefined;
+  readonly eligible: number[];
+  /** By domain, how many of its nodes are in scope. */
+  readonly inScope: Int32Array;
+}
+
 /** Limits the nodes whose pods are counted. Scopes with the same id must include the same nodes. */
 export interface NodeScope {
   readonly id: string;
@@ -41,7 +48,7 @@ export const domainOf = ({ topology }: DomainCounts, node: NodeView): number => 
 export const countAt = (pods: DomainCounts, node: NodeView): number => pods.counts[domainOf(pods, node)] ?? 0;
 
 export class TopologyIndex {
-  readonly #topologies = new Map<string, Topology>();
+  readonly #topologies = new Map<string, ScopedTopology>();
   readonly #counts = new Map<Pods['nodes'], Map<Topology, Int32Array>>();
   #arrays = 0;
 
@@ -70,7 +77,26 @@ export class TopologyIndex {
       add(counts, counted[node.position] ?? 0, sign);
   }
 
-  /** Call when the set of nodes, their labels or their taints change. */
+  /** Call when a node's taints have changed, which may bring it into a scope or take it out. */
+  rescope(node: NodeView): void {
+    for (const topology of this.#topologies.values()) {
+      const { scope, domains, counted, eligible, inScope } = topology;
+      const domain = domains[node.position] ?? 0;
+      const wanted = scope?.includes(node) === false ? 0 : domain;
+      if (wanted === counted[node.position]) continue;
+      const sign = wanted === 0 ? -1 : 1;
+      counted[node.position] = wanted;
+      if (inScope[domain] === 0) eligible.push(domain);
+      add(inScope, domain, sign);
+      if (inScope[domain] === 0) eligible.splice(eligible.indexOf(domain), 1);
+      for (const [nodes, byTopology] of this.#counts) {
+        const counts = byTopology.get(topology);
+        if (counts !== undefined) add(counts, domain, sign * (nodes.get(node.name) ?? 0));
+      }
+    }
+  }
+
+  /** Call when the set of nodes or their labels change. */
   clear(): void {
     this.#topologies.clear();
     this.#counts.clear();
@@ -101,7 +127,7 @@ export class TopologyIndex {
   }
 }
 
-function numberDomains(nodes: readonly NodeView[], key: string, scope: NodeScope | undefined): Topology {
+function numberDomains(nodes: readonly NodeView[], key: string, scope: NodeScope | undefined): ScopedTopology {
   const numbers = new Map<string | undefined, number>([[undefined, 0]]);
   const domains = new Int32Array(nodes.length);
   for (const node of nodes) {
@@ -114,7 +140,10 @@ function numberDomains(nodes: readonly NodeView[], key: string, scope: NodeScope
     scope === undefined
       ? domains
       : domains.map((domain, position) => (scope.includes(nodes[position] as NodeView) ? domain : 0));
-  return { domains, counted, eligible: [...new Set(counted)].filter((domain) => domain !== 0), size: numbers.size };
+  const inScope = new Int32Array(numbers.size);
+  for (const domain of counted) add(inScope, domain, 1);
+  const eligible = [...new Set(counted)].filter((domain) => domain !== 0);
+  return { scope, domains, counted, eligible, inScope, size: numbers.size };
 }
 
 function addGroup(counts: Int32Array, view: ClusterView, group: Pods, { counted }: Topology): void {

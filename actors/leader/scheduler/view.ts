@@ -164,10 +164,12 @@ function seeNode(view: ClusterView, node: Node): void {
   const { name } = node.metadata;
   const known = view.nodes.get(name);
   if (known === undefined) return addNodes(view, [node]);
-  if (!sameTopology(known.node, node)) view.topologies.clear();
+  const before = known.node;
   countNode(view, known, -1);
   Object.assign(known, factsOf(node));
   countNode(view, known, 1);
+  if (!sameLabels(before, node)) view.topologies.clear();
+  else if (!sameTopology(before, node)) view.topologies.rescope(known);
 }
 
 /** Adds distinct nodes that the view lacks. The list of nodes is copied once, however many they are. */

@@ -50,6 +50,9 @@ for (const [what, nodes, policy] of [
     let hits = 0;
     for (let step = 0; step < steps; step++) {
       if (random.chance(1, 10)) changeNode(pick(names), random.chance(1, 10) ? 'DELETED' : 'MODIFIED');
+      const { node } = pick(view.ordered);
+      const taints = pick([[], [{ key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' }], node.spec?.taints]);
+      if (random.chance(1, 3)) change(resources.nodes, { ...node, spec: { ...node.spec, taints } });
       if (bound.length > 0 && random.chance(1, 2)) change(resources.pods, pick(bound), 'DELETED');
       const { metadata, spec } = pick(templates),
         ownerReferences = pick([[], [{ uid: pick('ab'), controller: true }]]);
