@@ -34,7 +34,7 @@ import { createFloatingIpController } from './controllers/network/floating-ips.t
 import { createLoadBalancerController } from './controllers/network/load-balancer.ts';
 import { nodeSubnetsController } from './controllers/network/node-subnets.ts';
 import { priorityClassesController } from './controllers/priority-classes.ts';
-import { quotaController } from './controllers/quota.ts';
+import { createQuotaController } from './controllers/quota.ts';
 import { policyStatusController } from './controllers/policy-status.ts';
 import { replicaSetController, replicationController } from './controllers/replicaset.ts';
 import { aggregationController, defaultRolesController } from './controllers/roles.ts';
@@ -43,7 +43,7 @@ import { serviceAccountController } from './controllers/serviceaccount.ts';
 import { tokenSecretsController } from './controllers/token-secrets.ts';
 import { keyRotationController } from './controllers/key-rotation.ts';
 import { trustController } from './controllers/trust.ts';
-import { daemonSetController } from './controllers/daemonset/controller.ts';
+import { createDaemonSetController } from './controllers/daemonset/controller.ts';
 import { statefulSetController } from './controllers/statefulset/controller.ts';
 import { createAttachmentController } from './controllers/volume/attachments.ts';
 import { volumeClaimController } from './controllers/volume/claims.ts';
@@ -119,7 +119,7 @@ export const controllers: readonly ControllerEntry[] = [
   { ...stateless(definitionController), author: unchecked, group: 'cluster' },
   { ...stateless(apiServicesController), author: unchecked, group: 'cluster' },
   { ...stateless(availabilityController), author: unchecked, group: 'cluster' },
-  { ...stateless(quotaController), author: unchecked, group: 'cluster' },
+  { name: 'resourcequota', define: createQuotaController, author: unchecked, group: 'cluster' },
   { ...stateless(policyStatusController), author: unchecked, group: 'cluster' },
   { ...stateless(serviceAccountController), author: unchecked, group: 'cluster' },
   { ...stateless(tokenSecretsController), author: unchecked, group: 'cluster' },
@@ -131,7 +131,12 @@ export const controllers: readonly ControllerEntry[] = [
   { ...stateless(replicaSetController), author: account('replicaset-controller'), group: 'workloads' },
   { ...stateless(replicationController), author: account('replication-controller'), group: 'workloads' },
   { ...stateless(awaitedNodesController), author: unchecked, group: 'cluster' },
-  { ...stateless(daemonSetController), author: account('daemon-set-controller'), group: 'workloads' },
+  {
+    name: 'daemonset',
+    define: createDaemonSetController,
+    author: account('daemon-set-controller'),
+    group: 'workloads',
+  },
   { ...stateless(statefulSetController), author: account('statefulset-controller'), group: 'workloads' },
   { ...stateless(volumeClaimController), author: account('persistent-volume-binder'), group: 'cluster' },
   { ...stateless(ephemeralClaimController), author: unchecked, group: 'cluster' },

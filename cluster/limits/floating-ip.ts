@@ -5,6 +5,8 @@ export const floatingIpLimits = {
   rangeSizeMax: 1_024,
   /** Nodes that stand by for one address. It outlasts the loss of all five voters, and keeps the record small. */
   holdersMax: 8,
+  /** Nodes that are compared as a load balancer's holders, beside those that it has. */
+  comparedNodesMax: 32,
   /** The kernel drops an address this long after its last renewal. A busy peer may miss two renewals. */
   lifetimeSeconds: 6,
   renewMs: 2_000,

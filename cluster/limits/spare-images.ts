@@ -8,6 +8,8 @@ export const spareLimits = {
   /** Nodes that a review compares in a larger cluster, and how many more it tries if those that suit are full. */
   candidates: 8,
   fullCandidatesMax: 32,
+  /** Nodes that one review reads in search of those, beside as many as anti-affinities rule out. */
+  searchedNodesMax: 128,
   /** Holders that may fail before no others are tried, because the cause then lies elsewhere. */
   failuresMax: 4,
   /** Of one workload. Together they bound its record. */

@@ -5,6 +5,7 @@
 import type { ResourceName } from '../ids.ts';
 import { keyOf } from '../objects/objects.ts';
 import type { KubeObject } from '../objects/types.ts';
+import { hash32, hashText } from '../random.ts';
 import type { State } from './state.ts';
 import { Tree } from './tree.ts';
 import { uncounted } from './work.ts';
@@ -25,12 +26,12 @@ const refreshedAt = new WeakMap<State, number>();
 
 /**
  * Call this once for each index, at the top level of a module. `groupsOf` must read nothing but the object. A group is
- * sorted by key, or by what `orderOf` makes of the key, which must be unique too.
+ * sorted by key, or by what `orderOf` makes of the key and the object, which must be unique too.
  */
 export function createGrouping<T extends KubeObject>(
   resource: ResourceName,
   groupsOf: (object: T) => readonly string[],
-  orderOf: (key: string) => string = (key) => key,
+  orderOf: (key: string, object: T) => string = (key) => key,
 ): Grouping<T> {
   const versions = new WeakMap<Tree<T>, Version<T>>();
   /** Where to catch up from. Simulated peers share this module, and their states may have little in common. */
@@ -38,16 +39,18 @@ export function createGrouping<T extends KubeObject>(
   let recent: Version<T> | undefined;
 
   function regrouped(groups: Tree<Tree<T>>, key: string, before: T | undefined, after: T | undefined): Tree<Tree<T>> {
-    const joined = after === undefined ? [] : groupsOf(after);
-    const left = before === undefined ? [] : groupsOf(before).filter((name) => !joined.includes(name));
+    const joined = new Set(after === undefined ? [] : groupsOf(after));
+    const from = before === undefined ? '' : orderOf(key, before);
+    const to = after === undefined ? '' : orderOf(key, after);
+    const left = before === undefined ? [] : groupsOf(before).filter((name) => from !== to || !joined.has(name));
     let result = groups;
     for (const name of left) {
-      const rest = result.get(name)?.without(orderOf(key));
+      const rest = result.get(name)?.without(from);
       result = rest === undefined || rest.size === 0 ? result.without(name) : result.with(name, rest);
     }
     for (const name of joined) {
       const members: Tree<T> = result.get(name) ?? Tree.empty;
-      result = result.with(name, members.with(orderOf(key), after as T));
+      result = result.with(name, members.with(to, after as T));
     }
     return result;
   }
@@ -57,7 +60,7 @@ export function createGrouping<T extends KubeObject>(
     for (const object of objects.values()) {
       const names = groupsOf(object);
       if (names.length === 0) continue;
-      const entry: [string, T] = [orderOf(keyOf(resource, object)), object];
+      const entry: [string, T] = [orderOf(keyOf(resource, object), object), object];
       for (const name of new Set(names)) {
         if (!entries.has(name)) entries.set(name, []);
         entries.get(name)?.push(entry);
@@ -109,6 +112,23 @@ export function createSubset<T extends KubeObject>(
 }
 
 const theOnlyGroup = [''];
+
+/** Turns a throw into true. A malformed object then stays in a subset, whose reader can report that object alone. */
+export function orMalformed<T>(belongs: (object: T) => boolean): (object: T) => boolean {
+  return (object) => {
+    try {
+      return belongs(object);
+    } catch {
+      return true;
+    }
+  };
+}
+
+/** Where a walk `around` a group in `ringOrder` begins for this hash. */
+export const ringPosition = (hash: number): string => hash.toString(16).padStart(8, '0');
+
+/** Consistent hashing: a position keeps its neighbours when other objects come and go. */
+export const ringOrder = (key: string): string => ringPosition(hash32(hashText(key))) + key;
 
 /** A peer calls this as its state moves on. */
 export function refreshGroupings(state: State): void {

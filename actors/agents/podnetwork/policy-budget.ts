@@ -6,6 +6,7 @@ import { networkPolicies } from '../../../cluster/objects/kinds/network-policy.t
 import type { NetworkPolicy, PolicyPeer } from '../../../cluster/objects/kinds/network-policy.ts';
 import { keyOf } from '../../../cluster/objects/objects.ts';
 import { budgetOfNode } from '../../../cluster/state/capacity.ts';
+import { podsMatching } from '../../../cluster/state/pods-by-label.ts';
 import { list, podsOnNode } from '../../../cluster/state/query.ts';
 import { beyondRoom } from '../../../cluster/state/network/service-rules.ts';
 import type { State } from '../../../cluster/state/state.ts';
@@ -14,6 +15,34 @@ import type { PodTest } from './policy.ts';
 
 /** Gives the keys of the policies that a node leaves out, until the state changes. */
 export function createPolicyBudget(state: State, tests: PodTest[] = []): (nodeName: string) => readonly string[] {
+  const bytesOf = createSizer(state, tests);
+  return (nodeName) => {
+    const budget = budgetOfNode(state, nodeName);
+    if (budget === null || list(state, networkPolicies).length === 0) return [];
+    const policies = podsOnNode(state, nodeName)
+      .filter(ownsAddress)
+      .flatMap((pod) => [...policiesFor(state, pod, 'Ingress'), ...policiesFor(state, pod, 'Egress')]);
+    const bytes = new Map([...new Set(policies)].map((policy) => [keyOf(networkPolicies, policy), bytesOf(policy)]));
+    return beyondRoom(bytes, shareOf('policyRules', budget));
+  };
+}
+
+/** The only nodes that can leave a policy out. It reads the pods that policies select, and no others. */
+export function nodesNearPolicyBudget(state: State): string[] {
+  const bytesOf = createSizer(state, []);
+  const totals = new Map<string, number>();
+  for (const policy of list<NetworkPolicy>(state, networkPolicies)) {
+    const pods = podsMatching(state, policy.metadata.namespace ?? '', policy.spec?.podSelector ?? {});
+    const bytes = pods.length === 0 ? 0 : bytesOf(policy);
+    for (const node of new Set(pods.map(({ spec }) => spec.nodeName ?? '')))
+      totals.set(node, (totals.get(node) ?? 0) + bytes);
+  }
+  const isOver = (node: string, bytes: number): boolean =>
+    bytes > shareOf('policyRules', budgetOfNode(state, node) ?? Infinity);
+  return [...totals].flatMap(([node, bytes]) => (isOver(node, bytes) ? node : [])).sort();
+}
+
+function createSizer(state: State, tests: PodTest[]): (policy: NetworkPolicy) => number {
   const { policyBytes } = budgetLimits;
   const podCounts = new Map<string, number>();
 
@@ -35,13 +64,5 @@ export function createPolicyBudget(state: State, tests: PodTest[] = []): (nodeNa
     return bytes;
   }
 
-  return (nodeName) => {
-    const budget = budgetOfNode(state, nodeName);
-    if (budget === null || list(state, networkPolicies).length === 0) return [];
-    const policies = podsOnNode(state, nodeName)
-      .filter(ownsAddress)
-      .flatMap((pod) => [...policiesFor(state, pod, 'Ingress'), ...policiesFor(state, pod, 'Egress')]);
-    const bytes = new Map([...new Set(policies)].map((policy) => [keyOf(networkPolicies, policy), bytesOf(policy)]));
-    return beyondRoom(bytes, shareOf('policyRules', budget));
-  };
+  return bytesOf;
 }

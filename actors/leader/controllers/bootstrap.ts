@@ -12,7 +12,9 @@ import {
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Endpoint, EndpointSlice, KubeObject, Node } from '../../../cluster/objects/types.ts';
 import { objectKey, resourceName, splitKey } from '../../../cluster/ids.ts';
-import { get, list } from '../../../cluster/state/query.ts';
+import { createSubset, orMalformed } from '../../../cluster/state/grouping.ts';
+import { slicesNaming } from '../../../cluster/state/network/service-slices.ts';
+import { get } from '../../../cluster/state/query.ts';
 import { contentsOf } from '../../../cluster/state/state.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Change, Op } from '../../../cluster/state/types.ts';
@@ -129,9 +131,12 @@ function serverOf(node: Node): Server | null {
 const isOurs = ({ metadata }: KubeObject): boolean => metadata.labels?.[serviceNameLabel] === serviceName
   && metadata.labels['endpointslice.kubernetes.io/managed-by'] === undefined;
 
+/** Workers serve no API, so these are only the members. */
+const servers = createSubset<Node>(resources.nodes, orMalformed((node) => serverOf(node) !== null));
+
 /** The oldest ready nodes of each zone in turn, so that a join rarely changes them and no zone's loss takes them all. */
 function listedNodes(state: State, each: PerObject): readonly Node[] {
-  const all = list<Node>(state, resources.nodes).filter((node) => each.attempt(resources.nodes, node, () => serverOf(node)));
+  const all = servers(state).values().filter((node) => each.attempt(resources.nodes, node, () => serverOf(node)));
   // The address of a node behind NAT may mean another host at another site.
   const ready = all.every(isBehindNat) ? all : all.filter((node) => !isBehindNat(node));
   if (ready.length <= podNetworkLimits.apiEndpointsMax) return ready;
@@ -150,7 +155,7 @@ function sliceOps(state: State, birth: Birth, each: PerObject): readonly Op[] {
     if (server !== null) byPort.set(server.port, (byPort.get(server.port) ?? new Set()).add(server.address));
   }
   const ops: Op[] = [];
-  const known = list<EndpointSlice>(state, resources.endpointSlices, 'default').filter(isOurs);
+  const known = slicesNaming(state, 'default', serviceName).filter(isOurs);
   const ports = [...byPort.keys()].sort((a, b) => a - b);
   for (const [at, port] of ports.entries()) {
     const name = at === 0 ? serviceName : `${serviceName}-${at + 1}`;

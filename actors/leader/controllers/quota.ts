@@ -20,12 +20,8 @@ import {
 import type { Amounts } from '../../../cluster/objects/quota/amounts.ts';
 import { fits, givesBack, scopesOf } from '../../../cluster/objects/quota/ledger.ts';
 import type { ResourceQuota } from '../../../cluster/objects/quota/ledger.ts';
-import {
-  countedBy, isCounted, isUsageKnown, usageOf, usageOfStuck,
-} from '../../../cluster/objects/quota/usage.ts';
-import type { Usage } from '../../../cluster/objects/quota/usage.ts';
+import { countedBy, isCounted, usageOf } from '../../../cluster/objects/quota/usage.ts';
 import type { Quantity } from '../../../cluster/objects/quantity.ts';
-import { parseTime } from '../../../cluster/objects/values/time.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import { quotasIn } from '../../../cluster/state/quota.ts';
@@ -33,17 +29,25 @@ import type { State } from '../../../cluster/state/state.ts';
 import type { Change } from '../../../cluster/state/types.ts';
 import { nothing } from './controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from './controller.ts';
-import { levelOf } from '../../../cluster/state/level.ts';
-import { asCharged } from '../../../cluster/objects/quota/resized.ts';
+import { createTallies } from './quota-tallies.ts';
+import type { Tallies } from './quota-tallies.ts';
 
-export const quotaController: ControllerDefinition = {
-  name: 'resourcequota',
-  component: 'resourcequota-controller',
-  isPaced: true,
-  keysOf: toCount,
-  allKeys: (state) => list(state, resources.resourceQuotas).map(keyOfQuota),
-  reconcile: countQuota,
-};
+export function createQuotaController(): ControllerDefinition {
+  const tallies = createTallies();
+  return {
+    name: 'resourcequota',
+    component: 'resourcequota-controller',
+    isPaced: true,
+    keysOf(state, change) {
+      const { resource, namespace } = splitKey(change.key);
+      tallies.changed(state, change.key);
+      if (resource === resources.resourceQuotas && change.type === 'DELETED') tallies.forget(namespace);
+      return toCount(state, change);
+    },
+    allKeys: (state) => list(state, resources.resourceQuotas).map(keyOfQuota),
+    reconcile: (state, key, context) => countQuota(state, key, context, tallies),
+  };
+}
 
 const keyOfQuota = (quota: KubeObject): ObjectKey => keyOf(resources.resourceQuotas, quota);
 
@@ -64,11 +68,14 @@ function toCount(state: State, { key, type, object, previous }: Change): readonl
     .map(keyOfQuota);
 }
 
-export function countQuota(state: State, key: string, context: ReconcileContext): Reconciliation {
+/** Without `tallies`, it reads every object. */
+export function countQuota(
+  state: State, key: string, context: ReconcileContext, tallies: Tallies = createTallies(),
+): Reconciliation {
   const quota = get<ResourceQuota>(state, key as ObjectKey);
   if (quota === null) return nothing;
   const hard = quota.spec?.hard ?? {}, limited = amountsOf(hard);
-  const used = usedOf(state, quota, sortedNames(limited), context.nowWallMs);
+  const used = usedOf(state, quota, sortedNames(limited), context.nowWallMs, tallies);
   if (used === null) return { steps: [], requeueAfterMs: 1 };
   const known = amountsOf(quota.status?.used), inForce = amountsOf(quota.status?.hard);
   const counted = quota.status?.used !== undefined && quota.status.hard !== undefined;
@@ -81,7 +88,7 @@ export function countQuota(state: State, key: string, context: ReconcileContext)
 
 /** What is used of what is limited, if anything can use it; null: it takes another slice to find out. */
 function usedOf(
-  state: State, quota: ResourceQuota, names: readonly string[], nowWallMs: number,
+  state: State, quota: ResourceQuota, names: readonly string[], nowWallMs: number, tallies: Tallies,
 ): Amounts | null {
   const namespace = quota.metadata.namespace ?? '', scopes = scopesOf(quota);
   const used = new Map<string, Quantity>(), counting = new Set<ResourceName>();
@@ -92,8 +99,7 @@ function usedOf(
     used.set(name, zero);
   }
   for (const resource of [...counting].sort()) {
-    const objects = list(state, resource, namespace).map((object) => asCharged(resource, object, levelOf(state)));
-    const tally = tallied(resource, objects, nowWallMs);
+    const tally = tallies.count(state, resource, namespace, nowWallMs);
     if (tally === null) return null;
     for (const [usage, count] of tally) {
       if (!fits(scopes, usage)) continue;
@@ -103,28 +109,4 @@ function usedOf(
     }
   }
   return used;
-}
-
-/** How many objects use the same; null where too many have to be looked at for the first time. */
-function tallied(
-  resource: ResourceName, objects: readonly KubeObject[], nowWallMs: number,
-): ReadonlyMap<Usage, number> | null {
-  const tally = new Map<Usage, number>();
-  let fresh = 0;
-  for (const object of objects) {
-    if (!isUsageKnown(resource, object)) fresh += 1;
-    if (fresh > limits.quotaObjectsPerTurn) return null;
-    const usage = resource === resources.pods && isStuck(object, nowWallMs) ? usageOfStuck(object)
-      : usageOf(resource, object);
-    tally.set(usage, (tally.get(usage) ?? 0) + 1);
-  }
-  return tally;
-}
-
-/** It should have been gone by now, twice its grace after it was told to go. */
-function isStuck({ metadata }: KubeObject, nowWallMs: number): boolean {
-  const { deletionTimestamp, deletionGracePeriodSeconds } = metadata;
-  if (deletionTimestamp === undefined || deletionGracePeriodSeconds === undefined) return false;
-  const due = parseTime(deletionTimestamp);
-  return due !== null && nowWallMs > due + deletionGracePeriodSeconds * 1000;
 }

@@ -13,7 +13,7 @@ import { missingImageOn, pullsImages } from '../../../cluster/state/images/spare
 import type { State } from '../../../cluster/state/state.ts';
 import { canTake } from '../../leader/controllers/images/spare-holders.ts';
 import { soleReplicas } from './pods.ts';
-import { neighboursAllow } from '../../leader/controllers/images/neighbours.ts';
+import { neighboursOf } from '../../leader/controllers/images/neighbours.ts';
 import { serversIn } from '../../../cluster/state/nodes/servers.ts';
 
 export function spareImageDependencies(state: State, node?: string): Dependency[] {
@@ -32,7 +32,7 @@ function dependencyOf(state: State, pod: Pod, nodes: readonly Node[]): Dependenc
     isTaker(get<Node>(state, objectKey(resources.nodes, '', node))),
   );
   function firstTaker(): string | undefined {
-    const isAllowed = neighboursAllow(state, pod);
+    const isAllowed = neighboursOf(state, pod).allow;
     return nodes.find((node) => isTaker(node) && isAllowed(node))?.metadata.name;
   }
   // A holder that has failed doesn't matter while another stands in for it.

@@ -6,7 +6,7 @@ import type { DomainRecord } from '../../../cluster/objects/network/domain.ts';
 import type { PageAnswer } from '../../../cluster/objects/network/site.ts';
 import type { ApiResponse } from '../../../cluster/protocol/request.ts';
 import { failure } from '../../../cluster/protocol/status.ts';
-import { domainKey, domainsIn, versionOf } from '../../../cluster/state/ingress/domains.ts';
+import { domainKey, domainAt, versionOf } from '../../../cluster/state/ingress/domains.ts';
 import { pageOf } from '../../../cluster/state/ingress/pages.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
@@ -24,7 +24,7 @@ export function createPageRequests(visitor: PageVisitor): PageRequests {
   let inFlight = 0;
   let turn = 0;
   return (state, namespace, host, respond) => {
-    const domain = domainsIn(state).get(host);
+    const domain = domainAt(state, host);
     const page = domain && pageOf(state, domain);
     if (domain === undefined || page?.namespace !== namespace)
       return respond(failure(404, 'NotFound', `Shoal's ingress serves no deployed site ${host} in ${namespace}`));

@@ -25,8 +25,10 @@ const clusterPorts: readonly (readonly [string, string])[] = [
   ...['TCP', 'UDP'].map((protocol) => [portName(pathProbePort, protocol), 'the path probes'] as const),
 ];
 
+type Takeover = Pick<NetworkAccess, 'takeoverPorts'>;
+
 /** From a port's name to who uses it, for the ports that are set aside whether or not anything listens on them. */
-export function reservedPorts(node: Node, { takeoverPorts }: NetworkAccess): ReadonlyMap<string, string> {
+export function reservedPorts(node: Node, { takeoverPorts }: Takeover): ReadonlyMap<string, string> {
   const kubelet = node.status?.daemonEndpoints?.kubeletEndpoint?.Port || 10_250;
   const users = new Map([
     ['22/TCP', 'SSH'],
@@ -39,7 +41,7 @@ export function reservedPorts(node: Node, { takeoverPorts }: NetworkAccess): Rea
 }
 
 /** The same for the ports that are in use. A node of an earlier release doesn't say whether SSH is among them. */
-export function portsOfNode(node: Node, access: NetworkAccess): ReadonlyMap<string, string> {
+export function portsOfNode(node: Node, access: Takeover): ReadonlyMap<string, string> {
   const reported = node.metadata.annotations?.[listeningPortsAnnotation];
   const listening = (reported?.split(',') ?? []).filter((port) => port !== '' && !access.takeoverPorts.includes(port));
   const reserved = [...reservedPorts(node, access)].filter(

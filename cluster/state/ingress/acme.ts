@@ -18,7 +18,8 @@ import { resources } from '../../objects/objects.ts';
 import type { ConfigMap, KubeObject, Secret } from '../../objects/types.ts';
 import { isInZone } from '../../objects/network/zone.ts';
 import { confinementOf } from '../images/images.ts';
-import { get, list } from '../query.ts';
+import { createSubset } from '../grouping.ts';
+import { get } from '../query.ts';
 import type { State } from '../state.ts';
 import { activeZone, dnsCredentialKey, zoneSettingsKey } from './zone.ts';
 
@@ -64,8 +65,9 @@ export const recordKey = (name: string): ObjectKey => objectKey(acmeCertificates
 /** By the record's name. Ingresses that name the same Secret share a certificate. */
 export function wantedCertificates(state: State): ReadonlyMap<string, WantedCertificate> {
   const age = ({ metadata }: KubeObject): number => Date.parse(metadata.creationTimestamp);
-  const requests = list(state, ingresses)
-    .filter((ingress) => asksForCertificates(ingress) && isStaying(state, ingress))
+  const requests = askingIngresses(state)
+    .values()
+    .filter((ingress) => isStaying(state, ingress))
     .sort((a, b) => age(a) - age(b))
     .flatMap((ingress) =>
       tlsEntriesOf(ingress).map((entry) => ({ ...entry, ingress, namespace: ingress.metadata.namespace ?? '' })),
@@ -85,6 +87,8 @@ export function wantedCertificates(state: State): ReadonlyMap<string, WantedCert
   }
   return wanted;
 }
+
+const askingIngresses = createSubset(ingresses, asksForCertificates);
 
 function isStaying(state: State, { metadata }: KubeObject): boolean {
   const namespace = get(state, objectKey(resources.namespaces, '', metadata.namespace ?? ''));

@@ -12,7 +12,8 @@ import type { IngressRoute } from '../../objects/network/ingress.ts';
 import { resources } from '../../objects/objects.ts';
 import type { KubeObject, Secret, Service } from '../../objects/types.ts';
 import { hashText } from '../../random.ts';
-import { readyProxies, servedIngresses } from './ingress.ts';
+import { ingressesNaming, readyProxies, servedAmong, servedIngresses } from './ingress.ts';
+import type { Proxy } from './ingress.ts';
 import { get } from '../query.ts';
 import { slicesOfService } from '../network/service-slices.ts';
 import type { State } from '../state.ts';
@@ -26,28 +27,52 @@ export interface Domain {
   readonly possibleSecrets: readonly ObjectKey[];
 }
 
-const domainsOf = memoize((served: readonly KubeObject[]): ReadonlyMap<string, Domain> => {
-  const routes = served.flatMap((ingress) => routesOf(ingress).map((route) => ({ ...route, ingress })));
+interface TlsEntry {
+  readonly host: string;
+  readonly ingress: KubeObject;
+  readonly key: ObjectKey;
+}
+
+const routesByHost = memoize((served: readonly KubeObject[]) =>
+  Map.groupBy(
+    served.flatMap((ingress) => routesOf(ingress).map((route) => ({ ...route, ingress }))),
+    ({ host }) => host,
+  ),
+);
+
+const entriesByHost = memoize((served: readonly KubeObject[]) => {
   const entries = served.flatMap((ingress) =>
     tlsEntriesOf(ingress).flatMap(({ secretName, hosts }) => {
       const key = objectKey(resources.secrets, ingress.metadata.namespace ?? '', secretName);
-      return hosts.map((host) => ({ host, ingress, key }));
+      return hosts.map((host): TlsEntry => ({ host, ingress, key }));
     }),
   );
-  const entriesByHost = Map.groupBy(entries, ({ host }) => host);
-  const domains = [...Map.groupBy(routes, ({ host }) => host)].flatMap(([host, own]): Domain[] => {
-    const covering = [host, wildcardOver(host)].flatMap((each) => entriesByHost.get(each) ?? []);
-    const isOwn = ({ ingress }: { ingress: KubeObject }): boolean =>
-      own.some((route) => route.ingress.metadata.namespace === ingress.metadata.namespace);
-    const keys = (found: typeof covering): readonly ObjectKey[] => [...new Set(found.map(({ key }) => key))];
-    const domain = { host, routes: own, secrets: keys(covering.filter(isOwn)), possibleSecrets: keys(covering) };
-    return host === '' ? [] : [domain];
-  });
+  return Map.groupBy(entries, ({ host }) => host);
+});
+
+/** `named` includes the served Ingresses that name the host, and `wide` those that name the wildcard over it. */
+function describe(host: string, named: readonly KubeObject[], wide: readonly KubeObject[]): Domain | undefined {
+  const routes = routesByHost(named).get(host);
+  if (host === '' || routes === undefined) return undefined;
+  const covering = [...(entriesByHost(named).get(host) ?? []), ...(entriesByHost(wide).get(wildcardOver(host)) ?? [])];
+  const isOwn = ({ ingress }: TlsEntry): boolean =>
+    routes.some((route) => route.ingress.metadata.namespace === ingress.metadata.namespace);
+  const keys = (found: readonly TlsEntry[]): readonly ObjectKey[] => [...new Set(found.map(({ key }) => key))];
+  return { host, routes, secrets: keys(covering.filter(isOwn)), possibleSecrets: keys(covering) };
+}
+
+const domainsOf = memoize((served: readonly KubeObject[]): ReadonlyMap<string, Domain> => {
+  const domains = [...routesByHost(served).keys()].flatMap((host) => describe(host, served, served) ?? []);
   return new Map(domains.map((domain) => [domain.host, domain]));
 });
 
-/** By host. */
+/** By host. After any change this reads all Ingresses, so prefer `domainAt`. */
 export const domainsIn = (state: State): ReadonlyMap<string, Domain> => domainsOf(servedIngresses(state));
+
+export function domainAt(state: State, host: string): Domain | undefined {
+  const servedNaming = (name: string): readonly KubeObject[] => servedAmong(state, ingressesNaming(state, name));
+  return describe(host, servedNaming(host), servedNaming(wildcardOver(host)));
+}
 
 export const domainKey = (host: string): ObjectKey => objectKey(domainRecords, '', host);
 
@@ -75,9 +100,11 @@ export function versionOf(state: State, domain: Domain): number {
   return hashText(JSON.stringify([routes, domain.secrets, hasCertificate(state, domain)]));
 }
 
+const nodesOf = memoize((proxies: readonly Proxy[]) => new Set(proxies.map(({ node }) => node)));
+
 /** The last results for the nodes whose proxy is ready now. */
 export function currentResults(state: State, host: string): DomainRecord['results'] {
-  const nodes = new Set(readyProxies(state, 'web').map(({ node }) => node));
+  const nodes = nodesOf(readyProxies(state, 'web'));
   return get<DomainRecord>(state, domainKey(host))?.results.filter(({ node }) => nodes.has(node)) ?? [];
 }
 

@@ -3,20 +3,25 @@
 import { objectKey } from '../../ids.ts';
 import { floatingIpLimits } from '../../limits/floating-ip.ts';
 import { memoize } from '../../memoize.ts';
+import { isReadyNode } from '../../objects/conditions.ts';
 import { floatingIps, isHostAddress, supportOf } from '../../objects/network/floating-ip.ts';
 import type { FloatingIp } from '../../objects/network/floating-ip.ts';
 import { parseFloatingIpSettings } from '../../objects/network/floating-ip-settings.ts';
 import type { FloatingIpSettings } from '../../objects/network/floating-ip-settings.ts';
-import { contains } from '../../objects/values/ipv4.ts';
+import { contains, formatSubnet, parseAddress, subnetAround } from '../../objects/values/ipv4.ts';
 import { networkConfigKey, parseNetworkConfig } from '../../objects/network/network-config.ts';
 import { lansOf } from '../../objects/network/node-lans.ts';
 import { internalAddress, owningPeer } from '../../objects/network/node-network.ts';
+import { apiPortOf } from '../../objects/network/node-ports.ts';
 import { resources } from '../../objects/objects.ts';
 import { excludeFromBalancersLabel } from '../../objects/network/service-claims.ts';
 import type { ConfigMap, Node } from '../../objects/types.ts';
+import { hash32, hashText } from '../../random.ts';
+import { createGrouping, ringOrder, ringPosition } from '../grouping.ts';
 import { supports } from '../level.ts';
 import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
+import { isRestarting } from '../../objects/records/applications/outages.ts';
 import { isWorkerNode } from '../../objects/records/nodes/workers.ts';
 import { isWitnessNode } from '../../objects/records/nodes/witness.ts';
 
@@ -70,6 +75,54 @@ export function holdingObstacle(node: Node, ip: string, use: AddressUse): string
 
 export const peerNodes = (state: State): readonly Node[] =>
   list<Node>(state, resources.nodes).filter((node) => owningPeer(node) !== null);
+
+/**
+ * The nodes that can hold the address. Those that are ready and not cordoned come first, in an order that differs from
+ * address to address. It reads only as many nodes as are taken.
+ */
+export function* possibleHolders(state: State, ip: string, use: AddressUse): Generator<Node, void, void> {
+  const address = parseAddress(ip) ?? 0;
+  const seen = new Set<Node>();
+  for (const fitness of ['fit', 'cordoned', 'down']) {
+    for (let prefix = 32; prefix >= 0; prefix--) {
+      const group = `${use} ${fitness} ${formatSubnet(subnetAround(address, prefix))}`;
+      for (const node of index(state, group).around(ringPosition(hash32(hashText(ip))))) {
+        if (!seen.has(node) && holdingObstacle(node, ip, use) === null) yield node;
+        seen.add(node);
+      }
+    }
+  }
+}
+
+/** The name of a peer's node that has this address itself. */
+export const nodeWithAddress = (state: State, ip: string): string | undefined =>
+  index(state, `address ${ip}`).values()[0]?.metadata.name;
+
+function fitnessOf(node: Node): string {
+  if (!isReadyNode(node) || isRestarting(node)) return 'down';
+  return node.spec?.unschedulable === true ? 'cordoned' : 'fit';
+}
+
+function groupsOf(node: Node): string[] {
+  if (owningPeer(node) === null) return [];
+  const addresses = [...nodeAddresses([node]).keys()].map((ip) => `address ${ip}`);
+  const { support, lans } = factsOf(node);
+  if (isUnreported(node) || support?.problem !== undefined) return addresses;
+  const uses = isWorkerNode(node) ? ['service'] : ['service', 'api'];
+  const ranges = (lans ?? []).map(({ range }) => formatSubnet(range));
+  return [...addresses, ...uses.flatMap((use) => ranges.map((range) => `${use} ${fitnessOf(node)} ${range}`))];
+}
+
+const index = createGrouping<Node>(resources.nodes, groupsOf, ringOrder);
+
+/** All that decides whether and how well the node can hold an address. */
+export const holdingTraits = (node: Node): unknown => [
+  groupsOf(node),
+  JSON.stringify(factsOf(node)),
+  isWitnessNode(node),
+  apiPortOf(node),
+  node.metadata.labels?.[excludeFromBalancersLabel] !== undefined,
+];
 
 /** Such as `a, b: it is not on that LAN; c: arping is missing`. */
 export function describeObstacles(nodes: readonly Node[], ip: string, use: AddressUse): string {

@@ -10,9 +10,9 @@ export const networkMutants: readonly Mutant[] = [
     what: 'a node gets a subnet that another node has',
     edits: [
       {
-        file: 'actors/leader/controllers/network/node-subnets.ts',
-        find: 'for (const subnet of all)\n    for',
-        replace: 'for (const subnet of all.slice(1)) for',
+        file: 'actors/leader/controllers/network/free-subnets.ts',
+        find: 'blockOf(candidate)).size > 0',
+        replace: 'blockOf(candidate)).size > 1',
       },
     ],
     draw: { classes: ['crash', 'replace'], chaosOnly: true },

@@ -12,7 +12,7 @@ import { ingressNames } from '../../../../cluster/objects/network/ingress.ts';
 import { isInZone } from '../../../../cluster/objects/network/zone.ts';
 import type { ZoneSettings } from '../../../../cluster/objects/network/zone.ts';
 import type { AcmeReply, DnsAnswers } from '../../../../cluster/ports/acme.ts';
-import { domainsIn } from '../../../../cluster/state/ingress/domains.ts';
+import { domainAt } from '../../../../cluster/state/ingress/domains.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { activeZone, verdictOn } from '../../../../cluster/state/ingress/zone.ts';
 import { startedAtMs } from './budget.ts';
@@ -27,7 +27,8 @@ import type { Decision, Situation } from './order.ts';
 export function provingZone(state: State, names: readonly string[]): ZoneSettings | null {
   const zone = activeZone(state);
   if (zone === null || !names.every((name) => isInZone(name, zone.zone))) return null;
-  const isOurs = (name: string): boolean => domainsIn(state).has(name) && verdictOn(state, name)?.fault !== 'blocked';
+  const isOurs = (name: string): boolean =>
+    domainAt(state, name) !== undefined && verdictOn(state, name)?.fault !== 'blocked';
   return hasWildcard(names) || names.every(isOurs) ? zone : null;
 }
 

@@ -72,7 +72,8 @@ function routeOps(state: State, wanted: readonly WantedCertificate[]): readonly 
     const { secret, held } = standingOf(state, each);
     return secret === null ? [] : each.names.filter((name) => held?.names.includes(name) ?? true);
   });
-  const plain = [...domainsIn(state).values()]
+  const hasWildcard = certified.some((name) => name.startsWith('*'));
+  const plain = [...(hasWildcard ? domainsIn(state).values() : [])]
     .flatMap(({ host, secrets }) => (secrets.length === 0 && certified.includes(wildcardOver(host)) ? host : []))
     .slice(0, acmeLimits.namesMax);
   const routes = traefikRoutes({ asking: served.flatMap(({ names }) => names), certified, plain });

@@ -13,7 +13,7 @@ import { isActive, isTerminating } from '../../../../cluster/objects/kinds/pod-s
 import type { Node, Pod } from '../../../../cluster/objects/types.ts';
 import { revisionLabel, workloads } from '../../../../cluster/objects/kinds/workloads.ts';
 import type { ControllerRevision, DaemonSet, DaemonSetStatus } from '../../../../cluster/objects/kinds/workloads.ts';
-import { claimable, get, list } from '../../../../cluster/state/query.ts';
+import { get, list } from '../../../../cluster/state/query.ts';
 import { awaitedNode, awaitedNodes } from '../../../../cluster/state/backups/restore.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { claim, ownersOf } from '../claim.ts';
@@ -27,18 +27,45 @@ import { isAvailable, requeueFor, revisionOfPod, statusSteps, withoutZeros } fro
 import { newDaemonPod, slotsOf, traits } from './placement.ts';
 import type { Slot } from './placement.ts';
 import { planDaemons } from './plan.ts';
+import { openObjects, reopen, reopenFor, settle, startSurvey, versionOf } from './survey.ts';
+import type { Survey } from './survey.ts';
 
 const { daemonSets } = workloads;
 const user = controllerUser('daemon-set-controller');
 
-export const daemonSetController: ControllerDefinition = {
-  name: 'daemonset',
-  component: 'daemonset-controller',
-  isPaced: true,
-  keysOf: affectedSets,
-  allKeys: (state) => keysOfAll(state, daemonSets),
-  reconcile,
-};
+/** By the DaemonSet's key. */
+type Surveys = Map<string, Survey>;
+
+export function createDaemonSetController(): ControllerDefinition {
+  const surveys: Surveys = new Map();
+  return {
+    name: 'daemonset',
+    component: 'daemonset-controller',
+    isPaced: true,
+    keysOf(state, change) {
+      try {
+        const keys = affectedSets(state, change);
+        for (const key of keys) notice(surveys, key, change);
+        return keys;
+      } catch (error) {
+        surveys.clear();
+        throw error;
+      }
+    },
+    allKeys: (state) => keysOfAll(state, daemonSets),
+    reconcile: (state, key, context) => reconcile(state, key, context, surveys),
+    forget: (key) => void surveys.delete(key),
+  };
+}
+
+function notice(surveys: Surveys, setKey: string, { key, object, previous }: Change): void {
+  const survey = surveys.get(setKey);
+  if (survey === undefined) return;
+  const { resource, name } = splitKey(key);
+  if (resource === resources.nodes || resource === awaitedNodes) reopen(survey, name);
+  if (resource !== resources.pods) return;
+  for (const pod of [object, previous ?? object]) reopenFor(survey, pod as Pod);
+}
 
 function affectedSets(state: State, change: Change): readonly string[] {
   const { resource } = splitKey(change.key);
@@ -55,20 +82,33 @@ function affectedSets(state: State, change: Change): readonly string[] {
     .map((set) => keyOf(daemonSets, set));
 }
 
-function reconcile(state: State, key: string, context: ReconcileContext): Reconciliation {
+function reconcile(state: State, key: string, context: ReconcileContext, surveys: Surveys): Reconciliation {
   const set = get<DaemonSet>(state, key as ObjectKey);
-  if (set === null) return nothing;
-  const { own, ops } = claim(set, set.spec.selector, claimable<Pod>(state, resources.pods, set), resources.pods);
+  const known = surveys.get(key);
+  if (set === null) {
+    surveys.delete(key);
+    return nothing;
+  }
+  const survey = known?.version === versionOf(set) ? known : startSurvey(state, set);
+  surveys.set(key, survey);
+  const { nodes, pods } = openObjects(state, survey);
+  const { own, ops } = claim(set, set.spec.selector, pods, resources.pods);
   if (ops.length > 0) return { steps: separateSteps(ops) };
   const history = syncHistory(state, daemonSets, set, revisionLabel, context);
   if ('steps' in history) return history;
 
   const hash = hashOf(history.latest);
-  const slots = slotsOf(set, list<Node>(state, resources.nodes), own);
-  const inUse = new Set(own.map(revisionOfPod));
+  if (survey.settled.size > 0 && survey.hash !== hash) {
+    surveys.delete(key);
+    return reconcile(state, key, context, surveys);
+  }
+  survey.hash = hash;
+  const slots = settle(state, survey, set, slotsOf(set, nodes, own), context.nowWallMs);
+  const settled = survey.settled.size;
+  const inUse = new Set([...own.map(revisionOfPod), ...(settled > 0 ? [hash] : [])]);
   const steps = [
-    ...statusSteps(daemonSets, set, countNodes(set, slots, hash, context.nowWallMs)),
-    ...(isDeleting(set) ? [] : podSteps(state, set, slots, hash, context)),
+    ...statusSteps(daemonSets, set, countNodes(set, slots, settled, hash, context.nowWallMs)),
+    ...(isDeleting(set) ? [] : podSteps(state, set, slots, settled, hash, context)),
     ...pruneHistory(set, history, (one) => inUse.has(hashOf(one)), context),
   ];
   return { steps, ...requeueFor(set, own, context.nowWallMs) };
@@ -80,12 +120,13 @@ function podSteps(
   state: State,
   set: DaemonSet,
   slots: readonly Slot[],
+  settled: number,
   hash: string,
   context: ReconcileContext,
 ): readonly Step[] {
   // A node that returns after a restore first gets the pods that it had.
   const present = slots.filter(({ node }) => awaitedNode(state, node) === null);
-  const { create, remove } = planDaemons(set, present, hash, context.nowWallMs);
+  const { create, remove } = planDaemons(set, present, hash, context.nowWallMs, settled);
   const { podsPerRoundMax } = workloadLimits;
   const creation: Creation = {
     owner: set,
@@ -100,19 +141,25 @@ function podSteps(
 }
 
 /** A node counts by its oldest pod, so it is up to date only once a surge has removed the old one. */
-function countNodes(set: DaemonSet, slots: readonly Slot[], hash: string, nowWallMs: number): DaemonSetStatus {
+function countNodes(
+  set: DaemonSet,
+  slots: readonly Slot[],
+  settled: number,
+  hash: string,
+  nowWallMs: number,
+): DaemonSetStatus {
   const wanted = slots.filter((slot) => slot.wanted);
   const pods = wanted.flatMap((slot) => slot.pods.find(isActive) ?? slot.pods[0] ?? []).map(asOperatorsSeeIt);
-  const numberAvailable = pods.filter((pod) => isAvailable(set, pod, nowWallMs)).length;
+  const numberAvailable = settled + pods.filter((pod) => isAvailable(set, pod, nowWallMs)).length;
   return {
-    desiredNumberScheduled: wanted.length,
-    currentNumberScheduled: pods.length,
+    desiredNumberScheduled: settled + wanted.length,
+    currentNumberScheduled: settled + pods.length,
     numberMisscheduled: slots.filter((slot) => !slot.wanted && slot.pods.length > 0).length,
-    numberReady: pods.filter(isReady).length,
+    numberReady: settled + pods.filter(isReady).length,
     ...withoutZeros({
-      updatedNumberScheduled: pods.filter((pod) => revisionOfPod(pod) === hash).length,
+      updatedNumberScheduled: settled + pods.filter((pod) => revisionOfPod(pod) === hash).length,
       numberAvailable,
-      numberUnavailable: wanted.length - numberAvailable,
+      numberUnavailable: settled + wanted.length - numberAvailable,
     }),
   };
 }

@@ -51,7 +51,7 @@ export const traits = (node: Node): unknown => [
   conditionOf(node.status?.conditions, 'Ready')?.status ?? 'True',
 ];
 
-function targetNode({ spec }: Pod): string {
+export function targetNode({ spec }: Pod): string {
   const terms = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
   return spec.nodeName || (terms?.[0]?.matchFields?.[0]?.values?.[0] ?? '');
 }

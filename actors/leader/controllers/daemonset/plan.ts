@@ -24,20 +24,22 @@ interface Pair {
 
 type Availability = (pod: Pod | undefined) => boolean;
 
-export function planDaemons(set: DaemonSet, slots: readonly Slot[], hash: string, nowWallMs: number): Plan {
+/** `settled` counts the other nodes, each of which has an available pod of the latest revision. */
+export function planDaemons(
+  set: DaemonSet,
+  slots: readonly Slot[],
+  hash: string,
+  nowWallMs: number,
+  settled = 0,
+): Plan {
   const { type, rollingUpdate } = set.spec.updateStrategy ?? {};
-  const desired = slots.filter(({ wanted }) => wanted).length;
+  const desired = settled + slots.filter(({ wanted }) => wanted).length;
   const maxSurge = type === 'OnDelete' ? 0 : resolve(rollingUpdate?.maxSurge ?? 0, desired, Math.ceil);
   const maxUnavailable = Math.max(1, resolve(rollingUpdate?.maxUnavailable ?? 1, desired, Math.ceil));
   const available: Availability = (pod) => pod !== undefined && isAvailable(set, pod, nowWallMs);
 
-  const updates =
-    type !== 'OnDelete' &&
-    !wasHalted(
-      slots.flatMap(({ pods }) => pods),
-      hash,
-      available,
-    );
+  const pods = slots.flatMap((slot) => slot.pods);
+  const updates = type !== 'OnDelete' && (settled > 0 || !wasHalted(pods, hash, available));
 
   const plan: Plan = { create: [], remove: [] };
   const pairs: Pair[] = [];

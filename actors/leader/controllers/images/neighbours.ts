@@ -17,8 +17,16 @@ import { createGrouping } from '../../../../cluster/state/grouping.ts';
 import { podsMatching } from '../../../../cluster/state/pods-by-label.ts';
 import { demandedLabels, labelTexts } from '../../../../cluster/objects/label-groups.ts';
 
+export interface Neighbours {
+  allow(node: Node): boolean;
+  /** For each required affinity, the label and the values of which a node must have one. */
+  readonly required: readonly { readonly label: string; readonly values: readonly string[] }[];
+  /** How many domains its anti-affinities and those of others rule out. */
+  readonly excluded: number;
+}
+
 /** The pods on the pod's own node don't count, because they are lost with it. */
-export function neighboursAllow(state: State, pod: Pod): (node: Node) => boolean {
+export function neighboursOf(state: State, pod: Pod): Neighbours {
   const survives = (other: Pod): boolean =>
     Boolean(other.spec.nodeName) && other.spec.nodeName !== pod.spec.nodeName && isActive(other);
   const rules = [
@@ -30,7 +38,7 @@ export function neighboursAllow(state: State, pod: Pod): (node: Node) => boolean
       .map(({ spec }) => get<Node>(state, objectKey(resources.nodes, '', spec.nodeName ?? '')));
     return { term, domains: new Set(nodes.flatMap((node) => domainOf(node, term) ?? [])) };
   });
-  return (node) =>
+  const allow = (node: Node): boolean =>
     rules.every(({ term, domains }) => {
       const domain = domainOf(node, term);
       if (domain === undefined) return term.weight < 0;
@@ -39,6 +47,13 @@ export function neighboursAllow(state: State, pod: Pod): (node: Node) => boolean
     !requestOf(pod).hostPorts.some((port) =>
       podsOnNode(state, node.metadata.name).some((other) => survives(other) && holdsPort(other, port)),
     );
+  return {
+    allow,
+    required: rules
+      .filter(({ term, domains }) => term.weight >= 0 && domains.size > 0)
+      .map(({ term, domains }) => ({ label: term.topologyKey, values: [...domains] })),
+    excluded: rules.reduce((sum, { term, domains }) => sum + (term.weight < 0 ? domains.size : 0), 0),
+  };
 }
 
 const requiredTerms = (pod: Pod): AffinityTerm[] => affinityTermsOf(pod).filter(({ required }) => required);

@@ -9,17 +9,20 @@ import type { NodeSelectorTerm } from '../../../../cluster/objects/placement-typ
 import { isWitnessNode } from '../../../../cluster/objects/records/nodes/witness.ts';
 import { isWorkerNode } from '../../../../cluster/objects/records/nodes/workers.ts';
 import type { Node, Pod } from '../../../../cluster/objects/types.ts';
-import { hash32, hashText } from '../../../../cluster/random.ts';
-import { createGrouping } from '../../../../cluster/state/grouping.ts';
+import { hash32 } from '../../../../cluster/random.ts';
+import { createGrouping, ringOrder, ringPosition } from '../../../../cluster/state/grouping.ts';
 import { pullsImages } from '../../../../cluster/state/images/spare-images.ts';
+import { persistentVolumesOf } from '../../../../cluster/state/mobility.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Tree } from '../../../../cluster/state/tree.ts';
 import { hollow, runtimeOf } from '../../../agents/pod/runtime-fit.ts';
+import type { Neighbours } from './neighbours.ts';
 
 export interface Search {
   /** The nodes that run the workload, hold its spares or have copies of its volumes. */
   readonly involved: readonly string[];
+  readonly neighbours: Neighbours;
   /** A hash of the image's repository, which decides where the search begins. */
   readonly repository: number;
   readonly nowWallMs: number;
@@ -32,18 +35,20 @@ export interface Search {
 
 export function candidatesFor(state: State, pod: Pod, search: Search): readonly Node[] {
   if (!isLargeCluster(state) && !isHollowPod(pod)) return ring(state, 'engines').values();
-  const { involved, repository, nowWallMs, suits, hasRoom } = search;
+  const { involved, neighbours, repository, nowWallMs, suits, hasRoom } = search;
   const named = [...new Set(involved)].flatMap((name) => get<Node>(state, objectKey(resources.nodes, '', name)) ?? []);
-  const pools = isHollowPod(pod) ? [ring(state, 'hollow')] : poolsFor(state, pod);
+  const pools = isHollowPod(pod) ? [ring(state, 'hollow')] : poolsFor(state, pod, neighbours);
   const nearest = around(pools, repository).take(spareLimits.candidates);
   const found = new Set([...named.filter(keepsImages), ...nearest]);
   const roomy = found.values().filter((node) => suits(node) && hasRoom(node));
   let missing = spareLimits.holders - [...roomy.take(spareLimits.holders)].length;
   if (missing <= 0 || !search.isOpen) return [...found];
 
-  // Each review looks somewhere else, so that the last room in a full cluster is found in the end.
+  // Each review looks somewhere else, so that the last suitable node with room is found in the end.
   const start = hash32(repository, Math.floor(nowWallMs / spareLimits.reviewMs));
-  const others = around(pools, start).filter((node) => !found.has(node) && suits(node));
+  const others = around(pools, start)
+    .take(spareLimits.searchedNodesMax + neighbours.excluded)
+    .filter((node) => !found.has(node) && suits(node));
   for (const node of others.take(spareLimits.fullCandidatesMax)) {
     found.add(node);
     if (hasRoom(node)) missing -= 1;
@@ -70,24 +75,25 @@ export const architectureOf = ({ status }: Node): string | undefined => status?.
 const keepsImages = (node: Node): boolean => pullsImages(node.status?.nodeInfo) && !isWitnessNode(node);
 const lenderGroup = (node: Node): string => `lenders ${architectureOf(node)}`;
 const labelGroup = (label: string, value: string): string => `label ${label}=${value}`;
-const positionOf = (hash: number): string => hash.toString(16).padStart(8, '0');
+const taintGroup = (key: string): string => `taint ${key}`;
 
-/** Consistent hashing: a repository keeps its neighbours on the ring when other nodes come and go. */
-const ring = createGrouping<Node>(resources.nodes, groupsOf, (key) => positionOf(hash32(hashText(key))) + key);
+const ring = createGrouping<Node>(resources.nodes, groupsOf, ringOrder);
 
 function groupsOf(node: Node): string[] {
   if (!keepsImages(node)) return [];
   if (isHollowNode(node)) return isReadyNode(node) ? ['hollow'] : [];
   if (!isReadyNode(node)) return ['engines'];
   const labels = Object.entries(node.metadata.labels ?? {}).map(([label, value]) => labelGroup(label, value));
-  return ['engines', 'ready', ...labels, ...(isWorkerNode(node) ? [] : [lenderGroup(node)])];
+  const taints = (node.spec?.taints ?? []).filter(({ effect }) => effect !== 'PreferNoSchedule');
+  const access = taints.length === 0 ? ['untainted'] : taints.map(({ key }) => taintGroup(key));
+  return ['engines', 'ready', ...labels, ...access, ...(isWorkerNode(node) ? [] : [lenderGroup(node)])];
 }
 
 /** Takes from each pool in turn, since pools are often zones. */
 function* around(pools: readonly Tree<Node>[], start: number): Generator<Node, void, void> {
   const first = start % Math.max(1, pools.length);
   const walks = new Set(
-    [...pools.slice(first), ...pools.slice(0, first)].map((pool) => pool.around(positionOf(start))),
+    [...pools.slice(first), ...pools.slice(0, first)].map((pool) => pool.around(ringPosition(start))),
   );
   while (walks.size > 0) {
     for (const walk of walks) {
@@ -98,8 +104,9 @@ function* around(pools: readonly Tree<Node>[], start: number): Generator<Node, v
   }
 }
 
-/** The smallest set of groups that holds every ready node which the pod's selector and required affinity match. */
-function poolsFor(state: State, { spec }: Pod): readonly Tree<Node>[] {
+/** The smallest set of groups that holds every ready node which the pod's selector, affinities, tolerations and volumes allow. */
+function poolsFor(state: State, pod: Pod, { required }: Neighbours): readonly Tree<Node>[] {
+  const { nodeSelector = {}, affinity, tolerations = [] } = pod.spec;
   const everywhere = [ring(state, 'ready')];
   const sizeOf = (pools: readonly Tree<Node>[]): number => pools.reduce((sum, { size }) => sum + size, 0);
   const smallest = (choices: readonly Tree<Node>[][]): Tree<Node>[] =>
@@ -111,7 +118,18 @@ function poolsFor(state: State, { spec }: Pod): readonly Tree<Node>[] {
       matchExpressions.filter(({ operator }) => operator === 'In').map(({ key, values }) => labelled(key, values)),
     );
 
-  const selected = Object.entries(spec.nodeSelector ?? {}).map(([label, value]) => labelled(label, [value]));
-  const terms = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
-  return smallest(terms === undefined ? selected : [...selected, terms.flatMap(ofTerm)]);
+  const selectors = [
+    affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution,
+    ...persistentVolumesOf(state, pod).map((volume) => volume?.spec.nodeAffinity?.required),
+  ];
+  // A toleration without a key matches every taint.
+  const tolerated = tolerations.map(({ key }) => ring(state, key ? taintGroup(key) : 'ready'));
+  return smallest([
+    ...Object.entries(nodeSelector).map(([label, value]) => labelled(label, [value])),
+    ...selectors.flatMap((selector) =>
+      selector === undefined ? [] : [(selector.nodeSelectorTerms ?? []).flatMap(ofTerm)],
+    ),
+    ...required.map(({ label, values }) => labelled(label, values)),
+    [ring(state, 'untainted'), ...tolerated].filter(({ size }) => size > 0),
+  ]);
 }

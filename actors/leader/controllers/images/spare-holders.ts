@@ -16,7 +16,7 @@ import { podsOnNode } from '../../../../cluster/state/query.ts';
 import { recordOf } from '../../../../cluster/state/volumes/replicated-volumes.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { shortageFor, whyNeverRuns } from '../../../agents/pod/node-fit.ts';
-import { neighboursAllow } from './neighbours.ts';
+import { neighboursOf } from './neighbours.ts';
 import { architectureOf, candidatesFor, isHollowPod, isLargeCluster, lendersFor } from './spare-candidates.ts';
 import { memoize } from '../../../../cluster/memoize.ts';
 
@@ -38,17 +38,19 @@ export function chooseHolders(
   const running = new Set(pods.map(({ spec }) => spec.nodeName ?? ''));
   const copies = new Set(pods.flatMap((each) => copyNodesOf(state, each)));
   const repository = hashText(parseImageName(pod.spec.containers[0]?.image ?? '')?.repository ?? '');
-  const isAllowed = neighboursAllow(state, pod);
+  const neighbours = neighboursOf(state, pod);
   const mayTryOthers = before.filter(({ failure }) => failure !== undefined).length < spareLimits.failuresMax;
   const hasFailed = (node: Node): boolean => reports.get(nameOf(node))?.failure !== undefined;
   const isUntried = (node: Node): boolean => !hasFailed(node) && (mayTryOthers || reports.has(nameOf(node)));
   const couldTakeOver = memoize(
-    (node: Node) => !running.has(nameOf(node)) && isReadyNode(node) && canTake(state, pod, node) && isAllowed(node),
+    (node: Node) =>
+      !running.has(nameOf(node)) && isReadyNode(node) && canTake(state, pod, node) && neighbours.allow(node),
   );
   const fits = memoize((node: Node) => hasRoom(state, pod, node));
 
   const nodes = candidatesFor(state, pod, {
     involved: [...reports.keys(), ...copies, ...running],
+    neighbours,
     repository,
     nowWallMs,
     isOpen: mayTryOthers,

@@ -7,7 +7,8 @@ import type { DomainRecord } from '../../../../cluster/objects/network/domain.ts
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
 import { isIpv4 } from '../../../../cluster/objects/values/ipv4.ts';
-import { get, list } from '../../../../cluster/state/query.ts';
+import { createGrouping } from '../../../../cluster/state/grouping.ts';
+import { get } from '../../../../cluster/state/query.ts';
 import { internalAddress } from '../../../../cluster/objects/network/node-network.ts';
 import { isInZone, publicAddressAnnotation } from '../../../../cluster/objects/network/zone.ts';
 import { isGlobalIpv6 } from '../../../../cluster/objects/values/ipv6.ts';
@@ -121,19 +122,22 @@ const isServedBy = ({ status, certificate }: VisitResult, isTls: boolean): boole
 /** Only a fresh answer is judged, because the owner may have changed the record along with the cluster's address. */
 function judgeAnswer(state: State, host: string, addresses: readonly string[]): Answer {
   const isOwn = (ip: string): boolean =>
-    floatingIpsOf(state).some(({ metadata }) => metadata.name === ip) ||
-    list<Node>(state, resources.nodes).some((node) => hasAddress(node, ip));
+    floatingIpsOf(state).some(({ metadata }) => metadata.name === ip) || byAddress(state, ip).size > 0;
   const before = findingsIn(get<DomainRecord>(state, domainKey(host))).own;
   const own = addresses.filter((ip) => isIpv4(ip) && (isOwn(ip) || before.includes(ip))).sort();
   return { addresses, own: own.slice(0, domainLimits.recordsMax), dropped: own.find((ip) => !isOwn(ip)) ?? '' };
 }
 
-const hasAddress = (node: Node, ip: string): boolean =>
-  ip === internalAddress(node) || ip === node.metadata.annotations?.[publicAddressAnnotation];
+const addressesOf = (node: Node): string[] =>
+  [internalAddress(node), node.metadata.annotations?.[publicAddressAnnotation]].flatMap((ip) => ip ?? []);
+
+const byAddress = createGrouping<Node>(resources.nodes, addressesOf);
 
 /** Empty unless all the IPv4 addresses belong to one node, and to no other. */
 function soleNodeAt(state: State, addresses: readonly string[]): string {
   const ipv4 = addresses.filter((address) => isIpv4(address));
-  const [node, other] = list<Node>(state, resources.nodes).filter((each) => ipv4.every((ip) => hasAddress(each, ip)));
+  const [node, other] = byAddress(state, ipv4[0] ?? '')
+    .values()
+    .filter((each) => ipv4.every((ip) => addressesOf(each).includes(ip)));
   return ipv4.length > 0 && node !== undefined && other === undefined ? node.metadata.name : '';
 }

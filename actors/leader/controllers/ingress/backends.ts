@@ -8,7 +8,7 @@ import { resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import { composeServiceOf } from '../../../../cluster/objects/records/projects/project-runs.ts';
 import type { KubeObject, Service } from '../../../../cluster/objects/types.ts';
 import { waitsAtClusterAddress } from '../../../../cluster/state/ingress/ingress-backends.ts';
-import { ingressClassKey, servedIngresses } from '../../../../cluster/state/ingress/ingress.ts';
+import { ingressClassKey, servedAmong } from '../../../../cluster/state/ingress/ingress.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { ControllerDefinition, Reconciliation } from '../controller.ts';
@@ -59,7 +59,7 @@ function allKeys(state: State): readonly string[] {
 
 function reconcile(state: State, key: string): Reconciliation {
   const namespace = key.slice('namespace/'.length),
-    served = servedIngresses(state).filter(({ metadata }) => metadata.namespace === namespace);
+    served = servedAmong(state, list(state, ingresses, namespace));
   const backends = new Set(served.flatMap(routesOf).map(({ service }) => service));
   const steps = list<Service>(state, resources.services, namespace).flatMap((service) => {
     const {

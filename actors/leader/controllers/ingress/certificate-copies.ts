@@ -12,8 +12,9 @@ import { tlsEntriesOf } from '../../../../cluster/objects/network/acme.ts';
 import { copyAnnotation, ingresses, ingressNames } from '../../../../cluster/objects/network/ingress.ts';
 import { createOp, deleteOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../../cluster/objects/objects.ts';
-import type { Secret } from '../../../../cluster/objects/types.ts';
-import { ingressClassKey, servedIngresses } from '../../../../cluster/state/ingress/ingress.ts';
+import type { KubeObject, Secret } from '../../../../cluster/objects/types.ts';
+import { createSubset, orMalformed } from '../../../../cluster/state/grouping.ts';
+import { ingressClassKey, isListOfCopies, servedAmong } from '../../../../cluster/state/ingress/ingress.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Op } from '../../../../cluster/state/types.ts';
@@ -35,7 +36,8 @@ export const certificateCopiesController: ControllerDefinition = {
       resource === resources.secrets
         ? [object, previous].some((each) => (each as Secret | null)?.data?.['tls.crt'] !== undefined)
         : resource === ingresses
-          ? type !== 'MODIFIED' || object.metadata.generation !== previous?.metadata.generation
+          ? [object, previous ?? object].some(hasTls) &&
+            (type !== 'MODIFIED' || object.metadata.generation !== previous?.metadata.generation)
           : key === ingressClassKey;
     return matters ? [onlyKey] : [];
   },
@@ -62,9 +64,12 @@ function reconcile(state: State, _: string, { newUid, nowWallMs, each = unguarde
 const originOf = ({ metadata }: Secret): string => `${metadata.namespace}/${metadata.name}`;
 const copyName = memoize((secret: Secret) => `copy-${bytesToHex(sha256(utf8ToBytes(originOf(secret)))).slice(0, 24)}`);
 
+const hasTls = orMalformed((ingress: KubeObject) => tlsEntriesOf(ingress).length > 0);
+const ingressesWithTls = createSubset(ingresses, (ingress) => hasTls(ingress) && !isListOfCopies(ingress));
+
 /** By the name of the copy. */
 function originals(state: State, each: PerObject): ReadonlyMap<string, Secret> {
-  const found = servedIngresses(state).flatMap((ingress) =>
+  const found = servedAmong(state, ingressesWithTls(state).values()).flatMap((ingress) =>
     (each.attempt(ingresses, ingress, () => tlsEntriesOf(ingress)) ?? []).flatMap(
       ({ secretName }) =>
         get<Secret>(state, objectKey(resources.secrets, ingress.metadata.namespace ?? '', secretName)) ?? [],

@@ -5,13 +5,15 @@ import { sameContent } from '../../../../cluster/canonical.ts';
 import { splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { domainLimits } from '../../../../cluster/limits/domains.ts';
+import { memoize } from '../../../../cluster/memoize.ts';
 import { domainRecords } from '../../../../cluster/objects/network/domain.ts';
 import type { DomainRecord, NodeResult } from '../../../../cluster/objects/network/domain.ts';
 import { ingresses, ingressNames, routesOf } from '../../../../cluster/objects/network/ingress.ts';
 import { createOp, deleteOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import type { Secret } from '../../../../cluster/objects/types.ts';
-import { domainKey, domainsIn, versionOf } from '../../../../cluster/state/ingress/domains.ts';
+import { domainAt, domainKey, domainsIn, versionOf } from '../../../../cluster/state/ingress/domains.ts';
 import { ingressClassKey, readyProxies } from '../../../../cluster/state/ingress/ingress.ts';
+import type { Proxy } from '../../../../cluster/state/ingress/ingress.ts';
 import { supports } from '../../../../cluster/state/level.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -21,7 +23,7 @@ import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
 import { createAddressLookups, findingsIn } from './address-lookups.ts';
 import { createPageChecks } from './page-checks.ts';
-import { judgeVisit, planVisit } from './visit.ts';
+import { judgeVisit, planVisit, visitedAmong } from './visit.ts';
 import { createGrouping } from '../../../../cluster/state/grouping.ts';
 
 interface Check {
@@ -49,7 +51,7 @@ export function createDomainChecks(services: PeerServices): ControllerDefinition
 
   function reconcile(state: State, key: string, context: ReconcileContext): Reconciliation {
     const { name: host } = splitKey(key as ObjectKey);
-    const domain = domainsIn(state).get(host),
+    const domain = domainAt(state, host),
       record = get<DomainRecord>(state, domainKey(host));
     if (domain === undefined) {
       forget(key);
@@ -98,7 +100,7 @@ export function createDomainChecks(services: PeerServices): ControllerDefinition
         queues.changed.delete(host);
         queues.routine.delete(host);
         const state = services.state(),
-          domain = domainsIn(state).get(host),
+          domain = domainAt(state, host),
           check = checks.get(host);
         if (domain === undefined || check === undefined) continue;
         const visit = planVisit(state, domain);
@@ -140,11 +142,24 @@ export function createDomainChecks(services: PeerServices): ControllerDefinition
     pages.forget(host);
   }
 
+  /** The proxies that were visited when all domains were last queued. */
+  let announced = '';
+
+  function keysOf(state: State, change: Change): readonly string[] {
+    const { resource, namespace } = splitKey(change.key);
+    if (resource !== resources.endpointSlices || namespace !== ingressNames.namespace)
+      return domainsChangedBy(state, change);
+    const before = announced;
+    announced = proxiesIn(state);
+    return announced === before ? [] : allKeys(state);
+  }
+
   const startsIdle = (state: State): boolean => allKeys(state).length === 0;
   return { name: 'domain-checks', component: 'ingress-controller', keysOf, allKeys, startsIdle, reconcile, forget };
 }
 
-const proxiesIn = (state: State): string => `at ${readyProxies(state, 'web').map(({ ip }) => ip)}`;
+const addressesOf = memoize((proxies: readonly Proxy[]) => `at ${proxies.map(({ ip }) => ip)}`);
+const proxiesIn = (state: State): string => addressesOf(visitedAmong(readyProxies(state, 'web')));
 
 function allKeys(state: State): readonly string[] {
   const recorded = list(state, domainRecords).map(({ metadata }) => metadata.name);
@@ -155,11 +170,9 @@ const byBackend = createGrouping(ingresses, (ingress) =>
   routesOf(ingress).map(({ service }) => `${ingress.metadata.namespace}/${service}`),
 );
 
-function keysOf(state: State, { key, object, previous }: Change): readonly string[] {
+function domainsChangedBy(state: State, { key, object, previous }: Change): readonly string[] {
   const { resource, namespace, name } = splitKey(key);
-  if (key === ingressClassKey || (resource === resources.endpointSlices && namespace === ingressNames.namespace)) {
-    return allKeys(state);
-  }
+  if (key === ingressClassKey) return allKeys(state);
   const isTls = resource === resources.secrets && (object as Secret).data?.['tls.crt'] !== undefined;
   const concerned = isTls ? [...list(state, ingresses, namespace)] : [];
   if (resource === ingresses) concerned.push(object, previous ?? object);

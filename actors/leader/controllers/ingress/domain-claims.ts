@@ -3,11 +3,18 @@
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { domainLimits } from '../../../../cluster/limits/domains.ts';
-import { ingresses } from '../../../../cluster/objects/network/ingress.ts';
+import { hostsOf, ingresses } from '../../../../cluster/objects/network/ingress.ts';
 import { resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { claimsOf, domainOwners, domainsAnnotation } from '../../../../cluster/state/ingress/domain-owners.ts';
+import {
+  claimantsOf,
+  claimsOf,
+  domainOwners,
+  domainsAnnotation,
+} from '../../../../cluster/state/ingress/domain-owners.ts';
+import { ingressesNaming } from '../../../../cluster/state/ingress/ingress.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
+import type { Change } from '../../../../cluster/state/types.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, Reconciliation } from '../controller.ts';
 
@@ -15,10 +22,10 @@ export const domainClaimsController: ControllerDefinition = {
   name: 'domain-claims',
   component: 'ingress-controller',
   isPaced: true,
-  keysOf(state, { key, type, object, previous }) {
+  keysOf(state, change) {
+    const { key, type, object, previous } = change;
     const { resource, namespace } = splitKey(key);
-    // A domain that is released passes to a namespace that shared it.
-    if (resource === resources.namespaces) return claimsOf(previous ?? object).length > 0 ? allKeys(state) : [];
+    if (resource === resources.namespaces) return rivalsIn(state, change);
     if (resource !== ingresses) return [];
     const isSame = type === 'MODIFIED' && object.metadata.generation === previous?.metadata.generation;
     return isSame ? [] : [namespaceKey(namespace)];
@@ -30,6 +37,20 @@ export const domainClaimsController: ControllerDefinition = {
 
 const namespaceKey = (name = ''): string => objectKey(resources.namespaces, '', name);
 
+/** A domain that is released passes to a namespace that shared it. */
+function rivalsIn(state: State, { type, object, previous }: Change): readonly string[] {
+  const before = new Set(type === 'ADDED' ? [] : claimsOf(previous ?? object));
+  const after = new Set(type === 'DELETED' ? [] : claimsOf(object));
+  const changed = [...before, ...after].filter((host) => before.has(host) !== after.has(host));
+  const names = changed.flatMap((host) => [
+    ...ingressesNaming(state, host).map(({ metadata }) => metadata.namespace),
+    ...claimantsOf(state, host)
+      .map(({ metadata }) => metadata.name)
+      .filter((name) => name !== object.metadata.name),
+  ]);
+  return [...new Set(names)].map(namespaceKey);
+}
+
 function allKeys(state: State): readonly string[] {
   return [...new Set(list(state, ingresses).map(({ metadata }) => namespaceKey(metadata.namespace)))];
 }
@@ -38,8 +59,10 @@ function reconcile(state: State, key: string): Reconciliation {
   const namespace = get(state, key as ObjectKey);
   if (namespace === null || namespace.metadata.deletionTimestamp !== undefined) return nothing;
   const { metadata } = namespace;
-  const domains = [...domainOwners(state)]
-    .flatMap(([host, owner]) => (owner === metadata.name ? host : []))
+  const owners = domainOwners(state);
+  const hosts = new Set([...claimsOf(namespace), ...list(state, ingresses, metadata.name).flatMap(hostsOf)]);
+  const domains = [...hosts]
+    .filter((host) => owners.get(host) === metadata.name)
     .sort()
     .join();
   if (domains === claimsOf(namespace).join() || domains.length > domainLimits.claimsCharsMax) return nothing;

@@ -13,7 +13,8 @@ import {
 } from '../../../../cluster/objects/network/site.ts';
 import { createOp, keyOf, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import type { KubeObject, Secret } from '../../../../cluster/objects/types.ts';
-import { ingressClassKey, servedIngresses } from '../../../../cluster/state/ingress/ingress.ts';
+import { createSubset, orMalformed } from '../../../../cluster/state/grouping.ts';
+import { ingressClassKey, servedAmong } from '../../../../cluster/state/ingress/ingress.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import { beyondRoom } from '../../../../cluster/state/network/service-rules.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -43,8 +44,11 @@ function matters({ key, object, previous }: Change): boolean {
   const { resource } = splitKey(key);
   if (resource === resources.secrets) return key === secretKey || (object as Secret).type === passwordSecretType;
   if (resource !== ingresses) return key === ingressClassKey;
-  return [object, previous ?? object].some((ingress) => hasPassword(ingress) || wwwTargetsOf(ingress).length > 0);
+  return [object, previous ?? object].some(needsMiddleware);
 }
+
+const needsMiddleware = orMalformed((ingress: KubeObject) => hasPassword(ingress) || wwwTargetsOf(ingress).length > 0);
+const ingressesInNeed = createSubset(ingresses, needsMiddleware);
 
 function reconcile(state: State, _: string, { newUid, nowWallMs, each = unguarded }: ReconcileContext): Reconciliation {
   const home = get(state, objectKey(resources.namespaces, '', metadata.namespace));
@@ -63,7 +67,7 @@ function reconcile(state: State, _: string, { newUid, nowWallMs, each = unguarde
 
 function wantedMiddlewares(state: State, each: PerObject): Middleware[] {
   const byIngress = new Map<string, Middleware[]>();
-  for (const ingress of servedIngresses(state)) {
+  for (const ingress of servedAmong(state, ingressesInNeed(state).values())) {
     const own = each.attempt(ingresses, ingress, () => [...redirectOf(ingress), ...passwordOf(state, ingress)]) ?? [];
     if (own.length > 0) byIngress.set(keyOf(ingresses, ingress), own);
   }

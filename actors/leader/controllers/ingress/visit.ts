@@ -13,6 +13,7 @@ import type { Visit, VisitRequest, VisitResult } from '../../../../cluster/ports
 import { hasCertificate } from '../../../../cluster/state/ingress/domains.ts';
 import type { Domain } from '../../../../cluster/state/ingress/domains.ts';
 import { readyProxies } from '../../../../cluster/state/ingress/ingress.ts';
+import type { Proxy } from '../../../../cluster/state/ingress/ingress.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 
@@ -43,14 +44,21 @@ export function planVisit(state: State, { host, routes }: Domain): PlannedVisit 
     return { method: 'OPTIONS', path: `${prefix.replace(/\/$/, '')}/${refusedCharacter}` };
   }
 
-  // During an update a node has two proxies.
-  const byNode = new Map(readyProxies(state, entryPoint).map((proxy) => [proxy.node, proxy]));
-  const proxies = [...byNode.values()]
-    .sort((a, b) => (a.node < b.node ? -1 : 1))
-    .slice(0, domainLimits.proxiesMax)
-    .map(({ node, pod, ip, port }) => ({ node, ip, port, request: requestFor(pod) }));
+  const proxies = visitedAmong(readyProxies(state, entryPoint)).map(({ node, pod, ip, port }) => ({
+    node,
+    ip,
+    port,
+    request: requestFor(pod),
+  }));
   return { host: host.replace('*', 'shoal-check'), isTls, proxies };
 }
+
+/** One for each node, which has two during an update. */
+export const visitedAmong = memoize((proxies: readonly Proxy[]) =>
+  [...new Map(proxies.map((proxy) => [proxy.node, proxy])).values()]
+    .sort((a, b) => (a.node < b.node ? -1 : 1))
+    .slice(0, domainLimits.proxiesMax),
+);
 
 const chainIn = memoize(({ data }: Secret) => decodeBase64Text(data?.['tls.crt'] ?? '')?.replaceAll(/\s/g, '') ?? '');
 

@@ -5,9 +5,14 @@ import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import { conditionOf } from '../../../../cluster/objects/conditions.ts';
 import { networkConfigKey, parseNetworkConfig } from '../../../../cluster/objects/network/network-config.ts';
 import { resources, serviceNameLabel } from '../../../../cluster/objects/objects.ts';
-import { loadBalancerCondition } from '../../../../cluster/objects/network/service-claims.ts';
+import {
+  externalIpClaims,
+  loadBalancerCondition,
+  nodePortClaims,
+} from '../../../../cluster/objects/network/service-claims.ts';
 import type { ConfigMap, Service } from '../../../../cluster/objects/types.ts';
-import { get, list } from '../../../../cluster/state/query.ts';
+import { createSubset, orMalformed } from '../../../../cluster/state/grouping.ts';
+import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
 import { unguarded } from '../culprits.ts';
@@ -20,7 +25,8 @@ export function balancedServices(state: State, each: PerObject = unguarded): rea
     `${ownStatus(service) === 'True' ? 0 : 1} ${service.metadata.creationTimestamp} ${service.metadata.uid}`;
   const isOurs = (service: Service): boolean =>
     isLoadBalancer(service) && service.spec.loadBalancerClass === undefined && !hasOtherWriter(service);
-  return list<Service>(state, resources.services)
+  return exposedServices(state)
+    .values()
     .flatMap(
       (service) =>
         each.attempt(resources.services, service, () => (isOurs(service) ? { service, rank: rank(service) } : null)) ??
@@ -31,6 +37,16 @@ export function balancedServices(state: State, each: PerObject = unguarded): rea
 }
 
 export const isLoadBalancer = (service: Service | null): boolean => service?.spec.type === 'LoadBalancer';
+
+export const hasOuterPorts = (service: Service | null): boolean =>
+  service !== null &&
+  (isLoadBalancer(service) || nodePortClaims(service).length + externalIpClaims(service).length > 0);
+
+/** The Services that can be reached from outside the cluster, or still have a load balancer's status. */
+export const exposedServices = createSubset<Service>(
+  resources.services,
+  orMalformed((service) => hasOuterPorts(service) || ownStatus(service) !== null),
+);
 
 export const ingressOf = ({ status }: Service): readonly string[] =>
   (status?.loadBalancer?.ingress ?? []).map(({ ip = '' }) => ip);

@@ -1,13 +1,19 @@
 // Orders the nodes that may answer for a floating address.
 
+import { sameContent } from '../../../../cluster/canonical.ts';
+import { objectKey } from '../../../../cluster/ids.ts';
 import { floatingIpLimits } from '../../../../cluster/limits/floating-ip.ts';
 import { isReadyNode } from '../../../../cluster/objects/conditions.ts';
+import { owningPeer } from '../../../../cluster/objects/network/node-network.ts';
+import { resources } from '../../../../cluster/objects/objects.ts';
 import { isRestarting } from '../../../../cluster/objects/records/applications/outages.ts';
 import type { Node, Service } from '../../../../cluster/objects/types.ts';
 import { hashText } from '../../../../cluster/random.ts';
-import { holdingObstacle } from '../../../../cluster/state/network/floating-ips.ts';
+import { holdingObstacle, holdingTraits, possibleHolders } from '../../../../cluster/state/network/floating-ips.ts';
 import { slicesOfService } from '../../../../cluster/state/network/service-slices.ts';
+import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
+import type { Change } from '../../../../cluster/state/types.ts';
 import { apiPortOf } from '../../../../cluster/objects/network/node-ports.ts';
 
 export interface HolderRequest {
@@ -25,17 +31,15 @@ export interface HolderRequest {
  */
 export function orderHolders(
   state: State,
-  nodes: readonly Node[],
   request: HolderRequest,
   load: ReadonlyMap<string, number>,
 ): readonly string[] {
   const { ip, service, isActive, previous } = request;
-  const able = nodes.filter((node) => holdingObstacle(node, ip, service === null ? 'api' : 'service') === null);
   const endpoints = service?.spec.externalTrafficPolicy === 'Local' ? endpointNodes(state, service) : null;
   const candidates =
     service === null
-      ? withCommonApiPort(able)
-      : able.filter(({ metadata }) => !isActive || (endpoints?.has(metadata.name) ?? true));
+      ? withCommonApiPort([...possibleHolders(state, ip, 'api')])
+      : candidatesFor(state, request, isActive ? endpoints : null);
   const ranked = candidates.map((node) => {
     const { name } = node.metadata,
       at = previous.indexOf(name);
@@ -54,6 +58,31 @@ export function orderHolders(
   );
   return ranked.slice(0, floatingIpLimits.holdersMax).map(({ name }) => name);
 }
+
+/** Whether this change of a Node may change who holds an address. */
+export const changesHolding = ({ type, object, previous }: Change): boolean =>
+  type !== 'MODIFIED' || !sameContent(holdingTraits(object as Node), holdingTraits(previous as Node));
+
+/** The nodes with the `endpoints`, if those are given. Otherwise the address's holders, and a few others. */
+function candidatesFor(
+  state: State,
+  { ip, previous }: HolderRequest,
+  endpoints: ReadonlyMap<string, string> | null,
+): Node[] {
+  const able = (names: Iterable<string>): Node[] =>
+    [...names]
+      .flatMap((name) => get<Node>(state, objectKey(resources.nodes, '', name)) ?? [])
+      .filter((node) => owningPeer(node) !== null && holdingObstacle(node, ip, 'service') === null);
+  const { comparedNodesMax, holdersMax } = floatingIpLimits;
+  const serves = ({ metadata }: Node): boolean => endpoints === null || endpoints.get(metadata.name) === 'ready';
+  const holders = able(previous);
+  // No other node could come before any of these.
+  if (holders.filter((node) => serves(node) && isFit(node)).length === holdersMax) return holders;
+  if (endpoints !== null) return able(endpoints.keys());
+  return [...new Set([...holders, ...possibleHolders(state, ip, 'service').take(comparedNodesMax)])];
+}
+
+const isFit = (node: Node): boolean => isReadyNode(node) && !isRestarting(node) && node.spec?.unschedulable !== true;
 
 function endpointNodes(state: State, service: Service): ReadonlyMap<string, 'ready' | 'terminating'> {
   const nodes = new Map<string, 'ready' | 'terminating'>();

@@ -2,27 +2,28 @@
 // and the load balancer controller publishes it.
 
 import type { ObjectKey } from '../../../../cluster/ids.ts';
+import { memoize } from '../../../../cluster/memoize.ts';
 import { inUseMessage } from '../../../../cluster/objects/network/floating-ip.ts';
 import type { FloatingIp } from '../../../../cluster/objects/network/floating-ip.ts';
 import { addressesIn, formatRanges, inRanges } from '../../../../cluster/objects/network/floating-ip-settings.ts';
 import type { AddressRange } from '../../../../cluster/objects/network/floating-ip-settings.ts';
 import { networkConfigKey } from '../../../../cluster/objects/network/network-config.ts';
 import { keyOf, resources } from '../../../../cluster/objects/objects.ts';
-import type { Node, Service } from '../../../../cluster/objects/types.ts';
+import type { Service } from '../../../../cluster/objects/types.ts';
 import {
   describeObstacles,
   floatingIpSettingsOf,
   floatingIpsOf,
-  holdingObstacle,
   isUnreported,
-  nodeAddresses,
+  nodeWithAddress,
   peerNodes,
+  possibleHolders,
 } from '../../../../cluster/state/network/floating-ips.ts';
 import { networkSettingsName } from '../../../../cluster/state/network/network-settings.ts';
-import { get, list } from '../../../../cluster/state/query.ts';
+import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { haveOneKey, requestOf, sharingObstacle } from './address-requests.ts';
-import { balancedServices, ingressOf } from './balanced-services.ts';
+import { balancedServices, exposedServices, ingressOf } from './balanced-services.ts';
 import { unguarded } from '../culprits.ts';
 import type { PerObject } from '../culprits.ts';
 
@@ -48,16 +49,15 @@ export function planFloatingIps(state: State, each: PerObject = unguarded): Read
   const { virtualIP, ranges } = floatingIpSettingsOf(state),
     plan = new Map<ObjectKey, Allotment>();
   if (virtualIP === null && ranges.length === 0) return plan;
-  const nodes = peerNodes(state);
   if (virtualIP !== null) {
-    const ip = nodeAddresses(nodes).has(virtualIP) ? null : virtualIP;
+    const ip = nodeWithAddress(state, virtualIP) === undefined ? virtualIP : null;
     plan.set(networkConfigKey, { owner: networkConfigKey, ownerUid: '', service: null, ip, refusal: null });
   }
   if (ranges.length === 0) return plan;
   const services = balancedServices(state, each).filter(
     ({ spec }) => !spec.loadBalancerIP || inRanges(ranges, spec.loadBalancerIP),
   );
-  const pool = createPool(state, nodes, ranges, services, each);
+  const pool = createPool(state, ranges, services, each);
   // A Service that can't be read keeps its address.
   for (const { owner, ownerUid, metadata } of floatingIpsOf(state)) {
     const service = get<Service>(state, owner as ObjectKey);
@@ -92,33 +92,36 @@ const nameOf = ({ metadata }: Service): string => `Service ${metadata.namespace}
 
 function createPool(
   state: State,
-  nodes: readonly Node[],
   ranges: readonly AddressRange[],
   services: readonly Service[],
   each: PerObject,
 ): Pool {
   const records = new Map(floatingIpsOf(state).map((record) => [record.metadata.name, record]));
   const byOwner = Map.groupBy(records.values(), ({ ownerUid }) => ownerUid);
-  const reserved = new Map([...nodeAddresses(nodes)].map(([ip, name]) => [ip, `node ${name}`]));
-  reserved.set(floatingIpSettingsOf(state).virtualIP ?? '', "the cluster's API");
   const users = new Map<string, readonly Service[]>();
   const spokenFor = addressesNamed(state, new Set(services), each);
-  const canHold = (ip: string): boolean => nodes.some((node) => holdingObstacle(node, ip, 'service') === null);
+  const canHold = memoize((ip: string) => possibleHolders(state, ip, 'service').next().done !== true);
   // An annotation moves no Service that has an address, because earlier releases ignored it.
   const mayKeep = (service: Service, ip: string): boolean =>
     inRanges(ranges, ip) && (service.spec.loadBalancerIP || ip) === ip && rivalFor(service, ip) === undefined;
   const isTaken = (ip: string): boolean => records.get(ip)?.phase === 'refused';
-  let holdable: readonly string[] | undefined;
+
+  function reservedFor(ip: string): string | undefined {
+    if (ip === floatingIpSettingsOf(state).virtualIP) return "the cluster's API";
+    const node = nodeWithAddress(state, ip);
+    return node && `node ${node}`;
+  }
 
   function rivalFor(service: Service, ip: string): string | undefined {
     for (const user of users.get(ip) ?? []) {
       const obstacle = sharingObstacle(service, user, ip);
       if (obstacle !== null) return `${nameOf(user)}, ${obstacle}`;
     }
-    return reserved.get(ip);
+    return reservedFor(ip);
   }
 
   function unheld(what: string, ip: string): Choice {
+    const nodes = peerNodes(state);
     if (nodes.every(isUnreported)) return { ip: null, refusal: null };
     return refused('NoNodes', `no node can hold ${what} (${describeObstacles(nodes, ip, 'service')})`);
   }
@@ -159,10 +162,12 @@ function createPool(
       for (const [ip, [first]] of users) {
         if (first && haveOneKey(service, first) && mayKeep(service, ip) && !isTaken(ip)) return granted(ip);
       }
-      holdable ??= addressesIn(ranges).filter(canHold);
-      if (holdable.length === 0) return unheld(`an address of ${formatRanges(ranges)}`, addressesIn(ranges)[0] ?? '');
+      const addresses = addressesIn(ranges);
+      if (!addresses.some(canHold)) return unheld(`an address of ${formatRanges(ranges)}`, addresses[0] ?? '');
+      const isFree = (ip: string): boolean =>
+        !users.has(ip) && reservedFor(ip) === undefined && !spokenFor.has(ip) && !isTaken(ip);
       return (
-        granted(holdable.find((ip) => !users.has(ip) && !reserved.has(ip) && !spokenFor.has(ip) && !isTaken(ip))) ??
+        granted(addresses.find((ip) => isFree(ip) && canHold(ip))) ??
         refused('RangeFull', fullMessage(ranges, [...records.values()]))
       );
     },
@@ -178,9 +183,9 @@ function addressesNamed(state: State, own: ReadonlySet<Service>, each: PerObject
       : []),
   ];
   return new Set(
-    list<Service>(state, resources.services).flatMap(
-      (service) => each.attempt(resources.services, service, () => namedBy(service)) ?? [],
-    ),
+    exposedServices(state)
+      .values()
+      .flatMap((service) => each.attempt(resources.services, service, () => namedBy(service)) ?? []),
   );
 }
 

@@ -8,12 +8,12 @@ import type { FloatingIp } from '../../../../cluster/objects/network/floating-ip
 import { networkConfigKey } from '../../../../cluster/objects/network/network-config.ts';
 import { createOp, deleteOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import type { Service } from '../../../../cluster/objects/types.ts';
-import { floatingIpsOf, peerNodes, usesFloatingIps } from '../../../../cluster/state/network/floating-ips.ts';
+import { floatingIpsOf, usesFloatingIps } from '../../../../cluster/state/network/floating-ips.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change, Op } from '../../../../cluster/state/types.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
 import { isLoadBalancer, serviceOfSlice } from './balanced-services.ts';
-import { orderHolders } from './floating-ip-holders.ts';
+import { changesHolding, orderHolders } from './floating-ip-holders.ts';
 import { planFloatingIps } from './floating-ip-plan.ts';
 import type { Allotment } from './floating-ip-plan.ts';
 import { unguarded } from '../culprits.ts';
@@ -59,7 +59,7 @@ function matters(state: State, change: Change): boolean {
     case floatingIps:
       return true;
     case resources.nodes:
-      return usesFloatingIps(state);
+      return usesFloatingIps(state) && changesHolding(change);
     case resources.services:
       return usesFloatingIps(state) && [object, previous].some((service) => namesAddress(service as Service | null));
     case resources.endpointSlices:
@@ -79,8 +79,7 @@ function recordOps(state: State, resting: ReadonlySet<string>, context: Reconcil
   const wanted = new Map(
     [...planFloatingIps(state, each).values()].flatMap((one) => (one.ip === null ? [] : [[one.ip, one] as const])),
   );
-  const nodes = peerNodes(state),
-    load = new Map<string, number>();
+  const load = new Map<string, number>();
   const count = ([first]: readonly string[]): void => void load.set(first ?? '', (load.get(first ?? '') ?? 0) + 1);
   for (const { holders } of stored.values()) count(holders);
 
@@ -89,7 +88,6 @@ function recordOps(state: State, resting: ReadonlySet<string>, context: Reconcil
     const phase = record?.phase === 'active' ? 'active' : resting.has(ip) ? 'refused' : 'checking';
     const holders = orderHolders(
       state,
-      nodes,
       { ip, service, isActive: phase === 'active', previous: record?.holders ?? [] },
       load,
     );

@@ -5,24 +5,21 @@
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import { podNetworkLimits } from '../../../../cluster/limits/pod-network.ts';
-import { isReadyNode, withCondition } from '../../../../cluster/objects/conditions.ts';
+import { withCondition } from '../../../../cluster/objects/conditions.ts';
 import { floatingIps } from '../../../../cluster/objects/network/floating-ip.ts';
 import { isIngressService } from '../../../../cluster/objects/network/ingress.ts';
 import { isIpv4 } from '../../../../cluster/objects/values/ipv4.ts';
 import type { NetworkAccess } from '../../../../cluster/objects/network/network-access.ts';
 import { networkConfigKey } from '../../../../cluster/objects/network/network-config.ts';
-import { internalAddress, owningPeer } from '../../../../cluster/objects/network/node-network.ts';
+import { internalAddress } from '../../../../cluster/objects/network/node-network.ts';
 import { portName, portsOfNode, reservedPorts } from '../../../../cluster/objects/network/node-ports.ts';
 import { keyOf, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import { isEnded } from '../../../../cluster/objects/kinds/pod-state.ts';
 import {
-  excludeFromBalancersLabel,
-  externalIpClaims,
   hostPortClaims,
   internalAddressError,
   loadBalancerCondition as conditionType,
   nameOfPort,
-  nodePortClaims,
 } from '../../../../cluster/objects/network/service-claims.ts';
 import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import type { EndpointSlice, Node, Pod, Service } from '../../../../cluster/objects/types.ts';
@@ -33,21 +30,33 @@ import {
   networkAccessOf,
   networkSettingsName,
 } from '../../../../cluster/state/network/network-settings.ts';
-import { get, list } from '../../../../cluster/state/query.ts';
+import { get } from '../../../../cluster/state/query.ts';
 import { slicesOfService } from '../../../../cluster/state/network/service-slices.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
 import type { ControllerDefinition, Reconciliation, Step } from '../controller.ts';
 import {
   balancedServices,
+  exposedServices,
   hasOtherWriter,
+  hasOuterPorts,
   ingressOf,
   isLoadBalancer,
   ownStatus,
   serviceOfSlice,
 } from './balanced-services.ts';
+import {
+  allNodes,
+  eligibleAmong,
+  eligibleNodes,
+  isEligible,
+  nodesAt,
+  nodesUsing,
+  reservedFor,
+} from './balancer-nodes.ts';
 import { trackClearedStatuses } from './cleared-status.ts';
 import type { ClearedStatuses } from './cleared-status.ts';
+import { changesHolding } from './floating-ip-holders.ts';
 import { planFloatingIps } from './floating-ip-plan.ts';
 import type { Allotment } from './floating-ip-plan.ts';
 import { portHolders } from './port-holders.ts';
@@ -55,7 +64,6 @@ import type { PortHolders } from './port-holders.ts';
 import { localFallbackAnnotation } from '../../../../cluster/objects/network/service-annotations.ts';
 import { unguarded } from '../culprits.ts';
 import type { PerObject } from '../culprits.ts';
-import { isWitnessNode } from '../../../../cluster/objects/records/nodes/witness.ts';
 import { isOfProject } from '../../../../cluster/objects/records/projects/project-runs.ts';
 
 const theKey = 'load-balancer/cluster';
@@ -78,22 +86,19 @@ export function createLoadBalancerController(): ControllerDefinition {
 function matters(state: State, change: Change): boolean {
   const { type, key, object, previous } = change,
     { resource } = splitKey(key);
-  const hasPorts = (service: Service | null): boolean =>
-    service !== null &&
-    (isLoadBalancer(service) || nodePortClaims(service).length + externalIpClaims(service).length > 0);
-  if (resource === resources.services) return hasPorts(object as Service) || hasPorts(previous as Service | null);
+  if (resource === resources.services)
+    return hasOuterPorts(object as Service) || hasOuterPorts(previous as Service | null);
   if (resource === resources.pods) {
     const isFreed = type === 'DELETED' || isEnded(object as Pod);
     return isFreed && hostPortClaims((previous ?? object) as Pod).length > 0;
   }
   if (resource === resources.endpointSlices) return followsSlice(state, change);
   if (resource !== resources.nodes) return resource === floatingIps || key === networkConfigKey;
-  // Whether a node can hold a floating address depends on much more of it.
-  if (type !== 'MODIFIED' || usesFloatingIps(state)) return true;
+  if (type !== 'MODIFIED' || (usesFloatingIps(state) && changesHolding(change))) return true;
   const access = networkAccessOf(state);
   const traitsOf = (node: Node): unknown => [
     internalAddress(node),
-    eligibleNodes([node]).length,
+    isEligible(node),
     [...portsOfNode(node, access), ...reservedPorts(node, access)],
   ];
   return !sameContent(traitsOf(object as Node), traitsOf(previous as Node));
@@ -131,23 +136,24 @@ function reconcile(state: State, cleared: ClearedStatuses, nowWallMs: number, ea
   const ours = balancedServices(state, each),
     isOurs = new Set(ours),
     waits = cleared.waits(ours, nowWallMs);
-  const others = list<Service>(state, resources.services).filter((service) => !isOurs.has(service));
+  const others = exposedServices(state)
+    .values()
+    .filter((service) => !isOurs.has(service));
   const steps = others.flatMap(
     (service) =>
       each.attempt(resources.services, service, () => (ownStatus(service) === null ? null : release(service))) ?? [],
   );
   if (ours.length === 0) return { steps };
-  const nodes = list<Node>(state, resources.nodes),
-    floating = planFloatingIps(state, each);
-  const holders = portHolders(state, [...ours, ...others], nodes, each);
+  const floating = planFloatingIps(state, each);
+  const holders = portHolders(state, [...ours, ...others], each);
   function serve(service: Service): void {
     const allotment = floating.get(keyOf(resources.services, service));
     const assignment = waits.has(service.metadata.uid)
       ? backOff(service)
       : isIngressService(service)
-        ? assignIngress(state, service, allotment, nodes, holders)
+        ? assignIngress(state, service, allotment, holders)
         : allotment === undefined
-          ? assignNodes(state, service, nodes, holders)
+          ? assignNodes(state, service, holders)
           : assignFloating(state, service, allotment, holders);
     if (assignment !== null) steps.push(...publish(state, service, assignment, nowWallMs));
   }
@@ -172,44 +178,42 @@ function assignIngress(
   state: State,
   service: Service,
   allotment: Allotment | undefined,
-  nodes: readonly Node[],
   holders: PortHolders,
 ): Assignment | null {
-  const isOnNodes =
-    allotment === undefined || nodes.some((node) => ingressOf(service).includes(internalAddress(node) ?? ''));
+  const isOnNodes = allotment === undefined || ingressOf(service).some((ip) => nodesAt(state, ip).length > 0);
   const parts = [
     allotment && assignFloating(state, service, allotment, holders),
     // With `spec.loadBalancerIP` in the range, that is all that it asks for.
-    isOnNodes && !(allotment && service.spec.loadBalancerIP) ? assign(state, service, nodes, holders) : null,
+    isOnNodes && !(allotment && service.spec.loadBalancerIP) ? assign(state, service, holders) : null,
   ].filter((part) => part !== null && part !== undefined);
-  const addresses = [...takeVirtualIp(state, service, nodes, holders), ...parts.flatMap((part) => part.addresses)];
+  const addresses = [...takeVirtualIp(state, service, holders), ...parts.flatMap((part) => part.addresses)];
   const outcome = parts.find(({ reason }) => reason !== ensured.reason) ?? parts[0];
   return outcome === undefined ? null : { ...outcome, addresses };
 }
 
 /** A compose project's domain points at the virtual IP, so its published ports are served there too. */
-function assignNodes(state: State, service: Service, nodes: readonly Node[], holders: PortHolders): Assignment {
-  const assignment = assign(state, service, nodes, holders);
+function assignNodes(state: State, service: Service, holders: PortHolders): Assignment {
+  const assignment = assign(state, service, holders);
   const { spec, metadata } = service;
   // The address doesn't follow the Service's pods.
   const worksOnAnyNode =
     spec.externalTrafficPolicy !== 'Local' || metadata.annotations?.[localFallbackAnnotation] === 'true';
   if (!isOfProject(service) || !worksOnAnyNode || spec.loadBalancerIP || assignment.addresses.length === 0)
     return assignment;
-  const addresses = [...takeVirtualIp(state, service, nodes, holders), ...assignment.addresses];
+  const addresses = [...takeVirtualIp(state, service, holders), ...assignment.addresses];
   return { ...assignment, addresses: addresses.slice(0, podNetworkLimits.ingressAddressesMax) };
 }
 
 /** Empty if there is none, if another Service has one of the ports there, or if it would hide a program of every node. */
-function takeVirtualIp(state: State, service: Service, nodes: readonly Node[], holders: PortHolders): string[] {
+function takeVirtualIp(state: State, service: Service, holders: PortHolders): string[] {
   const ip = floatingIpSettingsOf(state).virtualIP;
   if (ip === null || floatingIpAt(state, ip)?.phase !== 'active') return [];
   const access = networkAccessOf(state);
   const slices = slicesOfService(state, service);
   const claims = (service.spec.ports ?? []).map((port) => ({ ip, port: nameOfPort(port) }));
   const isGranted =
-    reservedPort(service, nodes, access) === null &&
-    nodes.some((node) => conflictOn(node, service, slices, access) === null) &&
+    reservedPort(state, service, access) === null &&
+    allNodes(state).some((node) => conflictOn(node, service, slices, access) === null) &&
     holders.take(service, claims) === null;
   return isGranted ? [ip] : [];
 }
@@ -237,7 +241,7 @@ function assignFloating(
   return taken === null ? { addresses: [ip], ...ensured } : pending('PortInUse', `${taken}; choose another port`);
 }
 
-function assign(state: State, service: Service, all: readonly Node[], holders: PortHolders): Assignment {
+function assign(state: State, service: Service, holders: PortHolders): Assignment {
   const { loadBalancerIP = '', ports = [] } = service.spec,
     access = networkAccessOf(state);
   if (loadBalancerIP !== '' && !isIpv4(loadBalancerIP)) {
@@ -252,9 +256,9 @@ function assign(state: State, service: Service, all: readonly Node[], holders: P
     );
   }
 
-  const named = all.filter((node) => internalAddress(node) === loadBalancerIP);
+  const named = nodesAt(state, loadBalancerIP);
   const onNodes = loadBalancerIP === '' || named.length > 0;
-  const reserved = onNodes ? reservedPort(service, all, access) : null;
+  const reserved = onNodes ? reservedPort(state, service, access) : null;
   const taken =
     reserved ??
     holders.take(
@@ -264,17 +268,17 @@ function assign(state: State, service: Service, all: readonly Node[], holders: P
   if (taken !== null) return pending('PortInUse', `${taken}; choose another port or use the node port`);
   if (!onNodes) return { addresses: [loadBalancerIP], ...ensured };
 
-  const candidates = loadBalancerIP === '' ? eligibleNodes(all) : named;
-  if (candidates.length === 0)
+  if (loadBalancerIP === '' && eligibleNodes(state).next().done === true)
     return pending('NoNodes', 'every node is either not ready or excluded from load balancers');
-  const endpoints = slicesOfService(state, service);
-  const conflicts = candidates.map((node) => conflictOn(node, service, endpoints, access));
-  const [conflict] = conflicts.filter((each) => each !== null);
+  const slices = slicesOfService(state, service);
+  const conflictOf = (node: Node): string | null => conflictOn(node, service, slices, access);
+  const candidates = loadBalancerIP === '' ? candidatesFor(state, service, slices) : [named.values()];
   const addresses = addressesOf(
     service,
-    candidates.filter((_, at) => conflicts[at] === null),
-    endpoints,
+    candidates.map((nodes) => nodes.filter((node) => conflictOf(node) === null)),
   );
+  const suspects = loadBalancerIP === '' ? firstInConflict(state, service, access, conflictOf) : named;
+  const [conflict] = suspects.flatMap((node) => conflictOf(node) ?? []);
   if (conflict === undefined) return { addresses, ...ensured };
   const advice = `choose another port, or add it to takeoverPorts in ${networkSettingsName}`;
   const message = `${conflict}${addresses.length === 0 ? '' : ', so the Service is served only on other nodes'}; ${advice}`;
@@ -282,22 +286,26 @@ function assign(state: State, service: Service, all: readonly Node[], holders: P
 }
 
 /** Redirecting one of these would lock the operator out or split the cluster, even if only some nodes use it. */
-function reservedPort({ spec }: Service, nodes: readonly Node[], access: NetworkAccess): string | null {
+function reservedPort(state: State, { spec }: Service, access: NetworkAccess): string | null {
   for (const port of (spec.ports ?? []).map(nameOfPort)) {
-    const user = nodes.map((node) => reservedPorts(node, access).get(port)).find((each) => each !== undefined);
+    const user = reservedFor(state, port, access);
     if (user !== undefined) return `port ${port} on the nodes is used by ${user}`;
   }
   return null;
 }
 
-function eligibleNodes(nodes: readonly Node[]): readonly Node[] {
-  return nodes.filter(
-    (node) =>
-      owningPeer(node) !== null &&
-      !isWitnessNode(node) &&
-      node.metadata.labels?.[excludeFromBalancersLabel] === undefined &&
-      isReadyNode(node),
-  );
+/** For each of the Service's ports, the first eligible node that uses it and has a conflict. Sorted by name. */
+function firstInConflict(
+  state: State,
+  { spec }: Service,
+  access: NetworkAccess,
+  conflictOf: (node: Node) => string | null,
+): Node[] {
+  return (spec.ports ?? [])
+    .map(nameOfPort)
+    .filter((port) => !access.takeoverPorts.includes(port))
+    .flatMap((port) => nodesUsing(state, port).find((node) => isEligible(node) && conflictOf(node) !== null) ?? [])
+    .sort((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1));
 }
 
 /** A program that listens on the port is no obstacle if it is the Service's own pod, on the host's network. */
@@ -319,20 +327,31 @@ function conflictOn(
   return port === undefined ? null : `port ${port} on node ${node.metadata.name} is used by ${users.get(port)}`;
 }
 
-function addressesOf(service: Service, usable: readonly Node[], slices: readonly EndpointSlice[]): readonly string[] {
-  let nodes = usable;
-  if (service.spec.externalTrafficPolicy === 'Local') {
-    const ready = slices
-      .flatMap((slice) => slice.endpoints ?? [])
-      .filter(({ conditions }) => conditions?.ready !== false);
-    const names = new Set(ready.map(({ nodeName }) => nodeName));
-    const serving = nodes.filter(({ metadata }) => names.has(metadata.name));
-    // Nodes that pass connections on keep their addresses, after those where a pod sees its client's.
-    if (service.metadata.annotations?.[localFallbackAnnotation] === 'true') nodes = [...serving, ...nodes];
-    else if (serving.length > 0) nodes = serving;
+type Nodes = IteratorObject<Node, unknown, void>;
+
+/** The eligible nodes. For local traffic, a list of those with a ready endpoint comes first. */
+function candidatesFor(state: State, { spec }: Service, slices: readonly EndpointSlice[]): Nodes[] {
+  if (spec.externalTrafficPolicy !== 'Local') return [eligibleNodes(state)];
+  const ready = slices
+    .flatMap((slice) => slice.endpoints ?? [])
+    .filter(({ conditions }) => conditions?.ready !== false);
+  return [eligibleAmong(state, new Set(ready.map(({ nodeName = '' }) => nodeName))), eligibleNodes(state)];
+}
+
+/** Those of the first list that has any. */
+function addressesOf({ metadata }: Service, lists: readonly Nodes[]): readonly string[] {
+  // Nodes that pass connections on keep their addresses, after those where a pod sees its client's.
+  const takesAll = metadata.annotations?.[localFallbackAnnotation] === 'true';
+  const addresses = new Set<string>();
+  for (const nodes of lists) {
+    for (const node of nodes) {
+      const address = internalAddress(node);
+      if (address !== null) addresses.add(address);
+      if (addresses.size === podNetworkLimits.ingressAddressesMax) return [...addresses];
+    }
+    if (addresses.size > 0 && !takesAll) break;
   }
-  const addresses = new Set(nodes.flatMap((node) => internalAddress(node) ?? []));
-  return [...addresses].slice(0, podNetworkLimits.ingressAddressesMax);
+  return [...addresses];
 }
 
 function publish(state: State, service: Service, assignment: Assignment, nowWallMs: number): readonly Step[] {

@@ -5,8 +5,7 @@
 
 import { splitKey } from '../../../../cluster/ids.ts';
 import { podNetworkLimits } from '../../../../cluster/limits/pod-network.ts';
-import { formatSubnet, overlaps, subnetAround } from '../../../../cluster/objects/values/ipv4.ts';
-import type { Subnet } from '../../../../cluster/objects/values/ipv4.ts';
+import { formatSubnet, subnetAround } from '../../../../cluster/objects/values/ipv4.ts';
 import {
   defaultNetworkConfig,
   networkConfigKey,
@@ -23,6 +22,7 @@ import {
 } from '../../../../cluster/objects/network/node-network.ts';
 import { createOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import type { ConfigMap, Node } from '../../../../cluster/objects/types.ts';
+import { createSubset, orMalformed } from '../../../../cluster/state/grouping.ts';
 import { supports } from '../../../../cluster/state/level.ts';
 import { backendOf, subnetShortage } from '../../../../cluster/state/network/network-settings.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
@@ -32,6 +32,7 @@ import type { Op } from '../../../../cluster/state/types.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, Note, ReconcileContext, Reconciliation } from '../controller.ts';
 import { unguarded } from '../culprits.ts';
+import { freeSubnets } from './free-subnets.ts';
 
 const theKey = 'node-subnets/cluster';
 
@@ -54,17 +55,18 @@ function needsSubnet(node: Node): boolean {
   return !node.spec?.podCIDR && owningPeer(node) !== null;
 }
 
+const isConcerned = (node: Node): boolean => isTainted(node) || needsSubnet(node);
+const concernedNodes = createSubset<Node>(resources.nodes, orMalformed(isConcerned));
+
 function assignSubnets(state: State, _: string, context: ReconcileContext): Reconciliation {
   const config = parseNetworkConfig(get<ConfigMap>(state, networkConfigKey));
-  const nodes = list<Node>(state, resources.nodes);
   const { each = unguarded } = context;
-  const taken = nodes.flatMap((node) => each.attempt(resources.nodes, node, () => podSubnet(node)) ?? []);
-  const concerned = nodes.filter((node) =>
-    each.attempt(resources.nodes, node, () => isTainted(node) || needsSubnet(node)),
-  );
-  if (config === null) return restoreConfig(nodes, backendOf(state), context);
+  const concerned = concernedNodes(state)
+    .values()
+    .filter((node) => each.attempt(resources.nodes, node, () => isConcerned(node)));
+  if (config === null) return restoreConfig(list<Node>(state, resources.nodes), backendOf(state), context);
   const ranges = parseClusterCidrs(config.clusterCIDR, contentsOf(state).serviceCidr);
-  const free = freeSubnets(typeof ranges === 'string' ? [] : ranges, taken);
+  const free = freeSubnets(state, typeof ranges === 'string' ? [] : ranges);
   const waiting = concerned
     .filter(needsSubnet)
     .sort((a, b) => Number(a.metadata.resourceVersion) - Number(b.metadata.resourceVersion));
@@ -123,22 +125,4 @@ function restoreConfig(
   const clusterCIDR = formatSubnet(subnetAround(subnet.base, 16));
   const { resource, object } = networkConfigObject({ ...defaultNetworkConfig, clusterCIDR, backend });
   return { steps: [{ ops: [createOp(resource, newborn(object, { uid: newUid(), nowWallMs }))] }] };
-}
-
-/** In each range, starts after the highest subnet in use and wraps around, so that gaps left by removed nodes are filled last. */
-function* freeSubnets(ranges: readonly Subnet[], all: readonly Subnet[]): Generator<Subnet, undefined> {
-  const { prefix, size } = subnetAround(0, podNetworkLimits.nodeSubnetPrefix);
-  const taken = new Set<number>();
-  for (const subnet of all)
-    for (let at = 0; at < subnet.size; at += size) taken.add(subnetAround(subnet.base + at, prefix).base);
-  for (const range of ranges) {
-    const start = all.reduce(
-      (highest, subnet) => (overlaps(subnet, range) ? Math.max(highest, subnet.base - range.base) : highest),
-      0,
-    );
-    for (let offset = 0; offset < range.size; offset += size) {
-      const candidate = subnetAround(range.base + ((start + offset) % range.size), prefix);
-      if (!taken.has(candidate.base)) yield candidate;
-    }
-  }
 }

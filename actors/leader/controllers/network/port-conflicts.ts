@@ -26,6 +26,8 @@ import { get, list, podsOnNode } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
 import type { ControllerDefinition, Note, Reconciliation } from '../controller.ts';
+import { exposedServices } from './balanced-services.ts';
+import { nodesAt, nodesUsing } from './balancer-nodes.ts';
 
 export const portConflictsController: ControllerDefinition = {
   name: 'port-conflicts',
@@ -45,7 +47,8 @@ const serviceClaims = (service: Service): readonly Claim[] => [
 ];
 
 function serviceKeys(state: State): readonly string[] {
-  return list<Service>(state, resources.services)
+  return exposedServices(state)
+    .values()
     .filter((service) => serviceClaims(service).length > 0)
     .map((service) => keyOf(resources.services, service));
 }
@@ -94,20 +97,25 @@ function podConflicts(state: State, pod: Pod): readonly string[] {
 }
 
 function serviceConflicts(state: State, service: Service): readonly string[] {
-  const external = externalIpClaims(service),
-    nodes = list<Node>(state, resources.nodes);
+  const external = externalIpClaims(service);
   // The peer itself listens on a health check port.
   const nodePorts = nodePortClaims({ ...service, spec: { ports: service.spec.ports ?? [] } });
-  const access = networkAccessOf(state),
-    internal = internalRanges(state);
+  const access = networkAccessOf(state);
+  const internal = external.length === 0 ? [] : internalRanges(state);
+  const claims = [...external, ...nodePorts];
+  const hasConflict = (node: Node): boolean => nodeConflicts(state, node, claims).length > 0;
+  // Only the first conflict is reported.
+  const nodes = claims
+    .flatMap(
+      ({ ip, port }) => (ip === '' ? nodesUsing(state, port) : nodesAt(state, ip).values()).find(hasConflict) ?? [],
+    )
+    .sort((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1));
   return [
     ...external
       .flatMap(({ ip }) => internalAddressError(ip, internal, access) ?? [])
       .map((error) => `external IP ${error}; choose another address`),
-    ...nodes.flatMap((node) => nodeConflicts(state, node, [...external, ...nodePorts])),
-    ...(external.length === 0
-      ? []
-      : rivalConflicts(state, service, new Set(nodes.flatMap((node) => internalAddress(node) ?? [])))),
+    ...nodes.flatMap((node) => nodeConflicts(state, node, claims)),
+    ...(external.length === 0 ? [] : rivalConflicts(state, service)),
   ];
 }
 
@@ -124,10 +132,13 @@ function nodeConflicts(state: State, node: Node, claims: readonly Claim[]): read
 }
 
 /** External IPs yield to node ports and load balancers. */
-function rivalConflicts(state: State, service: Service, nodes: ReadonlySet<string>): readonly string[] {
-  const rivals = list<Service>(state, resources.services)
+function rivalConflicts(state: State, service: Service): readonly string[] {
+  const rivals = exposedServices(state)
+    .values()
     .filter(({ metadata }) => metadata.namespace !== service.metadata.namespace)
     .flatMap((other) => [...nodePortClaims(other), ...grantedClaims(other)]);
+  const addresses = [...externalIpClaims(service), ...rivals].map(({ ip }) => ip);
+  const nodes = new Set(addresses.filter((ip) => nodesAt(state, ip).length > 0));
   return externalIpClaims(service)
     .filter((claim) => rivals.some((rival) => collide(claim, rival, nodes)))
     .map(({ ip, port }) => `port ${port} on ${ip} is used by a Service of another namespace; choose another port`);

@@ -1,6 +1,5 @@
 // Records who has each port that a load balancer could ask for. The nodes' addresses count as one place.
 
-import { internalAddress } from '../../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import {
   externalIpClaims,
@@ -9,26 +8,27 @@ import {
   nodePortClaims,
 } from '../../../../cluster/objects/network/service-claims.ts';
 import type { Claim } from '../../../../cluster/objects/network/service-claims.ts';
-import type { Node, Pod, Service } from '../../../../cluster/objects/types.ts';
-import { list } from '../../../../cluster/state/query.ts';
+import type { Pod, Service } from '../../../../cluster/objects/types.ts';
+import { createSubset, orMalformed } from '../../../../cluster/state/grouping.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { unguarded } from '../culprits.ts';
 import type { PerObject } from '../culprits.ts';
+import { nodesAt } from './balancer-nodes.ts';
 
 export interface PortHolders {
   /** Gives the Service all of these, or none and says why. */
   take(service: Service, claims: readonly Claim[]): string | null;
 }
 
+const podsWithHostPorts = createSubset<Pod>(
+  resources.pods,
+  orMalformed((pod) => hostPortClaims(pod).length > 0),
+);
+
 /** `services` are in order of precedence. What a Service already has, it keeps. */
-export function portHolders(
-  state: State,
-  services: readonly Service[],
-  nodes: readonly Node[],
-  each: PerObject = unguarded,
-): PortHolders {
-  const addresses = new Set(nodes.map(internalAddress));
-  const placeOf = ({ ip, port }: Claim): string => `${port} on ${ip === '' || addresses.has(ip) ? 'the nodes' : ip}`;
+export function portHolders(state: State, services: readonly Service[], each: PerObject = unguarded): PortHolders {
+  const isOnNodes = (ip: string): boolean => ip === '' || nodesAt(state, ip).length > 0;
+  const placeOf = ({ ip, port }: Claim): string => `${port} on ${isOnNodes(ip) ? 'the nodes' : ip}`;
   const holders = new Map<string, Service>();
   for (const claimsOf of [nodePortClaims, grantedClaims, externalIpClaims]) {
     for (const service of services) {
@@ -42,11 +42,13 @@ export function portHolders(
     const holder = holders.get(place);
     if (holder === service) return undefined;
     if (holder !== undefined) return `Service ${holder.metadata.namespace}/${holder.metadata.name}`;
-    // Listing the pods is costly, so it waits until a Service asks for a port that it doesn't have yet.
+    // A DaemonSet may have such a pod on every node, so this waits until a Service asks for a port that it doesn't have yet.
     hostPorts ??= Map.groupBy(
-      list<Pod>(state, resources.pods).flatMap((pod) =>
-        (each.attempt(resources.pods, pod, () => hostPortClaims(pod)) ?? []).map(({ port }) => ({ pod, port })),
-      ),
+      podsWithHostPorts(state)
+        .values()
+        .flatMap((pod) =>
+          (each.attempt(resources.pods, pod, () => hostPortClaims(pod)) ?? []).map(({ port }) => ({ pod, port })),
+        ),
       ({ port }) => placeOf({ ip: '', port }),
     );
     const rival = hostPorts.get(place)?.find(({ pod }) => pod.metadata.namespace !== service.metadata.namespace)?.pod;

@@ -4,6 +4,7 @@
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { splitKey } from '../../../../cluster/ids.ts';
 import type { ResourceName } from '../../../../cluster/ids.ts';
+import { domainLimits } from '../../../../cluster/limits/domains.ts';
 import { zoneLimits } from '../../../../cluster/limits/zone.ts';
 import { dnsProviders } from '../../../../cluster/objects/network/dns-providers.ts';
 import { domainRecords } from '../../../../cluster/objects/network/domain.ts';
@@ -22,6 +23,7 @@ import type { DnsEndpoint, Verdict, ZoneRecord, ZoneSettings } from '../../../..
 import { isIpv6 } from '../../../../cluster/objects/values/ipv6.ts';
 import { acmeSettingsOf } from '../../../../cluster/state/ingress/acme.ts';
 import { domainKey, domainsIn } from '../../../../cluster/state/ingress/domains.ts';
+import { readyProxies } from '../../../../cluster/state/ingress/ingress.ts';
 import { supports } from '../../../../cluster/state/level.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -36,10 +38,11 @@ import {
   zoneRecordKey,
   zoneSettingsOf,
 } from '../../../../cluster/state/ingress/zone.ts';
-import type { Ipv6Entrance } from '../../../../cluster/state/ingress/zone.ts';
+import type { Entrance, Ipv6Entrance } from '../../../../cluster/state/ingress/zone.ts';
 import type { PeerServices } from '../../../core/services.ts';
 import { createCalls } from '../acme/calls.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation, Step } from '../controller.ts';
+import { visitedAmong } from '../ingress/visit.ts';
 import { chooseAddresses, chooseIpv6Addresses } from './addresses.ts';
 import type { Evidence, Track } from './addresses.ts';
 import { createCredentialTest } from './credential-test.ts';
@@ -115,8 +118,9 @@ export function createZoneController(services: PeerServices): ControllerDefiniti
   function chooseTargets(state: State, settings: ZoneSettings, stored: DnsEndpoint | null): readonly Verdict[] {
     const nowMs = services.nowMs();
     const domains = domainsIn(state);
-    const entrances = entrancesIn(state);
-    const ipv6Entrances = ipv6EntrancesIn(state);
+    const isCandidate = candidateTest(state, stored);
+    const entrances = entrancesIn(state).filter(isCandidate);
+    const ipv6Entrances = ipv6EntrancesIn(state).filter(isCandidate);
     const published = Map.groupBy(stored?.spec.endpoints ?? [], ({ dnsName }) => dnsName);
     const testName = testRecordName(settings);
     let room = domainsMaxIn(state, settings);
@@ -216,7 +220,24 @@ export function createZoneController(services: PeerServices): ControllerDefiniti
   }
 
   const startsIdle = (state: State): boolean => allKeys(state).length === 0;
-  return { name: 'dns-zone', component: 'ingress-controller', keysOf, allKeys, startsIdle, reconcile, forget };
+  return {
+    name: 'dns-zone',
+    component: 'ingress-controller',
+    isPaced: true,
+    keysOf,
+    allKeys,
+    startsIdle,
+    reconcile,
+    forget,
+  };
+}
+
+/** Each domain compares these entrances, so in a large cluster they are only those that are checked or published. */
+function candidateTest(state: State, stored: DnsEndpoint | null): (entrance: Entrance, position: number) => boolean {
+  const { proxiesMax } = domainLimits;
+  const checked = new Set(visitedAmong(readyProxies(state, 'web')).map(({ node }) => node));
+  const published = new Set(stored?.spec.endpoints.flatMap(({ targets }) => targets));
+  return ({ node, address }, position) => position < proxiesMax || checked.has(node) || published.has(address);
 }
 
 function targetsOf(

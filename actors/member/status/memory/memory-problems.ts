@@ -9,7 +9,7 @@ import { budgetOfNode, capacityOf, mebibytes, stateBytes, stateLimit } from '../
 import { contentsOf } from '../../../../cluster/state/state.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { UsagePart } from '../../../../cluster/state/memory/usage.ts';
-import { createPolicyBudget } from '../../../agents/podnetwork/policy-budget.ts';
+import { createPolicyBudget, nodesNearPolicyBudget } from '../../../agents/podnetwork/policy-budget.ts';
 import type { Problem } from '../../../peer/status.ts';
 import { keyOf, resources } from '../../../../cluster/objects/objects.ts';
 import type { Service } from '../../../../cluster/objects/types.ts';
@@ -34,7 +34,7 @@ function nameOfKey(key: string): string {
 function policyProblems(state: State): Problem[] {
   const leftOutOn = createPolicyBudget(state);
   const nodeByPolicy = new Map(
-    serversIn(state).flatMap(({ metadata: { name } }) => leftOutOn(name).map((key) => [key, name] as const)),
+    nodesNearPolicyBudget(state).flatMap((name) => leftOutOn(name).map((key) => [key, name] as const)),
   );
   return [...nodeByPolicy].map(([key, node]) => ({
     reason: 'PolicyTooLarge',

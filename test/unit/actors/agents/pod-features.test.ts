@@ -7,7 +7,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { resourcesInPod } from '../../../../actors/agents/pod/resize.ts';
 import { sandboxSpec } from '../../../../actors/agents/pod/sandbox-spec.ts';
-import { daemonSetController } from '../../../../actors/leader/controllers/daemonset/controller.ts';
+import { createDaemonSetController } from '../../../../actors/leader/controllers/daemonset/controller.ts';
 import { nodeRuntimeFilter } from '../../../../actors/leader/scheduler/node-runtime.ts';
 import { fieldsUsed, sinceLevel3 } from '../../../../cluster/api/admission/newer-fields.ts';
 import { defaultPodOnly } from '../../../../cluster/api/resources/pod/podspec.ts';
@@ -41,7 +41,7 @@ test('DaemonSets look at a node again when its engine, its features or its readi
     status: { nodeInfo: { containerRuntimeVersion: engine }, conditions: [{ type: 'Ready', status: ready }] },
   });
   const woken = (now) =>
-    daemonSetController.keysOf(state, {
+    createDaemonSetController().keysOf(state, {
       type: 'MODIFIED',
       key: 'core/nodes//a',
       object: node(now),

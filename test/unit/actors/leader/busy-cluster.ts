@@ -7,11 +7,14 @@ import { deleteOp, resources, updateOp } from '../../../../cluster/objects/objec
 import { thisRelease } from '../../../../cluster/release.ts';
 import { get, list, podsOnNode } from '../../../../cluster/state/query.ts';
 import { contentsOf, createState, stateOf } from '../../../../cluster/state/state.ts';
-import { create, createWorld, patch, remove } from './leader-world.ts';
+import { createAll, createWorld, patch, remove } from './leader-world.ts';
 import { ingressNames } from '../../../../cluster/objects/network/ingress.ts';
+import { floatingIps } from '../../../../cluster/objects/network/floating-ip.ts';
+import { workerLabel } from '../../../../cluster/objects/records/nodes/workers.ts';
 import { zoneLabel } from '../../../../cluster/objects/network/node-network.ts';
 
 const subnetOf = (number) => `100.${64 + (number >> 8)}.${number & 255}`;
+const memberCount = 5;
 const labelsOf = (app) => ({ app });
 
 function template(app, more = {}) {
@@ -34,10 +37,10 @@ function service(name, spec = {}) {
   return { apiVersion: 'v1', kind: 'Service', metadata: { name }, spec: { selector: labelsOf(name), ports, ...spec } };
 }
 
-function ingress(name) {
+function ingress(name, namespace = 'default') {
   const paths = [{ path: '/', pathType: 'Prefix', backend: { service: { name, port: { number: 80 } } } }];
   const spec = { ingressClassName: ingressNames.proxy, rules: [{ host: `${name}.example.com`, http: { paths } }] };
-  return { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', metadata: { name }, spec };
+  return { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', metadata: { name, namespace }, spec };
 }
 
 /** A Deployment whose replicas avoid each other, with a Service, a budget and a policy. */
@@ -69,11 +72,18 @@ function singletons() {
   const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
   const volumeClaimTemplates = [{ metadata: { name: 'data' }, spec: claim }];
   return [
+    ...['shop', ingressNames.namespace].map((name) => ({ apiVersion: 'v1', kind: 'Namespace', metadata: { name } })),
     workload('DaemonSet', 'agent', {}),
     workload('StatefulSet', 'database', { replicas: 2, serviceName: 'database', volumeClaimTemplates }),
     workload('Deployment', 'pooled', { replicas: 1 }, { nodeSelector: { pool: 'small' } }),
     workload('Deployment', 'door', { replicas: 2 }),
     service('door', { type: 'LoadBalancer' }),
+    service('local-door', { type: 'LoadBalancer', externalTrafficPolicy: 'Local', selector: labelsOf('door') }),
+    {
+      ...service('proxy', { type: 'LoadBalancer' }),
+      metadata: { name: ingressNames.proxy, namespace: ingressNames.namespace },
+    },
+    ...['front', 'back'].map((name) => ingress(name, 'shop')),
     job('report'),
     {
       apiVersion: 'networking.k8s.io/v1',
@@ -92,7 +102,7 @@ function singletons() {
       apiVersion: 'v1',
       kind: 'ResourceQuota',
       metadata: { name: 'all' },
-      spec: { hard: { pods: '100000', 'requests.cpu': '10000' } },
+      spec: { hard: { pods: '100000', services: '10000', 'requests.cpu': '10000' } },
     },
     { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'settings' }, data: { mode: 'old' } },
   ];
@@ -101,19 +111,27 @@ function singletons() {
 function node(number) {
   const name = `node-${number}`;
   const capacity = { cpu: '16', memory: '64Gi', pods: '110' };
-  const labels = { 'kubernetes.io/hostname': name, [zoneLabel]: `zone-${number % 3}` };
+  const isMember = number < memberCount;
+  const labels = {
+    'kubernetes.io/hostname': name,
+    [zoneLabel]: `zone-${number % 3}`,
+    [workerLabel]: String(!isMember),
+  };
+  const address = `10.1.${number >> 8}.${number & 255}`;
+  const annotations = {
+    'shoal.dev/peer-id': `id-${number}`,
+    'shoal.dev/lans': `10.0.0.0/8=${address}`,
+    'shoal.dev/floating-ip-support': '{}',
+    ...(isMember && { 'shoal.dev/api-port': '6443' }),
+  };
   return {
     apiVersion: 'v1',
     kind: 'Node',
-    metadata: {
-      name,
-      annotations: { 'shoal.dev/peer-id': `id-${number}`, 'shoal.dev/api-port': '6443' },
-      labels: number < 4 ? { ...labels, pool: 'small' } : labels,
-    },
+    metadata: { name, annotations, labels: number < 4 ? { ...labels, pool: 'small' } : labels },
     status: {
       capacity,
       allocatable: capacity,
-      addresses: [{ type: 'InternalIP', address: `10.1.${number >> 8}.${number & 255}` }],
+      addresses: [{ type: 'InternalIP', address }],
       nodeInfo: { architecture: 'amd64', operatingSystem: 'linux', containerRuntimeVersion: 'containerd://2.1.0' },
       conditions: [
         { type: 'Ready', status: 'True', reason: 'KubeletReady', message: 'kubelet is posting ready status' },
@@ -126,9 +144,8 @@ function node(number) {
 export function createBusyCluster(size) {
   const world = createWorld(stateOf({ ...contentsOf(createState()), level: thisRelease.maxLevel }));
   const dead = new Set();
-  let bound = 0;
   const addresses = new Map();
-  const add = (objects) => accept(create(world, objects.map((object) => JSON.stringify(object)).join('\n---\n')));
+  const add = (objects) => accept(createAll(world, objects));
   const change = (plural, name, fields) => accept(patch(world, plural, name, JSON.stringify(fields)));
 
   function join(number) {
@@ -151,49 +168,55 @@ export function createBusyCluster(size) {
     world.write([updateOp(resources.pods, pod, { ...pod, status })]);
   }
 
-  /** A new leader. All periodic reviews begin anew with it, so none of them falls into the next few seconds. */
-  function lead(paused) {
-    world.services.paused = paused;
+  /**
+   * A new leader. All periodic reviews begin anew with it, so none of them falls into the next half minute. It places one
+   * pod, because the scheduler numbers the nodes on its first use, which is no cost of an event.
+   */
+  function lead() {
     const leader = world.lead();
-    world.run(500);
+    world.run(1_000);
+    const pod = list(world.state, resources.pods).find(({ metadata }) => metadata.name.startsWith('app-0-'));
+    if (pod !== undefined) accept(remove(world, 'pods', pod.metadata.name));
+    world.run(1_500);
     return leader;
   }
 
-  function nextLiveNode() {
-    const name = `node-${bound++ % size}`;
-    return dead.has(name) ? nextLiveNode() : name;
-  }
-
-  /** Stands in for a paused scheduler. */
-  function bind(pod) {
-    const [term] =
-      pod.spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms ?? [];
-    const nodeName = term?.matchFields[0].values[0] ?? (pod.spec.nodeSelector ? 'node-0' : nextLiveNode());
-    world.write([updateOp(resources.pods, pod, { ...pod, spec: { ...pod.spec, nodeName } })]);
+  /** Its first holder finds the address free on the LAN. */
+  function activate(key) {
+    const record = get(world.state, key);
+    if (record?.phase === 'checking') world.write([updateOp(floatingIps, record, { ...record, phase: 'active' })]);
   }
 
   function kubelet(key) {
     const pod = get(world.state, key);
-    if (pod !== null && !pod.spec.nodeName && world.services.paused.includes('scheduler')) return bind(pod);
     if (!pod?.spec.nodeName || dead.has(pod.spec.nodeName)) return;
     if (pod.metadata.deletionTimestamp !== undefined) world.write([deleteOp(resources.pods, pod)]);
     else if (pod.status.phase === 'Pending') report(pod, true);
   }
 
   world.listen((changes) => {
-    for (const { key, object } of changes)
+    for (const { key, object } of changes) {
       if (object.kind === 'Pod') world.services.clock.setTimeout(() => kubelet(key), 5);
+      if (object.kind === 'FloatingIP') world.services.clock.setTimeout(() => activate(key), 5);
+    }
   });
-  lead(['scheduler']);
-  add([networkConfigObject({ ...defaultNetworkConfig, clusterCIDR: '100.64.0.0/10' }).object]);
+  world.services.schedulingPolicy = { percentageOfNodesToScore: 1 };
+  lead();
+  const network = { ...defaultNetworkConfig, clusterCIDR: '100.64.0.0/10' };
+  add([networkConfigObject(network).object]);
   for (let number = 0; number < size; number++) join(number);
   world.run(500);
   add(singletons());
+  world.run(100);
+  // The ingress controller's Service has the nodes' addresses by now, and keeps them beside a floating one.
+  const data = { virtualIP: '10.2.0.1', loadBalancerRange: '10.2.0.10-10.2.0.20' };
+  accept(patch(world, 'configmaps', 'shoal-network', JSON.stringify({ data }), 'kube-system'));
   for (let number = 0; number < size; number++) add([...application(`app-${number}`), ingress(`app-${number}`)]);
   world.run(2_000);
   // Indexes are built on their first use, which is no cost of an event.
   for (const unschedulable of [true, null]) change('nodes', 'node-5', { spec: { unschedulable } });
   fail('node-6');
+  add([service('late-door', { type: 'LoadBalancer' })]);
   world.run(11_000);
 
   const podOf = (app) => list(world.state, resources.pods).find(({ metadata }) => metadata.labels.app === app);
@@ -205,31 +228,35 @@ export function createBusyCluster(size) {
   const flapping = podOf('app-1');
   const balanced = podOf('door');
   const doomed = podOf('app-2').metadata.name;
-  // The parts that are paused for an event, because their result does depend on the whole. The scheduler compares
-  // nodes, and a quota recounts its namespace once a pod is gone. A DaemonSet counts its nodes, a load balancer and the
-  // API's Service list their addresses, and a new subnet must avoid all others.
-  const placesPods = ['scheduler'];
-  const endsPods = [...placesPods, 'resourcequota'];
-  const changesNodes = [...endsPods, 'daemonset', 'load-balancer', 'bootstrap', 'node-subnets'];
+  const holder = () => list(world.state, floatingIps).find(({ owner }) => owner.endsWith('/door')).holders[0];
   const again = { template: { metadata: { annotations: { again: '1' } } } };
   const events = [
-    ['a ConfigMap changes', [], () => change('configmaps', 'settings', { data: { mode: 'new' } })],
-    ['a node is annotated', [], () => change('nodes', cordoned, { metadata: { annotations: { note: 'old disks' } } })],
-    ['a node is cordoned', [], () => change('nodes', cordoned, { spec: { unschedulable: true } })],
-    ['a node is uncordoned', [], () => change('nodes', cordoned, { spec: { unschedulable: null } })],
-    ['a node changes its zone', [], () => change('nodes', moved, { metadata: { labels: { [zoneLabel]: 'new' } } })],
-    ['a pod fails its probe', [], () => report(flapping, false)],
-    ['a pod behind a load balancer fails its probe', [], () => report(balanced, false)],
-    ['a Service changes', [], () => change('services', 'app-6', { metadata: { labels: { tier: 'front' } } })],
-    ['a Deployment grows', placesPods, () => change('deployments', 'app-3', { spec: { replicas: 3 } })],
-    ['an application is created', placesPods, () => add(application('fresh'))],
-    ['a Job is created', placesPods, () => add([job('once')])],
-    ['a pod is deleted', endsPods, () => accept(remove(world, 'pods', doomed))],
-    ['a Deployment is rolled out', endsPods, () => change('deployments', 'app-4', { spec: again })],
-    ['a Deployment is deleted', endsPods, () => accept(remove(world, 'deployments', 'app-5'))],
-    ['a node joins', changesNodes, () => join(size)],
-    ['a node fails', changesNodes, () => fail(failing), 11_000],
-  ].map(([name, without, perform, forMs = 350]) => ({ name, without, perform, forMs }));
+    ['a ConfigMap changes', () => change('configmaps', 'settings', { data: { mode: 'new' } })],
+    ['a node is annotated', () => change('nodes', cordoned, { metadata: { annotations: { note: 'old disks' } } })],
+    ['a node is cordoned', () => change('nodes', cordoned, { spec: { unschedulable: true } })],
+    ['a node is uncordoned', () => change('nodes', cordoned, { spec: { unschedulable: null } })],
+    ['a pod fails its probe', () => report(flapping, false)],
+    ['a pod behind a load balancer fails its probe', () => report(balanced, false)],
+    ['a Service changes', () => change('services', 'app-6', { metadata: { labels: { tier: 'front' } } })],
+    ['a Deployment grows', () => change('deployments', 'app-3', { spec: { replicas: 3 } })],
+    ['an application is created', () => add(application('fresh'))],
+    ['a Job is created', () => add([job('once')])],
+    ['a pod is deleted', () => accept(remove(world, 'pods', doomed))],
+    ['a Deployment is rolled out', () => change('deployments', 'app-4', { spec: again })],
+    ['a Deployment is deleted', () => accept(remove(world, 'deployments', 'app-5'))],
+    ['an Ingress is created', () => add([ingress('fresh', 'shop')])],
+    [
+      'an Ingress changes',
+      () => accept(patch(world, 'ingresses', 'front', JSON.stringify({ spec: ingress('other').spec }), 'shop')),
+    ],
+    ['an Ingress is deleted', () => accept(remove(world, 'ingresses', 'back', {}, 'shop'))],
+    ['a load balancer is created', () => add([service('new-door', { type: 'LoadBalancer' })])],
+    ["an address's holder is cordoned", () => change('nodes', holder(), { spec: { unschedulable: true } })],
+    ['a node fails', () => fail(failing), 11_000],
+    ['a member fails', () => fail('node-4'), 11_000],
+    ['a node changes its zone', () => change('nodes', moved, { metadata: { labels: { [zoneLabel]: 'new' } } })],
+    ['a node joins', () => join(size)],
+  ].map(([name, perform, forMs = 1_100]) => ({ name, perform, forMs }));
   const readyPods = () => list(world.state, resources.pods).filter(isReady).length;
   return { world, lead, events, readyPods };
 }

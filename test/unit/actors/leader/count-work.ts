@@ -12,6 +12,9 @@ await session.post('Profiler.enable');
 await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true });
 // Loops are counted only in code that is loaded after this.
 const { createBusyCluster } = await import('./busy-cluster.ts');
+const { schedulerLimits } = await import('../../../../cluster/limits/scheduler.ts');
+// The scheduler compares a bounded sample of the nodes. This lowers the bound, so that both clusters are above it.
+schedulerLimits.scoredNodesMin = 30;
 
 /** By `file:line`, since the last call. */
 async function takeCounts() {
@@ -31,13 +34,13 @@ async function takeCounts() {
 const { world, lead, events, readyPods } = createBusyCluster(Number(process.argv[2]));
 const ready = readyPods();
 const work = {};
-let leader;
-for (const { name, without, perform, forMs } of events) {
-  if (leader === undefined || String(without) !== String(world.services.paused)) leader = lead(without);
+let leader = lead();
+for (const { name, perform, forMs } of events) {
+  if (forMs > 5_000) leader = lead();
   await takeCounts();
   perform();
   const writes = world.run(forMs).length;
   const counts = await takeCounts();
-  work[name] = { writes, counts, without, controllers: leader.figures().queues.map((queue) => queue.name) };
+  work[name] = { writes, counts, controllers: leader.figures().queues.map((queue) => queue.name) };
 }
 console.log(JSON.stringify({ ready, work }));

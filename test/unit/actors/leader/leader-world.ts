@@ -38,7 +38,6 @@ const startWallMs = Date.parse('2026-11-24T08:00:00Z');
 
 interface Waiting {
   readonly atMs: number;
-  readonly sequence: number;
   readonly id: number;
   readonly work: () => void;
 }
@@ -82,7 +81,7 @@ export function createWorld(state: State = createState()): World {
 
   function at(ms: number, work: () => void): number {
     const id = (sequence += 1);
-    queue.push({ atMs: now + ms, sequence: id, id, work });
+    queue.splice(queue.findLastIndex(({ atMs }) => atMs <= now + ms) + 1, 0, { atMs: now + ms, id, work });
     return id;
   }
 
@@ -173,7 +172,6 @@ export function createWorld(state: State = createState()): World {
     run(ms) {
       const end = now + ms;
       for (;;) {
-        queue.sort((a, b) => a.atMs - b.atMs || a.sequence - b.sequence);
         const next = queue[0];
         if (next === undefined || next.atMs > end) break;
         queue.shift();
@@ -224,10 +222,12 @@ export function resourceOf(plural: string): ResourceName {
 }
 
 /** Creates every object of the YAML text as the API would. */
-export function create(world: World, yaml: string): string {
+export const create = (world: World, yaml: string): string =>
+  createAll(world, parseAllDocuments(yaml).map((document) => document.toJS() as KubeObject));
+
+export function createAll(world: World, objects: readonly KubeObject[]): string {
   const lines: string[] = [];
-  for (const document of parseAllDocuments(yaml)) {
-    const object = document.toJS() as KubeObject;
+  for (const object of objects) {
     const resource = resourceByKind(object.apiVersion, object.kind);
     if (resource === null) throw new Error(`no kind ${object.apiVersion} ${object.kind}`);
     const metadata = resource.namespaced ? { namespace: 'default', ...object.metadata } : object.metadata;

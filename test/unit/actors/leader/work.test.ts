@@ -16,10 +16,10 @@ function countWork(size) {
 }
 
 /** One pass over the nodes or the workloads adds a call for each. Deeper trees and other placements add far less. */
-const hasGrown = (small, large) => large - small >= 0.9 * (many - few) && large >= 5 * small;
+const hasGrown = (small, large) => large - small >= 0.9 * (many - few) && large >= 4 * small;
 
-/** What storing an object costs depends on how much it resembles its neighbour in the state. */
-const isNoisy = (place) => place.startsWith('cluster/state/memory/');
+/** What storing an object costs depends on its neighbour in the state, and a larger tree has one more level to compare. */
+const isNoisy = (place) => place.startsWith('cluster/state/memory/') || place.startsWith('cluster/state/tree.ts');
 
 function lineOf(place) {
   const [file, offset] = place.split('@');
@@ -31,12 +31,9 @@ test('no ordinary event does more work in a cluster with ten times the nodes and
   const [small, large] = [few, many].map(countWork);
   assert.ok(small.ready > 3 * few && large.ready > 3 * many, 'the replicas and daemons run');
   const grown = [];
-  for (const [event, { counts, writes, controllers, without }] of Object.entries(large.work)) {
+  for (const [event, { counts, writes, controllers }] of Object.entries(large.work)) {
     assert.ok(writes > 0, `${event}: nothing was written`);
-    assert.equal(
-      controllers,
-      controllerNames.filter((name) => !without.includes(name)),
-    );
+    assert.equal(controllers, controllerNames);
     for (const [place, count] of Object.entries(counts)) {
       const before = small.work[event].counts[place] ?? 0;
       if (hasGrown(before, count) && !isNoisy(place)) grown.push(`${event}: ${lineOf(place)}: ${before} → ${count}`);

@@ -32,10 +32,11 @@ import { apiServicesController } from '../../../../actors/leader/controllers/api
 import type { ControllerDefinition } from '../../../../actors/leader/controllers/controller.ts';
 import { disruptionController } from '../../../../actors/leader/controllers/disruption.ts';
 import { priorityClassesController } from '../../../../actors/leader/controllers/priority-classes.ts';
-import { quotaController } from '../../../../actors/leader/controllers/quota.ts';
+import { countQuota, createQuotaController } from '../../../../actors/leader/controllers/quota.ts';
 
 const controllers: Readonly<Record<string, ControllerDefinition>> = {
-  quotas: quotaController, classes: priorityClassesController, budgets: disruptionController,
+  // Nothing here tells the controller of changes, so it must count anew each time.
+  quotas: { ...createQuotaController(), reconcile: countQuota }, classes: priorityClassesController, budgets: disruptionController,
   apiservices: apiServicesController,
 };
 

@@ -23,9 +23,10 @@ import { createState } from '../../../../cluster/state/state.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Applied, Op } from '../../../../cluster/state/types.ts';
 import { encodeCommand } from '../../../../cluster/wire.ts';
-import { countQuota, quotaController } from '../../../../actors/leader/controllers/quota.ts';
+import { countQuota, createQuotaController } from '../../../../actors/leader/controllers/quota.ts';
 import { addNode, create, createWorld, kubelet, patch } from '../../actors/leader/leader-world.ts';
 
+const quotaController = createQuotaController();
 const object = (text: string): KubeObject => {
   const { metadata = {}, ...rest } = parse(text) as { metadata?: object };
   const made = { name: 'x', namespace: 'default', uid: 'u', resourceVersion: '1', creationTimestamp: '' };

@@ -89,7 +89,24 @@ test('the only nodes without a taint are found', () => {
   const state = clusterOf((node) => {
     if (isOutside(node)) node.spec.taints = [{ key: 'reserved', effect: 'NoSchedule' }];
   });
+  const before = objectsVisited();
   assert.equal(names(holdersOf(state, {})), pool);
+  assert.ok(objectsVisited() - before < size / 10);
+});
+
+test('where hardly any node suits, one review reads a few, and later reviews find those that do', () => {
+  const state = clusterOf((node) => {
+    if (isOutside(node)) node.metadata.labels.old = 'true';
+  });
+  const nodeSelectorTerms = [{ matchExpressions: [{ key: 'old', operator: 'DoesNotExist' }] }];
+  const affinity = { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } } };
+  let before = [];
+  for (let review = 0; review < 30; review++) {
+    const visited = objectsVisited();
+    before = holdersOf(state, { affinity }, { before, nowWallMs: review * spareLimits.reviewMs });
+    assert.ok(objectsVisited() - visited < size / 3);
+  }
+  assert.equal(names(before), pool);
 });
 
 test('required affinity, and anti-affinity in both directions, are respected', () => {
