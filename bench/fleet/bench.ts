@@ -8,7 +8,7 @@ import { resources } from '../../cluster/objects/objects.ts';
 import type { Node } from '../../cluster/objects/types.ts';
 import { stateBytes } from '../../cluster/state/capacity.ts';
 import { get } from '../../cluster/state/query.ts';
-import { count, percentile, printTable } from '../figures.ts';
+import { count, percentile, printTable, sizeFrom } from '../figures.ts';
 import { startFleet } from './cluster.ts';
 import type { Fleet } from './cluster.ts';
 import { phases } from './phases.ts';
@@ -47,6 +47,12 @@ export function benchFleet(args: string[]): void {
     names.map((name) => measure(fleet, name as PhaseName)),
   );
   console.log(process.exitCode ? '\nAn objective was missed.' : '\nAll objectives were met.');
+}
+
+/** `npm run bench large` is the largest fleet. `SHOAL_BENCH_PODS` sets its size. */
+export async function benchLarge(): Promise<void> {
+  const pods = sizeFrom('SHOAL_BENCH_PODS', 150_000);
+  benchFleet(['--nodes', String(Math.max(10, Math.ceil(pods / 30))), '--pods', String(Math.max(10, pods))]);
 }
 
 export function measure(fleet: Fleet, name: PhaseName): string[] {

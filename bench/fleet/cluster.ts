@@ -1,13 +1,16 @@
 // Three members and one worker in the simulator, with thousands of thin workers around them.
 //
-// The members first run one small application on the real worker. They then restart from a snapshot that holds copies of
+// The members first run the sample on the real worker. They then restart from a snapshot that holds copies of
 // its objects, which is much quicker than creating them all through the API.
 
+import { resourceByKind } from '../../cluster/api/routing/builtin.ts';
 import { present } from '../../cluster/assert.ts';
+import { networkConfigPath } from '../../cluster/objects/network/network-config.ts';
 import { zoneLabel } from '../../cluster/objects/network/node-network.ts';
 import type { OncePort } from '../../cluster/ports.ts';
 import type { ApiResponse } from '../../cluster/protocol/request.ts';
 import type { State } from '../../cluster/state/state.ts';
+import type { Manifest } from '../../runtime/admin/ingress/manifest.ts';
 import { observer } from '../../sim/world/check/no-checks.ts';
 import type { Machine, NodeSetup } from '../../sim/world/machine.ts';
 import { createOnce } from '../../sim/world/ports/once.ts';
@@ -18,7 +21,7 @@ import { createTimedCore } from './core.ts';
 import type { Usage } from './core.ts';
 import { populate } from './population.ts';
 import type { Population, Size } from './population.ts';
-import { sample, sampleRequests } from './sample.ts';
+import { floatingAddresses, sample, sampleObjects, webhookHost } from './sample.ts';
 import { startThinWorker } from './thin-worker.ts';
 import type { ThinWorker } from './thin-worker.ts';
 import { nodeName } from '../../cluster/ids.ts';
@@ -42,6 +45,8 @@ export type Answer = Pick<ApiResponse, 'status' | 'body'>;
 
 const memberCount = 3;
 const heapBytesMax = 8 * 2 ** 30;
+/** In two seconds. */
+const settledWritesMax = 20;
 const encoder = new TextEncoder();
 
 export function startFleet(size: Size): Fleet {
@@ -88,11 +93,14 @@ export function startFleet(size: Size): Fleet {
 
   for (const { number } of world.machines) world.start(number);
   pass(5_000);
-  for (const [path, object] of sampleRequests) {
-    request('POST', path, object);
-    pass(1_000);
+  const serve = (): { status: number; body: string; afterMs: number } => ({ status: 200, body: '', afterMs: 50 });
+  world.servers.set(`${webhookHost}:443`, { caBundle: null, serverName: webhookHost, serve });
+  request('PATCH', networkConfigPath, { data: floatingAddresses }, mustSucceed);
+  for (const object of sampleObjects) {
+    pass(500);
+    request('POST', collectionOf(object), object, mustSucceed);
   }
-  pass(20_000);
+  pass(25_000);
 
   const { revision: index, term } = state();
   const { members: founders } = present(leader()?.life, 'a leader').peer.log();
@@ -108,9 +116,20 @@ export function startFleet(size: Size): Fleet {
 
   const workers = population.nodes.map((node) => startThinWorker(world, founders, node, population.runningStatus));
   while (!workers.every((worker) => worker.isServed())) pass(1_000);
-  pass(2_000);
+  // The leader still has to check each domain, and to make the floating addresses' holders known.
+  for (let before = 0; state().revision - before > settledWritesMax; pass(2_000)) before = state().revision;
   for (const usage of usages) usage.isTimed = true;
   return { world, members, usages, population, workers, state, leader, pass, request };
+}
+
+function mustSucceed({ status, body }: Answer): void {
+  if (status !== 200 && status !== 201) throw new Error(`the sample was refused: ${status} ${body}`);
+}
+
+function collectionOf({ apiVersion, kind, metadata: { namespace } }: Manifest): string {
+  const { resource } = present(resourceByKind(apiVersion, kind), kind);
+  const base = apiVersion === 'v1' ? '/api/v1' : `/apis/${apiVersion}`;
+  return namespace === undefined ? `${base}/${resource}` : `${base}/namespaces/${namespace}/${resource}`;
 }
 
 function setupOf(number: number): NodeSetup {

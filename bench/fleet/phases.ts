@@ -4,7 +4,7 @@ import { present } from '../../cluster/assert.ts';
 import { objectKey } from '../../cluster/ids.ts';
 import { isReadyReplica } from '../../cluster/state/applications/replicas.ts';
 import { resources } from '../../cluster/objects/objects.ts';
-import type { Deployment } from '../../cluster/objects/types.ts';
+import type { Deployment, Pod } from '../../cluster/objects/types.ts';
 import { get, podsOnNode } from '../../cluster/state/query.ts';
 import type { Fleet } from './cluster.ts';
 import { sample } from './sample.ts';
@@ -85,13 +85,14 @@ function killLeader({ world, workers, leader }: Fleet): Phase {
   };
 }
 
+const isReadyCopy = (pod: Pod): boolean => pod.metadata.name.startsWith('app-') && isReadyReplica(pod);
+
 function loseThird({ workers, population, state }: Fleet): Phase {
   for (const worker of workers) if (worker.node.zone === 0) worker.powerOff();
   const live = [sample.node, ...workers.filter((worker) => worker.isUp()).map(({ node }) => node.name)];
   const countReady = (): number => {
     const now = state();
-    return live.reduce((sum, name) => sum + podsOnNode(now, name).filter(isReadyReplica).length, 0);
+    return live.reduce((sum, name) => sum + podsOnNode(now, name).filter(isReadyCopy).length, 0);
   };
-  // The sample's own pod is not among the population's.
-  return { secondsMax: workers.length > 1_000 ? 300 : 120, isOver: () => countReady() > population.pods };
+  return { secondsMax: workers.length > 1_000 ? 300 : 120, isOver: () => countReady() >= population.pods };
 }

@@ -1,23 +1,20 @@
-// Fills a state with copies of the sample's objects: nodes in three zones, and Deployments whose pods run on them.
+// Fills a state with copies of the sample's objects: nodes in three zones, each with an ingress proxy, and applications
+// whose pods run on them.
 
-import { gather } from '../../actors/leader/controllers/endpoints/endpoints.ts';
-import { reconcileSlices } from '../../actors/leader/controllers/endpoints/endpointslice.ts';
-import { spareImageController } from '../../actors/leader/controllers/images/spares.ts';
-import type { ControllerDefinition } from '../../actors/leader/controllers/controller.ts';
 import { present } from '../../cluster/assert.ts';
 import { peerId } from '../../cluster/ids.ts';
 import type { ObjectKey, PeerId } from '../../cluster/ids.ts';
-import { withAt } from '../../cluster/objects/fields.ts';
+import { at, withAt } from '../../cluster/objects/fields.ts';
+import { ingressNames } from '../../cluster/objects/network/ingress.ts';
 import { owningPeer, zoneLabel } from '../../cluster/objects/network/node-network.ts';
-import { keyOf, resources } from '../../cluster/objects/objects.ts';
-import { spareImages } from '../../cluster/objects/records/images/spare-images.ts';
-import type { SpareImages } from '../../cluster/objects/records/images/spare-images.ts';
 import type { Deployment, KubeObject, Node, Pod, ReplicaSet, Service } from '../../cluster/objects/types.ts';
 import { place } from '../../cluster/state/indexes.ts';
-import { everything, list } from '../../cluster/state/query.ts';
+import type { Making } from '../../cluster/state/indexes.ts';
+import { everything } from '../../cluster/state/query.ts';
+import type { Keyed } from '../../cluster/state/query.ts';
 import { contentsOf } from '../../cluster/state/state.ts';
 import type { Contents, State } from '../../cluster/state/state.ts';
-import { worldEpochMs } from '../../sim/world/ports/clock.ts';
+import { addDerived } from './derived.ts';
 import { sample } from './sample.ts';
 
 export interface Size {
@@ -35,6 +32,7 @@ export interface ThinNode {
 }
 
 export interface Application {
+  readonly number: number;
   readonly namespace: string;
   readonly name: string;
   readonly replicas: number;
@@ -60,91 +58,138 @@ const nodesPerNamespace = 100;
 
 type Renames = Readonly<Record<string, string>>;
 
+interface Copier {
+  /** The sample's objects, by kind. `Proxy` is the ingress proxy's pod. */
+  pattern<T extends KubeObject>(kind: string): T;
+  /** New uids for the copies of these patterns. */
+  freshUids(...kinds: string[]): Renames;
+  copy<T extends KubeObject>(kind: string, renames: Renames, edit?: (object: T) => T): void;
+}
+
 export function populate(state: State, size: Size): Population {
   const contents = { ...contentsOf(state) };
-  const patterns = everything(state).filter(({ key }) => key.includes('pattern-'));
-  const patternOf = (kind: string): (typeof patterns)[number] =>
-    present(
-      patterns.find(({ object }) => object.kind === kind),
-      `the sample's ${kind}`,
-    );
   let uids = 0;
   const newUid = (): string => `00000000-0000-4000-8000-${String(++uids).padStart(12, '0')}`;
-  const freshUids = (...kinds: string[]): Renames =>
-    Object.fromEntries(kinds.map((kind) => [patternOf(kind).object.metadata.uid, newUid()]));
-
-  function copy<T extends KubeObject>(kind: string, renames: Renames, edit = (object: T): T => object): void {
-    let text = JSON.stringify(patternOf(kind));
-    for (const [from, to] of Object.entries({ ...freshUids(kind), ...renames })) text = text.replaceAll(from, to);
-    const { key, object } = JSON.parse(text) as { key: ObjectKey; object: T };
-    place(contents, key, edit(object));
-  }
-
-  const node = patternOf('Node').object as Node;
-  const pod = patternOf('Pod').object as Pod;
-  const runningStatus = present(pod.status, "the sample pod's status");
-  const onNode = ({ name, hostIP }: ThinNode): Renames => ({
-    [sample.node]: name,
-    [`"${runningStatus.hostIP}"`]: `"${hostIP}"`,
-  });
+  const copier = createCopier(contents, newUid);
   const nodes = Array.from({ length: size.nodes }, (_, number) => thinNode(number));
-  for (const thin of nodes) {
-    const renames = { ...onNode(thin), [String(owningPeer(node))]: thin.peer };
-    copy('Worker', renames);
-    copy<Node>('Node', { ...renames, [String(node.spec?.podCIDR)]: `${subnetOf(thin.number)}.0/24` }, (made) => ({
-      ...made,
-      metadata: { ...made.metadata, labels: { ...made.metadata.labels, [zoneLabel]: `zone-${thin.zone}` } },
-    }));
-  }
+  for (const node of nodes) addNode(copier, node);
 
   const namespaces = Math.ceil(size.nodes / nodesPerNamespace);
-  for (let at = 0; at < namespaces; at++) copy('Namespace', { [sample.namespace]: `team-${at}` });
+  for (let number = 0; number < namespaces; number++) {
+    for (const kind of ['Namespace', 'ResourceQuota']) {
+      copier.copy(kind, { [sample.namespace]: `team-${number}`, [`${sample.app}.example.com`]: '' });
+    }
+  }
   const applications = mix
     .flatMap(({ replicas, share }) => Array<number>(Math.round((size.pods * share) / replicas)).fill(replicas))
-    .map((replicas, at) => ({
-      namespace: `team-${(at >> 1) % namespaces}`,
-      name: `app-${at}`,
+    .map((replicas, number) => ({
+      number,
+      namespace: `team-${(number >> 1) % namespaces}`,
+      name: `app-${number}`,
       replicas,
-      hasService: at % 2 === 0,
+      hasService: number % 2 === 0,
     }));
-  const { clusterIP } = (patternOf('Service').object as Service).spec;
   let pods = 0;
-  for (const [at, { namespace, name, replicas, hasService }] of applications.entries()) {
-    const renames = { [sample.app]: name, [sample.namespace]: namespace, ...freshUids('Deployment', 'ReplicaSet') };
-    copy<Deployment>('Deployment', renames, (made) => scaled(made, replicas));
-    copy<ReplicaSet>('ReplicaSet', renames, (made) => scaled(made, replicas));
-    if (hasService) copy('Service', { ...renames, [`"${clusterIP}"`]: `"10.96.${1 + (at >> 8)}.${at & 255}"` });
-    for (let replica = 0; replica < replicas; replica++) {
-      const home = nodes[pods++ % nodes.length] as ThinNode;
-      const own = {
-        [pod.metadata.name]: `${pod.metadata.generateName}${replica}`,
-        [`"${runningStatus.podIP}"`]: `"${home.nextPodIP()}"`,
-      };
-      copy('Pod', { ...own, ...renames, ...onNode(home) });
-    }
+  for (const application of applications) {
+    const homes = Array.from({ length: application.replicas }, () => nodes[pods++ % nodes.length] as ThinNode);
+    addApplication(copier, application, homes);
   }
-
-  /** Stores what a controller would create, so that the leader finds nothing left to do. */
-  function derive(reconcile: ControllerDefinition['reconcile'], keys: Iterable<string>): void {
-    const before = { ...contents };
-    const context = { newUid, nowWallMs: worldEpochMs, suffix: () => String(uids % 100_000), refusal: null };
-    for (const key of new Set(keys)) {
-      for (const op of reconcile(before, key, context).steps.flatMap(({ ops }) => ops)) {
-        if (op.op === 'create')
-          place(contents, op.key, withAt(op.object, 'metadata.resourceVersion', String(state.revision)));
-      }
-    }
-  }
-
-  const services = list(contents, resources.services).map((service) => keyOf(resources.services, service));
-  derive(reconcileSlices, services);
-  derive(gather, services);
-  derive(spareImageController.reconcile, [...spareImageController.allKeys(contents)].filter(Boolean));
-  for (const record of list<SpareImages>(contents, spareImages)) {
-    const holders = record.holders.map((holder) => ({ ...holder, isReady: true }));
-    place(contents, keyOf(spareImages, record), { ...record, holders } as SpareImages);
-  }
+  addDerived(contents, newUid);
+  const runningStatus = present(copier.pattern<Pod>('Pod').status, "the sample pod's status");
   return { contents, nodes, applications, pods, runningStatus };
+}
+
+function createCopier(contents: Making, newUid: () => string): Copier {
+  const isProxy = ({ kind, metadata }: KubeObject): boolean =>
+    kind === 'Pod' && metadata.namespace === ingressNames.namespace;
+  const patterns = new Map<string, Keyed & { readonly text: string }>();
+  for (const { key, object } of everything(contents)) {
+    const kind = isProxy(object) ? 'Proxy' : object.kind;
+    if (
+      kind === 'Proxy' ||
+      (key.includes('pattern-') && !['default', 'kube-root-ca.crt'].includes(object.metadata.name))
+    )
+      patterns.set(kind, { key, object, text: JSON.stringify({ key, object }) });
+  }
+  const patternOf = (kind: string): Keyed & { readonly text: string } =>
+    present(patterns.get(kind), `the sample's ${kind}`);
+  const freshUids = (...kinds: string[]): Renames =>
+    Object.fromEntries(kinds.map((kind) => [patternOf(kind).object.metadata.uid, newUid()]));
+  return {
+    pattern: <T extends KubeObject>(kind: string) => patternOf(kind).object as T,
+    freshUids,
+    copy<T extends KubeObject>(kind: string, renames: Renames, edit = (object: T): T => object) {
+      let { text } = patternOf(kind);
+      for (const [from, to] of Object.entries({ ...freshUids(kind), ...renames })) text = text.replaceAll(from, to);
+      const { key, object } = JSON.parse(text) as { key: ObjectKey; object: T };
+      place(contents, key, edit(object));
+    },
+  };
+}
+
+/** Moves a copy of this pod to the node, with an address of its own. */
+function onNode({ metadata, status }: Pod, suffix: string, node: ThinNode): Renames {
+  return {
+    [metadata.name]: `${metadata.generateName}${suffix}`,
+    [`"${status?.podIP}"`]: `"${node.nextPodIP()}"`,
+    [`"${status?.hostIP}"`]: `"${node.hostIP}"`,
+    [sample.node]: node.name,
+  };
+}
+
+function addNode({ pattern, copy }: Copier, thin: ThinNode): void {
+  const node = pattern<Node>('Node');
+  const renames = {
+    [sample.node]: thin.name,
+    [`${pattern<Pod>('Pod').status?.hostIP}"`]: `${thin.hostIP}"`,
+    [String(owningPeer(node))]: thin.peer,
+    [String(node.spec?.podCIDR)]: `${subnetOf(thin.number)}.0/24`,
+  };
+  copy('Worker', renames);
+  copy('StorageNode', renames);
+  copy<Node>('Node', renames, (made) => ({
+    ...made,
+    metadata: { ...made.metadata, labels: { ...made.metadata.labels, [zoneLabel]: `zone-${thin.zone}` } },
+  }));
+  copy('Proxy', onNode(pattern('Proxy'), String(thin.number), thin));
+}
+
+function addApplication(
+  { pattern, copy, freshUids }: Copier,
+  application: Application,
+  homes: readonly ThinNode[],
+): void {
+  const { number, namespace, name, replicas, hasService } = application;
+  const renames = { [sample.app]: name, [sample.namespace]: namespace, ...freshUids('Deployment', 'ReplicaSet') };
+  const rules = placementRules(application);
+  const withRules = <T extends KubeObject>(object: T, path: string): T =>
+    withAt(object, path, { ...(at(object, path) as object), ...rules });
+  for (const kind of ['Deployment', 'ReplicaSet']) {
+    copy<Deployment | ReplicaSet>(kind, renames, (made) => withRules(scaled(made, replicas), 'spec.template.spec'));
+  }
+  for (const [replica, home] of homes.entries()) {
+    copy('Pod', { ...onNode(pattern('Pod'), String(replica), home), ...renames }, (made) => withRules(made, 'spec'));
+  }
+  const { clusterIP } = pattern<Service>('Service').spec;
+  if (hasService) copy('Service', { ...renames, [`"${clusterIP}"`]: `"10.96.${1 + (number >> 8)}.${number & 255}"` });
+  if (number % 4 === 0) copy('Ingress', renames);
+  if (number % 4 === 2) copy('PodDisruptionBudget', renames);
+  if (number % 10 === 4) copy('NetworkPolicy', renames);
+  if (number % 20 === 6) {
+    copy('HorizontalPodAutoscaler', renames, (made) =>
+      withAt(withAt(made, 'spec.minReplicas', replicas), 'spec.maxReplicas', 2 * replicas),
+    );
+  }
+}
+
+/** A tenth of the applications spread over zones, and a tenth of the small ones never share a node. */
+function placementRules({ number, name, replicas }: Application): object {
+  const labelSelector = { matchLabels: { app: name } };
+  const spread = { labelSelector, topologyKey: zoneLabel, maxSkew: 1, whenUnsatisfiable: 'ScheduleAnyway' };
+  if (number % 10 === 1) return { topologySpreadConstraints: [spread] };
+  if (number % 10 !== 3 || replicas > 5) return {};
+  const apart = [{ labelSelector, topologyKey: 'kubernetes.io/hostname' }];
+  return { affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: apart } } };
 }
 
 const subnetOf = (number: number): string => `100.${65 + (number >> 8)}.${number & 255}`;
@@ -156,7 +201,7 @@ function thinNode(number: number): ThinNode {
     name: `node-${number}`,
     peer: peerId(`12D3Thin${number}`),
     zone: number % 3,
-    hostIP: `10.100.${number >> 8}.${number & 255}`,
+    hostIP: `10.0.${16 + (number >> 8)}.${number & 255}`,
     nextPodIP: () => `${subnetOf(number)}.${2 + (started++ % 250)}`,
   };
 }

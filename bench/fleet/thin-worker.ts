@@ -1,6 +1,6 @@
 // A worker that costs the members what a real one does, and this process very little. It has Shoal's own link to a
 // member, and writes what a kubelet would: two statuses and three Events for each pod, and its reports on spare images.
-// It acknowledges updates without reading their objects, and looks at its member's state instead.
+// It answers for its pods' use of CPU and memory. It acknowledges updates without reading their objects, and looks at its member's state instead.
 
 import { createCore } from '../../actors/core/core.ts';
 import type { PeerConfig } from '../../actors/core/core.ts';
@@ -25,13 +25,14 @@ import { podsOnNode } from '../../cluster/state/query.ts';
 import { createState } from '../../cluster/state/state.ts';
 import type { State } from '../../cluster/state/state.ts';
 import type { Op } from '../../cluster/state/types.ts';
-import { encodeCommand } from '../../cluster/wire.ts';
+import { decodeMessage, encodeCommand, encodeMessage, isRefusal } from '../../cluster/wire.ts';
 import { decodeWorkerMessage } from '../../cluster/wire/workers.ts';
 import { headIn } from '../../cluster/workers/lines.ts';
 import { withoutManagers } from '../../cluster/workers/own-set.ts';
 import { createClock } from '../../sim/world/ports/clock.ts';
 import type { World } from '../../sim/world/world.ts';
 import type { ThinNode } from './population.ts';
+import { usageOf } from './usage.ts';
 
 export interface ThinWorker {
   readonly node: ThinNode;
@@ -72,7 +73,7 @@ export function startThinWorker(
       isDown: () => false,
       served: () => core.defer(review),
       updated: ignore,
-      relayed: ignore,
+      relayed: answerUsage,
       detached: ignore,
       cutOff: ignore,
       removed: ignore,
@@ -106,6 +107,13 @@ export function startThinWorker(
     if (event.type === 'disconnected') link.disconnected(event.peer);
     if (event.type === 'join-message') link.doorMessage(event.from, decodeWorkerMessage(event.frame) as never);
     deferrals.drain();
+  }
+
+  function answerUsage(from: PeerId, frame: Uint8Array): void {
+    const asked = decodeMessage(frame);
+    if (isRefusal(asked) || asked.kind !== 'usage-ask') return;
+    const usage = usageOf(podsOnNode(state(), node.name).filter(isReady), asked.pods, clock.wallMs());
+    link.relay(from, encodeMessage({ kind: 'usage-reply', id: asked.id, usage }));
   }
 
   function write(ops: readonly Op[], done: (ok: boolean) => void): void {
