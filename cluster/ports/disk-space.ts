@@ -36,6 +36,8 @@ export interface OpenFile {
   readonly bytes: number;
   /** Whether it goes with its pod: it is in a writable layer, an emptyDir or an image's VOLUME. */
   readonly isEphemeral: boolean;
+  /** The folder that is mounted where the file is, as a path within its file system. */
+  readonly mountRoot: string;
   /** The time since its creation. Very large if the file system does not record that. */
   readonly ageMs: number;
 }

@@ -190,11 +190,11 @@ export const problemKinds = {
   },
   DiskWriterStopped: {
     severity: 'fault',
-    headline: 'The project % was filling a disk',
+    headline: 'A pod of % was stopped to save disk space',
     rest: null,
     meaning:
       'A node stopped a pod whose growth was about to fill a disk that other namespaces write to. It is listed until an hour after the pod may restart.',
-    fix: "Delete some of the project's data, or enlarge the disk.",
+    fix: 'Delete some data of the project that filled the disk, or enlarge the disk.',
     page: 'guides/isolation.md',
   },
   DnsBlocked: {

@@ -17,7 +17,7 @@ export interface Writer {
   readonly uid: string;
   /** The sizes of its claims, as walks have found them. Pods that share a claim have the same object. */
   readonly claims: readonly Series[];
-  /** The sizes of the node's folders that it mounts. The host or other pods may write there too. */
+  /** The sizes of the node's folders in which it was seen to create files. The host or other pods may write there too. */
   readonly folders?: readonly Series[];
   /** The bytes that its containers have written, which is the most that it can have added to `folders`. */
   readonly written?: readonly Series[];
@@ -63,15 +63,17 @@ export function culpritOf(unit: SpaceUnit, free: Series, now: Sample, writers: r
   const ranked = writers
     .map((writer) => ({ ...writer, ...growthOf(writer, start.atMs) }))
     // Pods that share a claim have the same growth in it, and the open files tell which of them writes.
-    .sort((a, b) => b.growth - a.growth || b.inFiles - a.inFiles || (a.uid < b.uid ? -1 : 1));
+    .sort((a, b) => b.growth - a.growth || since(b.files) - since(a.files) || (a.uid < b.uid ? -1 : 1));
   const [first] = ranked;
   if (first === undefined || first.growth < growthMin / 2) return null;
 
   const counted = new Set<Series>();
   let total = 0;
-  for (const { claims, inFiles } of ranked) {
-    total += Math.max(since(claims.filter((claim) => !counted.has(claim))), inFiles);
-    for (const claim of claims) counted.add(claim);
+  const isNew = (series: Series): boolean => !counted.has(series);
+  for (const writer of ranked) {
+    const { claims, folders = [] } = writer;
+    total += growthOf({ ...writer, claims: claims.filter(isNew), folders: folders.filter(isNew) }, start.atMs).growth;
+    for (const series of [...claims, ...folders]) counted.add(series);
   }
   if (total < fall / 2) return null;
 
@@ -86,7 +88,7 @@ export function culpritOf(unit: SpaceUnit, free: Series, now: Sample, writers: r
   };
 }
 
-/** `inFiles` is the part of a writer's growth that is certainly its own, and not that of a pod with the same claim. */
+/** `inFiles` is the part of a writer's growth that is traced to its processes, and not only to a claim that it mounts. */
 function growthOf(writer: Writer, timeMs: number, baseline?: Baseline): { growth: number; inFiles: number } {
   const since = (all: readonly Series[] = []): number => growthSince(all, timeMs, baseline);
   const inFiles = Math.max(since(writer.files), Math.min(since(writer.folders), since(writer.written)));
@@ -124,4 +126,4 @@ export function withOpenFiles(
 }
 
 /** A file that is first seen at this age or less has grown by its whole size, even if that took one step. */
-const newFileMsMax = 10_000;
+export const newFileMsMax = 10_000;

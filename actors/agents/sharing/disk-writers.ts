@@ -14,7 +14,7 @@ import { sum } from '../../../cluster/sum.ts';
 import type { HostServices, PeerServices } from '../../core/services.ts';
 import type { PodContext } from '../pod/context.ts';
 import { runningIn } from '../pressure/memory-tracker.ts';
-import { withOpenFiles, withSample } from './disk-growth.ts';
+import { newFileMsMax, withOpenFiles, withSample } from './disk-growth.ts';
 import type { Series, Writer } from './disk-growth.ts';
 
 export interface WriterMeter {
@@ -64,6 +64,8 @@ export function createWriterMeter(
   const due = new Set<string>();
   /** The bytes that each container has written. */
   let written = new Map<string, Series>();
+  /** For each container, the roots of the mounts in which it had a new file open, and when that was last seen. */
+  let createdIn = new Map<string, Map<string, number>>();
   let openFiles: readonly OpenFile[] = [];
   let fileSizes = new Map<string, Series>();
   let isListing = false;
@@ -81,6 +83,22 @@ export function createWriterMeter(
     return total < sharingLimits.growthMin.bytes / 4 ? [] : nodeFoldersOf(services.state(), facts.pod);
   }
 
+  /** A count of written bytes doesn't say where they went, and a steady database rewrites its log all day. */
+  function createsFilesIn(facts: PodContext, folder: string): boolean {
+    const seen = containersOf(facts).flatMap((id) => [...(createdIn.get(id) ?? [])]);
+    // The root is a path within the file system, which may itself be mounted anywhere.
+    return seen.some(
+      ([root, atMs]) =>
+        folder.replace(/\/+$/, '').endsWith(root) && services.nowMs() - atMs < sharingLimits.growthWindowMs,
+    );
+  }
+
+  function noteNewFiles(containers: readonly string[], atMs: number): void {
+    createdIn = new Map(containers.map((id) => [id, createdIn.get(id) ?? new Map<string, number>()]));
+    for (const { container, mountRoot, ageMs } of openFiles)
+      if (ageMs < newFileMsMax) createdIn.get(container)?.set(mountRoot, atMs);
+  }
+
   function listOpenFiles(pods: readonly PodContext[]): void {
     const atMs = services.nowMs();
     isListing = true;
@@ -88,6 +106,7 @@ export function createWriterMeter(
       isListing = false;
       openFiles = reply?.files ?? [];
       fileSizes = withOpenFiles(fileSizes, openFiles, atMs);
+      noteNewFiles(pods.flatMap(containersOf), atMs);
       const totals = Object.entries(reply?.written ?? {});
       written = new Map(totals.map(([id, amount]) => [id, withSample(written.get(id) ?? [], { atMs, amount })]));
       measured();
@@ -137,7 +156,9 @@ export function createWriterMeter(
         return {
           uid: facts.pod.metadata.uid,
           claims: handlesOf(facts).map(walkedSizes),
-          folders: foldersOf(facts).map(walkedSizes),
+          folders: foldersOf(facts)
+            .filter((folder) => createsFilesIn(facts, folder))
+            .map(walkedSizes),
           written: writtenBy(facts),
           files: sizesOf(own),
           ephemeralFiles: sizesOf(own.filter(({ isEphemeral }) => isEphemeral)),

@@ -70,6 +70,7 @@ export function createDiskSpace(options: DiskSpaceOptions): DiskSpacePort & { cl
       .filter(({ stats, isInLayer }) => (isInLayer ? holdsLayers : stats.dev === dev))
       .map(({ container, stats, isInLayer, mountRoot }) => ({
         container,
+        mountRoot,
         isEphemeral: isInLayer || ephemeralFolder.test(mountRoot),
         id: `${stats.dev}:${stats.ino}:${stats.birthtimeMs}`,
         bytes: stats.blocks * 512,

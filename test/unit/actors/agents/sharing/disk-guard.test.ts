@@ -11,7 +11,7 @@ const mib = 2 ** 20;
 /** A disk of 10,000 MiB with 4,000 free, and an eviction threshold of 1,000. Each pod has one open file. */
 function startDisk(...namespaces) {
   const disk = { freeMib: 4_000, leastMib: Infinity, reserve: { bytes: 0, inodes: 0 }, fileMib: {} };
-  Object.assign(disk, { writtenMib: {}, folderMib: 0, walked: new Set() });
+  Object.assign(disk, { writtenMib: {}, folderMib: 0, listings: 0, walked: new Set() });
   const freeBytes = () => disk.freeMib * mib - disk.reserve.bytes;
   const fileOf = (name) => ({ container: node.containerOf(name, 'db'), id: name, bytes: disk.fileMib[name] * mib });
   const node = startNode((reply) => ({
@@ -33,6 +33,15 @@ function startDisk(...namespaces) {
           ageMs: 1e9,
           isEphemeral: name === 'tmp',
         }));
+        // A pod that creates many files has one of them open at every third listing.
+        if (disk.creator !== undefined && ++disk.listings % 3 === 0)
+          files.push({
+            ...fileOf(disk.creator),
+            id: `new-${disk.listings}`,
+            bytes: mib,
+            ageMs: 9,
+            mountRoot: '/media',
+          });
         const written = Object.entries(disk.writtenMib).map(([name, size]) => [fileOf(name).container, size * mib]);
         reply(op, { files, written: Object.fromEntries(written) }, 30);
       },
@@ -55,6 +64,7 @@ function startDisk(...namespaces) {
         if (name !== 'host' && !node.line(name, 'db').includes('main=running')) continue;
         const written = Math.min(rate / 10, freeBytes() / mib);
         disk.freeMib -= written;
+        for (const busy of disk.rewriting ?? []) disk.writtenMib[busy] = (disk.writtenMib[busy] ?? 0) + 10;
         if (name in disk.fileMib) disk.fileMib[name] += written;
         else disk.folderMib += written;
         if (name !== 'host') disk.writtenMib[name] = (disk.writtenMib[name] ?? 0) + written;
@@ -67,7 +77,7 @@ function startDisk(...namespaces) {
   /** Its pod writes many files to the node's /media, and has none open for long. So does the host. */
   function addFolderUser(name) {
     const containers = [{ name: 'main', image: 'app:1', volumeMounts: [{ name: 'm', mountPath: '/m' }] }];
-    node.addPod(name, 'db', { containers, volumes: [{ name: 'm', hostPath: { path: '/media' } }] });
+    node.addPod(name, 'db', { containers, volumes: [{ name: 'm', hostPath: { path: '/var/lib/media/' } }] });
   }
   return { ...node, disk, write, addFolderUser };
 }
@@ -170,9 +180,10 @@ test('no pod is stopped for what the host writes, even one that grew before', ()
 test('a pod that fills a folder of the node is stopped, and not another that mounts it', () => {
   const { write, line, disk, addFolderUser } = startDisk('shop');
   addFolderUser('batch');
-  addFolderUser('player');
-  write({ batch: 40, player: 0.2 }, 130);
-  assert.equal([line('batch', 'db'), line('player', 'db'), line('shop', 'db')], [stopped, running, running]);
+  addFolderUser('app');
+  Object.assign(disk, { creator: 'batch', rewriting: ['app'] });
+  write({ batch: 40 }, 130);
+  assert.equal([line('batch', 'db'), line('app', 'db'), line('shop', 'db')], [stopped, running, running]);
   assert.ok(disk.leastMib > 100, `${disk.leastMib} MiB were left`);
 });
 
@@ -181,8 +192,9 @@ test("no pod is stopped for what the host writes to its folder, and an idle pod'
   addFolderUser('player');
   write({ host: 40 }, 50);
   assert.is(disk.walked.size, 0);
-  write({ host: 40, player: 0.5 }, 60);
-  assert.equal([line('player', 'db'), [...disk.walked]], [running, ['/media']]);
+  disk.rewriting = ['player'];
+  write({ host: 40 }, 60);
+  assert.equal([line('player', 'db'), [...disk.walked]], [running, ['/var/lib/media/']]);
 });
 
 test('a project that only used up what another had left is not told to delete its data', () => {
