@@ -61,7 +61,7 @@ export function answerWithin(
   reach: Reach,
   timeoutMs: number,
   begin: (settle: (answer: Answer) => void) => () => void,
-  late = (): Answer => failed('unanswered', `no answer after ${timeoutMs / 1000} s`),
+  late = (): Answer => failed('unanswered', `no answer after ${Math.ceil(timeoutMs) / 1000} s`),
 ): Promise<Answer> {
   const { promise, resolve } = Promise.withResolvers<Answer>();
   function settle(answer: Answer): void {
