@@ -29,7 +29,7 @@ import { needsSeed } from '../../admin/deploy/rollout.ts';
 import { selectServices } from '../../admin/deploy/selection.ts';
 import type { SelectionFlags } from '../../admin/deploy/selection.ts';
 import { leftOutFiles, overruledFiles, stragglersOf } from '../../admin/deploy/sources/left-out.ts';
-import { checkoutOf, serviceNamed, withSources } from '../../admin/deploy/sources/record.ts';
+import { checkoutOf, serviceNamed, withLastFiles, withSources } from '../../admin/deploy/sources/record.ts';
 import { askCluster, factsWithoutCluster, surroundingsOf } from '../../admin/deploy/surroundings.ts';
 import type { ClusterFacts } from '../../admin/deploy/surroundings.ts';
 import { objectName } from '../../admin/deploy/translate/context.ts';
@@ -218,7 +218,7 @@ async function withPrepared<T>(
     const isWhole = !flags.services?.length;
     const isAffected = ({ name }: Unit): boolean =>
       services.map(objectName).includes(name) || (isWhole && serviceNamed(checkout, name) === undefined);
-    const affected = before.filter(isAffected);
+    const affected = before.filter(isAffected).map((unit) => withLastFiles(unit, store.get()));
     checkFiles([...leftOutFiles(checkout, affected), ...overruledFiles(checkout, affected)], strictness);
     // `run` leaves the deployment of its own service as it is, and may get values from --env.
     const deployed = services.filter((name) => name !== oneOff);

@@ -59,12 +59,20 @@ export function overruledFiles(checkout: Checkout, units: readonly Unit[]): Left
       const expected = merged(asRecorded.flatMap((each) => each.settings));
       const actual = merged(named.flatMap((each) => each.settings));
       const own = recorded.includes(path) ? settingsOfUnit(checkout, unit, settings) : [];
-      const lost = own.filter(({ id, hash }) => expected.get(id) === hash && actual.get(id) !== hash);
+      const later = named.slice(named.findIndex((each) => each.path === path) + 1);
+      const overtaking = later.filter((each) => recorded.indexOf(each.path) < recorded.indexOf(path));
+      const isAddedTo = (replacement: Setting): boolean =>
+        overtaking.some((file) => file.settings.some((setting) => isWithin(setting, replacement)));
+      const lost = own.filter((each) =>
+        each.isReplacement ? isAddedTo(each) : expected.get(each.id) === each.hash && actual.get(each.id) !== each.hash,
+      );
       return lost.map((setting) => ({ service: unit.name, key: setting.path.join('.') }));
     });
     return fileWith(path, losses).map((file) => ({ ...file, isOverruled: true }));
   });
 }
+
+const isWithin = (inner: Setting, outer: Setting): boolean => outer.path.every((key, at) => inner.path[at] === key);
 
 function fileWith(path: string, losses: readonly { service: string; key: string }[]): LeftOutFile[] {
   const services = [...new Set(losses.map(({ service }) => service))];

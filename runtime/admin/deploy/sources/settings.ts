@@ -1,7 +1,8 @@
 // Reads what one compose file sets, without Compose, which only prints the result of merging all of them.
 
 import { readFileSync, statSync } from 'node:fs';
-import { parseAllDocuments } from 'yaml';
+import { isCollection, parseAllDocuments, visit } from 'yaml';
+import type { Document } from 'yaml';
 import { fieldsOf } from '../../../../cluster/objects/fields.ts';
 import { hashOf, objectName } from '../translate/context.ts';
 
@@ -12,6 +13,8 @@ export interface Setting {
   readonly hash: string;
   /** Such as `services`, `web`, `environment`, `DEBUG`. Empty for a setting that is known only from a release. */
   readonly path: readonly string[];
+  /** It stands for a list or a map that discards what earlier files have set there. */
+  readonly isReplacement?: true;
 }
 
 const idChars = 7;
@@ -31,12 +34,27 @@ export function settingsIn(file: string): Setting[] | undefined {
     const stats = statSync(file);
     if (!stats.isFile() || stats.size > fileBytesMax) return undefined;
     return parseAllDocuments(readFileSync(file, 'utf8'), { merge: true, uniqueKeys: false })
-      .flatMap((document) => Object.entries(fieldsOf(document.toJS({ maxAliasCount: 10_000 }))))
+      .flatMap((document) => Object.entries(fieldsOf(contentOf(document))))
       .filter(([section]) => section === 'services' || sections.includes(section))
       .flatMap(([section, value]) => leavesOf([section], value));
   } catch {
     return undefined;
   }
+}
+
+/** Wraps each list or map that replaces an earlier file's in a map with this key, because `toJS` drops tags. */
+const replacementKey = '!override';
+
+function contentOf(document: Document): unknown {
+  visit(document, {
+    Pair(_, pair) {
+      const { value } = pair;
+      if (!isCollection(value) || (value.tag !== '!override' && value.tag !== '!reset')) return;
+      delete value.tag;
+      pair.value = document.createNode({ [replacementKey]: value });
+    },
+  });
+  return document.toJS({ maxAliasCount: 10_000 });
 }
 
 function leavesOf(path: readonly string[], value: unknown): Setting[] {
@@ -48,6 +66,8 @@ function leavesOf(path: readonly string[], value: unknown): Setting[] {
   });
   if (typeof value !== 'object' || value === null)
     return value === null && path.length <= 2 ? [] : [leaf(String(value))];
+  if (replacementKey in value)
+    return [{ ...leaf(replacementKey, replacementKey), isReplacement: true }, ...leavesOf(path, value[replacementKey])];
   if (!Array.isArray(value)) return Object.entries(value).flatMap(([name, each]) => leavesOf([...path, name], each));
   if (wholeLists.includes(key) || value.length === 0) return [leaf(value)];
   if (!pairLists.includes(key)) return value.map((item: unknown) => leaf('', item));
