@@ -12,10 +12,11 @@ import { envFilesOf, envFileText, readEnvFile, withEnvFile } from '../../admin/d
 import { valueIn } from '../../admin/deploy/translate/interpolation.ts';
 import type { Values } from '../../admin/deploy/translate/interpolation.ts';
 import { compare } from '../../admin/deploy/variables/differences.ts';
-import { importsKey, valuesFor, withImport, withStraysTied } from '../../admin/deploy/variables/imported-files.ts';
+import { importsKey, withImport, withStraysTied } from '../../admin/deploy/variables/imported-files.ts';
 import type { ImportedFile } from '../../admin/deploy/variables/imported-files.ts';
 import { imageVariablesIn } from '../../admin/deploy/variables/usage.ts';
 import { changeStored, readStored, selectsSources, whyNotStorable } from '../../admin/deploy/variables/stored.ts';
+import type { Stored } from '../../admin/deploy/variables/stored.ts';
 import { computer } from '../../client/computer.ts';
 import { warn } from '../deploy/report.ts';
 import { WrongCall } from '../terminal/arguments.ts';
@@ -72,7 +73,8 @@ export async function importFile(file: string | undefined, flags: ImportFlags): 
     const keepsLines = own !== null && folder?.envFiles.includes(own) === true;
     const { storable, others } = sortedOut(found, keepsLines ? own : null);
     values = { ...values, ...storable };
-    if (own !== null) files.push({ path: own, names: Object.keys(storable), lines: keepsLines ? others : {} });
+    const names = Object.keys(storable);
+    if (own !== null) files.push({ path: own, names, lastNames: names, lines: keepsLines ? others : {} });
   }
   if (Object.keys(values).length === 0) throw new Error(`${paths.join(', ')} has no variables to store`);
   await store(await nameProject(flags), { values, files, mayReplace: flags.replace === true }, folder);
@@ -148,30 +150,35 @@ async function store(
       ...values,
       ...(files.length > 0 && { [importsKey]: JSON.stringify(all) }),
     });
-    return { ...difference, imports: all, earlier: before.values ?? {} };
+    return { ...difference, imports: all, earlier: before };
   });
   const { log } = computer().console;
   if (added.length > 0) log(`Stored for ${project.name}: ${added.join(', ')}`);
   if (changed.length > 0) log(`Replaced for ${project.name}: ${changed.join(', ')}`);
   for (const { path } of files)
     if (folder?.envFiles.includes(path)) log(`The stored variables stand in for ${path} where a deployer lacks it.`);
-  for (const file of imports.filter(({ path }) => files.some((each) => each.path === path))) {
-    const isElsewhere = (name: string): boolean =>
-      imports.some((other) => other !== file && other.names.includes(name));
-    const gone = Object.keys(valuesFor(file, imports, earlier)).filter(
-      (name) => !Object.hasOwn(values, name) && !isElsewhere(name),
-    );
-    if (gone.length > 0)
-      log(
-        `Still stored, but not in ${file.path}: ${gone.join(', ')}. To remove that, run \`shoal compose env rm ${gone.join(' ')}\`.`,
-      );
-  }
+  sayWhatStays(files, earlier);
   const news = [...added, ...changed];
   if (news.length === 0) return log(`${project.name} already has these values.`);
   const unused = folder === null ? [] : (await unusedOf(folder, values, imports)).filter((name) => news.includes(name));
   if (unused.length > 0)
     warn(`no service uses ${unused.join(', ')}. To pass a variable on, list it under a service's \`environment\``);
   if (unused.length < news.length) log(nextDeployment);
+}
+
+/** Names the stored variables that have left their file since its last import. */
+function sayWhatStays(files: readonly ImportedFile[], { values, imports }: Stored): void {
+  for (const { path } of files) {
+    const others = [...files, ...imports.filter((each) => each.path !== path)];
+    const lastNames = imports.find((each) => each.path === path)?.lastNames ?? [];
+    const gone = lastNames.filter(
+      (name) => Object.hasOwn(values ?? {}, name) && !others.some(({ names }) => names.includes(name)),
+    );
+    if (gone.length > 0)
+      computer().console.log(
+        `Still stored, but not in ${path}: ${gone.join(', ')}. To remove that, run \`shoal compose env rm ${gone.join(' ')}\`.`,
+      );
+  }
 }
 
 /** A stored variable has one value, so replacing it also changes it for the services that read another file. */

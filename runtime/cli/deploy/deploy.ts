@@ -219,7 +219,7 @@ async function withPrepared<T>(
     const isAffected = ({ name }: Unit): boolean =>
       services.map(objectName).includes(name) || (isWhole && serviceNamed(checkout, name) === undefined);
     const affected = before.filter(isAffected).map((unit) => withLastFiles(unit, store.get()));
-    checkFiles([...leftOutFiles(checkout, affected), ...overruledFiles(checkout, affected)], strictness);
+    checkFiles([...leftOutFiles(checkout, affected), ...overruledFiles(checkout, affected)], strictness, isForRun);
     // `run` leaves the deployment of its own service as it is, and may get values from --env.
     const deployed = services.filter((name) => name !== oneOff);
     checkVanishing(vanishingValues(comparison, deployed), strictness);

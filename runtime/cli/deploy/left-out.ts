@@ -8,7 +8,7 @@ import type { Strictness } from './vanishing.ts';
 /** More would bury the advice. */
 const keysShownMax = 5;
 
-export function checkFiles(found: readonly LeftOutFile[], { isStrict, unset }: Strictness): void {
+export function checkFiles(found: readonly LeftOutFile[], { isStrict, unset }: Strictness, isForRun = false): void {
   const files = found.filter(({ path }) => !unset.some((each) => each.replace(/^\.\//, '') === path));
   const lines = files.map(({ path, services, keys, isOverruled }) => {
     const more = keys.length > keysShownMax ? ` and ${keys.length - keysShownMax} more` : '';
@@ -17,8 +17,13 @@ export function checkFiles(found: readonly LeftOutFile[], { isStrict, unset }: S
     return `the file ${path} ${slip}, which changes ${changes}${more}`;
   });
   const names = files.map(({ path }) => path);
-  const order = files.some(({ isOverruled }) => isOverruled) ? ', in the order that `shoal compose history` shows' : '';
-  stopOrWarn(lines, names, isStrict, `Name every file with -f, or in COMPOSE_FILE${order}.`);
+  const isReordered = files.some(({ isOverruled }) => isOverruled);
+  const order = isReordered ? ', in the order that `shoal compose history` shows' : '';
+  const onPurpose = isReordered ? `To change that on purpose, deploy with ${unsetFlags(names)}.` : toDrop(names);
+  stopOrWarn(lines, isStrict, [
+    `Name every file with -f, or in COMPOSE_FILE${order}.`,
+    isForRun ? 'To run the service as it is deployed, pass -p PROJECT and no -f.' : onPurpose,
+  ]);
 }
 
 const consequences: Record<Straggler['state'], (image: string) => string> = {
@@ -40,18 +45,20 @@ export function checkProfiles(found: readonly Straggler[], isWhole: boolean, { i
     (each) => `the profile ${each.profiles[0]} was deployed, but is left out here, so ${textOf(each)}`,
   );
   const names = slips.flatMap(({ profiles }) => profiles.slice(0, 1));
-  stopOrWarn(lines, names, isStrict, 'Name every profile with --profile, or in COMPOSE_PROFILES.');
+  stopOrWarn(lines, isStrict, ['Name every profile with --profile, or in COMPOSE_PROFILES.', toDrop(names)]);
 }
 
-function stopOrWarn(lines: readonly string[], names: readonly string[], isStrict: boolean, advice: string): void {
+const unsetFlags = (names: readonly string[]): string => [...new Set(names)].map((name) => `--unset ${name}`).join(' ');
+
+const toDrop = (names: readonly string[]): string => `To drop one on purpose, deploy with ${unsetFlags(names)}.`;
+
+function stopOrWarn(lines: readonly string[], isStrict: boolean, advice: readonly string[]): void {
   if (lines.length === 0) return;
   if (!isStrict) return lines.map(stripVTControlCharacters).forEach(warn);
-  const flags = [...new Set(names)].map((name) => `--unset ${name}`).join(' ');
   const message = [
     'nothing was changed, because this is not the whole project:',
     ...lines.map((line) => `  ${line}`),
-    advice,
-    `To drop one on purpose, deploy with ${flags}.`,
+    ...advice,
   ];
   throw new Error(stripVTControlCharacters(message.join('\n')));
 }

@@ -66,7 +66,10 @@ withCompose(
       await shop.succeeds(`${swapped} --unset more.yaml`);
       assert.is(shop.environmentOf('web').WORKERS, '8');
 
-      assert.match(await shop.fails('compose run -d web true'), /production.yaml was deployed, but is left out/);
+      assert.match(
+        await shop.fails('compose run -d web true'),
+        /production.yaml was deployed, but is left out[^]*pass -p PROJECT/,
+      );
       shop.useVariables({});
       const said = await shop.succeeds(`compose ${flagsOf('more', 'production')} run -d web true`);
       assert.match(said, 'warning: SIGNING_KEY had a value, but is not set here');
@@ -85,7 +88,7 @@ withCompose('an env file that has drifted from its import is named, in both dire
     assert.not.match(await shop.succeeds('deploy --dry-run'), "doesn't store");
     await shop.succeeds('compose env rm THEME');
     assert.match(await shop.succeeds('deploy --dry-run'), "warning: your .env has THEME, which shop doesn't store");
-    await shop.succeeds('compose env set THEME=dark');
+    await shop.succeeds('compose env set THEME=dark APART=never-in-the-file');
     shop.useVariables(variables);
     assert.match(await shop.succeeds('compose env import'), /Still stored, but not in .env: THEME. .*env rm THEME`/);
   });

@@ -30,11 +30,12 @@ export function leftOutFiles(checkout: Checkout, units: readonly Unit[]): LeftOu
   const atHand = new Map(recorded.map((path) => [path, settingsIn(resolve(checkout.directory, path))]));
   function settingsOf(unit: Unit, path: string): Setting[] {
     const file = unit.sources?.files.find((each) => each.path === path);
-    const present = atHand.get(path);
+    const read = atHand.get(path);
     if (file === undefined) return [];
-    return present === undefined ? decodeSettings(file.settings) : settingsOfUnit(checkout, unit, present);
+    return read === undefined ? decodeSettings(file.settings) : settingsOfUnit(checkout, unit, read);
   }
-  const actual = merged(checkout.files.flatMap(({ settings }) => settings));
+  const present = checkout.files.flatMap(({ settings }) => settings);
+  const actual = merged(present);
   const [main] = checkout.files;
   const newcomer = main === undefined || recorded.includes(main.path) ? [] : main.settings;
   return lacking.flatMap((path) => {
@@ -42,7 +43,12 @@ export function leftOutFiles(checkout: Checkout, units: readonly Unit[]): LeftOu
     if (path === recorded[0] && atHand.get(path) === undefined && isRenamed(all, merged(newcomer))) return [];
     const losses = units.flatMap((unit) => {
       const expected = merged(filesIn([unit]).flatMap((each) => settingsOf(unit, each)));
-      const lost = settingsOf(unit, path).filter(({ id }) => expected.get(id) !== actual.get(id));
+      const own = settingsOf(unit, path);
+      const discards = (replacement: Setting): boolean =>
+        present.some((each) => isWithin(each, replacement) && !own.some(({ id }) => id === each.id));
+      const lost = own.filter(
+        (each) => expected.get(each.id) !== actual.get(each.id) && (!each.isReplacement || discards(each)),
+      );
       return lost.map((setting) => ({ service: unit.name, key: setting.path.join('.') }));
     });
     return fileWith(path, losses);

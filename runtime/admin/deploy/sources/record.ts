@@ -75,10 +75,11 @@ export function withoutProfiles(all: Releases, dropped: readonly string[]): Rele
   return { ...all, releases, takenDown: all.takenDown.map(without) };
 }
 
-/** The command of release 0.10.0 records no files, so the service's newest release that has them counts. */
-export function withLastFiles(unit: Unit, { releases }: Releases): Unit {
+/** The command of release 0.10.0 records no files, so the last earlier release that worked and has them counts. */
+export function withLastFiles(unit: Unit, { releases, current = 0 }: Releases): Unit {
   if (unit.sources !== undefined) return unit;
-  const last = releases.flatMap(({ units }) => units).findLast(({ name, sources }) => name === unit.name && sources);
+  const earlier = releases.filter(({ number, outcome }) => number < current && outcome === 'succeeded');
+  const last = earlier.flatMap(({ units }) => units).findLast(({ name, sources }) => name === unit.name && sources);
   return last?.sources === undefined ? unit : { ...unit, sources: { files: last.sources.files, profiles: [] } };
 }
 

@@ -2,7 +2,7 @@
 
 import { at, fieldsOf, textAt } from '../../../../cluster/objects/fields.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
-import { having, listOf, text, textMap } from '../../../../cluster/objects/values/shape.ts';
+import { having, listOf, optional, text, textMap } from '../../../../cluster/objects/values/shape.ts';
 import { contentOf } from '../translate/inputs.ts';
 import type { Values } from '../translate/interpolation.ts';
 
@@ -14,11 +14,15 @@ export interface ImportedFile {
   readonly path: string;
   /** The variables that any import of it has stored. */
   readonly names: readonly string[];
+  /** Those that its last import has stored. */
+  readonly lastNames?: readonly string[] | undefined;
   /** Its lines that can't be stored as variables. Only containers get these, and no program of the deployer's. */
   readonly lines: Values;
 }
 
-const isImports = listOf(having({ path: text, names: listOf(text), lines: textMap }));
+const isImports = listOf(
+  having({ path: text, names: listOf(text), lastNames: optional(listOf(text)), lines: textMap }),
+);
 
 export function importsIn(secret: KubeObject | null): ImportedFile[] {
   try {

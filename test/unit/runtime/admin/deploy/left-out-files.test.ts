@@ -51,13 +51,24 @@ test('a file that only repeats a setting may be left out', () => {
   assert.equal(leftOutFiles(checkoutOf('base.yaml'), [deployed]), []);
 });
 
-test('after a deployment that recorded no files, the last recorded ones count', () => {
+test('a replacement may be left out once there is nothing to discard', () => {
+  const deployed = deployedWith("services: {web: {ports: !override ['80:80']}}");
+  writeFileSync(join(directory, 'base.yaml'), base.replace(", '5432:5432'", ''));
+  assert.equal(leftOutFiles(checkoutOf('base.yaml'), [deployed]), []);
+});
+
+test('after a deployment that recorded no files, those of the last earlier one that worked count', () => {
   const recorded = deployedWith("services: {web: {environment: {DEBUG: 'false'}}}");
   const older = withSources(unit, checkoutOf('base.yaml'), []);
-  const releases = [older, recorded, unit].map((each) => ({ units: [each] }));
-  const missed = leftOutFiles(checkoutOf('base.yaml'), [withLastFiles(unit, { releases })]);
+  const outcomes = ['succeeded', 'succeeded', 'failed', 'succeeded', 'succeeded'];
+  const releases = [older, recorded, older, unit, older].map((each, at) => ({
+    number: at + 1,
+    outcome: outcomes[at],
+    units: [each],
+  }));
+  const missed = leftOutFiles(checkoutOf('base.yaml'), [withLastFiles(unit, { releases, current: 4 })]);
   assert.equal(keysIn(missed), ['live.yaml services.web.environment.DEBUG']);
-  assert.is(withLastFiles(older, { releases }), older);
+  assert.is(withLastFiles(older, { releases, current: 4 }), older);
 });
 
 test.run();
