@@ -35,7 +35,7 @@ const knownDatabases: readonly KnownDatabase[] = [
     servers: ['mariadbd', 'mysqld'],
     mountPaths: /^\/var\/lib\/mysql$/,
     // It doesn't sync its binary and relay logs, and can't read one that ends in zeros.
-    riskyArgument: /^-h|log[_-]bin|relay|wsrep|defaults|datadir|sync|doublewrite|flush[_-]method|storage[_-]engine/i,
+    riskyArgument: /^-h|log[_-]bin|relay|wsrep|defaults|datadir|sync|doublewrite|flush|storage[_-]engine/i,
     riskyMount: /^\/etc(\/mysql(\/.*)?)?\/?$|my\.cnf/,
     riskyVariable: /^(MARIADB|MYSQL)_(HOME|MASTER_HOST)$/,
   },

@@ -4,7 +4,7 @@
 
 import { stoppedCopy } from './replicated-volume.ts';
 import type { VolumeRecord } from './replicated-volume.ts';
-import { withoutDoubt } from './volume-doubt.ts';
+import { mustSave, withoutDoubt } from './volume-doubt.ts';
 
 /** Returns the record to save in `beforeSalvage`. If a salvage is already pending, its saved record is reused. */
 export function setAside(record: VolumeRecord): VolumeRecord {
@@ -32,5 +32,5 @@ export function undoSalvage(record: VolumeRecord, before: VolumeRecord, reason: 
   });
   const undone = { ...before, metadata, epoch, serial, mark, retired, copies, salvageFailure: reason };
   // The owner may have dismissed a doubt meanwhile.
-  return before.doubt && !record.doubt ? withoutDoubt(undone) : undone;
+  return before.doubt && !record.doubt && !before.copies.some(mustSave) ? withoutDoubt(undone) : undone;
 }

@@ -12,10 +12,12 @@ import type {
 import {
   dismissalOf,
   mustSave,
+  settledBlocks,
   staleHolders,
   withDoubt,
   withoutDoubt,
 } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
+import { awaitsSaving } from '../../../../../cluster/objects/records/volumes/volume-votes.ts';
 import { withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
 import { withoutAgreement } from './unreadable.ts';
@@ -64,8 +66,11 @@ export function withMismatch(record: VolumeRecord, transfer: Transfer, facts: Vo
 /** Whether a resync has only found again what the owner has dismissed while it was under way. */
 function isDismissed(record: VolumeRecord, node: string, { listed, isDamaged }: Mismatch): boolean {
   const target = copyOn(record, node);
-  const dismissed = target && dismissalOf(target, copyOn(record, record.primary)?.run ?? null);
-  if (!dismissed || (isDamaged && !dismissed.isDamaged)) return false;
+  const run = copyOn(record, record.primary)?.run ?? null;
+  const dismissed = target && dismissalOf(target, run);
+  if (!target || !dismissed || (isDamaged && !dismissed.isDamaged)) return false;
+  // The primary refuses to send these blocks until the target has been told to save them.
+  if (awaitsSaving(listed?.blocks.slice(0, listed.held) ?? [], settledBlocks(target, run))) return false;
   // The owner has then been told that there were more than a copy saves.
   if (dismissed.held >= volumeEngineLimits.savedBlocksMax) return true;
   return (listed?.blocks ?? []).every((block) => dismissed.blocks.includes(block));
