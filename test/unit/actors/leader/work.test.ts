@@ -12,7 +12,9 @@ const [few, many] = [36, 360];
 
 function countWork(size) {
   const program = join(import.meta.dirname, 'count-work.ts');
-  return JSON.parse(execFileSync(process.execPath, [program, String(size)], { maxBuffer: 2 ** 28 }));
+  // V8 doesn't count the calls of optimized functions, and when it optimizes one depends on timing.
+  const args = ['--no-opt', '--no-maglev', program, String(size)];
+  return JSON.parse(execFileSync(process.execPath, args, { maxBuffer: 2 ** 28 }));
 }
 
 /** One pass over the nodes or the workloads adds a call for each. Deeper trees and other placements add far less. */
