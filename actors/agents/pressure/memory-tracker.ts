@@ -114,9 +114,10 @@ export function createMemoryTracker(services: PeerServices, pods: () => readonly
     needsEngine = unread.some((id) => missed.has(id));
     missed = new Set(unread);
     let outsideBytes = supply.capacity - supply.available;
+    const own = ownNode(services);
     for (const each of all) {
       const bytes = sizeOf(each);
-      if (isOverloadedProxy(each.pod, ownNode(services))) peaks.delete(each.pod.metadata.uid);
+      if (isOverloadedProxy(each.pod, own)) peaks.delete(each.pod.metadata.uid);
       if (bytes > 0) recordPeak(each.pod.metadata.uid, bytes);
       outsideBytes -= bytes;
     }

@@ -98,7 +98,7 @@ export function* possibleHolders(state: State, ip: string, use: AddressUse): Gen
 export const nodeWithAddress = (state: State, ip: string): string | undefined =>
   index(state, `address ${ip}`).values()[0]?.metadata.name;
 
-function fitnessOf(node: Node): string {
+export function fitnessOf(node: Node): 'fit' | 'cordoned' | 'down' {
   if (!isReadyNode(node) || isRestarting(node)) return 'down';
   return node.spec?.unschedulable === true ? 'cordoned' : 'fit';
 }

@@ -92,7 +92,7 @@ function writersIn(state: State, object: KubeObject, claim: string): readonly Cl
 /** A compose service gets all of its variables this way. A value beyond ASCII is garbled, and so matches no path. */
 function inheritedVariables(state: State, { metadata }: KubeObject, { envFrom = [] }: Container): readonly EnvVar[] {
   return envFrom.flatMap(({ prefix = '', configMapRef, secretRef }) => {
-    const resource = resourceName(secretRef ? 'core/secrets' : 'core/configmaps');
+    const resource = secretRef ? resources.secrets : resources.configMaps;
     const source = get(state, objectKey(resource, metadata.namespace ?? '', (secretRef ?? configMapRef)?.name ?? ''));
     return Object.entries((at(source, 'data') ?? {}) as Record<string, string>).map(([key, value]) => ({
       name: prefix + key,

@@ -15,6 +15,7 @@ import { affinityTermsOf } from '../../../../cluster/objects/kinds/affinity-term
 import type { AffinityTerm } from '../../../../cluster/objects/kinds/affinity-terms.ts';
 import { createGrouping } from '../../../../cluster/state/grouping.ts';
 import { podsMatching } from '../../../../cluster/state/pods-by-label.ts';
+import { sum } from '../../../../cluster/sum.ts';
 import { demandedLabels, labelTexts } from '../../../../cluster/objects/label-groups.ts';
 
 export interface Neighbours {
@@ -52,7 +53,7 @@ export function neighboursOf(state: State, pod: Pod): Neighbours {
     required: rules
       .filter(({ term, domains }) => term.weight >= 0 && domains.size > 0)
       .map(({ term, domains }) => ({ label: term.topologyKey, values: [...domains] })),
-    excluded: rules.reduce((sum, { term, domains }) => sum + (term.weight < 0 ? domains.size : 0), 0),
+    excluded: sum(rules.filter(({ term }) => term.weight < 0).map(({ domains }) => domains.size)),
   };
 }
 

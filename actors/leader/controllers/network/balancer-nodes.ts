@@ -13,7 +13,7 @@ import { createGrouping } from '../../../../cluster/state/grouping.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 
-type Nodes = IteratorObject<Node, void, void>;
+export type Nodes = IteratorObject<Node, void, void>;
 
 export const isEligible = (node: Node): boolean =>
   owningPeer(node) !== null &&

@@ -9,7 +9,12 @@ import { resources } from '../../../../cluster/objects/objects.ts';
 import { isRestarting } from '../../../../cluster/objects/records/applications/outages.ts';
 import type { Node, Service } from '../../../../cluster/objects/types.ts';
 import { hashText } from '../../../../cluster/random.ts';
-import { holdingObstacle, holdingTraits, possibleHolders } from '../../../../cluster/state/network/floating-ips.ts';
+import {
+  fitnessOf,
+  holdingObstacle,
+  holdingTraits,
+  possibleHolders,
+} from '../../../../cluster/state/network/floating-ips.ts';
 import { slicesOfService } from '../../../../cluster/state/network/service-slices.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -77,12 +82,10 @@ function candidatesFor(
   const serves = ({ metadata }: Node): boolean => endpoints === null || endpoints.get(metadata.name) === 'ready';
   const holders = able(previous);
   // No other node could come before any of these.
-  if (holders.filter((node) => serves(node) && isFit(node)).length === holdersMax) return holders;
+  if (holders.filter((node) => serves(node) && fitnessOf(node) === 'fit').length === holdersMax) return holders;
   if (endpoints !== null) return able(endpoints.keys());
   return [...new Set([...holders, ...possibleHolders(state, ip, 'service').take(comparedNodesMax)])];
 }
-
-const isFit = (node: Node): boolean => isReadyNode(node) && !isRestarting(node) && node.spec?.unschedulable !== true;
 
 function endpointNodes(state: State, service: Service): ReadonlyMap<string, 'ready' | 'terminating'> {
   const nodes = new Map<string, 'ready' | 'terminating'>();

@@ -54,6 +54,7 @@ import {
   nodesUsing,
   reservedFor,
 } from './balancer-nodes.ts';
+import type { Nodes } from './balancer-nodes.ts';
 import { trackClearedStatuses } from './cleared-status.ts';
 import type { ClearedStatuses } from './cleared-status.ts';
 import { changesHolding } from './floating-ip-holders.ts';
@@ -326,8 +327,6 @@ function conflictOn(
   const port = (spec.ports ?? []).map(nameOfPort).find((name) => users.has(name) && !isEndpoint(name));
   return port === undefined ? null : `port ${port} on node ${node.metadata.name} is used by ${users.get(port)}`;
 }
-
-type Nodes = IteratorObject<Node, unknown, void>;
 
 /** The eligible nodes. For local traffic, a list of those with a ready endpoint comes first. */
 function candidatesFor(state: State, { spec }: Service, slices: readonly EndpointSlice[]): Nodes[] {
