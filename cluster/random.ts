@@ -41,6 +41,9 @@ export function fromU32(u32: () => number): Random {
   };
 }
 
+/** Draws one of the items, of which there must be some. */
+export const oneOf = <T>(items: readonly T[], random: Random): T => items[random.below(items.length)] as T;
+
 /** A 32-bit hash of integers: the same inputs give the same fate, whatever else was drawn. */
 export function hash32(...words: number[]): number {
   let h = 0x9e3779b9;

@@ -1,5 +1,6 @@
 // Varies a workload's load. A steady client misses the bugs that need a burst, a pause or a caller that gives up.
 
+import { oneOf } from '../../../cluster/random.ts';
 import type { Random } from '../../../cluster/random.ts';
 
 /** The load of a few seconds. */
@@ -14,8 +15,6 @@ export interface Spell {
   /** Null: each call gives up after a few milliseconds, while the application is still at work on it. */
   readonly timeoutMs: number | null;
 }
-
-export const oneOf = <T>(items: readonly T[], random: Random): T => items[random.below(items.length)] as T;
 
 /** So that even a short run has values to judge. */
 export const firstSpell: Spell = {

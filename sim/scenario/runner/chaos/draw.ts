@@ -1,5 +1,6 @@
 // Draws one fault of a kind, as a scenario would have it written, but without its time.
 
+import { oneOf } from '../../../../cluster/random.ts';
 import type { Random } from '../../../../cluster/random.ts';
 import type { ChaosKind } from '../../chaos-kinds.ts';
 import type { WrittenFault } from '../../schema.ts';
@@ -21,8 +22,6 @@ const ordinaryOdds = 12;
 const volumeWeight = 6;
 
 export const timeText = (ms: number): string => `${ms / 1000}s`;
-
-export const pick = <T>(items: readonly T[], random: Random): T => items[random.below(items.length)] as T;
 
 export function pickWeighted<T>(items: readonly T[], weightOf: (item: T) => number, random: Random): T | undefined {
   let lot = random.below(items.reduce((sum, item) => sum + weightOf(item), 0));
@@ -68,7 +67,7 @@ export const drawTarget = (candidates: readonly Target[], random: Random): Targe
 function drawGroup(first: Target, candidates: readonly Target[], random: Random): Target[] {
   const some = candidates.filter((each) => each === first || random.chance(1, 3));
   const alike = candidates.filter(({ hasVolume }) => hasVolume === first.hasVolume);
-  return pick([[first], [first], some, alike], random);
+  return oneOf([[first], [first], some, alike], random);
 }
 
 const namesOf = (targets: readonly Target[]): string | string[] =>
@@ -110,9 +109,9 @@ export function drawFault(kind: PlainKind, first: Target, targets: Targets, rand
     case 'full-disks':
       return degrade({ disk: 'full' });
     case 'failing-disks':
-      return degrade({ failedSyncs: pick(['10%', '50%', '100%'], random) });
+      return degrade({ failedSyncs: oneOf(['10%', '50%', '100%'], random) });
     case 'clock-jumps': {
-      const by = { [pick(['clockAhead', 'clockBehind'], random)]: timeText(drawLengthMs(250, 14, random)) };
+      const by = { [oneOf(['clockAhead', 'clockBehind'], random)]: timeText(drawLengthMs(250, 14, random)) };
       return { fault: { degrade: `node ${first.node}`, by, for: length }, victims: [first] };
     }
   }
@@ -150,7 +149,7 @@ function longOutage(first: Target, targets: Targets, random: Random): DrawnFault
     ...(targets.onOwnNodes.includes(first) ? [powerCut([first], targets, length, true)] : []),
     ...(targets.connected.includes(first) ? [partition([first], targets, length, random)] : []),
   ];
-  return pick(choices, random);
+  return oneOf(choices, random);
 }
 
 /** Under Docker, DNS always works, so such a fault names its other side. Otherwise it may also cut off the cluster. */
@@ -161,9 +160,9 @@ function farSide(others: readonly Target[], { isAsUnderDocker }: Targets): Pick<
 function partition(near: readonly Target[], targets: Targets, length: string, random: Random): DrawnFault {
   const others = targets.all.filter((each) => !near.includes(each));
   // The one that is left out reaches both sides.
-  const bridge = others.length > 1 && random.chance(1, 2) ? pick(others, random) : undefined;
+  const bridge = others.length > 1 && random.chance(1, 2) ? oneOf(others, random) : undefined;
   const from =
     bridge === undefined ? farSide(others, targets) : { from: namesOf(others.filter((each) => each !== bridge)) };
-  const direction = pick([undefined, undefined, 'in', 'out'] as const, random);
+  const direction = oneOf([undefined, undefined, 'in', 'out'] as const, random);
   return { fault: { isolate: namesOf(near), ...from, ...(direction && { direction }), for: length }, victims: near };
 }

@@ -1,6 +1,6 @@
 // Keeps a template's drivers and `anytime` commands going. Each seed has its own pace and degree of parallelism.
 
-import { createRandom } from '../../../../cluster/random.ts';
+import { createRandom, oneOf } from '../../../../cluster/random.ts';
 import type { Random } from '../../../../cluster/random.ts';
 import type { CommandKind, TestCommand } from './commands.ts';
 
@@ -17,8 +17,9 @@ const commandsInRoundMax = 3;
 /** Starting a program costs far more real time than waiting does. */
 const longestPausesMs = [1_000, 3_000, 6_000];
 
-export const oneOf = <T>(items: readonly T[], random: Random): T | undefined =>
-  items.length === 0 ? undefined : items[random.below(items.length)];
+/** Draws nothing from `random` if there are no items. */
+export const oneIfAny = <T>(items: readonly T[], random: Random): T | undefined =>
+  items.length === 0 ? undefined : oneOf(items, random);
 
 export const ofKinds = (commands: readonly TestCommand[], ...kinds: CommandKind[]): TestCommand[] =>
   commands.filter(({ kind }) => kinds.includes(kind));
@@ -26,7 +27,7 @@ export const ofKinds = (commands: readonly TestCommand[], ...kinds: CommandKind[
 export async function drive(commands: readonly TestCommand[], random: Random, driving: Driving): Promise<void> {
   const { run, sleep, isOver } = driving;
   const lanes = random.between(1, lanesMax);
-  const pauseMsMax = oneOf(longestPausesMs, random) ?? 0;
+  const pauseMsMax = oneOf(longestPausesMs, random);
   const parallel = ofKinds(commands, 'parallel_driver');
   const serial = ofKinds(commands, 'serial_driver');
 
@@ -34,7 +35,7 @@ export async function drive(commands: readonly TestCommand[], random: Random, dr
   async function runInTurn(choices: readonly TestCommand[], count: number): Promise<void> {
     const own = createRandom(random.u32());
     for (let done = 0; done < count && !isOver(); done += 1) {
-      const command = oneOf(choices, own);
+      const command = oneIfAny(choices, own);
       if (command === undefined) return;
       await run(command);
       await sleep(own.between(1, pauseMsMax));
@@ -42,9 +43,9 @@ export async function drive(commands: readonly TestCommand[], random: Random, dr
   }
 
   async function runDrivers(): Promise<void> {
-    const first = oneOf([...parallel, ...serial, ...ofKinds(commands, 'singleton_driver')], random);
+    const first = oneIfAny([...parallel, ...serial, ...ofKinds(commands, 'singleton_driver')], random);
     if (first?.kind === 'singleton_driver') return runInTurn([first], 1);
-    for (let next = first; next !== undefined && !isOver(); next = oneOf([...parallel, ...serial], random)) {
+    for (let next = first; next !== undefined && !isOver(); next = oneIfAny([...parallel, ...serial], random)) {
       const count = serial.length === 0 ? Infinity : random.between(1, commandsInRoundMax);
       if (next.kind === 'serial_driver') await runInTurn([next], 1);
       else await Promise.all(Array.from({ length: lanes }, () => runInTurn(parallel, count)));

@@ -12,7 +12,7 @@ import type { AnyCluster } from '../any-cluster.ts';
 import { healFaults, waitUntil } from '../setup.ts';
 import { findCommands, templatesFolder } from './commands.ts';
 import type { TestCommand } from './commands.ts';
-import { drive, ofKinds, oneOf } from './drivers.ts';
+import { drive, ofKinds, oneIfAny } from './drivers.ts';
 import { Executions } from './executions.ts';
 import { replicaLabel, serviceLabel } from '../../template-replicas.ts';
 import { containerOf, isRunning } from '../last-commands.ts';
@@ -102,10 +102,10 @@ async function startTemplate(
         'even if its workload is not done; a scenario can set "duration"',
     );
   const allowed = allowedCommands(all, scenario);
-  const template = oneOf([...new Set(allowed.map((command) => command.template))], random);
+  const template = oneIfAny([...new Set(allowed.map((command) => command.template))], random);
   const commands = allowed.filter((command) => command.template === template);
-  const first = oneOf(ofKinds(commands, 'first'), random);
-  const last = oneOf(ofKinds(commands, 'eventually', 'finally'), random);
+  const first = oneIfAny(ofKinds(commands, 'first'), random);
+  const last = oneIfAny(ofKinds(commands, 'eventually', 'finally'), random);
   const executions = new Executions(cluster, allowed, checks.record);
   let isOver = false;
 

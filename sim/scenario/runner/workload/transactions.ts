@@ -1,9 +1,10 @@
 // The workload `transactions`: short transactions that add to lists and read them. They come in groups, each with keys
 // of its own, so that a history stays small however long the run is.
 
+import { oneOf } from '../../../../cluster/random.ts';
 import { valuesIn } from '../../workload/history.ts';
 import type { Anomaly, StoryEvent } from '../../workload/history.ts';
-import { oneOf, timeoutOf } from '../../workload/spells.ts';
+import { timeoutOf } from '../../workload/spells.ts';
 import type { Spell } from '../../workload/spells.ts';
 import { addsOf, committedIn, findViolation } from '../../workload/transactions.ts';
 import type { Step, Transaction } from '../../workload/transactions.ts';

@@ -1,10 +1,11 @@
 // The workload `values`: adds unique values and reads them back. It suits stores, queues, locks and dual writes.
 
+import { oneOf } from '../../../../cluster/random.ts';
 import { valuesIn } from '../../workload/history.ts';
 import type { Anomaly, AnomalyKind } from '../../workload/history.ts';
 import { isAbsent, Ledger } from '../../workload/ledger.ts';
 import type { Entry } from '../../workload/ledger.ts';
-import { oneOf, timeoutOf } from '../../workload/spells.ts';
+import { timeoutOf } from '../../workload/spells.ts';
 import type { Spell } from '../../workload/spells.ts';
 import { ValueStories } from '../../workload/value-stories.ts';
 import { lengthOfTime } from '../explain/phrases.ts';
