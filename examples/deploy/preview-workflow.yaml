@@ -1,7 +1,7 @@
 # A GitHub Actions workflow that gives each pull request a preview at https://shop-pr-NUMBER.pr.example.com.
 # Copy it to .github/workflows/, and store the output of this command as the secret SHOAL_PREVIEWS_KUBECONFIG:
 #
-#     shoal access grant shop-previews --previews 'shop-pr-*' --preview-domains '*.pr.example.com' --ttl 90d --output -
+#     shoal access grant shop-previews --previews 'shop-pr-*' --preview-domains '*.pr.example.com' --ttl 90d --out -
 #
 # The compose file takes its domain from ${DOMAIN}, and preview.env has the other variables. A branch can change this
 # workflow, so keep production's grant in a GitHub environment that only the main branch may use.

@@ -1,7 +1,7 @@
 # A GitHub Actions workflow that deploys a compose project on each push, and updates its images once a week.
 # Copy it to .github/workflows/, and store the output of this command as the secret SHOAL_KUBECONFIG:
 #
-#     shoal access grant shop-ci --namespace shop --ttl 90d --output -
+#     shoal access grant shop-ci --namespace shop --ttl 90d --out -
 #
 # The job needs no other secret once `shoal compose env import` has stored the project's variables.
 # It never passes --yes, so a step that would put data at risk fails the job, and waits for a person.

@@ -1,7 +1,7 @@
-# What a user does with a Database. It names no faults: `shoal sim test` derives them.
+# What a user does with a Database. It names no faults: `shoal sim operator` derives them.
 #
-#   shoal sim test scenario.yaml -- python3 buggy.py
-#   shoal sim test scenario.yaml -- python3 fixed.py
+#   shoal sim operator scenario.yaml -- python3 buggy.py
+#   shoal sim operator scenario.yaml -- python3 fixed.py
 nodes: [{count: 1}]
 manifests: [crd.yaml]
 changes:

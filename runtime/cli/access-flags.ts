@@ -44,8 +44,11 @@ export function addAccessCommands(program: Command): readonly Command[] {
         .default(duration('365d'), '365d'),
     )
     .option('--api-server <url>', "the API's address for that person (default: those in your kubeconfig)")
-    .option('-o, --output <file>', 'the file to create, or - for standard output (default: NAME.kubeconfig)')
-    .action(async (name: string, flags: GrantFlags) => (await import('./access.ts')).grant(name, flags));
+    .option('--out <file>', 'the file to create, or - for standard output (default: NAME.kubeconfig)')
+    .addOption(new Option('-o, --output <file>', 'the same as --out').conflicts('out').hideHelp())
+    .action(async (name: string, { out, ...flags }: GrantFlags & { out?: string }) =>
+      (await import('./access.ts')).grant(name, out === undefined ? flags : { ...flags, output: out }),
+    );
   access
     .command('list')
     .description('show who was granted what')

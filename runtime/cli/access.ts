@@ -54,7 +54,7 @@ export async function grant(name: string, flags: GrantFlags): Promise<void> {
   if (flags.apiServer !== undefined && URL.parse(flags.apiServer)?.protocol !== 'https:')
     throw new WrongCall('--api-server takes a URL, such as https://api.example.com:6443');
   if (output !== '-' && existsSync(output))
-    throw new Error(`${output} exists; delete it, or name another file with --output`);
+    throw new Error(`${output} exists; delete it, or name another file with --out`);
   if (output !== '-') accessSync(dirname(output), constants.W_OK);
   const clusters = clustersOf(flags);
   const request = {

@@ -5,6 +5,8 @@ import { recordArguments } from './host-commands.ts';
 import { duration, WrongCall } from './terminal/arguments.ts';
 import { examplesText } from './help.ts';
 import type { ChoreFlags } from './host/chore.ts';
+import type { RoleFlags } from './membership/role.ts';
+import type { Role } from '../admin/chores/roles.ts';
 
 type AddFlags = (command: Command) => Command;
 
@@ -140,16 +142,28 @@ function defineLeave(leave: Command, clientFlags: AddFlags): void {
 
 function defineRole(role: Command, clientFlags: AddFlags): void {
   role
-    .description('make a member a witness, moving its pods and data first, or make it a server again')
-    .argument('<name>', 'the member')
-    .addArgument(new Argument('<role>', 'its new role').choices(['witness', 'server']))
+    .description('make a server a witness, a witness a server, or a worker a member')
+    .argument('<name>', 'the node')
+    .addArgument(new Argument('<role>', 'its new role').choices(['witness', 'server', 'member']))
     .option('--move-claims', 'replicate its local claims, so that the data stays in the cluster')
     .option('--lower-min-copies', lowerHelp)
     .option('--accept-broken', brokenHelp)
-    .option('-y, --yes', yesHelp);
-  clientFlags(role.optionsGroup('Connecting:')).action(async (name: string, wanted: 'witness' | 'server') =>
-    (await import('./membership/role.ts')).role(name, wanted, role.opts()),
-  );
+    .option('-y, --yes', yesHelp)
+    .addHelpText(
+      'after',
+      examplesText([
+        'role c witness   # move its pods and data away; it then only votes',
+        'role c server    # let a witness run pods again',
+        "role w member    # give a worker the cluster's keys; its pods keep running",
+      ]),
+    );
+  clientFlags(role.optionsGroup('Connecting:')).action(async (name: string, wanted: Role | 'member') => {
+    const flags = role.opts<RoleFlags>();
+    if (wanted !== 'member') return (await import('./membership/role.ts')).role(name, wanted, flags);
+    if (flags.moveClaims || flags.lowerMinCopies || flags.acceptBroken)
+      throw new WrongCall('--move-claims, --lower-min-copies and --accept-broken are for the roles witness and server');
+    return (await import('./membership/promote.ts')).promote(name, flags);
+  });
 }
 
 function defineChore(chore: Command, clientFlags: AddFlags): void {

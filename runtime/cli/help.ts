@@ -5,22 +5,33 @@ import type { Command, Option } from 'commander';
 const commandsByHeading: Readonly<Record<string, readonly string[]>> = {
   'Get started:': ['add', 'ingress', 'deploy', 'status', 'dashboard', 'dev'],
   'Applications and data:': ['compose', 'image', 'volume', 'backup', 'restore', 'notify'],
-  'Machines:': ['reboot', 'leave', 'promote', 'role', 'upgrade', 'chore', 'recover', 'accept-size'],
+  'Machines:': ['reboot', 'leave', 'role', 'upgrade', 'chore', 'recover', 'accept-size'],
   'Access:': ['access', 'preview', 'token', 'certs'],
   'Simulate failures:': ['check', 'rehearse', 'sim', 'lab'],
   'On a machine of the cluster:': ['doctor', 'install', 'uninstall', 'start', 'join', 'reset'],
 };
 
 const threePaths = `Run a cluster:       shoal dev --hello, or on your servers, shoal add
-Test a program:      shoal sim run scenario.yaml
+Crash-test an app:   shoal sim explore --run-images .
 Compare schedulers:  shoal lab study.yaml
 `;
+
+const waysBack = `
+Which command brings data back:
+  After a bad deployment     shoal deploy --rollback --data                   needs no backup
+  After \`compose down -v\`    shoal compose data undelete                      for a day, if the project is protected
+  One volume                 shoal volume restore CLAIM --key-file KEY        from a backup
+  One project                shoal restore --namespace NAME --key-file KEY    from a backup
+  The whole cluster          shoal add MACHINE... --restore REPOSITORY --key-file KEY
+                             or, on one empty machine, shoal restore --repository REPOSITORY --key-file KEY`;
 
 interface Everyday {
   /** They come first, and the others follow under a heading of their own. */
   readonly flags?: readonly string[];
   /** The arguments after the command. */
   readonly examples: readonly string[];
+  /** Printed after the examples. */
+  readonly advice?: string;
 }
 
 const peerFlags = ['--dir', '--name', '--node-ip', '--node-labels', '--runtime', '--virtual-ip', '--config'];
@@ -28,8 +39,8 @@ const joinFlags = ['--token', '--token-file', ...peerFlags];
 
 const everyday: Readonly<Record<string, Everyday>> = {
   'access grant': {
-    flags: ['--role', '--namespace', '--ttl', '--output'],
-    examples: ['colleague --role edit --namespace shop --output colleague.kubeconfig'],
+    flags: ['--role', '--namespace', '--ttl', '--out'],
+    examples: ['colleague --role edit --namespace shop --out colleague.kubeconfig'],
   },
   'backup schedule': {
     flags: ['--repository', '--key-file', '--at', '--keep', '--now', '--off'],
@@ -45,6 +56,7 @@ const everyday: Readonly<Record<string, Everyday>> = {
   restore: {
     flags: ['--key-file', '--repository', '--backup', '--namespace', '--as', '--yes'],
     examples: ['--key-file backup.key --namespace shop', '--key-file backup.key --namespace shop --as shop-old'],
+    advice: waysBack,
   },
   start: { flags: peerFlags, examples: ['--dir /var/lib/shoal'] },
 };
@@ -67,10 +79,11 @@ export function arrangeHelp(program: Command): void {
     examplesText(['add you@a you@b you@c --virtual-ip ADDRESS', 'ingress enable --acme you@example.com', 'deploy']),
   );
 
-  for (const [path, { flags, examples }] of Object.entries(everyday)) {
+  for (const [path, { flags, examples, advice }] of Object.entries(everyday)) {
     const command = path.split(' ').reduce<Command | undefined>(subcommand, program);
     if (command === undefined) throw new Error(`there is no command "${path}"`);
     command.addHelpText('after', examplesText(examples.map((rest) => `${path} ${rest}`.trim())));
+    if (advice !== undefined) command.addHelpText('after', advice);
     if (flags === undefined) continue;
     const others = command.options.filter(({ long = '' }) => !flags.includes(long));
     for (const option of others) option.helpGroup('Other options:');

@@ -182,7 +182,7 @@ clientFlags(program.command('dashboard').description('open the dashboard in a br
   .option('--no-open', 'only print the link'))
   .action(async (flags: DashboardFlags) => (await import('./dashboard.ts')).dashboard(flags));
 
-clientFlags(program.command('promote').description('make a worker a member; its pods keep running')
+clientFlags(program.command('promote', { hidden: true }).description('the same as `shoal role NAME member`')
   .argument('<name>', 'the worker')
   .option('-y, --yes', 'do not ask for confirmation'))
   .action(lazy(async () => (await import('./membership/promote.ts')).promote));
@@ -226,7 +226,7 @@ program.command('lab').description('compare scheduling policies in simulated exp
     process.exitCode = await (await import('./sim.ts')).sim(['lab', ...args]);
   });
 
-program.command('sim').description('test your program or manifests under power cuts and partitions')
+program.command('sim').description('crash your application in a simulator, or test manifests and operators there')
   .usage('[command] [options]').argument('[args...]')
   .helpOption(false).allowUnknownOption().passThroughOptions()
   .action(async (args: string[]) => {

@@ -1,4 +1,4 @@
-// `sim check`: whether runs are functions of their plans. A share of the seeds is run twice, in a process
+// `sim determinism`: whether runs are functions of their plans. A share of the seeds is run twice, in a process
 // that has run others before and in a fresh one, and the rolling hashes are compared event by event. What
 // always holds: the same seeds are chosen each time; exit code 1 if any of them is two runs.
 
@@ -24,8 +24,8 @@ const shareDefault = 0.1;
 const shareSalt = 0x63686b;
 
 export function checkCommand(): Command {
-  return drawFlags(new Command('check')
-    .description('check determinism: run a sample of seeds twice and compare every event; for manifests, use `shoal check`')
+  return drawFlags(new Command('determinism').alias('check')
+    .description('run a sample of seeds twice and compare every event; for manifests, use `shoal check`')
     .requiredOption('--seeds <a..b>', 'range of seeds, inclusive', range)
     .option('--share <p>', 'fraction to sample, such as 10% or 0.1 (at least one seed)', share, shareDefault)
     .option(...workersOption))

@@ -1,4 +1,4 @@
-// `sim explore`: searches for the faults, rollouts and loads that break a scenario or a set of manifests.
+// `sim explore`: crashes an application, or searches for the faults, rollouts and loads that break a scenario or a set of manifests.
 
 import { availableParallelism } from 'node:os';
 import { Command, Option } from 'commander';
@@ -12,7 +12,7 @@ import { withFieldFlags } from './scenario-flags.ts';
 
 export function exploreCommand(): Command {
   const command = new Command('explore')
-    .description('search for the faults, rollouts and loads that break a scenario or a set of manifests')
+    .description('crash an application and check its data, or search for the faults that break a scenario or manifests')
     .argument('[scenario]', "a YAML file of nodes and manifests, or a compose project's folder or file")
     .option(
       '-f, --filename <path>',

@@ -1,4 +1,4 @@
-// `sim test`: reads the flags, runs the search, and writes what it finds.
+// `sim operator`: reads the flags, runs the search, and writes what it finds.
 
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -49,13 +49,13 @@ export async function runOperatorTest(file: string, command: readonly string[], 
     stages = stagesOf(scenario);
   if (scenario.traffic !== undefined) {
     throw new BadInput(
-      `${scenario.locate(['traffic'])}: \`sim test\` sends no requests; use \`sim run\` or \`sim serve\``,
+      `${scenario.locate(['traffic'])}: \`sim operator\` sends no requests; use \`sim run\` or \`sim serve\``,
     );
   }
   const program = command.length === 0 ? scenario.operator : { command, env: scenario.operator?.env ?? {}, dir: '.' };
   if (program === undefined) {
     throw new BadInput(
-      `name the operator after "--", as in \`sim test ${file} -- ./operator\`, or as a program in "controllers"`,
+      `name the operator after "--", as in \`sim operator ${file} -- ./operator\`, or as a program in "controllers"`,
     );
   }
   const plan = flags.plan === undefined ? null : readPlan(flags.plan, stages);

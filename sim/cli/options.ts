@@ -12,6 +12,7 @@ import type { FaultClass, FaultPlan } from '../world/faults/plan.ts';
 import { userNames } from '../world/faults/users.ts';
 import { BadInput } from '../world/artefact.ts';
 import { createRandom, hash32 } from '../../cluster/random.ts';
+import { rigOptionsHeading } from './help.ts';
 
 /** What plans are drawn with. */
 export interface DrawFlags {
@@ -56,7 +57,7 @@ function orList<T>(names: readonly string[], parse: (text: string) => T): (text:
 export function withGroupedHelp(command: Command): Command {
   const internal = ['--twin', '--plan', ...drawFlags(command.createCommand()).options.map(({ long }) => long)];
   for (const option of command.options) {
-    if (internal.includes(option.long)) option.helpGroup('Options that test Shoal itself:');
+    if (internal.includes(option.long)) option.helpGroup(rigOptionsHeading);
   }
   return command;
 }

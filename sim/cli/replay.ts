@@ -45,7 +45,7 @@ export function compare(
       `the trace differs from the recording: ${was.hash} then, ${is.hash} now`,
       `  verdict: ${wanted} then, ${found === wanted ? 'the same' : found} now`,
       ...changed.length === 0
-        ? ['  commit, packages and Node are the same: the run is not deterministic; see `sim check`']
+        ? ['  commit, packages and Node are the same: the run is not deterministic; see `sim determinism`']
         : changed.map((each) => `  ${each}`),
     ].join('\n'),
     wrong: changed.length === 0,

@@ -35,7 +35,7 @@ const scenarioFlags = ['--seed', '--seeds', '--jobs', '--keep-going', '--save', 
 
 export function runCommand(): Command {
   const command = drawFlags(outputFlags(new Command('run'))
-    .description('run a scenario file, or test Shoal itself with a seed or a saved plan')
+    .description("run a compose project's tests or a scenario; with neither, test Shoal itself")
     .argument('[scenario]', `a YAML file of nodes, manifests and faults, or a compose project's folder or file; takes ${scenarioFlags.join(', ')}`)
     .option('--seed <n>', 'the random seed', seed, 1)
     .option('--trace', "print a line per event; with a scenario, all that its pods print")

@@ -57,7 +57,7 @@ export async function runScenarioFile(file: string, flags: ScenarioFlags): Promi
   const opened = await openScenario(file, flags);
   const wantsMeasures = flags.output !== 'table' || measuringFlags.some((name) => flags[name] !== undefined);
   if (opened.scenario.operator !== undefined && !wantsMeasures) {
-    console.error('This scenario has a program, so it runs once as `shoal sim test --budget 0` would run it.');
+    console.error('This scenario has a program, so it runs once as `shoal sim operator --budget 0` would run it.');
     process.exit(
       await (await import('./operator-test.ts')).runOperatorTest(file, [], { ...testDefaults, budget: '0' }),
     );

@@ -1,4 +1,4 @@
-// `sim serve` and the commands that steer it, and `sim test`. The server is loaded only when one of them runs.
+// `sim serve` and the commands that steer it, and `sim operator`. The server is loaded only when one of them runs.
 
 import { delimiter } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
@@ -18,7 +18,7 @@ export const testDefaults = {
   webhookPort: 9443,
 } as const;
 
-export const serveCommands = [serveCommand, injectCommand, healCommand, skipCommand, testCommand];
+export const serveCommands = [serveCommand, injectCommand, healCommand, skipCommand, operatorCommand];
 
 function serveCommand(): Command {
   return new Command('serve')
@@ -73,8 +73,9 @@ async function steer(
   );
 }
 
-function testCommand(): Command {
-  return new Command('test')
+function operatorCommand(): Command {
+  return new Command('operator')
+    .alias('test')
     .description('look for bugs in an operator by running it under crashes, lost replies and stale views')
     .usage('[options] <scenario> [-- command...]')
     .argument('<scenario>', 'the steps to take the operator through; see docs/simulating/operators.md')
@@ -121,7 +122,8 @@ function testCommand(): Command {
     .action(async (_scenario, _command, flags, parsed: Command) => {
       const { file, command } = splitAtDashes(parsed.args);
       const isBudgetDefault = parsed.getOptionValueSource('budget') === 'default';
-      if (file === undefined) throw new BadInput('name a scenario before "--": sim test scenario.yaml -- ./operator');
+      if (file === undefined)
+        throw new BadInput('name a scenario before "--": sim operator scenario.yaml -- ./operator');
       process.exit(
         await (await import('./operator-test.ts')).runOperatorTest(file, command, { ...flags, isBudgetDefault }),
       );

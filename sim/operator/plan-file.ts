@@ -10,7 +10,7 @@ const stage = z.int().min(0);
 const object = z.string().regex(/^[^/]+\/[^/]+\/[^/]*\/[^/]+$/, 'expected GROUP/RESOURCE/NAMESPACE/NAME');
 
 const planSchema = z.strictObject({
-  kind: z.literal('OperatorFaultPlan', 'expected a plan that `shoal sim test` has saved'),
+  kind: z.literal('OperatorFaultPlan', 'expected a plan that `shoal sim operator` has saved'),
   version: z.literal(1),
   finding: z.string().optional(),
   /** The titles of the scenario's stages, which the fault refers to by position. */

@@ -282,7 +282,7 @@ export const scenarioSchema = z
     exec: z
       .array(execRule)
       .default([])
-      .describe('Answers to commands that are run in pods, for `sim serve` and `sim test`.'),
+      .describe('Answers to commands that are run in pods, for `sim serve` and `sim operator`.'),
     changes: z.array(stepSchema).default([]).describe('Steps to take during the run, such as a rollout or a deletion.'),
     traffic: trafficSchema.optional().describe('Clients that send requests, and what those cost.'),
     dense: z.boolean().optional().describe('The workload makes many calls at once, as in some runs of a search.'),

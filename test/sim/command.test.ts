@@ -61,9 +61,9 @@ test('a large cluster rests for as long as it is told, also longer than a phase 
 });
 
 test('help names every command, and each has its own', () => {
-  const { status, out } = sim('--help');
+  const { status, out } = sim('--help-all');
   assert.is(status, 0);
-  for (const name of ['run', 'swarm', 'replay', 'shrink', 'check', 'job']) {
+  for (const name of ['run', 'swarm', 'replay', 'shrink', 'determinism', 'operator', 'job']) {
     assert.match(out, new RegExp(`^  ${name}[ |].*\\S`, 'm'));
     const own = sim(`${name} --help`);
     assert.is(own.status, 0);

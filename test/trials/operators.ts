@@ -1,4 +1,4 @@
-// `shoal sim test` with default flags must catch one small operator for each kind of bug, and pass its corrected version.
+// `shoal sim operator` with default flags must catch one small operator for each kind of bug, and pass its corrected version.
 // Arguments: how often to run each corrected one (default 5), and the kinds to try (default all).
 
 import { spawnSync } from 'node:child_process';

@@ -85,7 +85,8 @@ function currentRole(
   isWitness: ReadonlyMap<string, boolean>,
 ): 'new' | 'server' | 'witness' {
   if (!hasJoined(survey)) return 'new';
-  if (survey.isWorker) throw new Error(`nothing was changed: ${node} is a worker; first run \`shoal promote ${node}\``);
+  if (survey.isWorker)
+    throw new Error(`nothing was changed: ${node} is a worker; first run \`shoal role ${node} member\``);
   return isWitness.get(node) === true ? 'witness' : 'server';
 }
 

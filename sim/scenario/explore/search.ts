@@ -90,7 +90,7 @@ export async function search(
   options: ExploreOptions,
   first?: RunSource,
 ): Promise<Searched> {
-  if (scenario.operator !== undefined) throw new BadInput('a program keeps its own clock; use `shoal sim test`');
+  if (scenario.operator !== undefined) throw new BadInput('a program keeps its own clock; use `shoal sim operator`');
   checkCounts(options);
   const { runs: runsMax = Infinity, seed = scenario.seed, signal, onRun, onFinding } = options;
   const budgetMs = options.budgetMs ?? (runsMax === Infinity ? budgetMsDefault : Infinity);

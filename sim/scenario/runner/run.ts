@@ -121,7 +121,7 @@ async function attempt(scenario: Scenario, options: PlayOptions, pollingLoops: P
   if (!Number.isSafeInteger(seed) || seed < 0) throw new BadInput(`the seed must be a whole number, not ${seed}`);
   if (scenario.operator !== undefined) {
     throw new BadInput(
-      `${scenario.locate(['controllers'])}: a program keeps its own clock; run it with \`shoal sim test\``,
+      `${scenario.locate(['controllers'])}: a program keeps its own clock; run it with \`shoal sim operator\``,
     );
   }
   requireFlagIfNeeded(scenario);

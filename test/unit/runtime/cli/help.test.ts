@@ -3,9 +3,10 @@
 import { execFileSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { readHelpRequest } from '../../../../sim/cli/help.ts';
 
-const help = (...command) =>
-  execFileSync(process.execPath, ['runtime/cli/shoal.ts', ...command, '--help'], { encoding: 'utf8' });
+const shoal = (...args) => execFileSync(process.execPath, ['runtime/cli/shoal.ts', ...args], { encoding: 'utf8' });
+const help = (...command) => shoal(...command, '--help');
 const under = (text, heading) =>
   text
     .split('\n\n')
@@ -25,11 +26,34 @@ test('an everyday command shows its everyday flags first, and an example', () =>
   assert.match(text, /\nOptions:.*\nOther options:.*--lego-image.*\nExamples:\n {2}shoal ingress enable --acme/s);
 });
 
-test("`help sim run` shows the simulator's help, with the flags that test Shoal itself apart", () => {
-  const text = execFileSync(process.execPath, ['runtime/cli/shoal.ts', 'help', 'sim', 'run'], { encoding: 'utf8' });
+test('the help of `restore` names all five ways of bringing data back', () => {
+  const [, advice] = help('restore').split('Which command brings data back:');
+  for (const way of ['deploy --rollback --data', 'compose data undelete', 'volume restore', 'restore --namespace'])
+    assert.match(advice, `shoal ${way}`);
+  assert.match(advice, /shoal add .* --restore/);
+});
+
+test("`help sim run` shows the simulator's help, and only --help-all the flags that test Shoal itself", () => {
+  const text = shoal('help', 'sim', 'run');
   assert.ok(under(text, 'Options:').includes('--seeds'));
-  assert.ok(under(text, 'Options that test Shoal itself:').includes('--users'));
-  assert.not.match(text, 'blunderer');
+  assert.not.match(text, '--users');
+  assert.match(text, '--help-all');
+  const all = shoal('sim', 'run', '--help-all');
+  assert.ok(under(all, 'Options that test Shoal itself:').includes('--users'));
+  assert.not.match(all, 'blunderer');
+});
+
+test("the simulator's help begins with `explore`, and only --help-all lists the commands that test Shoal itself", () => {
+  const text = help('sim');
+  assert.equal(under(text, 'Commands:').slice(0, 2), ['explore', 'run']);
+  assert.not.match(text, 'swarm');
+  const rig = under(shoal('sim', '--help-all'), 'Commands that test Shoal itself:');
+  assert.equal(rig, ['swarm', 'determinism', 'job', 'collect', 'mutants', 'scale']);
+});
+
+test("--help-all after `--` is left to the user's program", () => {
+  const argv = ['operator', 'scenario.yaml', '--', './operator', '--help-all'];
+  assert.equal(readHelpRequest(argv), { argv, showsAll: false });
 });
 
 test.run();
