@@ -41,7 +41,7 @@ export const features = {
   },
   'compose-pods': {
     level: 5,
-    help: 'Stop signals, and what [`shoal deploy` asks of nodes](../guides/deploying-to-nodes.md).',
+    help: 'Stop signals, and what [`shoal deploy` asks of nodes](deploying.md#choosing-nodes).',
   },
   'concurrent-writers': {
     level: 11,

@@ -1,9 +1,10 @@
 // VitePress's settings. The pages are plain Markdown as GitHub shows it, so Vue's and VitePress's own syntax is off.
 
 import { defineConfig } from 'vitepress';
-import type { DefaultTheme, MarkdownOptions } from 'vitepress';
+import type { MarkdownOptions } from 'vitepress';
 import { licensesFile, listLicenses } from '../licenses.ts';
-import { read } from '../pages.ts';
+import { forwardingScript } from '../moved.ts';
+import { guideSidebar, neighboursOf, referenceSidebar } from './navigation.ts';
 import { search, searchByPage } from './search.ts';
 
 const library = {
@@ -14,35 +15,6 @@ const library = {
     { text: 'shoal/sim', link: '/library/shoal/sim' },
   ],
 };
-
-interface Link {
-  readonly text: string;
-  readonly link: string;
-}
-
-function linksIn(text: string): Link[] {
-  const links = [...text.matchAll(/\[([^\]]+)\]\(([\w/-]+)\.md\)/g)];
-  return links.map(([, title = '', path]) => ({ text: title.replaceAll('`', ''), link: `/${path}` }));
-}
-
-/** One group for each section of docs/README.md. A table's row contributes the links of its first cell. */
-function sidebar(): DefaultTheme.SidebarItem[] {
-  const sections = read('docs/README.md').split(/^## /m).slice(1);
-  return sections.map((section) => {
-    const [text = '', ...lines] = section.split('\n');
-    const listed = lines.map((line) => (line.startsWith('|') ? line.split('|')[1] : line)).join(' ');
-    return { text, collapsed: section !== sections[0], items: linksIn(listed) };
-  });
-}
-
-/** A reader's first page leads on to the last cell of its row in docs/README.md, and not to another reader's page. */
-function pageAfter(link: string): Link | undefined {
-  const rows = read('docs/README.md')
-    .split('\n')
-    .filter((line) => line.startsWith('|'));
-  const cells = rows.map((row) => row.split('|').map(linksIn)).find(([, first]) => first?.at(-1)?.link === link);
-  return cells?.[3]?.[0];
-}
 
 const markdown: MarkdownOptions = {
   html: false,
@@ -96,19 +68,24 @@ export default defineConfig({
   head: [['link', { rel: 'icon', href: 'data:,' }]],
   markdown,
   transformPageData({ relativePath, frontmatter }) {
-    const next = pageAfter(`/${relativePath.replace(/\.md$/, '')}`);
-    if (next !== undefined) frontmatter['next'] = next;
+    Object.assign(frontmatter, neighboursOf(`/${relativePath.replace(/\.md$/, '')}`));
+    const script = forwardingScript(relativePath);
+    if (script !== null) frontmatter['head'] = [['script', {}, script]];
   },
   vite: { plugins: [searchByPage, listLicenses], build: { chunkSizeWarningLimit: 4_000, reportCompressedSize: false } },
   themeConfig: {
     nav: [
-      { text: 'Overview', link: '/project/overview' },
-      { text: 'Questions', link: '/questions' },
+      { text: 'Guide', link: '/' },
+      { text: 'Reference', link: '/contents' },
       { text: 'Commands', link: '/reference/commands' },
-      { text: 'Library', items: library.items },
+      { text: 'Overview', link: '/project/overview' },
       { text: 'Changelog', link: '/project/changelog' },
     ],
-    sidebar: [...sidebar(), library, { items: [{ text: 'Licenses of this site', link: `/${licensesFile}` }] }],
+    sidebar: [
+      ...guideSidebar,
+      { text: 'Reference', items: [...referenceSidebar, library] },
+      { items: [{ text: 'Licenses of this site', link: `/${licensesFile}` }] },
+    ],
     search: { provider: 'local', options: search },
   },
 });

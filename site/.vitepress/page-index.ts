@@ -40,6 +40,6 @@ const fieldWeights = { keywords: 3, title: 1, headings: 1, text: 1 };
 
 /** Most readers want a guide, fewer a reference, and fewest the internals, an index or a generated list. */
 function weightOf(address: string): number {
-  if (/^\/($|internals|library|project|examples|reference\/(commands|statecharts))/.test(address)) return 0.4;
+  if (/^\/($|contents|internals|library|project|examples|reference\/(commands|statecharts))/.test(address)) return 0.4;
   return /^\/(reference|questions)/.test(address) ? 0.8 : 1;
 }
