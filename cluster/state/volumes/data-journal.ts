@@ -25,8 +25,18 @@ export interface ClaimWriter {
   readonly subject: string;
   /** Null unless it is a recognised database, with the claim at its data directory. */
   readonly database: string | null;
+  /** Such as `Secret login`: one of its sources of variables that doesn't exist, and so may yet set anything. */
+  readonly missingSource: string | undefined;
   /** False for what ends by itself, such as a Job or the pod of `shoal compose run`. */
   readonly isLasting: boolean;
+}
+
+/** An entry of a container's `envFrom`. */
+interface VariableSource {
+  readonly subject: string;
+  readonly found: KubeObject | null;
+  readonly isOptional: boolean;
+  readonly prefix: string;
 }
 
 const workloads = [
@@ -49,6 +59,11 @@ export function chooseJournal(state: State, claim: KubeObject): JournalChoice {
   const other = writers.find(({ database }) => database === null);
   if (other !== undefined)
     return { skipsDataJournal: false, reason: `${other.subject} is not a recognised database at its data directory` };
+  const unknown = writers.find(({ missingSource }) => missingSource !== undefined);
+  if (unknown !== undefined) {
+    const reason = `${unknown.subject} takes variables from ${unknown.missingSource}, which was missing when the volume was mounted`;
+    return { skipsDataJournal: false, reason };
+  }
   const [first] = writers;
   if (first === undefined)
     return { skipsDataJournal: false, reason: 'nothing wrote to the volume when it was mounted' };
@@ -81,25 +96,38 @@ function writersIn(state: State, object: KubeObject, claim: string): readonly Cl
   return [...(spec.initContainers ?? []), ...spec.containers].flatMap((container) =>
     (container.volumeMounts ?? [])
       .filter(({ name, readOnly }) => names.includes(name) && readOnly !== true)
-      .map(({ mountPath }) => ({
-        subject: `container ${container.name} of ${object.kind} ${object.metadata.name}`,
-        database: databaseAt(container, mountPath, () => inheritedVariables(state, object, container)),
-        isLasting,
-      })),
+      .map(({ mountPath }) => {
+        const sources = sourcesOf(state, object, container);
+        return {
+          subject: `container ${container.name} of ${object.kind} ${object.metadata.name}`,
+          database: databaseAt(container, mountPath, () => sources.flatMap(variablesOf)),
+          missingSource: sources.find(({ found, isOptional }) => found === null && !isOptional)?.subject,
+          isLasting,
+        };
+      }),
   );
 }
 
-/** A compose service gets all of its variables this way. A value beyond ASCII is garbled, and so matches no path. */
-function inheritedVariables(state: State, { metadata }: KubeObject, { envFrom = [] }: Container): readonly EnvVar[] {
-  return envFrom.flatMap(({ prefix = '', configMapRef, secretRef }) => {
+/** A compose service gets all of its variables from such a source. */
+function sourcesOf(state: State, { metadata }: KubeObject, { envFrom = [] }: Container): readonly VariableSource[] {
+  return envFrom.map(({ prefix = '', configMapRef, secretRef }) => {
+    const { name = '', optional = false } = secretRef ?? configMapRef ?? {};
     const resource = secretRef ? resources.secrets : resources.configMaps;
-    const source = get(state, objectKey(resource, metadata.namespace ?? '', (secretRef ?? configMapRef)?.name ?? ''));
-    return Object.entries((at(source, 'data') ?? {}) as Record<string, string>).map(([key, value]) => ({
-      name: prefix + key,
-      value: secretRef ? atob(value) : value,
-    }));
+    return {
+      subject: `${secretRef ? 'Secret' : 'ConfigMap'} ${name}`,
+      found: get(state, objectKey(resource, metadata.namespace ?? '', name)),
+      isOptional: optional,
+      prefix,
+    };
   });
 }
+
+/** A Secret's value beyond ASCII is garbled, and so matches no path. */
+const variablesOf = ({ found, prefix }: VariableSource): readonly EnvVar[] =>
+  Object.entries((at(found, 'data') ?? {}) as Record<string, string>).map(([key, value]) => ({
+    name: prefix + key,
+    value: found?.kind === 'Secret' ? atob(value) : value,
+  }));
 
 function lasts(object: KubeObject, { restartPolicy = 'Always' }: PodSpec): boolean {
   if (object.kind === 'Pod') return restartPolicy === 'Always' && !isTerminating(object as Pod);

@@ -100,7 +100,7 @@ test('a later writer stops no pod, and is a problem until the next mount, even w
   assert.is(scene.problem(), undefined);
   scene.create(deploymentsPath, deployment('cache', valkey, 0));
   scene.pass(5_000);
-  assert.match(scene.problem(), 'container main of Deployment cache writes to it too');
+  assert.match(scene.problem(), 'container main of Deployment cache writes to it, and is not a recognised database');
   assert.equal(scene.running(), running);
   scene.restart();
   assert.is(scene.problem(), undefined);
@@ -141,6 +141,26 @@ test('variables from a Secret count, as a compose service has them', () => {
   assert.is(scene.problem(), undefined);
   add('replica', { image: 'mariadb:11', mountPath: '/var/lib/mysql' });
   assert.match(scene.problem(), 'Deployment replica');
+});
+
+test('a missing source of variables keeps the journal unless it is optional, and is no problem under a mount', () => {
+  const scene = start();
+  function takeVariables(secretRef) {
+    const object = deployment('replica', { image: 'mariadb:11', mountPath: '/var/lib/mysql' }, 0);
+    object.spec.template.spec.containers[0].envFrom = [{ secretRef }];
+    return object;
+  }
+  scene.create(deploymentsPath, takeVariables({ name: 'later' }));
+  assert.is(scene.problem(), undefined);
+  scene.restart();
+  assert.equal(scene.volume().dataJournal, {
+    enabled: true,
+    reason:
+      'container main of Deployment replica takes variables from Secret later, which was missing when the volume was mounted',
+  });
+  accepted(scene.call(1, 'PUT', `${deploymentsPath}/replica`, takeVariables({ name: 'later', optional: true })), 200);
+  scene.restart();
+  assert.is(scene.volume().dataJournal.enabled, false);
 });
 
 test.run();

@@ -70,6 +70,8 @@ test('MariaDB is recognised only if nothing that Shoal sees can give it a binary
     { args: ['mysqld', '--log_bin'] },
     { args: ['--defaults-extra-file=/config/server.cnf'] },
     { args: ['--skip-name-resolve', '$(OPTIONS)'] },
+    { args: ['--innodb-flush-log-at-trx-commit=0'] },
+    { args: ['--innodb_flush_method=nosync'] },
     { args: ['mariadb-dump'] },
     { env: [{ name: 'MARIADB_MASTER_HOST', value: 'primary' }] },
     mounting('/etc/mysql/conf.d/server.cnf'),

@@ -20,7 +20,8 @@ export function journalProblems(state: State): Problem[] {
     if (writer === undefined) return [];
     const message =
       `The claim ${namespace}/${name} was mounted without its data journal, for a database alone, but ${writer.subject} ` +
-      "writes to it too. A crash could leave zeros at the end of files that it hasn't synced. " +
+      'writes to it, and is not a recognised database at its data directory. ' +
+      "A crash could leave zeros at the end of files that it hasn't synced. " +
       'To turn the journal on, stop all pods of the claim, and start them again. ' +
       `To do without it, run \`kubectl annotate -n ${namespace} pvc ${name} ${dataJournalAnnotation}=false\`.`;
     return [{ reason: 'VolumeLacksJournal', subject: `claim/${namespace}/${name}`, message }];
