@@ -702,7 +702,7 @@ export const problemKinds = {
     headline: 'Some blocks of % could not be verified',
     rest: more.volumes,
     meaning:
-      "A replicated volume's only current copy restarted while another was away, so its last writes can't be told from damage.",
+      "A replicated volume's only current copy restarted or caught up while another was away, so the last writes can't be told from damage.",
     fix: 'To be sure, check the data and the disk. The warning ends after three days, or with `shoal volume dismiss CLAIM`.',
     page: 'guides/replicated-volumes.md#data-in-doubt',
   },

@@ -10,7 +10,7 @@ export const checks = {
   'doubts-are-saved': 'before a doubtful block is overwritten, its own node saves it, if it has room',
   'no-doubt-without-cause': 'without damage, the problem never appears',
   'warnings-follow-crashes':
-    "the warning stands in for the problem only if a restart in use has hidden the source's writes",
+    "the warning stands in for the problem only if a restart or a resync has hidden the source's writes",
   'catch-ups-are-quiet': 'an ordinary catch-up raises no alarm',
   'copies-are-equal': 'an epoch opens on copies that differ only by damage',
   'writes-resume': 'writes resume while enough good disks are left',

@@ -22,6 +22,12 @@ test('an isolated node that cannot unmount does not keep a restarted copy from t
   assert.is(status, 0, stdout);
 });
 
+test('a primary that was rebuilt after the target left raises only the warning', () => {
+  const { status, stdout } = dense('--seeds 6576 --shape three --theme wipe');
+  assert.is(status, 0, stdout);
+  assert.match(stdout, / 1 warning-without-damage/);
+});
+
 test('every mutant still fits the sources', () => {
   for (const mutant of denseMutants) assert.not.throws(() => patchedSources(mutant), mutant.name);
 });
