@@ -58,7 +58,7 @@ export const volumeEngineLimits = {
   outvotedBlocksMax: 256,
   /** What votes have overwritten is kept for this many of them, and likewise for resyncs. */
   savedVotesMax: 4,
-  /** A record names this many directories of doubtful blocks, and their nodes keep those until the doubt is dismissed. */
+  /** A record names this many directories of a lasting doubt's blocks, and as many of warnings. They stay until it ends. */
   savedDoubtsMax: 8,
   /** At most this many of a copy's blocks are saved before they are overwritten in doubt, which is 1 GiB. */
   savedBlocksMax: 256,

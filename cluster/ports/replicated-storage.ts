@@ -23,7 +23,7 @@ import type {
   Vote,
 } from '../objects/records/volumes/replicated-volume.ts';
 import type { TableUse } from '../objects/records/volumes/hash-table.ts';
-import type { SaveReport } from '../objects/records/volumes/volume-doubt.ts';
+import type { DoubtfulResync, SaveReport } from '../objects/records/volumes/volume-doubt.ts';
 import type { VolumeUse } from '../objects/records/volumes/volume-use.ts';
 
 /**
@@ -257,10 +257,10 @@ export interface TableRanges {
   /** Without it, a resync that has doubtful blocks copies nothing, and fails as `doubtful`. */
   readonly sendsDoubtful: boolean;
   /**
-   * The blocks that the target has saved. The resync also fails as `doubtful` while `awaitsSaving` holds. Unset below
-   * feature level 11, where it saves them itself, on the local disk.
+   * What an earlier attempt has reported, if any. The resync also fails as `doubtful` if it finds more (see
+   * `mustReportFirst`). Unset below feature level 11, where it saves the target's blocks itself, on the local disk.
    */
-  readonly savedByTarget?: readonly number[];
+  readonly doubted?: DoubtfulResync | null;
 }
 
 export type ResyncRanges =

@@ -253,11 +253,12 @@ step('a target saves its own doubtful blocks, and a resync waits for all of them
   await a.write(0, 8);
   await a.write(3, 9);
   await crash(a);
-  const { reason, mismatch } = await resync({ sendsDoubtful: true, savedByTarget: [0] });
+  const after = (...blocks) => ({ sendsDoubtful: true, doubted: { blocks, held: blocks.length, isDamaged: false } });
+  const { reason, mismatch } = await resync(after(0));
   assert.equal([reason, mismatch.listed, mismatch.saved], ['doubtful', { blocks: [0, 3], held: 2 }, undefined]);
   const save = async (name, blocks, keeps = []) => (await b.must('save-blocks', { name, blocks, keeps })).saved;
   await save('first', [0, 3]);
-  assert.is((await resync({ sendsDoubtful: true, savedByTarget: [0, 3] })).ok, true);
+  assert.is((await resync(after(0, 3))).ok, true);
   assertWhole(a, b);
   const { directory, blocks, missed } = await save('first', [0, 3]);
   assert.equal([blocks, missed, directory.startsWith(join(root, 'b'))], [2, 0, true]);

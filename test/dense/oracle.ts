@@ -190,8 +190,11 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
     else if (before.vote?.isFinal !== true && before.vote?.isRunoff !== true) unheard = record.copies.filter(isReady);
   }
 
-  const lackedRoom = ({ doubt }: VolumeRecord, { id, toSave }: Copy): boolean =>
-    doubt?.saved.some(({ copy, name, missed }) => copy === id && name === toSave?.name && missed > 0) === true;
+  /** A final vote has ended the orders that it could not wait for. */
+  function lackedRoom({ doubt, vote }: VolumeRecord, { id, toSave }: Copy): boolean {
+    const latest = doubt?.saved.findLast(({ copy }) => copy === id);
+    return latest !== undefined && latest.missed > 0 && (toSave ? latest.name === toSave.name : vote?.isFinal === true);
+  }
 
   function loses(block: number, isGuarded = guarded.has(block)): void {
     trace(`block ${block} is lost`);

@@ -21,7 +21,6 @@ import type {
   Transfer,
   VolumeRecord,
 } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
-import { settledBlocks } from '../../../cluster/objects/records/volumes/volume-doubt.ts';
 import { addressText } from '../../../cluster/objects/records/volumes/volume-reach.ts';
 import type {
   Electorate,
@@ -111,7 +110,7 @@ function rangesOf(record: VolumeRecord, { hashed }: Memory, own: Copy, copy: Cop
       (other) => other !== copy && other.role !== 'member' && other.lastMark > 0,
     );
     const sendsDoubtful = copy.takesDoubtfulFrom === own.run;
-    const saving = record.keepsDoubts && { savedByTarget: settledBlocks(copy, own.run) };
+    const saving = record.keepsDoubts && { doubted: copy.doubted ?? null };
     return { kind: 'tables', table, isDisputed, hasAbsentCopy, sendsDoubtful, ...saving };
   }
   if (record.phase === 'blocked' && hashRun(record, own) !== null) return { kind: 'published' };

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import { blankRow, holdsData, planBlock, wantsRecheck } from '../../../cluster/objects/records/volumes/hash-table.ts';
 import type { Mismatch } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
-import { awaitsSaving } from '../../../cluster/objects/records/volumes/volume-votes.ts';
+import { mustReportFirst } from '../../../cluster/objects/records/volumes/volume-doubt.ts';
 import type { ResyncCall, TableRanges } from '../../../cluster/ports/replicated-storage.ts';
 import { roomForBlocks, saveBlock, savedDirectory, sizeOf } from './copy-file.ts';
 import { DoubtfulError } from './failure.ts';
@@ -42,12 +42,11 @@ export async function planByTables(
   const isRecheckDue = wantsRecheck(call, readHeader(tablePath(paths))?.rounds ?? []);
   const targetTable = await fetchTable(paths, target, 0);
   const unreadable = await completeTable(paths, call.ranges.table, { targetTable }, work);
-  const { sendsDoubtful, savedByTarget } = call.ranges;
   const found = await confirmedDifferences(paths, targetTable, call, work);
   const { ranges, isDamaged, doubtfulBlocks, toSave } = found;
-  const saved = await saveTargetBlocks(paths, target, savedByTarget === undefined ? toSave : [], call, work);
+  const saved = await saveTargetBlocks(paths, target, call.ranges.doubted === undefined ? toSave : [], call, work);
   const mismatch = { isDamaged, doubtfulBlocks, ...listedField(found, call), ...(saved.blocks > 0 && { saved }) };
-  if ((doubtfulBlocks > 0 && !sendsDoubtful) || awaitsSaving(toSave, savedByTarget)) throw new DoubtfulError(mismatch);
+  if (mustReportFirst(mismatch, call.ranges)) throw new DoubtfulError(mismatch);
   async function recheck(): Promise<Mismatch | undefined> {
     if (!isDamaged && ranges.length > 0 && isRecheckDue) {
       await completeTable(paths, call.ranges.table, { targetTable, isRecheck: true }, work);
@@ -61,7 +60,7 @@ export async function planByTables(
 }
 
 function listedField({ toSave, empty, doubtfulBlocks }: Differences, call: Call): Pick<Mismatch, 'listed'> {
-  if (doubtfulBlocks === 0 || call.ranges.savedByTarget === undefined) return {};
+  if (doubtfulBlocks === 0 || call.ranges.doubted === undefined) return {};
   return { listed: { blocks: [...toSave, ...empty].slice(0, savedBlocksMax), held: toSave.length } };
 }
 

@@ -256,7 +256,7 @@ test('a block that may be rot or a last write is saved before it is replaced, wi
     const { scene, other, savedOn } = unevenCut(-1);
     scene.until('the resync', () => scene.file(other).blocks[coldBlock] === -1, 90_000);
     assert.equal([savedOn(other), savedOn(scene.primary)], [[1], []]);
-    const advice = `peer-${scene.primary} restarted .* is saved on peer-${other} in .* this warning ends at 20`;
+    const advice = `peer-${scene.primary} has no record .* is saved on peer-${other} in .* this warning ends at 20`;
     assert.match(scene.problem('VolumeBlocksUnverified'), new RegExp(advice));
     assert.is(scene.problem('VolumeDataInDoubt'), undefined);
     scene.until('its end', () => !scene.problem('VolumeBlocksUnverified'), 70_000);

@@ -5,11 +5,11 @@
 // hold the good version saves that on its own disk, and is neither overwritten nor deleted before it has.
 
 import { volumeEngineLimits } from '../../../limits/volume-engine.ts';
-import type { Copy, VolumeRecord } from './replicated-volume.ts';
+import type { Copy, Mismatch, VolumeRecord } from './replicated-volume.ts';
 
 /**
  * - `resync`: a copy gets blocks from a primary that shows signs of damage.
- * - `untracked`: it gets blocks that are either damaged or newer, because the primary has lost track of its writes.
+ * - `untracked`: it gets blocks that are either damaged or newer, because the primary has no record of the writes.
  * - `vote`: copies that were known to differ had no majority after an unclean stop, so the primary won.
  * - `accepted-loss`: zeros replace unreadable sectors, of which a stale copy may have had the latest contents.
  */
@@ -45,7 +45,7 @@ export interface SavedBlocks {
   readonly isPassing?: true;
 }
 
-/** The doubtful blocks of one copy's resync, up to `savedBlocksMax`. Further attempts find them again. */
+/** What the latest attempt of one copy's resync has found: up to `savedBlocksMax` doubtful blocks. */
 export interface DoubtfulResync {
   readonly blocks: readonly number[];
   /** The copy holds data in this many of them, which come first. */
@@ -132,13 +132,20 @@ export const answers = (report: SaveReport | undefined, order: SaveOrder): repor
 export const withSavedBlocks = (record: VolumeRecord): VolumeRecord =>
   withAnswers(record, ({ report }) => report?.saved);
 
-/** For copies that are overwritten before they have saved. Whatever they save from now on is no longer their version. */
-export const withSavesMissed = (record: VolumeRecord, copies: readonly Copy[]): VolumeRecord =>
-  withAnswers(record, (copy) =>
-    copy.toSave && copies.includes(copy)
-      ? { name: copy.toSave.name, directory: '', blocks: 0, missed: copy.toSave.blocks.length }
-      : undefined,
-  );
+/**
+ * For copies that are overwritten before they have saved all. Whatever they save from now on is no longer their version,
+ * so their orders end, and a later doubt has them save anew.
+ */
+export function withSavesMissed(record: VolumeRecord, holders: readonly Copy[]): VolumeRecord {
+  const late = holders.filter(mustSave).map(({ id }) => id);
+  const next = withAnswers(record, ({ id, toSave }) => {
+    if (!toSave || !late.includes(id)) return undefined;
+    const earlier = record.doubt?.saved.find(({ copy, name }) => copy === id && name === toSave.name);
+    const { directory = '', blocks = 0 } = earlier ?? {};
+    return { name: toSave.name, directory, blocks, missed: toSave.blocks.length - blocks };
+  });
+  return { ...next, copies: next.copies.map((copy) => (late.includes(copy.id) ? withoutSaveOrder(copy) : copy)) };
+}
 
 function withAnswers(record: VolumeRecord, answerOf: (copy: Copy) => SaveReport | undefined): VolumeRecord {
   if (!record.doubt || !record.copies.some(mustSave)) return record;
@@ -158,18 +165,28 @@ function withAnswers(record: VolumeRecord, answerOf: (copy: Copy) => SaveReport 
       missed,
       ...(toSave.isPassing && { isPassing: true as const }),
     };
-    saved = [...withRoomForOne(others, record.copies), entry];
+    saved = [...withRoomFor(entry, others, record.copies), entry];
     return { ...copy, toSave: { ...toSave, isDone: true } };
   });
   const dropped = record.doubt.saved.filter((each) => !saved.includes(each));
   return { ...retiringAgain(record, dropped), copies, doubt: { ...record.doubt, saved } };
 }
 
-/** The oldest stay, because they have the versions from before the damage. So do those of the copies' present orders. */
-function withRoomForOne(saved: readonly SavedBlocks[], copies: readonly Copy[]): readonly SavedBlocks[] {
-  if (saved.length < savedDoubtsMax) return saved;
-  const past = saved.filter(({ copy, name }) => !copies.some(({ id, toSave }) => id === copy && toSave?.name === name));
-  const dropped = saved.findLast(({ isPassing }) => isPassing) ?? past.at(-1) ?? saved.at(-1);
+/**
+ * The oldest stay, because they have the versions from before the damage. So do those of the copies' present orders.
+ * Warnings have places of their own, so that they never push out the blocks of a lasting doubt.
+ */
+function withRoomFor(
+  entry: SavedBlocks,
+  saved: readonly SavedBlocks[],
+  copies: readonly Copy[],
+): readonly SavedBlocks[] {
+  const rivals = saved.filter(({ isPassing }) => isPassing === entry.isPassing);
+  if (rivals.length < savedDoubtsMax) return saved;
+  const past = rivals.filter(
+    ({ copy, name }) => !copies.some(({ id, toSave }) => id === copy && toSave?.name === name),
+  );
+  const dropped = past.at(-1) ?? rivals.at(-1);
   return saved.filter((each) => each !== dropped);
 }
 
@@ -204,20 +221,32 @@ export const withoutDoubt = (record: VolumeRecord): VolumeRecord => ({
     .map((copy) => (copy.doubted ? { ...copy, doubted: { ...copy.doubted, isDismissed: true } } : copy)),
 });
 
-/** What the owner has dismissed of this copy's resync from the store with this run. A further crash is a further doubt. */
-export const dismissalOf = ({ doubted, takesDoubtfulFrom }: Copy, run: string | null): DoubtfulResync | null =>
-  doubted?.isDismissed === true && takesDoubtfulFrom === run ? doubted : null;
-
-/** The blocks in which this copy holds data that such a resync need not wait for. */
-export function settledBlocks(copy: Copy, run: string | null): readonly number[] {
-  const { blocks = [], held = 0 } = dismissalOf(copy, run) ?? {};
-  return union(copy.toSave?.isDone ? copy.toSave.blocks : [], blocks.slice(0, held));
+/**
+ * Whether a resync must copy nothing, and report its doubtful blocks first. The leader answers each refusal by storing
+ * the finding as the copy's `doubted`, and starts the next attempt only once the copy has saved. So the same finding is
+ * never refused twice, whatever has been saved or dismissed.
+ */
+export function mustReportFirst(
+  { doubtfulBlocks, isDamaged, listed }: Mismatch,
+  { sendsDoubtful, doubted }: { readonly sendsDoubtful: boolean; readonly doubted?: DoubtfulResync | null },
+): boolean {
+  if (doubtfulBlocks === 0) return false;
+  if (!sendsDoubtful || doubted === null) return true;
+  if (doubted === undefined) return false;
+  if (isDamaged && !doubted.isDamaged) return true;
+  // The list is full. It also changes whenever the pod writes to one of its blocks, which must not stop every attempt.
+  if (doubted.held >= savedBlocksMax) return false;
+  const known = heldBlocks(doubted);
+  return listed !== undefined && heldBlocks(listed).some((block) => !known.includes(block));
 }
+
+export const heldBlocks = ({ blocks, held }: NonNullable<Mismatch['listed']>): readonly number[] =>
+  blocks.slice(0, held);
 
 const causeTexts: Readonly<Record<DoubtCause, (nodes: string) => string>> = {
   resync: (nodes) => `Blocks that may be damaged on ${nodes} replace those of another copy.`,
   untracked: (nodes) =>
-    `While a copy was away, ${nodes} restarted and lost track of its writes. ` +
+    `${nodes} has no record of what was written while a copy was away, because it restarted or was itself out of date. ` +
     "Blocks that differ there replace that copy's. They are most likely those writes, but damage would look the same.",
   vote: (nodes) =>
     `Copies that were known to differ had no majority after an unclean stop, so the version on ${nodes} was kept.`,

@@ -89,12 +89,6 @@ export interface BlockOutcome {
   readonly unreadable: readonly string[];
 }
 
-/** Whether a resync that has these doubtful blocks, with data on its target, must wait for the target to save some. */
-export const awaitsSaving = (held: readonly number[], saved: readonly number[] | undefined): boolean =>
-  saved !== undefined &&
-  saved.length < volumeEngineLimits.savedBlocksMax &&
-  held.some((block) => !saved.includes(block));
-
 export function verdictOf(outcomes: readonly BlockOutcome[], savedIn: string): Verdict {
   const rewritten: Record<string, number> = {};
   const unreadable: Record<string, number[]> = {};

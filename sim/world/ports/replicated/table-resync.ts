@@ -9,7 +9,8 @@ import {
 } from '../../../../cluster/objects/records/volumes/hash-table.ts';
 import type { BlockPlan, Row } from '../../../../cluster/objects/records/volumes/hash-table.ts';
 import type { Mismatch } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
-import { awaitsSaving, doubtfulBlocksMessage } from '../../../../cluster/objects/records/volumes/volume-votes.ts';
+import { mustReportFirst } from '../../../../cluster/objects/records/volumes/volume-doubt.ts';
+import { doubtfulBlocksMessage } from '../../../../cluster/objects/records/volumes/volume-votes.ts';
 import type { ResyncCall, TableRanges } from '../../../../cluster/ports/replicated-storage.ts';
 import type { TransferContext } from './network.ts';
 import { allBlocks } from './store.ts';
@@ -60,7 +61,7 @@ export function planByTables(
     return {
       isDamaged: plans.some(({ isDamaged }) => isDamaged),
       doubtfulBlocks: doubtful.length,
-      ...(doubtful.length > 0 && ranges.savedByTarget !== undefined && { listed }),
+      ...(doubtful.length > 0 && ranges.doubted !== undefined && { listed }),
     };
   }
 
@@ -77,12 +78,12 @@ export function planByTables(
 
   readAndPlan(unread, (plans) => {
     const held = allBlocks.filter((block) => plans[block]?.isDoubtful && isHeld(block));
-    const saved = ranges.savedByTarget === undefined && context.host.hasRoomToSave() ? held : [];
+    const saved = ranges.doubted === undefined && context.host.hasRoomToSave() ? held : [];
     const mismatch: Mismatch = {
       ...mismatchOf(plans),
       ...(saved.length > 0 && { saved: { blocks: saved.length, directory: '/saved/resync' } }),
     };
-    if ((mismatch.doubtfulBlocks > 0 && !ranges.sendsDoubtful) || awaitsSaving(held, ranges.savedByTarget))
+    if (mustReportFirst(mismatch, ranges))
       return context.reply({ ok: false, reason: 'doubtful', message: doubtfulBlocksMessage, mismatch });
     const blocks = allBlocks.filter((block) => plans[block]?.isSent);
     done({ blocks, saved, recheck: (next) => recheck(mismatch, next) });

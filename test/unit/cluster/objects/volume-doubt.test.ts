@@ -8,12 +8,16 @@ import { withMismatch } from '../../../../actors/leader/controllers/volume/repli
 import { newCopy } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import {
   doubtText,
-  settledBlocks,
+  mustReportFirst,
+  mustSave,
+  withDoubt,
   withoutDoubt,
   withoutSaveOrder,
   withSavedBlocks,
   withSavesMissed,
 } from '../../../../cluster/objects/records/volumes/volume-doubt.ts';
+import { setAside, undoSalvage } from '../../../../cluster/objects/records/volumes/volume-salvage.ts';
+import { createRandom } from '../../../../cluster/random.ts';
 
 const start = {
   serial: 0,
@@ -27,13 +31,30 @@ const start = {
 };
 const orderOf = ({ copies }) => copies[1].toSave;
 
-function resync(
-  record,
-  { blocks = [5], held = 1, doubtfulBlocks = blocks.length, outcome = 'failed', isDamaged = false } = {},
-) {
-  const mismatch = { isDamaged, doubtfulBlocks, listed: { blocks, held } };
-  return withMismatch(record, { node: 'b', outcome, mismatch }, { wallMs: 0 });
+const mismatchOf = ({ blocks = [5], held = 1, doubtfulBlocks = blocks.length, isDamaged = false } = {}) => ({
+  isDamaged,
+  doubtfulBlocks,
+  listed: { blocks, held },
+});
+
+function isRefused({ copies: [primary, { takesDoubtfulFrom, doubted = null }] }, found) {
+  return mustReportFirst(mismatchOf(found), { sendsDoubtful: takesDoubtfulFrom === primary.run, doubted });
 }
+
+/** One attempt, which ends as the primary decides. */
+function resync(record, found) {
+  const outcome = isRefused(record, found) ? 'failed' : 'synced';
+  return withMismatch(record, { node: 'b', outcome, mismatch: mismatchOf(found) }, { wallMs: 0 });
+}
+
+/** The copy has caught up, and has fallen behind again. */
+const afterCatchUp = ({ copies: [primary, target], ...rest }) => ({
+  ...rest,
+  copies: [
+    { ...primary, suspect: null },
+    { ...withoutSaveOrder(target), doubted: null, takesDoubtfulFrom: null },
+  ],
+});
 
 function save(record) {
   const { name, blocks } = orderOf(record);
@@ -47,8 +68,8 @@ test('a target saves only the blocks in which it holds data', () => {
 
 test('no attempt of the same resync brings a dismissed doubt back', () => {
   for (const isDamaged of [false, true]) {
-    const dismissed = withoutDoubt(resync(start, { isDamaged }));
-    for (const outcome of ['failed', 'synced']) assert.is(resync(dismissed, { outcome, isDamaged }).doubt, null);
+    const dismissed = withoutDoubt(save(resync(start, { isDamaged })));
+    assert.is(resync(dismissed, { isDamaged }).doubt, null);
   }
 });
 
@@ -95,8 +116,7 @@ test('the problem says if more blocks were in doubt than are saved', () => {
 test('the oldest saved blocks outlast later doubts', () => {
   let record = save(resync(start));
   const [first] = record.doubt.saved;
-  for (let more = 0; more < 10; more += 1)
-    record = save(resync({ ...record, copies: record.copies.map(withoutSaveOrder) }));
+  for (let more = 0; more < 10; more += 1) record = save(resync(afterCatchUp(record)));
   const { saved } = record.doubt;
   assert.equal([saved.length, saved[0], saved.at(-1).name], [8, first, orderOf(record).name]);
 });
@@ -105,26 +125,95 @@ const many = Array.from({ length: 256 }, (_, block) => block);
 
 test('empty blocks do not let a dismissal cover further ones', () => {
   const dismissed = withoutDoubt(save(resync(start, { blocks: many })));
-  assert.equal(settledBlocks(dismissed.copies[1], 'r'), [0]);
   assert.equal(orderOf(resync(dismissed, { blocks: [900] })).blocks, [900]);
 });
 
-test('the blocks of a warning give way to damaged ones', () => {
-  const full = resync(start, { blocks: many, held: 256 });
-  for (const record of [full, save(full)]) {
-    const next = resync(record, { blocks: [900], isDamaged: true });
+test('a dismissed resync that was interrupted within an empty block goes on, without a new doubt', () => {
+  const dismissed = withoutDoubt(resync(start, { blocks: [7], held: 0, isDamaged: true }));
+  const halfCopied = { blocks: [7], held: 1, isDamaged: true };
+  const next = resync(dismissed, halfCopied);
+  assert.equal([isRefused(next, halfCopied), next.doubt], [false, null]);
+});
+
+test('no finding is refused twice, whatever was found, saved or dismissed before', () => {
+  const random = createRandom(1);
+  const lists = [[1], [2], [1, 2], [2, 1], many, [900, ...many.slice(1)]];
+  for (let round = 0; round < 200; round += 1) {
+    let record = start;
+    for (let attempt = 0; attempt < 6; attempt += 1) {
+      const blocks = lists[random.below(lists.length)];
+      const found = { blocks, held: [0, 1, blocks.length][random.below(3)], isDamaged: random.chance(1, 3) };
+      record = resync(record, found);
+      if (mustSave(record.copies[1])) record = save(record);
+      if (random.chance(1, 2)) record = withoutDoubt(record);
+      assert.not.ok(isRefused(record, found), `round ${round}, attempt ${attempt}`);
+    }
+  }
+});
+
+test('damage is saved before it is sent, even if a warning has filled the list or has been dismissed', () => {
+  const full = save(resync(start, { blocks: many, held: 256 }));
+  const damage = { blocks: [900, ...many.slice(1)], held: 256, doubtfulBlocks: 257, isDamaged: true };
+  assert.not.ok(isRefused(full, { ...damage, isDamaged: false }));
+  for (const record of [full, withoutDoubt(full)]) {
+    assert.ok(isRefused(record, damage));
+    const next = resync(record, damage);
     assert.equal([orderOf(next).blocks[0], orderOf(next).isDone, next.doubt.exceedsLimit], [900, false, true]);
   }
-  let record = start;
-  for (const isDamaged of [...Array(8).fill(false), true, true])
-    record = save(resync({ ...record, copies: record.copies.map(withoutSaveOrder) }, { isDamaged }));
-  assert.is(record.doubt.saved.filter(({ isPassing }) => !isPassing).length, 2);
+});
+
+test('warnings and damage never push out the saved blocks of each other', () => {
+  const entriesOf = ({ doubt }, isDamaged) => doubt.saved.filter(({ isPassing = false }) => isPassing !== isDamaged);
+  function afterTen(first, isDamaged) {
+    let record = first;
+    for (let more = 0; more < 10; more += 1) record = save(resync(afterCatchUp(record), { isDamaged }));
+    return record;
+  }
+  for (const isDamaged of [false, true]) {
+    const before = afterTen(start, isDamaged);
+    const after = afterTen(before, !isDamaged);
+    assert.equal(entriesOf(after, isDamaged), before.doubt.saved);
+    assert.is(after.doubt.saved.length, 16);
+  }
 });
 
 test('a copy that is overwritten before it has saved is not said to have saved', () => {
   const ordered = resync(start);
-  const { doubt, copies } = save(withSavesMissed(ordered, ordered.copies));
+  const missed = withSavesMissed(ordered, ordered.copies);
+  const [primary, target] = missed.copies;
+  const { doubt, copies } = withSavedBlocks({
+    ...missed,
+    copies: [primary, { ...target, report: save(ordered).copies[1].report }],
+  });
   assert.match(doubtText(doubt, copies), 'b could not save its version');
+});
+
+test('such a copy keeps what it had saved before, and saves the rest for a later doubt', () => {
+  const saved = save(resync(start, { blocks: [1, 2], held: 2 }));
+  const voted = withDoubt(saved, { cause: 'vote', suspects: ['a'], blocks: [3], holders: [saved.copies[1]] });
+  const missed = withSavesMissed(voted, voted.copies);
+  assert.match(
+    doubtText(missed.doubt, missed.copies),
+    'What b held in 2 blocks is saved on b in /doubt-1. It could not save 1 more.',
+  );
+  const later = save(resync(missed, { blocks: [3] }));
+  assert.equal(
+    later.doubt.saved.map(({ blocks, missed }) => [blocks, missed]),
+    [
+      [2, 1],
+      [1, 0],
+    ],
+  );
+});
+
+test('undoing a salvage keeps a dismissal made meanwhile, unless a copy has yet to save', () => {
+  function undone(record) {
+    const salvaged = withoutDoubt({ ...record, copies: [record.copies[0]] });
+    return undoSalvage(salvaged, setAside(record), 'its copy is missing');
+  }
+  const ordered = resync(start);
+  assert.equal([undone(ordered).doubt, orderOf(undone(ordered))], [ordered.doubt, orderOf(ordered)]);
+  assert.is(undone(save(ordered)).doubt, null);
 });
 
 test.run();

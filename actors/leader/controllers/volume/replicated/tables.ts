@@ -10,14 +10,13 @@ import type {
   VolumeRecord,
 } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import {
-  dismissalOf,
+  heldBlocks,
   mustSave,
-  settledBlocks,
   staleHolders,
   withDoubt,
   withoutDoubt,
 } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
-import { awaitsSaving } from '../../../../../cluster/objects/records/volumes/volume-votes.ts';
+import type { DoubtfulResync } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
 import { withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
 import { withoutAgreement } from './unreadable.ts';
@@ -57,23 +56,26 @@ export function withMismatch(record: VolumeRecord, transfer: Transfer, facts: Vo
   });
   const next = { ...marked, ...(mismatch.isDamaged && { damagedBlocks: [] }) };
   if (!isDoubtful) return next;
-  if (record.keepsDoubts === true)
-    return isDismissed(record, node, mismatch) ? next : withDoubtOfResync(next, transfer, mismatch, facts);
+  if (record.keepsDoubts === true) {
+    const doubted = findingOf(record, node, mismatch);
+    const told = withCopies(next, (copy) => (copy.node === node ? { ...copy, doubted } : copy));
+    return doubted.isDismissed ? told : withDoubtOfResync(told, transfer, mismatch, facts);
+  }
   const scrubAtMs = Math.max(record.scrubAtMs ?? 0, facts.wallMs + replicatedLimits.noticeMsMin);
   return { ...next, overruled: noticeOf(record, node, mismatch), scrubAtMs };
 }
 
-/** Whether a resync has only found again what the owner has dismissed while it was under way. */
-function isDismissed(record: VolumeRecord, node: string, { listed, isDamaged }: Mismatch): boolean {
-  const target = copyOn(record, node);
-  const run = copyOn(record, record.primary)?.run ?? null;
-  const dismissed = target && dismissalOf(target, run);
-  if (!target || !dismissed || (isDamaged && !dismissed.isDamaged)) return false;
-  // The primary refuses to send these blocks until the target has been told to save them.
-  if (awaitsSaving(listed?.blocks.slice(0, listed.held) ?? [], settledBlocks(target, run))) return false;
+/** A finding stays dismissed if the resync has only found again what the owner has dismissed while it was under way. */
+function findingOf(record: VolumeRecord, node: string, { listed, isDamaged }: Mismatch): DoubtfulResync {
+  const found = { blocks: listed?.blocks ?? [], held: listed?.held ?? 0, isDamaged };
+  const { doubted, takesDoubtfulFrom } = copyOn(record, node) ?? {};
+  // A further crash of the primary is a further doubt.
+  if (doubted?.isDismissed !== true || takesDoubtfulFrom !== copyOn(record, record.primary)?.run) return found;
+  if (isDamaged && !doubted.isDamaged) return found;
   // The owner has then been told that there were more than a copy saves.
-  if (dismissed.held >= volumeEngineLimits.savedBlocksMax) return true;
-  return (listed?.blocks ?? []).every((block) => dismissed.blocks.includes(block));
+  if (doubted.held >= volumeEngineLimits.savedBlocksMax) return doubted;
+  const isKnown = found.blocks.every((block) => doubted.blocks.includes(block));
+  return isKnown ? { ...found, isDamaged: doubted.isDamaged, isDismissed: true } : found;
 }
 
 /** A resync that has succeeded has nothing left to save on its target. It may have found damage only afterwards. */
@@ -83,23 +85,22 @@ function withDoubtOfResync(
   mismatch: Mismatch,
   facts: VolumeFacts,
 ): VolumeRecord {
-  const { blocks = [], held = 0 } = mismatch.listed ?? {};
+  const { listed = { blocks: [], held: 0 } } = mismatch;
   const isSynced = transfer.outcome === 'synced';
-  const doubted = { blocks, held, isDamaged: mismatch.isDamaged };
-  const told = withCopies(record, (copy) => (copy.node === transfer.node ? { ...copy, doubted } : copy));
   const suspects = record.primary === null ? [] : [record.primary];
   const kind = mayBeWrites(record, transfer.node, mismatch)
     ? ({ cause: 'untracked', endsAtMs: facts.wallMs + replicatedLimits.noticeMsMin } as const)
     : ({ cause: 'resync' } as const);
   const doubt = { ...kind, suspects, total: mismatch.doubtfulBlocks };
   const target = isSynced ? [] : record.copies.filter(({ node }) => node === transfer.node);
-  const next = withDoubt(told, { ...doubt, blocks: blocks.slice(0, held), holders: target });
-  return withDoubt(next, { ...doubt, blocks, holders: staleHolders(record) });
+  const next = withDoubt(record, { ...doubt, blocks: heldBlocks(listed), holders: target });
+  return withDoubt(next, { ...doubt, blocks: listed.blocks, holders: staleHolders(record) });
 }
 
 /**
- * Whether ordinary writes can explain a resync's doubtful blocks. A store tracks writes only in memory, so after its
- * restart, a block that was written while the target was away looks just like a damaged one.
+ * Whether ordinary writes can explain a resync's doubtful blocks. A store tracks writes only in memory, and only while
+ * it is a member. So after its restart or its own resync, a block that was written while the target was away looks just
+ * like a damaged one.
  */
 function mayBeWrites(record: VolumeRecord, node: string, { isDamaged }: Mismatch): boolean {
   const [primary, target] = [copyOn(record, record.primary), copyOn(record, node)];
