@@ -29,6 +29,7 @@ export interface CrashFlags {
   readonly look?: string[];
   readonly upgrade?: string;
   readonly require?: CrashSettings['require'];
+  readonly accept?: string[];
   readonly cover?: CrashSettings['cover'];
   readonly crashBudget?: string;
 }
@@ -119,12 +120,15 @@ function isExempt({ spare = [], waive = [] }: OpenScenario['written'], { crashBu
 }
 
 /** Only those that were given. */
-function settingsIn({ step, look, upgrade, require: required, cover }: CrashFlags, baseDir: string): CrashSettings {
+function settingsIn(flags: CrashFlags, baseDir: string): CrashSettings {
+  const { step, look, upgrade, require: required, accept, cover } = flags;
+  if (accept?.some((text) => text.trim() === '')) throw new BadInput('--accept needs a part of what the program says');
   return {
     ...(step && { steps: step.map((text) => callsIn(text, '--step')) }),
     ...(look && { looks: look.map((text) => callsIn(text, '--look')) }),
     ...(upgrade && { upgrade: relative(baseDir, resolve(upgrade)) || '.' }),
     ...(required && { require: required }),
+    ...(accept && { accept }),
     ...(cover && { cover }),
   };
 }

@@ -1,6 +1,7 @@
 // Runs the search of `sim explore`, saves its findings as they come, and reports.
 
-import { basename } from 'node:path';
+import { rmSync } from 'node:fs';
+import { basename, resolve } from 'node:path';
 import type { OptionalChaosKind } from '../scenario/chaos-kinds.ts';
 import type { Verdict } from '../scenario/examine/examination.ts';
 import { search } from '../scenario/explore/search.ts';
@@ -16,6 +17,7 @@ import {
 } from '../scenario/output/exploration.ts';
 import { propertyLines } from '../scenario/output/properties.ts';
 import { plural, printable } from '../scenario/output/table.ts';
+import { interruptedJunit } from '../scenario/output/verdict.ts';
 import { openScenario } from '../scenario/runner/open.ts';
 import type { OpenOptions } from '../scenario/runner/open.ts';
 import { hasAssertions } from '../scenario/runner/properties.ts';
@@ -28,6 +30,7 @@ import type { ReportFlags } from './conclude.ts';
 import { crashStatesJson, exploreCrashStates, planCrashStates } from './explore-crashes.ts';
 import type { CrashFlags } from './explore-crashes.ts';
 import { finalExitCode, onFirstInterrupt } from './interrupt.ts';
+import { writePage } from './outputs.ts';
 import { createProgressLine } from './progress.ts';
 import { checkFolder, reserveFile, saveScenario } from './save-scenario.ts';
 import { optimizeLater, tuneForImages } from './v8-flags.ts';
@@ -53,7 +56,8 @@ export async function exploreScenario(file: string | undefined, flags: ExploreFl
   if (!budget.success) throw new BadInput(`--budget needs a duration such as 90s or 5m, not ${flags.budget}`);
   checkFolder(flags.out);
   const { source, assumptions } = file === undefined ? fromManifests(flags) : { source: file, assumptions: [] };
-  const opened = await openScenario(source, flags);
+  const subject = file === undefined ? (flags.filename?.join(', ') ?? '') : nameOf(file);
+  const opened = await quittingWithReport(subject, flags, openScenario(source, flags));
   optimizeLater(opened.scenario.runsPrograms);
   if (flags.runImages) tuneForImages();
   const progress = createProgressLine(process.stderr);
@@ -73,6 +77,18 @@ export async function exploreScenario(file: string | undefined, flags: ExploreFl
       progress.print(printable(`Saved ${files[index]}, which violates: ${key}${wording ? ` (${wording} …)` : ''}`));
   }
 
+  /** The report of a crash has its whole cause, so it is worth printing even if the disk is full. */
+  function onCrashFinding(finding: Finding, index: number): void {
+    try {
+      onFinding(finding, index);
+    } catch (error) {
+      if (!(error instanceof BadInput)) throw error;
+      progress.print(`Warning: finding ${index + 1} was not saved: ${error.message}`);
+      if (files[index]) rmSync(files[index], { force: true });
+      files[index] = '';
+    }
+  }
+
   const interrupt = new AbortController();
   onFirstInterrupt((signal) => {
     interrupt.abort();
@@ -80,9 +96,14 @@ export async function exploreScenario(file: string | undefined, flags: ExploreFl
     console.error(`\nFinishing the runs that have begun. ${again} to quit without a report.`);
   });
   const options = { ...flags, budgetMs: budget.data, signal: interrupt.signal, onRun, onFinding };
-  const subject = file ?? flags.filename?.join(', ') ?? '';
   const crashes = await planCrashStates(opened, opened.source !== source, options, progress);
-  if (crashes?.isAlone) return exploreCrashStates(opened, crashes.source, { ...options, subject, files }, progress);
+  if (crashes?.isAlone)
+    return exploreCrashStates(
+      opened,
+      crashes.source,
+      { ...options, subject, files, onFinding: onCrashFinding },
+      progress,
+    );
   const {
     verdict,
     exploration: found,
@@ -100,6 +121,23 @@ export async function exploreScenario(file: string | undefined, flags: ExploreFl
   const exampleOf = fileOfProperty(exploration, files);
   const summary = explorationSummary(exploration, files);
   await conclude(ofSavedRuns, { subject, remarks: exploration.warnings, exampleOf, summary }, flags, replayer);
+}
+
+/** A path such as `.` would make a poor name for a test suite. */
+const nameOf = (path: string): string => (/^[./]+$/.test(path) ? basename(resolve(path)) : path);
+
+/** Unpacking images can't be interrupted, and leaves nothing to report but that. */
+async function quittingWithReport<T>(subject: string, { junit }: ReportFlags, opening: Promise<T>): Promise<T> {
+  if (junit === undefined) return opening;
+  const stopListening = onFirstInterrupt((signal) => {
+    try {
+      writePage(junit, interruptedJunit(subject));
+    } finally {
+      stopListening();
+      process.kill(process.pid, signal);
+    }
+  });
+  return opening.finally(stopListening);
 }
 
 function print(

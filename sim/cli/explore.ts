@@ -62,6 +62,10 @@ function withCrashFlags(command: Command): Command {
       '--require <guarantees>',
       'make a half-done or lost step a finding: atomicity, durability or both, with a comma',
     ).argParser(guarantees),
+    new Option(
+      '--accept <text>',
+      'pass in spite of a known finding in which the program says this; repeatable',
+    ).argParser(repeated),
     new Option('--cover <states>', 'the crash states that a pass needs (default: minimum)').choices(coverages),
     new Option(
       '--crash-budget <duration>',

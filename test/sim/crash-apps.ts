@@ -8,6 +8,7 @@ import { test } from 'uvu';
 import { requireSupervisor } from '../../sim/programs/linux/computer.ts';
 import { Examination } from '../../sim/scenario/examine/examination.ts';
 import { CrashSearch } from '../../sim/scenario/explore/crashes/search.ts';
+import { crashStatesLines } from '../../sim/scenario/output/crash-states.ts';
 import { openScenario } from '../../sim/scenario/runner/open.ts';
 
 export const dir = mkdtempSync(join(tmpdir(), 'shoal-crashes-'));
@@ -63,3 +64,19 @@ export async function search(scenario, setup) {
 }
 
 export const brief = ({ findings }) => findings.map(({ symptom, needs, file }) => `${symptom}, ${needs}, ${file}`);
+
+export const wait = 'sleep 9999 & wait';
+export const serve = (port = 80) => `trap exit TERM; httpd -f -p ${port} -h /data & wait`;
+
+export function service(script, more = {}) {
+  const entrypoint = ['sh', '-ec', `${functions}; ${script}`.replaceAll('$', () => '$$')];
+  return { image: 'busybox', entrypoint, volumes: ['./data:/data'], restart: 'always', ...more };
+}
+
+export function project(services, crashStates = {}, volumes = {}) {
+  const folder = mkdtempSync(join(dir, 'project-'));
+  writeFileSync(join(folder, 'compose.yaml'), JSON.stringify({ name: 'shop', services, volumes }));
+  return { nodes: [], compose: folder, images: [{ match: 'busybox', image: root }], crashStates };
+}
+
+export const reportOf = (found) => crashStatesLines(found, []).join('\n');

@@ -2,8 +2,9 @@
 
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { open as openFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -12,28 +13,25 @@ import { programLimits } from '../../sim/programs/limits.ts';
 import { findCause } from '../../sim/scenario/explore/crashes/causes.ts';
 import { singleCrashesLike } from '../../sim/scenario/explore/crashes/single-crash.ts';
 import { Trials } from '../../sim/scenario/explore/crashes/trials.ts';
-import { crashStatesLines } from '../../sim/scenario/output/crash-states.ts';
 import { playCourse } from '../../sim/scenario/runner/crashes/course.ts';
 import { crashText } from '../../sim/scenario/runner/crashes/description.ts';
 import { subjectOf } from '../../sim/scenario/runner/crashes/subject.ts';
 import { remainsOf, tryState } from '../../sim/scenario/runner/crashes/trial.ts';
-import { app, brief, dir, functions, onLinux, open, root, search } from './crash-apps.ts';
-
-const wait = 'sleep 9999 & wait';
-const serve = (port = 80) => `trap exit TERM; httpd -f -p ${port} -h /data & wait`;
-
-function service(script, more = {}) {
-  const entrypoint = ['sh', '-ec', `${functions}; ${script}`.replaceAll('$', () => '$$')];
-  return { image: 'busybox', entrypoint, volumes: ['./data:/data'], restart: 'always', ...more };
-}
-
-function project(services, crashStates = {}) {
-  const folder = mkdtempSync(join(dir, 'project-'));
-  writeFileSync(join(folder, 'compose.yaml'), JSON.stringify({ name: 'shop', services }));
-  return { nodes: [], compose: folder, images: [{ match: 'busybox', image: root }], crashStates };
-}
-
-const reportOf = (found) => crashStatesLines(found, []).join('\n');
+import {
+  app,
+  brief,
+  dir,
+  functions,
+  onLinux,
+  open,
+  project,
+  reportOf,
+  root,
+  search,
+  serve,
+  service,
+  wait,
+} from './crash-apps.ts';
 
 onLinux("a stale file in a container's own layer is a finding on Docker alone, and replays", async () => {
   // It also changes a file of the image, which the layer has to take over.
@@ -241,6 +239,18 @@ onLinux('an upgrade to the same images gets a warning, and bind mounts have an o
   assert.equal([verdict.problems, verdict.exitCode], [[], 0]);
 });
 
+(existsSync('/usr/bin/gcc') ? onLinux : test.skip)('a long count is not judged as a hang', async () => {
+  const image = join(dir, 'with-count');
+  execFileSync('cp', ['-a', root, image]);
+  execFileSync('gcc', ['-O2', '-pthread', '-static', '-o', join(image, 'bin/awkward'), 'test/sim/holds/awkward.c'], {
+    stdio: 'pipe',
+  });
+  const start = '{ [ -e a ] || awkward count; save a 1; } & :';
+  const scenario = { ...app(start, { steps: ['app: cat /data/a'] }), images: [{ image }] };
+  const { obstacle, findings, tried } = await search(scenario, { triesMax: 1 });
+  assert.equal([obstacle, findings, tried], [undefined, [], 1]);
+});
+
 onLinux('SIGTERM ends a search with its report and its JUnit file', async () => {
   const file = join(dir, 'terminated.json');
   const junit = join(dir, 'terminated.xml');
@@ -265,12 +275,33 @@ onLinux("after SIGTERM, the JSON has the command's own exit code", async () => {
   const many = 'i=0; [ -e log ] || while [ $i -lt 5000 ]; do i=$((i + 1)); echo $i >>log; done';
   writeFileSync(file, JSON.stringify(app(many, { cover: 'all' })));
   const child = spawn(process.execPath, ['sim/main.ts', 'explore', file, '--run-images', '--jobs=1', '--output=json']);
+  let progress = '';
   child.stderr.on('data', (data) => {
-    if (String(data).includes('crash states: ') && !child.killed) child.kill('SIGTERM');
+    progress += data;
+    if (progress.includes('crash states: ') && !child.killed) child.kill('SIGTERM');
   });
   const [report, [code]] = await Promise.all([textOf(child.stdout), once(child, 'exit')]);
+  assert.is(code, 143, progress);
   const { outcome, exitCode } = JSON.parse(report).verdict;
-  assert.equal([outcome, exitCode, code], ['interrupted', 143, 143]);
+  assert.equal([outcome, exitCode], ['interrupted', 143]);
+});
+
+onLinux("SIGTERM while a project is read still gives a JUnit file, named after the project's folder", async () => {
+  const { compose: folder } = project({ web: service(serve()) });
+  const pipe = join(folder, 'started');
+  execFileSync('mkfifo', [pipe]);
+  // This stands for a slow Compose. It ends when the test closes the pipe.
+  for (const name of ['docker', 'docker-compose'])
+    writeFileSync(join(folder, name), `#!/bin/sh\nrm ${folder}/docker*; cat ${pipe}; exit 1\n`, { mode: 0o755 });
+  const args = [resolve('sim/main.ts'), 'explore', '.', '--run-images', '--junit=junit.xml'];
+  const env = { ...process.env, PATH: `${folder}:${process.env.PATH}` };
+  const child = spawn(process.execPath, args, { cwd: folder, env, stdio: 'ignore' });
+  const started = await openFile(pipe, 'w');
+  child.kill('SIGTERM');
+  const [, signal] = await once(child, 'exit');
+  await started.close();
+  assert.is(signal, 'SIGTERM');
+  assert.match(readFileSync(join(folder, 'junit.xml'), 'utf8'), /<testsuite name="project-\w+".*it was interrupted/s);
 });
 
 test.run();

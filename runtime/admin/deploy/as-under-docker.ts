@@ -1,6 +1,7 @@
 // Adapts a project to the simulator's test templates, whose services stay in place and are reached directly.
 
-import { existsSync, realpathSync } from 'node:fs';
+import { existsSync, readdirSync, realpathSync } from 'node:fs';
+import { join } from 'node:path';
 import { textAt, withoutAt } from '../../../cluster/objects/fields.ts';
 import {
   containerStemAnnotation,
@@ -18,7 +19,8 @@ import type { ComposeService, Mount, Project } from './translate/project.ts';
 /** Docker gives a guest the hosts file and the resolver of its network's owner. */
 const resolverKeys = ['extra_hosts', 'dns', 'dns_search', 'dns_opt'];
 
-export function asUnderDocker(project: Project, warn: (text: string) => void, suite?: string): Project {
+export function asUnderDocker(written: Project, warn: (text: string) => void, suite?: string): Project {
+  const project = withoutLocalDriver(written);
   const hasPublishedPorts = Object.values(project.services).some(publishesPorts);
   for (const [name, service] of Object.entries(project.services)) {
     if (service.post_start?.some((hook) => 'user' in hook))
@@ -36,6 +38,43 @@ export function asUnderDocker(project: Project, warn: (text: string) => void, su
     adapted(named(project, name, objectName(name) === suite ? inOwnPod(project, service) : service)),
   ]);
   return { ...project, services: Object.fromEntries(services), networks: Object.fromEntries(networks) };
+}
+
+/** Docker's local driver can back a volume with a folder or a tmpfs. It fills an empty folder from the image, as any volume. */
+function withoutLocalDriver(project: Project): Project {
+  const volumes = { ...project.volumes };
+  const replacements = new Map<string, Pick<Mount, 'type' | 'source'>>();
+  for (const [name, { driver_opts: options = {}, ...plain }] of Object.entries(volumes).map(
+    ([key, own]) => [key, own ?? {}] as const,
+  )) {
+    const device = String(options['device'] ?? '');
+    const isFolder = /(^|,)r?bind(,|$)/.test(String(options['o']));
+    if (options['type'] === 'tmpfs') replacements.set(name, { type: 'tmpfs' });
+    else if (!isFolder) continue;
+    else if (hasFiles(device)) replacements.set(name, { type: 'bind', source: device });
+    if (replacements.has(name)) delete volumes[name];
+    else volumes[name] = plain;
+  }
+  function replaced(mount: Mount): Mount {
+    const { source = '', volume, ...rest } = mount;
+    const other = mount.type === 'volume' ? replacements.get(source) : undefined;
+    if (other?.source === undefined) return other === undefined ? mount : { ...rest, ...other };
+    return { ...rest, ...other, source: join(other.source, volume?.subpath ?? '') };
+  }
+  const services = Object.entries(project.services).map(([name, service]) => [
+    name,
+    { ...service, volumes: (service.volumes ?? []).map(replaced) },
+  ]);
+  return { ...project, volumes, services: Object.fromEntries(services) };
+}
+
+/** A folder that can't be read is reported when it is copied. */
+function hasFiles(folder: string): boolean {
+  try {
+    return readdirSync(folder).length > 0;
+  } catch {
+    return existsSync(folder);
+  }
 }
 
 const publishesPorts = ({ ports = [], network_mode: mode }: ComposeService): boolean =>

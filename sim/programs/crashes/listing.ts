@@ -11,7 +11,7 @@ import type { FileKind, Reads } from './file-kinds.ts';
 import { changeOf, inodeOf, isLayer } from './operations.ts';
 import type { Operation } from './operations.ts';
 import { bearsOn } from './states.ts';
-import type { CrashState, FileId, LossKind, Restart } from './states.ts';
+import type { CrashState, FileId, Restart } from './states.ts';
 import { isInMinimum, urgencies, urgencyAtEnd, urgencyOfKill, urgencyOfLoss } from './urgency.ts';
 import type { Urgency } from './urgency.ts';
 
@@ -70,6 +70,8 @@ const wholeStatesMax = 1_000_000;
 const recentFilesMax = 8;
 /** Within a group, one state in this many is a kill at a commit, for as long as those last. */
 const statesPerCommit = 3;
+/** The minimum has kills at so many of an upgrade's first commits, where it takes its lock, and as many later ones. */
+const upgradeCommits = 8;
 const lossesOfOneFile = ['data', 'sectors', 'end'] as const;
 
 export function listStates(
@@ -86,14 +88,21 @@ export function listStates(
   let total = 0;
 
   for (const [span, { from, to, group }] of spans.entries()) {
-    const commitCounts = new Set(spreadOut(commitsIn(operations, from, to), statesPerKindMax));
+    const allCommits = commitsIn(operations, from, to);
+    const commitCounts = new Set([
+      ...(group === 'upgrade' ? allCommits.slice(0, upgradeCommits) : []),
+      ...spreadOut(allCommits, statesPerKindMax),
+    ]);
     const ownCommits = commits.get(group) ?? [];
     commits.set(group, ownCommits);
 
-    function add({ count, loses, victim, place, urgency: given }: Candidate): void {
+    function add(candidate: Candidate): void {
+      const { count, loses, victim, place } = candidate;
       const isAtEnd = place === '';
       const urgency =
-        restart === 'failover' ? given : urgencyOnDocker(operations[count - 1], loses, isAtEnd, group, spans[span + 1]);
+        restart === 'failover'
+          ? candidate.urgency
+          : urgencyOnDocker(candidate, operations[count - 1], group, spans[span + 1]);
       const wanted = `${restart} ${group} ${loses} ${isAtEnd ? span : place}`;
       const hasRoom = isAtEnd || kinds.size < kindsMax || kinds.has(wanted);
       const kind = hasRoom ? wanted : `${restart} ${group} ${loses} ${urgency}`;
@@ -114,21 +123,29 @@ export function listStates(
   // Each service that writes in a span is interrupted there at least once.
   const struck = new Set(urgent.flatMap((state) => (state.loses === 'nothing' ? writerOf(operations, state) : [])));
   const middles = [...kills].flatMap(([writer, own]) => (struck.has(writer) ? [] : spreadOut(own, 1)));
-  const minimum = [...urgent, ...middles];
+  const migrating = restart === 'failover' ? firstAndSpread(commits.get('upgrade') ?? []) : [];
+  const minimum = [...new Set([...urgent, ...middles, ...migrating])];
   return { total, minimum: minimum.length, states: [...new Set([...minimum, ...inOrder(all, commits, random)])] };
 }
 
 /** The volumes' own damage shows in a failover too. What is new on Docker is the containers' files, and the order. */
 function urgencyOnDocker(
+  { loses, place, urgency }: Candidate,
   last: Operation | undefined,
-  loses: LossKind,
-  isAtEnd: boolean,
   group: string,
   next: Span | undefined,
 ): Urgency {
+  const isAtEnd = place === '';
+  const isOfLayer = !isAtEnd && isLayer(last?.volume ?? '');
+  if (isOfLayer && loses === 'nothing' && isInMinimum(urgency)) return urgency;
   if (isAtEnd && next?.group !== group && loses === 'nothing') return next === undefined ? 'unsynced' : 'needed';
-  return isAtEnd || isLayer(last?.volume ?? '') ? 'likely' : 'other';
+  return isAtEnd || isOfLayer ? 'likely' : 'other';
 }
+
+const firstAndSpread = (commits: readonly ListedState[]): ListedState[] => [
+  ...commits.slice(0, upgradeCommits),
+  ...spreadOut(commits.slice(upgradeCommits), upgradeCommits),
+];
 
 const rankOf = ({ urgency }: ListedState): number => urgencies.indexOf(urgency);
 
@@ -216,7 +233,10 @@ function listSpan(
     const change = changeOf(operation);
     const file = kindOf(change?.to ?? change?.path ?? files.pathOf(operation));
     const place = `${change?.kind ?? 'sync'} ${file.name}`;
-    if (change !== undefined) add({ count, loses: 'nothing', place, urgency: urgencyOfKill(change, file) });
+    // Programs fill their /tmp with such files, and one that stays, like a pid file, is there at the span's end too.
+    const isScratch = file.isTemporary && isLayer(operation.volume);
+    if (change !== undefined)
+      add({ count, loses: 'nothing', place, urgency: isScratch ? 'likely' : urgencyOfKill(change, file) });
     hasChanges ||= change !== undefined;
     if (isLayer(operation.volume)) return;
     const written = files.follow(operation);

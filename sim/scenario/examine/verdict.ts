@@ -31,12 +31,12 @@ export interface Facts {
 const exitCodes = { passed: 0, failed: 1, inconclusive: 2, interrupted: 130 } as const;
 
 const finishes = 'the command finishes';
-const interruption = 'it was interrupted';
+export const interruption: Problem = { kind: 'error', name: finishes, message: 'it was interrupted' };
 
 /** Unless it has passed, the table has a violated or missed property, or there is a problem. */
 export function decide(facts: Facts): Decision {
   const outcome = outcomeOf(facts);
-  const ending = outcome === 'interrupted' ? interruption : facts.error;
+  const ending = outcome === 'interrupted' ? interruption.message : facts.error;
   const problems = [...facts.problems];
   if (ending !== undefined) problems.push({ kind: 'error', name: finishes, message: ending });
   return { outcome, exitCode: exitCodes[outcome], problems };
@@ -45,8 +45,7 @@ export function decide(facts: Facts): Decision {
 /** For a command whose exit code names the signal that stopped it, even after a failure. */
 export function asInterrupted({ problems }: Decision, exitCode: number = exitCodes.interrupted): Decision {
   const others = problems.filter(({ name }) => name !== finishes);
-  const ending = { kind: 'error', name: finishes, message: interruption } as const;
-  return { outcome: 'interrupted', exitCode, problems: [...others, ending] };
+  return { outcome: 'interrupted', exitCode, problems: [...others, interruption] };
 }
 
 function outcomeOf({ table, problems, error, isInterrupted }: Facts): Outcome {

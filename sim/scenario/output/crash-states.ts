@@ -31,8 +31,8 @@ function findingLines(finding: CrashFinding, file: string): string[] {
     ['Takes', takesText(finding)],
     ['Applies', reachText(finding)],
     ['Window', windowText(finding)],
-    ['Repeat', `shoal sim replay ${file}`],
-    ['Files', `shoal sim run ${file} --run-images --copy-to FOLDER`],
+    ['Repeat', file && `shoal sim replay ${file}`],
+    ['Files', file && `shoal sim run ${file} --run-images --copy-to FOLDER`],
   ];
   return [
     `Finding ${finding.index + 1}, in ${plural(states, 'state')}: ${text}.`,
@@ -95,7 +95,9 @@ function windowText(finding: CrashFinding): string {
 function restartLines({ onDocker, covered }: CrashAccount): string[] {
   if (onDocker === undefined) return [];
   if (onDocker === 'all') return ['For this project, a restart on Docker is the same as a failover.'];
-  return [`Of the covered states, ${onDocker} restart as on Docker, and ${covered - onDocker} as in a failover.`];
+  return [
+    `The covered states have ${plural(onDocker, 'restart')} as on Docker, and ${plural(covered - onDocker, 'failover')}.`,
+  ];
 }
 
 function summaryLines(account: CrashAccount): string[] {

@@ -1,10 +1,12 @@
 // A command's verdict as JUnit and as a page.
 
 import type { Verdict } from '../examine/examination.ts';
+import { interruption } from '../examine/verdict.ts';
 import type { ScenarioResult } from '../runner/result.ts';
 import type { Overall } from './explanation.ts';
 import { html, htmlPage } from './html.ts';
 import type { Content } from './html.ts';
+import { junitSuite } from './junit.ts';
 import { missedClause, propertiesJunit, propertySection } from './properties.ts';
 import type { ExampleOf } from './properties.ts';
 import { reportPage } from './scenario.ts';
@@ -31,6 +33,10 @@ export function verdictJunit({ table, problems }: Verdict, { subject, remarks, e
   }));
   return propertiesJunit(subject, table, remarks, { exampleOf, more });
 }
+
+/** For a command that ends before its first run. */
+export const interruptedJunit = (subject: string): string =>
+  junitSuite(subject, [{ name: interruption.name, outcome: interruption.kind, message: interruption.message }], '');
 
 /** `shown` is the verdict's run, with its recording if it has one. */
 export function verdictPage(verdict: Verdict, presentation: Presentation, shown: ScenarioResult | undefined): string {

@@ -3,13 +3,13 @@
 import { isMarked } from '../../../../cluster/objects/records/projects/compose-annotations.ts';
 import { mayExitAnnotation } from '../../../../cluster/objects/records/projects/test-template.ts';
 import type { Course } from '../../runner/crashes/course.ts';
-import { fits } from '../../runner/crashes/answers.ts';
 import { crashText } from '../../runner/crashes/description.ts';
 import { scratchWarnings } from '../../runner/crashes/scratch-files.ts';
 import { checkOf, keyOf } from '../../runner/crashes/services.ts';
 import { phaseOf, unorderedAt } from '../../runner/crashes/trial.ts';
 import type { Damage, Symptom } from '../../runner/crashes/trial.ts';
 import { counted } from '../../runner/explain/phrases.ts';
+import { blindSpotWarnings, showsNoStep } from './blind-spots.ts';
 import type { Cause, Reach, Severity, Window } from './causes.ts';
 import type { CoverageAccount } from './coverage.ts';
 import { differsOnDocker } from './plan.ts';
@@ -74,8 +74,16 @@ export interface Tally {
   /** The uids of the pods that came back only at a later start. */
   readonly restarted: Set<string>;
   readonly groups: Group[];
-  /** Of the damage that isn't a finding: the first example, and how many states have it. */
-  readonly remarks: Map<Symptom, { readonly states: number; readonly damage: Damage; readonly crash: string }>;
+  /** The damage that isn't a finding, because it isn't required not to be, or by the text that accepts it. */
+  readonly remarks: Map<Symptom, Remark>;
+  readonly accepted: Map<string, Remark>;
+}
+
+/** The first example, and how many states have it. */
+export interface Remark {
+  readonly states: number;
+  readonly damage: Damage;
+  readonly crash: string;
 }
 
 export function accountOf(trials: Trials | undefined, tally: Tally, obstacle: string | undefined): CrashAccount {
@@ -93,6 +101,7 @@ export function accountOf(trials: Trials | undefined, tally: Tally, obstacle: st
     judgedBy: judgedBy(course),
     findings: findings.sort((a, b) => a.index - b.index),
     notes: [
+      ...acceptanceNotes(course, tally),
       ...remarkNotes(tally),
       ...restartNotes(course, tally),
       ...watchNotes(trials),
@@ -102,6 +111,7 @@ export function accountOf(trials: Trials | undefined, tally: Tally, obstacle: st
       ...course.warnings,
       ...sameImageWarnings(course),
       ...scratchWarnings(course),
+      ...blindSpotWarnings(course),
       ...(unjudged > 0 ? [`${unjudged} of the states were not judged, the first ${firstObstacle}`] : []),
     ],
   };
@@ -140,12 +150,25 @@ function judgedBy({ habits, subject }: Course): Record<string, string> {
       const open = ports.get(pod.metadata.uid) ?? [];
       const ends = role === 'job' || containers.every((own) => ending.has(keyOf({ own })));
       if (service === subject.suite || ends) ways[service] = 'its exit code';
-      else if (containers.some((own) => checkOf({ own }))) ways[service] = 'its health check';
+      else if (containers.some((own) => isHealthCheck(checkOf({ own }), subject))) ways[service] = 'its health check';
       else if (open.length > 0) ways[service] = `staying up, and listening on ${open.join(' and ')}`;
       else ways[service] = 'staying up alone, since it has no health check and no port';
     }
   }
   return ways;
+}
+
+/** Compose has no checks of a port, so such a probe is only Shoal's stand-in for a missing check. */
+const isHealthCheck = (check: ReturnType<typeof checkOf>, { isAsUnderDocker }: Course['subject']): boolean =>
+  check !== undefined && !(isAsUnderDocker && check.tcpSocket !== undefined);
+
+function acceptanceNotes({ subject }: Course, { accepted }: Tally): string[] {
+  return subject.accepted.map((text) => {
+    const example = accepted.get(text);
+    if (example === undefined) return `no state that was tried has the accepted finding "${text}"`;
+    const { states, damage, crash } = example;
+    return `the accepted finding "${text}" is in ${counted(states, 'state')}. For example, after ${crash}, ${damage.text}`;
+  });
 }
 
 function remarkNotes({ remarks }: Tally): string[] {
@@ -193,15 +216,15 @@ function restartNotes({ subject, restarted: inCleanRuns }: Course, { restarted }
   });
 }
 
-function* gapNotes({ subject, phases, mapsFiles }: Course, { groups, kinds, coveredKinds }: Tally): Generator<string> {
+function* gapNotes(course: Course, { groups, kinds, coveredKinds }: Tally): Generator<string> {
+  const { subject, phases, mapsFiles } = course;
   const steps = phases.filter(({ kind }) => kind === 'step');
   const leftOut = [...new Set(phases.flatMap(({ project }) => project.leftOut))];
   if (coveredKinds.size < kinds)
     yield `the search reached only ${coveredKinds.size} of ${kinds} kinds of states, so a longer one may find more`;
   if (steps.length === 0) yield "nothing used the application; add --step 'SERVICE: COMMAND'";
   if (subject.looks.length === 0) yield "nobody looked at the data; add --look 'SERVICE: COMMAND'";
-  else if (steps.length > 0 && steps.every(({ answer }) => fits(answer, phases[0]?.answer ?? answer)))
-    yield 'the look shows the same after every step, so it may not see their data';
+  else if (showsNoStep(course)) yield 'the look shows the same after every step, so it may not see their data';
   if (leftOut.length > 0) yield `crash states were tried without ${leftOut.join(', ')}, since only images run in them`;
   if (mapsFiles && groups.some(({ needs }) => needs === 'kill'))
     yield 'a program maps files into its memory, and its stores are recorded late, so what is called a kill may take a power cut';

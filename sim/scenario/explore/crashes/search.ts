@@ -4,6 +4,7 @@ import type { ListedState, Span } from '../../../programs/crashes/listing.ts';
 import { isOnDocker } from '../../../programs/crashes/states.ts';
 import { PathPatterns } from '../../../programs/kernel/path-patterns.ts';
 import { BadInput } from '../../../world/artefact.ts';
+import type { PrintedLine } from '../../../world/pods.ts';
 import type { Coverage } from '../../crash-guarantees.ts';
 import type { Examination, RunSource } from '../../examine/examination.ts';
 import type { Problem } from '../../examine/verdict.ts';
@@ -12,14 +13,18 @@ import { wordingOf } from '../../runner/crashes/complaints.ts';
 import { playCourse } from '../../runner/crashes/course.ts';
 import type { Course } from '../../runner/crashes/course.ts';
 import { crashText, plainResult } from '../../runner/crashes/description.ts';
+import type { Place } from '../../runner/crashes/host.ts';
 import { savedStateOf } from '../../runner/crashes/replay.ts';
 import { hasLastingMounts, subjectOf } from '../../runner/crashes/subject.ts';
+import { acceptanceOf } from '../../runner/crashes/trial.ts';
 import type { Crash, Damage } from '../../runner/crashes/trial.ts';
+import { counted } from '../../runner/explain/phrases.ts';
 import type { OpenScenario } from '../../runner/open.ts';
 import type { ScenarioInput } from '../../schema.ts';
 import { accountOf } from './account.ts';
-import type { CrashAccount, Group, Tally } from './account.ts';
+import type { CrashAccount, Group, Remark, Tally } from './account.ts';
 import { OutOfTime } from './attempt.ts';
+import { requireVisibleData } from './blind-spots.ts';
 import { fileOf, findCause, severities, severityOf } from './causes.ts';
 import type { Cause } from './causes.ts';
 import { budgetAdvice, coverageText, isCovered } from './coverage.ts';
@@ -63,6 +68,9 @@ const statesPerWatch = 10;
 const upcomingMax = 1_000;
 /** The restarts that may go into the causes of a first start's findings: so many, and this share of all. */
 const firstStartProbes = { initial: 10, share: 1 / 4 };
+/** So many states are tried before any finding's cause is sought, if that leaves half the time and so many restarts. */
+const statesBeforeCauses = 16;
+const triesForCauses = 40;
 const property = 'it must survive every crash state that was tried';
 /** Of the budget, for a template's signal that comes late. */
 const signalShare = 1 / 5;
@@ -83,8 +91,12 @@ export class CrashSearch implements RunSource {
     restarted: new Set(),
     groups: [],
     remarks: new Map(),
+    accepted: new Map(),
   };
   readonly #seconds: SecondCrashes;
+  readonly #startMs = performance.now();
+  /** The states that break the application, and have yet to be traced to their causes. */
+  readonly #unexplained: Tried[] = [];
   #trials: Trials | undefined;
   #pool: Pool | undefined;
   #coverage: CoverageAccount | undefined;
@@ -117,7 +129,9 @@ export class CrashSearch implements RunSource {
       if (isOver(this.#setup)) throw new OutOfTime();
       this.#showProgress();
     };
-    const observer = { onPause, ...(mayBeTemplate && watchForTemplate(() => (isTemplate = true))) };
+    let place: Place | undefined;
+    const onAbandon = (given: Place): void => void (place = given);
+    const observer = { onPause, onAbandon, ...(mayBeTemplate && watchForTemplate(() => (isTemplate = true))) };
     try {
       const subject = await subjectOf(opened.scenario, seed);
       if (!mayBeTemplate && !hasLastingMounts(subject)) throw new BadInput('no service has a volume');
@@ -130,13 +144,14 @@ export class CrashSearch implements RunSource {
       const threads = threadCountFor(Math.min(this.#setup.jobs ?? 1, this.#setup.triesMax));
       if (threads > 1) this.#pool = new Pool(threads, { written: opened.written, linux: opened.scenario.linux, seed });
       const course = await playCourse(subject, observer, () => (this.#stage = 'making the control run'));
+      requireVisibleData(course);
       await this.#pool?.learn(course);
       this.#trials = new Trials(course, this.#setup, { onPause }, this.#pool);
     } catch (error) {
       await this.#pool?.close();
-      const flag = this.#budgetFlag();
-      if (error instanceof OutOfTime) this.#obstacle = `the time ran out while ${this.#stage}; raise ${flag}`;
-      else if (error instanceof BadInput) this.#obstacle = error.message + this.#savedOutputOf(error);
+      if (error instanceof OutOfTime) this.#obstacle = this.#outOfTimeText(place);
+      else if (error instanceof FailsWithoutCrash) this.#obstacle = error.message + this.#savedOutputOf(error.lines);
+      else if (error instanceof BadInput) this.#obstacle = error.message;
       else if (!(error instanceof IsTemplate)) throw error;
     }
     this.#preparationMs = performance.now() - startMs;
@@ -200,10 +215,19 @@ export class CrashSearch implements RunSource {
     return this.#setup.isAlone ? '--budget' : '--crash-budget';
   }
 
-  #savedOutputOf(error: BadInput): string {
+  #outOfTimeText(place: Place | undefined): string {
+    const where =
+      place === undefined ? '' : `, in ${place.title}, at ${(place.atMs / 1000).toFixed(1)} simulated seconds`;
+    const text = `the time ran out while ${this.#stage}${where}; raise ${this.#budgetFlag()}`;
+    const last = place?.lines.at(-1);
+    if (place === undefined || last === undefined || this.#setup.signal?.aborted) return text;
+    return `${text}\nThe last line, from ${last.pod.name}, was: ${last.text}${this.#savedOutputOf(place.lines)}`;
+  }
+
+  #savedOutputOf(printed: readonly PrintedLine[]): string {
     const { saveOutput, isAskedFor } = this.#setup;
-    if (!(error instanceof FailsWithoutCrash) || error.lines.length === 0 || !isAskedFor || !saveOutput) return '';
-    const lines = error.lines.map(({ atMs, pod, text }) => `${(atMs / 1000).toFixed(3)} ${pod.name}  ${text}\n`);
+    if (printed.length === 0 || !isAskedFor || !saveOutput) return '';
+    const lines = printed.map(({ atMs, pod, text }) => `${(atMs / 1000).toFixed(3)} ${pod.name}  ${text}\n`);
     return `\nThe services' output is in ${saveOutput(lines.join(''))}.`;
   }
 
@@ -230,13 +254,13 @@ export class CrashSearch implements RunSource {
     });
     const briefs = new Map<Crash, Damage | undefined>();
     let triesAtLastSecond = 0;
-    await this.#work(queue, trials, async (task, position) => {
+    await this.#work(queue, trials, examination, async (task, position) => {
       const { listed, crash } = task;
-      if (listed === undefined) return this.#crashAgain(task, trials, examination);
+      if (listed === undefined) return this.#crashAgain(task, trials);
       const tried = await this.#cover(task, listed, trials);
       if (tried === undefined) return;
       if (tried.trial?.isBrief) briefs.set(crash, tried.damage);
-      await this.#learn(trials, tried, examination);
+      this.#learn(trials, tried);
       if (tried.trial !== undefined && tried.damage === undefined && !isOnDocker(crash))
         this.#seconds.offer(crash, tried.trial.recovery, (spans[listed.span] as Span).group);
       if (this.#reached < plan.minimum || trials.count < triesAtLastSecond + triesPerSecondCrash) return;
@@ -245,13 +269,13 @@ export class CrashSearch implements RunSource {
       if (second !== undefined) queue.splice(position + 1 + secondCrashLead, 0, fullTrialOf(second));
     });
     // The states that have had a brief trial get a full one.
-    await this.#work([...briefs.keys()].map(fullTrialOf), trials, async (task) => {
+    await this.#work([...briefs.keys()].map(fullTrialOf), trials, examination, async (task) => {
       const tried = await trials.try(task);
       const isCounted = tried.damage?.symptom === briefs.get(task.crash)?.symptom;
-      await this.#learn(trials, isCounted ? { ...tried, damage: undefined } : tried, examination);
+      this.#learn(trials, isCounted ? { ...tried, damage: undefined } : tried);
     });
-    await this.#work(this.#seconds.rest().map(fullTrialOf), trials, (task) =>
-      this.#crashAgain(task, trials, examination),
+    await this.#work(this.#seconds.rest().map(fullTrialOf), trials, examination, (task) =>
+      this.#crashAgain(task, trials),
     );
   }
 
@@ -259,6 +283,7 @@ export class CrashSearch implements RunSource {
   async #work(
     queue: Queued[],
     trials: Trials,
+    examination: Examination,
     handle: (task: Queued, position: number) => Promise<void>,
   ): Promise<void> {
     for (const [position, task] of queue.entries()) {
@@ -271,6 +296,7 @@ export class CrashSearch implements RunSource {
           .values()
           .filter(isWanted);
       await handle(task, position);
+      if (position === queue.length - 1 || !this.#mayPutOffCauses(trials)) await this.#explainAll(trials, examination);
     }
   }
 
@@ -294,26 +320,37 @@ export class CrashSearch implements RunSource {
     return tried;
   }
 
-  async #crashAgain(task: Task, trials: Trials, examination: Examination): Promise<void> {
+  async #crashAgain(task: Task, trials: Trials): Promise<void> {
     const tried = await trials.try(task);
     this.#tally.secondCrashes += Number(tried.trial !== undefined);
-    await this.#learn(trials, tried, examination);
+    this.#learn(trials, tried);
   }
 
-  async #learn(trials: Trials, tried: Tried, examination: Examination): Promise<void> {
+  #learn(trials: Trials, tried: Tried): void {
     const { course } = trials;
     const { damage } = tried;
     if (!tried.isBroken) for (const uid of tried.trial?.restarted ?? []) this.#tally.restarted.add(uid);
     if (damage === undefined) return;
-    if (!tried.isBroken) {
-      const remark = this.#tally.remarks.get(damage.symptom) ?? {
-        states: 0,
-        damage,
-        crash: crashText(course, tried.crash),
-      };
-      this.#tally.remarks.set(damage.symptom, { ...remark, states: remark.states + 1 });
-      return;
-    }
+    if (tried.isBroken) return void this.#unexplained.push(tried);
+    const first = { states: 0, damage, crash: crashText(course, tried.crash) };
+    const acceptance = acceptanceOf(course, damage);
+    if (acceptance === undefined) addRemark(this.#tally.remarks, damage.symptom, first);
+    else addRemark(this.#tally.accepted, acceptance, first);
+  }
+
+  /** The likeliest states each take one restart, and a cause takes many, so causes wait unless the budget is short. */
+  #mayPutOffCauses({ count }: Trials): boolean {
+    const { triesMax, deadlineMs } = this.#setup;
+    const isInTime = performance.now() < (this.#startMs + deadlineMs) / 2;
+    return this.#reached < statesBeforeCauses && triesMax - count > triesForCauses && isInTime;
+  }
+
+  async #explainAll(trials: Trials, examination: Examination): Promise<void> {
+    for (const tried of this.#unexplained.splice(0)) await this.#explain(trials, tried, examination);
+  }
+
+  async #explain(trials: Trials, tried: Tried, examination: Examination): Promise<void> {
+    const { course } = trials;
     // Second crashes aren't among the listed states.
     const states = Number(tried.crash.earlier === undefined);
     const known = this.#groupOf(course, tried);
@@ -362,6 +399,7 @@ export class CrashSearch implements RunSource {
   }
 
   async #conclude(trials: Trials, examination: Examination): Promise<void> {
+    await this.#explainAll(trials, examination);
     const { listed, groups } = this.#tally;
     const rankOf = ({ needs }: Group): number => severities.indexOf(needs);
     for (const group of groups.filter(({ example }) => isFirstStart(example)).sort((a, b) => rankOf(a) - rankOf(b))) {
@@ -388,12 +426,18 @@ export class CrashSearch implements RunSource {
 
   #showProgress(): void {
     const { covered, listed, groups } = this.#tally;
-    const counts = `${covered} of ${listed} covered in ${this.#trials?.count} restarts, ${groups.length} found`;
+    const found = Math.max(groups.length, Math.min(1, this.#unexplained.length));
+    const counts = `${covered} of ${listed} covered in ${counted(this.#trials?.count ?? 0, 'restart')}, ${found} found`;
     this.#setup.onProgress?.(`crash states: ${this.#trials === undefined ? this.#stage : counts}`);
   }
 }
 
 const fullTrialOf = (crash: Crash): Task => ({ crash, mayBeBrief: false, needsWatch: true });
+
+function addRemark<Key>(remarks: Map<Key, Remark>, key: Key, first: Remark): void {
+  const remark = remarks.get(key) ?? first;
+  remarks.set(key, { ...remark, states: remark.states + 1 });
+}
 
 const isMild = ({ damage }: Tried): boolean => damage?.symptom === 'lost step' || damage?.symptom === 'half-done step';
 

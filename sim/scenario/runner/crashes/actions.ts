@@ -42,6 +42,8 @@ export interface Outcome {
   readonly isOk: boolean;
   /** What it printed, or the response's body. A failure ends with its exit code or status. */
   readonly text: string;
+  /** The text is only the beginning. */
+  readonly isCut?: boolean;
 }
 
 /** Throws `BadInput` if it is written wrongly. */
@@ -149,7 +151,8 @@ class Caller {
       if (answer.failure !== undefined) return { isOk: false, text: `${text}\n(${answer.failure.reason})`.trimStart() };
       if (calls.includes(call)) answers.push({ ...answer, text });
     }
-    return { isOk: true, text: show?.(answers.map(({ data, text }) => data ?? text)) ?? answers.at(-1)?.text ?? '' };
+    const shown = show?.(answers.map(({ data, text }) => data ?? text)) ?? answers.at(-1)?.text ?? '';
+    return { isOk: true, text: shown, ...(answers.at(-1)?.isCut && { isCut: true }) };
   }
 
   /** Lets time pass until the task has settled. Each call has a timeout, so something always wakes it. */

@@ -67,6 +67,15 @@ export function lacksOldAndNew(before: Answer, after: Answer, outcome: Outcome):
   return ![...removed, ...added].some((word) => inSeen.has(word));
 }
 
+/** Of the words that the steps have added since `first`: how many the outcome lacks, and how many it still has. */
+export function lostWords(first: Answer, stored: Answer, outcome: Outcome): { lost: number; kept: number } {
+  const atFirst = new Set(first.isOk ? wordsIn(first.text) : []);
+  const added = knownWords(stored).filter((word) => !atFirst.has(word));
+  const inSeen = new Set(wordsIn(outcome.text));
+  const kept = added.filter((word) => inSeen.has(word)).length;
+  return { lost: added.length - kept, kept };
+}
+
 /** Other words may be readings of a clock. */
 const isId = (word: string): boolean => word.length >= 8 && /[a-z]/i.test(word) && !word.includes(':');
 

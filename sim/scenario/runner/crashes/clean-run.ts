@@ -23,7 +23,11 @@ export function withCleanRun<T>(setup: SessionSetup, work: (session: Session) =>
     try {
       return await work(session);
     } catch (error) {
-      if (!(error instanceof BadInput)) throw error;
+      if (!(error instanceof BadInput)) {
+        setup.observer?.onAbandon?.(session.place());
+        throw error;
+      }
+      if (!(error instanceof BadInputAtSeed)) await session.outlastSpin();
       const place = error instanceof BadInputAtSeed ? `in ${session.title}, without any crash: ` : '';
       throw new FailsWithoutCrash(place + error.message, session.lines());
     }

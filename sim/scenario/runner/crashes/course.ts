@@ -217,7 +217,9 @@ async function withControl(
     return [live, restarted];
   }
 
-  return withCleanRun({ ...setup, pollingLoops }, async (session) => {
+  // Only the reads of files that are on a volume are reported.
+  const layers = subject.recordsLayers ? 'renewed' : undefined;
+  return withCleanRun({ ...setup, layers, pollingLoops }, async (session) => {
     let seen: [Outcome, Outcome] | undefined;
     for (const phase of recorded.phases) {
       if (seen === undefined || phase.kind !== 'restart') seen = await lookAroundRestart(session, phase, seen?.[1]);
@@ -389,9 +391,10 @@ async function begin(session: Session, { action, project, title }: Phase): Promi
 /** Without a health check, only time tells that a service has finished starting. */
 async function settle(session: Session, { kind, title }: Phase): Promise<void> {
   const { services } = session;
-  const { steadyMs, steadyUncheckedMs, settleMs, settleUncheckedMs } = crashLimits;
+  const { startMs, steadyMs, steadyUncheckedMs, settleMs, settleUncheckedMs } = crashLimits;
   if (kind !== 'step' && services.isUnchecked()) {
-    await services.awaitPorts(settleUncheckedMs);
+    // Findings from before 0.11.0 were recorded with the shorter wait.
+    await services.awaitPorts(settleUncheckedMs, session.subject.recordsLayers ? startMs : settleUncheckedMs);
     requireUp(await services.stayUp(steadyUncheckedMs, settleUncheckedMs), title);
   } else {
     requireUp(await services.stayUp(steadyMs, settleMs), title);

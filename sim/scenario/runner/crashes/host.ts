@@ -42,12 +42,23 @@ export interface HostObserver {
   onAction?(kind: 'step' | 'look', action: Action, outcome?: Outcome): void;
   /** A program opens a file on a volume to read it. */
   onRead?(path: string): void;
+  /** A run without a crash is given up, as when its time is over. */
+  onAbandon?(place: Place): void;
   /** Called now and then. It throws to end the run. */
   onPause?(): void;
 }
 
+export interface Place {
+  /** Such as "step 2". */
+  readonly title: string;
+  readonly atMs: number;
+  readonly lines: readonly PrintedLine[];
+}
+
 /** In real time. Between these, signal handlers and the progress line get their turn. */
 const batchMs = 100;
+/** A spinning thread says so several times within `gapMs`. Time also passes between its minute of pauses. */
+const spin = { gapMs: 1_000, msMax: 100_000 };
 
 export class Host {
   readonly project: Project;
@@ -66,6 +77,7 @@ export class Host {
   #starts = 0;
   #events = 0;
   #pauseAtMs = 0;
+  #spunAtMs = -Infinity;
 
   constructor(setup: HostSetup) {
     const { project, seed, volumes } = setup;
@@ -101,6 +113,9 @@ export class Host {
     const machine = this.#world.machine(1);
     this.end = { machine, node: hostName, ip: hostIP, random: createRandom(seed), isUp: () => true };
     this.pods.events.on('line', (line) => this.#keep(line));
+    this.pods.events.on('call', ({ name }) => {
+      if (name === 'spins') this.#spunAtMs = this.nowMs();
+    });
     setup.observer?.onBoot?.(this);
   }
 
@@ -137,6 +152,15 @@ export class Host {
       before = activity();
       await this.sleep(quietMs);
     }
+  }
+
+  /**
+   * A long computation may have been taken for a polling loop, and slowed down. The supervisor finds that out only after
+   * a minute, and the run then begins again. So nothing may be concluded while a thread spins.
+   */
+  async outlastSpin(): Promise<void> {
+    const endMs = this.nowMs() + spin.msMax;
+    while (this.nowMs() < Math.min(endMs, this.#spunAtMs + spin.gapMs)) await this.sleep(spin.gapMs / 2);
   }
 
   /** The TCP ports on which the pod listens. */

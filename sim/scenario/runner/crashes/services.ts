@@ -13,6 +13,7 @@ import { followedMsMax } from '../start-order.ts';
 import { mostTelling } from './complaints.ts';
 import type { Host } from './host.ts';
 import { crashLimits } from './limits.ts';
+import { isLasting } from './mounts.ts';
 import type { PlannedContainer, PlannedPod } from './project.ts';
 import { restartPauseMs } from './restarts.ts';
 
@@ -143,11 +144,14 @@ export class Services {
     );
   }
 
-  /** Gives the services without a health check the time to open a port. */
-  async awaitPorts(ms: number): Promise<void> {
+  /** Gives the services without a health check the time to open a port. Those that serve or store get `longMs`. */
+  async awaitPorts(ms: number, longMs: number): Promise<void> {
     const isShown = (slot: Slot): boolean =>
       slot.state === 'done' || checkOf(slot) !== undefined || this.#host.portsOf(slot.planned).length > 0;
+    const matters = ({ planned, own }: Slot): boolean =>
+      publishedPortsOf(planned.pod).length > 0 || own.sources.values().some(isLasting);
     await this.#poll(() => this.#all().every(isShown), ms);
+    await this.#poll(() => this.#all().filter(matters).every(isShown), longMs - ms);
   }
 
   habits(): Habits {

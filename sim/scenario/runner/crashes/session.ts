@@ -7,7 +7,7 @@ import { perform } from './actions.ts';
 import type { Action, Outcome } from './actions.ts';
 import { errorIn, wordingOf } from './complaints.ts';
 import { Host } from './host.ts';
-import type { HostObserver, HostSetup } from './host.ts';
+import type { HostObserver, HostSetup, Place } from './host.ts';
 import { crashLimits } from './limits.ts';
 import type { PlannedPod, Project } from './project.ts';
 import { Services } from './services.ts';
@@ -39,7 +39,9 @@ const rebootMs = 1_000;
 export async function withSession<T>(setup: SessionSetup, work: (session: Session) => Promise<T>): Promise<T> {
   const session = new Session(setup);
   try {
-    return await work(session);
+    const result = await work(session);
+    await session.outlastSpin();
+    return result;
   } finally {
     await session.close();
   }
@@ -75,8 +77,16 @@ export class Session {
     return this.#setup.observer;
   }
 
+  get subject(): Subject {
+    return this.#setup.subject;
+  }
+
   get hasLooks(): boolean {
     return this.#setup.subject.looks.length > 0;
+  }
+
+  place(): Place {
+    return { title: this.title, atMs: this.#boot?.host.nowMs() ?? this.#nextBootMs, lines: this.lines() };
   }
 
   /** The last lines of each boot. */
@@ -116,7 +126,11 @@ export class Session {
   async look(): Promise<Outcome> {
     const outcomes: Outcome[] = [];
     for (const look of this.#setup.subject.looks) outcomes.push(await this.#perform('look', look, crashLimits.lookMs));
-    return { isOk: outcomes.every(({ isOk }) => isOk), text: outcomes.map(({ text }) => text).join('\n') };
+    return {
+      isOk: outcomes.every(({ isOk }) => isOk),
+      text: outcomes.map(({ text }) => text).join('\n'),
+      ...(outcomes.some(({ isCut }) => isCut) && { isCut: true }),
+    };
   }
 
   /** The error that a service has printed during the last failed step or look, or else before. `usual` lines are none. */
@@ -139,8 +153,14 @@ export class Session {
     return outcome;
   }
 
+  /** As `Host.outlastSpin`. */
+  async outlastSpin(): Promise<void> {
+    await this.#boot?.host.outlastSpin();
+  }
+
   /** A clean stop. */
   async stop(): Promise<void> {
+    await this.outlastSpin();
     await this.#boot?.services.stop();
     await this.close();
   }

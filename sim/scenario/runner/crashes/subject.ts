@@ -31,6 +31,8 @@ export interface Subject {
   readonly phases: readonly Phase[];
   readonly looks: readonly Action[];
   readonly required: NonNullable<CrashSettings['require']>;
+  /** Damage whose report has one of these texts is no finding. */
+  readonly accepted: readonly string[];
   /** It is a compose project whose pods show whether Docker would restart them. */
   readonly isAsUnderDocker: boolean;
   /** The containers' own files are recorded too, for the restarts on Docker. */
@@ -61,7 +63,7 @@ export async function subjectOf(scenario: Scenario, seed: number = scenario.seed
     throw new BadInput(`${required.join(' and ')} can only be judged with a step and a look; add --step and --look`);
   for (const action of [...setup, ...steps, ...looks]) checkAction(project, action);
   const next = await nextVersionOf(scenario);
-  if (next !== undefined) for (const look of looks) checkAction(next, look);
+  if (next !== undefined) checkLooksAfterUpgrade(next, looks);
   const phases: Phase[] = [
     { kind: 'first start', title: 'the first start', project },
     ...setup.map((action): Phase => ({ kind: 'step', title: 'the set-up', project, action, isSpared: true })),
@@ -78,10 +80,20 @@ export async function subjectOf(scenario: Scenario, seed: number = scenario.seed
     phases,
     looks,
     required,
+    accepted: scenario.crashStates?.accept ?? [],
     isAsUnderDocker: isAsUnderDocker(scenario),
     recordsLayers: recordsLayers(scenario),
     suite: suite?.service,
   };
+}
+
+function checkLooksAfterUpgrade(next: Project, looks: readonly Action[]): void {
+  try {
+    for (const look of looks) checkAction(next, look);
+  } catch (error) {
+    if (!(error instanceof BadInput)) throw error;
+    throw new BadInput(`a look must work in both versions, but after the upgrade, ${error.message}`);
+  }
 }
 
 const isAsUnderDocker = ({ project, containerFiles }: Scenario): boolean =>

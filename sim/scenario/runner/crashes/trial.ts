@@ -103,10 +103,17 @@ export const isAnswered = (course: Course, state: Crash): boolean =>
   firstOf(state).count >= phaseOf(course, state).answeredAt;
 
 /** Many programs promise neither that a step is all or nothing, nor that it is on the disk when it returns. */
-export function isFinding({ subject: { required } }: Course, { symptom }: Damage): boolean {
+export function isFinding(course: Course, damage: Damage): boolean {
+  const { required } = course.subject;
+  const { symptom } = damage;
+  if (acceptanceOf(course, damage) !== undefined) return false;
   if (symptom === 'half-done step') return required.includes('atomicity');
   return symptom !== 'lost step' || required.includes('durability');
 }
+
+/** The text by which the user has accepted this damage. */
+export const acceptanceOf = ({ subject }: Course, { said, logged }: Damage): string | undefined =>
+  subject.accepted.find((text) => said.includes(text) || logged?.line.includes(text));
 
 export function remainsOf(course: Course, state: Crash, journalsData = false): Remains {
   const volumes = new Volumes({ ...course.subject.settings, journalsData });
@@ -181,7 +188,7 @@ export function tryState(
     if (!isBrief && course.watching !== 'useless') trouble ??= await services.watch(crashLimits.watchMs);
     const restarted = services.restarted();
     const found = trouble === undefined ? await judge(course, remains, session) : notStarted(trouble);
-    const logged = found && found.symptom !== 'does not start' && session.complaint(course.lines);
+    const logged = found && found.symptom !== 'does not start' && (found.logged ?? session.complaint(course.lines));
     const damage = found && { ...found, ...(logged && { logged }) };
     const { host } = session;
     return { damage, recovery, isBrief, restarted, lines: session.lines(), endMs: host.nowMs(), hash: host.hash() };
@@ -365,22 +372,25 @@ async function judgeWrite(
   const { answer } = phaseOf(course, { phase: reached });
   const before = fits(answer, seen) ? { ...answer, ...seen } : answerOf(seen);
   let result = await takeSteps(course, session, steps, before, expected);
+  let logged: Complaint | undefined;
   if (!result.hasWritten) {
     await session.host.sleep(writePauseMs);
+    logged = session.complaint(course.lines);
     const trouble = session.services.isDown() ? await session.services.comeUp() : undefined;
     if (trouble !== undefined) return notStarted(trouble, ` after ${target.title}`);
     // The next step may need the interrupted one, whose loss no look need show.
     const interrupted = phaseOf(course, state);
     const again = interrupted.kind === 'step' ? [...new Set([interrupted, ...steps])] : steps;
     const retried = await takeSteps(course, session, again, before, expected);
-    // Scratch files that the first attempt has only just left don't explain its own failure.
+    // A step that fails again may only have met what its first attempt has left, so that one is quoted.
     const metOwn = retried.metScratch.some((step) => steps.includes(step) && !result.metScratch.includes(step));
-    if (retried.hasWritten || !metOwn) result = retried;
+    const isOtherAttempt = again.length > steps.length && !metOwn;
+    if (retried.hasWritten || isOtherAttempt) [result, logged] = [retried, undefined];
   }
   if (!result.hasWritten) {
     if (isOnDocker(state) && result.metScratch.length > 0) return undefined;
     const what = result.hasReturned ? "succeeds afterwards, but the look doesn't show it" : 'fails afterwards';
-    return { symptom: 'cannot write', text: `${target.title} ${what}`, said: result.said };
+    return { symptom: 'cannot write', text: `${target.title} ${what}`, said: result.said, ...(logged && { logged }) };
   }
   const hidden = result.isAsExpected && checksNextStart ? await judgeNextStart(course, session, target) : undefined;
   return hidden && { ...hidden, wasHidden: true };

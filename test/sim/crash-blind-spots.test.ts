@@ -1,0 +1,183 @@
+// Projects that a crash test could pass without having tested them, and findings that their users can't fix.
+
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { planStates } from '../../sim/scenario/explore/crashes/plan.ts';
+import { CrashSearch } from '../../sim/scenario/explore/crashes/search.ts';
+import { PathPatterns } from '../../sim/programs/kernel/path-patterns.ts';
+import { playCourse } from '../../sim/scenario/runner/crashes/course.ts';
+import { crashText } from '../../sim/scenario/runner/crashes/description.ts';
+import { Session } from '../../sim/scenario/runner/crashes/session.ts';
+import { subjectOf } from '../../sim/scenario/runner/crashes/subject.ts';
+import {
+  app,
+  brief,
+  dir,
+  functions,
+  onLinux,
+  open,
+  project,
+  reportOf,
+  search,
+  serve,
+  service,
+  wait,
+} from './crash-apps.ts';
+
+const idle = `trap exit TERM; ${wait}`;
+const rewrites = (file) =>
+  `[ ! -e ${file} ] || [ "$(cat ${file})" ] || { echo error: ${file} is empty; exit 1; }; echo 1 >${file}`;
+
+async function minimumOf(scenario) {
+  const course = await playCourse(await subjectOf((await open(scenario)).opened.scenario));
+  const { states, minimum } = planStates(course, new PathPatterns(), 1, 'minimum');
+  const { operations } = course;
+  return states.slice(0, minimum).map((state) => crashText(course, { ...state, operations, phase: state.span }));
+}
+
+onLinux('an accepted finding is a note, but needs the minimum, and hides no other', async () => {
+  const accept = ['a is empty', 'never said'];
+  const found = await search(app(rewrites('a'), { accept }), { triesMax: 12 });
+  assert.equal([found.findings, found.verdict.exitCode], [[], 0]);
+  assert.match(reportOf(found), /the accepted finding "a is empty" is in \d+ states/);
+  assert.match(reportOf(found), 'no state that was tried has the accepted finding "never said"');
+  assert.is((await search(app(rewrites('a'), { accept }), { triesMax: 2 })).verdict.exitCode, 2);
+  const other = await search(app(`${rewrites('a')}; ${rewrites('b')}`, { accept }), { triesMax: 4 });
+  assert.equal(brief(other), ['does not start, kill, /data/b']);
+});
+
+onLinux('a look that is cut before any step shows is refused, and one that is cut later gets a warning', async () => {
+  const steps = [`app: ${functions}; save a 2`];
+  const filler = `x=a; while [ \${#x} -lt 300000 ]; do x=$x$x; done; echo $x`;
+  const searchWith = (look) => search(app('[ -e a ] || save a 1', { steps, looks: [`app: ${look}`] }), { triesMax: 1 });
+  assert.match((await searchWith(`${filler}; cat /data/a`)).obstacle, /more than 256 KiB.*No step shows there/);
+  assert.match((await searchWith(`cat /data/a; ${filler}`)).warnings.join(), 'more than 256 KiB');
+});
+
+onLinux('an upgrade that loses all data by itself is refused, and one that loses some gets a warning', async () => {
+  const usage = { steps: [`web: ${functions}; save a 'milk tea'`], looks: ['web: cat /data/a'] };
+  const web = service(`[ -e a ] || save a none; ${serve()}`);
+  function upgradeTo(script) {
+    const upgrade = project({ web: service(`${script}; ${serve()}`) }).compose;
+    return search(project({ web }, { ...usage, upgrade }), { triesMax: 1 });
+  }
+  const total = await upgradeTo('save a none');
+  assert.match(
+    total.obstacle,
+    /loses the steps' data without any crash: the look shows "milk tea" before it, but "none"/,
+  );
+  assert.is(total.verdict.exitCode, 2);
+  assert.match((await upgradeTo('save a milk')).warnings.join(), 'the upgrade may lose data');
+  const idleUpgrade = (await upgradeTo('true')).warnings.join();
+  assert.match(idleUpgrade, 'the upgrade writes to no volume');
+  assert.not.match(idleUpgrade, 'may lose data');
+});
+
+onLinux(
+  "the minimum has each of an upgrade's first commits, and a container's own file that a start reads",
+  async () => {
+    const migrate = 'i=0; while [ $i -lt 40 ]; do i=$((i + 1)); echo . >>db; sync db; done';
+    const upgrade = project({ web: service(`${migrate}; ${serve()}`) }).compose;
+    const web = service(
+      `echo 1 >/app.conf; echo 2 >/app.conf; cat /app.conf; echo 1 >/unread; echo 2 >/unread; save a; ${serve()}`,
+    );
+    const minimum = await minimumOf(project({ web }, { upgrade }));
+    const commits = minimum.filter((text) => /^a kill after the write .*\/data\/db.* upgrade/.test(text));
+    assert.ok(commits.length >= 16, commits.join('\n'));
+    assert.ok(commits.some((text) => text.includes('at offset 2,')));
+    assert.ok(minimum.includes('a kill after the truncation of /app.conf to 0 bytes, in the first start'));
+    assert.not.match(minimum.join(), 'truncation of /unread');
+  },
+);
+
+onLinux(
+  'a service without a health check is awaited for a minute, and one that stays silent gets a warning',
+  async () => {
+    const late = service(`sleep 45; ${rewrites('a')}; ${serve()}`);
+    const never = service(`sleep 999; ${serve()}`, { volumes: ['./other:/data'] });
+    const exposed = service(serve(), { volumes: [], expose: [80] });
+    const found = await search(project({ late, never, exposed }), { triesMax: 1 });
+    assert.equal(brief(found), ['does not start, kill, /data/a']);
+    assert.equal(
+      found.warnings.filter((text) => text.includes('may not have started')).map((text) => text.split(' ')[0]),
+      ['never'],
+    );
+    assert.is(found.judgedBy.exposed, 'staying up, and listening on 80');
+  },
+);
+
+onLinux('a step that fails after a crash is quoted from its first attempt', async () => {
+  const refuse = '[ ! -e /tried ] || { echo already present; exit 1; }; : >/tried; echo the index is locked; exit 1';
+  const steps = [`app: ${functions}; [ ! -e lock ] || { ${refuse}; }; : >lock; save a 2; rm lock; sync`];
+  const { findings } = await search(app('[ -e a ] || save a 1', { steps, looks: ['app: cat /data/a'] }), {
+    triesMax: 5,
+  });
+  assert.match(findings[0].said, 'the index is locked');
+});
+
+onLinux(
+  'volumes of the local driver are folders, a tmpfs, or filled from the image if their folder is empty',
+  async () => {
+    const bound = (device) => ({ driver: 'local', driver_opts: { type: 'none', o: 'bind', device } });
+    const volumes = {
+      config: bound('./config'),
+      data: bound('./data'),
+      run: { driver_opts: { type: 'tmpfs', device: 'tmpfs' } },
+    };
+    const start = `cat /config/settings greeting; [ ! -e /run/pid ]; : >/run/pid; save a; ${idle}`;
+    const scenario = project(
+      { web: service(start, { volumes: ['config:/config', 'data:/data', 'run:/run'] }) },
+      {},
+      volumes,
+    );
+    for (const name of ['config', 'data']) mkdirSync(join(scenario.compose, name));
+    writeFileSync(join(scenario.compose, 'config/settings'), 'on');
+    const { obstacle, findings, tried } = await search(scenario, { triesMax: 2 });
+    assert.equal([obstacle, findings, tried], [undefined, [], 2]);
+  },
+);
+
+onLinux('with a long budget, the likeliest states are all tried before any cause is sought', async () => {
+  const stop = new AbortController();
+  const onProgress = (text) => /^crash states: 2 of \d+ covered in 2 restarts/.test(text) && stop.abort();
+  const scenario = app(`${rewrites('a')}; sync a; ${rewrites('b')}; sync b`);
+  const found = await search(scenario, { triesMax: Infinity, signal: stop.signal, onProgress });
+  assert.ok(found.tried <= 3 && found.findings.length > 0, reportOf(found));
+});
+
+onLinux('a finding that cannot be saved is still reported, and fails the command', () => {
+  const file = join(dir, 'unsaved.json');
+  writeFileSync(file, JSON.stringify(app(rewrites('a'))));
+  const command = [process.execPath, resolve('sim/main.ts'), 'explore', file, '--run-images', '--runs=1'];
+  const fullDisk = 'mkdir full; mount -t tmpfs -o size=4k tmpfs full; echo >full/filler; exec "$@" --out full/findings';
+  const { status, stdout, stderr } = spawnSync('unshare', ['-rm', 'sh', '-ec', fullDisk, 'sh', ...command], {
+    cwd: dir,
+    encoding: 'utf8',
+  });
+  assert.is(status, 1, stderr);
+  assert.match(stderr, /finding 1 was not saved: .*ENOSPC/);
+  assert.match(stdout, /Finding 1.*a is empty/s);
+  assert.not.match(stdout, 'Repeat:');
+});
+
+onLinux('a budget that ends before the first crash says where, and saves the output', async () => {
+  const { opened } = await open(app('save a; echo loading', { steps: ['app: while :; do cat /ready; done'] }));
+  const saved = [];
+  const setup = { opened, seed: 1, isAlone: true, isAskedFor: true, deadlineMs: Infinity, triesMax: 1 };
+  // The time ends once the step has begun.
+  const { step } = Session.prototype;
+  Session.prototype.step = function (action) {
+    setup.deadlineMs = 0;
+    return step.call(this, action);
+  };
+  const source = new CrashSearch(Object.assign(setup, { saveOutput: (text) => (saved.push(text), 'the.log') }));
+  await source.prepare().finally(() => (Session.prototype.step = step));
+  assert.match(source.account().obstacle, /recording a run without a crash, in step 1, at [\d.]+ simulated seconds/);
+  assert.match(source.account().obstacle, /was: loading\n.* output is in the\.log/);
+  assert.match(saved.join(), 'app  loading');
+});
+
+test.run();
