@@ -1,7 +1,8 @@
 // Groups test files that can share a process. Loading and compiling the sources takes longer than most unit tests
 // and scenarios do, and starting peers takes longer than many end-to-end tests. Any other file gets a process of its own.
 
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 
 /**
  * The size of a batch, by group: a folder, or `tools` for the asynchronous tests of the simulator's tools. Each process
@@ -28,6 +29,28 @@ const measuresMemory = /\b(node:v8|memoryUsage)\b/;
 /** While a file waits at its top level, uvu would start the other files' tests, and later run them again. */
 const awaitsAtTopLevel = /^\S.*\bawait\b/m;
 
+/** A helper loads once in a process, so its hooks would run for the first file alone, and its settings for all. */
+const setsUpProcess = /^(test\.(before|after)\b|process\.(chdir\b|env\S* [?|]*= )|((export )?const [^=]*= )?await\b)/m;
+
+const helpers = new Map();
+
+/** Whether the file imports such a helper, directly or through others. */
+function usesSetUp(file, source) {
+  const imported = [...source.matchAll(/^(?:import|export|\} from)[^'\n]*'(\.[^']*\.ts)';$/gm)];
+  // Some of these lines are in the text of a program that a test writes.
+  const paths = imported
+    .map(([, name]) => join(dirname(file), name))
+    .filter((path) => path.startsWith('test/') && existsSync(path));
+  return paths.some((path) => {
+    if (helpers.has(path)) return helpers.get(path);
+    // Helpers may import each other.
+    helpers.set(path, false);
+    const text = readFileSync(path, 'utf8');
+    helpers.set(path, setsUpProcess.test(text) || usesSetUp(path, text));
+    return helpers.get(path);
+  });
+}
+
 const isAsynchronous = (source) => /\b(async|await)\b/.test(source);
 
 /** Files of one group can share a process. Null for a file that can't. */
@@ -35,7 +58,7 @@ function groupOf(file) {
   const folder = /^test\/(unit|scenario|sim)\//.exec(file)?.[1];
   if (folder === undefined) return null;
   const source = readFileSync(file, 'utf8');
-  if (runsPrograms.test(source)) return null;
+  if (runsPrograms.test(source) || usesSetUp(file, source)) return null;
   if (!isAsynchronous(source)) return folder;
   if (dependsOnProcess.test(source) || awaitsAtTopLevel.test(source)) return null;
   if (folder !== 'sim') return folder;

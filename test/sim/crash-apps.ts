@@ -13,7 +13,8 @@ import { openScenario } from '../../sim/scenario/runner/open.ts';
 
 export const dir = mkdtempSync(join(tmpdir(), 'shoal-crashes-'));
 process.env.XDG_CACHE_HOME = join(dir, 'cache');
-test.after(() => rmSync(dir, { recursive: true }));
+// A hook of `test` would belong to only the first of the files in this process.
+process.on('exit', () => rmSync(dir, { recursive: true }));
 
 const hasPrograms =
   existsSync('/bin/busybox') &&

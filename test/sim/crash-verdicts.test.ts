@@ -256,7 +256,7 @@ onLinux('SIGTERM ends a search with its report and its JUnit file', async () => 
   const junit = join(dir, 'terminated.xml');
   const many = 'i=0; while [ $i -lt 200 ]; do i=$((i + 1)); echo $i >>log; done';
   writeFileSync(file, JSON.stringify(app(`[ ! -e a ] || [ "$(cat a)" ]; echo 1 >a; ${many}`)));
-  const flags = ['--run-images', '--jobs=2', `--junit=${junit}`, `--out=${join(dir, 'terminated')}`];
+  const flags = ['--run-images', '--jobs=2', '--budget=24h', `--junit=${junit}`, `--out=${join(dir, 'terminated')}`];
   const child = spawn(process.execPath, ['sim/main.ts', 'explore', file, ...flags]);
   let progress = '';
   child.stderr.on('data', (data) => {
@@ -271,10 +271,11 @@ onLinux('SIGTERM ends a search with its report and its JUnit file', async () => 
 
 onLinux("after SIGTERM, the JSON has the command's own exit code", async () => {
   const file = join(dir, 'unfinished.json');
-  // All these states would take far longer than the first line of progress.
+  // Neither the budget nor the 20,000 states can end before the signal, which follows the first line of progress.
   const many = 'i=0; [ -e log ] || while [ $i -lt 5000 ]; do i=$((i + 1)); echo $i >>log; done';
   writeFileSync(file, JSON.stringify(app(many, { cover: 'all' })));
-  const child = spawn(process.execPath, ['sim/main.ts', 'explore', file, '--run-images', '--jobs=1', '--output=json']);
+  const flags = ['--run-images', '--jobs=1', '--budget=24h', '--output=json'];
+  const child = spawn(process.execPath, ['sim/main.ts', 'explore', file, ...flags]);
   let progress = '';
   child.stderr.on('data', (data) => {
     progress += data;

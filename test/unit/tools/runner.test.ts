@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../../cluster/random.ts';
+import { batches } from '../../runner/batches.ts';
 import { affectedTests } from '../../runner/changed.ts';
 import { costSeconds, parseShard, shardOf } from '../../runner/order.ts';
 import { openRecords } from '../../runner/records.ts';
@@ -74,6 +75,16 @@ test('a set-up that throws prints its error, and fails its file', () => {
 test("no test uses uvu's own hook for its set-up", () => {
   const users = globSync('test/**/*.test.ts').filter((path) => /\btest\.before\(/.test(readFileSync(path, 'utf8')));
   assert.equal(users, [], 'use beforeAll from test/before-all.ts');
+});
+
+test('a file whose helper sets up the process has that to itself', () => {
+  const own = 'test/sim/crash-calls.test.ts';
+  const all = batches(globSync('test/sim/*.test.ts'));
+  assert.equal(
+    all.find((batch) => batch.includes(own)),
+    [own],
+  );
+  assert.ok(all.some((batch) => batch.length > 1));
 });
 
 test('parseShard accepts only K/N, with K from 1 to N', () => {
