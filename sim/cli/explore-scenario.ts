@@ -57,7 +57,8 @@ export async function exploreScenario(file: string | undefined, flags: ExploreFl
   checkFolder(flags.out);
   const { source, assumptions } = file === undefined ? fromManifests(flags) : { source: file, assumptions: [] };
   const subject = file === undefined ? (flags.filename?.join(', ') ?? '') : nameOf(file);
-  const opened = await quittingWithReport(subject, flags, openScenario(source, flags));
+  const stopQuitting = quitWithReportOnInterrupt(subject, flags);
+  const opened = await openScenario(source, flags);
   optimizeLater(opened.scenario.runsPrograms);
   if (flags.runImages) tuneForImages();
   const progress = createProgressLine(process.stderr);
@@ -95,6 +96,8 @@ export async function exploreScenario(file: string | undefined, flags: ExploreFl
     const again = signal === 'SIGINT' ? 'Press Ctrl-C again' : 'Send SIGTERM again';
     console.error(`\nFinishing the runs that have begun. ${again} to quit without a report.`);
   });
+  // Node drops a pending signal when its last listener goes, so the two overlap.
+  stopQuitting();
   const options = { ...flags, budgetMs: budget.data, signal: interrupt.signal, onRun, onFinding };
   const crashes = await planCrashStates(opened, opened.source !== source, options, progress);
   if (crashes?.isAlone)
@@ -126,9 +129,9 @@ export async function exploreScenario(file: string | undefined, flags: ExploreFl
 /** A path such as `.` would make a poor name for a test suite. */
 const nameOf = (path: string): string => (/^[./]+$/.test(path) ? basename(resolve(path)) : path);
 
-/** Unpacking images can't be interrupted, and leaves nothing to report but that. */
-async function quittingWithReport<T>(subject: string, { junit }: ReportFlags, opening: Promise<T>): Promise<T> {
-  if (junit === undefined) return opening;
+/** Unpacking images can't be interrupted, and leaves nothing to report but that. Returns a function that ends this. */
+function quitWithReportOnInterrupt(subject: string, { junit }: ReportFlags): () => void {
+  if (junit === undefined) return () => {};
   const stopListening = onFirstInterrupt((signal) => {
     try {
       writePage(junit, interruptedJunit(subject));
@@ -137,7 +140,7 @@ async function quittingWithReport<T>(subject: string, { junit }: ReportFlags, op
       process.kill(process.pid, signal);
     }
   });
-  return opening.finally(stopListening);
+  return stopListening;
 }
 
 function print(

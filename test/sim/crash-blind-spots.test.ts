@@ -12,6 +12,7 @@ import { playCourse } from '../../sim/scenario/runner/crashes/course.ts';
 import { crashText } from '../../sim/scenario/runner/crashes/description.ts';
 import { Session } from '../../sim/scenario/runner/crashes/session.ts';
 import { subjectOf } from '../../sim/scenario/runner/crashes/subject.ts';
+import { remainsOf, tryState } from '../../sim/scenario/runner/crashes/trial.ts';
 import {
   app,
   brief,
@@ -47,6 +48,18 @@ onLinux('an accepted finding is a note, but needs the minimum, and hides no othe
   assert.is((await search(app(rewrites('a'), { accept }), { triesMax: 2 })).verdict.exitCode, 2);
   const other = await search(app(`${rewrites('a')}; ${rewrites('b')}`, { accept }), { triesMax: 4 });
   assert.equal(brief(other), ['does not start, kill, /data/b']);
+});
+
+onLinux('an accepted failure to write does not hide a step that the same crash has lost', async () => {
+  // Only the loss of the step's unsynced data leaves `b` empty, and then the step can't be taken again.
+  const steps = ['app: [ -s /data/b ] || [ ! -e /data/b ] || { echo b is locked; exit 1; }; echo milk >>/data/b'];
+  const usage = { steps, looks: ['app: cat /data/b 2>&-; true'], require: ['durability'], accept: ['b is locked'] };
+  const { opened } = await open(app('true', usage));
+  const course = await playCourse(await subjectOf(opened.scenario));
+  const crash = { phase: 1, operations: course.operations, count: course.phases[1].to, loses: 'all data' };
+  assert.is((await tryState(course, remainsOf(course, crash))).damage.symptom, 'lost step');
+  const unrequired = { ...course, subject: { ...course.subject, required: [] } };
+  assert.match((await tryState(unrequired, remainsOf(unrequired, crash))).damage.said, 'b is locked');
 });
 
 onLinux('a look that is cut before any step shows is refused, and one that is cut later gets a warning', async () => {

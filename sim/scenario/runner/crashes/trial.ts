@@ -242,9 +242,8 @@ async function judge(course: Course, remains: Remains, session: Session): Promis
     const lostStep = reached === state.phase || mayBeUndone ? undefined : lostStepDamage(phase, seen);
     // A replay suspects every state, and must still end where the search did.
     const isFound = lostStep !== undefined && isFinding(course, lostStep);
-    return (
-      (await judgeWrite(course, state, session, reached, seen, isFound ? mayHideDamage : checksNextStart)) ?? lostStep
-    );
+    const later = await judgeWrite(course, state, session, reached, seen, isFound ? mayHideDamage : checksNextStart);
+    return firstToReport(course, [later, lostStep]);
   }
   // Where the look also fails before the step, only the step itself can tell whether the program is stuck.
   if (!seen.isOk && !(before ?? phase.answer).isOk)
@@ -257,6 +256,12 @@ async function judge(course: Course, remains: Remains, session: Session): Promis
       checksNextStart,
     );
   return (await unsavedStepsDamage(course, remains, seen, session.observer)) ?? wrongAnswerDamage(course, state, seen);
+}
+
+/** Damage that the user has accepted must not hide a finding. */
+function firstToReport(course: Course, damages: readonly (Damage | undefined)[]): Damage | undefined {
+  const found = damages.filter((damage) => damage !== undefined);
+  return found.find((damage) => isFinding(course, damage)) ?? found[0];
 }
 
 /** The interrupted phase, or the one before an interrupted step, if the look shows what that leaves without a crash. */
