@@ -38,6 +38,7 @@ export interface RosterHooks {
   changed(worker: PeerId): void;
   /** Streams that went through its former member are broken. */
   moved(worker: PeerId): void;
+  isMember(peer: PeerId): boolean;
 }
 
 type Entry = { -readonly [Field in keyof RosterEntry]: RosterEntry[Field] } & {
@@ -124,8 +125,11 @@ export function createRoster(core: Core, hooks: RosterHooks): Roster {
     },
     remove(worker) {
       absences.delete(worker);
-      if (!entries.delete(worker)) return;
-      hooks.moved(worker);
+      const entry = entries.get(worker);
+      if (entry === undefined) return;
+      entries.delete(worker);
+      // A promoted worker's streams go to it directly, so they outlast its record.
+      if (entry.servedBy !== null || !hooks.isMember(worker)) hooks.moved(worker);
       hooks.changed(worker);
     },
   };

@@ -69,6 +69,7 @@ export function createWorkerServer(core: Core, cluster: Cluster, hooks: WorkerSe
       hooks.liveness(worker);
     },
     moved: hooks.disconnected,
+    isMember: cluster.isMember,
   });
   const reports = createReports(core, roster, {
     send: sendToMember,
