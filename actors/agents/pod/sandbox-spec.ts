@@ -1,6 +1,7 @@
 // Describes a pod's next sandbox to the container runtime.
 
 import { offlineAnnotation } from '../../../cluster/objects/records/backups/drill-record.ts';
+import { isProxyPod } from '../../../cluster/objects/network/ingress-load.ts';
 import { dottedSysctl } from '../../../cluster/objects/values/sysctls.ts';
 import type { ContainerResources, SandboxSpec } from '../../../cluster/ports.ts';
 import { podHostname, podHostnameError } from '../dns/pod-files.ts';
@@ -15,6 +16,13 @@ import type { KubeletSettings } from '../../core/kubelet-settings.ts';
 import { runtimeResources } from './resize.ts';
 import { dockerResolverAnnotation, isMarked } from '../../../cluster/objects/records/projects/compose-annotations.ts';
 
+/**
+ * The ingress opens a connection for each request, and Linux normally keeps its port for a minute afterwards. A site
+ * with over 230 requests a second would use up the ports that are quick to find. This isn't in Traefik's manifest,
+ * because Pod Security and the process runtime would refuse it there.
+ */
+const proxySysctls = [{ name: 'net.ipv4.tcp_tw_reuse', value: '1' }];
+
 export function sandboxSpec(
   { pod, sandboxAttempts }: PodContext,
   lookup?: Lookup,
@@ -22,7 +30,10 @@ export function sandboxSpec(
 ): SandboxSpec {
   const { spec } = pod,
     runtimeHandler = handlerOf(pod, lookup);
-  const sysctls = (spec.securityContext?.sysctls ?? []).map(({ name, value }) => [dottedSysctl(name), value]);
+  const sysctls = [
+    ...(isProxyPod(pod) && spec.hostNetwork !== true ? proxySysctls : []),
+    ...(spec.securityContext?.sysctls ?? []),
+  ].map(({ name, value }) => [dottedSysctl(name), value]);
   const ports = [...sidecarsOf(pod), ...spec.containers].flatMap((container) => container.ports ?? []);
   return {
     pod: identityOf(pod),

@@ -86,6 +86,17 @@ test('the scheduler avoids a node that lacks a feature, and says why', () => {
   ]);
 });
 
+test("the ingress proxy reuses its ports at once, unless it says otherwise or has the host's network", () => {
+  const metadata = { name: 'traefik-a', namespace: 'shoal-ingress', labels: { 'app.kubernetes.io/name': 'traefik' } };
+  const sysctlsOf = (pod) => sandboxSpec({ pod, sandboxAttempts: 0 }).sysctls;
+  const proxy = (spec) => ({ ...podWith({ containers: [container('a')], ...spec }), metadata });
+  const name = 'net.ipv4.tcp_tw_reuse';
+  assert.equal(sysctlsOf(proxy({})), { [name]: '1' });
+  assert.equal(sysctlsOf(proxy({ securityContext: { sysctls: [{ name, value: '0' }] } })), { [name]: '0' });
+  assert.is(sysctlsOf(proxy({ hostNetwork: true })), undefined);
+  assert.is(sysctlsOf(podWith({ containers: [container('a')] })), undefined);
+});
+
 test("a pod's limits decide its requests, its class, its cgroup and its containers' limits", () => {
   assert.is(qosClass(defaultPodOnly(podWith(limited).spec)), 'Guaranteed');
   const small = container('a', { resources: { limits: { memory: '16Mi' } } });
