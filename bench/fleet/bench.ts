@@ -41,6 +41,7 @@ export function benchFleet(args: string[]): void {
   const fleet = startFleet({ nodes, pods });
   const { applications, pods: made } = fleet.population;
   const title = `${count(nodes)} nodes, ${count(made)} pods, ${count(applications.length)} Deployments: the busiest member`;
+  console.log(columns.join(' | '));
   printTable(
     title,
     columns,
@@ -102,9 +103,11 @@ export function measure(fleet: Fleet, name: PhaseName): string[] {
     wronglyDown.size > 0 && `${wronglyDown.size} healthy nodes were not Ready`,
   ].filter((text) => text !== false);
   if (missed.length > 0) process.exitCode = 1;
-  console.log(missed.length > 0 ? `${name}: MISSED: ${missed.join('; ')}` : name);
   const mebibytes = stateBytes(fleet.state()) / 2 ** 20;
+  const row = [name, count(seconds), cpuSeconds.toFixed(1), ...[eventMs, writeMs, elections, mebibytes].map(count)];
+  // A large run takes many minutes, and may be cut short.
+  console.log(`${row.join(' | ')}${missed.length > 0 ? `  MISSED: ${missed.join('; ')}` : ''}`);
   phase.end?.();
   fleet.pass(3_000);
-  return [name, count(seconds), cpuSeconds.toFixed(1), ...[eventMs, writeMs, elections, mebibytes].map(count)];
+  return row;
 }

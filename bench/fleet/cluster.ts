@@ -21,7 +21,7 @@ import { createTimedCore } from './core.ts';
 import type { Usage } from './core.ts';
 import { populate } from './population.ts';
 import type { Population, Size } from './population.ts';
-import { floatingAddresses, sample, sampleObjects, webhookHost } from './sample.ts';
+import { backupSchedule, floatingAddresses, sample, sampleObjects, webhookHost } from './sample.ts';
 import { startThinWorker } from './thin-worker.ts';
 import type { ThinWorker } from './thin-worker.ts';
 import { nodeName } from '../../cluster/ids.ts';
@@ -96,6 +96,7 @@ export function startFleet(size: Size): Fleet {
   const serve = (): { status: number; body: string; afterMs: number } => ({ status: 200, body: '', afterMs: 50 });
   world.servers.set(`${webhookHost}:443`, { caBundle: null, serverName: webhookHost, serve });
   request('PATCH', networkConfigPath, { data: floatingAddresses }, mustSucceed);
+  request('PATCH', '/shoal/v1/backup/schedule', backupSchedule, mustSucceed);
   for (const object of sampleObjects) {
     pass(500);
     request('POST', collectionOf(object), object, mustSucceed);

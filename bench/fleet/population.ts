@@ -16,6 +16,7 @@ import { contentsOf } from '../../cluster/state/state.ts';
 import type { Contents, State } from '../../cluster/state/state.ts';
 import { addDerived } from './derived.ts';
 import { sample } from './sample.ts';
+import { addStoredImages } from './stored-images.ts';
 
 export interface Size {
   readonly nodes: number;
@@ -94,6 +95,8 @@ export function populate(state: State, size: Size): Population {
     const homes = Array.from({ length: application.replicas }, () => nodes[pods++ % nodes.length] as ThinNode);
     addApplication(copier, application, homes);
   }
+  const pushed = applications.filter(({ number }) => number % 20 === 0).map(({ name }) => name);
+  addStoredImages(contents, pushed, newUid);
   addDerived(contents, newUid);
   const runningStatus = present(copier.pattern<Pod>('Pod').status, "the sample pod's status");
   return { contents, nodes, applications, pods, runningStatus };

@@ -1,11 +1,13 @@
 // What the members and the real worker start with: the cluster's settings, and one application whose objects are the
 // pattern for all others.
 
+import { withAt } from '../../cluster/objects/fields.ts';
 import { closedLabel } from '../../cluster/objects/network/closed-namespace.ts';
 import { tlsAcmeAnnotation } from '../../cluster/objects/network/acme.ts';
 import { ingressNames } from '../../cluster/objects/network/ingress.ts';
 import { notifySecret } from '../../cluster/objects/records/notifications.ts';
-import { traefikImage } from '../../runtime/admin/ingress/images.ts';
+import { dnsConfigMap, dnsDefinition, dnsProgram } from '../../runtime/admin/ingress/dns-manifest.ts';
+import { externalDnsImage, legoImage, traefikImage } from '../../runtime/admin/ingress/images.ts';
 import { ingressManifest } from '../../runtime/admin/ingress/manifest.ts';
 import type { Manifest } from '../../runtime/admin/ingress/manifest.ts';
 
@@ -123,9 +125,28 @@ function closedProject(): Manifest[] {
 
 const acme = { email: 'owner@example.org', directory: 'https://authority.example/directory' };
 
+const zone = { provider: 'digitalocean', zone: 'example.com', owner: 'fleet', legoImage } as const;
+
+/** The simulator has no external-dns, so its Deployment has no pod, and the records never reach the zone. */
+const dnsObjects: readonly Manifest[] = [
+  dnsDefinition,
+  { ...dnsConfigMap, data: zone },
+  withAt(dnsProgram(zone, externalDnsImage, '1'), 'spec.replicas', 0),
+];
+
+export const backupSchedule = {
+  destination: {
+    key: 'a2V5',
+    repository: { location: 'rest:https://backups.example/', password: 'a', id: 'f00' },
+    directory: null,
+  },
+  times: '@daily',
+};
+
 export const sampleObjects: readonly Manifest[] = [
   { apiVersion: 'v1', kind: 'Secret', metadata: notifySecret, stringData: { webhook: `https://${webhookHost}/` } },
   ...ingressManifest({ image: traefikImage, isDefault: true, extraArgs: [], acme }),
+  ...dnsObjects,
   ...application(),
   ...closedProject(),
 ];

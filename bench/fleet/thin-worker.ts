@@ -84,7 +84,8 @@ export function startThinWorker(
   const state = (): State => stateAt(link.member());
   let uids = 0;
   const services = {
-    state,
+    // A worker holds no Events, so its recorder never finds one to update.
+    state: () => nothing,
     submit: (ops: readonly Op[], _: null, done: (outcome: SubmitOutcome) => void) =>
       write(ops, (ok) =>
         done(ok ? ({ ok } as SubmitOutcome) : { ok, refusal: { reason: 'Unavailable', message: '' } }),
