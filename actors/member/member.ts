@@ -137,7 +137,7 @@ export function createPeer(
   });
   const notifier = createNotifier(services, {
     status: api.fullStatus, hasLeader: replication.hasLeader, leadingTerm: leadership.term,
-    disk: ports.disk, facts: recovery.facts,
+    prepareStatus: api.prepareStatus, disk: ports.disk, facts: recovery.facts,
   });
   const catchUp = createCatchUp(core, replication, {
     isolated() {

@@ -18,6 +18,8 @@ import type { Reporter } from './reporter.ts';
 export interface NotifierSources extends Pick<QuorumSources, 'hasLeader'> {
   /** With every problem. */
   status(): PeerStatus;
+  /** See `StatusBuilder`. Without it, the status is built in one event. */
+  prepareStatus?(read: () => void): void;
   /** The term in which this member leads, or null. */
   leadingTerm(): Term | null;
   readonly disk: Pick<DiskPort, 'saveFact'>;
@@ -53,6 +55,7 @@ export function createNotifier(services: PeerServices, sources: NotifierSources)
 function run(services: PeerServices, sources: NotifierSources & QuorumSources): object {
   const reviewQuorum = createQuorumAlarm(services, sources);
   let reporter: Reporter | null = null;
+  let isPreparing = false;
 
   function review(): void {
     services.clock.setTimeout(review, notificationLimits.reviewMs);
@@ -64,8 +67,19 @@ function run(services: PeerServices, sources: NotifierSources & QuorumSources): 
     if (reporter?.term !== term || reporter.webhookGeneration !== settings.webhookGeneration)
       reporter = term === null ? null : createReporter(services, term, settings.webhookGeneration);
     if (reporter === null) return;
-    const { problems, domains } = sources.status();
-    reporter.review(settings, problems, domains);
+    if (sources.prepareStatus === undefined) return report();
+    if (isPreparing) return;
+    isPreparing = true;
+    sources.prepareStatus(() => {
+      isPreparing = false;
+      report();
+    });
+
+    function report(): void {
+      if (sources.leadingTerm() !== term || reporter?.webhookGeneration !== settings.webhookGeneration) return;
+      const { problems, domains } = sources.status();
+      reporter.review(settings, problems, domains);
+    }
   }
 
   services.clock.setTimeout(review, notificationLimits.reviewMs);

@@ -18,6 +18,8 @@ import { senderOf } from '../../core/send.ts';
 import type { LeaderFigures } from '../../leader/leader.ts';
 import type { Membership } from '../membership/membership.ts';
 import type { Replication } from '../replication/replication.ts';
+import { createStatusBuilder } from '../status/status-builder.ts';
+import type { Additions } from '../status/status-builder.ts';
 import type { PeerStatus } from '../status/status.ts';
 import { createAdmin } from './admin.ts';
 import { createActorQueries } from '../../node-api/actor-queries.ts';
@@ -68,6 +70,8 @@ export interface ApiServer {
   status(): PeerStatus;
   /** With every problem, however many. */
   fullStatus(): PeerStatus;
+  /** See `StatusBuilder`. */
+  prepareStatus(read: () => void): void;
 }
 
 export interface ApiServerDependencies {
@@ -103,8 +107,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
   const history = createApplicationHistory();
   const applications = createApplicationReview(core, history);
   const shortageHold = createShortageHold();
-  /** Each adds to the status. One that throws is left out. */
-  const additions: Readonly<Record<string, (status: PeerStatus) => PeerStatus>> = {
+  const additions: Additions = {
     applications: (before) => ({ ...before, problems: [...before.problems, ...applications.problems()] }),
     workers: (before) => withWorkers(before, core, worker, observer.liveness),
     paths: (before) => withPathProblems(before, core.state, dependencies.paths?.report()),
@@ -117,11 +120,11 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     consequences: (before) => withCauses(before, core.state),
     maintenance: (before) => withHolds(before, core.state, core.ports.clock.wallMs()),
   };
-  const fullStatus = (): PeerStatus =>
-    Object.entries(additions).reduce(
-      (before, [key, add]) => attempt(core, { name: 'status', key }, () => add(before)) ?? before,
-      replication.status(phase()),
-    );
+  const { status: fullStatus, prepare: prepareStatus } = createStatusBuilder(
+    core,
+    () => replication.status(phase()),
+    additions,
+  );
   const status = (): PeerStatus => abridged(fullStatus());
 
   const streams = createLogStreams(core, {
@@ -180,6 +183,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     usages,
     pages,
     readiness,
+    prepareStatus,
     own: (request, respond) => dashboard(request, respond) || admin(request, respond),
     metrics: () =>
       metricsPage(core, {
@@ -217,6 +221,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     proxies,
     status,
     fullStatus,
+    prepareStatus,
     client: serving.event,
     applied(applied) {
       dropStaleAnswers(core);

@@ -79,6 +79,8 @@ export interface ServingParts {
   readonly pages?: Pick<KubeletPages, 'get'>;
   readonly figures: RequestFigures;
   readonly metrics: () => string;
+  /** See `StatusBuilder`. Without it, the status is built in one event. */
+  readonly prepareStatus?: (read: () => void) => void;
   /** Answers `/shoal/v1/…`, what Kubernetes has no path for; null: not such a path. */
   readonly own: (request: ApiRequest, respond: (response: ApiResponse) => void) => boolean;
   readonly readiness: () => { readonly ready: boolean; readonly reason: string };
@@ -94,6 +96,8 @@ export interface ServingParts {
 
 /** Of a request that is served: whose flow it is in, and the headers that say so. */
 interface Seated { readonly flow: string; readonly headers: Readonly<Record<string, string>> }
+
+const statusPaths: ReadonlySet<string> = new Set(['/shoal/v1/status', '/metrics', `${dashboardPrefix}overview`]);
 
 export function createServing(core: Core, parts: ServingParts): Serving {
   const live = new Map<RequestId, Seated>();
@@ -157,6 +161,11 @@ export function createServing(core: Core, parts: ServingParts): Serving {
   }
 
   function begin(incoming: ApiRequest): void {
+    if (parts.prepareStatus !== undefined && statusPaths.has(incoming.path)) parts.prepareStatus(() => route(incoming));
+    else route(incoming);
+  }
+
+  function route(incoming: ApiRequest): void {
     if (!live.has(incoming.id)) return;
     if (incoming.path.startsWith('/shoal/')) return contained(incoming, () => ours(incoming));
     const need = freshness(incoming, core.state);

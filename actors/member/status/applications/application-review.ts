@@ -3,6 +3,7 @@
 
 import { limits } from '../../../../cluster/limits.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
+import type { State } from '../../../../cluster/state/state.ts';
 import type { Core } from '../../../core/core.ts';
 import { advance, finish } from '../../../core/scan.ts';
 import type { Scan } from '../../../core/scan.ts';
@@ -16,10 +17,13 @@ export interface ApplicationReview {
   stateChanged(): void;
 }
 
+export const isReviewedInSlices = (state: State): boolean =>
+  state.objects.count(resources.pods) > limits.scannedAtOncePodsMax;
+
 export function createApplicationReview(core: Core, history: ApplicationHistory): ApplicationReview {
   let isReviewing = false;
   let last: readonly Problem[] | null = null;
-  const isLarge = (): boolean => core.state.objects.count(resources.pods) > limits.scannedAtOncePodsMax;
+  const isLarge = (): boolean => isReviewedInSlices(core.state);
   const newScan = (): Scan<Problem[]> =>
     scanApplications(core.state, core.ports.clock.wallMs(), core.failures, history);
   const after = (ms: number, work: () => void): void => core.arm('status/applications', ms, work);
