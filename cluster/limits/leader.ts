@@ -71,6 +71,8 @@ export const leaderLimits = {
   /** Expired Events or surplus ended pods that are removed before they are looked for again. */
   collectedPerScan: 1_024,
   eventCollectionIntervalMs: 30_000,
+  /** Reading this many for their age takes about 15 ms. */
+  eventsPerScan: 20_000,
   /** The shortest time between two updates of a node's routes, so that a burst of changes shares one. */
   routesSettleMs: 50,
   /** It grows up to this with the number of Services, since each update goes through all of them. */

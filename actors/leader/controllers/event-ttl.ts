@@ -27,7 +27,12 @@ function lastSaidMs(event: KubeEvent): number {
 }
 
 export function expire(state: State, _: string, { nowWallMs, each = unguarded }: ReconcileContext): Reconciliation {
-  const old = list<KubeEvent>(state, resources.events).values()
+  const all = list<KubeEvent>(state, resources.events);
+  // Many Events are read in parts. The time chooses the part, so that each has a turn in every interval.
+  const parts = Math.max(1, Math.ceil(all.length / limits.eventsPerScan));
+  const pauseMs = Math.ceil(limits.eventCollectionIntervalMs / parts);
+  const from = (Math.floor(nowWallMs / pauseMs) % parts) * limits.eventsPerScan;
+  const old = all.slice(from, from + limits.eventsPerScan).values()
     .filter((event) => each.attempt(resources.events, event, () => lastSaidMs(event) + limits.eventTtlMs <= nowWallMs));
-  return { steps: deletionSteps(resources.events, old), requeueAfterMs: limits.eventCollectionIntervalMs };
+  return { steps: deletionSteps(resources.events, old), requeueAfterMs: pauseMs };
 }

@@ -48,12 +48,20 @@ const lastReplicas = new WeakMap<object, { readonly revision: number; readonly u
 
 function findLastReplicas(state: State, pod: Pod): Set<string> {
   const replicas = podsControlledBy(state, controllerOf(pod)?.uid ?? '').filter(isReplica);
-  const lost = replicas.filter((each) => (readyStatusAt(state, each) ?? 'True') !== 'True');
+  const needed = neededReplicas(state, pod);
+  const isLost = (each: Pod): boolean => (readyStatusAt(state, each) ?? 'True') !== 'True';
+  // Most workloads need one replica, and a look at the first few finds it.
+  const survivors = replicas
+    .values()
+    .filter((each) => !isLost(each))
+    .take(needed);
+  if (survivors.toArray().length === needed) return new Set();
+  const lost = replicas.filter(isLost);
   // Use the desired replica count, so that replacements that the controller has yet to create count as surviving
   // replicas.
   const wanted = numberAt(findController(state, directController(pod)), 'spec.replicas') ?? 0;
   const left = Math.max(wanted, replicas.length) - lost.length;
-  const missing = Math.max(0, neededReplicas(state, pod) - left);
+  const missing = Math.max(0, needed - left);
   // Prefer pods on unreachable nodes. A pod on a live but failing node is never replaced while evictions are suspended.
   const isSilent = (each: Pod): number => Number(readyStatusAt(state, each) === 'Unknown');
   lost.sort((a, b) => isSilent(b) - isSilent(a));

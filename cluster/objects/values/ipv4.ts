@@ -58,10 +58,12 @@ export function isLoopback(ip: string): boolean {
 
 /** Whether the address is one that many sites may use: of RFC 1918, or of carrier-grade NAT. */
 export function isPrivate(ip: string): boolean {
-  return ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10']
-    .flatMap((text) => parseSubnet(text) ?? [])
-    .some((range) => contains(range, ip));
+  return privateRanges.some((range) => contains(range, ip));
 }
+
+const privateRanges = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10'].flatMap(
+  (text) => parseSubnet(text) ?? [],
+);
 
 export function firstAddress(subnet: Subnet): string {
   return formatAddress(subnet.base + 1);

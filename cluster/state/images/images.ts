@@ -2,6 +2,7 @@
 
 import { objectKey, resourceName } from '../../ids.ts';
 import { imageStoreLimits } from '../../limits/image-store.ts';
+import { memoize } from '../../memoize.ts';
 import { conditionOf } from '../../objects/conditions.ts';
 import { at } from '../../objects/fields.ts';
 import { confinedLabel } from '../../objects/records/grants.ts';
@@ -144,25 +145,35 @@ const podSpecPaths = [
 
 /** The images of the pods that haven't ended. */
 export function usesByPods(state: State): ImageUse[] {
-  return list<Pod>(state, resources.pods)
-    .filter((pod) => !isEnded(pod))
-    .flatMap((pod) => usesIn(state, pod, 'spec'));
-}
-
-export function usesOnNode(state: State, node: string): ImageUse[] {
-  return podsOnNode(state, node)
-    .filter((pod) => !isEnded(pod))
-    .flatMap((pod) => usesIn(state, pod, 'spec'));
-}
-
-export function usesByWorkloads(state: State): ImageUse[] {
-  return podSpecPaths.flatMap(([resource, path]) =>
-    list(state, resource).flatMap((workload) => usesIn(state, workload, path)),
+  return usesBy(
+    state,
+    list<Pod>(state, resources.pods).filter((pod) => !isEnded(pod)),
+    'spec',
   );
 }
 
-function usesIn(state: State, user: KubeObject, path: string): ImageUse[] {
-  return imagesOfSpec(at(user, path))
-    .flatMap((image) => parseImageName(image) ?? [])
-    .map((name) => ({ user, name: withoutAlias(state, name) }));
+export function usesOnNode(state: State, node: string): ImageUse[] {
+  return usesBy(
+    state,
+    podsOnNode(state, node).filter((pod) => !isEnded(pod)),
+    'spec',
+  );
+}
+
+export function usesByWorkloads(state: State): ImageUse[] {
+  return podSpecPaths.flatMap(([resource, path]) => usesBy(state, list(state, resource), path));
+}
+
+/** Replicas name the same images, so each name is parsed once. */
+function usesBy(state: State, users: readonly KubeObject[], path: string): ImageUse[] {
+  const nameOf = memoize((image: string) => {
+    const name = parseImageName(image);
+    return name && withoutAlias(state, name);
+  });
+  return users.flatMap((user) =>
+    imagesOfSpec(at(user, path)).flatMap((image) => {
+      const name = nameOf(image);
+      return name === null ? [] : { user, name };
+    }),
+  );
 }

@@ -1,6 +1,7 @@
 // Which namespace owns each domain: the one that used it first, until it is released or the namespace is deleted. The
 // leader lists a namespace's domains in an annotation on it, so that they outlive their Ingresses and are in backups.
 
+import { memoize, memoizeLong } from '../../memoize.ts';
 import { hostsOf, ingresses, proxyNamesOf, routesOf, wildcardOver } from '../../objects/network/ingress.ts';
 import { resources } from '../../objects/objects.ts';
 import type { KubeObject } from '../../objects/types.ts';
@@ -27,8 +28,9 @@ export interface Owners {
   keys(): Iterable<string>;
 }
 
-const oldestFirst = (objects: readonly KubeObject[]): readonly KubeObject[] =>
-  objects.toSorted((a, b) => Date.parse(a.metadata.creationTimestamp) - Date.parse(b.metadata.creationTimestamp));
+const oldestFirst = memoizeLong((objects: readonly KubeObject[]): readonly KubeObject[] =>
+  objects.toSorted((a, b) => Date.parse(a.metadata.creationTimestamp) - Date.parse(b.metadata.creationTimestamp)),
+);
 
 const byClaim = createGrouping(resources.namespaces, claimsOf);
 
@@ -49,13 +51,16 @@ export function domainOwners(state: State): Owners {
       const [user] = oldestFirst(ingressesNaming(state, host).filter((each) => takenHosts(each).includes(host)));
       return user && (user.metadata.namespace ?? '');
     },
-    keys: () =>
-      new Set([
-        ...oldestFirst(list(state, resources.namespaces)).flatMap(claimsOf),
-        ...oldestFirst(list(state, ingresses)).flatMap(takenHosts),
-      ]),
+    keys: () => ownedHosts(list(state, resources.namespaces))(list(state, ingresses)),
   };
 }
+
+const ownedHosts = memoize((namespaces: readonly KubeObject[]) =>
+  memoize(
+    (all: readonly KubeObject[]): ReadonlySet<string> =>
+      new Set([...oldestFirst(namespaces).flatMap(claimsOf), ...oldestFirst(all).flatMap(takenHosts)]),
+  ),
+);
 
 export interface Overlap {
   readonly domain: string;

@@ -11,10 +11,11 @@ import { isIpv4, isPrivate } from '../../objects/values/ipv4.ts';
 import { internalAddress } from '../../objects/network/node-network.ts';
 import { resources } from '../../objects/objects.ts';
 import { excludeFromBalancersLabel } from '../../objects/network/service-claims.ts';
-import type { ConfigMap } from '../../objects/types.ts';
+import type { ConfigMap, Node } from '../../objects/types.ts';
 import { dnsEndpoints, publicAddressAnnotation, zoneNames, zoneRecords } from '../../objects/network/zone.ts';
 import type { Verdict, ZoneRecord, ZoneSettings } from '../../objects/network/zone.ts';
 import { readyProxies } from './ingress.ts';
+import type { Proxy } from './ingress.ts';
 import { ipv6PrefixOf } from '../network/network-settings.ts';
 import { get } from '../query.ts';
 import type { State } from '../state.ts';
@@ -51,21 +52,29 @@ export interface Entrance {
 }
 
 /** The ready nodes with a ready proxy. Their own private addresses count only if no node has a public one. */
-export function entrancesIn(state: State): readonly Entrance[] {
-  const proxies = new Set(readyProxies(state, 'web').map(({ node }) => node));
-  const all = serversIn(state).flatMap((node) => {
-    const { annotations, labels } = node.metadata;
-    const given = annotations?.[publicAddressAnnotation];
-    const address = given ?? internalAddress(node) ?? '';
-    if (!isIpv4(address) || labels?.[excludeFromBalancersLabel] !== undefined) return [];
-    return { node, address, isGiven: given !== undefined };
-  });
-  const isAllPrivate = all.every(({ address }) => isPrivate(address));
-  return all
-    .filter(({ address, isGiven }) => isGiven || isAllPrivate || !isPrivate(address))
-    .filter(({ node }) => isReadyNode(node) && proxies.has(node.metadata.name))
-    .map(({ node, address }) => ({ node: node.metadata.name, address, isCordoned: node.spec?.unschedulable === true }));
-}
+export const entrancesIn = (state: State): readonly Entrance[] =>
+  entrancesAmong(serversIn(state))(readyProxies(state, 'web'));
+
+const entrancesAmong = memoize((servers: readonly Node[]) =>
+  memoize((ready: readonly Proxy[]): readonly Entrance[] => {
+    const proxies = new Set(ready.map(({ node }) => node));
+    const all = servers.flatMap((node) => candidateOf(node) ?? []);
+    const isAllPrivate = all.every((each) => each.isPrivate);
+    return all
+      .filter((each) => each.isGiven || isAllPrivate || !each.isPrivate)
+      .filter(({ isReady, entrance }) => isReady && proxies.has(entrance.node))
+      .map(({ entrance }) => entrance);
+  }),
+);
+
+const candidateOf = memoize((node: Node) => {
+  const { name, annotations, labels } = node.metadata;
+  const given = annotations?.[publicAddressAnnotation];
+  const address = given ?? internalAddress(node) ?? '';
+  if (!isIpv4(address) || labels?.[excludeFromBalancersLabel] !== undefined) return null;
+  const entrance: Entrance = { node: name, address, isCordoned: node.spec?.unschedulable === true };
+  return { entrance, isGiven: given !== undefined, isPrivate: isPrivate(address), isReady: isReadyNode(node) };
+});
 
 export interface Ipv6Entrance extends Entrance {
   readonly isReached: boolean;

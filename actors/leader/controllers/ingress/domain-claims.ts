@@ -48,7 +48,9 @@ function rivalsIn(state: State, { type, object, previous }: Change): readonly st
       .map(({ metadata }) => metadata.name)
       .filter((name) => name !== object.metadata.name),
   ]);
-  return [...new Set(names)].map(namespaceKey);
+  // A claim that was added by hand may be another namespace's.
+  const isEdited = changed.some((host) => after.has(host) && claimantsOf(state, host).length > 1);
+  return [...new Set([...names, ...(isEdited ? [object.metadata.name] : [])])].map(namespaceKey);
 }
 
 function allKeys(state: State): readonly string[] {

@@ -2,6 +2,7 @@
 // has passed for a while, so that a flapping node stays out.
 
 import { zoneLimits } from '../../../../cluster/limits/zone.ts';
+import { memoizeLong } from '../../../../cluster/memoize.ts';
 import type { NodeResult } from '../../../../cluster/objects/network/domain.ts';
 import type { Entrance, Ipv6Entrance } from '../../../../cluster/state/ingress/zone.ts';
 import { backoffMs } from '../../../core/backoff.ts';
@@ -18,6 +19,8 @@ export interface Evidence {
 
 const { addressesMax, forgiveMs, returnMsMax, returnMsMin } = zoneLimits;
 
+const byNode = memoizeLong((results: readonly NodeResult[]) => new Map(results.map((each) => [each.node, each])));
+
 /** Updates `track`. Returns no address only for a domain that has none yet. */
 export function chooseAddresses(
   { listed, entrances, results }: Evidence,
@@ -26,12 +29,20 @@ export function chooseAddresses(
   countMax: number = addressesMax,
 ): string[] {
   if (listed.length === 0 && results.length === 0) return [];
-  const isListed = ({ address }: Entrance): boolean => listed.includes(address);
+  const published = new Set(listed);
+  const resultOf = byNode(results);
+  const isListed = ({ address }: Entrance): boolean => published.has(address);
   const isOpen = ({ isCordoned }: Entrance): boolean => !isCordoned;
   const passing = entrances.filter((entrance) => {
-    const result = results.find(({ node }) => node === entrance.node);
+    const result = resultOf.get(entrance.node);
     return result === undefined ? isListed(entrance) : result.fault === undefined;
   });
+  const staying = new Set(passing.filter((each) => isListed(each) && isOpen(each)).map(({ address }) => address));
+  // A large cluster doesn't track candidates for a full list. They begin their wait when an address leaves it.
+  if (staying.size === countMax && entrances.length > 2 * addressesMax) {
+    observe(track, staying, listed, nowMs);
+    return [...staying].sort();
+  }
   observe(track, new Set(passing.map(({ address }) => address)), listed, nowMs);
   const isSteady = ({ address }: Entrance): boolean => {
     const { sinceMs = nowMs, removals = 0 } = track.get(address) ?? {};
