@@ -4,10 +4,12 @@
 import type { Term } from '../../../cluster/ids.ts';
 import { notificationLimits } from '../../../cluster/limits/notifications.ts';
 import { arePaused, notifySecretKey, notifySettingsIn } from '../../../cluster/objects/records/notifications.ts';
+import type { NotifySettings } from '../../../cluster/objects/records/notifications.ts';
+import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { DiskPort, DiskRecovery } from '../../../cluster/ports.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../core/services.ts';
-import { supervise } from '../../core/supervisor.ts';
+import { supervise, within } from '../../core/supervisor.ts';
 import type { Supervised } from '../../core/supervisor.ts';
 import type { PeerStatus } from '../../peer/status.ts';
 import { createQuorumAlarm } from './quorum-alarm.ts';
@@ -66,20 +68,18 @@ function run(services: PeerServices, sources: NotifierSources & QuorumSources): 
     reviewQuorum(settings);
     if (reporter?.term !== term || reporter.webhookGeneration !== settings.webhookGeneration)
       reporter = term === null ? null : createReporter(services, term, settings.webhookGeneration);
-    if (reporter === null) return;
-    if (sources.prepareStatus === undefined) return report();
-    if (isPreparing) return;
+    if (reporter === null || isPreparing) return;
     isPreparing = true;
-    sources.prepareStatus(() => {
-      isPreparing = false;
-      report();
-    });
+    const { prepareStatus = (read): void => read() } = sources;
+    prepareStatus(() => within(services, () => report(secret, settings)));
+  }
 
-    function report(): void {
-      if (sources.leadingTerm() !== term || reporter?.webhookGeneration !== settings.webhookGeneration) return;
-      const { problems, domains } = sources.status();
-      reporter.review(settings, problems, domains);
-    }
+  /** A large cluster's status takes a few events, in which the settings or the leader may change. */
+  function report(secret: KubeObject, settings: NotifySettings): void {
+    isPreparing = false;
+    if (reporter?.term !== sources.leadingTerm() || get(services.state(), notifySecretKey) !== secret) return;
+    const { problems, domains } = sources.status();
+    reporter.review(settings, problems, domains);
   }
 
   services.clock.setTimeout(review, notificationLimits.reviewMs);

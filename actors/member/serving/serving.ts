@@ -80,7 +80,7 @@ export interface ServingParts {
   readonly figures: RequestFigures;
   readonly metrics: () => string;
   /** See `StatusBuilder`. Without it, the status is built in one event. */
-  readonly prepareStatus?: (read: () => void) => void;
+  readonly prepareStatus?: (read: () => void, isWanted: () => boolean) => void;
   /** Answers `/shoal/v1/…`, what Kubernetes has no path for; null: not such a path. */
   readonly own: (request: ApiRequest, respond: (response: ApiResponse) => void) => boolean;
   readonly readiness: () => { readonly ready: boolean; readonly reason: string };
@@ -97,7 +97,8 @@ export interface ServingParts {
 /** Of a request that is served: whose flow it is in, and the headers that say so. */
 interface Seated { readonly flow: string; readonly headers: Readonly<Record<string, string>> }
 
-const statusPaths: ReadonlySet<string> = new Set(['/shoal/v1/status', '/metrics', `${dashboardPrefix}overview`]);
+const readsStatus = (path: string): boolean =>
+  ['/shoal/v1/status', '/shoal/v1/domains', '/metrics', dashboardPrefix].some((prefix) => path.startsWith(prefix));
 
 export function createServing(core: Core, parts: ServingParts): Serving {
   const live = new Map<RequestId, Seated>();
@@ -161,8 +162,8 @@ export function createServing(core: Core, parts: ServingParts): Serving {
   }
 
   function begin(incoming: ApiRequest): void {
-    if (parts.prepareStatus !== undefined && statusPaths.has(incoming.path)) parts.prepareStatus(() => route(incoming));
-    else route(incoming);
+    if (parts.prepareStatus === undefined || !readsStatus(incoming.path)) return route(incoming);
+    parts.prepareStatus(() => route(incoming), () => live.has(incoming.id));
   }
 
   function route(incoming: ApiRequest): void {

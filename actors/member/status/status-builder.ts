@@ -11,7 +11,12 @@ export type Additions = Readonly<Record<string, (status: PeerStatus) => PeerStat
 export interface StatusBuilder {
   status(): PeerStatus;
   /** Calls `read`, in a large cluster once the status has been built. Until `read` returns, `status` costs nothing. */
-  prepare(read: () => void): void;
+  prepare(read: () => void, isWanted?: () => boolean): void;
+}
+
+interface Reader {
+  readonly read: () => void;
+  readonly isWanted: () => boolean;
 }
 
 export function createStatusBuilder(core: Core, begin: () => PeerStatus, additions: Additions): StatusBuilder {
@@ -20,8 +25,8 @@ export function createStatusBuilder(core: Core, begin: () => PeerStatus, additio
       (before: PeerStatus): PeerStatus =>
         attempt(core, { name: 'status', key }, () => add(before)) ?? before,
   );
-  /** Readers share the next status. They are requests that were admitted, and the notifier. */
-  let waiting: (() => void)[] = [];
+  /** Readers share the next status. They are open requests, which are bounded, and the notifier. */
+  let waiting: Reader[] = [];
   let isBuilding = false;
   let prepared: PeerStatus | undefined;
   const next = (work: () => void): void => core.arm('status/parts', 0, work);
@@ -36,13 +41,13 @@ export function createStatusBuilder(core: Core, begin: () => PeerStatus, additio
     next(() => proceed(first, 0, readers));
   }
 
-  function proceed(status: PeerStatus | undefined, at: number, readers: (() => void)[]): void {
+  function proceed(status: PeerStatus | undefined, at: number, readers: Reader[]): void {
     const part = parts[at];
     if (part !== undefined) {
       const longer = status && part(status);
       return next(() => proceed(longer, at + 1, readers));
     }
-    const read = readers.shift();
+    const read = readers.shift()?.read;
     if (read === undefined) return build();
     prepared = status;
     attempt(core, { name: 'status', key: 'reader' }, read);
@@ -52,9 +57,9 @@ export function createStatusBuilder(core: Core, begin: () => PeerStatus, additio
 
   return {
     status: () => prepared ?? parts.reduce((before, part) => part(before), begin()),
-    prepare(read) {
+    prepare(read, isWanted = (): boolean => true) {
       if (!isReviewedInSlices(core.state)) return read();
-      waiting.push(read);
+      waiting = [...waiting.filter((reader) => reader.isWanted()), { read, isWanted }];
       if (!isBuilding) next(build);
       isBuilding = true;
     },

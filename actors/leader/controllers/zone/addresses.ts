@@ -37,12 +37,6 @@ export function chooseAddresses(
     const result = resultOf.get(entrance.node);
     return result === undefined ? isListed(entrance) : result.fault === undefined;
   });
-  const staying = new Set(passing.filter((each) => isListed(each) && isOpen(each)).map(({ address }) => address));
-  // A large cluster doesn't track candidates for a full list. They begin their wait when an address leaves it.
-  if (staying.size === countMax && entrances.length > 2 * addressesMax) {
-    observe(track, staying, listed, nowMs);
-    return [...staying].sort();
-  }
   observe(track, new Set(passing.map(({ address }) => address)), listed, nowMs);
   const isSteady = ({ address }: Entrance): boolean => {
     const { sinceMs = nowMs, removals = 0 } = track.get(address) ?? {};

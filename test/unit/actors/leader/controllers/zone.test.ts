@@ -27,16 +27,6 @@ test('a domain keeps the best addresses that there are, and never none', () => {
   }
 });
 
-test('in a large cluster, a full list stays as it is, and a steady node fills the place of one that fails', () => {
-  const ready = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmn';
-  const full = ready.slice(-16);
-  const track = new Map();
-  assert.is(choose({ ready, listed: full }, track, 0), full);
-  const rest = full.replace('n', '');
-  assert.is(choose({ ready, listed: full, failing: 'n' }, track, 100_000), rest);
-  assert.is(choose({ ready, listed: rest, failing: 'n' }, track, 160_000), `A${rest}`);
-});
-
 test('a node that keeps failing soon stays out', () => {
   for (const [periodSeconds, expected] of [
     [50, 1],

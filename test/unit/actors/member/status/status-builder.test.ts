@@ -16,7 +16,7 @@ function builderFor(pods) {
       return [...before, name];
     };
   const builder = createStatusBuilder(core, part('members'), { workers: part('workers'), sites: part('sites') });
-  const ask = (name) => builder.prepare(() => done.push(`${name} reads ${builder.status()}`));
+  const ask = (name, isWanted) => builder.prepare(() => done.push(`${name} reads ${builder.status()}`), isWanted);
 
   /** Runs the next event, and returns what it did. */
   function step() {
@@ -39,6 +39,7 @@ test('a small cluster answers at once', () => {
 test('readers share a status that was begun after they asked', () => {
   const { ask, step, isIdle } = builderFor(limits.scannedAtOncePodsMax + 1);
   ask('a');
+  ask('a client that has gone', () => false);
   ask('b');
   const events = [step()];
   ask('c');
