@@ -339,6 +339,20 @@ time.sleep(2); pages[2:3] = b't'; pages.close(); time.sleep(99)`);
   assert.equal(lines, ['new', 'Xet']);
 });
 
+onLinux('stores are seen in mappings that become writable later, whatever else is unmapped', async () => {
+  const stores = python(`
+import ctypes
+libc = ctypes.CDLL(None); libc.mmap.restype = ctypes.c_void_p
+for name in 'a', 'b':
+  file = os.open(name, os.O_RDWR)
+  at = ctypes.c_void_p(libc.mmap(None, 3, mmap.PROT_READ, mmap.MAP_SHARED, file, ctypes.c_long(0)))
+  libc.mprotect(at, 3, mmap.PROT_READ | mmap.PROT_WRITE)
+  mmap.mmap(-1, 1).close(); time.sleep(0.1)
+  ctypes.memmove(at, b'new', 3)
+time.sleep(99)`);
+  assert.equal((await run([`echo old >a; echo old >b; ${stores}`, 'sleep 3; cat a b'])).lines, ['new', 'new']);
+});
+
 onLinux("two containers share a database in SQLite's WAL mode, and lose no update", async () => {
   const counts = python(`
 import sqlite3

@@ -78,6 +78,17 @@ struct PollingTime {
   Nanoseconds until = 0;
 };
 
+/** A shared mapping of a volume's file. */
+struct VolumeMapping {
+  Address start = 0;
+  Address end = 0;
+  bool isWritable = false;
+  /** Only the device and the inode. */
+  struct stat file {};
+
+  bool overlaps(Address from, size_t length) const { return start < from + length && from < end; }
+};
+
 /** What a child takes over from its parent. */
 struct Inherited {
   mode_t creationMask = 022;
@@ -86,6 +97,8 @@ struct Inherited {
   int niceness = 0;
   std::map<int, rlimit> pretendedLimits;
   bool hasMappedVolume = false;
+  /** Unset whenever they may have changed. */
+  std::optional<vector<VolumeMapping>> volumeMappings;
   string auxiliaryVector;
   /** Whether it has mapped memory that other processes may write to. */
   bool sharesMemory = false;

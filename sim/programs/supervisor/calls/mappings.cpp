@@ -89,12 +89,28 @@ void truncateMappedPages(const VolumeFile &file, long size) {
   if (auto cut = hashes.find(size - size % pageBytes); cut != hashes.end()) cut->second = unknownPage;
 }
 
+/** They are cached, since a runtime such as .NET has thousands of other mappings, and changes those all the time. */
+static const vector<VolumeMapping> &volumeMappingsOf(Process &process) {
+  if (process.volumeMappings) return *process.volumeMappings;
+  vector<VolumeMapping> found;
+  for (const Mapping &mapping : process.hasMappedVolume ? mappingsOf(process.id) : vector<Mapping>()) {
+    if (mapping.isShared() && volumeFileOf(mapping.file))
+      found.push_back({mapping.start, mapping.end, mapping.permissions[1] == 'w', mapping.file});
+  }
+  return process.volumeMappings.emplace(std::move(found));
+}
+
+void noteRemapping(Process &process, Address start, size_t length) {
+  auto isHit = [&](const VolumeMapping &mapping) { return mapping.overlaps(start, length); };
+  if (process.volumeMappings && std::ranges::any_of(*process.volumeMappings, isHit)) process.volumeMappings.reset();
+}
+
 static std::set<long> handlesMappedForWriting() {
   std::set<long> handles;
   for (const auto &[id, process] : processes) {
-    for (const Mapping &mapping : mappingsOf(id)) {
+    for (const VolumeMapping &mapping : volumeMappingsOf(*process)) {
       const VolumeFile *file = volumeFileOf(mapping.file);
-      if (file && mapping.isShared() && mapping.permissions[1] == 'w') handles.insert(file->handle);
+      if (file && mapping.isWritable) handles.insert(file->handle);
     }
   }
   return handles;
@@ -165,6 +181,7 @@ long mapMemory(Thread &thread, int protection, int flags, int fd) {
   if (!file || !S_ISREG(file->status.st_mode) || !(descriptor->flags() & O_RDWR)) return passThrough;
   if (protection & PROT_WRITE) watchPages(*file);
   thread.process->hasMappedVolume = true;
+  thread.process->volumeMappings.reset();
   return passThrough;
 }
 
@@ -177,9 +194,9 @@ static vector<Mapping> filesMappedIn(const Thread &thread, Address start, size_t
 }
 
 long makeWritable(Thread &thread, Address start, size_t length) {
-  if (!thread.process->hasMappedVolume) return passThrough;
-  for (const Mapping &mapping : filesMappedIn(thread, start, length)) {
-    if (const VolumeFile *file = volumeFileOf(mapping.file)) watchPages(*file);
+  for (const VolumeMapping &mapping : volumeMappingsOf(*thread.process)) {
+    const VolumeFile *file = volumeFileOf(mapping.file);
+    if (file && mapping.overlaps(start, length)) watchPages(*file);
   }
   return passThrough;
 }

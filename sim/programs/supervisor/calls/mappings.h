@@ -21,6 +21,8 @@ bool isWatchedForStores(const VolumeFile &file);
 void mergeMappedPages(const VolumeFile &file, long from, long size);
 
 long mapMemory(Thread &thread, int protection, int flags, int fd);
+/** Call it before a system call unmaps, moves, replaces or protects this range. */
+void noteRemapping(Process &process, Address start, size_t length);
 /** Also when its program ends. */
 long unmapMemory(const Process &process);
 long makeWritable(Thread &thread, Address start, size_t length);

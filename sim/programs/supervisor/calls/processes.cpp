@@ -19,6 +19,7 @@ static void leaveProgram(Process &process) {
   forgetDescriptors(process);
   unmapMemory(process);
   process.hasMappedVolume = false;
+  process.volumeMappings.reset();
   process.sharesMemory = false;
   process.code.clear();
   process.codeSearchAt = 0;

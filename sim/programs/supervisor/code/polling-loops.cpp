@@ -8,6 +8,11 @@
 #include "../setup.h"
 #include "../tracer.h"
 
+/**
+ * Of the watchdog, before a loop without a clock is sampled. Many computations look like a poll, such as a garbage
+ * collector's, but end by then. Each mistake makes the run begin twice more.
+ */
+constexpr unsigned interruptsBeforeSample = 4;
 constexpr int sampledSteps = 6000;
 constexpr int lapsInSampleMin = 3;
 /** Of the registers and the top of the stack. A hash or a cipher changes more. */
@@ -93,6 +98,7 @@ void lookForPolling(Thread &thread) {
   bool isTimed = clockReadings() >= calibrationReadingsMin;
   // Stepping is slow, so a long computation is sampled ever more rarely.
   if (!(isTimed || canPoll(*thread.process)) || !std::has_single_bit(++polling.interrupts)) return;
+  if (!isTimed && polling.interrupts < interruptsBeforeSample) return;
   Stepping stepping(thread);
   Address found = sampleLoop(thread, stepping);
   if (std::exchange(polling.suspect, found) != found || !found || !changesLittle(thread, stepping, found)) return;
