@@ -51,6 +51,8 @@ export interface CrashPlan {
 
 /** Without a terminal, progress is printed this often. */
 const plainProgressMs = 10_000;
+/** Without a limit from the user, a slow project gets this much longer, since a second search would begin anew. */
+const overtimeMs = 25 * 60_000;
 /** Of the time of a scenario's search. */
 const crashShare = 1 / 3;
 /** A workload's long runs find much of what crash states do, and more. */
@@ -91,6 +93,7 @@ export async function planCrashStates(
     isAlone,
     isAskedFor: isAskedFor || isAlone,
     deadlineMs: performance.now() + budgetMs,
+    overtimeMs: overtimeOf(search, isAlone),
     triesMax: runs,
     jobs: workers,
     saveOutput: (text) => saveOutput(text, out),
@@ -142,6 +145,9 @@ function callsIn(text: string, flag: string): WrittenCalls {
     locator(() => flag),
   );
 }
+
+const overtimeOf = ({ budgetMs, crashBudget, runs }: Search, isAlone: boolean): number =>
+  isAlone && (budgetMs ?? crashBudget ?? runs) === undefined ? overtimeMs : 0;
 
 const shareOf = ({ workload }: Scenario, isAskedFor: boolean): number =>
   workload === undefined || isAskedFor ? crashShare : crashShareOfWorkload;

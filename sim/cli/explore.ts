@@ -33,7 +33,10 @@ export function exploreCommand(): Command {
       integer(0, 1_000),
     )
     .option('--also <kinds>', `with programs, draw these faults too: ${optionalChaosKinds.join(', ')}`, kinds)
-    .option('--budget <duration>', 'begin no run after this much real time (default: 5m)')
+    .option(
+      '--budget <duration>',
+      'begin no run after this much real time (default: 5m; up to 30m until a crash test has a verdict)',
+    )
     .option('--runs <n>', 'try this many plans at most', integer(1, 100_000))
     .option('--seed <n>', "override the scenario's seed", seed)
     .option(

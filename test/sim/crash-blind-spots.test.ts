@@ -176,6 +176,15 @@ onLinux('a finding that cannot be saved is still reported, and fails the command
   assert.not.match(stdout, 'Repeat:');
 });
 
+onLinux('overtime lasts until the minimum is covered, or until the first finding', async () => {
+  const late = { deadlineMs: 0, overtimeMs: Infinity };
+  const sound = await search(app('save a 1; save b 1'), late);
+  assert.equal([sound.verdict.exitCode, sound.covered], [0, sound.coverage.needed]);
+  assert.ok(sound.covered < sound.states);
+  const broken = await search(app(`${rewrites('a')}; ${rewrites('b')}`), late);
+  assert.equal([broken.verdict.exitCode, broken.findings.length], [1, 1]);
+});
+
 onLinux('a budget that ends before the first crash says where, and saves the output', async () => {
   const { opened } = await open(app('save a; echo loading', { steps: ['app: while :; do cat /ready; done'] }));
   const saved = [];

@@ -44,6 +44,8 @@ export interface CrashSearchSetup extends Budget {
   readonly isAskedFor: boolean;
   /** Whether they are all that the command tests. */
   readonly isAlone: boolean;
+  /** A search that has neither a finding nor what a pass needs may go on for this long after its deadline. */
+  readonly overtimeMs?: number;
   /** The threads that try states. By default only this one does. */
   readonly jobs?: number;
   readonly onProgress?: (text: string) => void;
@@ -79,6 +81,7 @@ const templateAdvice = 'if this project is a test template, pass --crash-budget 
 
 export class CrashSearch implements RunSource {
   readonly #setup: CrashSearchSetup;
+  readonly #budget: Budget;
   readonly #patterns = new PathPatterns();
   readonly #tally: Tally = {
     listed: 0,
@@ -102,6 +105,8 @@ export class CrashSearch implements RunSource {
   #coverage: CoverageAccount | undefined;
   /** The listed states that have had their turn. */
   #reached = 0;
+  /** How many of them a pass needs, or 0 if it can't be reached. */
+  #needed = Infinity;
   #preparationMs = 0;
   /** Why no state could be tried. */
   #obstacle: string | undefined;
@@ -111,6 +116,14 @@ export class CrashSearch implements RunSource {
 
   constructor(setup: CrashSearchSetup) {
     this.#setup = setup;
+    const deadlineMs = (): number => setup.deadlineMs + (this.#awaitsVerdict() ? (setup.overtimeMs ?? 0) : 0);
+    this.#budget = {
+      triesMax: setup.triesMax,
+      signal: setup.signal,
+      get deadlineMs() {
+        return deadlineMs();
+      },
+    };
     this.#seconds = new SecondCrashes(this.#patterns, setup.seed);
   }
 
@@ -126,7 +139,7 @@ export class CrashSearch implements RunSource {
     let isTemplate = false;
     const onPause = (): void => {
       if (isTemplate) throw new IsTemplate();
-      if (isOver(this.#setup)) throw new OutOfTime();
+      if (isOver(this.#budget)) throw new OutOfTime();
       this.#showProgress();
     };
     let place: Place | undefined;
@@ -146,7 +159,7 @@ export class CrashSearch implements RunSource {
       const course = await playCourse(subject, observer, () => (this.#stage = 'making the control run'));
       requireVisibleData(course);
       await this.#pool?.learn(course);
-      this.#trials = new Trials(course, this.#setup, { onPause }, this.#pool);
+      this.#trials = new Trials(course, this.#budget, { onPause }, this.#pool);
     } catch (error) {
       await this.#pool?.close();
       if (error instanceof OutOfTime) this.#obstacle = this.#outOfTimeText(place);
@@ -207,6 +220,10 @@ export class CrashSearch implements RunSource {
     return { ...account, obstacle: `${account.obstacle}\nNote: ${templateAdvice}.` };
   }
 
+  #awaitsVerdict(): boolean {
+    return this.#reached < this.#needed && this.#tally.groups.length === 0;
+  }
+
   #level(): Coverage {
     return this.#setup.opened.scenario.crashStates?.cover ?? 'minimum';
   }
@@ -247,6 +264,8 @@ export class CrashSearch implements RunSource {
     const spans = spansOf(trials.course);
     this.#tally.listed = plan.total;
     this.#tally.kinds = plan.kinds;
+    const { phases, subject } = trials.course;
+    this.#needed = plan.wanted <= plan.states.length && phases.length === subject.phases.length ? plan.wanted : 0;
     const queue = plan.states.map((listed, index): Queued => {
       const { span: phase, count, loses, victim, restart } = listed;
       const mayBeBrief = index % statesPerWatch > 0 && this.#level() !== 'all';
@@ -428,7 +447,9 @@ export class CrashSearch implements RunSource {
     const { covered, listed, groups } = this.#tally;
     const found = Math.max(groups.length, Math.min(1, this.#unexplained.length));
     const counts = `${covered} of ${listed} covered in ${counted(this.#trials?.count ?? 0, 'restart')}, ${found} found`;
-    this.#setup.onProgress?.(`crash states: ${this.#trials === undefined ? this.#stage : counts}`);
+    const isOvertime = performance.now() > this.#setup.deadlineMs && !isOver(this.#budget);
+    const reason = isOvertime ? '; going on until it has a verdict' : '';
+    this.#setup.onProgress?.(`crash states: ${this.#trials === undefined ? this.#stage : counts}${reason}`);
   }
 }
 
