@@ -55,7 +55,7 @@ const purePackages: Readonly<Record<string, readonly string[]>> = {
 /** Files that are started, not imported. */
 const entries = [
   /^bench\/(deploy\/rounds|kubernetes\/worker|workers\/hollow|file-loads)\.ts$/,/^runtime\/cli\/shoal\.ts$/, /^sim\/main\.ts$/, /^bench\/main\.ts$/, /^test\/(run|runner\/run-batch)\.ts$/,
-  /^tools\/\w+\/main\.ts$/, /^test\/(conformance|coverage|dense|extremes|machines|mover|newer|week|differential(\/lab|\/node|\/scheduler|\/rehearse)?)\/main\.ts$/, /^test\/conformance\/archive-registry\.ts$/, /^test\/e2e\/(fuzz-main|compose\/planted-faults)\.ts$/,
+  /^tools\/\w+\/main\.ts$/, /^test\/(conformance|coverage|dense|extremes|machines|mover|newer|scripts|week|differential(\/lab|\/node|\/scheduler|\/rehearse)?)\/main\.ts$/, /^test\/conformance\/archive-registry\.ts$/, /^test\/e2e\/(fuzz-main|compose\/planted-faults)\.ts$/,
   /^runtime\/engines\/watchdog\/main\.ts$/, /^runtime\/storage\/(volumes\/worker-main|replicated\/hasher-main|tasks\/main)\.ts$/,
   /^runtime\/engines\/process\/planner-main\.ts$/, /^runtime\/rig\/dialer-main\.ts$/, /^runtime\/peer\/stop-volumes-main\.ts$/,
   /^test\/differential\/rehearse\/findings\.ts$/, /^test\/unit\/actors\/leader\/count-work\.ts$/,

@@ -2,7 +2,7 @@
 // Exits with 1 if a difference is not listed in known.ts. Use throwaway clusters with one node each: it creates and
 // deletes objects of every kind. PATTERN picks kinds, and sequences by their names, which start with `sequence`.
 //
-//     npm run differential -- SHOAL_KUBECONFIG KUBERNETES_KUBECONFIG [PATTERN]
+//     npm run differential -- api SHOAL_KUBECONFIG KUBERNETES_KUBECONFIG [PATTERN]
 
 import { readFileSync } from 'node:fs';
 import { parseAllDocuments } from 'yaml';
@@ -16,7 +16,7 @@ import { runSequence } from './sequences/run.ts';
 
 const [shoalConfig, kubernetesConfig, pattern = ''] = process.argv.slice(2);
 if (kubernetesConfig === undefined) {
-  console.error('usage: npm run differential -- SHOAL_KUBECONFIG KUBERNETES_KUBECONFIG [PATTERN]');
+  console.error('usage: npm run differential -- api SHOAL_KUBECONFIG KUBERNETES_KUBECONFIG [PATTERN]');
   process.exit(2);
 }
 const clients = await Promise.all([shoalConfig, kubernetesConfig].map((config) => connect(config)));

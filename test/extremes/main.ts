@@ -1,6 +1,6 @@
 // Takes every field of the API through the simulator with its extreme values, and exits non-zero on a fault.
 //
-//     npm run extremes [-- --subject REGEX --field REGEX --refused]
+//     npm run search -- extremes [--subject REGEX --field REGEX --refused]
 //
 // --refused lists the fields of which validation accepted no value.
 

@@ -1,4 +1,4 @@
-// `npm run fuzz:mover [-- SECONDS]`: fuzzes the archive reader of mover.c under the address and undefined-behaviour
+// `npm run search -- mover [SECONDS]`: fuzzes the archive reader of mover.c under the address and undefined-behaviour
 // sanitizers. It needs root, GNU tar, and clang with its runtime libraries.
 
 import { execFileSync, spawnSync } from 'node:child_process';

@@ -1,4 +1,4 @@
-// A seeded sample of the search in test/extremes/. `npm run extremes` runs all of it.
+// A seeded sample of the search in test/extremes/. `npm run search -- extremes` runs all of it.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,4 +1,4 @@
-// `npm run week`: searches for faults in the owner's commands. docs/internals/simulation.md explains it.
+// `npm run search -- week`: searches for faults in the owner's commands. docs/internals/simulation.md explains it.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,10 +6,10 @@ import { parseArgs } from 'node:util';
 import { resolveOwnImportsQuickly } from '../../sim/world/own-imports.ts';
 import { installMutants, mutants } from './mutants.ts';
 
-const usage = `npm run week -- --seeds 1..100     run these seeds
-npm run week -- --seeds 7 --story  print every command and its output
-npm run week -- --replay FILE      run a saved week, or a named one by its title, and print its story
-npm run week -- --each-mutant      run each mutant on its named week; all of them must fail
+const usage = `npm run search -- week --seeds 1..100     run these seeds
+npm run search -- week --seeds 7 --story  print every command and its output
+npm run search -- week --replay FILE      run a saved week, or a named one by its title, and print its story
+npm run search -- week --each-mutant      run each mutant on its named week; all of them must fail
   --team          skip the seeds that don't draw a team's week
   --shrink DIR    shrink each failing week, and save it there
   --mutant NAME   plant a bug first: ${Object.keys(mutants).join(', ')}`;

@@ -1,7 +1,7 @@
 // Compares the lab simulator's model of Kubernetes with a real Kubernetes on fake nodes: how replicas spread over
 // zones, and how many pods are evicted after a failure, and when. Use a throwaway cluster.
 //
-//     npm run differential:lab -- KUBECONFIG
+//     npm run differential -- lab KUBECONFIG
 //
 // GRACE and TOLERATION are the cluster's --node-monitor-grace-period and default toleration, in seconds.
 
@@ -14,7 +14,7 @@ import { startKubelets } from '../rehearse/kubelets.ts';
 
 const [kubeconfig] = process.argv.slice(2);
 if (kubeconfig === undefined) {
-  console.error('usage: npm run differential:lab -- KUBECONFIG');
+  console.error('usage: npm run differential -- lab KUBECONFIG');
   process.exit(2);
 }
 const grace = Number(process.env.GRACE ?? 50);

@@ -66,7 +66,7 @@ async function hasMeasuredPod(kubelet) {
 
 const args = process.argv.slice(2);
 if (args.length !== 4) {
-  console.error('usage: npm run differential:node -- SHOAL_KUBECONFIG CONTAINERD_SOCKET KUBECONFIG CONTAINERD_SOCKET');
+  console.error('usage: npm run differential -- node SHOAL_KUBECONFIG CONTAINERD_SOCKET KUBECONFIG CONTAINERD_SOCKET');
   process.exit(2);
 }
 const results = await Promise.allSettled([examine(args[0], args[1]), examine(args[2], args[3])]);

@@ -2,7 +2,7 @@
 // there, and do none with the printed patch, or with the correction if no patch was printed.
 // Use a throwaway cluster without nodes. GRACE is its --node-monitor-grace-period, in seconds.
 //
-//     npm run differential:check -- KUBECONFIG [PATTERN]
+//     npm run differential -- check KUBECONFIG [PATTERN]
 
 import { readFileSync } from 'node:fs';
 import { parseAllDocuments } from 'yaml';
@@ -11,7 +11,7 @@ import { startReplays } from './replay.ts';
 
 const [kubeconfig, pattern = ''] = process.argv.slice(2);
 if (kubeconfig === undefined) {
-  console.error('usage: npm run differential:check -- KUBECONFIG [PATTERN]');
+  console.error('usage: npm run differential -- check KUBECONFIG [PATTERN]');
   process.exit(2);
 }
 

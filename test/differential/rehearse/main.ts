@@ -2,7 +2,7 @@
 // The real outcome is judged here, from pods alone. Exits with 1 for the reasons in verdict.ts.
 // Use a throwaway cluster without nodes.
 //
-//     npm run differential:rehearse -- KUBECONFIG [CASES|times] [FIRST_SEED]
+//     npm run differential -- rehearse KUBECONFIG [CASES|times] [FIRST_SEED]
 //
 // GRACE and TOLERATION are the cluster's --node-monitor-grace-period and default toleration, in seconds.
 
@@ -20,7 +20,7 @@ import { failuresOf } from './verdict.ts';
 
 const [kubeconfig, amount = '40', firstSeed = '1'] = process.argv.slice(2);
 if (kubeconfig === undefined || !/^(times|\d+)$/.test(amount) || !/^\d+$/.test(firstSeed)) {
-  console.error('usage: npm run differential:rehearse -- KUBECONFIG [CASES|times] [FIRST_SEED]');
+  console.error('usage: npm run differential -- rehearse KUBECONFIG [CASES|times] [FIRST_SEED]');
   process.exit(2);
 }
 const grace = Number(process.env.GRACE ?? 50),

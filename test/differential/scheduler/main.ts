@@ -1,7 +1,7 @@
 // Gives seeded cases to kube-scheduler and to Shoal's scheduler. They must agree on whether a pod can be placed and
 // on why not, and kube-scheduler's node must pass Shoal's filters. Exits with 1 otherwise. Use a throwaway cluster.
 //
-//     npm run differential:scheduler -- KUBECONFIG [CASES] [FIRST_SEED]
+//     npm run differential -- scheduler KUBECONFIG [CASES] [FIRST_SEED]
 
 import { placePod, prepareChecks } from '../../../actors/leader/scheduler/placement.ts';
 import { defaultProfile } from '../../../actors/leader/scheduler/profile.ts';
@@ -15,7 +15,7 @@ const casesPerSeed = 20;
 const [kubeconfig, ...numbers] = process.argv.slice(2);
 const [cases = 1_000, firstSeed = 1] = numbers.map(Number);
 if (kubeconfig === undefined || ![cases, firstSeed].every((n) => Number.isSafeInteger(n) && n > 0)) {
-  console.error('usage: npm run differential:scheduler -- KUBECONFIG [CASES] [FIRST_SEED]');
+  console.error('usage: npm run differential -- scheduler KUBECONFIG [CASES] [FIRST_SEED]');
   process.exit(2);
 }
 

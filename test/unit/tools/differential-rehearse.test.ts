@@ -1,4 +1,4 @@
-// The verdict of `npm run differential:rehearse`.
+// The verdict of `npm run differential -- rehearse`.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

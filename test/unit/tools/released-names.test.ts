@@ -1,10 +1,11 @@
 // Every command, flag, choice and script of the last release is still accepted. After a release, renew the list with
 // `npx node tools/names/main.ts > test/data/released-names.txt`.
 
-import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { programOf } from '../../scripts/programs.ts';
 
 const namesIn = (text) =>
   text
@@ -24,6 +25,23 @@ test('every command, flag, choice and script of the last release still exists', 
     released.filter((name) => !current.has(name)),
     [],
   );
+});
+
+test('the older names of searches and comparisons lead to their programs', () => {
+  const { scripts } = JSON.parse(readFileSync('package.json', 'utf8'));
+  const aliases = Object.values(scripts).flatMap((line) => /scripts\/main\.ts (\w+ \w+)$/.exec(line)?.[1] ?? []);
+  assert.is(aliases.length, 10);
+  for (const [script, name] of aliases.map((alias) => alias.split(' ')))
+    assert.ok(existsSync(programOf(script, [name]).at(-1)), name);
+  assert.equal(programOf('differential', ['a.yaml', 'b.yaml']), ['test/differential/main.ts', 'a.yaml', 'b.yaml']);
+});
+
+test("a script ends with its program's exit code, and lists the names if it gets none", () => {
+  const run = (...args) => spawnSync(process.execPath, ['test/scripts/main.ts', ...args], { encoding: 'utf8' });
+  const comparison = run('differential', 'api');
+  assert.match(comparison.stderr, /^usage: npm run differential -- api SHOAL_KUBECONFIG/m);
+  assert.is(comparison.status, 2);
+  assert.match(run('search').stderr, 'week|dense|extremes|api|mover');
 });
 
 test.run();
