@@ -90,6 +90,8 @@ export interface Problem {
   readonly subject: string;
   /** The cause, and what to do about it. */
   readonly message: string;
+  /** The two parts of `message`, for the problems that `shoal doctor` prints. */
+  readonly parts?: { readonly cause: string; readonly fix: string };
   /** Set if only those who may list the pods of this namespace should see it. */
   readonly namespace?: string;
   /** Set while planned work explains it. It is not notified before this time. */

@@ -78,3 +78,5 @@ export interface ZoneLoss extends Pick<Dependency, 'subject' | 'namespace' | 'me
 
 /** The cause given when an eviction is refused because the node holds a volume copy that no other node can take. */
 export const noNodeForCopy = 'NoNodeForCopy';
+/** The cause of every eviction that a volume or DNS holds up. Its message says why, and gives no advice for kubectl. */
+export const nodeIsNeeded = 'NodeIsNeeded';

@@ -6,7 +6,7 @@ import { headlines, nodeChecks, stoppingReason } from '../objects/records/nodes/
 import type { NodeCheck } from '../objects/records/nodes/node-checks.ts';
 import type { Comparison } from '../objects/records/volumes/replicated-volume.ts';
 import type { Node, StatusCause } from '../objects/types.ts';
-import { noNodeForCopy } from './dependencies.ts';
+import { nodeIsNeeded, noNodeForCopy } from './dependencies.ts';
 import { stateIsFull } from './not-appended.ts';
 import type { NotAppendedCode } from './not-appended.ts';
 
@@ -38,6 +38,25 @@ export function isHopelessEviction(refusal: {
 }): boolean {
   const { details, message } = refusal;
   return details?.causes?.some(({ reason }) => reason === noNodeForCopy) ?? message.includes('can never finish');
+}
+
+/** Why an eviction was refused, without the advice for kubectl. Peers before 0.11.0 send no such cause, and no budget does. */
+export function evictionObstacle(refusal: {
+  readonly message: string;
+  readonly details?: { readonly causes?: readonly Partial<StatusCause>[] | undefined } | undefined;
+}): string {
+  const cause = refusal.details?.causes?.find(({ reason }) => reason === nodeIsNeeded);
+  return cause?.message ?? refusal.message.replace(/^Cannot evict pod:? (as )?| To drain anyway.*/g, '');
+}
+
+/** The cause and the fix of a broken path. Peers before 0.11.0 send only the message, whose first sentence is the cause. */
+export function partsOfProblem(problem: {
+  readonly message: string;
+  readonly parts?: { readonly cause: string; readonly fix: string };
+}): { readonly cause: string; readonly fix: string } {
+  if (problem.parts !== undefined) return problem.parts;
+  const [cause = '', ...fix] = problem.message.split('. ');
+  return { cause, fix: fix.join('. ') };
 }
 
 /** Whether a problem concerns the node. Early releases set no `subject`, but began the message with the node's name. */

@@ -10,6 +10,8 @@ import { nodeOf } from './nodes/member-nodes.ts';
 import type { Problem } from './problems.ts';
 import type { PeerStatus } from './status.ts';
 
+type Parts = NonNullable<Problem['parts']>;
+
 /** The advice that depends on the backend. */
 interface Advice {
   readonly port: string;
@@ -56,7 +58,7 @@ export function withPathProblems(status: PeerStatus, state: State, own: PathRepo
 
 export function pathProblems(reports: ReadonlyMap<string, PathReport>, advice: Advice = forVxlan): Problem[] {
   const isolated = new Set([...reports].filter(([, report]) => report.isolated).map(([name]) => name));
-  const pairs = new Map<string, string>();
+  const pairs = new Map<string, Parts>();
   for (const [name, { paths }] of reports) {
     for (const path of paths) {
       if (!reports.has(path.node) || (isCut(path.fault) && (isolated.has(name) || isolated.has(path.node)))) continue;
@@ -65,27 +67,32 @@ export function pathProblems(reports: ReadonlyMap<string, PathReport>, advice: A
       if (!pairs.has(key) || path.fault === 'NotForwarded') pairs.set(key, ofPair(name, path, advice));
     }
   }
-  const problem = (subject: string, message: string): Problem => ({ reason: 'BrokenPath', subject, message });
+  const problem = (subject: string, parts: Parts): Problem => ({
+    reason: 'BrokenPath',
+    subject,
+    message: `${parts.cause}. ${parts.fix}`,
+    parts,
+  });
   const ofNodes =
     isolated.size > 1 && isolated.size * 2 >= reports.size
       ? [
-          problem(
-            'cluster',
-            `Pod traffic doesn't pass between most nodes. Check their firewalls: ${allowTraffic(advice)}.${advice.inClouds}`,
-          ),
+          problem('cluster', {
+            cause: "Pod traffic doesn't pass between most nodes",
+            fix: `Check their firewalls: ${allowTraffic(advice)}.${advice.inClouds}`,
+          }),
         ]
       : [...isolated].map((name) => problem(`node/${name}`, ofIsolated(name, reports.get(name)?.paths ?? [], advice)));
-  return [...ofNodes, ...[...pairs].map(([key, message]) => problem(`path/${key}`, message))];
+  return [...ofNodes, ...[...pairs].map(([key, parts]) => problem(`path/${key}`, parts))];
 }
 
-function ofIsolated(name: string, paths: readonly BrokenPath[], advice: Advice): string {
+function ofIsolated(name: string, paths: readonly BrokenPath[], advice: Advice): Parts {
   const fix = paths.some(({ fault }) => fault === 'NotForwarded')
     ? "Its host drops forwarded packets. Allow the pod range in its firewall's forward chain; `shoal doctor` there says how."
     : `Run \`shoal doctor\` there, allow the pod range and ${advice.port} in its firewall${advice.nat}.`;
-  return `No other node reaches the pods of ${name}. ${fix}`;
+  return { cause: `No other node reaches the pods of ${name}`, fix };
 }
 
-function ofPair(name: string, path: BrokenPath, advice: Advice): string {
+function ofPair(name: string, path: BrokenPath, advice: Advice): Parts {
   const cut = `Check the network between the two, and run \`shoal doctor\` on both: ${allowTraffic(advice)}.${advice.inClouds}`;
   const fixes: Record<PathFault, string> = {
     Unreachable: cut,
@@ -98,5 +105,5 @@ function ofPair(name: string, path: BrokenPath, advice: Advice): string {
       'A firewall drops only the probes. Allow 61000-61999/UDP within the pod range, or 8473/UDP between ' +
       'nodes that run pods as processes.',
   };
-  return `${name} ${describePaths(path.fault, [path])}. ${fixes[path.fault]}`;
+  return { cause: `${name} ${describePaths(path.fault, [path])}`, fix: fixes[path.fault] };
 }

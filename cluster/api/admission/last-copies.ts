@@ -5,7 +5,7 @@ import { objectKey } from '../../ids.ts';
 import { resources } from '../../objects/objects.ts';
 import { isHandingOver } from '../../objects/kinds/replicated-class.ts';
 import type { Node, Pod } from '../../objects/types.ts';
-import { noNodeForCopy } from '../../protocol/dependencies.ts';
+import { nodeIsNeeded, noNodeForCopy } from '../../protocol/dependencies.ts';
 import { problem } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
 import { drainObstacle, lastCopyProblem } from '../../state/volumes/last-copies.ts';
@@ -32,11 +32,7 @@ function checkEviction({ writing: { route, state } }: Admission): Problem | null
   const node = get<Node>(state, objectKey(resources.nodes, '', name));
   const found = node === null ? null : drainObstacle(state, node);
   if (found === null) return null;
-  const causes = [{ reason: noNodeForCopy, message: 'no other node can take a copy' }];
-  return problem(
-    429,
-    'TooManyRequests',
-    `Cannot evict pod: ${found.message}.`,
-    found.isHopeless ? { causes } : undefined,
-  );
+  const hopeless = found.isHopeless ? [{ reason: noNodeForCopy, message: 'no other node can take a copy' }] : [];
+  const causes = [...hopeless, { reason: nodeIsNeeded, message: found.summary }];
+  return problem(429, 'TooManyRequests', `Cannot evict pod: ${found.message}.`, { causes });
 }

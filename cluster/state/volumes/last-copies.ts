@@ -47,6 +47,9 @@ export function lastCopyProblem(state: State, node: string): string | null {
 }
 
 export interface DrainObstacle {
+  /** What the drain waits for, in whole sentences. */
+  readonly summary: string;
+  /** The summary, and how kubectl can drain anyway. */
   readonly message: string;
   /** No other node can take a copy, so waiting won't help. */
   readonly isHopeless: boolean;
@@ -64,13 +67,15 @@ export function drainObstacle(state: State, node: Node): DrainObstacle | null {
     .sort((a, b) => Number(b.isHopeless) - Number(a.isHopeless));
   if (first === undefined) {
     const dns = dnsObstacle(state, name);
-    return dns === null ? null : { message: `${dns}. To drain anyway, pass --disable-eviction`, isHopeless: false };
+    if (dns === null) return null;
+    return { summary: `${dns}.`, message: `${dns}. To drain anyway, pass --disable-eviction`, isHopeless: false };
   }
   const more = others.length === 0 ? '' : ` Other volumes need the node too; see \`shoal volume\`.`;
-  return { ...first, message: `${first.message}.${more} To drain anyway and let writes wait, pass --disable-eviction` };
+  const summary = `${first.message}.${more}`;
+  return { ...first, summary, message: `${summary} To drain anyway and let writes wait, pass --disable-eviction` };
 }
 
-function shortageWithout(state: State, volume: VolumeHealth, name: string): DrainObstacle | null {
+function shortageWithout(state: State, volume: VolumeHealth, name: string): Omit<DrainObstacle, 'summary'> | null {
   if (!volume.copies.some((copy) => copy.node === name && copy.current)) return null;
   const others = volume.copies.flatMap((copy) => {
     const node = copy.node === name ? null : get<Node>(state, objectKey(resources.nodes, '', copy.node));

@@ -13,7 +13,7 @@ import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../cluster/o
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Dependency } from '../../../cluster/protocol/dependencies.ts';
 import { ApiError, nullIfMissing } from '../../../sdk/client.ts';
-import { isHopelessEviction } from '../../../cluster/protocol/old-peers.ts';
+import { evictionObstacle, isHopelessEviction } from '../../../cluster/protocol/old-peers.ts';
 import { budgetObstacle, closedBudgetWarnings, nameOf } from './budgets.ts';
 import { graceSecondsOf, jobRunnersAmong, slowStopNotes } from './slow-stops.ts';
 import { insist } from './site.ts';
@@ -314,8 +314,7 @@ async function tryEviction({ api }: Site, pod: Pod): Promise<string | null> {
   } catch (error) {
     if (!(error instanceof ApiError) || ![404, 409, 429].includes(error.code)) throw error;
     if (error.code !== 429) return (await api.get(pod))?.metadata.uid === uid ? error.message : null;
-    // The cluster's advice is for kubectl.
-    const reason = error.message.replace(/^Cannot evict pod:? (as )?| To drain anyway.*/g, '');
+    const reason = evictionObstacle(error);
     if (isHopelessEviction(error)) throw new Error(reason, { cause: error });
     return `pod ${nameOf(pod)} can't be evicted: ${reason}`;
   }

@@ -45,7 +45,7 @@ export async function prepareFreshFiles(
   const facts = await askCluster(client, namespace),
     all = await withAllProfiles(compose, file),
     surroundings = await surroundingsOf(compose, all, facts);
-  const { plan, refusals } = translate(
+  const { plan, refusalOf } = translate(
     { ...all, name: namespace },
     { ...surroundings, configOf: (service) => notesOf(liveWorkloadOf(surroundings, service))?.config },
   );
@@ -63,9 +63,7 @@ export async function prepareFreshFiles(
       const target = textAt(mount, 'mountPath'),
         [before, now] = [live, next].map((each) => notesOf(each)?.copies?.[target]);
       const fresh = (before ?? now) === now ? entriesAt(next, target, secrets) : [];
-      const refusal = refusals.find(
-        (text) => before !== undefined && text.includes(`${resolve(compose?.directory ?? '', before)} `),
-      );
+      const refusal = before === undefined ? undefined : refusalOf(resolve(compose?.directory ?? '', before));
       const [missed] = missedInFile(deployed, textAt(containerIn(live), 'name'), target);
       const problem = missed === undefined ? refusal : `${missed} is not set here`;
       const isFresh = fresh.length > 0 && problem === undefined;

@@ -30,6 +30,8 @@ export interface Site {
   /** The Ingress that serves the host before the deployment. */
   readonly oldIngress: KubeObject | undefined;
   readonly answeredBefore?: boolean;
+  /** What came between the two visits, as a verdict calls it (default: `this deployment`). */
+  readonly occasion?: string;
 }
 
 export interface SiteVerdict {
@@ -203,9 +205,9 @@ export function describeAnswer({ host }: Site, answer: PageAnswer | null): strin
 
 function judge(site: Site, answer: PageAnswer | null, failsOnStall: boolean): SiteVerdict {
   const found = describeAnswer(site, answer);
+  const regression = `${found}, but worked before ${site.occasion ?? 'this deployment'}`;
   const status = answer?.status ?? null;
-  if (failsOnStall && answer !== null && isStalled(answer))
-    return { site, state: 'stalled', text: `${found}, but worked before this deployment` };
+  if (failsOnStall && answer !== null && isStalled(answer)) return { site, state: 'stalled', text: regression };
   if (hasPassword(site.ingress) && answer?.asksForPassword !== true)
     return { site, state: 'open', text: `${found}, where it should ask for the password` };
   if (answer === null) return { site, state: 'unserved', text: found };
@@ -214,7 +216,7 @@ function judge(site: Site, answer: PageAnswer | null, failsOnStall: boolean): Si
   if (status < 500 && !isLoop) return { site, state: 'answers', text: found };
   if (status === 503 && answer.hasBackend) return { site, state: 'maintenance', text: `${found}, as in maintenance` };
   if (site.answeredBefore !== true) return { site, state: 'failing', text: found };
-  return { site, state: 'broken', isLoop, text: `${found}, but worked before this deployment` };
+  return { site, state: 'broken', isLoop, text: regression };
 }
 
 /** A 504 is how a proxy in front of the application reports that it hangs. */

@@ -26,12 +26,9 @@ export async function checkEngine(dir: string, settings: Settings): Promise<Find
 }
 
 async function checkCri(socket: string | undefined): Promise<Finding[]> {
-  const { version, problems } = await (await import('../../engines/containerd/check.ts')).checkContainerd(socket);
-  if (problems.length === 0) return [ok(`containerd ${version}`)];
-  return problems.map((problem) => {
-    const [message = '', ...fix] = problem.split('; ');
-    return fail(message, fix.join('; '));
-  });
+  const { version, defects } = await (await import('../../engines/containerd/check.ts')).examineContainerd(socket);
+  if (defects.length === 0) return [ok(`containerd ${version}`)];
+  return defects.map(({ problem, fix }) => fail(problem, fix));
 }
 
 /** Those that `selectEngine` would try. */

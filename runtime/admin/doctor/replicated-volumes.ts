@@ -1,9 +1,11 @@
 // Checks the engine of replicated volumes. It is optional, so its absence is a problem only where a volume needs it.
 
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
+import { defectText } from '../../host/defect.ts';
+import type { Defect } from '../../host/defect.ts';
 import { startedVolumes, volumePaths } from '../../storage/replicated/paths.ts';
 import { runningStore } from '../../storage/replicated/store.ts';
-import { engineProblem } from '../../storage/replicated/tools.ts';
+import { engineDefect } from '../../storage/replicated/tools.ts';
 import { findingsOf } from './finding.ts';
 import type { Finding } from './finding.ts';
 import type { Host } from './host.ts';
@@ -13,12 +15,10 @@ const { ok, warn, fail } = findingsOf('volumes');
 export async function checkReplicatedVolumes(
   dir: string,
   host: Host,
-  problem: string | null = engineProblem(),
+  defect: Defect | null = engineDefect(),
 ): Promise<Finding> {
-  if (problem !== null) {
-    const [message = '', fix = ''] = problem.split('; ');
-    return startedVolumes(dir).length > 0 ? fail(message, fix) : ok(`local only: ${problem}`);
-  }
+  if (defect !== null)
+    return startedVolumes(dir).length > 0 ? fail(defect.problem, defect.fix) : ok(`local only: ${defectText(defect)}`);
   const version = /version (\d+)\.(\d+)/.exec((await host.run('qemu-storage-daemon', '--version')) ?? '');
   if (version === null) return warn('qemu-storage-daemon does not run', 'reinstall QEMU');
   const [, major, minor] = version,

@@ -98,10 +98,11 @@ async function reportSites(
   sites: readonly Site[],
   hook: Hook | undefined,
 ): Promise<void> {
-  const verdicts = await visitAfter(client, sites, computer(), () => undefined);
+  const refreshed = sites.map((site) => ({ ...site, occasion: 'the refresh' }));
+  const verdicts = await visitAfter(client, refreshed, computer(), () => undefined);
   for (const { state, text } of verdicts) {
     if (state === 'answers') computer().console.log(`${text}.`);
-    else computer().console.error(`warning: ${text.replace('this deployment', 'the refresh')}`);
+    else computer().console.error(`warning: ${text}`);
   }
   if (verdicts.every(({ state }) => state === 'answers')) return;
   const advice = hook === undefined ? " If a database now has the original's password, reset it with --hook." : '';

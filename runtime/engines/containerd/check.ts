@@ -5,9 +5,11 @@ import { containerdLimits } from '../../../cluster/limits/containerd.ts';
 import { messageOf } from '../shared/errors.ts';
 import { label } from '../shared/labels.ts';
 import { isLinuxRoot } from '../../host/command.ts';
+import { defectText } from '../../host/defect.ts';
+import type { Defect } from '../../host/defect.ts';
 import { connectCri, hasCode } from './client.ts';
 import type { CriClient } from './client.ts';
-import { cniProblems } from './cni.ts';
+import { cniDefects } from './cni.ts';
 import { readDaemonConfig } from './daemon-config.ts';
 import { sandboxReady } from './messages.ts';
 import type { EngineFeature } from '../../../cluster/ports/engine-capabilities.ts';
@@ -22,50 +24,64 @@ export interface ContainerdCheck {
 }
 
 export async function checkContainerd(socket?: string): Promise<ContainerdCheck> {
+  const { version, defects } = await examineContainerd(socket);
+  return { version, problems: defects.map(defectText) };
+}
+
+/** Like `checkContainerd`, with each problem apart from its fix. */
+export async function examineContainerd(socket?: string): Promise<{ version: string | null; defects: Defect[] }> {
+  const unusable = (defect: Defect) => ({ version: null, defects: [defect] });
   if (!isLinuxRoot())
-    return { version: null, problems: ['containerd needs root on Linux; use sudo, or --runtime docker'] };
+    return unusable({ problem: 'containerd needs root on Linux', fix: 'use sudo, or --runtime docker' });
   const cri = connectCri(socket);
   try {
     const { name, version } = await cri.call('Version', {}, containerdLimits.versionTimeoutMs);
-    if (name === 'containerd') return { version: version.replace(/^v/, ''), problems: await setupProblems(cri) };
-    return { version: null, problems: [`${cri.socket} belongs to ${name}, which is not supported; use containerd`] };
+    if (name === 'containerd') return { version: version.replace(/^v/, ''), defects: await setupDefects(cri) };
+    return unusable({ problem: `${cri.socket} belongs to ${name}, which is not supported`, fix: 'use containerd' });
   } catch (error) {
-    return { version: null, problems: [whyUnreachable(cri, error)] };
+    return unusable(connectionDefect(cri, error));
   } finally {
     cri.close();
   }
 }
 
-export function whyUnreachable({ socket }: CriClient, error: unknown): string {
+export const whyUnreachable = (cri: CriClient, error: unknown): string => defectText(connectionDefect(cri, error));
+
+function connectionDefect({ socket }: CriClient, error: unknown): Defect {
   if (hasCode(error, 'UNIMPLEMENTED')) {
-    return (
-      `containerd at ${socket} does not serve CRI v1; remove "cri" from disabled_plugins in ` +
-      '/etc/containerd/config.toml and restart containerd, which must be version 1.6 or later'
-    );
+    return {
+      problem: `containerd at ${socket} does not serve CRI v1`,
+      fix:
+        'remove "cri" from disabled_plugins in /etc/containerd/config.toml and restart containerd, ' +
+        'which must be version 1.6 or later',
+    };
   }
   const reason = existsSync(socket)
     ? (/\bE[A-Z]{4,}\b/.exec(messageOf(error))?.[0] ?? messageOf(error))
     : 'no such socket';
-  return `containerd does not answer at ${socket} (${reason}); start it, or set --container-runtime-endpoint`;
+  return {
+    problem: `containerd does not answer at ${socket} (${reason})`,
+    fix: 'start it, or set --container-runtime-endpoint',
+  };
 }
 
-async function setupProblems(cri: CriClient): Promise<string[]> {
+async function setupDefects(cri: CriClient): Promise<Defect[]> {
   const config = await readDaemonConfig(cri);
-  const problems = cniProblems(config);
+  const defects = cniDefects(config);
   if (config.cgroupDrivers.get('') === 'systemd' && !existsSync('/run/systemd/system')) {
-    problems.push(
-      'containerd uses the systemd cgroup driver, but this host does not run systemd; ' +
-        'set SystemdCgroup = false in its config.toml and restart it',
-    );
+    defects.push({
+      problem: 'containerd uses the systemd cgroup driver, but this host does not run systemd',
+      fix: 'set SystemdCgroup = false in its config.toml and restart it',
+    });
   }
   const { sandboxes } = await cri.call('ListPodSandbox', {});
   if (sandboxes.some(({ state, labels }) => state === sandboxReady && labels[label.owner] === undefined)) {
-    problems.push(
-      'containerd runs pods of another program, probably a kubelet, and has only one pod network; ' +
-        'remove those pods, or give Shoal its own containerd with --container-runtime-endpoint',
-    );
+    defects.push({
+      problem: 'containerd runs pods of another program, probably a kubelet, and has only one pod network',
+      fix: 'remove those pods, or give Shoal its own containerd with --container-runtime-endpoint',
+    });
   }
-  return problems;
+  return defects;
 }
 
 /** While containerd is down, the version that it had last decides. */

@@ -5,6 +5,8 @@
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { defectText } from '../../host/defect.ts';
+import type { Defect } from '../../host/defect.ts';
 import { firstAddress } from '../../../cluster/objects/values/ipv4.ts';
 import { podIpv6Script, vethName } from '../../network/podnetwork/bridge.ts';
 import { replaceFile } from '../../host/replace-file.ts';
@@ -67,22 +69,27 @@ const network = `${JSON.stringify({ cniVersion: '0.4.0', name, plugins: [{ type:
 
 const pluginPath = ({ cniBinDirs: [dir = ''] }: DaemonConfig): string => join(dir, name);
 
-export function cniProblems({ cniBinDirs, cniConfDir, needsLoopbackPlugin }: DaemonConfig): string[] {
-  const problems = [];
+export const cniProblems = (config: DaemonConfig): string[] => cniDefects(config).map(defectText);
+
+export function cniDefects({ cniBinDirs, cniConfDir, needsLoopbackPlugin }: DaemonConfig): Defect[] {
+  const defects = [];
   if (needsLoopbackPlugin && !cniBinDirs.some((dir) => existsSync(join(dir, 'loopback')))) {
-    problems.push(
-      `containerd needs the CNI plugin "loopback" in ${cniBinDirs.join(' or ')}; install the package ` +
-        'containernetworking-plugins, and link the plugin there if it is in /usr/lib/cni or /usr/libexec/cni',
-    );
+    defects.push({
+      problem: `containerd needs the CNI plugin "loopback" in ${cniBinDirs.join(' or ')}`,
+      fix:
+        'install the package containernetworking-plugins, ' +
+        'and link the plugin there if it is in /usr/lib/cni or /usr/libexec/cni',
+    });
   }
   const files = existsSync(cniConfDir) ? readdirSync(cniConfDir) : [];
   const earlier = files.find((file) => /\.(conf|conflist|json)$/.test(file) && file < configFile);
   if (earlier !== undefined) {
-    problems.push(
-      `containerd would use ${join(cniConfDir, earlier)} instead of Shoal's pod network; move that file away`,
-    );
+    defects.push({
+      problem: `containerd would use ${join(cniConfDir, earlier)} instead of Shoal's pod network`,
+      fix: 'move that file away',
+    });
   }
-  return problems;
+  return defects;
 }
 
 /** Installs the plugin and its network if they are missing, and waits until containerd uses them. */

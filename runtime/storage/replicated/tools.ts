@@ -2,6 +2,8 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { defectText } from '../../host/defect.ts';
+import type { Defect } from '../../host/defect.ts';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import { isLinuxRoot, runTool } from '../../host/command.ts';
 import { toolEnvironment } from '../../host/launcher.ts';
@@ -26,9 +28,9 @@ const redHatPackages: Readonly<Record<string, string>> = {
   mount: 'util-linux',
 };
 
-/** Why this node can't hold or mount a replicated volume, as `problem; remedy`, or null if it can. Starts no process. */
-export function engineProblem(): string | null {
-  if (!isLinuxRoot()) return 'replicated volumes need root on Linux; run the peer as root';
+/** Why this node can't hold or mount a replicated volume, or null if it can. Starts no process. */
+export function engineDefect(): Defect | null {
+  if (!isLinuxRoot()) return { problem: 'replicated volumes need root on Linux', fix: 'run the peer as root' };
   const path = toolEnvironment()['PATH']?.split(':') ?? [];
   const missing = Object.entries(packages).filter(
     ([program]) => !path.some((directory) => existsSync(join(directory, program))),
@@ -36,10 +38,16 @@ export function engineProblem(): string | null {
   if (missing.length === 0) return null;
   const renamed = existsSync('/etc/redhat-release') ? redHatPackages : {};
   const names = [...new Set(missing.map(([, name]) => renamed[name] ?? name))];
-  return (
-    `replicated volumes need ${missing.map(([program]) => program).join(', ')}; ` +
-    `install the package${names.length === 1 ? '' : 's'} ${names.join(' and ')}`
-  );
+  return {
+    problem: `replicated volumes need ${missing.map(([program]) => program).join(', ')}`,
+    fix: `install the package${names.length === 1 ? '' : 's'} ${names.join(' and ')}`,
+  };
+}
+
+/** The same as one line. */
+export function engineProblem(): string | null {
+  const defect = engineDefect();
+  return defect && defectText(defect);
 }
 
 /** Runs a program in a process of its own, so that a disk or a mount that hangs never holds the peer. */

@@ -12,7 +12,11 @@ const adapters = [
   'cluster/protocol/old-peers.ts',
   // Kubernetes' API reports these in text alone, and Shoal copies its wording.
   'actors/leader/controllers/deployment/room.ts',
+  'runtime/client/remote-command.ts',
+  'sim/rehearse/model/admission.ts',
+  'sim/scenario/runner/apply.ts',
   'sim/scenario/runner/obstacles.ts',
+  'sim/scenario/runner/platform.ts',
   'sim/scenario/surroundings/validate.ts',
   // These read what the engines, restic, ssh, commander and other programs print. Shoal happens to use the same words.
   'actors/agents/pod/launch-machine.ts',
@@ -38,10 +42,10 @@ const adapters = [
 
 const read = (path) => readFileSync(path, 'utf8').replace(/^\s*(\/\/|\/?\*).*/gm, '');
 const searches = [
-  /\.(?:includes|startsWith|endsWith|indexOf)\(\s*(['"`])(?<text>(?:(?!\1).)+)\1/g,
+  /\.(?:includes|startsWith|endsWith|indexOf|replace|replaceAll|split)\(\s*(['"`])(?<text>(?:(?!\1).)+)\1/g,
   /[mM]essage [!=]== (['"`])(?<text>(?:(?!\1).)+)\1/g,
   /\/(?<text>(?:[^/\\\n]|\\.)+)\/[a-z]*\.(?:test|exec)\(/g,
-  /\.(?:match|search)\(\/(?<text>(?:[^/\\\n]|\\.)+)\//g,
+  /\.(?:match|search|replace|replaceAll|split)\(\/(?<text>(?:[^/\\\n]|\\.)+)\//g,
 ];
 
 /** The runs of two or more plain words that this code searches for. */
@@ -55,6 +59,7 @@ const withoutSearches = (code) => searches.reduce((rest, search) => rest.replace
 test('a search for a phrase is recognised in each of its forms', () => {
   const code = `a.includes('is down'); /^no \\d+ such node$/.test(b); c.message === "it failed"; d.startsWith('--flag')`;
   assert.equal(phrasesIn(code), ['is down', 'it failed', 'such node']);
+  assert.equal(phrasesIn(`a.replace('this run', ''); b.split(/ and then /)`), ['this run', 'and then']);
 });
 
 test('no code outside the adapters searches for a phrase that Shoal writes', () => {

@@ -108,7 +108,8 @@ export interface LocalFile {
 
 /** Collects what can't work, and what works differently than in Compose. `key` is a path in the file. */
 export interface Findings {
-  refuse(key: string, text: string): void;
+  /** `source` is the local file or folder that can't be copied, if that is the reason. */
+  refuse(key: string, text: string, source?: string): void;
   warn(key: string, text: string): void;
 }
 

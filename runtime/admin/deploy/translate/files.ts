@@ -228,6 +228,7 @@ function bindOf(context: ServiceContext, { source = '', target, read_only: isRea
     context.refuse(
       'volumes',
       `${source} would hide the image's ${mask.target}; move mounts for development into a file that you don't deploy`,
+      source,
     );
     return { key: 'volumes', target, files: [] };
   }
@@ -261,6 +262,6 @@ function read(
   const remedy = key === 'volumes' ? 'create it, or use a named volume for data' : 'create it';
   const isOutside = key === 'volumes' && !path.startsWith(context.surroundings.directory) && !path.endsWith('.sock');
   const problem = typeof found === 'string' ? found : `${path} is missing or has no files; ${remedy}`;
-  context.refuse(key, isOutside ? `${problem}. If it is on a node, ${tieAdvice}` : problem);
+  context.refuse(key, isOutside ? `${problem}. If it is on a node, ${tieAdvice}` : problem, path);
   return [];
 }

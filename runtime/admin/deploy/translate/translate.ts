@@ -33,6 +33,8 @@ export interface Translation {
   readonly warnings: readonly string[];
   /** The key that one of these findings is about, such as `services.web.ports`. */
   keyOf(finding: string): string;
+  /** Why this local file or folder can't be copied, if it can't. The path is absolute. */
+  refusalOf(source: string): string | undefined;
   /** The mounts that are copied although they may be data. */
   readonly doubts: readonly Doubt[];
 }
@@ -48,6 +50,7 @@ export function translate(given: Project, surroundings: Surroundings): Translati
   const refusals = new Set<string>(),
     warnings = new Set<string>();
   const keys = new Map<string, string>();
+  const refusalsBySource = new Map<string, string>();
   function findingsAt(parent: string): Findings {
     function line(key: string, text: string): string {
       const path = [parent, key].filter(Boolean).join('.');
@@ -56,7 +59,11 @@ export function translate(given: Project, surroundings: Surroundings): Translati
       return finding;
     }
     return {
-      refuse: (...args) => void refusals.add(line(...args)),
+      refuse(key, text, source) {
+        const refusal = line(key, text);
+        refusals.add(refusal);
+        if (source !== undefined && !refusalsBySource.has(source)) refusalsBySource.set(source, refusal);
+      },
       warn: (...args) => void warnings.add(line(...args)),
     };
   }
@@ -101,6 +108,7 @@ export function translate(given: Project, surroundings: Surroundings): Translati
     refusals: [...refusals],
     warnings: [...warnings],
     keyOf: (finding) => keys.get(finding) ?? '',
+    refusalOf: (source) => refusalsBySource.get(source),
     doubts,
   };
 }

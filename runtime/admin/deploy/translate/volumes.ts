@@ -115,7 +115,7 @@ export function withClaims(project: Project, surroundings: Surroundings, finding
     const { holder } = folder;
     if (holder === undefined) {
       if (extension !== undefined && !sameContent(extension, { kind: 'config' }))
-        findings.refuse(key, `${source} is copied, so its x-shoal can only be {kind: config}`);
+        findings.refuse(key, `${source} is copied, so its x-shoal can only be {kind: config}`, path);
       // The image may yet show that it is data, so a draft must not refuse it as a copy.
       if (folder.isInDoubt && surroundings.isDraft && surroundings.configOf === undefined) return nested;
       const isEmpty = files.length === 0 && folder.inner.length === 0 && surroundings.isFolder?.(path) === true;
