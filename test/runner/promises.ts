@@ -1,6 +1,6 @@
-// The README's promises that can be tested without root. `npm test` runs these files, however slow they are.
+// The README's promises, by its own words, and the tests and trials that exercise them. Paths are below test/.
 
-/** By the README's own words. Paths are below test/. */
+/** `npm test` runs these files, however slow they are. They need no root, so most simulate the machines. */
 const promises: Readonly<Record<string, readonly string[]>> = {
   'any one machine can fail': ['e2e/process', 'scenario/log/leader-killed'],
   'with unmodified kubectl and Helm': ['e2e/kubectl', 'e2e/helm'],
@@ -28,7 +28,29 @@ const promises: Readonly<Record<string, readonly string[]>> = {
   'replays job logs': ['manual/without-docker'],
 };
 
-export const promisedWords: readonly string[] = Object.keys(promises);
+/** These use the real programs and hosts. `npm run test:hosts` runs the tests, and `npm run trial core` the trials. */
+const realChecks: Readonly<Record<string, readonly string[]>> = {
+  'with unmodified kubectl and Helm': ['e2e/helm-program'],
+  'any one machine can fail': ['trials/three-commands', 'trials/consistency'],
+  'restarts on a surviving machine': ['trials/three-commands'],
+  'recovers automatically, with every synced write': ['trials/replicated-volume', 'trials/power-cut'],
+  'certificate and IP address': ['trials/three-commands'],
+  'two and a small third that only votes': ['trials/witness'],
+  'down until you run `shoal recover`': ['trials/two-machines'],
+  'you restore a backup': ['trials/scheduled-backups'],
+  'fails over by changing DNS records': ['trials/rented-servers'],
+  'installs Shoal over ssh': ['trials/three-commands'],
+  'builds and runs your `compose.yaml`': ['trials/three-commands'],
+  'connection pools work again': ['trials/pools'],
+  'find lost and doubled writes': ['sim/generated-load'],
+  'published bugs': ['trials/published-bugs'],
+};
+
+export const promisedWords: readonly string[] = Object.keys({ ...promises, ...realChecks });
+
+export const realCheckFiles: readonly string[] = Object.values(realChecks)
+  .flat()
+  .map((name) => (name.startsWith('trials/') ? `test/${name}.ts` : `test/${name}.test.ts`));
 
 export const promiseFiles: readonly string[] = Object.values(promises).flatMap((names) =>
   names.map((name) => `test/${name}.test.ts`),

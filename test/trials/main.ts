@@ -1,13 +1,15 @@
 // `npm run trial [NAME [ARGUMENT…]]`: runs one trial, or all of them in turn. A trial is a script in this folder that
-// puts real peers through faults, and exits non-zero if anything is lost. `--list` says what each one does, and
-// when it last passed.
+// puts real peers through faults, and exits non-zero if anything is lost. The name `core` stands for those that
+// a release needs. `--list` says what each one does, and marks those that have not passed since the last release.
 // A trial that can't run here exits with 77. It counts as skipped, or as failed if SHOAL_PROGRAMS is `required`.
 
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { coreTrials } from './runner/core.ts';
+import { listing } from './runner/listing.ts';
 import { isAvailable, needsOf } from './runner/needs.ts';
-import { cleanCommit, lastPasses, recordPass } from './runner/passes.ts';
+import { cleanCommit, comingVersion, lastPasses, recordPass } from './runner/passes.ts';
 
 process.env.SHOAL_STRICT ??= '1';
 
@@ -17,6 +19,7 @@ const names = readdirSync(import.meta.dirname)
   .map((file) => file.slice(0, -3))
   .sort();
 const [wanted, ...args] = process.argv.slice(2);
+const isSeries = wanted === undefined || wanted === 'core';
 
 function openingComment(name) {
   const [comment] = /^(\/\/.*\n)+/.exec(readFileSync(pathOf(name), 'utf8'));
@@ -33,30 +36,39 @@ function start(name) {
 }
 
 function run(name) {
-  if (wanted === undefined && name.startsWith('upgrade') && process.env.SHOAL_PREVIOUS === undefined) {
-    return `SKIP ${name}: set SHOAL_PREVIOUS to a checkout of the release to upgrade from`;
-  }
+  if (isSeries && name.startsWith('upgrade') && process.env.SHOAL_PREVIOUS === undefined)
+    return { name, verdict: 'SKIP', note: ': set SHOAL_PREVIOUS to a checkout of the release to upgrade from' };
   console.log(`\n── ${name}: ${summary(name)}`);
   const startMs = performance.now();
   const commit = cleanCommit();
   const { status, signal } = start(name);
+  const seconds = Math.round((performance.now() - startMs) / 1000);
   // Arguments may choose a mere part of the trial.
-  if (status === 0 && commit !== null && args.length === 0) recordPass(name, commit);
+  if (status === 0 && commit !== null && args.length === 0) recordPass(name, commit, seconds);
   if (signal === 'SIGINT' || status === 130) process.exit(130);
-  if (status === 77 && process.env.SHOAL_PROGRAMS !== 'required') {
-    if (wanted !== undefined) process.exitCode = status;
-    return `SKIP ${name}`;
-  }
-  if (status !== 0) process.exitCode = 1;
-  return `${status === 0 ? 'PASS' : 'FAIL'} ${name}, ${Math.round((performance.now() - startMs) / 1000)} s`;
+  if (status === 77 && process.env.SHOAL_PROGRAMS !== 'required') return { name, verdict: 'SKIP', note: '' };
+  return { name, verdict: status === 0 ? 'PASS' : 'FAIL', note: `, ${seconds} s` };
+}
+
+function runAll(chosen) {
+  const results = chosen.map(run);
+  console.log(`\n${results.map(({ name, verdict, note }) => `${verdict} ${name}${note}`).join('\n')}`);
+  const verdicts = new Set(results.map(({ verdict }) => verdict));
+  if (verdicts.has('FAIL')) process.exitCode = 1;
+  // Whoever names a trial, or the core, wants it run.
+  else if (verdicts.has('SKIP') && wanted !== undefined) process.exitCode = 77;
+}
+
+function refuse(message) {
+  console.error(message);
+  process.exitCode = 2;
 }
 
 if (wanted === '--list') {
-  const passes = lastPasses();
-  for (const name of names) console.log(`${name} (last pass: ${passes[name] ?? 'none recorded'})\n  ${summary(name)}`);
-} else if (wanted !== undefined && !names.includes(wanted)) {
-  console.error(`no trial is named "${wanted}"; there are: ${names.join(', ')}`);
-  process.exitCode = 2;
-} else {
-  console.log(`\n${(wanted === undefined ? names : [wanted]).map(run).join('\n')}`);
-}
+  const summaries = Object.fromEntries(names.map((name) => [name, summary(name)]));
+  console.log(listing(summaries, lastPasses(), comingVersion()));
+} else if (wanted === undefined) runAll(names);
+else if (names.includes(wanted)) runAll([wanted]);
+else if (wanted !== 'core') refuse(`no trial is named "${wanted}"; there are: core, ${names.join(', ')}`);
+else if (args.length > 0) refuse('`core` takes no arguments; name one trial to give it some');
+else runAll(coreTrials);

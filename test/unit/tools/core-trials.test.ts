@@ -1,0 +1,44 @@
+// The trials that a release needs, and how the list of trials shows which of them are due.
+
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { realCheckFiles } from '../../runner/promises.ts';
+import { coreTrials } from '../../trials/runner/core.ts';
+import { listing } from '../../trials/runner/listing.ts';
+
+const trial = (...args) => spawnSync(process.execPath, ['test/trials/main.ts', ...args], { encoding: 'utf8' });
+
+test("the core trials exist, and include every trial behind the README's promises", () => {
+  const core = coreTrials.map((name) => `test/trials/${name}.ts`);
+  const missing = [...core, ...realCheckFiles].filter((file) => !existsSync(file));
+  const outside = realCheckFiles.filter((file) => file.startsWith('test/trials/') && !core.includes(file));
+  assert.equal({ missing, outside }, { missing: [], outside: [] });
+});
+
+test('only a pass of the coming version counts as one since the last release', () => {
+  const summaries = Object.fromEntries([...coreTrials, 'drills'].map((name) => [name, 'Cuts a host.']));
+  const passes = {
+    pools: 'aaaa 2027-01-05 0.11.0 84s',
+    witness: 'bbbb 2027-01-04 0.10.0 250s',
+    drills: 'cccc 2027-01-02',
+  };
+  const lines = listing(summaries, passes, '0.11.0').split('\n');
+  for (const line of [
+    '  pools (last pass: aaaa 2027-01-05, in 84 s)',
+    '* witness (last pass: bbbb 2027-01-04, in 250 s)',
+    '* power-cut (no pass recorded)',
+    '* drills (last pass: cccc 2027-01-02)',
+    '* Has not passed since the last release: 11 of 12 core trials, and 1 of 1 others.',
+  ])
+    assert.ok(lines.includes(line), line);
+});
+
+test('the list begins with the core trials', () => {
+  const { status, stdout } = trial('--list');
+  assert.match(stdout, /^Core trials, which a release needs:\n[* ] three-commands \(/);
+  assert.is(status, 0);
+});
+
+test.run();
