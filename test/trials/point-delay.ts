@@ -32,7 +32,7 @@ async function measure(className: string, megabytes: number): Promise<string> {
   const waiting = { ...app, depends_on: { migrate: { condition: 'service_completed_successfully' } } };
   write({ 'compose.yaml': { services: { app: waiting, migrate }, volumes } });
   const { code, stdout, stderr } = await shoal.run(['up', '-d']);
-  const outcome = /(Took the|no) restore point.*/.exec(stdout + stderr);
+  const outcome = /(Took the|Going on while the) restore point.*/.exec(stdout + stderr);
   if (code !== 0 || outcome === null) throw new Error(stdout + stderr);
   return outcome[0];
 }

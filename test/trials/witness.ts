@@ -33,6 +33,8 @@ const stage = await openStage({
   async prepareWitness(machine, diskDir) {
     await machine.run(`systemctl halt; rm /run/stopping; for each in ${engines}; do rm -f $(which -a $each); done`);
     small = await makeSmall(stage.router, machine, diskDir);
+    // Installing the package on the slow disk would take nine minutes.
+    await small.setSlow(false);
     await machine.run(small.confine('$(cat /run/sshd.pid)'));
   },
 });
@@ -66,7 +68,7 @@ async function survive(title, strike) {
 async function cutWitness() {
   witness.cut();
   await sleep(witnessCutMs);
-  await small.setSlow(true);
+  witness.heal();
 }
 
 try {
@@ -74,6 +76,7 @@ try {
     release: values.release && resolve(values.release),
     images: values.images && resolve(values.images),
   });
+  await small.setSlow(true);
   await site.install();
   assert.is(await witness.run(`which ${engines} || true`), '', 'the witness got an engine');
   if ((await survive('cut of the witness', cutWitness)).failures > 0) process.exitCode = 1;

@@ -27,14 +27,29 @@ export const locked = (script: string): string => `exec flock -o ${lockFile} sh 
 export async function installPackages(machine: Connection, { packages }: Plan, report: Report): Promise<void> {
   if (packages === null) return;
   report(`installing ${packages.names.join(', ')}`);
-  await machine.run(locked(packages.script));
+  await withReminders(report, machine.run(locked(packages.script)));
 }
 
 export async function installRelease(machine: Connection, { release }: Plan, report: Report): Promise<void> {
   if (release === null) return;
   const contents = await openRelease(release);
   report(`installing ${contents.sha256 === null ? `a copy of ${release.path}` : basename(release.path)}`);
-  await machine.run(locked(installScript(release.format, contents.sha256)), { input: contents.read() });
+  const script = locked(installScript(release.format, contents.sha256));
+  await withReminders(report, machine.run(script, { input: contents.read() }));
+}
+
+/** Says each minute that an installation is still running. On a slow disk, it can be silent for many. */
+async function withReminders(report: Report, installation: Promise<unknown>): Promise<void> {
+  let minutes = 0;
+  const timer = setInterval(() => {
+    minutes += 1;
+    report(`still installing after ${minutes} min`);
+  }, 60_000).unref();
+  try {
+    await installation;
+  } finally {
+    clearInterval(timer);
+  }
 }
 
 /** Runs `shoal install`, which returns once the node is Ready. */
