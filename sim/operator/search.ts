@@ -10,7 +10,7 @@ import { derivePlans } from './plans.ts';
 import type { OperatorFault, Run, Symptom } from './records.ts';
 import { describeFault, storyOf, troubleLines } from './story.ts';
 import { runTrial } from './trial.ts';
-import type { Bench, Trial } from './trial.ts';
+import type { Bench, Trial } from './play.ts';
 import { hasWebhook } from './webhooks.ts';
 
 export interface SearchOptions {

@@ -31,36 +31,47 @@ export function createImageCollector(
   warn: (reason: string, message: string) => void,
 ): ImageCollector {
   const { high, low } = services.self.kubelet?.imageGc ?? imageLimits.thresholds;
-  const enabled = high < 100;
-  let collectedMs = -Infinity,
-    reviewedMs = services.nowMs();
+  const isEnabled = high < 100;
+  // When each kind of collection last ended. Infinity while one runs, so that no second one starts.
+  let collectedMs = -Infinity;
+  let reviewedMs = services.nowMs();
 
-  const isUnwanted = ({ names }: ImageFact): boolean =>
-    !sparesOnNode(services.state(), services.self.name).some(({ images }) =>
-      images.some(({ image }) => names.includes(image)),
-    );
-  const isExpired = (image: ImageFact): boolean =>
-    services.isStale?.() !== true &&
-    services.wallMs() - image.usedAtMs > spareLimits.unwantedAgeMs &&
-    isUnwanted(image);
-  /** Each deployment brings a build, named by its digest. Once the store has dropped it, no revision leads back to it. */
-  const isOldBuild = ({ isLoaded, names }: ImageFact): boolean =>
-    isLoaded === true &&
-    names.every((name) => {
+  /** Whether the cluster no longer asks this node to keep the image as a spare. */
+  function isUnwanted({ names }: ImageFact): boolean {
+    const spares = sparesOnNode(services.state(), services.self.name);
+    return !spares.some(({ images }) => images.some(({ image }) => names.includes(image)));
+  }
+
+  /** Whether the image is unwanted and has long been unused. A stale state may not show who wants it. */
+  function isExpired(image: ImageFact): boolean {
+    if (services.isStale?.() === true) return false;
+    return services.wallMs() - image.usedAtMs > spareLimits.unwantedAgeMs && isUnwanted(image);
+  }
+
+  /** Whether the image is a deployment's build that the image store has dropped, so that no revision leads back to it. */
+  function isOldBuild({ isLoaded, names }: ImageFact): boolean {
+    if (isLoaded !== true) return false;
+    return names.every((name) => {
       const digest = parseImageName(name)?.digest;
       return typeof digest === 'string' && get(services.state(), imageKey(digest)) === null;
     });
-
-  function isNeeded({ id, names, usedAtMs, isSpare }: ImageFact): boolean {
-    return (
-      (!isSpare && services.wallMs() - usedAtMs < imageLimits.ageMsMin) ||
-      pods().some(({ containers }) => containers.some(({ fact, gone }) => !gone && fact.imageId === id)) ||
-      podsOnNode(services.state(), services.self.name).some(
-        (pod) => !isEnded(pod) && imagesOf(pod).some((image) => names.includes(image)),
-      )
-    );
   }
 
+  /** Whether a review of spares may remove the image. */
+  function mayRemove(image: ImageFact, isShortOfRoom: boolean): boolean {
+    if (image.isSpare) return isShortOfRoom || isExpired(image);
+    return isEnabled && isOldBuild(image) && isExpired(image);
+  }
+
+  /** Whether the image was just used, or a container or a pod of this node needs it. No collection removes it then. */
+  function isNeeded({ id, names, usedAtMs, isSpare }: ImageFact): boolean {
+    if (!isSpare && services.wallMs() - usedAtMs < imageLimits.ageMsMin) return true;
+    if (pods().some(({ containers }) => containers.some(({ fact, gone }) => !gone && fact.imageId === id))) return true;
+    const assigned = podsOnNode(services.state(), services.self.name);
+    return assigned.some((pod) => !isEnded(pod) && imagesOf(pod).some((image) => names.includes(image)));
+  }
+
+  /** Frees up to `bytes`, from the images that `mayGo` allows. */
   function collect(bytes: number, mayGo: (image: ImageFact) => boolean, done: () => void): void {
     services.runtime({ call: 'list-images' }, (result) => {
       if (!result.ok) warn('ImageGCFailed', `Failed to list images: ${result.failure.message}`);
@@ -75,8 +86,8 @@ export function createImageCollector(
 
   // Each image is checked just before its removal, because pods arrive meanwhile.
   function remove(images: readonly ImageFact[], bytes: number, done: () => void): void {
-    const at = images.findIndex((each) => !isNeeded(each)),
-      image = images[at];
+    const at = images.findIndex((each) => !isNeeded(each));
+    const image = images[at];
     if (image === undefined || bytes <= 0) return done();
     services.runtime({ call: 'remove-image', id: image.id }, (result) => {
       if (!result.ok) warn('ImageGCFailed', `Failed to remove image ${image.names[0]}: ${result.failure.message}`);
@@ -86,7 +97,7 @@ export function createImageCollector(
 
   return {
     observe(disk) {
-      if (!enabled || disk?.capacity === undefined || services.nowMs() - collectedMs < imageLimits.intervalMs) return;
+      if (!isEnabled || disk?.capacity === undefined || services.nowMs() - collectedMs < imageLimits.intervalMs) return;
       const used = disk.capacity - disk.available;
       if (used < (disk.capacity * high) / 100) return;
       collectedMs = Infinity;
@@ -95,17 +106,18 @@ export function createImageCollector(
       });
     },
     reviewSpares(reading) {
-      const lack = -roomAbove(reading, spareLimits.dropBelow),
-        pauseMs = lack > 0 ? spareLimits.retryMsMin : imageLimits.intervalMs;
+      const missingBytes = -roomAbove(reading, spareLimits.dropBelow);
+      const isShortOfRoom = missingBytes > 0;
+      const pauseMs = isShortOfRoom ? spareLimits.retryMsMin : imageLimits.intervalMs;
       if (services.nowMs() - reviewedMs < pauseMs || !pullsImages(services.self.nodeInfo)) return;
       reviewedMs = Infinity;
       collect(
-        lack > 0 ? lack : Infinity,
-        (image) => (image.isSpare ? lack > 0 || isExpired(image) : enabled && isOldBuild(image) && isExpired(image)),
+        isShortOfRoom ? missingBytes : Infinity,
+        (image) => mayRemove(image, isShortOfRoom),
         () => void (reviewedMs = services.nowMs()),
       );
     },
-    removeAll: (done) => (enabled ? collect(Infinity, () => true, done) : done()),
+    removeAll: (done) => (isEnabled ? collect(Infinity, () => true, done) : done()),
   };
 }
 

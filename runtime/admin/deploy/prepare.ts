@@ -25,16 +25,17 @@ import type { Plan, Translation } from './translate/translate.ts';
 export interface Prepared {
   readonly facts: ClusterFacts;
   readonly choice: ClassChoice;
-  /** Only the services that were asked for. */
+  /** The plan for the services that were asked for. */
   readonly plan: Plan;
+  /** The plan for all the project's services. */
   readonly whole: Plan;
   /** The plan's objects that need no write. */
   readonly unchanged: readonly Manifest[];
   readonly warnings: readonly string[];
-  /** Empty for a warning about an image. */
+  /** The key of the compose file that a warning is about, or '' if it is about an image. */
   readonly keyOf: Translation['keyOf'];
   readonly readImage: ImageReader;
-  /** To remember once the deployment begins. */
+  /** The decisions that this deployment has made. The cluster remembers them once it begins. */
   readonly choices: Choices;
 }
 
@@ -44,12 +45,13 @@ export interface Draft extends Translation {
   readonly surroundings: Surroundings;
 }
 
+/** Translates the project without reading its images. */
 export async function draftOf(
   client: Client,
   { compose, project, namespace, asVolume = () => false, recreate, usage }: Request,
 ): Promise<Draft> {
-  const facts = await askCluster(client, namespace),
-    surroundings = { ...(await surroundingsOf(compose, project, facts)), asVolume, renews: recreate, usage };
+  const facts = await askCluster(client, namespace);
+  const surroundings = { ...(await surroundingsOf(compose, project, facts)), asVolume, renews: recreate, usage };
   return { facts, surroundings, ...translate({ ...project, name: namespace }, { ...surroundings, isDraft: true }) };
 }
 
@@ -61,11 +63,12 @@ export async function checkDraft(client: Client, request: Request): Promise<Draf
   return draft;
 }
 
+/** Whether a finding about this key matters to the request: it is about the whole project, or a service that was asked for. */
 const concerns = ({ services }: Request, key: string): boolean =>
   !key.startsWith('services.') ||
   services.flatMap((name) => [name, objectName(name)]).some((name) => `${key}.`.startsWith(`services.${name}.`));
 
-/** The surroundings with the images' digests and configurations. Without `request.push`, it refuses nothing. */
+/** Adds the images' digests and configurations to a draft's surroundings. Without `request.push`, it refuses nothing. */
 export async function lookAround(
   client: Client,
   request: Request,
@@ -73,22 +76,26 @@ export async function lookAround(
 ): Promise<Pick<Prepared, 'facts' | 'readImage' | 'warnings' | 'choices'> & { surroundings: Surroundings }> {
   const draft = given ?? (await draftOf(client, request));
   const { images, ...rest } = await resolveImages(client, request, draft.facts, draft.plan);
+
+  /** The configuration of the service's image, or that of the deployed one if the image couldn't be read. */
+  const configOf: Surroundings['configOf'] = (service) => {
+    const found = images.get(service);
+    if (found !== undefined && found.problem === undefined) return found.config;
+    return notesOf(liveWorkloadOf(draft.surroundings, service))?.config;
+  };
+
+  /** Whether an image couldn't be read, or its service names a user whose account hasn't been looked up. */
+  const hasUnknowns = (): boolean =>
+    [...images].some(([name, { problem, config }]) => {
+      if (problem !== undefined) return true;
+      return !config?.accounts && accountsNeeded(request.project.services[name] ?? {}, config?.user).length > 0;
+    });
+
   const surroundings: Surroundings = {
     ...draft.surroundings,
     imageOf: (service) => images.get(service)?.image ?? draft.surroundings.imageOf(service),
-    configOf: (service) => {
-      const found = images.get(service);
-      return found === undefined || found.problem !== undefined
-        ? notesOf(liveWorkloadOf(draft.surroundings, service))?.config
-        : found.config;
-    },
-    isDraft:
-      request.push === undefined &&
-      [...images].some(
-        ([name, { problem, config }]) =>
-          problem !== undefined ||
-          (!config?.accounts && accountsNeeded(request.project.services[name] ?? {}, config?.user).length > 0),
-      ),
+    configOf,
+    isDraft: request.push === undefined && hasUnknowns(),
   };
   return { ...rest, facts: draft.facts, surroundings };
 }
@@ -99,9 +106,9 @@ export async function withAnswers(
   { project, namespace, services, ask }: Request,
   given: Surroundings,
 ): Promise<Surroundings> {
-  const answers = new Map(given.answers),
-    surroundings = { ...given, answers };
   if (ask === undefined) return given;
+  const answers = new Map(given.answers);
+  const surroundings = { ...given, answers };
   for (;;) {
     const [doubt] = translate({ ...project, name: namespace }, surroundings)
       .doubts.filter(({ service }) => services.includes(service))
@@ -112,21 +119,23 @@ export async function withAnswers(
   }
 }
 
-/** `draft` is the result of `checkDraft`. */
+/** Makes the final plan from the result of `checkDraft`, and throws if the translation or the cluster refuses it. */
 export async function prepare(client: Client, request: Request, draft: Draft): Promise<Prepared> {
-  const { facts, surroundings: seen, warnings, ...rest } = await lookAround(client, request, draft);
-  const surroundings = await withAnswers(client, request, seen);
-  const project = { ...request.project, name: request.namespace },
-    isReal = request.push !== undefined;
-  const isNewClaimNeeded = translate(project, surroundings).plan.claims.some(
-    (claim) => !findIn(facts.installed, claim),
-  );
-  const mustAsk = isReal && facts.choice.isTentative === true && isNewClaimNeeded;
-  const choice = mustAsk ? await settleClass(client, request.namespace) : facts.choice;
+  const { facts, surroundings: withImages, warnings, ...rest } = await lookAround(client, request, draft);
+  const surroundings = await withAnswers(client, request, withImages);
+  const project = { ...request.project, name: request.namespace };
+
+  // The class of volumes stays tentative until a deployment really creates a claim.
+  const { claims } = translate(project, surroundings).plan;
+  const createsClaim = request.push !== undefined && claims.some((claim) => !findIn(facts.installed, claim));
+  const mustSettle = createsClaim && facts.choice.isTentative === true;
+  const choice = mustSettle ? await settleClass(client, request.namespace) : facts.choice;
   const settled = { ...surroundings, className: choice.className };
-  const translation = translate(project, settled),
-    isAsked = (finding: string): boolean => concerns(request, translation.keyOf(finding));
+
+  const translation = translate(project, settled);
+  const isAsked = (finding: string): boolean => concerns(request, translation.keyOf(finding));
   refuse(translation.refusals.filter(isAsked));
+
   const kept = request.recreate
     ? translation.plan
     : withUnits(translation.plan, await keepingPods(client, project, settled, translation.plan, facts));
@@ -146,21 +155,24 @@ export async function prepare(client: Client, request: Request, draft: Draft): P
   };
 }
 
+/** The part of the plan that the request names. The service of a one-off command gets no network objects or schedules. */
 function askedPart(whole: Plan, { services, oneOff }: Request): Plan {
-  const plan = partOf(whole, services),
-    label = oneOff && objectName(oneOff);
+  const plan = partOf(whole, services);
+  const label = oneOff && objectName(oneOff);
   return {
     ...plan,
     units: plan.units.map((unit) => (unit.name === label ? { ...unit, network: [], schedules: undefined } : unit)),
   };
 }
 
+/** The part of the plan for these services. */
 export const partOf = (plan: Plan, services: readonly string[]): Plan =>
   withUnits(
     plan,
     plan.units.filter(({ name }) => services.some((service) => objectName(service) === name)),
   );
 
+/** The plan with these units instead of its own, and only the claims that they mount. */
 export function withUnits(plan: Plan, units: Plan['units']): Plan {
   const named = units.flatMap(({ workload }) => claimsNamedBy(workload));
   return { ...plan, units, claims: plan.claims.filter(({ metadata }) => named.includes(metadata.name)) };

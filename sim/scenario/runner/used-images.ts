@@ -12,7 +12,7 @@ export function usedImages(scenario: Scenario): string[] {
   return [...new Set([...inPods, ...inRules].filter((image) => image !== ''))].sort();
 }
 
-/** Those of the steps too. */
+/** The scenario's manifests, including those that its steps apply. */
 export const allManifests = ({ manifests, changes }: Scenario): Manifest[] => [
   ...manifests,
   ...changes.flatMap((step) => (step.action === 'delete' ? [] : step.manifests)),
