@@ -6,7 +6,7 @@ import { describeDomain } from '../../client/domains.ts';
 import { visitPages } from './pages.ts';
 import type { VisitedPage } from './pages.ts';
 import { clause, statusOf, waitFor } from './site.ts';
-import type { Site } from './site.ts';
+import type { ChoreContext } from './site.ts';
 import { countWorkloads } from './workloads.ts';
 import type { Served } from '../../../cluster/objects/records/nodes/chores.ts';
 import { levelSupports } from '../../../cluster/features.ts';
@@ -52,7 +52,7 @@ export const everyPodAsBefore =
     before.get(subject)?.ready ?? 0;
 
 /** What serves now, including the sites' pages. */
-export async function baselineOf(site: Site): Promise<Applications> {
+export async function baselineOf(site: ChoreContext): Promise<Applications> {
   const parts = await readinessOf(site);
   const { quorum, domains = [] } = await statusOf(site);
   const reachable = domains.filter(
@@ -74,7 +74,7 @@ const brokenPagePolls = 5;
 const pageTriesMax = 3;
 
 /** Reads each application's readiness. Once all are as in `before`, also requests the pages that worked then. */
-export async function applicationsOf(site: Site, before?: Baseline | null): Promise<Applications> {
+export async function applicationsOf(site: ChoreContext, before?: Baseline | null): Promise<Applications> {
   const parts = await readinessOf(site, before);
   if (!before || shortfallOf(parts, asBefore(before)) !== null) return parts;
   const hosts = [...before.keys()].flatMap((subject) => /^page\/(.+)/.exec(subject)?.[1] ?? []);
@@ -91,7 +91,7 @@ function withPages(parts: Applications, pages: readonly VisitedPage[]): Applicat
 }
 
 /** Operator-managed pods that have disappeared since `before` count as missing. */
-async function readinessOf(site: Site, before?: Baseline | null): Promise<Applications> {
+async function readinessOf(site: ChoreContext, before?: Baseline | null): Promise<Applications> {
   const known = [...(before?.values() ?? [])].flatMap(({ workload, ...part }) =>
     workload === undefined ? [] : { ...part, workload },
   );
@@ -128,7 +128,7 @@ export function shortfallOf(applications: Applications, expected: Expectation): 
 /** A chore has stopped because an application that served before no longer does. */
 export class BrokenApplication extends Error {}
 
-export async function insistOnApplications(site: Site, expected: Expectation, before: Baseline): Promise<void> {
+export async function insistOnApplications(site: ChoreContext, expected: Expectation, before: Baseline): Promise<void> {
   const shortfall = await waitFor(site, async () => shortfallOf(await applicationsOf(site, before), expected));
   if (shortfall !== null) throw new BrokenApplication(`stopped waiting, because ${clause(shortfall)}.`);
 }
@@ -136,7 +136,11 @@ export async function insistOnApplications(site: Site, expected: Expectation, be
 const linesMax = 20;
 
 /** Prints what works and what doesn't, and rejects if something that is expected doesn't come back. */
-export async function checkApplications(site: Site, expected: Expectation, before?: Baseline | null): Promise<void> {
+export async function checkApplications(
+  site: ChoreContext,
+  expected: Expectation,
+  before?: Baseline | null,
+): Promise<void> {
   let found: Applications = new Map();
   const shortfall = await waitFor(site, async () =>
     shortfallOf((found = await applicationsOf(site, before)), expected),

@@ -7,7 +7,7 @@ import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import { controllerOf } from '../../../cluster/objects/objects.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
-import type { Obstacle, Site } from './site.ts';
+import type { Obstacle, ChoreContext } from './site.ts';
 
 /** A disruption budget, and the ready pods that it covers among those that will be stopped. */
 interface Coverage {
@@ -16,7 +16,7 @@ interface Coverage {
 }
 
 /** Names a disruption budget that doesn't allow these pods to stop together. */
-export async function budgetObstacle(site: Site, pods: readonly Pod[]): Promise<string | null> {
+export async function budgetObstacle(site: ChoreContext, pods: readonly Pod[]): Promise<string | null> {
   const blocking = (await coverageOf(site, pods)).find(({ budget, covered }) => covered.length > allowanceOf(budget));
   return blocking === undefined ? null : describeRefusal(blocking);
 }
@@ -25,7 +25,7 @@ export async function budgetObstacle(site: Site, pods: readonly Pod[]): Promise<
  * Returns a warning for each disruption budget that allows none of these pods to stop. If an operator owns the budget,
  * the warning doesn't suggest editing it, because the operator would undo the edit.
  */
-export async function closedBudgetWarnings(site: Site, pods: readonly Pod[]): Promise<string[]> {
+export async function closedBudgetWarnings(site: ChoreContext, pods: readonly Pod[]): Promise<string[]> {
   const closed = (await coverageOf(site, pods)).filter(({ budget }) => allowanceOf(budget) === 0);
   return closed.map((coverage) => {
     const owner = controllerOf(coverage.budget);
@@ -42,7 +42,7 @@ export async function closedBudgetWarnings(site: Site, pods: readonly Pod[]): Pr
  * met. This lets a command wait for the switchover that an operator starts when a node is cordoned: the old primary
  * turns unready before the new one serves, but still needs its machine.
  */
-export async function watchBudgets(site: Site, pods: readonly Pod[]): Promise<Obstacle> {
+export async function watchBudgets(site: ChoreContext, pods: readonly Pod[]): Promise<Obstacle> {
   // Ignore pods that run to completion. Once such a pod finishes, its budget is never met again.
   const budgets = (await coverageOf(site, pods.filter(isServingPod))).map(({ budget }) => budget);
   const watched = new Set(budgets.filter(isMet).map(nameOf));
@@ -53,14 +53,14 @@ export async function watchBudgets(site: Site, pods: readonly Pod[]): Promise<Ob
   };
 }
 
-async function coverageOf(site: Site, pods: readonly Pod[]): Promise<Coverage[]> {
+async function coverageOf(site: ChoreContext, pods: readonly Pod[]): Promise<Coverage[]> {
   const serving = pods.filter((pod) => isActive(pod) && isReady(pod) && controllerOf(pod)?.kind !== 'DaemonSet');
   return (await listBudgets(site))
     .map((budget) => ({ budget, covered: serving.filter((pod) => covers(budget, pod)) }))
     .filter(({ covered }) => covered.length > 0);
 }
 
-async function listBudgets({ api }: Site): Promise<readonly PodDisruptionBudget[]> {
+async function listBudgets({ api }: ChoreContext): Promise<readonly PodDisruptionBudget[]> {
   const { items } = await api.list<PodDisruptionBudget>({ apiVersion: 'policy/v1', kind: 'PodDisruptionBudget' });
   return items;
 }

@@ -27,7 +27,7 @@ import {
   servedBefore,
 } from './records.ts';
 import { statusOf, waitFor } from './site.ts';
-import type { Site } from './site.ts';
+import type { ChoreContext } from './site.ts';
 
 export interface RepeatFlags {
   /** Forget what served before earlier attempts. */
@@ -41,7 +41,7 @@ export interface ChoreRequest extends RepeatFlags, Pick<ChoreSpec, 'kind' | 'com
 
 export interface Chore {
   /** Its writes carry the lock's fence. */
-  readonly site: Site;
+  readonly site: ChoreContext;
   /** For any other client that the chore writes with. */
   readonly guard?: WriteGuard;
   /** Another chore may have changed the machines since this command looked at them. */
@@ -63,7 +63,11 @@ export interface Chore {
   detach(): void;
 }
 
-export async function runChore<T>(site: Site, request: ChoreRequest, work: (chore: Chore) => Promise<T>): Promise<T> {
+export async function runChore<T>(
+  site: ChoreContext,
+  request: ChoreRequest,
+  work: (chore: Chore) => Promise<T>,
+): Promise<T> {
   if (recordsChores(await statusOf(site))) return runRecorded(site, request, work);
   const note =
     `Note: below feature level ${features.chores.level}, the cluster keeps no record of this command. ` +
@@ -72,7 +76,7 @@ export async function runChore<T>(site: Site, request: ChoreRequest, work: (chor
 }
 
 /** A chore without a lock, a fence or a memory. */
-export async function unrecordedChore(site: Site): Promise<Chore> {
+export async function unrecordedChore(site: ChoreContext): Promise<Chore> {
   const skip = async (): Promise<void> => undefined;
   const before = await baselineOf(site);
   return {
@@ -89,7 +93,11 @@ export async function unrecordedChore(site: Site): Promise<Chore> {
   };
 }
 
-async function runRecorded<T>(unguarded: Site, request: ChoreRequest, work: (chore: Chore) => Promise<T>): Promise<T> {
+async function runRecorded<T>(
+  unguarded: ChoreContext,
+  request: ChoreRequest,
+  work: (chore: Chore) => Promise<T>,
+): Promise<T> {
   const { kind, command, nodes, isEmergency = false } = request;
   const name = choreNameOf(request);
   let lock = isEmergency ? null : await lockChores(unguarded, kind, false);
@@ -194,7 +202,7 @@ async function runRecorded<T>(unguarded: Site, request: ChoreRequest, work: (cho
  * unfinished chore, this makes that chore's last check. Only the same command line ends it, because other flags
  * may have left work undone. With `mayBeRenewal`, other chores are ignored, so that none fails a kubeconfig's renewal.
  */
-export async function finishRepeated(site: Site, request: ChoreRequest, mayBeRenewal: boolean): Promise<void> {
+export async function finishRepeated(site: ChoreContext, request: ChoreRequest, mayBeRenewal: boolean): Promise<void> {
   const status = await statusOf(site);
   if (!status.quorum || !recordsChores(status)) return;
   const repeated = (await listChores(site.api)).filter((chore) => isRepeatOf(request, chore));
@@ -232,7 +240,7 @@ function continuesPatching({ kind, restartsNodes, isEmergency }: ChoreRequest, c
   return chore.spec.kind === kind && restartsNodes === true && chore.spec.restartsNodes === true;
 }
 
-function servedIn(site: Site, before: Baseline, isKept: (subject: string) => boolean): Served[] {
+function servedIn(site: ChoreContext, before: Baseline, isKept: (subject: string) => boolean): Served[] {
   const served = [...before]
     .filter(([subject, { ready }]) => ready > 0 && isKept(subject))
     .map(([subject, { ready, wanted, workload }]) => ({ subject, ready, wanted, workload }));
@@ -245,7 +253,7 @@ function servedIn(site: Site, before: Baseline, isKept: (subject: string) => boo
 }
 
 /** A container that keeps crashing is ready for a moment after each start, so the applications must stay up for a while. */
-async function refuseBroken(site: Site, remembered: Baseline, expect = asBefore): Promise<void> {
+async function refuseBroken(site: ChoreContext, remembered: Baseline, expect = asBefore): Promise<void> {
   if (remembered.size === 0) return;
   let downAtMs = site.clock.nowMs();
   let lastShortfall: string | null = null;

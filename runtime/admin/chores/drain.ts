@@ -17,7 +17,7 @@ import { evictionObstacle, isHopelessEviction } from '../../../cluster/protocol/
 import { budgetObstacle, closedBudgetWarnings, nameOf } from './budgets.ts';
 import { graceSecondsOf, jobRunnersAmong, slowStopNotes } from './slow-stops.ts';
 import { insist } from './site.ts';
-import type { Site } from './site.ts';
+import type { ChoreContext } from './site.ts';
 import type { MemberStatus } from '../../../actors/peer/status.ts';
 import { replicatedVolumesOf } from './volumes.ts';
 import { handoverLimits } from '../../../cluster/limits/handover.ts';
@@ -45,7 +45,7 @@ const groupsMax = 8;
 
 const claimsOf = (pod: Pod): string[] => claimNamesOf(pod).map((name) => `${pod.metadata.namespace}/${name}`);
 
-export async function drain(site: Site, request: Drain): Promise<void> {
+export async function drain(site: ChoreContext, request: Drain): Promise<void> {
   const groups = await groupsOn(site, request);
   // A long job ends while the rest of its project still runs: it needs its queue, and may keep the site's volume here.
   const jobRunners = await jobRunnersAmong(site, podsIn(groups));
@@ -75,7 +75,7 @@ export async function drain(site: Site, request: Drain): Promise<void> {
 
 const podsIn = (groups: readonly Group[]): Pod[] => groups.flatMap(({ pods }) => pods);
 
-const stopTimeoutMs = ({ timing }: Site, groups: readonly Group[]): number =>
+const stopTimeoutMs = ({ timing }: ChoreContext, groups: readonly Group[]): number =>
   timing.healthyTimeoutMs + Math.max(0, ...podsIn(groups).map(graceSecondsOf)) * 1000;
 
 function stillThere(present: readonly Pod[], evicted: readonly Group[]): string | null {
@@ -85,7 +85,7 @@ function stillThere(present: readonly Pod[], evicted: readonly Group[]): string 
 }
 
 /** Resolves once every pod is evicted. They may still be stopping. */
-async function move(site: Site, request: Drain, groups: readonly Group[]): Promise<void> {
+async function move(site: ChoreContext, request: Drain, groups: readonly Group[]): Promise<void> {
   const {
     surging = [],
     sharing = [],
@@ -107,7 +107,7 @@ async function move(site: Site, request: Drain, groups: readonly Group[]): Promi
 /**
  * Evicts the pods, starting with those that serve a domain, so that requests in flight can still reach their database.
  */
-async function evictTogether(site: Site, request: Drain, pods: readonly Pod[]): Promise<void> {
+async function evictTogether(site: ChoreContext, request: Drain, pods: readonly Pod[]): Promise<void> {
   const { front = [], back = [] } = Object.groupBy(pods, (pod) => (servesDomain(pod) ? 'front' : 'back'));
   for (const pod of front) await evict(site, request, pod);
   if (front.length > 0 && back.length > 0) await site.clock.sleep(handoverLimits.pauseMs);
@@ -118,7 +118,7 @@ const servesDomain = (pod: Pod): boolean =>
   composeServiceOf(pod) !== undefined && namedPort(pod, webPortName, 'TCP') !== null;
 
 /** For a plan: what the drain waits for, and what doesn't serve meanwhile. */
-export async function drainNotes(site: Site, request: Drain): Promise<string[]> {
+export async function drainNotes(site: ChoreContext, request: Drain): Promise<string[]> {
   const groups = await groupsOn(site, request);
   return [
     ...(await budgetWarnings(site, request, groups)),
@@ -146,14 +146,14 @@ function sharedNodeWarnings(groups: readonly Group[]): string[] {
 /** As leader, such a member would start no replacement first. Only its release matters, not the level that is on. */
 export const predatesDrain = ({ maxLevel = Infinity }: MemberStatus): boolean => maxLevel < 6;
 
-export async function podsOn({ api }: Site, node: string): Promise<Pod[]> {
+export async function podsOn({ api }: ChoreContext, node: string): Promise<Pod[]> {
   const query = new URLSearchParams({ fieldSelector: `spec.nodeName=${node}` });
   const { items } = await api.request<{ items: Pod[] }>('GET', `/api/v1/pods?${query}`);
   return items.map((pod) => ({ ...pod, ...podKind }));
 }
 
 /** Names a pod that runs to completion, and would lose its work with the node. */
-export async function unfinishedWork(site: Site, node: string): Promise<string | null> {
+export async function unfinishedWork(site: ChoreContext, node: string): Promise<string | null> {
   const pod = (await podsOn(site, node)).find(
     (each) => isActive(each) && each.status?.phase === 'Running' && (each.spec.restartPolicy ?? 'Always') !== 'Always',
   );
@@ -161,13 +161,13 @@ export async function unfinishedWork(site: Site, node: string): Promise<string |
 }
 
 /** Names each budget that would hold up the drain. A pod whose replacement starts first needs no allowance. */
-async function budgetWarnings(site: Site, request: Drain, groups: readonly Group[]): Promise<string[]> {
+async function budgetWarnings(site: ChoreContext, request: Drain, groups: readonly Group[]): Promise<string[]> {
   const surging = groups.flatMap(({ pods, surges }) => (surges ? pods.map(nameOf) : []));
   const stopping = (await podsOn(site, request.node)).filter((pod) => !surging.includes(nameOf(pod)));
   return closedBudgetWarnings(site, stopping);
 }
 
-async function groupsOn(site: Site, { node, staying }: Drain): Promise<Group[]> {
+async function groupsOn(site: ChoreContext, { node, staying }: Drain): Promise<Group[]> {
   const claimStays = (claim: string): boolean => staying.some(({ subject }) => subject === `claim/${claim}`);
   const active = (await podsOn(site, node)).filter(isActive);
   const movable = active.filter(
@@ -189,14 +189,14 @@ async function groupsOn(site: Site, { node, staying }: Drain): Promise<Group[]> 
   return groups.filter(({ pods, surges }) => surges || !pods.flatMap(claimsOf).some((claim) => held.has(claim)));
 }
 
-async function ownerOf<T extends KubeObject>({ api }: Site, object: KubeObject): Promise<T | null> {
+async function ownerOf<T extends KubeObject>({ api }: ChoreContext, object: KubeObject): Promise<T | null> {
   const { apiVersion, kind = '', name } = controllerOf(object) ?? {};
   const metadata = { namespace: object.metadata.namespace, name };
   return apiVersion === 'apps/v1' ? api.get<T>({ apiVersion, kind, metadata }) : null;
 }
 
 /** Whether two nodes can mount each of its claims. */
-async function canRunTwice({ api }: Site, pod: Pod): Promise<boolean> {
+async function canRunTwice({ api }: ChoreContext, pod: Pod): Promise<boolean> {
   for (const name of claimNamesOf(pod)) {
     const path = `/api/v1/namespaces/${pod.metadata.namespace}/persistentvolumeclaims/${name}`;
     const claim = await api.request<{ spec: { accessModes?: string[] } }>('GET', path).catch(nullIfMissing);
@@ -215,7 +215,7 @@ function mayShareClaim({ pods, set }: Group): boolean {
   return claims.length > 0 && (pods.length === 1 || !haveOwnClaims);
 }
 
-async function moveOneByOne(site: Site, request: Drain, { pods, set, surges }: Group): Promise<void> {
+async function moveOneByOne(site: ChoreContext, request: Drain, { pods, set, surges }: Group): Promise<void> {
   for (const pod of pods) {
     if (!isReady(pod) || !isServingPod(pod)) {
       await evict(site, request, pod);
@@ -245,7 +245,7 @@ const surgeMs = 15 * 60_000;
 
 /** Returns a check to poll. It yields null once `old` has an available replacement, or no node has room for one. */
 async function watchReplacement(
-  { api, clock }: Site,
+  { api, clock }: ChoreContext,
   set: ReplicaSet | null,
   old: Pod,
 ): Promise<() => Promise<string | null>> {
@@ -279,7 +279,7 @@ async function watchReplacement(
 const blocksVolume = ({ staying }: Drain): boolean =>
   staying.some(({ kind }) => kind === 'min-copies' || kind === 'last-copy');
 
-async function evict(site: Site, request: Drain, pod: Pod): Promise<void> {
+async function evict(site: ChoreContext, request: Drain, pod: Pod): Promise<void> {
   if (blocksVolume(request)) {
     await insist(site, () => budgetObstacle(site, [pod]));
     await deletePod(site, pod);
@@ -292,7 +292,7 @@ const podPath = ({ metadata }: Pod): string => `/api/v1/namespaces/${metadata.na
 /** Names the pod's UID, so that a repeated request can't delete a StatefulSet's replacement, which has the same name. */
 const deleteOptionsFor = ({ metadata }: Pod): object => ({ preconditions: { uid: metadata.uid } });
 
-async function deletePod({ api }: Site, pod: Pod): Promise<void> {
+async function deletePod({ api }: ChoreContext, pod: Pod): Promise<void> {
   try {
     await api.request('DELETE', podPath(pod), deleteOptionsFor(pod));
   } catch (error) {
@@ -301,7 +301,7 @@ async function deletePod({ api }: Site, pod: Pod): Promise<void> {
   }
 }
 
-async function tryEviction({ api }: Site, pod: Pod): Promise<string | null> {
+async function tryEviction({ api }: ChoreContext, pod: Pod): Promise<string | null> {
   const { namespace, name, uid } = pod.metadata;
   try {
     await api.request('POST', `${podPath(pod)}/eviction`, {

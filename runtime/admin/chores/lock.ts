@@ -15,7 +15,7 @@ import { acquireLock } from '../../client/lock.ts';
 import type { Lock } from '../../client/lock.ts';
 import { endAttempt } from './records.ts';
 import { nodesOf, waitFor, statusOf } from './site.ts';
-import type { Obstacle, Site } from './site.ts';
+import type { Obstacle, ChoreContext } from './site.ts';
 
 /** Members go down during a chore, and a renewal must reach another one before the lock expires. */
 const renewalTimeoutMs = 5_000;
@@ -24,7 +24,7 @@ export interface ChoreLock extends Lock {
   readonly hasWaited: boolean;
 }
 
-export async function lockChores(site: Site, kind: ChoreSpec['kind'], preempts: boolean): Promise<ChoreLock> {
+export async function lockChores(site: ChoreContext, kind: ChoreSpec['kind'], preempts: boolean): Promise<ChoreLock> {
   const stopped = new AbortController();
   let hasWaited = false;
   const lock = await acquireLock(site.api.with({ timeoutMs: renewalTimeoutMs, signal: stopped.signal }), {
@@ -52,7 +52,7 @@ export async function lockChores(site: Site, kind: ChoreSpec['kind'], preempts: 
  * can restart that machine's engine or peer. Only the machine knows, so a command that names it asks there instead.
  */
 export async function refuseDuringPatch(
-  site: Site,
+  site: ChoreContext,
   nodes: readonly string[],
   chores: readonly ListedChore[],
 ): Promise<void> {
@@ -74,7 +74,7 @@ export async function refuseDuringPatch(
 }
 
 /** Ends the cordons of interrupted chores, so that they don't hold up the chore `name`. Their records stay. */
-export async function displaceOthers(site: Site, name: string, chores: readonly ListedChore[]): Promise<void> {
+export async function displaceOthers(site: ChoreContext, name: string, chores: readonly ListedChore[]): Promise<void> {
   for (const chore of chores.filter((each) => each.metadata.name !== name && keepsMarks(each))) {
     if (!chore.isObsolete) site.print(`Ending any cordons of the unfinished chore ${chore.metadata.name}.`);
     const warning = patchingWarning(chore);
@@ -84,7 +84,7 @@ export async function displaceOthers(site: Site, name: string, chores: readonly 
 }
 
 /** Waits until the leader has lifted those cordons, and until a machine that another chore told to reboot has gone down. */
-export async function awaitOthersGone(site: Site, name: string): Promise<void> {
+export async function awaitOthersGone(site: ChoreContext, name: string): Promise<void> {
   function obstacleOn(node: Node): string | null {
     const { chore: rebooter = name } = rebootMarkOf(node);
     if (rebooter !== name && mayBeShuttingDown(node, site.clock.wallMs()))

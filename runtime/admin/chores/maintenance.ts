@@ -6,7 +6,7 @@ import type { Node } from '../../../cluster/objects/types.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import { ApiError } from '../../../sdk/client.ts';
 import { insist, nodeNamed } from './site.ts';
-import type { Site } from './site.ts';
+import type { ChoreContext } from './site.ts';
 import {
   cordonedByAnnotation,
   cordonOwnerOf,
@@ -26,7 +26,7 @@ export interface Marks {
 }
 
 /** Changes the given marks in one write, so that an interruption never leaves a cordon without its record. */
-export const markNode = (site: Site, name: string, marks: Marks): Promise<void> =>
+export const markNode = (site: ChoreContext, name: string, marks: Marks): Promise<void> =>
   insist(site, async () => {
     const node = await site.api.get<Node>(nodeNamed(name));
     try {

@@ -6,7 +6,7 @@ import type { NetworkConfig } from '../../../cluster/objects/network/network-con
 import type { ConfigMap } from '../../../cluster/objects/types.ts';
 import { nullIfMissing } from '../../../sdk/client.ts';
 import { clause, statusOf, waitFor } from './site.ts';
-import type { Site } from './site.ts';
+import type { ChoreContext } from './site.ts';
 import type { Step } from './steps.ts';
 
 export const networkFlags: Readonly<Record<keyof NetworkSettings, string>> = {
@@ -45,7 +45,7 @@ export const differingKeys = (wanted: NetworkSettings, known: Partial<NetworkCon
   keys.filter((key) => wanted[key] !== undefined && wanted[key] !== (known[key] ?? ''));
 
 export async function changeNetwork(
-  site: Site,
+  site: ChoreContext,
   wanted: NetworkSettings,
   mayReplace: boolean | undefined,
 ): Promise<Step[]> {
@@ -98,7 +98,7 @@ export async function changeNetwork(
 }
 
 /** Resolves with null, or with why no node holds it. If it replaces an address, the site is down meanwhile. */
-async function awaitHolder(site: Site, address: string, isUrgent: boolean): Promise<string | null> {
+async function awaitHolder(site: ChoreContext, address: string, isUrgent: boolean): Promise<string | null> {
   let obstacle: string | null = null;
   async function look(): Promise<string | null> {
     const { floatingIPs = [], problems } = await statusOf(site);

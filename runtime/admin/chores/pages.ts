@@ -3,7 +3,7 @@
 import { pageHostsOf } from '../../../cluster/objects/network/site.ts';
 import { composeServiceOf } from '../../../cluster/objects/records/projects/project-runs.ts';
 import { describeAnswer, inBatches, isChecked, isWorking, visit } from '../deploy/site-checks.ts';
-import type { Site } from './site.ts';
+import type { ChoreContext } from './site.ts';
 
 export interface VisitedPage {
   readonly host: string;
@@ -15,7 +15,11 @@ export interface VisitedPage {
 const pagesMax = 48;
 
 /** Leaves out the hosts that are no deployed site, whose check is off, or that have no ready pod. */
-export async function visitPages({ api }: Site, hosts: readonly string[], triesMax = 1): Promise<VisitedPage[]> {
+export async function visitPages(
+  { api }: ChoreContext,
+  hosts: readonly string[],
+  triesMax = 1,
+): Promise<VisitedPage[]> {
   if (hosts.length === 0) return [];
   const { items } = await api.list({ apiVersion: 'networking.k8s.io/v1', kind: 'Ingress' });
   const sites = items

@@ -19,7 +19,7 @@ import { budgetObstacle, watchBudgets } from './budgets.ts';
 import { drain, drainNotes, podsOn, unfinishedWork } from './drain.ts';
 import { markNode, isCordonedByChore } from './maintenance.ts';
 import { dependenciesOn, insist, nodeNamed, nodesOf, statusOf, waitFor } from './site.ts';
-import type { Obstacle, Site, Progress } from './site.ts';
+import type { Obstacle, ChoreContext, Progress } from './site.ts';
 import { ConnectionLost, on, runSteps } from './steps.ts';
 import type { Dialogue, Step } from './steps.ts';
 import { missingCopy, replicatedVolumesOf, unsyncedCopies } from './volumes.ts';
@@ -80,7 +80,7 @@ interface Round {
 
 const released = { isPending: false, isCordoned: false, heldFromMs: null };
 
-export function rebootHosts(site: Site, hosts: readonly Host[], options: RebootOptions): Promise<void> {
+export function rebootHosts(site: ChoreContext, hosts: readonly Host[], options: RebootOptions): Promise<void> {
   const { upgrade, allowOutage, acceptBroken } = options;
   const words = ['reboot', ...hosts.map(({ destination }) => destination)];
   const command = commandLine(words, { '--upgrade': upgrade, '--allow-outage': allowOutage });
@@ -95,7 +95,7 @@ export function rebootHosts(site: Site, hosts: readonly Host[], options: RebootO
 }
 
 /** Another chore may have patched or rebooted the machine while this one waited. Its old boot would pass for a finished reboot. */
-async function withCurrentBoot(site: Site, host: Host, timeoutMs: number): Promise<Host> {
+async function withCurrentBoot(site: ChoreContext, host: Host, timeoutMs: number): Promise<Host> {
   let boot: string | null = null;
   async function look(): Promise<string | null> {
     boot = await host.currentBoot();
@@ -184,7 +184,7 @@ async function resume(
 }
 
 /** A node that is down or half drained goes first. Those with databases go last, so that these can move to one that is done. */
-async function planTurn(site: Site, host: Host): Promise<Turn> {
+async function planTurn(site: ChoreContext, host: Host): Promise<Turn> {
   const { node } = host;
   const status = await statusOf(site);
   const withClaims = (await podsOn(site, node)).filter((pod) => isActive(pod) && claimNamesOf(pod).length > 0);
@@ -198,7 +198,7 @@ async function planTurn(site: Site, host: Host): Promise<Turn> {
 }
 
 /** A drain fetches the images that it needs while the node is still up, and data that no claim uses stops nothing. */
-async function stayingOn(site: Site, node: string): Promise<Dependency[]> {
+async function stayingOn(site: ChoreContext, node: string): Promise<Dependency[]> {
   return ((await dependenciesOn(site, node)) ?? []).filter(
     ({ kind, subject }) =>
       kind !== 'grant' && kind !== 'image' && !(kind === 'local-data' && subject.startsWith('volume/')),
@@ -209,7 +209,7 @@ async function stayingOn(site: Site, node: string): Promise<Dependency[]> {
  * Lists what goes down while the node reboots. A replica that can't leave the node because of its claim isn't listed if
  * enough other replicas are ready, nor is a volume for whose other copy the reboot waits.
  */
-async function outagesOf(site: Site, node: string): Promise<Dependency[]> {
+async function outagesOf(site: ChoreContext, node: string): Promise<Dependency[]> {
   const awaited = new Set((await unsyncedCopies(site, node)).map(({ subject }) => subject));
   // Without a voter to spare, the volume stops whatever its copies do.
   const { members } = await statusOf(site);
@@ -306,7 +306,7 @@ const describeKernel = (before: string, after: string): string =>
  * Guards against a command without the lock: one of 0.8.0, or any below feature level 9. Each command marks its node
  * before it looks, so of two that run at once, at least one sees the other.
  */
-async function refuseOtherReboot(site: Site, node: string): Promise<void> {
+async function refuseOtherReboot(site: ChoreContext, node: string): Promise<void> {
   const other = (await nodesOf(site)).find(
     (each) => each.metadata.name !== node && mayBeShuttingDown(each, site.clock.wallMs()),
   );
@@ -318,7 +318,7 @@ async function refuseOtherReboot(site: Site, node: string): Promise<void> {
  * Returns a function that waits for the work that a reboot would destroy, and resolves with whether there was any.
  * With --allow-outage, it gives up on work that doesn't end, and doesn't wait for the same kind again.
  */
-function workWaiter(site: Site, node: string, { allowOutage }: RebootOptions): () => Promise<boolean> {
+function workWaiter(site: ChoreContext, node: string, { allowOutage }: RebootOptions): () => Promise<boolean> {
   const jobsAndBackups: Obstacle = async () => (await runningBackup(site)) ?? unfinishedWork(site, node);
   const kinds = new Set([jobsAndBackups, () => unstoredPoint(site, node)]);
   return async () => {
@@ -336,13 +336,13 @@ function workWaiter(site: Site, node: string, { allowOutage }: RebootOptions): (
   };
 }
 
-async function runningBackup(site: Site): Promise<string | null> {
+async function runningBackup(site: ChoreContext): Promise<string | null> {
   const { backups = [] } = await statusOf(site);
   return backups.some(({ running }) => running !== null) ? 'a backup is running' : null;
 }
 
 /** Why taking the node down now would stop more than the plan said. */
-async function newRisk(site: Site, { host: { node }, outages }: Turn): Promise<string | Progress | null> {
+async function newRisk(site: ChoreContext, { host: { node }, outages }: Turn): Promise<string | Progress | null> {
   const added = (await outagesOf(site, node)).find(
     ({ subject }) => !outages.some((known) => known.subject === subject),
   );
@@ -353,7 +353,7 @@ async function newRisk(site: Site, { host: { node }, outages }: Turn): Promise<s
   );
 }
 
-async function reboot(site: Site, host: Host, timeoutMs: number): Promise<void> {
+async function reboot(site: ChoreContext, host: Host, timeoutMs: number): Promise<void> {
   host.report('rebooting');
   await host.reboot();
   async function look(): Promise<string | null> {
@@ -365,7 +365,7 @@ async function reboot(site: Site, host: Host, timeoutMs: number): Promise<void> 
 }
 
 /** Why the node isn't healthy, or null if it is. */
-function absenceOf(site: Site, node: string): Promise<string | null> {
+function absenceOf(site: ChoreContext, node: string): Promise<string | null> {
   return statusOf(site).then(
     // The status's advice is for a node that is away by accident.
     (status) => problemOf(status, node)?.replace(/\. .*/, '') ?? null,
@@ -374,7 +374,7 @@ function absenceOf(site: Site, node: string): Promise<string | null> {
 }
 
 /** Ends the cordon as soon as the node is healthy, since some pods may fit nowhere else. */
-async function awaitNode(site: Site, node: string, timeoutMs: number): Promise<void> {
+async function awaitNode(site: ChoreContext, node: string, timeoutMs: number): Promise<void> {
   let healthySinceMs = Infinity;
   async function look(): Promise<string | null> {
     const problem = await absenceOf(site, node);

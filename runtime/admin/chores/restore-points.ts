@@ -4,13 +4,13 @@
 import { claimText, hasFullCopy, isFinished } from '../../../cluster/objects/records/backups/volume-task.ts';
 import type { BackupTask } from '../../../cluster/objects/records/backups/volume-task.ts';
 import { volumesOf } from './site.ts';
-import type { Progress, Site } from './site.ts';
+import type { Progress, ChoreContext } from './site.ts';
 
 /**
  * Names a restore point that would be lost if the node's peer stopped now. Until a point has its full copies, it also
  * depends on other nodes, which run its hooks and hold its volumes' other copies.
  */
-export async function unstoredPoint(site: Site, node: string): Promise<string | Progress | null> {
+export async function unstoredPoint(site: ChoreContext, node: string): Promise<string | Progress | null> {
   const tasks = (await volumesOf(site)).tasks.filter((task): task is BackupTask => task.action === 'backup');
   const atRisk = tasks
     .filter((task) => task.point !== undefined && task.point.isEarly !== true && !isFinished(task))

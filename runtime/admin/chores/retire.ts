@@ -19,7 +19,7 @@ import {
   volumesOf,
   waitFor,
 } from './site.ts';
-import type { Site } from './site.ts';
+import type { ChoreContext } from './site.ts';
 import type { Step } from './steps.ts';
 import { lowerMinimums, moveClaims, pacedMoves, lowerForTwoServers } from './volumes.ts';
 import { markNode } from './maintenance.ts';
@@ -50,7 +50,7 @@ export interface Retirement {
 }
 
 export async function planRetirement(
-  site: Site,
+  site: ChoreContext,
   names: readonly string[],
   options: RetireOptions,
 ): Promise<Retirement> {
@@ -144,7 +144,7 @@ function warnsOf(warning: Dependency, subject: string): boolean {
   return /^(domain|page)\//.test(subject) && (warning.kind === 'pod' || warning.kind === 'address');
 }
 
-async function factsOf(site: Site, leaving: readonly string[]): Promise<RetirementFacts> {
+async function factsOf(site: ChoreContext, leaving: readonly string[]): Promise<RetirementFacts> {
   const nodes = await nodesOf(site);
   const status = await statusOf(site);
   const answers = await Promise.all(leaving.map((node) => dependenciesOn(site, node, leaving)));
@@ -154,7 +154,7 @@ async function factsOf(site: Site, leaving: readonly string[]): Promise<Retireme
 }
 
 /** The cluster lets a forced node take anything along, such as a claim that was moved to it after the plan. */
-async function unplannedLoss(site: Site, node: string, planned: readonly Dependency[]): Promise<string | null> {
+async function unplannedLoss(site: ChoreContext, node: string, planned: readonly Dependency[]): Promise<string | null> {
   const loss = (await dependenciesOn(site, node))?.find(
     (each) => isOnlyCopy(each) && !planned.some(({ subject }) => subject === each.subject),
   );
@@ -162,7 +162,7 @@ async function unplannedLoss(site: Site, node: string, planned: readonly Depende
 }
 
 /** Resolves once the removal has committed, and the node's name is free. */
-export const awaitRemoval = (site: Site, node: string): Promise<void> =>
+export const awaitRemoval = (site: ChoreContext, node: string): Promise<void> =>
   insist(site, async () => {
     const { members, workers = [] } = await statusOf(site);
     const isListed = [...members, ...workers].some(({ name }) => name === node);
@@ -170,7 +170,7 @@ export const awaitRemoval = (site: Site, node: string): Promise<void> =>
   });
 
 /** For a cluster that is too old to say what depends on a node. Such a cluster protects only its replicated volumes. */
-export async function localDataOn(site: Site, nodes: readonly string[]): Promise<Dependency[]> {
+export async function localDataOn(site: ChoreContext, nodes: readonly string[]): Promise<Dependency[]> {
   return (await volumesOf(site)).volumes.flatMap(({ type, name, claim, copies, temporary }): Dependency[] => {
     const node = copies[0]?.node ?? '';
     if (type !== 'local' || temporary || !nodes.includes(node)) return [];
@@ -180,7 +180,11 @@ export async function localDataOn(site: Site, nodes: readonly string[]): Promise
   });
 }
 
-function shrinkVolumes(site: Site, { copies, claims, isRequired }: Shrinking, isGiven: boolean | undefined): Step[] {
+function shrinkVolumes(
+  site: ChoreContext,
+  { copies, claims, isRequired }: Shrinking,
+  isGiven: boolean | undefined,
+): Step[] {
   if (claims.length === 0) return [];
   const action = `let ${claims.join(', ')} take writes with ${copies === 1 ? 'one copy' : `${copies} copies`}`;
   const need = isRequired ? 'the remaining ready nodes would hold too few copies for writes' : undefined;
@@ -198,7 +202,7 @@ function shrinkVolumes(site: Site, { copies, claims, isRequired }: Shrinking, is
  * pods that fit on no remaining node. Those that the user gives up are added to `warned`.
  */
 async function drainAndRemove(
-  site: Site,
+  site: ChoreContext,
   node: string,
   leaving: readonly string[],
   warned: Dependency[],

@@ -10,7 +10,7 @@ import type { ClusterStatus } from './health.ts';
 import { planRetirement } from './retire.ts';
 import type { RetireOptions } from './retire.ts';
 import { clause, insist, nodeNamed, nodesOf, obstacleIfNotYet, statusOf, waitFor } from './site.ts';
-import type { Site } from './site.ts';
+import type { ChoreContext } from './site.ts';
 import type { Step } from './steps.ts';
 import { replicatedVolumesOf, lowerForTwoServers } from './volumes.ts';
 import { cordonOwnerOf, rebootMarkOf } from '../../../cluster/objects/records/nodes/chores.ts';
@@ -19,7 +19,12 @@ export type Role = 'witness' | 'server';
 export type RoleOptions = Pick<RetireOptions, 'move' | 'moveClaims' | 'lowerMinCopies' | 'before'>;
 
 /** The whole of `shoal role`. It also finishes a change that was interrupted. */
-export async function planRole(site: Site, node: string, role: Role, options: RoleOptions): Promise<readonly Step[]> {
+export async function planRole(
+  site: ChoreContext,
+  node: string,
+  role: Role,
+  options: RoleOptions,
+): Promise<readonly Step[]> {
   const { members, workers = [], upgrade } = await statusOf(site);
   const member = members.find(({ name }) => name === node);
   if (member === undefined)
@@ -44,7 +49,7 @@ export async function planRole(site: Site, node: string, role: Role, options: Ro
 
 /** Moves the server's pods and data away, and then makes it a witness. */
 export async function planWitness(
-  site: Site,
+  site: ChoreContext,
   node: string,
   servers: number,
   options: RoleOptions,
@@ -60,7 +65,7 @@ export async function planWitness(
 }
 
 /** A server that is down or cordoned takes no copy, so the data would be left on one machine. */
-async function refuseLoneServer(site: Site, node: string): Promise<void> {
+async function refuseLoneServer(site: ChoreContext, node: string): Promise<void> {
   const others = (await nodesOf(site)).filter((each) => each.metadata.name !== node && !isWitnessNode(each));
   const unable = others.filter((each) => !takesPods(each)).map(({ metadata }) => metadata.name);
   if (unable.length === 0 || others.length - unable.length >= 2) return;
@@ -71,7 +76,7 @@ async function refuseLoneServer(site: Site, node: string): Promise<void> {
 }
 
 /** A change to a witness that was interrupted has left the node cordoned, whichever role it has now. */
-export async function planServer(site: Site, node: string, isWitness: boolean): Promise<Step[]> {
+export async function planServer(site: ChoreContext, node: string, isWitness: boolean): Promise<Step[]> {
   const steps: Step[] = [];
   if (isWitness) {
     const lines = [`make ${node} a server, which takes pods and copies of volumes`];
@@ -85,15 +90,15 @@ export async function planServer(site: Site, node: string, isWitness: boolean): 
 }
 
 /** Without a record, the cordon of an earlier attempt can't be told from the owner's. */
-const mayUncordon = ({ choreName }: Site, node: Node): boolean =>
+const mayUncordon = ({ choreName }: ChoreContext, node: Node): boolean =>
   node.spec?.unschedulable === true && (choreName === undefined || cordonOwnerOf(node) === choreName);
 
-async function uncordon(site: Site, name: string): Promise<void> {
+async function uncordon(site: ChoreContext, name: string): Promise<void> {
   const node = await site.api.get<Node>(nodeNamed(name));
   if (node !== null && mayUncordon(site, node)) await site.api.patch(node, { spec: { unschedulable: null } });
 }
 
-function setRole(site: Site, name: string, role: Role): Promise<void> {
+function setRole(site: ChoreContext, name: string, role: Role): Promise<void> {
   return insist(site, () =>
     site.api
       .request<{ message: string; isDone: boolean }>('POST', '/shoal/v1/role', { name, role })
@@ -102,7 +107,7 @@ function setRole(site: Site, name: string, role: Role): Promise<void> {
 }
 
 /** Ends the drain's cordon, which would keep pods away if the node became a server again, and waits for its last copies to go. */
-export async function finishWitness(site: Site, name: string): Promise<void> {
+export async function finishWitness(site: ChoreContext, name: string): Promise<void> {
   await uncordon(site, name);
   await insist(site, async () => {
     const volume = (await replicatedVolumesOf(site)).find(
@@ -149,7 +154,7 @@ export const priceOfWitness = (name: string, servers: number): string[] => [
 ];
 
 /** Rejects unless the witness votes wherever there is a tie, and has a connection of its own to every server that votes. */
-export async function checkWitness(site: Site, name: string): Promise<void> {
+export async function checkWitness(site: ChoreContext, name: string): Promise<void> {
   // A connection through a relay takes a moment to show.
   let soundSinceMs = Infinity;
   async function look(): Promise<string | null> {

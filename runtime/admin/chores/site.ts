@@ -18,7 +18,8 @@ import type { KubeconfigFlags } from '../../client/kubeconfig-choice.ts';
 
 export type Timing = Readonly<Record<'healthyTimeoutMs' | 'settleMs' | 'pollMs', number>>;
 
-export interface Site {
+/** What every step of a chore works with. */
+export interface ChoreContext {
   readonly api: ChoreApi;
   /** The name of the record that owns the cordons and lowered minimums. Absent if the chore has no record. */
   readonly choreName?: string;
@@ -28,7 +29,7 @@ export interface Site {
 }
 
 /** The cluster of the user's kubeconfig. */
-export async function openSavedSite(flags: KubeconfigFlags): Promise<Site> {
+export async function openSavedSite(flags: KubeconfigFlags): Promise<ChoreContext> {
   const endpoints = savedEndpoints(flags);
   const api = await openApi(() => endpoints);
   if (api === null) throw new Error('no member of the cluster answers');
@@ -49,7 +50,7 @@ const reportMs = 5_000;
 
 /** Resolves with null, or with the last obstacle. A percentage that it hasn't seen is progress, and restarts the time. */
 export async function waitFor(
-  { timing, clock, print }: Omit<Site, 'api'>,
+  { timing, clock, print }: Omit<ChoreContext, 'api'>,
   look: Obstacle,
   timeoutMs: number = timing.healthyTimeoutMs,
 ): Promise<string | null> {
@@ -75,7 +76,7 @@ export async function waitFor(
 }
 
 /** Like `waitFor`, but rejects when the time is up. */
-export async function insist(site: Site, look: Obstacle, timeoutMs?: number): Promise<void> {
+export async function insist(site: ChoreContext, look: Obstacle, timeoutMs?: number): Promise<void> {
   const obstacle = await waitFor(site, look, timeoutMs);
   if (obstacle !== null) throw new Error(`stopped waiting, because ${clause(obstacle)}.`);
 }
@@ -88,10 +89,10 @@ export function obstacleIfNotYet(error: unknown): string {
 
 export const clause = (sentence: string): string => sentence.replace(/\.$/, '');
 
-export const statusOf = ({ api }: Site): Promise<PeerStatus> => api.request('GET', '/shoal/v1/status');
+export const statusOf = ({ api }: ChoreContext): Promise<PeerStatus> => api.request('GET', '/shoal/v1/status');
 
 /** Waits out an election. */
-export async function hasQuorumSoon(site: Site): Promise<boolean> {
+export async function hasQuorumSoon(site: ChoreContext): Promise<boolean> {
   const look = async (): Promise<string | null> => ((await statusOf(site)).quorum ? null : 'the cluster has no quorum');
   return (await waitFor(site, look, site.timing.settleMs)) === null;
 }
@@ -100,9 +101,9 @@ const nodeKind = { apiVersion: 'v1', kind: 'Node' };
 
 export const nodeNamed = (name: string): ObjectInput => ({ ...nodeKind, metadata: { name } });
 
-export const nodesOf = async ({ api }: Site): Promise<Node[]> => (await api.list<Node>(nodeKind)).items;
+export const nodesOf = async ({ api }: ChoreContext): Promise<Node[]> => (await api.list<Node>(nodeKind)).items;
 
-export async function volumesOf({ api }: Site): Promise<VolumeList> {
+export async function volumesOf({ api }: ChoreContext): Promise<VolumeList> {
   return (await api.request<VolumeList>('GET', volumesPath).catch(nullIfMissing)) ?? { volumes: [], tasks: [] };
 }
 
@@ -111,7 +112,7 @@ export async function volumesOf({ api }: Site): Promise<VolumeList> {
  * 0.6.0.
  */
 export async function dependenciesOn(
-  { api }: Site,
+  { api }: ChoreContext,
   node: string,
   leaving: readonly string[] = [],
 ): Promise<readonly Dependency[] | null> {

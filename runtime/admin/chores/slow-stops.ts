@@ -10,7 +10,7 @@ import { readReleases } from '../deploy/release-store.ts';
 import { deployedUnits } from '../deploy/releases.ts';
 import { containerIn, notesOf } from '../deploy/translate/deployed.ts';
 import type { Unit } from '../deploy/translate/workload.ts';
-import type { Site } from './site.ts';
+import type { ChoreContext } from './site.ts';
 
 /**
  * New connections wait for `holdMs` while a service moves. Stopping may take half of that, and starting elsewhere needs
@@ -23,7 +23,7 @@ const quickStopSecondsMax = handoverLimits.holdMs / 2 / 1000;
  * Such a service has a long grace period and no ports, and nothing depends on it. It also shares a volume with another
  * service, or has `depends_on`.
  */
-export async function jobRunnersAmong({ api }: Site, pods: readonly Pod[]): Promise<Pod[]> {
+export async function jobRunnersAmong({ api }: ChoreContext, pods: readonly Pod[]): Promise<Pod[]> {
   const candidates = pods.filter((pod) => isOfCompose(pod) && mayStopSlowly(pod) && !hasPorts(pod));
   const runners: Pod[] = [];
   for (const [namespace, ofProject] of Map.groupBy(candidates, ({ metadata }) => metadata.namespace ?? '')) {
@@ -50,7 +50,7 @@ function mayServeOthers(unit: Unit, units: readonly Unit[]): boolean {
 }
 
 /** For a plan: which of the moving pods stop first, and which may cause an outage because they can't. */
-export async function slowStopNotes(site: Site, pods: readonly Pod[]): Promise<string[]> {
+export async function slowStopNotes(site: ChoreContext, pods: readonly Pod[]): Promise<string[]> {
   const runners = await jobRunnersAmong(site, pods);
   const notes = pods.filter(mayStopSlowly).flatMap((slow) => {
     const time = `up to ${graceSecondsOf(slow)} s`;

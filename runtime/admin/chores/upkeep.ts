@@ -7,7 +7,7 @@ import { applicationsOf, everything, shortfallOf } from './applications.ts';
 import { refusesCopies } from '../../../cluster/objects/kinds/replicated-class.ts';
 import { isWitnessedPair } from '../../../cluster/objects/records/nodes/witness.ts';
 import { claimsAmong, dependenciesOn, insist, nodesOf, statusOf, volumesOf, waitFor } from './site.ts';
-import type { Progress, Site } from './site.ts';
+import type { Progress, ChoreContext } from './site.ts';
 import type { Step } from './steps.ts';
 import { missingCopy, moveClaims, pacedMoves, restoreMinimums, lowerForTwoServers } from './volumes.ts';
 import { installedDns } from '../ingress/dns-installation.ts';
@@ -41,7 +41,7 @@ export interface Outlook {
 }
 
 export async function planUpkeep(
-  site: Site,
+  site: ChoreContext,
   { versions, removed, isRestore, witnesses: planned }: Outlook,
   options: UpkeepOptions,
   move: (claim: string) => Promise<void>,
@@ -81,7 +81,7 @@ export async function planUpkeep(
 const supportsPairs = (upgrade: UpgradeStatus | undefined): boolean => levelSupports(upgrade?.level ?? 0, 'witnesses');
 
 async function replicateClaims(
-  site: Site,
+  site: ChoreContext,
   mayReplicate: boolean,
   { moveClaims: isGiven }: UpkeepOptions,
   move: (claim: string) => Promise<void>,
@@ -107,7 +107,7 @@ async function replicateClaims(
 }
 
 /** The claims that are local only because the cluster was small. Null if it is too old to tell. */
-async function unchosenClaims(site: Site): Promise<string[] | null> {
+async function unchosenClaims(site: ChoreContext): Promise<string[] | null> {
   const local = (await volumesOf(site)).volumes.filter(({ type, temporary }) => type === 'local' && !temporary);
   const claims: string[] = [];
   for (const node of new Set(local.flatMap(({ copies }) => copies.map((copy) => copy.node)))) {
@@ -118,7 +118,7 @@ async function unchosenClaims(site: Site): Promise<string[] | null> {
   return claims.filter((claim) => local.some((volume) => volume.claim === claim));
 }
 
-function waitOf({ timing, print }: Site): Wait {
+function waitOf({ timing, print }: ChoreContext): Wait {
   const shown = new Set<string>();
   function step(line: string): void {
     if (!shown.has(line)) print(line);
@@ -127,7 +127,7 @@ function waitOf({ timing, print }: Site): Wait {
   return createWait(timing.healthyTimeoutMs, { step, done: print });
 }
 
-async function ingressUpdate(site: Site): Promise<Step[]> {
+async function ingressUpdate(site: ChoreContext): Promise<Step[]> {
   const installed = await installedIngress(site.api);
   if (installed === null) return [];
   if (!installed.isOutdated) return unfinishedIngressUpdate(site);
@@ -136,13 +136,13 @@ async function ingressUpdate(site: Site): Promise<Step[]> {
 }
 
 /** Old pods keep serving while a new one can't start, so only this shows that an earlier run did not finish. */
-async function unfinishedIngressUpdate(site: Site): Promise<Step[]> {
+async function unfinishedIngressUpdate(site: ChoreContext): Promise<Step[]> {
   const { status } = (await site.api.get<DaemonSet>(ingressDaemonSet)) ?? {};
   if ((status?.updatedNumberScheduled ?? 0) >= (status?.desiredNumberScheduled ?? 0)) return [];
   return [{ lines: [], run: () => waitOf(site)(() => obstacleOf(site.api), 'The ingress is up to date.') }];
 }
 
-async function dnsTakeover(site: Site, { takeOverDns: isGiven }: UpkeepOptions): Promise<Step[]> {
+async function dnsTakeover(site: ChoreContext, { takeOverDns: isGiven }: UpkeepOptions): Promise<Step[]> {
   const dns = await installedDns(site.api);
   if (dns?.isPaused !== true) return [];
   const action = `point the DNS records in ${dns.settings.zone} at these machines`;
@@ -152,7 +152,7 @@ async function dnsTakeover(site: Site, { takeOverDns: isGiven }: UpkeepOptions):
 
 /** One consent covers both, because both wait to learn that this cluster replaces the old one. */
 function resumePaused(
-  site: Site,
+  site: ChoreContext,
   paused: { readonly backups: boolean; readonly notifications: boolean },
   { resumeBackups: isGiven }: UpkeepOptions,
 ): Step[] {
@@ -180,7 +180,7 @@ function resumePaused(
 }
 
 /** Filling a claim takes as long as its data needs, so only a failure ends the wait. */
-export async function awaitRestored(site: Site): Promise<void> {
+export async function awaitRestored(site: ChoreContext): Promise<void> {
   const open = async (): Promise<{ text: string; hasFailed: boolean } | undefined> =>
     (await volumesOf(site)).tasks
       .filter((task) => task.action === 'restore' && task.phase !== 'done')
@@ -197,7 +197,7 @@ export async function awaitRestored(site: Site): Promise<void> {
 }
 
 /** Gives new nodes a moment to get their copies and pods, so that the last words describe what lasts. */
-export async function settle(site: Site, { moveClaims: isMoving }: UpkeepOptions): Promise<void> {
+export async function settle(site: ChoreContext, { moveClaims: isMoving }: UpkeepOptions): Promise<void> {
   if (isMoving === true) await insist(site, () => missingCopy(site));
   async function look(): Promise<string | Progress | null> {
     const { survival, survives } = await statusOf(site);

@@ -13,7 +13,7 @@ import type { PersistentVolume, StorageClass } from '../../../cluster/objects/ki
 import { volumeText } from '../../../cluster/state/volumes/last-copies.ts';
 import type { VolumeSummary } from '../../../cluster/state/volumes/volume-listing.ts';
 import { insist, nodesOf, volumesOf, waitFor } from './site.ts';
-import type { Progress, Site } from './site.ts';
+import type { Progress, ChoreContext } from './site.ts';
 import type { Step } from './steps.ts';
 import { formerMinCopiesOf, hasExplicitMinimum, serversToRaise } from '../../../cluster/state/volumes/min-copies.ts';
 import { isWitnessNode } from '../../../cluster/objects/records/nodes/witness.ts';
@@ -23,7 +23,7 @@ import { loweredByAnnotation } from '../../../cluster/objects/records/nodes/chor
 
 const volumeKind = { apiVersion: 'v1', kind: 'PersistentVolume' };
 
-export const replicatedVolumesOf = async (site: Site): Promise<VolumeSummary[]> =>
+export const replicatedVolumesOf = async (site: ChoreContext): Promise<VolumeSummary[]> =>
   (await volumesOf(site)).volumes.filter(({ type }) => type === 'replicated');
 
 /** `move` is `shoal volume move`, which also follows a move that has begun. */
@@ -51,7 +51,10 @@ export function moveClaims(
 const restartMsMax = 30_000;
 
 /** Makes each move wait for the pods of the one before. Its copying would slow their start, and prolong their outage. */
-export function pacedMoves(site: Site, move: (claim: string) => Promise<void>): (claim: string) => Promise<void> {
+export function pacedMoves(
+  site: ChoreContext,
+  move: (claim: string) => Promise<void>,
+): (claim: string) => Promise<void> {
   let previous: string | null = null;
   return async (claim) => {
     const moved = previous;
@@ -61,7 +64,7 @@ export function pacedMoves(site: Site, move: (claim: string) => Promise<void>): 
   };
 }
 
-async function unreadyUser({ api }: Site, claim: string): Promise<string | null> {
+async function unreadyUser({ api }: ChoreContext, claim: string): Promise<string | null> {
   const [namespace = '', name = ''] = claim.split('/');
   const { items } = await api.list<Pod>({ apiVersion: 'v1', kind: 'Pod' }, { namespace });
   const unready = items.find((pod) => claimNamesOf(pod).includes(name) && isActive(pod) && !isReady(pod));
@@ -69,7 +72,7 @@ async function unreadyUser({ api }: Site, claim: string): Promise<string | null>
 }
 
 /** Lets the volumes take writes with this many copies, and notes their former minimum. `names` default to all that need more. */
-export async function lowerMinimums(site: Site, copies: number, names?: readonly string[]): Promise<void> {
+export async function lowerMinimums(site: ChoreContext, copies: number, names?: readonly string[]): Promise<void> {
   const above = async (): Promise<VolumeSummary[]> =>
     (await replicatedVolumesOf(site)).filter(
       ({ name, requiredCopies }) => requiredCopies > copies && (names?.includes(name) ?? true),
@@ -100,7 +103,7 @@ interface Minimum {
   readonly isExplicit: boolean;
 }
 
-async function minimumsOf({ api }: Site): Promise<Minimum[]> {
+async function minimumsOf({ api }: ChoreContext): Promise<Minimum[]> {
   const classes = (await api.list<StorageClass>({ apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass' })).items;
   return (await api.list<PersistentVolume>(volumeKind)).items.filter(isReplicatedVolume).map((volume) => {
     const { claimRef, storageClassName } = volume.spec;
@@ -119,7 +122,7 @@ async function minimumsOf({ api }: Site): Promise<Minimum[]> {
 }
 
 /** For two servers: offers to let the existing volumes go on with one copy, as new ones do. */
-export async function lowerForTwoServers(site: Site, isGiven: boolean | undefined): Promise<Step[]> {
+export async function lowerForTwoServers(site: ChoreContext, isGiven: boolean | undefined): Promise<Step[]> {
   async function look(): Promise<{ chosen?: Minimum[]; usual?: Minimum[] }> {
     const above = (await minimumsOf(site)).filter(
       ({ volume }) => volume.metadata.annotations?.[minCopiesAnnotation] !== '1',
@@ -144,7 +147,11 @@ export async function lowerForTwoServers(site: Site, isGiven: boolean | undefine
  * This never blocks writes: a higher minimum takes effect only once that many copies are in sync. With `keepsPairs`, a
  * default minimum stays low on two servers.
  */
-export async function restoreMinimums(site: Site, servers: number, keepsPairs: boolean = false): Promise<Step[]> {
+export async function restoreMinimums(
+  site: ChoreContext,
+  servers: number,
+  keepsPairs: boolean = false,
+): Promise<Step[]> {
   return (await minimumsOf(site)).flatMap(({ volume, title, isExplicit }): Step[] => {
     const former = formerMinCopiesOf(volume);
     if (former === null || servers < (keepsPairs && !isExplicit ? serversToRaise(former) : former)) return [];
@@ -163,7 +170,10 @@ export async function restoreMinimums(site: Site, servers: number, keepsPairs: b
  * With two servers, lists the volumes whose other copy has yet to catch up with the one on `node`. Until it has, that
  * node alone has the latest writes, and nothing could take over from it.
  */
-export async function unsyncedCopies(site: Site, node: string): Promise<{ subject: string; why: string | Progress }[]> {
+export async function unsyncedCopies(
+  site: ChoreContext,
+  node: string,
+): Promise<{ subject: string; why: string | Progress }[]> {
   if ((await nodesOf(site)).filter((each) => !isWitnessNode(each)).length !== 2) return [];
   return (await replicatedVolumesOf(site)).flatMap((volume) => {
     const own = volume.copies.find((copy) => copy.node === node);
@@ -178,7 +188,10 @@ export async function unsyncedCopies(site: Site, node: string): Promise<{ subjec
 }
 
 /** Names a claim that has fewer good copies than the nodes allow, or than it had `before`. */
-export async function missingCopy(site: Site, before?: readonly VolumeSummary[]): Promise<string | Progress | null> {
+export async function missingCopy(
+  site: ChoreContext,
+  before?: readonly VolumeSummary[],
+): Promise<string | Progress | null> {
   const { volumes, nodes: reports = [] } = await volumesOf(site);
   const unable = new Set(reports.filter(({ problem }) => problem !== null).map(({ name }) => name));
   const able = (await nodesOf(site)).filter((node) => takesPods(node) && !unable.has(node.metadata.name)).length;

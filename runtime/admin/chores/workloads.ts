@@ -11,7 +11,7 @@ import type { ControllerName } from '../../../cluster/objects/kinds/applications
 import { needsOf, replicasToServe } from '../../../cluster/objects/kinds/needs.ts';
 import type { KubeObject, Pod, PodTemplateSpec } from '../../../cluster/objects/types.ts';
 import { ApiError } from '../../../sdk/client.ts';
-import type { Site } from './site.ts';
+import type { ChoreContext } from './site.ts';
 
 export interface WorkloadCount {
   readonly workload: ControllerName;
@@ -42,7 +42,7 @@ const countsItself = (workload: ControllerName): boolean =>
  * assumed to want as many pods as in `before`. Otherwise a deleted pod that isn't replaced yet would go unnoticed.
  */
 export async function countWorkloads(
-  site: Site,
+  site: ChoreContext,
   before: readonly Pick<WorkloadCount, 'workload' | 'wanted'>[],
 ): Promise<WorkloadCount[]> {
   const groups = await podsByWorkload(site);
@@ -64,7 +64,7 @@ export async function countWorkloads(
   return counts.filter(({ wanted }) => wanted > 0);
 }
 
-async function countBuiltIn({ api }: Site, groups: ReadonlyMap<string, Group>): Promise<WorkloadCount[]> {
+async function countBuiltIn({ api }: ChoreContext, groups: ReadonlyMap<string, Group>): Promise<WorkloadCount[]> {
   const counts: WorkloadCount[] = [];
   for (const kind of countingKinds) {
     for (const object of (await api.list<Workload>({ apiVersion: 'apps/v1', kind })).items) {
@@ -80,7 +80,7 @@ async function countBuiltIn({ api }: Site, groups: ReadonlyMap<string, Group>): 
   return counts;
 }
 
-async function podsByWorkload({ api }: Site): Promise<Map<string, Group>> {
+async function podsByWorkload({ api }: ChoreContext): Promise<Map<string, Group>> {
   const { items: sets } = await api.list({ apiVersion: 'apps/v1', kind: 'ReplicaSet' });
   const setsByName = new Map(sets.map((set) => [`${set.metadata.namespace}/${set.metadata.name}`, set]));
   const findSet = ({ namespace, name }: ControllerName): KubeObject | null =>
@@ -96,7 +96,7 @@ async function podsByWorkload({ api }: Site): Promise<Map<string, Group>> {
 }
 
 /** Returns null if the controller, or the CRD of its kind, has been deleted. */
-async function readController({ api }: Site, controller: ControllerName): Promise<Workload | null> {
+async function readController({ api }: ChoreContext, controller: ControllerName): Promise<Workload | null> {
   const { apiVersion, kind, namespace, name } = controller;
   try {
     return await api.get<Workload>({ apiVersion, kind, metadata: { namespace, name } });

@@ -6,7 +6,7 @@ import type { VolumeHealth } from '../../../cluster/state/volumes/replicated-vol
 import { volumesPath } from '../../../cluster/state/volumes/volume-listing.ts';
 import { applicationsOf, checkApplications } from '../chores/applications.ts';
 import { insist, obstacleIfNotYet, statusOf, volumesOf, waitFor } from '../chores/site.ts';
-import type { Site } from '../chores/site.ts';
+import type { ChoreContext } from '../chores/site.ts';
 
 export interface VolumeOutlook {
   /** These go on from the copy on `node` if the owner accepts it. */
@@ -45,7 +45,7 @@ const isAffected = ({ isUnconfirmed, copies }: RecoveryVolume, survivors: readon
   isUnconfirmed === true || copies.some(({ node }) => !survivors.includes(node));
 
 /** Resolves once each volume has opened on its copy. One that fails doesn't hold up the others. */
-export async function acceptCopies(site: Site, candidates: readonly Candidate[], epoch: number): Promise<void> {
+export async function acceptCopies(site: ChoreContext, candidates: readonly Candidate[], epoch: number): Promise<void> {
   const failures = new Map<Candidate, string>();
   async function forEach(step: (candidate: Candidate) => Promise<string | null>): Promise<void> {
     for (const candidate of candidates.filter((each) => !failures.has(each)))
@@ -60,10 +60,10 @@ export async function acceptCopies(site: Site, candidates: readonly Candidate[],
   );
 }
 
-const accept = ({ api }: Site, request: AcceptRequest): Promise<string | null> =>
+const accept = ({ api }: ChoreContext, request: AcceptRequest): Promise<string | null> =>
   api.request('POST', `${volumesPath}/accept`, request).then(() => null, obstacleIfNotYet);
 
-async function obstacleToOpening(site: Site, { volume, node }: Candidate): Promise<string | null> {
+async function obstacleToOpening(site: ChoreContext, { volume, node }: Candidate): Promise<string | null> {
   const found = (await volumesOf(site)).volumes.find(({ name }) => name === volume.name);
   if (found === undefined) return null;
   if (found.salvageFailure !== undefined && found.goodCopies === 0) throw new Error(found.salvageFailure);
@@ -73,7 +73,7 @@ async function obstacleToOpening(site: Site, { volume, node }: Candidate): Promi
 }
 
 /** Waits for the workloads and domains of the namespaces that have all their volumes again, and prints what serves. */
-export async function awaitSites(site: Site, { acceptable, doubtful, stranded }: VolumeOutlook): Promise<void> {
+export async function awaitSites(site: ChoreContext, { acceptable, doubtful, stranded }: VolumeOutlook): Promise<void> {
   const namespaceOf = ({ claim }: VolumeHealth): string | undefined => claim?.split('/')[0];
   const complete = new Set(acceptable.map(({ volume }) => namespaceOf(volume)));
   for (const volume of [...doubtful.map((each) => each.volume), ...stranded]) complete.delete(namespaceOf(volume));

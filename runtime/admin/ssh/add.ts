@@ -6,7 +6,7 @@ import { computer } from '../../client/computer.ts';
 import { asBefore, checkApplications, everything, nothing } from '../chores/applications.ts';
 import { changeNetwork, networkSettingsIn } from '../chores/network.ts';
 import { nodeNamed, nodesOf, waitFor, insist, statusOf, hasQuorumSoon } from '../chores/site.ts';
-import type { Site } from '../chores/site.ts';
+import type { ChoreContext } from '../chores/site.ts';
 import { on, runSteps } from '../chores/steps.ts';
 import type { Step } from '../chores/steps.ts';
 import { awaitRestored, planUpkeep, settle } from '../chores/upkeep.ts';
@@ -193,7 +193,7 @@ async function outlineOf(session: AddSession): Promise<Outline> {
 async function carryOutAll(
   session: AddSession,
   { isNew, status, roles, planned }: Outline,
-  early: Site | null,
+  early: ChoreContext | null,
   chore: Chore | null,
 ): Promise<SavedAccess> {
   const { options } = session;
@@ -344,7 +344,7 @@ const nameOf = ({ options }: AddSession, machine: Machine): string =>
   options.peerArguments.findLast((argument) => argument.startsWith('--name='))?.slice('--name='.length) ??
   nodeOf(machine);
 
-async function replacements(session: AddSession, site: Site | null): Promise<Step[]> {
+async function replacements(session: AddSession, site: ChoreContext | null): Promise<Step[]> {
   const { replace = [] } = session.options;
   const surveys = new Map(session.machines.map((machine) => [nameOf(session, machine), machine.survey]));
   if (surveys.size < session.machines.length)
@@ -362,7 +362,7 @@ function refuseForeignAddress({ machines, options }: AddSession, status: Cluster
     throw new Error(`nothing was changed: --virtual-ip ${virtualIP} is not on the LAN of any of these machines`);
 }
 
-async function networkSteps(session: AddSession, site: Site): Promise<Step[]> {
+async function networkSteps(session: AddSession, site: ChoreContext): Promise<Step[]> {
   const { peerArguments, changeAddress } = session.options;
   return changeNetwork(site, networkSettingsIn(peerArguments), changeAddress);
 }
@@ -404,7 +404,7 @@ async function upkeepSteps(
 /** A new cluster gets them unasked. In one that exists, they could change what its DNS records say. */
 async function recordPublicAddresses(
   session: AddSession,
-  site: Site | null,
+  site: ChoreContext | null,
   isNew: boolean,
   { witnesses }: Roles,
 ): Promise<Step[]> {

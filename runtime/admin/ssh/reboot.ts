@@ -1,7 +1,7 @@
 // `shoal reboot`: checks the machines, and gives the rolling reboot its means to act on them over ssh.
 
 import { insist, statusOf } from '../chores/site.ts';
-import type { Site } from '../chores/site.ts';
+import type { ChoreContext } from '../chores/site.ts';
 import type { ClusterStatus } from '../chores/health.ts';
 import { ConnectionLost } from './connection.ts';
 import { hasJoined } from './plan.ts';
@@ -38,7 +38,7 @@ export async function rebootMachines(
   return statusOf(site);
 }
 
-async function refuseUnfitCluster(site: Site, machines: readonly Machine[]): Promise<void> {
+async function refuseUnfitCluster(site: ChoreContext, machines: readonly Machine[]): Promise<void> {
   const { members, workers = [] } = await statusOf(site);
   const stranger = machines.find((machine) => ![...members, ...workers].some(({ name }) => name === nodeOf(machine)));
   if (stranger !== undefined) throw new Error(`${stranger.connection.destination} is not in this cluster`);

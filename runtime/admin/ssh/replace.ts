@@ -3,7 +3,7 @@
 import { refuseMisnamed } from '../chores/health.ts';
 import { awaitRemoval, localDataOn } from '../chores/retire.ts';
 import { dependenciesOn, insist, isOnlyCopy, statusOf, waitFor } from '../chores/site.ts';
-import type { Site } from '../chores/site.ts';
+import type { ChoreContext } from '../chores/site.ts';
 import type { Step } from '../chores/steps.ts';
 import { ApiError } from '../../../sdk/client.ts';
 import { hasJoined } from './plan.ts';
@@ -11,7 +11,7 @@ import type { Survey } from './survey.ts';
 
 /** `machines` are by the name that their node has or will get. `named` are the values of `--replace`. */
 export async function replaceNodes(
-  site: Site,
+  site: ChoreContext,
   machines: ReadonlyMap<string, Survey>,
   named: readonly string[],
 ): Promise<Step[]> {
@@ -28,12 +28,12 @@ export async function replaceNodes(
   return steps;
 }
 
-async function peerNamed(site: Site, node: string): Promise<{ id: string; liveness: string } | undefined> {
+async function peerNamed(site: ChoreContext, node: string): Promise<{ id: string; liveness: string } | undefined> {
   const { members, workers = [] } = await statusOf(site);
   return [...members, ...workers].find(({ name }) => name === node);
 }
 
-async function refuseLiving(site: Site, node: string): Promise<void> {
+async function refuseLiving(site: ChoreContext, node: string): Promise<void> {
   const look = async (): Promise<string | null> =>
     ((await peerNamed(site, node))?.liveness ?? 'dead') === 'dead' ? null : `the cluster's node ${node} is alive`;
   const obstacle = await waitFor(site, look, site.timing.settleMs * 2);
@@ -41,7 +41,7 @@ async function refuseLiving(site: Site, node: string): Promise<void> {
     throw new Error(`${obstacle}; retire it with \`shoal leave ${node}\`, or add the new machine under another --name`);
 }
 
-async function removal(site: Site, node: string, isNamed: boolean): Promise<Step> {
+async function removal(site: ChoreContext, node: string, isNamed: boolean): Promise<Step> {
   await refuseLiving(site, node);
   if (!(await statusOf(site)).quorum)
     throw new Error(

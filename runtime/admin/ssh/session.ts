@@ -3,7 +3,7 @@
 import type { Endpoint } from '../../client/kubeconfig.ts';
 import { computer } from '../../client/computer.ts';
 import { within } from '../../client/waiting.ts';
-import type { Site, Timing } from '../chores/site.ts';
+import type { ChoreContext, Timing } from '../chores/site.ts';
 import { on } from '../chores/steps.ts';
 import type { Dialogue } from '../chores/steps.ts';
 import { openApi, savedEndpoints } from '../chores/transport.ts';
@@ -85,7 +85,7 @@ export async function surveyAgain({ options }: Session, machine: Machine): Promi
 }
 
 /** Null if the API doesn't answer from this computer. */
-export async function openSite(session: Session): Promise<Site | null> {
+export async function openSite(session: Session): Promise<ChoreContext | null> {
   const { options, timing, machines } = session;
   const api = await openApi(() => [
     ...(session.saved === null ? [] : savedEndpoints({ kubeconfig: options.kubeconfig, context: options.cluster })),
@@ -100,7 +100,7 @@ export async function openSite(session: Session): Promise<Site | null> {
 const membersAskedMax = 5;
 
 /** A machine that has just booted answers over ssh before its peer does. */
-export async function requireSite(session: Session): Promise<Site> {
+export async function requireSite(session: Session): Promise<ChoreContext> {
   const { settleMs, pollMs } = session.timing;
   const site = await within({ pollMs, timeoutMs: settleMs * 3 }, async () => (await openSite(session)) ?? undefined);
   if (site !== null) return site;

@@ -3,7 +3,7 @@
 import type { Node } from '../../../cluster/objects/types.ts';
 import { shellWord } from '../../../cluster/shell-word.ts';
 import { nodeNamed, waitFor } from '../chores/site.ts';
-import type { Site } from '../chores/site.ts';
+import type { ChoreContext } from '../chores/site.ts';
 import type { Step } from '../chores/steps.ts';
 import { sharesAuthority } from './api-servers.ts';
 import { hasJoined } from './plan.ts';
@@ -15,7 +15,7 @@ import { compareVersions } from './releases.ts';
 
 /** Refuses a machine that isn't one of the `leaving` nodes of the cluster with this CA. */
 export async function planUninstall(
-  site: Site,
+  site: ChoreContext,
   machine: Machine,
   leaving: readonly string[],
   ca: string,
@@ -46,7 +46,7 @@ export async function planUninstall(
 }
 
 /** A worker has no kubeconfig of the cluster, so it is recognised by its address. */
-async function belongsTo({ api }: Site, machine: Machine, ca: string): Promise<boolean> {
+async function belongsTo({ api }: ChoreContext, machine: Machine, ca: string): Promise<boolean> {
   const member = memberOf(machine);
   if (member !== null) return sharesAuthority(member.access.ca, ca);
   const node = await api.get<Node>(nodeNamed(nodeOf(machine)));
