@@ -47,6 +47,8 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
   const lost: { readonly block: number; readonly isGuarded: boolean; readonly earlierDoubt?: string }[] = [];
   /** The in-sync copies that were ready, but had no say, when the last tie was given to the primary. */
   let unheard: readonly Copy[] = [];
+  /** While a final vote runs, the copies with the orders that it has ended because it could not wait for them. */
+  let beforeFinalVote: readonly Copy[] = [];
   /** By export, the resyncs that have sent rot which the comparison before them can show. */
   const doomed = new Set<string>();
   let lastValue = superblock;
@@ -186,14 +188,15 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
   function followRepairs(record: VolumeRecord, before: VolumeRecord): void {
     for (const { export: name, outcome } of copyOn(record, record.primary)?.report?.transfers ?? [])
       if (doomed.delete(name)) judge('good-copies-win', outcome !== 'synced', () => `the resync ${name} kept rot`);
+    if (record.vote?.isFinal !== true) beforeFinalVote = [];
+    else if (before.vote?.isFinal !== true) beforeFinalVote = before.copies;
     if (record.vote?.isFinal !== true) unheard = [];
     else if (before.vote?.isFinal !== true && before.vote?.isRunoff !== true) unheard = record.copies.filter(isReady);
   }
 
-  /** A final vote has ended the orders that it could not wait for. */
-  function lackedRoom({ doubt, vote }: VolumeRecord, { id, toSave }: Copy): boolean {
-    const latest = doubt?.saved.findLast(({ copy }) => copy === id);
-    return latest !== undefined && latest.missed > 0 && (toSave ? latest.name === toSave.name : vote?.isFinal === true);
+  function lackedRoom({ doubt }: VolumeRecord, { id, toSave }: Copy): boolean {
+    const order = toSave ?? beforeFinalVote.find((copy) => copy.id === id)?.toSave;
+    return doubt?.saved.some(({ copy, name, missed }) => copy === id && name === order?.name && missed > 0) === true;
   }
 
   function loses(block: number, isGuarded = guarded.has(block)): void {

@@ -45,7 +45,7 @@ export interface SavedBlocks {
   readonly isPassing?: true;
 }
 
-/** What the latest attempt of one copy's resync has found: up to `savedBlocksMax` doubtful blocks. */
+/** What the attempts of one copy's resync have found so far: up to `savedBlocksMax` doubtful blocks. */
 export interface DoubtfulResync {
   readonly blocks: readonly number[];
   /** The copy holds data in this many of them, which come first. */
@@ -109,9 +109,10 @@ export function withDoubt(record: VolumeRecord, added: NewDoubt): VolumeRecord {
   };
 }
 
+/** If a lasting doubt's blocks don't fit, they get a new order. Only unsaved blocks of another such doubt come first. */
 function mergedOrder(known: SaveOrder | null, wanted: SaveOrder): SaveOrder {
   const all = union(known?.blocks ?? [], wanted.blocks);
-  if (known === null || (known.isPassing && !wanted.isPassing && all.length > savedBlocksMax))
+  if (known === null || ((known.isDone || known.isPassing) && !wanted.isPassing && all.length > savedBlocksMax))
     return { ...wanted, blocks: union(wanted.blocks, known?.isDone === false ? all : []).slice(0, savedBlocksMax) };
   const blocks = all.slice(0, savedBlocksMax);
   const isPassing = known.isPassing && wanted.isPassing;
@@ -222,9 +223,9 @@ export const withoutDoubt = (record: VolumeRecord): VolumeRecord => ({
 });
 
 /**
- * Whether a resync must copy nothing, and report its doubtful blocks first. The leader answers each refusal by storing
- * the finding as the copy's `doubted`, and starts the next attempt only once the copy has saved. So the same finding is
- * never refused twice, whatever has been saved or dismissed.
+ * Whether a resync must copy nothing, and report its doubtful blocks first. The leader answers each refusal by adding
+ * the finding to the copy's `doubted`, and starts the next attempt only once the copy has saved. So no block is refused
+ * twice, whatever has been saved or dismissed.
  */
 export function mustReportFirst(
   { doubtfulBlocks, isDamaged, listed }: Mismatch,
@@ -238,6 +239,21 @@ export function mustReportFirst(
   if (doubted.held >= savedBlocksMax) return false;
   const known = heldBlocks(doubted);
   return listed !== undefined && heldBlocks(listed).some((block) => !known.includes(block));
+}
+
+/**
+ * Adds an attempt's finding to those before it. A block that the pod is writing to may be missing from one finding, and
+ * back in the next. The result stays dismissed if the attempt has found nothing new.
+ */
+export function withFinding(known: DoubtfulResync | null, { listed, isDamaged }: Mismatch): DoubtfulResync {
+  const found = { blocks: listed?.blocks ?? [], held: listed?.held ?? 0, isDamaged };
+  if (known === null) return found;
+  const held = union(heldBlocks(known), heldBlocks(found)).slice(0, savedBlocksMax);
+  const blocks = union(held, [...known.blocks, ...found.blocks]).slice(0, savedBlocksMax);
+  // With a full list, the owner has been told that there were more than a copy saves.
+  const hasNewBlocks = known.held < savedBlocksMax && found.blocks.some((block) => !known.blocks.includes(block));
+  const isDismissed = known.isDismissed && !hasNewBlocks && (known.isDamaged || !isDamaged);
+  return { blocks, held: held.length, isDamaged: known.isDamaged || isDamaged, ...(isDismissed && { isDismissed }) };
 }
 
 export const heldBlocks = ({ blocks, held }: NonNullable<Mismatch['listed']>): readonly number[] =>

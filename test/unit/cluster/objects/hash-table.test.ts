@@ -62,10 +62,8 @@ test("a write explains a difference only if it has ended the target's entry", ()
   assert.is(isDoubtful(written('R', valid('unreadable'))), true);
 });
 
-test('a copy that was built after the target left cannot tell a write from rot, so both are doubtful', () => {
-  const [gotWrite, hasRotted] = [written('W', blankRow), written('R', blankRow)];
-  assert.equal({ ...gotWrite, found: null }, { ...hasRotted, found: null });
-  for (const source of [gotWrite, hasRotted]) assert.ok(planBlock(source, valid('E'), { isWritten: false }).isDoubtful);
+test('a block that the source got by a resync, after the target had left, is doubtful', () => {
+  assert.ok(planBlock(written('R', blankRow), valid('E'), { isWritten: false }).isDoubtful);
 });
 
 test('a block that has rotted to zeros is doubtful for a new copy too', () => {

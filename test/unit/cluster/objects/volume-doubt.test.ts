@@ -151,11 +151,37 @@ test('no finding is refused twice, whatever was found, saved or dismissed before
   }
 });
 
-test('damage is saved before it is sent, even if a warning has filled the list or has been dismissed', () => {
+test('findings that flicker under a busy pod are refused once for each block at most, and stay dismissed', () => {
+  const random = createRandom(1);
+  const hot = many.slice(0, 50);
+  function draw() {
+    const blocks = hot.filter(() => random.chance(7, 10));
+    return { blocks, held: blocks.length };
+  }
+  const seen = new Set();
+  let record = start;
+  for (let attempt = 0; attempt < 100; attempt += 1) {
+    const found = draw();
+    assert.is(
+      isRefused(record, found),
+      found.blocks.some((block) => !seen.has(block)),
+    );
+    record = save(resync(record, found));
+    for (const block of found.blocks) seen.add(block);
+  }
+  assert.is(orderOf(record).blocks.length, hot.length);
+  record = withoutDoubt(record);
+  for (let attempt = 0; attempt < 100; attempt += 1) record = resync(record, draw());
+  assert.is(record.doubt, null);
+});
+
+test('the first damage is saved before it is sent, even if the list is full or has been dismissed', () => {
   const full = save(resync(start, { blocks: many, held: 256 }));
   const damage = { blocks: [900, ...many.slice(1)], held: 256, doubtfulBlocks: 257, isDamaged: true };
   assert.not.ok(isRefused(full, { ...damage, isDamaged: false }));
-  for (const record of [full, withoutDoubt(full)]) {
+  const disputed = { ...start, copies: [{ ...start.copies[0], suspect: 'disputed' }, start.copies[1]] };
+  const lasting = save(resync(disputed, { blocks: many, held: 256 }));
+  for (const record of [full, withoutDoubt(full), lasting]) {
     assert.ok(isRefused(record, damage));
     const next = resync(record, damage);
     assert.equal([orderOf(next).blocks[0], orderOf(next).isDone, next.doubt.exceedsLimit], [900, false, true]);

@@ -1,7 +1,6 @@
 // The leader's part in the copies' tables of hashes: it names them, and acts on what a resync finds with them.
 
 import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
-import { volumeEngineLimits } from '../../../../../cluster/limits/volume-engine.ts';
 import { copyOn, hasMark, writeSet } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type {
   Copy,
@@ -14,9 +13,9 @@ import {
   mustSave,
   staleHolders,
   withDoubt,
+  withFinding,
   withoutDoubt,
 } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
-import type { DoubtfulResync } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
 import { withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
 import { withoutAgreement } from './unreadable.ts';
@@ -57,25 +56,15 @@ export function withMismatch(record: VolumeRecord, transfer: Transfer, facts: Vo
   const next = { ...marked, ...(mismatch.isDamaged && { damagedBlocks: [] }) };
   if (!isDoubtful) return next;
   if (record.keepsDoubts === true) {
-    const doubted = findingOf(record, node, mismatch);
+    const target = copyOn(record, node);
+    // A further crash of the primary is a further doubt.
+    const known = target?.takesDoubtfulFrom === takesDoubtfulFrom ? target.doubted : null;
+    const doubted = withFinding(known ?? null, mismatch);
     const told = withCopies(next, (copy) => (copy.node === node ? { ...copy, doubted } : copy));
     return doubted.isDismissed ? told : withDoubtOfResync(told, transfer, mismatch, facts);
   }
   const scrubAtMs = Math.max(record.scrubAtMs ?? 0, facts.wallMs + replicatedLimits.noticeMsMin);
   return { ...next, overruled: noticeOf(record, node, mismatch), scrubAtMs };
-}
-
-/** A finding stays dismissed if the resync has only found again what the owner has dismissed while it was under way. */
-function findingOf(record: VolumeRecord, node: string, { listed, isDamaged }: Mismatch): DoubtfulResync {
-  const found = { blocks: listed?.blocks ?? [], held: listed?.held ?? 0, isDamaged };
-  const { doubted, takesDoubtfulFrom } = copyOn(record, node) ?? {};
-  // A further crash of the primary is a further doubt.
-  if (doubted?.isDismissed !== true || takesDoubtfulFrom !== copyOn(record, record.primary)?.run) return found;
-  if (isDamaged && !doubted.isDamaged) return found;
-  // The owner has then been told that there were more than a copy saves.
-  if (doubted.held >= volumeEngineLimits.savedBlocksMax) return doubted;
-  const isKnown = found.blocks.every((block) => doubted.blocks.includes(block));
-  return isKnown ? { ...found, isDamaged: doubted.isDamaged, isDismissed: true } : found;
 }
 
 /** A resync that has succeeded has nothing left to save on its target. It may have found damage only afterwards. */
