@@ -31,7 +31,9 @@ export function reviewPlacement(given: VolumeRecord, facts: VolumeFacts): Volume
   const staying = record.copies
     .filter((copy) => !lost.includes(copy) && !facts.node(copy.node).isHandingOver)
     .map(({ node }) => node);
-  while (staying.length < record.wantedCopies) {
+  // A copy that has often failed may work again. Beside enough working copies, a new one would be retired at once.
+  const isComplete = isOpen(record) && settledCopies(record, facts).length >= record.wantedCopies;
+  while (!isComplete && staying.length < record.wantedCopies) {
     const [node] = rankedNodes(record, staying, facts);
     if (node === undefined) break;
     staying.push(node.name);
@@ -82,10 +84,13 @@ function isDispensable(record: VolumeRecord, copy: Copy, lost: boolean, facts: V
   if (!isOpen(record) || (!lost && copy === incomingCopy(record, facts))) return false;
   // It may hold the last good version of those blocks.
   if (lostBlocks(record).length > 0 || mustSave(copy)) return false;
-  const inSync = inSyncSet(record);
-  const counted = lost || isHandingOver ? inSync : inSync.filter(({ node }) => !facts.node(node).isHandingOver);
+  const counted = lost || isHandingOver ? inSyncSet(record) : settledCopies(record, facts);
   return counted.length >= record.wantedCopies;
 }
+
+/** The in-sync copies that their nodes will keep. */
+const settledCopies = (record: VolumeRecord, facts: VolumeFacts): readonly Copy[] =>
+  inSyncSet(record).filter(({ node }) => !facts.node(node).isHandingOver);
 
 /**
  * Ranks nodes for a new copy: by least used failure domain, then the pod's node (for local reads), then most free

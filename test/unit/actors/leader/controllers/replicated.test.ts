@@ -93,6 +93,14 @@ test('an absent copy is rebuilt after five minutes, and retired only once its re
   assert.equal([nodes(done.copies), nodes(done.retired)], ['abd', 'c']);
 });
 
+test('a copy that has often failed is replaced while it is out of sync, but not once it works again', () => {
+  const fault = { message: 'its disk has failed', count: 9, waiting: false };
+  const withThird = (copy) => review(recordWith(member('a'), member('b'), { ...copy, fault }));
+  assert.is(nodes(withThird(stale('c')).copies), 'abcd');
+  const { copies, retired } = withThird(member('c'));
+  assert.equal([nodes(copies), retired], ['abc', []]);
+});
+
 test("nodes that join don't raise a new volume's minimum above the copies of the epoch that is opening", () => {
   const alone = { ...recordWith(member('a')), checkpoint: 0, requiredCopies: 1 };
   const opened = review({ ...alone, phase: 'marking' });
