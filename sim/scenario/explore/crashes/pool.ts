@@ -21,7 +21,7 @@ export interface PoolSetup {
 }
 
 export type PoolJob =
-  | { readonly kind: 'load' }
+  | { readonly kind: 'load'; readonly index: number; readonly threads: number }
   | { readonly kind: 'learn'; readonly course: PackedCourse }
   | { readonly kind: 'try'; readonly crash: PackedCrash; readonly mayBeBrief: boolean };
 
@@ -50,7 +50,7 @@ export class Pool {
   constructor(size: number, setup: Omit<PoolSetup, 'timeUp'>) {
     this.size = size;
     this.#threads = threadsFor(import.meta.url, 'worker', size, { ...setup, timeUp: this.#timeUp });
-    this.#loaded = this.#tellAll({ kind: 'load' });
+    this.#loaded = this.#tellAll((index) => ({ kind: 'load', index, threads: size }));
     // `learn` awaits it.
     this.#loaded.catch(() => undefined);
   }
@@ -62,7 +62,8 @@ export class Pool {
 
   async learn(course: Course): Promise<void> {
     await this.#loaded;
-    await this.#tellAll({ kind: 'learn', course: packCourse(course) });
+    const packed = packCourse(course);
+    await this.#tellAll(() => ({ kind: 'learn', course: packed }));
   }
 
   /** Rejects as `attempt` does. */
@@ -90,7 +91,7 @@ export class Pool {
   }
 
   /** All threads must be idle, so that each takes one of the jobs. */
-  #tellAll(job: PoolJob): Promise<unknown> {
-    return Promise.all(Array.from({ length: this.size }, () => this.#threads.run(job)));
+  #tellAll(jobOf: (index: number) => PoolJob): Promise<unknown> {
+    return Promise.all(Array.from({ length: this.size }, (_, index) => this.#threads.run(jobOf(index))));
   }
 }

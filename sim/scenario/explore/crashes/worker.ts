@@ -6,6 +6,7 @@ import { resolveOwnImportsQuickly } from '../../../world/own-imports.ts';
 import { serveJobs } from '../../../world/threads.ts';
 import type { Course } from '../../runner/crashes/course.ts';
 import type { Subject } from '../../runner/crashes/subject.ts';
+import { takeCore } from './cores.ts';
 import type { PoolJob, PoolReply, PoolSetup } from './pool.ts';
 
 resolveOwnImportsQuickly();
@@ -25,10 +26,11 @@ function onPause(): void {
   if (Atomics.load(timeUp, 0) === 1) throw new OutOfTime();
 }
 
-async function load(): Promise<void> {
+async function load({ index, threads }: PoolJob & { kind: 'load' }): Promise<void> {
   subject = await subjectOf(withImages(await loadVariant(written), linux), seed);
   // The read-only bind mounts aren't in the recording.
   subject.folders.fill(new Volumes(subject.settings));
+  takeCore(index, threads);
 }
 
 async function tryCrash({ crash, mayBeBrief }: PoolJob & { kind: 'try' }): Promise<PoolReply> {
@@ -44,7 +46,7 @@ async function tryCrash({ crash, mayBeBrief }: PoolJob & { kind: 'try' }): Promi
 
 serveJobs(async (job: PoolJob): Promise<PoolReply> => {
   if (job.kind === 'try') return tryCrash(job);
-  if (job.kind === 'load') await load();
+  if (job.kind === 'load') await load(job);
   else course = unpackCourse(job.course, present(subject, 'the subject'));
   return {};
 });
