@@ -25,7 +25,10 @@ export const crashStatesSchema = z.strictObject({
   looks: z.array(callsSchema).optional().describe('Likewise what shows the data.'),
   upgrade: z.string().min(1).optional().describe('A second version of the compose project or of the scenario.'),
   require: z.array(z.enum(crashGuarantees)).optional().describe('What makes a half-done or lost step a finding.'),
-  accept: z.array(z.string().min(1)).optional().describe('Known findings, each by a part of what the program says.'),
+  accept: z
+    .array(z.string().regex(/\S/, 'expected a part of what the program says'))
+    .optional()
+    .describe('Known findings, each by a part of what the program says.'),
   cover: z.enum(coverages).optional().describe('The states that a pass needs. By default the minimum.'),
   state: savedCrash
     .extend({

@@ -12,7 +12,7 @@ import { playCourse } from '../../sim/scenario/runner/crashes/course.ts';
 import { crashText } from '../../sim/scenario/runner/crashes/description.ts';
 import { Session } from '../../sim/scenario/runner/crashes/session.ts';
 import { subjectOf } from '../../sim/scenario/runner/crashes/subject.ts';
-import { remainsOf, tryState } from '../../sim/scenario/runner/crashes/trial.ts';
+import { isFinding, remainsOf, tryState } from '../../sim/scenario/runner/crashes/trial.ts';
 import {
   app,
   brief,
@@ -54,12 +54,25 @@ onLinux('an accepted failure to write does not hide a step that the same crash h
   // Only the loss of the step's unsynced data leaves `b` empty, and then the step can't be taken again.
   const steps = ['app: [ -s /data/b ] || [ ! -e /data/b ] || { echo b is locked; exit 1; }; echo milk >>/data/b'];
   const usage = { steps, looks: ['app: cat /data/b 2>&-; true'], require: ['durability'], accept: ['b is locked'] };
-  const { opened } = await open(app('true', usage));
+  const { opened } = await open(app('[ -s b ] || [ ! -e b ] || echo error: b is locked', usage));
   const course = await playCourse(await subjectOf(opened.scenario));
   const crash = { phase: 1, operations: course.operations, count: course.phases[1].to, loses: 'all data' };
-  assert.is((await tryState(course, remainsOf(course, crash))).damage.symptom, 'lost step');
+  const { damage } = await tryState(course, remainsOf(course, crash));
+  assert.equal(
+    [damage.symptom, damage.logged.line, isFinding(course, damage)],
+    ['lost step', 'error: b is locked', true],
+  );
   const unrequired = { ...course, subject: { ...course.subject, required: [] } };
   assert.match((await tryState(unrequired, remainsOf(unrequired, crash))).damage.said, 'b is locked');
+});
+
+onLinux('a search whose accepted finding follows every crash of a step does not pass', async () => {
+  const start = `[ ! -e pid ] || { echo already running; exit 1; }; save pid 1; trap 'rm pid; exit' TERM; : >/ready; ${wait}`;
+  const usage = { steps: ['app: echo milk >/data/a'], accept: ['already running'] };
+  const found = await search(app(start, usage), { deadlineMs: 0, overtimeMs: Infinity });
+  assert.equal([found.findings, found.verdict.exitCode], [[], 2]);
+  assert.match(found.verdict.problems[0].message, 'every crash in step 1 ended in an accepted finding');
+  assert.match(reportOf(found), 'whose data was not checked');
 });
 
 onLinux('a look that is cut before any step shows is refused, and one that is cut later gets a warning', async () => {
@@ -83,6 +96,16 @@ onLinux('an upgrade that loses all data by itself is refused, and one that loses
     /loses the steps' data without any crash: the look shows "milk tea" before it, but "none"/,
   );
   assert.is(total.verdict.exitCode, 2);
+  // Such a look fails before the step, and has a label that outlasts the data.
+  const labelled = {
+    ...usage,
+    looks: ['web: echo notes; cat /data/a'],
+    upgrade: project({ web: service(`save a; ${serve()}`) }).compose,
+  };
+  assert.match(
+    (await search(project({ web: service(serve()) }, labelled), { triesMax: 1 })).obstacle,
+    "loses the steps' data",
+  );
   assert.match((await upgradeTo('save a milk')).warnings.join(), 'the upgrade may lose data');
   const idleUpgrade = (await upgradeTo('true')).warnings.join();
   assert.match(idleUpgrade, 'the upgrade writes to no volume');

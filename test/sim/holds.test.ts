@@ -146,7 +146,7 @@ start = time.monotonic()
 print(count(0), time.monotonic() - start < 0.001)`);
 
 for (const [withCompiler, title, script, line] of [
-  [withC, 'C', '/app/awkward count', '500000000 in 0.000 s'],
+  [withC, 'C', '/app/awkward count', '1500000000 in 0.000 s'],
   [withGo, 'Go', '/app/go count', '1000000000 true'],
   [withPython, 'Python', countsInPython, '20000000 True'],
 ]) {

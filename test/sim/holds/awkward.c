@@ -57,7 +57,7 @@ static void poll_in_library(void) {
 static void count(void) {
   double began = seconds();
   long sum = 0;
-  for (long number = 0; number < 1000000000; number++) {
+  for (long number = 0; number < 3000000000; number++) {
     sum += number & 1;
     __asm__ volatile("" : "+r"(sum));
   }

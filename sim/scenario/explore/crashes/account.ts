@@ -6,7 +6,7 @@ import type { Course } from '../../runner/crashes/course.ts';
 import { crashText } from '../../runner/crashes/description.ts';
 import { scratchWarnings } from '../../runner/crashes/scratch-files.ts';
 import { checkOf, keyOf } from '../../runner/crashes/services.ts';
-import { phaseOf, unorderedAt } from '../../runner/crashes/trial.ts';
+import { hidesData, phaseOf, unorderedAt } from '../../runner/crashes/trial.ts';
 import type { Damage, Symptom } from '../../runner/crashes/trial.ts';
 import { counted } from '../../runner/explain/phrases.ts';
 import { blindSpotWarnings, showsNoStep } from './blind-spots.ts';
@@ -167,7 +167,8 @@ function acceptanceNotes({ subject }: Course, { accepted }: Tally): string[] {
     const example = accepted.get(text);
     if (example === undefined) return `no state that was tried has the accepted finding "${text}"`;
     const { states, damage, crash } = example;
-    return `the accepted finding "${text}" is in ${counted(states, 'state')}. For example, after ${crash}, ${damage.text}`;
+    const unchecked = hidesData(damage) ? ', whose data was not checked' : '';
+    return `the accepted finding "${text}" is in ${counted(states, 'state')}${unchecked}. For example, after ${crash}, ${damage.text}`;
   });
 }
 

@@ -44,7 +44,8 @@ const isLookCut = ({ phases }: Course): boolean => phases.some(({ answer }) => a
 function lossInUpgrade({ phases }: Course): { isTotal: boolean; text: string } | undefined {
   const [first, before, after] = [phases[0]?.answer, phases.at(-2)?.answer, phases.at(-1)?.answer];
   if (phases.at(-1)?.kind !== 'upgrade' || !first || !before?.isOk || !after) return undefined;
-  const { lost, kept } = lostWords(first, before, after);
+  const stepsText = phases.map(({ action }) => action?.text ?? '').join('\n');
+  const { lost, kept } = lostWords(first, before, after, stepsText);
   if (lost === 0) return undefined;
   const text = `the look shows ${quoted(before, after)} before it, but ${quoted(after, before)} after it`;
   return { isTotal: kept === 0 || fits(first, after), text };

@@ -16,7 +16,7 @@ import { crashText, plainResult } from '../../runner/crashes/description.ts';
 import type { Place } from '../../runner/crashes/host.ts';
 import { savedStateOf } from '../../runner/crashes/replay.ts';
 import { hasLastingMounts, subjectOf } from '../../runner/crashes/subject.ts';
-import { acceptanceOf } from '../../runner/crashes/trial.ts';
+import { acceptanceOf, hidesData } from '../../runner/crashes/trial.ts';
 import type { Crash, Damage } from '../../runner/crashes/trial.ts';
 import { counted } from '../../runner/explain/phrases.ts';
 import type { OpenScenario } from '../../runner/open.ts';
@@ -100,6 +100,8 @@ export class CrashSearch implements RunSource {
   readonly #startMs = performance.now();
   /** The states that break the application, and have yet to be traced to their causes. */
   readonly #unexplained: Tried[] = [];
+  /** The indexes of the phases with a state after which the application came back, and answered. */
+  readonly #checkedPhases = new Set<number>();
   #trials: Trials | undefined;
   #pool: Pool | undefined;
   #coverage: CoverageAccount | undefined;
@@ -202,14 +204,21 @@ export class CrashSearch implements RunSource {
     if (unjudged !== undefined)
       return [{ kind: 'error', name: 'every state is judged', message: `a crash state was not judged, ${unjudged}` }];
     const coverage = this.#coverage;
-    if (coverage === undefined || isCovered(coverage) || this.#tally.groups.length > 0) return [];
-    return [
-      {
-        kind: 'error',
-        name: 'enough states are covered',
-        message: `inconclusive: the search ${coverageText(coverage)}`,
-      },
-    ];
+    if (coverage === undefined || this.#tally.groups.length > 0) return [];
+    const gap = isCovered(coverage) ? this.#acceptedGap() : `the search ${coverageText(coverage)}`;
+    if (gap === undefined) return [];
+    return [{ kind: 'error', name: 'enough states are covered', message: `inconclusive: ${gap}` }];
+  }
+
+  /** An accepted finding, such as a stale pid file, may keep the application down after every crash of a phase. */
+  #acceptedGap(): string | undefined {
+    const unchecked = [...this.#tally.coveredPhases].filter((each) => !this.#checkedPhases.has(each));
+    const [index] = unchecked.sort((a, b) => a - b);
+    if (index === undefined) return undefined;
+    return (
+      `every crash in ${this.#trials?.course.phases[index]?.title} ended in an accepted finding, so nothing checked its data; ` +
+      'work around that finding, as by removing a stale file in the entrypoint'
+    );
   }
 
   account(): CrashAccount {
@@ -278,6 +287,7 @@ export class CrashSearch implements RunSource {
       if (listed === undefined) return this.#crashAgain(task, trials);
       const tried = await this.#cover(task, listed, trials);
       if (tried === undefined) return;
+      if (tried.damage === undefined || !hidesData(tried.damage)) this.#checkedPhases.add(listed.span);
       if (tried.trial?.isBrief) briefs.set(crash, tried.damage);
       this.#learn(trials, tried);
       if (tried.trial !== undefined && tried.damage === undefined && !isOnDocker(crash))
@@ -290,7 +300,7 @@ export class CrashSearch implements RunSource {
     // The states that have had a brief trial get a full one.
     await this.#work([...briefs.keys()].map(fullTrialOf), trials, examination, async (task) => {
       const tried = await trials.try(task);
-      const isCounted = tried.damage?.symptom === briefs.get(task.crash)?.symptom;
+      const isCounted = !tried.isBroken && tried.damage?.symptom === briefs.get(task.crash)?.symptom;
       this.#learn(trials, isCounted ? { ...tried, damage: undefined } : tried);
     });
     await this.#work(this.#seconds.rest().map(fullTrialOf), trials, examination, (task) =>

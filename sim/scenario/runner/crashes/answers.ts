@@ -67,11 +67,22 @@ export function lacksOldAndNew(before: Answer, after: Answer, outcome: Outcome):
   return ![...removed, ...added].some((word) => inSeen.has(word));
 }
 
-/** Of the words that the steps have added since `first`: how many the outcome lacks, and how many it still has. */
-export function lostWords(first: Answer, stored: Answer, outcome: Outcome): { lost: number; kept: number } {
+/**
+ * Of the words that the steps have added since `first`: how many the outcome lacks, and how many it still has. If the
+ * first look has failed, only `stepsText` tells their data from the look's own labels.
+ */
+export function lostWords(
+  first: Answer,
+  stored: Answer,
+  outcome: Outcome,
+  stepsText = '',
+): { lost: number; kept: number } {
   const atFirst = new Set(first.isOk ? wordsIn(first.text) : []);
-  const added = knownWords(stored).filter((word) => !atFirst.has(word));
+  const later = knownWords(stored).filter((word) => !atFirst.has(word));
+  const inSteps = new Set(wordsIn(stepsText));
   const inSeen = new Set(wordsIn(outcome.text));
+  const written = later.filter((word) => inSteps.has(word));
+  const added = !first.isOk && written.some((word) => !inSeen.has(word)) ? written : later;
   const kept = added.filter((word) => inSeen.has(word)).length;
   return { lost: added.length - kept, kept };
 }

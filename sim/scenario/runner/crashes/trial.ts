@@ -111,9 +111,16 @@ export function isFinding(course: Course, damage: Damage): boolean {
   return symptom !== 'lost step' || required.includes('durability');
 }
 
-/** The text by which the user has accepted this damage. */
-export const acceptanceOf = ({ subject }: Course, { said, logged }: Damage): string | undefined =>
-  subject.accepted.find((text) => said.includes(text) || logged?.line.includes(text));
+/** The text by which the user has accepted this damage. A logged error explains a refusal, but excuses no wrong data. */
+export function acceptanceOf({ subject }: Course, { symptom, said, logged }: Damage): string | undefined {
+  const isRefusal = symptom === 'does not answer' || symptom === 'cannot write';
+  const lines = isRefusal && logged !== undefined ? [said, `${logged.service}: ${logged.line}`] : [said];
+  return subject.accepted.find((text) => lines.some((line) => line.includes(text)));
+}
+
+/** Whether it has kept the look from showing any data. */
+export const hidesData = ({ symptom }: Damage): boolean =>
+  symptom === 'does not start' || symptom === 'does not answer';
 
 export function remainsOf(course: Course, state: Crash, journalsData = false): Remains {
   const volumes = new Volumes({ ...course.subject.settings, journalsData });
@@ -394,6 +401,7 @@ async function judgeWrite(
   }
   if (!result.hasWritten) {
     if (isOnDocker(state) && result.metScratch.length > 0) return undefined;
+    logged ??= session.complaint(course.lines);
     const what = result.hasReturned ? "succeeds afterwards, but the look doesn't show it" : 'fails afterwards';
     return { symptom: 'cannot write', text: `${target.title} ${what}`, said: result.said, ...(logged && { logged }) };
   }
