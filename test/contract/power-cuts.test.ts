@@ -23,7 +23,7 @@ import { frontDaemon } from '../../runtime/storage/replicated/front.ts';
 import { volumePaths } from '../../runtime/storage/replicated/paths.ts';
 import { engineProblem } from '../../runtime/storage/replicated/tools.ts';
 import { takeLiveSnapshot } from '../../runtime/storage/tasks/live-snapshot.ts';
-import { SnapshotInterrupted, startSnapshot } from '../../runtime/storage/tasks/store-snapshot.ts';
+import { jobOf, SnapshotInterrupted, startSnapshot } from '../../runtime/storage/tasks/store-snapshot.ts';
 import { until } from '../until.ts';
 import { withoutDriver } from './reduced-qemu.ts';
 import { withSlowCopies } from './slow-copies.ts';
@@ -333,7 +333,10 @@ async function slowSnapshot(folder = root) {
   const { copied } = await withSlowCopies(() => startSnapshot(paths, image, new AbortController().signal));
   async function finish() {
     await withMonitor(join(paths.run, 'store'), (monitor) =>
-      monitor.execute('block-job-set-speed', { device: 'snapshot', speed: 0 }),
+      monitor.execute('block-job-set-speed', { device: 'snapshot', speed: 0 }).catch(async (error) => {
+        // Once writes have made it save every range, the job only waits to be finalized.
+        if ((await jobOf(monitor))?.status !== 'pending') throw error;
+      }),
     );
     await copied();
     return readFileSync(image);
