@@ -94,9 +94,10 @@ export function measure(fleet: Fleet, name: PhaseName): string[] {
   const eventMs = Math.max(...usages.map(({ longestEventMs }) => longestEventMs));
   const cpuSeconds = Math.max(...usages.map(({ busyMs }) => busyMs)) / 1_000;
   const elections = term() - firstTerm;
-  const { electionsMax = 0 } = phase;
+  const { electionsMax = 0, secondsWanted = Infinity } = phase;
   const missed = [
-    !isOver && `not over after ${seconds} s`,
+    !isOver && (phase.progress?.() ?? 'it was not over'),
+    seconds > secondsWanted && `it took over ${secondsWanted} s`,
     electionsMax === 0 && writeMs > objectives.writeMs && `writes took ${count(writeMs)} ms`,
     eventMs > objectives.eventMs && `an event took ${count(eventMs)} ms`,
     elections > electionsMax && `${elections} elections`,

@@ -6,6 +6,7 @@ import { isReadyReplica } from '../../cluster/state/applications/replicas.ts';
 import { resources } from '../../cluster/objects/objects.ts';
 import type { Deployment, Pod } from '../../cluster/objects/types.ts';
 import { get, podsOnNode } from '../../cluster/state/query.ts';
+import { count } from '../figures.ts';
 import type { Fleet } from './cluster.ts';
 import { sample } from './sample.ts';
 
@@ -13,7 +14,11 @@ export interface Phase {
   /** It is asked once a second. */
   isOver(seconds: number): boolean;
   readonly secondsMax: number;
+  /** The objective, if the phase may go on beyond it. */
+  readonly secondsWanted?: number;
   readonly electionsMax?: number;
+  /** How far it has got. */
+  progress?(): string;
   end?(): void;
 }
 
@@ -94,5 +99,11 @@ function loseThird({ workers, population, state }: Fleet): Phase {
     const now = state();
     return live.reduce((sum, name) => sum + podsOnNode(now, name).filter(isReadyCopy).length, 0);
   };
-  return { secondsMax: workers.length > 1_000 ? 300 : 120, isOver: () => countReady() >= population.pods };
+  const spared = countReady();
+  return {
+    secondsMax: 300,
+    ...(workers.length <= 1_000 && { secondsWanted: 120 }),
+    isOver: () => countReady() >= population.pods,
+    progress: () => `${count(countReady() - spared)} of ${count(population.pods - spared)} pods were back`,
+  };
 }
