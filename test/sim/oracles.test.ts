@@ -210,6 +210,18 @@ test('no-over-commit: pods on their way out count, those that are over do not', 
   assert.equal(said, ['no-over-commit']);
 });
 
+test('no-over-commit: a pod that its kubelet is meant to reject takes no room', () => {
+  const { commit, said } = stage();
+  const misplaced = podOf('misplaced', 'n');
+  const spec = { ...misplaced.spec, nodeSelector: { absent: 'label' } };
+  commit(entryOf(1, [namespace, node('n')]));
+  commit(entryOf(2, [{ op: 'create', key: podKey('misplaced'), object: { ...misplaced, spec } }]));
+  commit(entryOf(3, [pod('first', 'n')]));
+  assert.equal(said, []);
+  commit(entryOf(4, [pod('second', 'n')]));
+  assert.equal(said, ['no-over-commit']);
+});
+
 test('binding-is-final', () => {
   const { commit, said } = stage();
   commit(entryOf(1, [namespace, node('n'), node('m'), pod('p', 'n')]));

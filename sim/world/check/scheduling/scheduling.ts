@@ -93,16 +93,17 @@ function checkPod(report: Report, state: State, { type, key, object, previous }:
       `${key} had ${before.status?.phase}, but went back to ${now.status?.phase ?? 'no phase'} at revision `
       + `${revision}`);
   }
-  // Users pin such pods to any node, full or not, to see the kubelet reject them.
-  const isMisplaced = before === null && now.spec.nodeSelector?.['absent'] !== undefined;
-  if ((was === '' && !isMisplaced) || returned) checkNode(report, state, node, key);
+  if ((was === '' && !(before === null && isMisplaced(now))) || returned) checkNode(report, state, node, key);
 }
+
+/** Users pin such pods to any node, full or not, to see the kubelet reject them. They never take any of its room. */
+const isMisplaced = ({ spec }: Pod): boolean => spec.nodeSelector?.['absent'] !== undefined;
 
 function checkNode(report: Report, state: State, name: string, because: ObjectKey): void {
   const node = get<Node>(state, objectKey(resources.nodes, '', name));
   if (node === null) return;
   const has = node.status?.allocatable ?? node.status?.capacity ?? {};
-  const there = podsOnNode(state, name).filter((pod) => !isOver(pod)), { cpu } = askedTogether(there);
+  const there = podsOnNode(state, name).filter((pod) => !isOver(pod) && !isMisplaced(pod)), { cpu } = askedTogether(there);
   const over = (what: string, asked: number, there: number): void => {
     if (asked > there) {
       report('no-over-commit', `${name} has ${there} ${what}, but its pods request ${asked} after the change of `
