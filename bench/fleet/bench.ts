@@ -12,6 +12,7 @@ import { count, percentile, printTable, sizeFrom } from '../figures.ts';
 import { startFleet } from './cluster.ts';
 import type { Fleet } from './cluster.ts';
 import { phases } from './phases.ts';
+import type { Phase } from './phases.ts';
 import { probePath } from './sample.ts';
 
 type PhaseName = keyof typeof phases;
@@ -94,15 +95,7 @@ export function measure(fleet: Fleet, name: PhaseName): string[] {
   const eventMs = Math.max(...usages.map(({ longestEventMs }) => longestEventMs));
   const cpuSeconds = Math.max(...usages.map(({ busyMs }) => busyMs)) / 1_000;
   const elections = term() - firstTerm;
-  const { electionsMax = 0, secondsWanted = Infinity } = phase;
-  const missed = [
-    !isOver && (phase.progress?.() ?? 'it was not over'),
-    seconds > secondsWanted && `it took over ${secondsWanted} s`,
-    electionsMax === 0 && writeMs > objectives.writeMs && `writes took ${count(writeMs)} ms`,
-    eventMs > objectives.eventMs && `an event took ${count(eventMs)} ms`,
-    elections > electionsMax && `${elections} elections`,
-    wronglyDown.size > 0 && `${wronglyDown.size} healthy nodes were not Ready`,
-  ].filter((text) => text !== false);
+  const missed = missedIn(phase, { isOver, seconds, writeMs, eventMs, elections, wronglyDown: wronglyDown.size });
   if (missed.length > 0) process.exitCode = 1;
   const mebibytes = stateBytes(fleet.state()) / 2 ** 20;
   const row = [name, count(seconds), cpuSeconds.toFixed(1), ...[eventMs, writeMs, elections, mebibytes].map(count)];
@@ -111,4 +104,25 @@ export function measure(fleet: Fleet, name: PhaseName): string[] {
   phase.end?.();
   fleet.pass(3_000);
   return row;
+}
+
+interface Outcome {
+  readonly isOver: boolean;
+  readonly seconds: number;
+  readonly writeMs: number;
+  readonly eventMs: number;
+  readonly elections: number;
+  readonly wronglyDown: number;
+}
+
+function missedIn(phase: Phase, { isOver, seconds, writeMs, eventMs, elections, wronglyDown }: Outcome): string[] {
+  const { electionsMax = 0, secondsWanted = Infinity } = phase;
+  return [
+    !isOver && (phase.progress?.() ?? 'it was not over'),
+    seconds > secondsWanted && `it took over ${secondsWanted} s`,
+    electionsMax === 0 && writeMs > objectives.writeMs && `writes took ${count(writeMs)} ms`,
+    eventMs > objectives.eventMs && `an event took ${count(eventMs)} ms`,
+    elections > electionsMax && `${elections} elections`,
+    wronglyDown > 0 && `${wronglyDown} healthy nodes were not Ready`,
+  ].filter((text) => text !== false);
 }
