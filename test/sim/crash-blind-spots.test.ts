@@ -50,6 +50,30 @@ onLinux('an accepted finding is a note, but needs the minimum, and hides no othe
   assert.equal(brief(other), ['does not start, kill, /data/b']);
 });
 
+onLinux('accepting the first start excuses every finding in it, and none later', async () => {
+  const setUp =
+    '[ -e one ] || { save one 1; save two 1; }; [ -e two ] || { echo error: the first start was cut; exit 1; }';
+  const searchOf = (script, accept) =>
+    search(project({ web: service(`${script}; ${serve()}`) }, { accept }), { deadlineMs: 0, overtimeMs: Infinity });
+  const plain = await search(project({ web: service(`${setUp}; ${serve()}`) }), { triesMax: 20 });
+  assert.equal(
+    plain.findings.map(({ phase }) => phase),
+    ['the first start'],
+  );
+  assert.match(reportOf(plain), "add --accept 'first start'");
+  assert.not.match(reportOf(plain), 'yours to fix');
+  const accepted = await searchOf(setUp, ['first start']);
+  assert.equal([accepted.findings, accepted.verdict.exitCode], [[], 0]);
+  assert.match(reportOf(accepted), /the accepted finding "first start" is in \d+ state/);
+  // The same words, after a crash of the restart.
+  const later = await searchOf(`${setUp}; rm two; save two 1`, ['first start']);
+  assert.equal(
+    later.findings.map(({ phase }) => phase),
+    ['a restart'],
+  );
+  assert.match(reportOf(later), 'yours to fix');
+});
+
 onLinux('an accepted failure to write does not hide a step that the same crash has lost', async () => {
   // Only the loss of the step's unsynced data leaves `b` empty, and then the step can't be taken again.
   const steps = ['app: [ -s /data/b ] || [ ! -e /data/b ] || { echo b is locked; exit 1; }; echo milk >>/data/b'];
@@ -175,6 +199,12 @@ onLinux(
     assert.equal([obstacle, findings, tried], [undefined, [], 2]);
   },
 );
+
+onLinux('the progress line says how many states a pass needs', async () => {
+  const lines = [];
+  const { coverage } = await search(app('save a 1'), { triesMax: 2, onProgress: (text) => lines.push(text) });
+  assert.match(lines.at(-1), new RegExp(`0 found, a pass needs ${coverage.needed}$`));
+});
 
 onLinux('with a long budget, the likeliest states are all tried before any cause is sought', async () => {
   const stop = new AbortController();

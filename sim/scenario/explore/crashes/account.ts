@@ -6,7 +6,7 @@ import type { Course } from '../../runner/crashes/course.ts';
 import { crashText } from '../../runner/crashes/description.ts';
 import { scratchWarnings } from '../../runner/crashes/scratch-files.ts';
 import { checkOf, keyOf } from '../../runner/crashes/services.ts';
-import { hidesData, phaseOf, unorderedAt } from '../../runner/crashes/trial.ts';
+import { hidesData, phaseOf, unorderedAt, wholeFirstStart } from '../../runner/crashes/trial.ts';
 import type { Damage, Symptom } from '../../runner/crashes/trial.ts';
 import { counted } from '../../runner/explain/phrases.ts';
 import { blindSpotWarnings, showsNoStep } from './blind-spots.ts';
@@ -38,7 +38,7 @@ export interface CrashAccount {
   readonly obstacle?: string;
 }
 
-export interface CrashFinding extends Omit<Damage, 'wasHidden'> {
+export interface CrashFinding extends Omit<Damage, 'wasHidden' | 'isOfFirstStart'> {
   /** Its place among the command's findings. */
   readonly index: number;
   readonly phase: string;
@@ -101,6 +101,7 @@ export function accountOf(trials: Trials | undefined, tally: Tally, obstacle: st
     judgedBy: judgedBy(course),
     findings: findings.sort((a, b) => a.index - b.index),
     notes: [
+      ...acceptanceAdvice(course, tally),
       ...acceptanceNotes(course, tally),
       ...remarkNotes(tally),
       ...restartNotes(course, tally),
@@ -121,7 +122,7 @@ function findingOf(course: Course, group: Group, index: number): CrashFinding {
   const { example, file, needs, reach, window, states } = group;
   const { title, action } = phaseOf(course, example.crash);
   const crash = crashText(course, example.crash);
-  const { wasHidden: _wasHidden, ...damage } = example.damage as Damage;
+  const { wasHidden: _wasHidden, isOfFirstStart: _isOfFirstStart, ...damage } = example.damage as Damage;
   const dockerCause = unorderedAt(course, example.crash).length > 0 ? 'start order' : 'kept files';
   return {
     index,
@@ -161,6 +162,16 @@ function judgedBy({ habits, subject }: Course): Record<string, string> {
 /** Compose has no checks of a port, so such a probe is only Shoal's stand-in for a missing check. */
 const isHealthCheck = (check: ReturnType<typeof checkOf>, { isAsUnderDocker }: Course['subject']): boolean =>
   check !== undefined && !(isAsUnderDocker && check.tcpSocket !== undefined);
+
+/** Most compose projects have a database, and the usual images of those have findings of their own. */
+function* acceptanceAdvice({ subject }: Course, { groups }: Tally): Generator<string> {
+  if (!subject.isAsUnderDocker) return;
+  const damages = groups.flatMap(({ index, example }) => (index === undefined ? [] : (example.damage ?? [])));
+  if (damages.some(({ isOfFirstStart, said }) => !isOfFirstStart && said !== ''))
+    yield "if a finding isn't yours to fix, as in a database's image, pass --accept with a part of what the program said";
+  if (damages.some(({ isOfFirstStart }) => isOfFirstStart))
+    yield `deleting the new volume cures a finding of the first start; to pass in spite of all those, add --accept '${wholeFirstStart}'`;
+}
 
 function acceptanceNotes({ subject }: Course, { accepted }: Tally): string[] {
   return subject.accepted.map((text) => {

@@ -459,7 +459,9 @@ export class CrashSearch implements RunSource {
     const counts = `${covered} of ${listed} covered in ${counted(this.#trials?.count ?? 0, 'restart')}, ${found} found`;
     const isOvertime = performance.now() > this.#setup.deadlineMs && !isOver(this.#budget);
     const reason = isOvertime ? '; going on until it has a verdict' : '';
-    this.#setup.onProgress?.(`crash states: ${this.#trials === undefined ? this.#stage : counts}${reason}`);
+    const isShort = found === 0 && this.#reached < this.#needed && this.#needed < Infinity;
+    const goal = isShort ? `, a pass needs ${this.#needed}` : '';
+    this.#setup.onProgress?.(`crash states: ${this.#trials === undefined ? this.#stage : counts}${goal}${reason}`);
   }
 }
 

@@ -67,6 +67,7 @@ export interface Damage {
   readonly logged?: Complaint;
   /** It showed only after a further, clean restart. */
   readonly wasHidden?: boolean;
+  readonly isOfFirstStart?: boolean;
 }
 
 export interface Trial {
@@ -84,6 +85,8 @@ export interface Trial {
 
 /** Before a write that has failed is tried again. */
 const writePauseMs = 10_000;
+/** Among the accepted texts, this one stands for all damage of the first start, whatever the programs say. */
+export const wholeFirstStart = 'first start';
 
 export const firstOf = (state: Crash): Crash => state.earlier ?? state;
 
@@ -112,10 +115,13 @@ export function isFinding(course: Course, damage: Damage): boolean {
 }
 
 /** The text by which the user has accepted this damage. A logged error explains a refusal, but excuses no wrong data. */
-export function acceptanceOf({ subject }: Course, { symptom, said, logged }: Damage): string | undefined {
+export function acceptanceOf({ subject }: Course, damage: Damage): string | undefined {
+  const { symptom, said, logged, isOfFirstStart } = damage;
   const isRefusal = symptom === 'does not answer' || symptom === 'cannot write';
   const lines = isRefusal && logged !== undefined ? [said, `${logged.service}: ${logged.line}`] : [said];
-  return subject.accepted.find((text) => lines.some((line) => line.includes(text)));
+  return subject.accepted.find((text) =>
+    text === wholeFirstStart ? isOfFirstStart : lines.some((line) => line.includes(text)),
+  );
 }
 
 /** Whether it has kept the look from showing any data. */
@@ -196,7 +202,7 @@ export function tryState(
     const restarted = services.restarted();
     const found = trouble === undefined ? await judge(course, remains, session) : notStarted(trouble);
     const logged = found && found.symptom !== 'does not start' && (found.logged ?? session.complaint(course.lines));
-    const damage = found && { ...found, ...(logged && { logged }) };
+    const damage = found && { ...found, ...(logged && { logged }), isOfFirstStart: remains.crash.phase === 0 };
     const { host } = session;
     return { damage, recovery, isBrief, restarted, lines: session.lines(), endMs: host.nowMs(), hash: host.hash() };
   });
