@@ -25,6 +25,8 @@ export interface Doubt {
   readonly saved: readonly SavedBlocks[];
   /** More blocks were in doubt than a copy saves. */
   readonly exceedsLimit?: true;
+  /** A resync had already overwritten some of the blocks when they came into doubt. */
+  readonly hasLateFinding?: true;
   /** When it ends by itself, by the wall clock. Set while `untracked` is its only cause. */
   readonly endsAtMs?: number;
 }
@@ -45,12 +47,14 @@ export interface SavedBlocks {
   readonly isPassing?: true;
 }
 
-/** What the attempts of one copy's resync have found so far: up to `savedBlocksMax` doubtful blocks. */
+/** What the attempts of one copy's resync have found so far: the latest `savedBlocksMax` doubtful blocks. */
 export interface DoubtfulResync {
   readonly blocks: readonly number[];
   /** The copy holds data in this many of them, which come first. */
   readonly held: number;
   readonly isDamaged: boolean;
+  /** The copy holds data in more doubtful blocks than it saves, and the owner has been told so. */
+  readonly exceedsLimit?: true;
   readonly isDismissed?: true;
 }
 
@@ -73,8 +77,10 @@ export interface NewDoubt {
   readonly blocks: readonly number[];
   /** The copies that may hold the good version. */
   readonly holders: readonly Copy[];
-  /** How many blocks are in doubt, if `blocks` may not list them all. */
-  readonly total?: number;
+  /** More than `savedBlocksMax` blocks are in doubt, although `blocks` lists no more than that. */
+  readonly isPartial?: boolean;
+  /** As in the `Doubt`. */
+  readonly hasLateFinding?: boolean;
   /** Set if this doubt alone would end by itself. */
   readonly endsAtMs?: number;
 }
@@ -82,7 +88,7 @@ export interface NewDoubt {
 const { savedBlocksMax, savedDoubtsMax } = volumeEngineLimits;
 
 export function withDoubt(record: VolumeRecord, added: NewDoubt): VolumeRecord {
-  const { cause, suspects, blocks, holders, total = blocks.length, endsAtMs } = added;
+  const { cause, suspects, blocks, holders, isPartial, hasLateFinding, endsAtMs } = added;
   const { doubt } = record;
   const isPassing = endsAtMs !== undefined && (!doubt || doubt.endsAtMs !== undefined);
   const serial = record.serial + 1;
@@ -93,7 +99,7 @@ export function withDoubt(record: VolumeRecord, added: NewDoubt): VolumeRecord {
     isHolder(copy) && blocks.length > 0 ? { ...copy, toSave: mergedOrder(copy.toSave ?? null, wanted) } : copy,
   );
   const isCut = ({ toSave }: Copy): boolean => union(toSave?.blocks ?? [], blocks).length > savedBlocksMax;
-  const exceedsLimit = total > savedBlocksMax || record.copies.filter(isHolder).some(isCut);
+  const exceedsLimit = isPartial || blocks.length > savedBlocksMax || record.copies.filter(isHolder).some(isCut);
   return {
     ...record,
     serial,
@@ -104,6 +110,7 @@ export function withDoubt(record: VolumeRecord, added: NewDoubt): VolumeRecord {
       suspects: union(doubt?.suspects ?? [], suspects).slice(-savedDoubtsMax),
       saved: doubt?.saved ?? [],
       ...((doubt?.exceedsLimit ?? exceedsLimit) && { exceedsLimit: true }),
+      ...((doubt?.hasLateFinding ?? hasLateFinding) && { hasLateFinding: true }),
       ...(isPassing && { endsAtMs }),
     },
   };
@@ -224,36 +231,59 @@ export const withoutDoubt = (record: VolumeRecord): VolumeRecord => ({
 
 /**
  * Whether a resync must copy nothing, and report its doubtful blocks first. The leader answers each refusal by adding
- * the finding to the copy's `doubted`, and starts the next attempt only once the copy has saved. So no block is refused
- * twice, whatever has been saved or dismissed.
+ * the finding to the copy's `doubted`, and starts the next attempt only once the copy has saved. So the same finding is
+ * never refused twice in a row.
+ *
+ * An attempt that goes ahead may be interrupted before it reports anything. So each block that it overwrites must
+ * already be saved, or dismissed, or covered by the owner's notice that the limit was exceeded.
  */
 export function mustReportFirst(
-  { doubtfulBlocks, isDamaged, listed }: Mismatch,
+  mismatch: Mismatch,
   { sendsDoubtful, doubted }: { readonly sendsDoubtful: boolean; readonly doubted?: DoubtfulResync | null },
 ): boolean {
-  if (doubtfulBlocks === 0) return false;
+  if (mismatch.doubtfulBlocks === 0) return false;
   if (!sendsDoubtful || doubted === null) return true;
   if (doubted === undefined) return false;
-  if (isDamaged && !doubted.isDamaged) return true;
-  // The list is full. It also changes whenever the pod writes to one of its blocks, which must not stop every attempt.
-  if (doubted.held >= savedBlocksMax) return false;
-  const known = heldBlocks(doubted);
-  return listed !== undefined && heldBlocks(listed).some((block) => !known.includes(block));
+  if (mismatch.isDamaged && !doubted.isDamaged) return true;
+  // Nothing more can be saved until a dismissal makes room. Holding the resync back would leave the volume short of copies.
+  if (doubted.exceedsLimit && !doubted.isDismissed) return false;
+  return furtherHeldBlocks(doubted, mismatch).length > 0 || (hasUnlistedData(mismatch) && !doubted.exceedsLimit);
 }
 
 /**
  * Adds an attempt's finding to those before it. A block that the pod is writing to may be missing from one finding, and
- * back in the next. The result stays dismissed if the attempt has found nothing new.
+ * back in the next. The result stays dismissed if the attempt has found nothing new. Otherwise the earlier findings are
+ * forgotten, because what was saved of them may have been deleted.
  */
-export function withFinding(known: DoubtfulResync | null, { listed, isDamaged }: Mismatch): DoubtfulResync {
-  const found = { blocks: listed?.blocks ?? [], held: listed?.held ?? 0, isDamaged };
-  if (known === null) return found;
-  const held = union(heldBlocks(known), heldBlocks(found)).slice(0, savedBlocksMax);
-  const blocks = union(held, [...known.blocks, ...found.blocks]).slice(0, savedBlocksMax);
-  // With a full list, the owner has been told that there were more than a copy saves.
-  const hasNewBlocks = known.held < savedBlocksMax && found.blocks.some((block) => !known.blocks.includes(block));
-  const isDismissed = known.isDismissed && !hasNewBlocks && (known.isDamaged || !isDamaged);
-  return { blocks, held: held.length, isDamaged: known.isDamaged || isDamaged, ...(isDismissed && { isDismissed }) };
+export function withFinding(known: DoubtfulResync | null, mismatch: Mismatch): DoubtfulResync {
+  const { listed = { blocks: [], held: 0 }, isDamaged } = mismatch;
+  const found = { ...listed, isDamaged, ...(hasUnlistedData(mismatch) && { exceedsLimit: true as const }) };
+  if (known === null || (known.isDismissed && isNews(found, known))) return found;
+  const held = union(heldBlocks(found), heldBlocks(known));
+  return {
+    ...known,
+    blocks: union(held, [...found.blocks, ...known.blocks]).slice(0, savedBlocksMax),
+    held: Math.min(held.length, savedBlocksMax),
+    isDamaged: known.isDamaged || isDamaged,
+    ...((found.exceedsLimit ?? held.length > savedBlocksMax) && { exceedsLimit: true }),
+  };
+}
+
+/** A full list may have dropped an empty block that was found before, so only blocks with data count then. */
+function isNews(found: DoubtfulResync, known: DoubtfulResync): boolean {
+  if ((found.isDamaged && !known.isDamaged) || (found.exceedsLimit && !known.exceedsLimit)) return true;
+  const counted = known.blocks.length < savedBlocksMax ? found.blocks : heldBlocks(found);
+  return counted.some((block) => !known.blocks.includes(block));
+}
+
+/** Whether the target may hold data in doubtful blocks for which the finding's list had no room. */
+const hasUnlistedData = ({ listed, doubtfulBlocks }: Mismatch): boolean =>
+  listed !== undefined && listed.held >= savedBlocksMax && doubtfulBlocks > listed.held;
+
+/** The finding's blocks in which the target holds data, and was not known to. */
+export function furtherHeldBlocks(known: DoubtfulResync | null, { listed }: Mismatch): readonly number[] {
+  const before = known === null ? [] : heldBlocks(known);
+  return listed === undefined ? [] : heldBlocks(listed).filter((block) => !before.includes(block));
 }
 
 export const heldBlocks = ({ blocks, held }: NonNullable<Mismatch['listed']>): readonly number[] =>
@@ -271,13 +301,17 @@ const causeTexts: Readonly<Record<DoubtCause, (nodes: string) => string>> = {
 };
 
 /** Says what has happened, and where the other versions are. */
-export function doubtText({ causes, suspects, saved, exceedsLimit }: Doubt, copies: readonly Copy[]): string {
+export function doubtText(doubt: Doubt, copies: readonly Copy[]): string {
+  const { causes, suspects, saved, exceedsLimit, hasLateFinding } = doubt;
   const awaited = copies.filter(mustSave).map(({ node }) => `The copy on ${node} has yet to save its version.`);
   const places = [...saved.map(savedText), ...awaited];
   return [
     ...causes.map((cause) => causeTexts[cause](suspects.join(' or '))),
     ...(places.length > 0 ? places : ['No other version of them could be saved.']),
-    ...(exceedsLimit ? [`More blocks were in doubt than the ${savedBlocksMax} that a copy saves.`] : []),
+    ...(exceedsLimit
+      ? [`More blocks were in doubt than the ${savedBlocksMax} that a copy saves, and the rest are replaced unsaved.`]
+      : []),
+    ...(hasLateFinding ? ['Some blocks had already been replaced when this doubt arose, and are not saved.'] : []),
   ].join(' ');
 }
 

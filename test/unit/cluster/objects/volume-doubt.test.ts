@@ -178,13 +178,94 @@ test('findings that flicker under a busy pod are refused once for each block at 
 test('the first damage is saved before it is sent, even if the list is full or has been dismissed', () => {
   const full = save(resync(start, { blocks: many, held: 256 }));
   const damage = { blocks: [900, ...many.slice(1)], held: 256, doubtfulBlocks: 257, isDamaged: true };
-  assert.not.ok(isRefused(full, { ...damage, isDamaged: false }));
+  const exceeded = save(resync(full, { ...damage, isDamaged: false }));
   const disputed = { ...start, copies: [{ ...start.copies[0], suspect: 'disputed' }, start.copies[1]] };
   const lasting = save(resync(disputed, { blocks: many, held: 256 }));
-  for (const record of [full, withoutDoubt(full), lasting]) {
+  for (const record of [full, exceeded, withoutDoubt(full), lasting]) {
     assert.ok(isRefused(record, damage));
     const next = resync(record, damage);
     assert.equal([orderOf(next).blocks[0], orderOf(next).isDone, next.doubt.exceedsLimit], [900, false, true]);
+  }
+});
+
+const holding = (blocks, more) => ({ blocks, held: blocks.length, ...more });
+const textOf = ({ doubt, copies }) => doubtText(doubt, copies);
+
+test('a doubt that returns after a dismissal has the dismissed blocks saved again', () => {
+  const dismissed = withoutDoubt(save(resync(start, holding([1, 2]))));
+  const returned = save(resync(dismissed, holding([2, 3], { isDamaged: true })));
+  const all = holding([1, 2, 3], { isDamaged: true });
+  assert.ok(isRefused(returned, all));
+  assert.equal(orderOf(resync(returned, all)).blocks, [2, 3, 1]);
+});
+
+test('dismissed blocks take no room from further ones', () => {
+  for (const count of [250, 256]) {
+    const dismissed = withoutDoubt(save(resync(start, holding(many.slice(0, count)))));
+    const returned = save(resync(dismissed, holding([300, 301, 302, 303, 304, 305])));
+    const next = resync(returned, holding([900]));
+    assert.equal([orderOf(next).blocks.length, orderOf(next).isDone, next.doubt.exceedsLimit], [7, false, undefined]);
+  }
+});
+
+test('the problem says that the limit is exceeded before the first block is sent unsaved', () => {
+  const full = save(resync(start, holding(many)));
+  assert.not.match(textOf(full), 'unsaved');
+  for (const further of [holding([900]), holding(many, { doubtfulBlocks: 257 })]) {
+    assert.ok(isRefused(full, further));
+    const told = resync(full, further);
+    assert.match(textOf(told), 'the rest are replaced unsaved');
+    assert.not.ok(isRefused(told, holding([901])));
+    assert.is(resync(withoutDoubt(told), further).doubt, null);
+  }
+});
+
+test('the problem says so if a resync finds further blocks only after it has sent them', () => {
+  const saved = save(resync(start));
+  const after = (found) =>
+    textOf(withMismatch(saved, { node: 'b', outcome: 'synced', mismatch: mismatchOf(found) }, { wallMs: 0 }));
+  assert.match(after(holding([5, 6], { isDamaged: true })), 'had already been replaced');
+  assert.not.match(after(holding([5], { isDamaged: true })), 'had already been replaced');
+});
+
+test('a list that is full of empty blocks lets no repeated finding undo a dismissal', () => {
+  const shifted = { blocks: many.map((block) => block + 1), held: 0, isDamaged: true };
+  const record = resync(resync(start, { ...shifted, blocks: many }), shifted);
+  assert.is(resync(withoutDoubt(record), shifted).doubt, null);
+});
+
+test('whatever an attempt sends is saved, or was dismissed, or is said to be unsaved', () => {
+  const random = createRandom(1);
+  const pool = Array.from({ length: 400 }, (_, block) => block);
+  for (let round = 0; round < 100; round += 1) {
+    const candidates = pool.slice(0, [4, 256, 270, 400][round % 4]);
+    let record = start;
+    let saved = new Set();
+    let reported = new Set();
+    let wasToldOfLimit = false;
+    let doubtful = [];
+    for (let attempt = 0; attempt < 20; attempt += 1) {
+      const percent = [10, 70, 100][random.below(3)];
+      if (random.chance(2, 3)) doubtful = candidates.filter(() => random.chance(percent, 100));
+      const found = holding(doubtful.slice(0, 256), {
+        doubtfulBlocks: doubtful.length,
+        isDamaged: random.chance(1, 9),
+      });
+      if (isRefused(record, found)) {
+        record = resync(record, found);
+        if (mustSave(record.copies[1])) record = save(record);
+        saved = new Set([...saved, ...(orderOf(record)?.blocks ?? [])]);
+        reported = new Set([...reported, ...found.blocks]);
+        wasToldOfLimit ||= record.doubt?.exceedsLimit === true;
+      } else {
+        // The attempt sends its blocks, and is interrupted before it reports.
+        const isCovered = record.doubt
+          ? record.doubt.exceedsLimit || doubtful.every((block) => saved.has(block))
+          : found.blocks.every((block) => reported.has(block)) && (wasToldOfLimit || doubtful.length <= 256);
+        assert.ok(isCovered, `round ${round}, attempt ${attempt}`);
+      }
+      if (random.chance(1, 4)) [record, saved] = [withoutDoubt(record), new Set()];
+    }
   }
 });
 

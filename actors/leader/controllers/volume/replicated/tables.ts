@@ -1,6 +1,7 @@
 // The leader's part in the copies' tables of hashes: it names them, and acts on what a resync finds with them.
 
 import { replicatedLimits } from '../../../../../cluster/limits/replicated-volumes.ts';
+import { volumeEngineLimits } from '../../../../../cluster/limits/volume-engine.ts';
 import { copyOn, hasMark, writeSet } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type {
   Copy,
@@ -9,6 +10,7 @@ import type {
   VolumeRecord,
 } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import {
+  furtherHeldBlocks,
   heldBlocks,
   mustSave,
   staleHolders,
@@ -16,6 +18,7 @@ import {
   withFinding,
   withoutDoubt,
 } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
+import type { DoubtfulResync } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
 import { withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
 import { withoutAgreement } from './unreadable.ts';
@@ -58,10 +61,8 @@ export function withMismatch(record: VolumeRecord, transfer: Transfer, facts: Vo
   if (record.keepsDoubts === true) {
     const target = copyOn(record, node);
     // A further crash of the primary is a further doubt.
-    const known = target?.takesDoubtfulFrom === takesDoubtfulFrom ? target.doubted : null;
-    const doubted = withFinding(known ?? null, mismatch);
-    const told = withCopies(next, (copy) => (copy.node === node ? { ...copy, doubted } : copy));
-    return doubted.isDismissed ? told : withDoubtOfResync(told, transfer, mismatch, facts);
+    const known = target?.takesDoubtfulFrom === takesDoubtfulFrom ? (target.doubted ?? null) : null;
+    return withDoubtOfResync(next, { ...transfer, mismatch }, known, facts);
   }
   const scrubAtMs = Math.max(record.scrubAtMs ?? 0, facts.wallMs + replicatedLimits.noticeMsMin);
   return { ...next, overruled: noticeOf(record, node, mismatch), scrubAtMs };
@@ -69,18 +70,25 @@ export function withMismatch(record: VolumeRecord, transfer: Transfer, facts: Vo
 
 /** A resync that has succeeded has nothing left to save on its target. It may have found damage only afterwards. */
 function withDoubtOfResync(
-  record: VolumeRecord,
-  transfer: Transfer,
-  mismatch: Mismatch,
+  given: VolumeRecord,
+  transfer: Transfer & { readonly mismatch: Mismatch },
+  known: DoubtfulResync | null,
   facts: VolumeFacts,
 ): VolumeRecord {
+  const { mismatch } = transfer;
+  const doubted = withFinding(known, mismatch);
+  const record = withCopies(given, (copy) => (copy.node === transfer.node ? { ...copy, doubted } : copy));
+  if (doubted.isDismissed) return record;
   const { listed = { blocks: [], held: 0 } } = mismatch;
   const isSynced = transfer.outcome === 'synced';
+  const standing = known?.isDismissed ? null : known;
+  const hasLateFinding = isSynced && !standing?.exceedsLimit && furtherHeldBlocks(standing, mismatch).length > 0;
+  const isPartial = doubted.exceedsLimit ?? mismatch.doubtfulBlocks > volumeEngineLimits.savedBlocksMax;
   const suspects = record.primary === null ? [] : [record.primary];
   const kind = mayBeWrites(record, transfer.node, mismatch)
     ? ({ cause: 'untracked', endsAtMs: facts.wallMs + replicatedLimits.noticeMsMin } as const)
     : ({ cause: 'resync' } as const);
-  const doubt = { ...kind, suspects, total: mismatch.doubtfulBlocks };
+  const doubt = { ...kind, suspects, isPartial, hasLateFinding };
   const target = isSynced ? [] : record.copies.filter(({ node }) => node === transfer.node);
   const next = withDoubt(record, { ...doubt, blocks: heldBlocks(listed), holders: target });
   return withDoubt(next, { ...doubt, blocks: listed.blocks, holders: staleHolders(record) });
