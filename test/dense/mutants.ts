@@ -81,6 +81,10 @@ export const denseMutants: readonly Pick<Mutant, 'name' | 'edits'>[] = [
     edits: [{ file: `${leader}/unreadable.ts`, find: 'copies.length > 1 && !(hasSameVoters', replace: '!(false' }],
   },
   {
+    name: 'idle-volume-is-not-rebuilt',
+    edits: [{ file: `${leader}/epochs.ts`, find: 'needsRebuildWhileIdle(record, facts))', replace: 'false)' }],
+  },
+  {
     name: 'slow-copy-stays',
     edits: [{ file: `${agent}/slow-copies.ts`, find: 'return hasSpare &&', replace: 'return false &&' }],
   },

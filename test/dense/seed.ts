@@ -86,6 +86,7 @@ export function runSeed({ seed, shape, theme }: Run, tally: Tally, print?: (line
   else {
     if (theme === 'recovery') recover(stage);
     heal(stage);
+    if (theme === 'wipe' && shape === 'five') loseTwoWhileIdle(stage);
   }
   oracle.finish();
   return oracle.failure;
@@ -173,6 +174,26 @@ function outlast(stage: Stage): void {
     } else if (!isOpen(cluster.record) || report?.state !== 'mounted' || report.isStalled === true) waitedSeconds += 1;
   }
   oracle.judge('writes-resume', waitedSeconds <= 20, () => `writes waited ${waitedSeconds} of 200 s beside ${kind}`);
+}
+
+/** Two of the three copies go for good while no pod uses the volume, so no writer notices. */
+function loseTwoWhileIdle(stage: Stage): void {
+  const { cluster } = stage;
+  cluster.scaledDown += 1;
+  stopPod(stage);
+  expect(stage, 'copies-heal', 'an unmount', () => cluster.record.attachment === null && isHealthy(cluster));
+  const survivor = someCopy(stage);
+  const lost = cluster.record.copies.filter((copy) => copy !== survivor).map(({ node }) => cluster.hostOf(node));
+  stage.trace(`only ${survivor.node} keeps its copy`);
+  for (const host of lost) {
+    host.faults.off += 1;
+    cluster.applyFaults(host);
+    // If the leader noticed one loss before the other, the first would start a new epoch.
+    host.presence = 'down';
+  }
+  cluster.reconcile();
+  const isMoved = (): boolean => cluster.record.copies.every(({ node }) => !lost.includes(cluster.hostOf(node)));
+  expect(stage, 'copies-heal', 'a rebuild of the unmounted volume', () => isMoved() && isHealthy(cluster));
 }
 
 /** A server is lost for good, the owner recovers the cluster without it, and salvages the best copy that is left. */

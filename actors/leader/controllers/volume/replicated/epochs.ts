@@ -25,6 +25,7 @@ import { canRepair, hasBetterSource } from './comparison.ts';
 import { isCutFrom } from './cut-off.ts';
 import { failuresOf, hasSounderLearner, isUsable, rankedBy, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
+import { isLost } from './placement.ts';
 import { hasMissedNothing, lacksTables } from './tables.ts';
 import { agreeingAt, blocksToRewrite, blocksToZero } from './unreadable.ts';
 import { isUnverified } from './votes.ts';
@@ -60,6 +61,7 @@ export function isImprovement(record: VolumeRecord, plan: EpochPlan, facts: Volu
     presenceOf = (node: string): string => facts.node(node).presence;
   const hasLostMember = members.some(({ node }) => presenceOf(node) === 'down' || presenceOf(node) === 'gone');
   if (!allowsWrites(record, plan)) {
+    if (plan.primary !== null && needsRebuildWhileIdle(record, facts)) return true;
     if (plan.primary === null || plan.primary.node === record.primary) return false;
     // An absent peer's store may still work. Writes are given up only for a primary from which others can learn.
     return (
@@ -81,6 +83,15 @@ export function isImprovement(record: VolumeRecord, plan: EpochPlan, facts: Volu
     (report === null || (role === 'learner' && session !== null));
   return !record.copies.some(isComing) || facts.hasWaited(`epoch ${record.epoch} gathers`, replicatedLimits.gatherMs);
 }
+
+/**
+ * Whether an unmounted volume's epoch still counts on a node that is lost. No writer will find that out, and new copies
+ * are placed only once that epoch has ended.
+ */
+const needsRebuildWhileIdle = (record: VolumeRecord, facts: VolumeFacts): boolean =>
+  record.attachment === null &&
+  isOpen(record) &&
+  writeSet(record).some((copy) => facts.node(copy.node).presence !== 'up' && isLost(copy, facts));
 
 const mendsCopies = (record: VolumeRecord, plan: EpochPlan, facts: VolumeFacts): boolean =>
   plan.vote !== null ||

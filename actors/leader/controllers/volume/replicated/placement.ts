@@ -31,8 +31,8 @@ export function reviewPlacement(given: VolumeRecord, facts: VolumeFacts): Volume
   const staying = record.copies
     .filter((copy) => !lost.includes(copy) && !facts.node(copy.node).isHandingOver)
     .map(({ node }) => node);
-  // A copy that has often failed may work again. Beside enough working copies, a new one would be retired at once.
-  const isComplete = isOpen(record) && settledCopies(record, facts).length >= record.wantedCopies;
+  // A copy that has often failed may work again. Beside enough in-sync copies, a new one would be retired at once.
+  const isComplete = isOpen(record) && stayingInSync(record, facts).length >= record.wantedCopies;
   while (!isComplete && staying.length < record.wantedCopies) {
     const [node] = rankedNodes(record, staying, facts);
     if (node === undefined) break;
@@ -65,7 +65,7 @@ function withRedundancy(record: VolumeRecord, facts: VolumeFacts): VolumeRecord 
   return { ...record, wantedCopies: copies, requiredCopies };
 }
 
-function isLost({ id, node, report, fault }: Copy, facts: VolumeFacts): boolean {
+export function isLost({ id, node, report, fault }: Copy, facts: VolumeFacts): boolean {
   const { presence } = facts.node(node);
   if (presence === 'gone' || report?.problem?.missing === true || (fault?.count ?? 0) >= replicatedLimits.faultsMax)
     return true;
@@ -84,12 +84,12 @@ function isDispensable(record: VolumeRecord, copy: Copy, lost: boolean, facts: V
   if (!isOpen(record) || (!lost && copy === incomingCopy(record, facts))) return false;
   // It may hold the last good version of those blocks.
   if (lostBlocks(record).length > 0 || mustSave(copy)) return false;
-  const counted = lost || isHandingOver ? inSyncSet(record) : settledCopies(record, facts);
+  const counted = lost || isHandingOver ? inSyncSet(record) : stayingInSync(record, facts);
   return counted.length >= record.wantedCopies;
 }
 
 /** The in-sync copies that their nodes will keep. */
-const settledCopies = (record: VolumeRecord, facts: VolumeFacts): readonly Copy[] =>
+const stayingInSync = (record: VolumeRecord, facts: VolumeFacts): readonly Copy[] =>
   inSyncSet(record).filter(({ node }) => !facts.node(node).isHandingOver);
 
 /**

@@ -93,6 +93,23 @@ test('an absent copy is rebuilt after five minutes, and retired only once its re
   assert.equal([nodes(done.copies), nodes(done.retired)], ['abd', 'c']);
 });
 
+test('an unmounted volume that loses too many copies for writes is rebuilt from the last one after five minutes', () => {
+  const record = recordWith(member('a'), member('b'), member('c'));
+  for (const [down, survivor] of [
+    [['b', 'c'], 'a'],
+    [['a', 'b'], 'c'],
+  ]) {
+    assert.equal(review(record, { down, waitedMs: 299_000 }), record);
+    const late = { down, hasWaited: (label) => label.endsWith(' away') };
+    const next = review(review(record, late), late);
+    assert.equal(
+      [next.phase, next.epoch, next.primary, nodes(next.copies), inSync(next), next.retired],
+      ['blocked', 4, survivor, 'abcd', 'abc', []],
+    );
+  }
+  assert.equal(review(record, { down: ['a', 'b', 'c'], waitedMs: Infinity }), record);
+});
+
 test('a copy that has often failed is replaced while it is out of sync, but not once it works again', () => {
   const fault = { message: 'its disk has failed', count: 9, waiting: false };
   const withThird = (copy) => review(recordWith(member('a'), member('b'), { ...copy, fault }));
