@@ -20,8 +20,8 @@ import type { Reporter } from './reporter.ts';
 export interface NotifierSources extends Pick<QuorumSources, 'hasLeader'> {
   /** With every problem. */
   status(): PeerStatus;
-  /** See `StatusBuilder`. Without it, the status is built in one event. */
-  prepareStatus?(read: () => void): void;
+  /** See `StatusBuilder`. */
+  prepareStatus(read: () => void): void;
   /** The term in which this member leads, or null. */
   leadingTerm(): Term | null;
   readonly disk: Pick<DiskPort, 'saveFact'>;
@@ -70,8 +70,7 @@ function run(services: PeerServices, sources: NotifierSources & QuorumSources): 
       reporter = term === null ? null : createReporter(services, term, settings.webhookGeneration);
     if (reporter === null || isPreparing) return;
     isPreparing = true;
-    const { prepareStatus = (read): void => read() } = sources;
-    prepareStatus(() => within(services, () => report(secret, settings)));
+    sources.prepareStatus(() => within(services, () => report(secret, settings)));
   }
 
   /** A large cluster's status takes a few events, in which the settings or the leader may change. */

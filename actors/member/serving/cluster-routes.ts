@@ -16,6 +16,7 @@ export const clusterRoutes: readonly Route[] = [
     path: '/shoal/v1/status',
     callers: whoMayList('nodes', 'pods'),
     summary: 'Returns what `shoal status -o json` prints, without the applications that the caller may not list.',
+    readsStatus: true,
     handle: ({ core, hooks, request, respond }) => respond(json(statusFor(core.state, request.user, hooks.status()))),
   },
   {

@@ -19,6 +19,8 @@ export interface Route<Call = RouteCall> {
   readonly callers: Callers;
   /** One sentence for the reference page. */
   readonly summary: string;
+  /** The handler needs the peer's status. In a large cluster, it runs once that has been built. */
+  readonly readsStatus?: true;
   /** Runs only for permitted callers, and must respond exactly once. */
   handle(call: Call): void;
 }

@@ -45,6 +45,7 @@ import type { Proxies } from './proxies.ts';
 import type { LogStreams } from '../../node-api/streams.ts';
 import type { ReadResult, Reads } from '../replication/reads.ts';
 import type { RequestFigures } from './requests.ts';
+import { readsStatus } from './status-readers.ts';
 import { createStreamShares } from './stream-shares.ts';
 import { createSlicing } from './slicing.ts';
 import { allowsStaleReads, mayReadStale, staleWarning, withWarning } from './stale-reads.ts';
@@ -79,7 +80,7 @@ export interface ServingParts {
   readonly pages?: Pick<KubeletPages, 'get'>;
   readonly figures: RequestFigures;
   readonly metrics: () => string;
-  /** See `StatusBuilder`. Without it, the status is built in one event. */
+  /** See `StatusBuilder`. It is optional because callers of the released `createServing` don't pass it. */
   readonly prepareStatus?: (read: () => void, isWanted: () => boolean) => void;
   /** Answers `/shoal/v1/…`, what Kubernetes has no path for; null: not such a path. */
   readonly own: (request: ApiRequest, respond: (response: ApiResponse) => void) => boolean;
@@ -96,9 +97,6 @@ export interface ServingParts {
 
 /** Of a request that is served: whose flow it is in, and the headers that say so. */
 interface Seated { readonly flow: string; readonly headers: Readonly<Record<string, string>> }
-
-const readsStatus = (path: string): boolean =>
-  ['/shoal/v1/status', '/shoal/v1/domains', '/metrics', dashboardPrefix].some((prefix) => path.startsWith(prefix));
 
 export function createServing(core: Core, parts: ServingParts): Serving {
   const live = new Map<RequestId, Seated>();
@@ -162,7 +160,7 @@ export function createServing(core: Core, parts: ServingParts): Serving {
   }
 
   function begin(incoming: ApiRequest): void {
-    if (parts.prepareStatus === undefined || !readsStatus(incoming.path)) return route(incoming);
+    if (parts.prepareStatus === undefined || !readsStatus(incoming)) return route(incoming);
     parts.prepareStatus(() => route(incoming), () => live.has(incoming.id));
   }
 

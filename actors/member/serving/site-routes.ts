@@ -37,6 +37,7 @@ export const siteRoutes: readonly Route[] = [
     path: domainsPath,
     callers: whoMayList('ingresses'),
     summary: 'Lists all domains, with their state.',
+    readsStatus: true,
     handle: listDomains,
   },
   {
@@ -44,6 +45,7 @@ export const siteRoutes: readonly Route[] = [
     path: `${domainsPath}/{namespace}`,
     callers: whoMayList('ingresses'),
     summary: "Lists a namespace's domains.",
+    readsStatus: true,
     handle: listDomains,
   },
   {

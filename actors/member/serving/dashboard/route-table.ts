@@ -74,6 +74,7 @@ export const dashboardRoutes: readonly Route<DashboardCall>[] = [
     path: `${dashboardPrefix}overview`,
     callers: everyUser,
     summary: 'Summarises the cluster, and the workloads of `?namespace`.',
+    readsStatus: true,
     handle: ({ views, user, namespace, revision, send }) => send(views.overview(user, namespace, revision)),
   },
   {
@@ -110,6 +111,7 @@ export const dashboardRoutes: readonly Route<DashboardCall>[] = [
     path: `${dashboardPrefix}usage`,
     callers: everyUser,
     summary: 'Returns the recent CPU and memory use of the nodes, or of one node or pod.',
+    readsStatus: true,
     handle: ({ views, user, namespace, name, send }) => send(views.usage(user, namespace, name)),
   },
   {
@@ -117,6 +119,7 @@ export const dashboardRoutes: readonly Route<DashboardCall>[] = [
     path: `${dashboardPrefix}history`,
     callers: whoMay('list', resources.pods, 'namespaced'),
     summary: 'Returns the use of the project in `?namespace` over the `?period`: `hours`, `day` or `week`.',
+    readsStatus: true,
     handle: ({ views, namespace, period, mayList, respond }) =>
       views.projectHistory(namespace, period, mayList, respond),
   },
@@ -132,6 +135,7 @@ export const dashboardRoutes: readonly Route<DashboardCall>[] = [
     path: `${dashboardPrefix}pod-actors`,
     callers: whoMay('get', resources.pods, 'namespaced'),
     summary: 'Returns the states of the actors of the pod `?namespace` and `?name`.',
+    readsStatus: true,
     handle: ({ views, namespace, name, respond }) => views.podActors(namespace, name, respond),
   },
   {
@@ -139,6 +143,7 @@ export const dashboardRoutes: readonly Route<DashboardCall>[] = [
     path: `${dashboardPrefix}node-actors`,
     callers: whoMay('get', resources.nodes, 'cluster'),
     summary: 'Returns the states of the agents of the node `?name`.',
+    readsStatus: true,
     handle: ({ views, name, respond }) => views.actorsOn(name, nodeAgents, respond),
   },
   {
@@ -146,6 +151,7 @@ export const dashboardRoutes: readonly Route<DashboardCall>[] = [
     path: `${dashboardPrefix}node-lifecycle`,
     callers: whoMay('get', resources.nodes, 'cluster'),
     summary: "Returns the state of the leader's actor for the node `?name`.",
+    readsStatus: true,
     handle: ({ views, name, respond }) => views.nodeLifecycle(name, respond),
   },
   {
@@ -153,6 +159,7 @@ export const dashboardRoutes: readonly Route<DashboardCall>[] = [
     path: `${dashboardPrefix}controllers`,
     callers: whoMay('list', resources.nodes, 'cluster'),
     summary: 'Returns the states of the scheduler and the controllers.',
+    readsStatus: true,
     handle: ({ views, respond }) => views.leaderActors(['scheduler', 'controllers/'], respond),
   },
 ];
