@@ -36,7 +36,7 @@ import { backupPath } from '../../../cluster/protocol/backups.ts';
 import type { BackupPlan, PlannedImage, ResultReport, ScheduleChange } from '../../../cluster/protocol/backups.ts';
 import { failure, problemResponse } from '../../../cluster/protocol/status.ts';
 import { plannedClaims } from '../../../cluster/state/backups/backup-claims.ts';
-import { imageNamed, imagesIn, usesByPods, usesByWorkloads } from '../../../cluster/state/images/images.ts';
+import { distinctUses, imageNamed, imagesIn } from '../../../cluster/state/images/images.ts';
 import { supports } from '../../../cluster/state/level.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import { identityOf } from '../../../cluster/state/backups/restore.ts';
@@ -137,10 +137,8 @@ function planOf(state: State): BackupPlan {
     .map((node) => ({ name: node.metadata.name, isReady: isReadyNode(node) }));
   const ready = new Set(nodes.filter(({ isReady }) => isReady).map(({ name }) => name));
   const images = new Map<string, PlannedImage>();
-  const uses = imagesIn(state).length === 0 ? [] : [...usesByPods(state), ...usesByWorkloads(state)];
-  for (const [at, { name, user }] of uses.entries()) {
-    const before = uses[at - 1];
-    if (before?.name === name && before.user.metadata.namespace === user.metadata.namespace) continue;
+  const uses = imagesIn(state).length === 0 ? [] : distinctUses(state);
+  for (const { name, user } of uses) {
     const image = imageNamed(state, name, user.metadata.namespace);
     if (image === null || images.has(image.digest)) continue;
     images.set(image.digest, {

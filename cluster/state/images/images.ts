@@ -164,6 +164,16 @@ export function usesByWorkloads(state: State): ImageUse[] {
   return podSpecPaths.flatMap(([resource, path]) => usesBy(state, list(state, resource), path));
 }
 
+/** One use of each image name in each namespace, by a pod or else a workload. */
+export function distinctUses(state: State): ImageUse[] {
+  const uses = new Map<string, ImageUse>();
+  for (const use of [...usesByPods(state), ...usesByWorkloads(state)]) {
+    const key = `${use.user.metadata.namespace} ${fullName(use.name)}`;
+    if (!uses.has(key)) uses.set(key, use);
+  }
+  return [...uses.values()];
+}
+
 /** Replicas name the same images, so each name is parsed once. */
 function usesBy(state: State, users: readonly KubeObject[], path: string): ImageUse[] {
   const nameOf = memoize((image: string) => {
