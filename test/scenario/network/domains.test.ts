@@ -110,6 +110,26 @@ test('a domain outlives its Ingress, and is free once it is released or its name
   moveOut('prod');
 });
 
+test('a domain that is added by hand to a second namespace stays with the older of the two', () => {
+  const { scene, call, create } = cluster();
+  const names = ['oldest', 'owner', 'newest'];
+  for (const name of names) {
+    create('/api/v1/namespaces', { metadata: { name } });
+    scene.pass(1_000);
+  }
+  const claimOf = (name) =>
+    call('GET', `/api/v1/namespaces/${name}`).object.metadata.annotations?.['shoal.dev/domains'];
+  function claimantsAfterEditing(name) {
+    const annotations = { 'shoal.dev/domains': 'shop.example.com' };
+    accepted(call('PATCH', `/api/v1/namespaces/${name}`, { metadata: { annotations } }), 200);
+    scene.pass(1_000);
+    return names.filter((each) => claimOf(each) === 'shop.example.com');
+  }
+  assert.equal(claimantsAfterEditing('owner'), ['owner']);
+  assert.equal(claimantsAfterEditing('newest'), ['owner']);
+  assert.equal(claimantsAfterEditing('oldest'), ['oldest']);
+});
+
 test("an administrator's sharing is no problem, and other sharing is one that a colleague can't hide", () => {
   const { scene, call, create, colleague, problems } = cluster();
   const path = `${ingresses('dev')}/site`,

@@ -37,20 +37,19 @@ export const domainClaimsController: ControllerDefinition = {
 
 const namespaceKey = (name = ''): string => objectKey(resources.namespaces, '', name);
 
-/** A domain that is released passes to a namespace that shared it. */
+/**
+ * The namespaces that use or claim a domain which this one has gained or lost, itself included. A released domain
+ * passes to one that shared it. Of two that claim a domain after an edit by hand, the newer namespace loses it.
+ */
 function rivalsIn(state: State, { type, object, previous }: Change): readonly string[] {
   const before = new Set(type === 'ADDED' ? [] : claimsOf(previous ?? object));
   const after = new Set(type === 'DELETED' ? [] : claimsOf(object));
   const changed = [...before, ...after].filter((host) => before.has(host) !== after.has(host));
   const names = changed.flatMap((host) => [
     ...ingressesNaming(state, host).map(({ metadata }) => metadata.namespace),
-    ...claimantsOf(state, host)
-      .map(({ metadata }) => metadata.name)
-      .filter((name) => name !== object.metadata.name),
+    ...claimantsOf(state, host).map(({ metadata }) => metadata.name),
   ]);
-  // A claim that was added by hand may be another namespace's.
-  const isEdited = changed.some((host) => after.has(host) && claimantsOf(state, host).length > 1);
-  return [...new Set([...names, ...(isEdited ? [object.metadata.name] : [])])].map(namespaceKey);
+  return [...new Set(names)].map(namespaceKey);
 }
 
 function allKeys(state: State): readonly string[] {
