@@ -73,11 +73,11 @@ export function tooSmallToJoin(state: State, budgetBytes: number | null): string
   const capacity = capacityOf(budgetBytes);
   if (capacity >= Math.min(stateBytes(state), stateLimit(state) ?? Infinity)) return null;
   return (
-    `too little memory for a member: the cluster's state takes ${mebibytes(stateBytes(state))}, ` +
-    `and this machine can hold ${mebibytes(capacity)}`
+    `too little memory for a member: the cluster's state takes ${stateSizeText(stateBytes(state))}, ` +
+    `and this machine can hold ${stateSizeText(capacity)}`
   );
 }
 
-export const mebibytes = (bytes: number): string => `${Number((bytes / 2 ** 20).toFixed(1))} MiB`;
+export const stateSizeText = (bytes: number): string => `${Number((bytes / 2 ** 20).toFixed(1))} MiB`;
 
 const wholeMebibytes = (bytes: number): number => Math.ceil(bytes / 2 ** 20) * 2 ** 20;

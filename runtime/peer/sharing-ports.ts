@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { messageOf } from '../../cluster/error-message.ts';
-import { mebibytes } from '../../cluster/objects/kinds/volume-files.ts';
+import { mebibytes } from '../../cluster/objects/values/amounts.ts';
 import type { PeerEvent } from '../../cluster/ports.ts';
 import type { HostPorts } from '../../cluster/ports/host.ts';
 import { createNamespaceCgroups } from '../engines/shared/namespace-cgroups.ts';

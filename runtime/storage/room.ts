@@ -1,6 +1,6 @@
 // Keeps bulk writes from filling a node's disk: they leave more free than the amount below which pods are evicted.
 
-import { mebibytes } from '../../cluster/objects/kinds/volume-files.ts';
+import { mebibytes } from '../../cluster/objects/values/amounts.ts';
 import type { Thresholds } from '../../cluster/ports/pressure.ts';
 import { thresholdOf } from '../host/pressure.ts';
 import { spaceAtSync } from '../host/reserve-size.ts';

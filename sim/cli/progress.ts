@@ -39,8 +39,4 @@ export function bar(done: number, of: number): string {
   return `[${'█'.repeat(full)}${'·'.repeat(barCells - full)}]`;
 }
 
-/** `45 s`, `3 min`, `2.5 h`. */
-export function durationText(ms: number): string {
-  if (ms < 90_000) return `${Math.round(ms / 1000)} s`;
-  return ms < 5_400_000 ? `${Math.round(ms / 60_000)} min` : `${(ms / 3_600_000).toFixed(1)} h`;
-}
+export { durationText } from '../../cluster/objects/values/amounts.ts';

@@ -3,8 +3,8 @@
 // under disk pressure. None of this needs a quorum.
 
 import { sharingLimits } from '../../../cluster/limits/sharing.ts';
-import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
 import type { ReachedLimit } from '../../../cluster/objects/records/nodes/reached-limits.ts';
+import { mebibytes } from '../../../cluster/objects/values/amounts.ts';
 import type { DiskSpace, DiskSpacePort, SpaceUnit } from '../../../cluster/ports/disk-space.ts';
 import type { HostServices, PeerServices } from '../../core/services.ts';
 import type { Hold, PodContext } from '../pod/context.ts';

@@ -2,7 +2,7 @@
 // stricter than the scheduler, which lets some pods overfill a node, such as one whose request is too small.
 
 import type { Candidate } from '../../../cluster/objects/kinds/requests.ts';
-import { wholeMebibytes } from '../../../cluster/objects/records/memory/memory-estimates.ts';
+import { wholeMebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { isTiedToNode, measuredMemoryFilter, nodesButForMemory } from './memory-fit.ts';
 import { hasEstimates, memoryOf, missingBytes } from './memory.ts';
 import { placePod, prepareChecks } from './placement.ts';

@@ -11,6 +11,7 @@ import { confinedLabel, enforceLabel, grantsNamespace } from '../../../cluster/o
 import { previewAnnotation, previewHolderLabel } from '../../../cluster/objects/records/previews.ts';
 import type { Preview, PreviewTerms } from '../../../cluster/objects/records/previews.ts';
 import type { ObjectMeta } from '../../../cluster/objects/types.ts';
+import { mebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { podRangeTextsOf } from '../../../cluster/state/network/network-settings.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { enforceSizesLabel } from '../../../cluster/state/volumes/enforced-sizes.ts';
@@ -80,8 +81,7 @@ function quotaOf(namespace: string, { cpus, memory, storage }: PreviewTerms): Dr
 
 function defaultLimitsOf(namespace: string, { cpus, memory, storage }: PreviewTerms): Draft {
   const { containerShare, podsMax } = previewLimits;
-  const shareOf = (size: string, share: number): string =>
-    `${Math.floor(((quantityValue(size) ?? 0) * share) / 2 ** 20)}Mi`;
+  const shareOf = (size: string, share: number): string => mebibytes((quantityValue(size) ?? 0) * share, Math.floor);
   const limit = {
     type: 'Container',
     default: {

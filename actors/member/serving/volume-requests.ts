@@ -13,7 +13,6 @@ import {
 } from '../../../cluster/objects/kinds/replicated-class.ts';
 import { claimKey, classKey, localVolumeOf, volumeSize } from '../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/kinds/storage.ts';
-import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
 import {
   claimText,
   finished,
@@ -26,6 +25,7 @@ import type {
   MoveTask,
   VolumeTask,
 } from '../../../cluster/objects/records/backups/volume-task.ts';
+import { mebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { badRequest, isProblem, problem } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
 import { fateOf, readerOf } from '../../../cluster/state/backups/backup-claims.ts';

@@ -3,8 +3,6 @@
 /** Stands for a pod's hosts and resolv.conf where volumes are measured. No volume can have this name. */
 export const etcVolumeName = '.etc';
 
-export const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)}Mi`;
-
 const pageBytes = 4_096;
 
 /** Each file and directory takes whole pages, and at least one. */

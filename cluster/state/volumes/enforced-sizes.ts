@@ -6,10 +6,10 @@ import { at, listAt, textAt } from '../../objects/fields.ts';
 import { shoalKey } from '../../objects/keys.ts';
 import { usedBytesAnnotation } from '../../objects/kinds/local-data.ts';
 import { claimKey, volumeKey } from '../../objects/kinds/storage.ts';
-import { mebibytes } from '../../objects/kinds/volume-files.ts';
 import { resources } from '../../objects/objects.ts';
 import { quantityValue } from '../../objects/quantity.ts';
 import type { Pod } from '../../objects/types.ts';
+import { mebibytes } from '../../objects/values/amounts.ts';
 import { get } from '../query.ts';
 import type { State } from '../state.ts';
 

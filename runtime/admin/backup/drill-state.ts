@@ -8,7 +8,7 @@ import { claimNamesOf, storage } from '../../../cluster/objects/kinds/storage.ts
 import { resources } from '../../../cluster/objects/objects.ts';
 import { volumeRecords } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
-import { mebibytes, stateBytes } from '../../../cluster/state/capacity.ts';
+import { stateBytes, stateSizeText } from '../../../cluster/state/capacity.ts';
 import { place } from '../../../cluster/state/indexes.ts';
 import type { Making } from '../../../cluster/state/indexes.ts';
 import { everything } from '../../../cluster/state/query.ts';
@@ -48,7 +48,7 @@ export async function readForDrill(
     for (const { key, object } of objects.filter(describesClaims)) place(kept, key, object);
     if (stateBytes(kept) > keptBytesMax)
       throw new Error(
-        `its claims and their workloads take over ${mebibytes(keptBytesMax)}; restart this member with more memory`,
+        `its claims and their workloads take over ${stateSizeText(keptBytesMax)}; restart this member with more memory`,
       );
     loaded += slice.objects.size;
     waitingBytes = 0;

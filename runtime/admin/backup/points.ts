@@ -2,10 +2,10 @@
 // no backup key.
 
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
-import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
 import { isCopying, isPending, timeOfPoint } from '../../../cluster/objects/records/backups/restore-points.ts';
 import type { SetAside } from '../../../cluster/objects/records/backups/restore-points.ts';
 import { awaitedPodText } from '../../../cluster/objects/records/backups/volume-task.ts';
+import { mebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { goDuration } from '../../../cluster/objects/values/time.ts';
 import { pointsPath } from '../../../cluster/protocol/restore-points.ts';
 import type { PointList, PointRequest, PointRestore, PointSummary } from '../../../cluster/protocol/restore-points.ts';

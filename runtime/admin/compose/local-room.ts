@@ -1,8 +1,8 @@
 // Keeps an import into a local claim from filling the disk that the claim shares with the node's other pods.
 
 import { textAt } from '../../../cluster/objects/fields.ts';
-import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
 import { quantityValue } from '../../../cluster/objects/quantity.ts';
+import { mebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { ApiError } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { floorOf } from '../../storage/room.ts';

@@ -6,9 +6,9 @@ import type { UnsavedClaim } from '../../../cluster/objects/records/backups/back
 import { localVolumeOf, storage } from '../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolume } from '../../../cluster/objects/kinds/storage.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
+import { mebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import { isWorkerNode } from '../../../cluster/objects/records/nodes/workers.ts';
-import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
 import { claimText, withoutCredentials } from '../../../cluster/objects/records/backups/volume-task.ts';
 import type { TaskSummary } from '../../../cluster/state/volumes/volume-listing.ts';
 import { list } from '../../../cluster/state/query.ts';

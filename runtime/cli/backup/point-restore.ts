@@ -3,8 +3,8 @@
 
 import { messageOf } from '../../../cluster/error-message.ts';
 import { pointLimits } from '../../../cluster/limits/restore-points.ts';
-import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
 import { gapMsOf, isCopying, timeOfPoint } from '../../../cluster/objects/records/backups/restore-points.ts';
+import { mebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { humanDuration } from '../../../cluster/objects/values/time.ts';
 import type { PointSummary } from '../../../cluster/protocol/restore-points.ts';
 import { gapText } from '../../admin/backup/gaps.ts';

@@ -5,6 +5,7 @@ import { sameContent } from '../../../cluster/canonical.ts';
 import { at, fieldsOf, numberAt, textAt, withAt } from '../../../cluster/objects/fields.ts';
 import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
+import { bytesText } from '../../../cluster/objects/values/amounts.ts';
 import { withClaimPlace } from '../../admin/compose/claim-place.ts';
 import { refuseContainerLosses } from '../../admin/compose/container-data.ts';
 import { importAnnotation, mark, unmark } from '../../admin/compose/import-marks.ts';
@@ -351,9 +352,8 @@ async function claimNames({ client, namespace }: LiveProject): Promise<Set<strin
   return new Set(items.filter(({ metadata }) => !metadata.deletionTimestamp).map(({ metadata }) => metadata.name));
 }
 
-const sizeText = (bytes: number): string =>
-  bytes >= 2 ** 30
-    ? `${(bytes / 2 ** 30).toFixed(1)} GiB`
-    : bytes >= 2 ** 20
-      ? `${(bytes / 2 ** 20).toFixed(1)} MiB`
-      : `${Math.ceil(bytes / 2 ** 10)} KiB`;
+/** Finer than `bytesText`, because a copied folder is often small. */
+function sizeText(bytes: number): string {
+  if (bytes >= 2 ** 30) return bytesText(bytes);
+  return bytes >= 2 ** 20 ? `${(bytes / 2 ** 20).toFixed(1)} MiB` : `${Math.ceil(bytes / 2 ** 10)} KiB`;
+}

@@ -2,7 +2,7 @@
 // peak.
 
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
-import { wholeMebibytes } from '../../../cluster/objects/records/memory/memory-estimates.ts';
+import { wholeMebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { memoryPath } from '../../../cluster/protocol/memory.ts';
 import type { WorkloadUse } from '../../../cluster/protocol/memory.ts';
 import { nullIfMissing } from '../../../sdk/client.ts';

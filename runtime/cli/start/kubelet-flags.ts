@@ -5,7 +5,7 @@ import { Option } from 'commander';
 import type { Command } from 'commander';
 import { imageLimits } from '../../../cluster/limits/images.ts';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
-import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
+import { mebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { standardDirs } from '../../host/kubelet-dirs.ts';
 import type { Settings } from '../../peer/settings.ts';
 import { between, portMax, WrongCall } from '../terminal/arguments.ts';

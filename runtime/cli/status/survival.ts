@@ -1,7 +1,7 @@
 // The lines of `shoal status` and `shoal add` about what would not survive the failure of a node.
 
 import type { Problem } from '../../../actors/peer/status.ts';
-import { wholeMebibytes } from '../../../cluster/objects/records/memory/memory-estimates.ts';
+import { wholeMebibytes } from '../../../cluster/objects/values/amounts.ts';
 import type { Survival } from '../../../cluster/protocol/dependencies.ts';
 
 /** Replaces the sentence with "survives" for a cluster that has a voter to spare. Null if that sentence is true. */

@@ -3,8 +3,8 @@
 import type { PeerStatus } from '../../../actors/peer/status.ts';
 import { claimKey } from '../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
+import { mebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
-import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { identityOf } from '../../../cluster/state/backups/restore.ts';
 import type { TaskSummary } from '../../../cluster/state/volumes/volume-listing.ts';

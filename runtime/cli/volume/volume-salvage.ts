@@ -5,7 +5,7 @@ import {
   replicatedClassName,
   replicatedProvisioner,
 } from '../../../cluster/objects/kinds/replicated-class.ts';
-import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
+import { mebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { leftoverName, splitVolumeName } from '../../../cluster/state/volumes/leftovers.ts';
 import type { Leftover } from '../../../cluster/state/volumes/leftovers.ts';
 import { volumesPath } from '../../../cluster/state/volumes/volume-listing.ts';

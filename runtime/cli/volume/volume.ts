@@ -1,8 +1,8 @@
 // `shoal volume`: lists volumes with their copies, compares those, and moves a local claim to a replicated volume.
 
 import { amountText } from '../../../cluster/objects/records/backups/task-progress.ts';
+import { mebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
-import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
 import { awaitedPodText, claimText, isFinished } from '../../../cluster/objects/records/backups/volume-task.ts';
 import type { MoveTask, TaskPhase } from '../../../cluster/objects/records/backups/volume-task.ts';
 import { usedPercent } from '../../../cluster/objects/records/volumes/volume-use.ts';

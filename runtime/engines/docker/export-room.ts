@@ -3,7 +3,7 @@
 
 import { existsSync } from 'node:fs';
 import type Dockerode from 'dockerode';
-import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
+import { mebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { freeBytes, NoRoom } from '../../storage/room.ts';
 import { usesContainerdStore } from '../shared/runtime-storage.ts';
 import type { DockerInfo } from '../shared/runtime-storage.ts';

@@ -3,9 +3,9 @@
 // rate limit. For any other image, or a pod whose pull policy is `Always`, the registry is tried first.
 
 import { spareLimits } from '../../../cluster/limits/spare-images.ts';
-import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
 import { fullName } from '../../../cluster/objects/records/images/image-name.ts';
 import type { ImageName } from '../../../cluster/objects/records/images/image-name.ts';
+import { mebibytes } from '../../../cluster/objects/values/amounts.ts';
 import type { ImageRequest, SpareRequest } from '../../../cluster/ports/containers.ts';
 import { messageOf } from '../shared/errors.ts';
 import { hostCredentials } from '../shared/host-credentials.ts';

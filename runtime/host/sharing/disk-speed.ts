@@ -2,7 +2,7 @@
 
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
+import { mebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { hasProgram, runTool } from '../command.ts';
 import { spaceAt } from '../reserve-size.ts';
 

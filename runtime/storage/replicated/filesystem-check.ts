@@ -1,7 +1,7 @@
 // Checks and repairs a volume's file system before it is mounted.
 
 import { join } from 'node:path';
-import { mebibytes } from '../../../cluster/objects/kinds/volume-files.ts';
+import { mebibytes } from '../../../cluster/objects/values/amounts.ts';
 import type { FileSystemCheck } from '../../../cluster/ports/replicated-storage.ts';
 import { launchNow } from '../../host/launcher.ts';
 import { createCopy, freeBytes, sizeOf } from './copy-file.ts';

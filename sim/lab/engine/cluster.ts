@@ -37,6 +37,7 @@ import type { Candidate } from '../../../cluster/objects/kinds/requests.ts';
 import { estimateNameOf } from '../../../cluster/objects/records/memory/memory-estimates.ts';
 import { movingToAnnotation } from '../../../cluster/objects/records/applications/moves.ts';
 import type { PolicyMove, SchedulingPolicy } from '../../../cluster/objects/records/applications/scheduling-policy.ts';
+import { wholeMebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Node, Pod, Taint } from '../../../cluster/objects/types.ts';
 import { hash32, hashText } from '../../../cluster/random.ts';
@@ -301,7 +302,7 @@ export class LabCluster {
       const isLargeEnough = ({ capacity }: ScenarioNode): boolean =>
         capacity.cpuMilli >= request.cpuMilli && capacity.memoryBytes >= request.memoryBytes;
       if (this.nodes.some(isLargeEnough)) continue;
-      const size = `${request.cpuMilli / 1000} cores and ${Math.ceil(request.memoryBytes / 2 ** 20)} MiB`;
+      const size = `${request.cpuMilli / 1000} cores and ${wholeMebibytes(request.memoryBytes)}`;
       return [`no node is large enough for ${service?.name ?? 'a task'}, which requests ${size}; check the units`];
     }
     return [];

@@ -3,6 +3,7 @@
 
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
+import { mebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { createSimMemory, memoryThresholdBytes, memoryTickMs } from '../../world/ports/memory.ts';
 import type { MemoryUser } from '../../world/ports/containers/usage.ts';
@@ -57,4 +58,3 @@ export function enforceMemory(cluster: Cluster): void {
 }
 
 const limitOf = ({ container }: MemoryUser): number => container.resources?.memoryLimitBytes ?? 0;
-const mebibytes = (bytes: number, round = Math.ceil): string => `${round(bytes / 2 ** 20)}Mi`;

@@ -10,7 +10,6 @@ import { updateOp } from '../../../../cluster/objects/objects.ts';
 import { quantityValue } from '../../../../cluster/objects/quantity.ts';
 import { claimKey, localVolumeOf, storage, volumeKey, volumeSize } from '../../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolume } from '../../../../cluster/objects/kinds/storage.ts';
-import { mebibytes } from '../../../../cluster/objects/kinds/volume-files.ts';
 import {
   fullnessOf,
   hasDrifted,
@@ -21,6 +20,7 @@ import {
   useText,
 } from '../../../../cluster/objects/records/volumes/volume-use.ts';
 import type { VolumeUse } from '../../../../cluster/objects/records/volumes/volume-use.ts';
+import { mebibytes } from '../../../../cluster/objects/values/amounts.ts';
 import { supports } from '../../../../cluster/state/level.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import { recordOf } from '../../../../cluster/state/volumes/replicated-volumes.ts';

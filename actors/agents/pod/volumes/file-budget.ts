@@ -4,7 +4,8 @@
 import { memoryLimit } from '../../../../cluster/api/resources/volume-types/empty-dir.ts';
 import { volumeLimits } from '../../../../cluster/limits/volumes.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
-import { mebibytes, spaceFor } from '../../../../cluster/objects/kinds/volume-files.ts';
+import { spaceFor } from '../../../../cluster/objects/kinds/volume-files.ts';
+import { mebibytes } from '../../../../cluster/objects/values/amounts.ts';
 import type { VolumeCall } from '../../../../cluster/ports/volumes.ts';
 
 /** The function takes each of the pod's volumes in turn, and says why one doesn't fit. A `bytesMax` of 0 allows anything. */

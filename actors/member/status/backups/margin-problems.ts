@@ -8,9 +8,9 @@ import { isPauseTight, isRoomTight } from '../../../../cluster/objects/records/b
 import type { ClaimMargins } from '../../../../cluster/objects/records/backups/backup-margins.ts';
 import { backupRecordKey } from '../../../../cluster/objects/records/backups/backup-record.ts';
 import type { BackupRecord } from '../../../../cluster/objects/records/backups/backup-record.ts';
-import { bytesText } from '../../../../cluster/objects/records/backups/task-progress.ts';
 import { storageNodeKey } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { StorageNode } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { bytesText } from '../../../../cluster/objects/values/amounts.ts';
 import { goDuration } from '../../../../cluster/objects/values/time.ts';
 import type { BackupStatus } from '../../../../cluster/protocol/backups.ts';
 import { fateOf } from '../../../../cluster/state/backups/backup-claims.ts';

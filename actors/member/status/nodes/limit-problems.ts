@@ -1,13 +1,13 @@
 // The namespaces that a node has had to keep from taking all of its disk or its process IDs, and the nodes that
 // can't share their disk's speed out as they were asked to.
 
-import { mebibytes } from '../../../../cluster/objects/kinds/volume-files.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { printable } from '../../../../cluster/objects/records/nodes/node-failures.ts';
 import { ioCostErrorAnnotation, reachedLimitsOn } from '../../../../cluster/objects/records/nodes/reached-limits.ts';
 import type { ReachedLimit } from '../../../../cluster/objects/records/nodes/reached-limits.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
 import { objectKey } from '../../../../cluster/ids.ts';
+import { mebibytes } from '../../../../cluster/objects/values/amounts.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Problem } from '../../../peer/status.ts';

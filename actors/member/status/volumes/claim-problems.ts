@@ -4,8 +4,8 @@ import { usedBytesAnnotation } from '../../../../cluster/objects/kinds/local-dat
 import { quantityValue } from '../../../../cluster/objects/quantity.ts';
 import { localVolumeOf, storage, volumeSize } from '../../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolume } from '../../../../cluster/objects/kinds/storage.ts';
-import { mebibytes } from '../../../../cluster/objects/kinds/volume-files.ts';
 import { fullnessOf, usedPercent } from '../../../../cluster/objects/records/volumes/volume-use.ts';
+import { mebibytes } from '../../../../cluster/objects/values/amounts.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { volumeSummaries } from '../../../../cluster/state/volumes/volume-summaries.ts';

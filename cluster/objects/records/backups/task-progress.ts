@@ -1,5 +1,7 @@
 // How far a long step of a volume task has got, and the words for it in commands, the status and the dashboard.
 
+import { bytesText, durationText } from '../../values/amounts.ts';
+
 export const progressSteps = ['precopying', 'copying', 'uploading', 'downloading', 'verifying'] as const;
 
 export interface TaskProgress {
@@ -29,14 +31,6 @@ export function progressText(progress: TaskProgress): string {
 
 export function amountText({ doneBytes, totalBytes, leftMs }: Omit<TaskProgress, 'step'>): string {
   const amount = `${bytesText(doneBytes)} of ${bytesText(totalBytes)}`;
-  return leftMs === null || doneBytes >= totalBytes ? amount : `${amount}, about ${roughDuration(leftMs)} left`;
-}
-
-export const bytesText = (bytes: number): string =>
-  bytes < 2 ** 30 ? `${Math.ceil(bytes / 2 ** 20)} MiB` : `${(bytes / 2 ** 30).toFixed(1)} GiB`;
-
-function roughDuration(ms: number): string {
-  if (ms < 90_000) return `${Math.max(1, Math.round(ms / 1000))} s`;
-  if (ms < 90 * 60_000) return `${Math.round(ms / 60_000)} min`;
-  return `${(ms / 3_600_000).toFixed(1)} h`;
+  if (leftMs === null || doneBytes >= totalBytes) return amount;
+  return `${amount}, about ${durationText(Math.max(1000, leftMs))} left`;
 }

@@ -107,5 +107,3 @@ export function carriedBytesOf({ pods, carriedBytes = 0 }: NodeFigures): number 
 }
 
 export const withMargin = (peakBytes: number): number => Math.ceil(peakBytes * (1 + estimateLimits.marginShare));
-
-export const wholeMebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;

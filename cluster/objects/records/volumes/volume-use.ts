@@ -2,6 +2,7 @@
 
 import { volumeLimits } from '../../../limits/volumes.ts';
 import type { PersistentVolume } from '../../kinds/storage.ts';
+import { mebibytes } from '../../values/amounts.ts';
 
 /** `USED AVAILABLE` in bytes, and for a replicated volume the same in inodes. From feature level 4. */
 export const useAnnotation = 'shoal.dev/use';
@@ -39,7 +40,7 @@ export const usedPercent = ({ usedBytes, availableBytes }: VolumeUse): number =>
 export function fullnessOf(use: VolumeUse): string | null {
   const inodesPercent = percentOf(use.inodesUsed, use.inodesFree);
   if (usedPercent(use) > volumeLimits.fullPercent)
-    return `is ${usedPercent(use)}% full, with ${Math.floor(use.availableBytes / 2 ** 20)}Mi left`;
+    return `is ${usedPercent(use)}% full, with ${mebibytes(use.availableBytes, Math.floor)} left`;
   return inodesPercent > volumeLimits.fullPercent ? `has used ${inodesPercent}% of its inodes` : null;
 }
 

@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { imageStoreLimits } from '../../../../cluster/limits/image-store.ts';
 import { blobId } from '../../../../cluster/objects/records/images/stored-images.ts';
 import type { ImageBlob } from '../../../../cluster/objects/records/images/stored-images.ts';
-import { mebibytes } from '../../../../cluster/objects/kinds/volume-files.ts';
+import { mebibytes } from '../../../../cluster/objects/values/amounts.ts';
 import { isDiskFull } from '../../../host/room.ts';
 import { syncDirectory } from '../../../replication/disk/files.ts';
 import { createStartQueue } from '../../shared/start-queue.ts';

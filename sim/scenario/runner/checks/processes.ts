@@ -3,6 +3,7 @@
 import { at } from '../../../../cluster/objects/fields.ts';
 import { isMarked } from '../../../../cluster/objects/records/projects/compose-annotations.ts';
 import { mayExitAnnotation } from '../../../../cluster/objects/records/projects/test-template.ts';
+import { wholeMebibytes } from '../../../../cluster/objects/values/amounts.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import type { History, Life } from './history.ts';
 import type { CheckRecord } from './record.ts';
@@ -55,7 +56,8 @@ export function watchProcesses(cluster: AnyCluster, history: History, record: Ch
   pods.events.on('excess', (source, bytes, limitBytes) => {
     const life = history.lifeAt(source);
     if (life === undefined) return;
-    const use = `pod ${source.pod.name} used ${mebibytes(bytes)}, and its limit is ${mebibytes(limitBytes)}`;
+    const [used, limit] = [bytes, limitBytes].map((amount) => wholeMebibytes(amount, Math.round));
+    const use = `pod ${source.pod.name} used ${used}, and its limit is ${limit}`;
     record.violate('memory', record.subjectOf(life.program.pod), 'stays within its memory limit', use);
   });
 
@@ -68,5 +70,3 @@ export function watchProcesses(cluster: AnyCluster, history: History, record: Ch
     record.violate('exits', subject, 'does not exit with an error', why);
   });
 }
-
-const mebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`;
