@@ -64,6 +64,9 @@ export function conditionFor({ isolated, paths }: PathReport): Condition {
   };
 }
 
+/** The clauses that `conditionFor` has joined. Peers read each other's, so their form is a stored format. */
+export const clausesOf = ({ message }: Condition): string[] => message?.split('; ') ?? [];
+
 const patterns = pathFaults.map((fault) => ({
   fault,
   pattern: new RegExp(`^${phrases[fault].replace('BYTES', '(?<bytes>\\d{1,5})')} (?<names>.+)$`),
@@ -73,7 +76,7 @@ const patterns = pathFaults.map((fault) => ({
 export function reportOf(node: Node): PathReport | null {
   const condition = conditionOf(node.status?.conditions, pathCondition);
   if (condition === null || condition.status === 'Unknown') return null;
-  const clauses = condition.reason === 'ProbesPass' ? [] : (condition.message?.split('; ') ?? []);
+  const clauses = condition.reason === 'ProbesPass' ? [] : clausesOf(condition);
   const paths = clauses.flatMap((clause) =>
     patterns.flatMap(({ fault, pattern }) => {
       const { bytes = '0', names } = pattern.exec(clause)?.groups ?? {};

@@ -3,7 +3,7 @@
 import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
 import { conditionOf, isReadyNode } from '../../../../cluster/objects/conditions.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
-import { pathCondition } from '../../../../cluster/objects/network/path-report.ts';
+import { clausesOf, pathCondition } from '../../../../cluster/objects/network/path-report.ts';
 import { cpuMilli, memoryBytes } from '../../../../cluster/objects/quantity.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
 import type { NodeView } from '../../../../cluster/protocol/dashboard.ts';
@@ -60,7 +60,7 @@ function bootField(node: Node | null): Pick<NodeView, 'bootId'> {
 
 function brokenPathsOf(node: Node | null): string[] {
   const condition = conditionOf(node?.status?.conditions, pathCondition);
-  return condition?.status === 'False' ? (condition.message?.split('; ') ?? []) : [];
+  return condition?.status === 'False' ? clausesOf(condition) : [];
 }
 
 /** The API servers of some members: live ones first, and among those the servers that vote. */
