@@ -2,25 +2,25 @@
 
 import type { DomainStatus } from '../objects/network/domain.ts';
 
-export type Site = Pick<DomainStatus, 'host' | 'outage'>;
+export type SiteState = Pick<DomainStatus, 'host' | 'outage'>;
 
 /** The most sites that a headline names. A longer list would crowd out the rest of the message. */
 export const sitesNamedMax = 3;
 
-export const downSites = (sites: readonly Site[]): string[] =>
+export const downSites = (sites: readonly SiteState[]): string[] =>
   sites.filter(({ outage }) => outage === 'down').map(({ host }) => host);
 
-const impairedSites = (sites: readonly Site[]): string[] =>
+const impairedSites = (sites: readonly SiteState[]): string[] =>
   sites.filter(({ outage }) => outage === 'partial').map(({ host }) => host);
 
 /** Names the sites with an outage, without a final full stop. Null if no outage is known. */
-export const sitesHeadline = (sites: readonly Site[]): string | null => headlineOf(sites, named);
+export const sitesHeadline = (sites: readonly SiteState[]): string | null => headlineOf(sites, named);
 
 /** Like `sitesHeadline`, but counts the sites instead of naming them, so it contains no user input. */
-export const sitesCount = (sites: readonly Site[]): string | null =>
+export const sitesCount = (sites: readonly SiteState[]): string | null =>
   headlineOf(sites, ({ length }) => (length === 1 ? '1 site' : `${length} sites`));
 
-function headlineOf(sites: readonly Site[], describe: (hosts: readonly string[]) => string): string | null {
+function headlineOf(sites: readonly SiteState[], describe: (hosts: readonly string[]) => string): string | null {
   const down = downSites(sites);
   const impaired = impairedSites(sites);
   const clauses: string[] = [];

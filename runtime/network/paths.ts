@@ -12,7 +12,7 @@ import { openProbePod, probePorts } from './paths/probe-pod.ts';
 import { createProber } from './paths/prober.ts';
 import type { Prober } from './paths/prober.ts';
 import { connectFromHost, openHostSite } from './paths/site.ts';
-import type { Site } from './paths/site.ts';
+import type { ProbeSite } from './paths/site.ts';
 import { createTrials } from './paths/trials.ts';
 import type { TrialSite } from './paths/trials.ts';
 import type { Bridge } from './podnetwork/bridge.ts';
@@ -38,7 +38,7 @@ export interface Paths extends PathsPort {
 export function createPaths(options: PathsOptions): Paths | null {
   const { name, hostIP, onHost, deliver, warn } = options;
   if (isLoopback(hostIP)) return null;
-  let open: { readonly site: Site; readonly prober: Prober; readonly place: string } | null = null;
+  let open: { readonly site: ProbeSite; readonly prober: Prober; readonly place: string } | null = null;
   let round = randomInt(probePorts.count),
     nextCheckMs = -Infinity,
     failures = 0;

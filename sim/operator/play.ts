@@ -25,7 +25,7 @@ export interface Bench {
 }
 
 /** The settings of one run. */
-export interface Trial {
+export interface TrialSettings {
   readonly seed: number;
   readonly logFile: string;
   /** What runs without a fault lead to. Null in the first of them. */
@@ -43,7 +43,7 @@ export interface Trial {
 /** A run in progress. */
 export interface Play {
   readonly bench: Bench;
-  readonly trial: Trial;
+  readonly trial: TrialSettings;
   readonly cluster: Cluster;
   readonly session: Session;
   readonly operator: Supervisor;

@@ -10,7 +10,7 @@ import { derivePlans } from './plans.ts';
 import type { OperatorFault, Run, Symptom } from './records.ts';
 import { describeFault, storyOf, troubleLines } from './story.ts';
 import { runTrial } from './trial.ts';
-import type { Bench, Trial } from './play.ts';
+import type { Bench, TrialSettings } from './play.ts';
 import { hasWebhook } from './webhooks.ts';
 
 export interface SearchOptions {
@@ -92,7 +92,7 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
     settleMs = options.settleMs,
     runCount = 0;
 
-  async function trial(fault: OperatorFault | null, more: Partial<Trial> = {}): Promise<LoggedRun> {
+  async function trial(fault: OperatorFault | null, more: Partial<TrialSettings> = {}): Promise<LoggedRun> {
     const run = await trialOnce(fault, more);
     // An operator that is starved of CPU time loses its lease and exits, through no fault of its own.
     const isDoubtful = run.hasStalled || (run.symptom?.type === 'exits' && run.struck === null);
@@ -108,7 +108,7 @@ export async function search(bench: Bench, options: SearchOptions): Promise<Sear
     return again;
   }
 
-  async function trialOnce(fault: OperatorFault | null, more: Partial<Trial>): Promise<LoggedRun> {
+  async function trialOnce(fault: OperatorFault | null, more: Partial<TrialSettings>): Promise<LoggedRun> {
     const logFile = join(options.out, `run-${String((runCount += 1)).padStart(3, '0')}.log`);
     const known = new Set(findings.map(({ symptom }) => symptom.signature));
     const patienceMs = Math.max(operatorLimits.patienceFactor * options.settleMs, 2 * settleMs);

@@ -10,7 +10,7 @@ import { operatorLimits } from '../serve/limits.ts';
 import { withLiveCluster } from '../serve/live.ts';
 import { createPerformer } from './performance.ts';
 import type { Performance } from './performance.ts';
-import type { Bench, Play, Trial } from './play.ts';
+import type { Bench, Play, TrialSettings } from './play.ts';
 import { isTampering, newRun } from './records.ts';
 import type { Run } from './records.ts';
 import { createSession, Failure } from './session.ts';
@@ -32,7 +32,7 @@ import { unmet, withWarnings } from './symptoms.ts';
 import type { Place } from './symptoms.ts';
 import { isAdmission } from './webhooks.ts';
 
-export async function runTrial(bench: Bench, trial: Trial): Promise<Run> {
+export async function runTrial(bench: Bench, trial: TrialSettings): Promise<Run> {
   const { scenario, credentials } = bench;
   const run = newRun();
   const kubeconfig = join(bench.folder, `${basename(trial.logFile, '.log')}.kubeconfig`);

@@ -3,7 +3,7 @@
 import { notificationLimits } from '../../../cluster/limits/notifications.ts';
 import { incidentOf } from '../../../cluster/protocol/incidents.ts';
 import { sitesCount, sitesHeadline } from '../../../cluster/protocol/sites.ts';
-import type { Site } from '../../../cluster/protocol/sites.ts';
+import type { SiteState } from '../../../cluster/protocol/sites.ts';
 import type { Finding, Notice } from './changes.ts';
 import { describeReleaseEvent } from '../../../cluster/objects/records/projects/release-events.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
@@ -34,7 +34,7 @@ export interface Preamble {
  * A notification's opening sentence about sites, or '' if there are no sites. The `count` style omits domain names,
  * which may make a receiver reject the message.
  */
-export function sitesText(sites: readonly Site[], style: 'names' | 'count', qualifier = ''): string {
+export function sitesText(sites: readonly SiteState[], style: 'names' | 'count', qualifier = ''): string {
   if (sites.length === 0) return '';
   const headline = style === 'names' ? sitesHeadline(sites) : sitesCount(sites);
   return headline === null ? 'No site is known to be down. ' : `${headline}${qualifier}. `;

@@ -19,7 +19,7 @@ import type {
 } from '../../../cluster/objects/records/notifications.ts';
 import { createOp, newborn, updateOp } from '../../../cluster/objects/objects.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
-import type { Site } from '../../../cluster/protocol/sites.ts';
+import type { SiteState } from '../../../cluster/protocol/sites.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { Op } from '../../../cluster/state/types.ts';
 import type { PeerServices } from '../../core/services.ts';
@@ -36,7 +36,7 @@ import { newlyDown, stillDown } from './sites.ts';
 export interface Reporter {
   readonly term: Term;
   readonly webhookGeneration: number;
-  review(settings: NotifySettings, problems: readonly Problem[], sites?: readonly Site[]): void;
+  review(settings: NotifySettings, problems: readonly Problem[], sites?: readonly SiteState[]): void;
 }
 
 export function createReporter(services: PeerServices, term: Term, webhookGeneration: number): Reporter {
@@ -89,7 +89,7 @@ export function createReporter(services: PeerServices, term: Term, webhookGenera
     });
   }
 
-  function compose(name: string, all: readonly Problem[], sites: readonly Site[]): void {
+  function compose(name: string, all: readonly Problem[], sites: readonly SiteState[]): void {
     // A problem that was reported before the maintenance began has not ended.
     const open = new Set(sent.open.map(idOf));
     const problems = all
@@ -111,7 +111,7 @@ export function createReporter(services: PeerServices, term: Term, webhookGenera
     recent = [...recent, { atMs: services.nowMs(), isStorm: batch.isStorm }].slice(-notificationLimits.singlesMax);
   }
 
-  function offerAgain(name: string, problems: readonly Problem[], sites: readonly Site[]): void {
+  function offerAgain(name: string, problems: readonly Problem[], sites: readonly SiteState[]): void {
     const notice = sent.outbox === null ? nextRetry(sent, services.nowMs() - offeredAtMs) : null;
     if (notice === null) return;
     sent = { ...sent, outbox: messageOf(name, [notice], problems, { text: sitesText(sites, 'count') }) };

@@ -6,23 +6,23 @@
 
 import type { Notice, OpenProblem } from '../../../cluster/objects/records/notifications.ts';
 import { downSites, sitesNamedMax } from '../../../cluster/protocol/sites.ts';
-import type { Site } from '../../../cluster/protocol/sites.ts';
+import type { SiteState } from '../../../cluster/protocol/sites.ts';
 import { idOf } from './changes.ts';
 import type { Finding } from './changes.ts';
 
 const reason = 'SiteDown';
 
-const findingsOf = (sites: readonly Site[]): Finding[] =>
+const findingsOf = (sites: readonly SiteState[]): Finding[] =>
   downSites(sites).map((host) => ({ reason, subject: `domain/${host}`, message: `${host} is down.` }));
 
 /** The sites that were reported as down, and still are. */
-export function stillDown(sites: readonly Site[], open: readonly OpenProblem[]): Finding[] {
+export function stillDown(sites: readonly SiteState[], open: readonly OpenProblem[]): Finding[] {
   const known = new Set(open.map(idOf));
   return findingsOf(sites).filter((finding) => known.has(idOf(finding)));
 }
 
 /** Firing `SiteDown` notices for the sites that the next message reports as down for the first time. */
-export function newlyDown(sites: readonly Site[], open: readonly OpenProblem[], since: string): Notice[] {
+export function newlyDown(sites: readonly SiteState[], open: readonly OpenProblem[], since: string): Notice[] {
   const known = new Set(open.map(idOf));
   return findingsOf(sites)
     .slice(0, sitesNamedMax)

@@ -7,7 +7,7 @@ import type { Pod } from '../../../cluster/objects/types.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { serviceOf } from './installed.ts';
 import { isServerError, visit } from './site-checks.ts';
-import type { Site } from './site-checks.ts';
+import type { CheckedSite } from './site-checks.ts';
 import { containersPath } from './translate/deployed.ts';
 import { runsIn } from './translate/workload.ts';
 import type { Unit } from './translate/workload.ts';
@@ -45,11 +45,11 @@ function hasOtherPort({ workload, network }: Unit): boolean {
 
 export const takesRequests = (pod: Pod): boolean => isReady(pod) && pod.metadata.deletionTimestamp === undefined;
 
-export const sitesOf = ({ name }: Unit, sites: readonly Site[]): Site[] =>
+export const sitesOf = ({ name }: Unit, sites: readonly CheckedSite[]): CheckedSite[] =>
   sites.filter(({ ingress }) => serviceOf(ingress) === name);
 
 /** A ready entrance may be serving users, unless its `sites` are the only way in, and all answer with an error. */
-export async function mayServe(client: Client, entrance: Unit, sites: readonly Site[]): Promise<boolean> {
+export async function mayServe(client: Client, entrance: Unit, sites: readonly CheckedSite[]): Promise<boolean> {
   if (sites.length === 0 || hasOtherPort(entrance)) return true;
   for (const site of sites) if (!isServerError(await visit(client, site))) return true;
   return false;

@@ -19,7 +19,7 @@ interface Facts extends DeployFacts {
   readonly trialNamespace: string;
 }
 
-export interface Trial {
+export interface DryRun {
   readonly refusals: string[];
   /** The plan's objects that are already up to date in the cluster. */
   readonly unchanged: readonly Manifest[];
@@ -33,7 +33,7 @@ export async function tryPlan(
   client: Client,
   plan: Plan,
   { installed: known, takenPorts, trialNamespace }: Facts,
-): Promise<Trial> {
+): Promise<DryRun> {
   const hasSchedules = plan.units.some(({ schedules }) => schedules !== undefined);
   const installed = hasSchedules ? [...known, ...(await listCronJobs({ client, namespace: plan.namespace }))] : known;
   async function attempt(object: Manifest): Promise<{ object: Manifest; changes: boolean; complaint?: string }> {

@@ -10,7 +10,7 @@ import { isPublic, sitesOf, takesRequests } from './entrances.ts';
 import { podsWithImagesOf, restartsOf } from './failure-policy.ts';
 import { serviceOf } from './installed.ts';
 import { isChecked, isWorking, visit } from './site-checks.ts';
-import type { Site, SiteVerdict } from './site-checks.ts';
+import type { CheckedSite, SiteVerdict } from './site-checks.ts';
 import { mayRun, podsOf } from './stop.ts';
 import type { Unit } from './translate/workload.ts';
 import { exitOf, terminationOf } from './verdict.ts';
@@ -33,7 +33,7 @@ export interface WatchOptions {
   /** The pods that don't belong to this release. */
   readonly oldPods: readonly Pod[];
   /** The sites to request while other services are still rolling out. */
-  readonly sites: readonly Site[];
+  readonly sites: readonly CheckedSite[];
 }
 
 /** Few enough requests not to push the cause of an error out of the tail of a site's log. */

@@ -23,7 +23,7 @@ import { findIn, isOurs, serviceOf, workloadsIn } from './installed.ts';
 import type { Situation } from './situation.ts';
 import { runsIn } from './translate/workload.ts';
 
-export interface Site {
+export interface CheckedSite {
   readonly host: string;
   /** The site's Ingress after the deployment. */
   readonly ingress: KubeObject;
@@ -35,7 +35,7 @@ export interface Site {
 }
 
 export interface SiteVerdict {
-  readonly site: Site;
+  readonly site: CheckedSite;
   /**
    * `broken`: answers 5xx, but worked before the deployment. `failing`: answers 5xx, and isn't known to have worked.
    * `open`: doesn't ask for its password. `stalled`: worked before, and hangs or answers 503 where that is a failure.
@@ -68,7 +68,8 @@ const answersInRow = 5;
 const annotationOf = (ingress: KubeObject | undefined, key: string): string | undefined =>
   ingress?.metadata.annotations?.[key];
 export const isChecked = (ingress: KubeObject): boolean => annotationOf(ingress, siteCheckAnnotation) !== checkOff;
-const hasFailed = ({ oldIngress }: Site): boolean => annotationOf(oldIngress, siteFailedAnnotation) !== undefined;
+const hasFailed = ({ oldIngress }: CheckedSite): boolean =>
+  annotationOf(oldIngress, siteFailedAnnotation) !== undefined;
 
 /**
  * Lists the sites to check. Sites of services that aren't being deployed are included, because a migration or a
@@ -77,7 +78,7 @@ const hasFailed = ({ oldIngress }: Site): boolean => annotationOf(oldIngress, si
 export function sitesToCheck(
   { plan, installed, inFile }: Pick<Situation, 'plan' | 'installed' | 'inFile'>,
   changesPods: boolean,
-): Site[] {
+): CheckedSite[] {
   const old = installed.filter((object) => object.kind === 'Ingress' && isOurs(object));
   const runs = (workload: object): boolean =>
     at(workload, 'kind') === 'Deployment' && at(workload, 'spec.replicas') !== 0;
@@ -91,7 +92,7 @@ export function sitesToCheck(
   });
   const optionsOf = (ingress: KubeObject | undefined): unknown =>
     [siteCheckAnnotation, passwordAnnotation].map((key) => annotationOf(ingress, key) ?? '');
-  const isChanged = ({ ingress, oldIngress }: Site): boolean =>
+  const isChanged = ({ ingress, oldIngress }: CheckedSite): boolean =>
     oldIngress === undefined ||
     oldIngress !== findIn(old, ingress) ||
     !sameContent(optionsOf(ingress), optionsOf(oldIngress));
@@ -108,7 +109,7 @@ export function sitesToCheck(
 }
 
 /** Records which sites answer before the deployment. Each attempt goes through a different node. */
-export function visitBefore(client: Client, sites: readonly Site[]): Promise<Site[]> {
+export function visitBefore(client: Client, sites: readonly CheckedSite[]): Promise<CheckedSite[]> {
   return inBatches(sites, async (site) => {
     if (site.answeredBefore === true || site.oldIngress === undefined || !isChecked(site.ingress)) return site;
     for (let tries = 0; tries < triesBefore; tries++) {
@@ -127,7 +128,7 @@ export function visitBefore(client: Client, sites: readonly Site[]): Promise<Sit
  */
 export async function visitAfter(
   client: Client,
-  sites: readonly Site[],
+  sites: readonly CheckedSite[],
   clock: Clock,
   step: (text: string) => void,
   stallMs?: number,
@@ -145,7 +146,7 @@ export async function visitAfter(
 
 async function awaitVerdict(
   client: Client,
-  site: Site,
+  site: CheckedSite,
   clock: Clock,
   step: (text: string) => void,
   deadlineMs: number | undefined,
@@ -193,7 +194,7 @@ function patienceFor({ site, state }: SiteVerdict, answer: PageAnswer | null): n
   return state === 'answers' || state === 'unserved' ? 0 : briefPatienceMs;
 }
 
-export function describeAnswer({ host }: Site, answer: PageAnswer | null): string {
+export function describeAnswer({ host }: CheckedSite, answer: PageAnswer | null): string {
   if (answer?.isLoop === true) return `https://${host}${answer.path} redirects in a loop`;
   const redirect = answer?.redirectedTo === undefined ? '' : ` redirects to ${answer.redirectedTo}, which`;
   const url = `https://${host}${answer?.path ?? '/'}${redirect}`;
@@ -203,7 +204,7 @@ export function describeAnswer({ host }: Site, answer: PageAnswer | null): strin
     : `${url} answers with status ${status}`;
 }
 
-function judge(site: Site, answer: PageAnswer | null, failsOnStall: boolean): SiteVerdict {
+function judge(site: CheckedSite, answer: PageAnswer | null, failsOnStall: boolean): SiteVerdict {
   const found = describeAnswer(site, answer);
   const regression = `${found}, but worked before ${site.occasion ?? 'this deployment'}`;
   const status = answer?.status ?? null;
@@ -236,7 +237,7 @@ export function isServerError(answer: PageAnswer | null): boolean {
 }
 
 /** Has the cluster request the site's page. Null if Shoal's ingress doesn't serve the site. */
-export async function visit(client: Client, { host, ingress }: Site): Promise<PageAnswer | null> {
+export async function visit(client: Client, { host, ingress }: CheckedSite): Promise<PageAnswer | null> {
   try {
     return await client.request<PageAnswer>('GET', `${pagesPath}/${ingress.metadata.namespace}/${host}`);
   } catch (error) {
@@ -245,7 +246,10 @@ export async function visit(client: Client, { host, ingress }: Site): Promise<Pa
   }
 }
 
-export async function inBatches<T>(sites: readonly Site[], work: (site: Site) => Promise<T>): Promise<T[]> {
+export async function inBatches<T>(
+  sites: readonly CheckedSite[],
+  work: (site: CheckedSite) => Promise<T>,
+): Promise<T[]> {
   const results: T[] = [];
   for (let from = 0; from < sites.length; from += visitsAtOnce)
     results.push(...(await Promise.all(sites.slice(from, from + visitsAtOnce).map(work))));

@@ -12,7 +12,7 @@ import type { LiveProject } from '../../admin/compose/project.ts';
 import { projectClient } from '../../admin/deploy/client.ts';
 import { listInstalled } from '../../admin/deploy/installed.ts';
 import { sitesToCheck, visitAfter, visitBefore } from '../../admin/deploy/site-checks.ts';
-import type { Site } from '../../admin/deploy/site-checks.ts';
+import type { CheckedSite } from '../../admin/deploy/site-checks.ts';
 import { isActive } from '../../admin/deploy/situation.ts';
 import { askDeployFacts } from '../../admin/deploy/surroundings.ts';
 import { computer } from '../../client/computer.ts';
@@ -95,7 +95,7 @@ async function runHook(project: LiveProject, { service, script }: Hook, serving:
 
 async function reportSites(
   { client, namespace }: LiveProject,
-  sites: readonly Site[],
+  sites: readonly CheckedSite[],
   hook: Hook | undefined,
 ): Promise<void> {
   const refreshed = sites.map((site) => ({ ...site, occasion: 'the refresh' }));

@@ -63,7 +63,7 @@ import { failureText, warn } from './report.ts';
 import { checkPromisedRollback } from './rollback-promise.ts';
 import { judgeSites } from './sites.ts';
 import { isChecked, sitesToCheck, visitBefore } from '../../admin/deploy/site-checks.ts';
-import type { Site, SiteVerdict } from '../../admin/deploy/site-checks.ts';
+import type { CheckedSite, SiteVerdict } from '../../admin/deploy/site-checks.ts';
 import { levelSupports } from '../../../cluster/features.ts';
 import {
   awaitEarlierCopies,
@@ -110,7 +110,7 @@ interface Symptom {
 }
 
 export interface ReleaseFailure extends Symptom {
-  readonly sites: readonly Site[];
+  readonly sites: readonly CheckedSite[];
   readonly watch: ReleaseWatch;
   /** The services that may migrate data, and that this attempt has reached. */
   readonly migrations: readonly string[];
@@ -247,12 +247,12 @@ async function saveWithSites(
   { plan, facts, store, inFile, isForRun }: NextRelease,
   during: Releases,
   { isUnchanged, ownsOperation }: { isUnchanged: boolean; ownsOperation: boolean },
-): Promise<Site[]> {
+): Promise<CheckedSite[]> {
   const checksSites = isForRun !== true && levelSupports(facts.level, 'site-options');
   const changesPods = during.operation !== undefined || !isUnchanged;
   const workingHosts = ownsOperation ? (during.operation?.workingHosts ?? []) : [];
   // These need no visit, which would hold up the rollback of a site that hangs.
-  const withHistory = (site: Site): Site =>
+  const withHistory = (site: CheckedSite): CheckedSite =>
     workingHosts.includes(site.host) && isChecked(site.ingress) ? { ...site, answeredBefore: true } : site;
   const sites = checksSites ? sitesToCheck({ ...facts, plan, inFile }, changesPods) : [];
   const visited = await visitBefore(client, sites.map(withHistory));

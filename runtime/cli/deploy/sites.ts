@@ -5,7 +5,7 @@ import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { podKind, serviceOf } from '../../admin/deploy/installed.ts';
 import { visitAfter } from '../../admin/deploy/site-checks.ts';
-import type { Site, SiteVerdict } from '../../admin/deploy/site-checks.ts';
+import type { CheckedSite, SiteVerdict } from '../../admin/deploy/site-checks.ts';
 import { computer } from '../../client/computer.ts';
 import type { ClientFlags } from '../../client/requests.ts';
 import { lastLinesOf, warn } from './report.ts';
@@ -28,7 +28,7 @@ export interface SiteOptions {
 /** Says which sites are broken or don't ask for their password. Null if none. */
 export async function judgeSites(
   client: Client,
-  sites: readonly Site[],
+  sites: readonly CheckedSite[],
   flags: ClientFlags,
   { stallMs, onChecked }: SiteOptions,
 ): Promise<SiteFailure | null> {
@@ -58,7 +58,7 @@ function kindOf(failures: readonly SiteVerdict[]): SiteFailure['kind'] {
   return failures.some(({ isLoop }) => isLoop) ? 'looping' : 'broken';
 }
 
-async function logsOf(client: Client, flags: ClientFlags, ingress: Site['ingress']): Promise<string[]> {
+async function logsOf(client: Client, flags: ClientFlags, ingress: CheckedSite['ingress']): Promise<string[]> {
   const { items } = await client.list<Pod>(podKind, { namespace: ingress.metadata.namespace });
   const service = serviceOf(ingress) ?? '';
   const pods = items.filter((pod) => serviceOf(pod) === service && isActive(pod)).slice(0, podsShownMax);

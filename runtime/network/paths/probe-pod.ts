@@ -17,7 +17,7 @@ import { toolEnvironment } from '../../host/launcher.ts';
 import { connect, isConnected, vethName } from '../podnetwork/bridge.ts';
 import type { Bridge } from '../podnetwork/bridge.ts';
 import { serve } from './site.ts';
-import type { Site } from './site.ts';
+import type { ProbeSite } from './site.ts';
 
 /**
  * Each round uses another of these UDP ports, and so is a new flow. A firewall that has just begun to drop pods'
@@ -40,7 +40,7 @@ const accepts = ({ ip, port }) => events.once(net.connect(port, ip), 'connect',
 Promise.all(JSON.parse(process.argv[1]).map((group) => Promise.any(group.map(accepts)).then(() => true, () => false)))
   .then((results) => process.stdout.write(JSON.stringify(results), () => process.exit()));`.replaceAll('\n', ' ');
 
-export async function openProbePod(bridge: Bridge, ip: string): Promise<Site> {
+export async function openProbePod(bridge: Bridge, ip: string): Promise<ProbeSite> {
   if (hasDevice(vethName(ip))) throw new Error(`${ip} is in use; if a pod has that address, delete the pod`);
   const child = spawn('unshare', ['--net', process.execPath, '--input-type=commonjs', '-e', openSockets], {
     env: toolEnvironment(),

@@ -10,7 +10,7 @@ import { pathProbePort } from '../../../cluster/objects/network/node-network.ts'
 import { readLinks } from '../podnetwork/host.ts';
 import type { Address } from './prober.ts';
 
-export interface Site {
+export interface ProbeSite {
   readonly socket: Socket;
   readonly mtu: number;
   /** For each group, whether any of its addresses accepts a TCP connection from here. */
@@ -19,7 +19,7 @@ export interface Site {
   close(): void;
 }
 
-export async function openHostSite(hostIP: string): Promise<Site> {
+export async function openHostSite(hostIP: string): Promise<ProbeSite> {
   const links = await readLinks().catch(() => []);
   const link = links.find(({ addresses }) => addresses.includes(hostIP));
   // Behind NAT, the node's address is not one of the host's.

@@ -7,7 +7,7 @@ import { resources } from '../../../cluster/objects/objects.ts';
 import type { Pod, Secret } from '../../../cluster/objects/types.ts';
 import { timeCalm } from '../../world/calm.ts';
 import { ownCertificate } from '../../world/check/audits/certificates.ts';
-import type { Site } from '../../world/check/audits/certificates.ts';
+import type { SiteIngress } from '../../world/check/audits/certificates.ts';
 import type { ExcuseName } from '../../world/check/excuses.ts';
 import { isWell } from '../../world/check/facts/phases.ts';
 import { viewOfState } from '../../world/check/facts/view.ts';
@@ -47,7 +47,7 @@ export function startVisitor(client: UserClient, world: World): void {
     return isSpent || orders.some(({ isDownloaded }) => !isDownloaded) ? 'order-limit' : null;
   }
 
-  function flawOf(name: string, sites: readonly Site[]): string | null {
+  function flawOf(name: string, sites: readonly SiteIngress[]): string | null {
     const version = sites.map(({ metadata }) => `${metadata.uid} ${metadata.generation}`).join();
     const last = asked.get(name);
     const sinceMs = last?.version === version ? last.sinceMs : heap.nowMs();
@@ -74,7 +74,7 @@ export function startVisitor(client: UserClient, world: World): void {
 
   function visit(): void {
     const sites = view
-      .list<Site>(ingresses, namespace)
+      .list<SiteIngress>(ingresses, namespace)
       .filter(({ metadata }) => metadata.annotations?.[tlsAcmeAnnotation]);
     const bySecret = Map.groupBy(sites, ({ metadata, spec }) => spec.tls?.[0]?.secretName ?? `${metadata.name}-tls`);
     const flaws = [...bySecret].map(([name, sharing]) => flawOf(name, sharing));

@@ -29,7 +29,7 @@ import { at } from '../../../../cluster/objects/fields.ts';
 import { webPortName } from '../../../../cluster/objects/network/site.ts';
 import { checkedPathsOf, domainsOf, pathRoutesOf } from './site-paths.ts';
 import { sharedSiteOf, siteKeys, siteOf } from './site.ts';
-import type { Site } from './site.ts';
+import type { TranslatedSite } from './site.ts';
 import { boundariesOf } from './closed.ts';
 import { regexpPaths, wholeSegmentPaths } from '../../../../cluster/objects/network/ingress.ts';
 
@@ -45,7 +45,7 @@ export interface Reach {
   readonly domains: readonly string[];
   /** Empty unless it gets only these paths of its domains. */
   readonly paths: readonly string[];
-  readonly site: Site;
+  readonly site: TranslatedSite;
   /** The container's port for its domains. Without any, it gets the requests for all other domains. */
   readonly webPort: number | undefined;
   readonly published: readonly Published[];
@@ -267,7 +267,7 @@ function otherPathsOf(context: ServiceContext, host: string): object[] {
 }
 
 /** Each domain has a certificate of its own, so that one with a wrong DNS record doesn't hold up the others. */
-function ingressOf(context: ServiceContext, { hosts: domains, ingressAnnotations }: Site): Manifest {
+function ingressOf(context: ServiceContext, { hosts: domains, ingressAnnotations }: TranslatedSite): Manifest {
   const paths = [{ path: '/', pathType: 'Prefix', backend: backendOf(context, context.name) }];
   const kind = { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress' };
   if (domains.length === 0) return { ...kind, metadata: metadataOf(context), spec: { rules: [{ http: { paths } }] } };

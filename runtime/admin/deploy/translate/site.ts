@@ -19,7 +19,7 @@ import { mainServiceOf } from './site-paths.ts';
 
 export const siteKeys = ['check', 'www', 'sticky', 'password'];
 
-export interface Site {
+export interface TranslatedSite {
   /** The service's domains, plus the hosts that redirect to them. */
   readonly hosts: readonly string[];
   readonly ingressAnnotations?: Readonly<Record<string, string>>;
@@ -37,7 +37,7 @@ const stickyCookie = {
  * Builds the hosts, annotations and password Secret for a service's domains. `isPublished` says whether the port behind
  * the domains is also published on the nodes.
  */
-export function siteOf(context: ServiceContext, domains: readonly string[], isPublished: boolean): Site {
+export function siteOf(context: ServiceContext, domains: readonly string[], isPublished: boolean): TranslatedSite {
   if (domains.length === 0) {
     for (const key of siteKeys.filter((each) => valueOf(context, each, false) !== false))
       context.refuse(`x-shoal.${key}`, 'it applies to a domain; add x-shoal.domain');
@@ -59,7 +59,11 @@ export function siteOf(context: ServiceContext, domains: readonly string[], isPu
 }
 
 /** For a service that gets only some paths. The domain's other settings are those of its main service. */
-export function sharedSiteOf(context: ServiceContext, domains: readonly string[], isPublished: boolean): Site {
+export function sharedSiteOf(
+  context: ServiceContext,
+  domains: readonly string[],
+  isPublished: boolean,
+): TranslatedSite {
   for (const [name, service] of domains.map((domain) => mainServiceOf(context.project, domain) ?? [])) {
     if (service === undefined) continue;
     for (const key of ['check', 'www', 'password'].filter((each) => each in fieldsOf(context.service['x-shoal'])))

@@ -16,13 +16,13 @@ export interface Evidence {
 type Keeps = (change: FileChange) => boolean;
 
 /** Runs the seed with these changes kept. Resolves to what then goes wrong, if anything does. */
-export type Trial = (keeps: Keeps) => Promise<string | undefined>;
+export type Rerun = (keeps: Keeps) => Promise<string | undefined>;
 
 /** Undefined if nothing was lost before the failure. Both searches bisect, so a million changes take about 25 runs. */
 export async function diagnose(
   { losses, strikes, originMs }: Evidence,
   failedAtMs: number,
-  trial: Trial,
+  trial: Rerun,
 ): Promise<Diagnosis | undefined> {
   const suspects = losses.filter(({ atMs }) => atMs <= failedAtMs).length;
   if (suspects === 0) return undefined;

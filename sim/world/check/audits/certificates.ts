@@ -12,7 +12,7 @@ const oracle = 'certificates-as-told';
 const namespace = 'shoal-ingress';
 const ingressClasses = resourceName('networking.k8s.io/ingressclasses');
 
-export interface Site extends KubeObject {
+export interface SiteIngress extends KubeObject {
   readonly spec: {
     readonly rules: readonly { readonly host: string }[];
     readonly tls?: readonly { readonly secretName: string }[];
@@ -33,11 +33,11 @@ export function auditCertificates({ report }: AuditContext): Audit {
     },
     unsettled(view) {
       if (view.get(ingressClasses, '', 'traefik') === null) return null;
-      const secretsOf = (sites: readonly Site[]): readonly Secret[] =>
+      const secretsOf = (sites: readonly SiteIngress[]): readonly Secret[] =>
         sites
           .flatMap(({ spec }) => spec.tls ?? [])
           .flatMap(({ secretName }) => view.get<Secret>(resources.secrets, namespace, secretName) ?? []);
-      const all = view.list<Site>(ingresses, namespace);
+      const all = view.list<SiteIngress>(ingresses, namespace);
       const originals = secretsOf(all.filter(({ metadata }) => metadata.name !== 'certificates'));
       const copies = secretsOf(all.filter(({ metadata }) => metadata.name === 'certificates'));
       return (
