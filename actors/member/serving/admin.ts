@@ -1,43 +1,17 @@
 // Serves Shoal's own routes under `/shoal/v1/`, for operations that the Kubernetes API lacks. They are listed in
 // route-table.ts, each with a rule for its callers.
 
-import type { PeerId } from '../../../cluster/ids.ts';
-import type { ProjectFence } from '../../../cluster/objects/commands.ts';
 import type { ApiRequest, ApiResponse } from '../../../cluster/protocol/request.ts';
-import type { LogMember } from '../../../cluster/protocol/log.ts';
-import type { Op } from '../../../cluster/state/types.ts';
-import type { HostServices, SubmitOutcome } from '../../core/services.ts';
 import { uuid } from '../../core/core.ts';
 import type { Core } from '../../core/core.ts';
-import type { Caller } from '../notifier/calls.ts';
-import type { PeerStatus } from '../status/status.ts';
 import { createPageRequests } from './page-requests.ts';
-import type { Usages } from '../../node-api/usage.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
 import { administrators } from './callers.ts';
+import type { AdminHooks } from './hooks.ts';
 import { findRoute, noSuchRoute, routesPrefix } from './route.ts';
 import { routeTable } from './route-table.ts';
 
-export interface AdminHooks {
-  status(): PeerStatus;
-  readonly callouts?: Caller['callouts'];
-  readonly host?: HostServices | undefined;
-  readonly measure?: Usages['find'];
-  members(): readonly LogMember[];
-  /** The most that the state may be out of date; null if it hasn't been current since this peer started. */
-  ageMs?(): number | null;
-  remove(peer: PeerId): void;
-  setRole(peer: PeerId, isWitness: boolean): void;
-  /** The log goes on with these members, this peer their only voter. */
-  recover(left: readonly LogMember[]): void;
-  /** Why this member can't be taken out just now; null if it can. */
-  obstacle(peer: PeerId): string | null;
-  /** The names of the voters that can't be reached. */
-  unreachable(): readonly string[];
-  submit(ops: readonly Op[], done: (outcome: SubmitOutcome) => void, projectFence?: ProjectFence): void;
-  /** Calls back once the state is the newest; false where nobody could say. */
-  fresh(done: (fresh: boolean) => void): void;
-}
+export type { AdminHooks };
 
 /** True where the request was one of these. */
 export type Admin = (request: ApiRequest, respond: (response: ApiResponse) => void) => boolean;

@@ -5,7 +5,7 @@ import type { ApiRequest, ApiResponse } from '../../../cluster/protocol/request.
 import { failure } from '../../../cluster/protocol/status.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Core } from '../../core/core.ts';
-import type { AdminHooks } from './admin.ts';
+import type { AdminHooks } from './hooks.ts';
 import { serveDecision } from './decisions.ts';
 import type { Decision } from './decisions.ts';
 import type { PageRequests } from './page-requests.ts';

@@ -8,7 +8,7 @@ import { uuid } from '../../core/core.ts';
 import type { Core } from '../../core/core.ts';
 import { describeWaiting, upgradeStatus } from '../status/nodes/upgrade-status.ts';
 import type { UpgradeStatus } from '../status/nodes/upgrade-status.ts';
-import type { AdminHooks } from './admin.ts';
+import type { AdminHooks } from './hooks.ts';
 
 export function setUpgradeMode(
   core: Core,

@@ -8,11 +8,11 @@ import type { Builder, BuildPlan, PlacementFacts } from './build-platforms.ts';
 import { succeed } from './succeed.ts';
 import { digestOf, hasTag, multiPlatformGuide } from './image-decisions.ts';
 import type { Shortfall } from './image-decisions.ts';
-import { imageNameOf } from './images.ts';
 import { inspectLocal } from './local-images.ts';
 import type { Request } from './request.ts';
 import { imageIn, notesOf } from './translate/deployed.ts';
 import { kubernetesArchitecture } from './translate/placement.ts';
+import { imageNameOf } from './translate/project.ts';
 
 export interface BuildJob {
   readonly request: Pick<Request, 'compose' | 'project' | 'push' | 'recreate' | 'step'>;

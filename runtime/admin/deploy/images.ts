@@ -11,7 +11,7 @@ import type { Client } from '../../../sdk/client.ts';
 import type { Choices } from './choices.ts';
 import type { LocalImage } from './local-images.ts';
 import { containerIn, imageIn } from './translate/deployed.ts';
-import type { ComposeService, Project } from './translate/project.ts';
+import type { ComposeService } from './translate/project.ts';
 import { messageOf } from '../../../cluster/error-message.ts';
 
 export interface ImageSources {
@@ -33,9 +33,6 @@ export interface ImageSources {
   push(image: string): Promise<string>;
   warn(text: string): void;
 }
-
-export const imageNameOf = ({ name, services }: Project, service: string): string =>
-  services[service]?.image ?? `${name}-${service}`.toLowerCase();
 
 /** A colleague may read only the namespace's list, and release 0.4.0 has only the shared one. */
 export async function storedImagesFor(client: Client, namespace: string): Promise<ImageList['items']> {

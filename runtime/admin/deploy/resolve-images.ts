@@ -29,7 +29,7 @@ import {
 import type { Finding, Shortfall } from './image-decisions.ts';
 import { createImagePusher, hasCopy, unknownDigest } from './image-pusher.ts';
 import type { ImagePusher } from './image-pusher.ts';
-import { hasMovingTag, imageNameOf, knownImagesOf, pin, storedImagesFor } from './images.ts';
+import { hasMovingTag, knownImagesOf, pin, storedImagesFor } from './images.ts';
 import type { ImageSources } from './images.ts';
 import { workloadsIn } from './installed.ts';
 import { inspectLocal, isInRegistry } from './local-images.ts';
@@ -41,6 +41,7 @@ import type { ClusterFacts } from './surroundings.ts';
 import { objectName } from './translate/context.ts';
 import type { Manifest } from './translate/context.ts';
 import { containerIn, imageIn, notesOf, viewsOf } from './translate/deployed.ts';
+import { imageNameOf } from './translate/project.ts';
 import { accountsNeeded } from './translate/security.ts';
 import type { Plan } from './translate/translate.ts';
 import { runsIn } from './translate/workload.ts';

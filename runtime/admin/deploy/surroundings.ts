@@ -16,7 +16,6 @@ import { readChoices } from './choices.ts';
 import type { Choices } from './choices.ts';
 import type { Compose } from './compose.ts';
 import { withAllProfiles } from './compose.ts';
-import { imageNameOf } from './images.ts';
 import { kinds, listInstalled, podKind, workloadsIn } from './installed.ts';
 import { readLocal } from './local-files.ts';
 import { addressesInUse, listIfAllowed, nodeKind } from './preflight.ts';
@@ -32,6 +31,7 @@ import { readOriginal } from './history.ts';
 import { previewOf } from '../../../cluster/objects/records/previews.ts';
 import { protectorOf } from '../../../cluster/objects/records/projects/protection.ts';
 import { cannotIsolate } from '../../../cluster/state/network/isolation.ts';
+import { imageNameOf } from './translate/project.ts';
 
 export interface ClusterFacts extends DeployFacts {
   readonly installed: readonly KubeObject[];

@@ -13,7 +13,6 @@ import {
 } from '../../../cluster/objects/records/projects/test-template.ts';
 import { asUnderDocker } from '../../admin/deploy/as-under-docker.ts';
 import type { Compose } from '../../admin/deploy/compose.ts';
-import { imageNameOf } from '../../admin/deploy/images.ts';
 import { inspectLocal } from '../../admin/deploy/local-images.ts';
 import { orderedObjectsOf } from '../../admin/deploy/ordered-objects.ts';
 import { partOf } from '../../admin/deploy/prepare.ts';
@@ -24,6 +23,7 @@ import { factsWithoutCluster, surroundingsOf } from '../../admin/deploy/surround
 import { objectName } from '../../admin/deploy/translate/context.ts';
 import type { Manifest } from '../../admin/deploy/translate/context.ts';
 import type { KnownConfig } from '../../admin/deploy/translate/deployed.ts';
+import { imageNameOf } from '../../admin/deploy/translate/project.ts';
 import { translate } from '../../admin/deploy/translate/translate.ts';
 import { announceVolumes } from './plan.ts';
 import { warn } from './report.ts';

@@ -2,9 +2,9 @@
 
 import { resolve } from 'node:path';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
-import { imageNameOf } from '../images.ts';
 import { findIn } from '../installed.ts';
 import { imageIn } from '../translate/deployed.ts';
+import { imageNameOf } from '../translate/project.ts';
 import { runsIn } from '../translate/workload.ts';
 import type { Unit } from '../translate/workload.ts';
 import { digestOf, filesIn, serviceNamed, settingsOfUnit } from './record.ts';

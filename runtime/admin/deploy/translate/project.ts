@@ -184,3 +184,7 @@ export function secondsOf(duration: string | undefined, fallback: number): numbe
 
 /** Compose doubles every `$` in what it prints, so that it can read that again. */
 export const unescaped = (config: string): string => config.replaceAll('$$', '$');
+
+/** A service's image, or the name that Compose gives to one that it builds. */
+export const imageNameOf = ({ name, services }: Project, service: string): string =>
+  services[service]?.image ?? `${name}-${service}`.toLowerCase();
