@@ -3,6 +3,7 @@
 // again, with `--role`.
 
 import { spawnSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { benchApi } from './api.ts';
 import { benchBeside } from './beside.ts';
@@ -51,6 +52,9 @@ const long: typeof benchmarks = {
 };
 /** These are trials now, and still run under their old command. */
 const trials = ['fencing', 'mishaps', 'outages', 'peers', 'restore', 'senders', 'traffic', 'upgrade'];
+/** Each is a script that takes arguments of its own. */
+const onHosts = readdirSync(join(import.meta.dirname, 'hosts'))
+  .filter((file) => file.endsWith('.ts') && file !== 'main.ts').map((file) => file.slice(0, -3));
 
 const roles: Readonly<Record<string, () => void>> = { load, member };
 
@@ -58,7 +62,7 @@ async function main(names: readonly string[]): Promise<void> {
   const all = { ...benchmarks, ...long, ...Object.fromEntries(trials.map((name) => [name, () => runTrial(name)])) };
   const unknown = names.find((name) => !Object.hasOwn(all, name));
   if (unknown !== undefined) {
-    console.error(`no benchmark is named "${unknown}"; there are: beside, deploy, fleet, kills, kubernetes, memory, seeds, startup, volume-commits, workers, ${Object.keys(all).join(', ')}`);
+    console.error(`no benchmark is named "${unknown}"; there are: beside, deploy, fleet, kills, kubernetes, memory, seeds, startup, volume-commits, workers, ${[...Object.keys(all), ...onHosts].join(', ')}`);
     process.exitCode = 2;
     return;
   }
@@ -90,4 +94,8 @@ else if (first === 'seeds') await benchSeeds(process.argv.slice(3));
 else if (first === 'startup') await benchStartup(process.argv.slice(3));
 else if (first === 'volume-commits') await benchVolumeCommits(process.argv.slice(3));
 else if (first === 'workers') await benchWorkers(process.argv.slice(3));
+else if (onHosts.includes(first)) {
+  const starter = join(import.meta.dirname, 'hosts', 'main.ts');
+  process.exitCode = spawnSync(process.execPath, [starter, ...process.argv.slice(2)], { stdio: 'inherit' }).status ?? 1;
+}
 else await main(process.argv.slice(2));

@@ -9,6 +9,12 @@ export const programs = {
     extremes: ['test/extremes/main.ts'],
     api: ['--disable-warning=ExperimentalWarning', 'test/e2e/fuzz-main.ts'],
     mover: ['test/mover/main.ts'],
+    check: ['test/searches/check.ts'],
+    'check-names': ['test/searches/check-names.ts'],
+    'full-machines': ['test/searches/full-machines.ts'],
+    operators: ['test/searches/operators.ts'],
+    'placement-mutants': ['test/searches/placement-mutants.ts'],
+    'witness-mutants': ['test/searches/witness-mutants.ts'],
   },
   differential: {
     api: ['test/differential/main.ts'],

@@ -1,5 +1,5 @@
 // Tests that the findings of `shoal check` don't depend on object names or document order. Each example runs only the
-// plan (a simulated operation, such as a drain) that exposes its flaw; `npm run trial check-names` runs all plans.
+// plan (a simulated operation, such as a drain) that exposes its flaw; `npm run search -- check-names` runs all plans.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

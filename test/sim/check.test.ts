@@ -1,4 +1,4 @@
-// `shoal check`, with only the plans that each case needs. `npm run trial check` runs the whole collection.
+// `shoal check`, with only the plans that each case needs. `npm run search -- check` runs the whole collection.
 
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -4,11 +4,13 @@
 // A trial that can't run here exits with 77. It counts as skipped, or as failed if SHOAL_PROGRAMS is `required`.
 
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { programOf } from '../scripts/programs.ts';
 import { coreTrials } from './runner/core.ts';
+import { formerTrials } from './runner/former.ts';
 import { listing } from './runner/listing.ts';
-import { isAvailable, needsOf } from './runner/needs.ts';
+import { missingFor, openingComment } from './runner/needs.ts';
 import { cleanCommit, comingVersion, lastPasses, recordPass } from './runner/passes.ts';
 
 process.env.SHOAL_STRICT ??= '1';
@@ -21,15 +23,10 @@ const names = readdirSync(import.meta.dirname)
 const [wanted, ...args] = process.argv.slice(2);
 const isSeries = wanted === undefined || wanted === 'core';
 
-function openingComment(name) {
-  const [comment] = /^(\/\/.*\n)+/.exec(readFileSync(pathOf(name), 'utf8'));
-  return comment.replaceAll(/^\/\/ ?/gm, '').replaceAll('\n', ' ');
-}
-
-const summary = (name) => openingComment(name).split(/(?<=\.) /)[0];
+const summary = (name) => openingComment(pathOf(name)).split(/(?<=\.) /)[0];
 
 function start(name) {
-  const missing = needsOf(openingComment(name)).filter((need) => !isAvailable(need));
+  const missing = missingFor(pathOf(name));
   if (missing.length === 0) return spawnSync(process.execPath, [pathOf(name), ...args], { stdio: 'inherit' });
   console.error(`This trial needs ${missing.join(', ')}.`);
   return { status: 77 };
@@ -59,6 +56,12 @@ function runAll(chosen) {
   else if (verdicts.has('SKIP') && wanted !== undefined) process.exitCode = 77;
 }
 
+function runFormer([script, name]) {
+  console.error(`The trial ${wanted} is now \`npm run ${script} -- ${name}\`.`);
+  const program = script === 'bench' ? ['bench/hosts/main.ts', name, ...args] : programOf(script, [name, ...args]);
+  process.execve(process.execPath, [process.execPath, ...program], process.env);
+}
+
 function refuse(message) {
   console.error(message);
   process.exitCode = 2;
@@ -69,6 +72,7 @@ if (wanted === '--list') {
   console.log(listing(summaries, lastPasses(), comingVersion()));
 } else if (wanted === undefined) runAll(names);
 else if (names.includes(wanted)) runAll([wanted]);
+else if (Object.hasOwn(formerTrials, wanted)) runFormer(formerTrials[wanted]);
 else if (wanted !== 'core') refuse(`no trial is named "${wanted}"; there are: core, ${names.join(', ')}`);
 else if (args.length > 0) refuse('`core` takes no arguments; name one trial to give it some');
 else runAll(coreTrials);

@@ -1,4 +1,4 @@
-// Bugs by which a witness does more than vote. `test/trials/witness-mutants.ts` has those that named scenarios catch.
+// Bugs by which a witness does more than vote. `test/searches/witness-mutants.ts` has those that named scenarios catch.
 
 import type { Mutant } from './mutant.ts';
 

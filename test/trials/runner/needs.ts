@@ -1,7 +1,7 @@
 // Checks what a trial needs before it starts. Its opening comment says that, in a sentence such as "Needs root and Docker."
 
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { sitePrograms } from '../../e2e/site-programs.ts';
 
 /** What each name in that sentence stands for. */
@@ -30,6 +30,14 @@ const programs = [
   'qemu-aarch64-static',
   'tcpdump',
 ];
+
+export function openingComment(path) {
+  const [comment] = /^(\/\/.*\n)+/.exec(readFileSync(path, 'utf8'));
+  return comment.replaceAll(/^\/\/ ?/gm, '').replaceAll('\n', ' ');
+}
+
+/** What the script at this path needs and this machine lacks. */
+export const missingFor = (path) => needsOf(openingComment(path)).filter((need) => !isAvailable(need));
 
 export function needsOf(comment) {
   const sentence = /\b(?:Needs|It needs) (?!no )(.*?)(?:[.;:] |\.?$)/.exec(comment)?.[1] ?? '';

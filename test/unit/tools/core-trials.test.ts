@@ -5,7 +5,9 @@ import { existsSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { realCheckFiles } from '../../runner/promises.ts';
+import { programOf } from '../../scripts/programs.ts';
 import { coreTrials } from '../../trials/runner/core.ts';
+import { formerTrials } from '../../trials/runner/former.ts';
 import { listing } from '../../trials/runner/listing.ts';
 
 const trial = (...args) => spawnSync(process.execPath, ['test/trials/main.ts', ...args], { encoding: 'utf8' });
@@ -39,6 +41,16 @@ test('the list begins with the core trials', () => {
   const { status, stdout } = trial('--list');
   assert.match(stdout, /^Core trials, which a release needs:\n[* ] three-commands \(/);
   assert.is(status, 0);
+});
+
+test('a trial that has become a benchmark or a search still starts under its old name', () => {
+  const fileOf = ([script, name]) => (script === 'bench' ? `bench/hosts/${name}.ts` : programOf(script, [name]).at(-1));
+  const missing = Object.values(formerTrials).filter((target) => !existsSync(fileOf(target)));
+  assert.equal(missing, []);
+  const { status, stderr } = trial('operators', '1', 'no-such-kind');
+  assert.match(stderr, 'The trial operators is now `npm run search -- operators`.');
+  assert.match(stderr, 'there is no kind "no-such-kind"');
+  assert.is(status, 1);
 });
 
 test.run();

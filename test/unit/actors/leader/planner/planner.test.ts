@@ -1,5 +1,5 @@
 // Tests the rules of the scheduler and of the planner, which moves running pods, on a simulated leader. A "spare"
-// replica is one beyond the number that its application needs. test/trials/placement-mutants.ts breaks each rule in
+// replica is one beyond the number that its application needs. test/searches/placement-mutants.ts breaks each rule in
 // turn, to check that its test fails.
 
 import { test } from 'uvu';

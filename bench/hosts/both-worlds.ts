@@ -1,5 +1,5 @@
 // Plays five scenarios on real hosts and in the simulator, and compares their downtimes.
-// The simulator gets the times of the image's start and the hosts' boots from the real runs. The trial fails where the two differ by more than
+// The simulator gets the times of the image's start and the hosts' boots from the real runs. It fails where the two differ by more than
 // 3 s and a fifth. Run it on an idle computer, as root. Arguments choose scenarios by name.
 // Needs root and Docker.
 
@@ -59,7 +59,7 @@ const scenarios = {
 
 const sourceOf = (name, image) => ({
   name,
-  root: join(import.meta.dirname, '../data/real'),
+  root: join(import.meta.dirname, '../../test/data/real'),
   nodes: [{ name: 'first' }, { name: 'server', count: 2, labels: { role: 'server' } }],
   images: [{ match: 'server', program: 'server.js', ...image }],
   ...scenarios[name],

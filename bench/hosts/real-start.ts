@@ -1,13 +1,13 @@
 // Times how long three disposable hosts take until their nodes are ready: from nothing, and again for each further seed.
 // The limits are 30 s and 15 s. It needs root, an otherwise idle machine, and the named images in your Docker.
 //
-//   npm run trial real-start -- IMAGE…
+//   npm run bench real-start -- IMAGE…
 
 import { loadavg } from 'node:os';
 import * as assert from 'uvu/assert';
 import { openRig } from '../../runtime/rig/rig.ts';
-import { endWithUs } from '../ending.ts';
-import { until } from '../until.ts';
+import { endWithUs } from '../../test/ending.ts';
+import { until } from '../../test/until.ts';
 
 const seeds = 4;
 const firstSecondsMax = 30;

@@ -1,7 +1,7 @@
 // Measures how a site's chores and outages grow with its data. The site has a busy PostgreSQL, and photos of 100 kB in
 // a second volume. After each step, the photos must match their checksums, and no acknowledged row may be missing.
 //
-//     npm run trial large-volumes -- [--release FOLDER] [--skip PATTERN] [MEGABYTES…]
+//     npm run bench large-volumes -- [--release FOLDER] [--skip PATTERN] [MEGABYTES…]
 //
 // With several sizes, such as `0 500 5000`, it also judges the growth from each to the next. Run it alone, because it
 // measures the whole disk. Its power cuts end every process, but lose no cached write; see the trial `power-cut`.
@@ -11,14 +11,14 @@
 
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { say } from './guestbook/stage.ts';
+import { say } from '../../test/trials/guestbook/stage.ts';
 import { diskObstacle, measure } from './large-volumes/measure.ts';
 import { withPhotos } from './large-volumes/photos.ts';
 import { excessiveGrowth, printRun } from './large-volumes/report.ts';
 import type { Run } from './large-volumes/report.ts';
 import { checkAndTidy, steps } from './large-volumes/steps.ts';
-import { openSite } from './life/site.ts';
-import { unsyncedMsMax } from './volumes/unsynced.ts';
+import { openSite } from '../../test/trials/life/site.ts';
+import { unsyncedMsMax } from '../../test/trials/volumes/unsynced.ts';
 
 const { values, positionals } = parseArgs({
   options: { release: { type: 'string' }, skip: { type: 'string', default: '^$' } },

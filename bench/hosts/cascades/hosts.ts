@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pack } from 'tar-stream';
-import { finished } from '../../docker.ts';
+import { finished } from '../../../test/docker.ts';
 import { image, manifests } from './settings.ts';
 
 const source = (name) => join(import.meta.dirname, name);

@@ -1,4 +1,4 @@
-// The settings of the trial, and each one as manifests and as a scenario.
+// The settings of the benchmark, and each one as manifests and as a scenario.
 
 export const image = 'shoal.test/service:1';
 export const timeline = { cutAt: 15, cutFor: 20, seconds: 135 };

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { pipeline } from 'node:stream/promises';
 import { pack } from 'tar-stream';
 import * as assert from 'uvu/assert';
-import type { openSite } from '../life/site.ts';
+import type { openSite } from '../../../test/trials/life/site.ts';
 
 export type Site = Awaited<ReturnType<typeof openSite>>;
 

@@ -4,12 +4,12 @@
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { count, median, printTable, ratio } from '../../bench/figures.ts';
-import { peerOn, printLogs, shoalCommand } from '../e2e/host-cluster.ts';
-import { startHosts } from '../e2e/hosts.ts';
-import { until } from '../until.ts';
-import { mountDisk } from './hosts/disks.ts';
-import { makeSmall } from './witness/small-machine.ts';
+import { count, median, printTable, ratio } from '../figures.ts';
+import { peerOn, printLogs, shoalCommand } from '../../test/e2e/host-cluster.ts';
+import { startHosts } from '../../test/e2e/hosts.ts';
+import { until } from '../../test/until.ts';
+import { mountDisk } from '../../test/trials/hosts/disks.ts';
+import { makeSmall } from '../../test/trials/witness/small-machine.ts';
 
 const rounds = 6;
 const turnSeconds = 3;
@@ -27,7 +27,7 @@ const joining = async (...flags) => [
   '--token',
   await shoal('token', 'create', ...flags),
 ];
-const writer = [process.execPath, join(import.meta.dirname, 'witness/writer.ts'), first.kubeconfig];
+const writer = [process.execPath, join(import.meta.dirname, 'witness-rates/writer.ts'), first.kubeconfig];
 let small;
 
 async function measure(clients) {

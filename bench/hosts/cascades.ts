@@ -1,15 +1,15 @@
 // Holds the simulator's traffic model against a real service on three hosts, of which one is cut off and comes back.
 // It measures the service without faults, prints the predictions, and only then runs the faults: first for each
 // setting, then for loads around the highest safe one. Needs root, Docker, gcc and an idle machine.
-// `npm run trial cascades FILE.json` takes other settings, in the form of cascades/settings.ts. The first one that
+// `npm run bench cascades FILE.json` takes other settings, in the form of cascades/settings.ts. The first one that
 // ends in a retry storm gives the highest safe load.
 
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { printTable } from '../../bench/figures.ts';
+import { printTable } from '../figures.ts';
 import { assert } from '../../cluster/assert.ts';
 import { findCapacity, runScenario } from '../../sim/index.ts';
-import { patienceMs, startHostCluster } from '../e2e/host-cluster.ts';
+import { patienceMs, startHostCluster } from '../../test/e2e/host-cluster.ts';
 import { deploy, importService, sendLoad } from './cascades/hosts.ts';
 import { defaults, scenario, settings as usualSettings, timeline } from './cascades/settings.ts';
 

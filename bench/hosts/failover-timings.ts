@@ -1,10 +1,10 @@
 // Counts the requests that fail while one of three hosts is cut off, under Shoal's timings and under Kubernetes'.
-// `npm run trial failover CUT:STARTUP…` takes other cases, in seconds. Needs root, Docker and gcc.
+// `npm run bench failover-timings CUT:STARTUP…` takes other cases, in seconds. Needs root, Docker and gcc.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { assert } from '../../cluster/assert.ts';
 import { timingsConfigMap } from '../../cluster/state/nodes/timings.ts';
-import { patienceMs, startHostCluster } from '../e2e/host-cluster.ts';
+import { patienceMs, startHostCluster } from '../../test/e2e/host-cluster.ts';
 import { deploy, importService, sendLoad } from './cascades/hosts.ts';
 import { defaults } from './cascades/settings.ts';
 

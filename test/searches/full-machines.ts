@@ -1,5 +1,5 @@
 // Fills three simulated machines with services that request no memory, and fails each node to test whether
-// `shoal status` predicted the outcome. Arguments: [SEEDS [PERCENT…]]. The trial fails if a service is killed after the
+// `shoal status` predicted the outcome. Arguments: [SEEDS [PERCENT…]]. It fails if a service is killed after the
 // node failure, or stays down although the status said "survives". It also fails if the status gives more than one
 // false alarm in ten on machines that are at most half full.
 

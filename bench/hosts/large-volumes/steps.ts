@@ -1,11 +1,11 @@
-// The steps of the trial `large-volumes`, in order, and the checks between them.
+// The steps of the benchmark `large-volumes`, in order, and the checks between them.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import { isPending } from '../../../cluster/objects/records/backups/restore-points.ts';
 import { pointsPath } from '../../../cluster/protocol/restore-points.ts';
-import { until } from '../../until.ts';
-import { say } from '../guestbook/stage.ts';
+import { until } from '../../../test/until.ts';
+import { say } from '../../../test/trials/guestbook/stage.ts';
 import { patienceMs, served } from './measure.ts';
 import { databaseClient } from './photos.ts';
 import type { Gallery, Site } from './photos.ts';

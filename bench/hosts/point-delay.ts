@@ -1,13 +1,13 @@
 // Measures how long `shoal deploy` is delayed by taking a restore point (a snapshot of the project's volumes), on one
 // host with a volume of random data. Needs root and Docker.
 //
-//     npm run trial point-delay -- [MEGABYTES…]
+//     npm run bench point-delay -- [MEGABYTES…]
 
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
-import { busybox } from '../docker.ts';
-import { projectFolder } from '../e2e/compose/desk.ts';
-import { shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import { busybox } from '../../test/docker.ts';
+import { projectFolder } from '../../test/e2e/compose/desk.ts';
+import { shoalCommand, startHostCluster } from '../../test/e2e/host-cluster.ts';
 
 const sizes = process.argv.length > 2 ? process.argv.slice(2).map(Number) : [100];
 const cluster = await startHostCluster({ lans: [0] });

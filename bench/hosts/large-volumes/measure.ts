@@ -5,8 +5,8 @@ import { mkdtempSync, rmSync, statfsSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../../until.ts';
-import { say } from '../guestbook/stage.ts';
+import { until } from '../../../test/until.ts';
+import { say } from '../../../test/trials/guestbook/stage.ts';
 import type { Site } from './photos.ts';
 
 export interface Figures {

@@ -1,6 +1,6 @@
-// Prints the figures of the trial `large-volumes`, and judges how they grow with the data.
+// Prints the figures of the benchmark `large-volumes`, and judges how they grow with the data.
 
-import { printTable } from '../../../bench/figures.ts';
+import { printTable } from '../../figures.ts';
 import type { Figures } from './measure.ts';
 import { steps } from './steps.ts';
 
