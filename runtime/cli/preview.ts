@@ -3,7 +3,7 @@
 import { previewsPath } from '../../cluster/objects/records/previews.ts';
 import type { PreviewSummary } from '../../cluster/objects/records/previews.ts';
 import type { OutputFlag } from '../../sdk/output-option.ts';
-import { projectClient } from '../admin/deploy/client.ts';
+import { projectClient } from '../admin/deploy/live/client.ts';
 import { computer } from '../client/computer.ts';
 import { endpointOf } from '../client/kubeconfig.ts';
 import type { ClientFlags } from '../client/requests.ts';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { readOutline } from '../../runtime/admin/deploy/compose.ts';
+import { readOutline } from '../../runtime/admin/deploy/compose/compose.ts';
 import { seededPicker } from '../file-trees.ts';
 import { needingRegistry } from '../registry.ts';
 import { needingCompose } from './compose/desk.ts';

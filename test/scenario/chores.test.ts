@@ -22,7 +22,7 @@ import { internalAddress } from '../../cluster/objects/network/node-network.ts';
 import { grantAddressesAnnotation, grantsNamespace, personLabel } from '../../cluster/objects/records/grants.ts';
 import { markNode } from '../../runtime/admin/chores/maintenance.ts';
 import { planRole } from '../../runtime/admin/chores/roles.ts';
-import { historyRecordIn } from '../../runtime/admin/deploy/history.ts';
+import { historyRecordIn } from '../../runtime/admin/deploy/live/history.ts';
 import { translate } from '../../runtime/admin/deploy/translate/translate.ts';
 import { apiOver } from '../../runtime/admin/chores/transport.ts';
 import { runChore, finishRepeated } from '../../runtime/admin/chores/chore.ts';

@@ -8,7 +8,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { leftoverName, leftoversOf, splitVolumeName } from '../../cluster/state/volumes/leftovers.ts';
 import { allVolumeHealth, recordOf } from '../../cluster/state/volumes/replicated-volumes.ts';
-import { chooseClass, choiceForProject } from '../../runtime/admin/deploy/storage-class.ts';
+import { chooseClass, choiceForProject } from '../../runtime/admin/deploy/preflight/storage-class.ts';
 import { createClient } from '../../sdk/client.ts';
 import { observer } from '../../sim/world/check/no-checks.ts';
 import { seeItIn } from '../../sim/world/losing.ts';

@@ -34,7 +34,7 @@ export const mutants = {
   'advice-without-data': {
     check: 'advice/dead-end',
     week: 'the advice after a ruinous migration leads to a serving site',
-    swaps: [swap('runtime/admin/deploy/way-back.ts', 'withData(target)', 'undefined', 'const data = ')],
+    swaps: [swap('runtime/admin/deploy/releases/way-back.ts', 'withData(target)', 'undefined', 'const data = ')],
   },
   'only-the-old-release-serves': {
     check: 'data/unasked',
@@ -170,7 +170,7 @@ export const mutants = {
   'rollback-rewrites-its-release': {
     check: 'team/wrong-key',
     week: "a rollback with a new key leaves the release's own key",
-    swaps: [swap('runtime/admin/deploy/releases.ts', 'isSame(base.units, units)', 'true')],
+    swaps: [swap('runtime/admin/deploy/releases/releases.ts', 'isSame(base.units, units)', 'true')],
   },
   'down-deletes-the-secrets': {
     check: 'team/empty-key',

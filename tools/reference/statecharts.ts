@@ -2,7 +2,7 @@
 
 import { chartOf } from '../../actors/node-api/statecharts.ts';
 import type { ChartState } from '../../cluster/protocol/dashboard.ts';
-import { operationMachine } from '../../runtime/admin/deploy/operation.ts';
+import { operationMachine } from '../../runtime/admin/deploy/releases/operation.ts';
 import { findMachines } from './machines.ts';
 import type { FoundMachine } from './machines.ts';
 import { mermaidOf } from './mermaid.ts';
@@ -78,7 +78,10 @@ export async function statechartsPage(): Promise<string> {
     return section(found, summary);
   });
   const others = machines.filter(({ machine }) => !(machine.id in mainCharts)).map((found) => section(found));
-  const operation = section({ file: 'runtime/admin/deploy/operation.ts', machine: operationMachine }, operationSummary);
+  const operation = section(
+    { file: 'runtime/admin/deploy/releases/operation.ts', machine: operationMachine },
+    operationSummary,
+  );
   const parts = [
     introduction,
     '## Lifecycles and protocols',

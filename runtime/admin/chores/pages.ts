@@ -2,7 +2,7 @@
 
 import { pageHostsOf } from '../../../cluster/objects/network/site.ts';
 import { composeServiceOf } from '../../../cluster/objects/records/projects/project-runs.ts';
-import { describeAnswer, inBatches, isChecked, isWorking, visit } from '../deploy/site-checks.ts';
+import { describeAnswer, inBatches, isChecked, isWorking, visit } from '../deploy/rollout/site-checks.ts';
 import type { ChoreContext } from './site.ts';
 
 export interface VisitedPage {

@@ -6,7 +6,7 @@ import { isMarked } from '../../../cluster/objects/records/projects/compose-anno
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { computer } from '../../client/computer.ts';
 import { moverImage } from '../../engines/images/archive.ts';
-import { kinds, podKind } from '../deploy/installed.ts';
+import { kinds, podKind } from '../deploy/live/installed.ts';
 import { managedByLabel, manager } from '../deploy/translate/context.ts';
 import { claimsNamedBy } from '../deploy/translate/deployed.ts';
 import { markPartial, partialCopyAnnotation } from './import-marks.ts';

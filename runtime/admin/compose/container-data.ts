@@ -2,7 +2,7 @@
 
 import { computer } from '../../client/computer.ts';
 import { pathsInContainers } from '../deploy/container-data.ts';
-import { createImageReader } from '../deploy/image-configs.ts';
+import { createImageReader } from '../deploy/images/image-configs.ts';
 import { askCluster } from '../deploy/surroundings.ts';
 import { notesOf } from '../deploy/translate/deployed.ts';
 import type { LiveProject, LiveService } from './project.ts';

@@ -12,7 +12,7 @@ import type { KeptVolume } from '../../../cluster/objects/kinds/kept-volumes.ts'
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { within } from '../../client/waiting.ts';
-import { kinds } from '../deploy/installed.ts';
+import { kinds } from '../deploy/live/installed.ts';
 import { askDeployFacts } from '../deploy/surroundings.ts';
 import { sourceAnnotation } from '../deploy/translate/context.ts';
 import type { Manifest } from '../deploy/translate/context.ts';

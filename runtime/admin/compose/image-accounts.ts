@@ -11,7 +11,7 @@ import { oneOffLabel, untilStarted } from './one-off-pod.ts';
 import { connect, outputOf } from './programs.ts';
 import { podProgram } from './project.ts';
 import type { LiveProject } from './project.ts';
-import { podKind } from '../deploy/installed.ts';
+import { podKind } from '../deploy/live/installed.ts';
 import { manager } from '../deploy/translate/context.ts';
 import { containerIn } from '../deploy/translate/deployed.ts';
 import { moverInstaller, moverMount, moverPath, moverVolume } from '../deploy/translate/mover.ts';

@@ -1,12 +1,12 @@
 // Data moves with the images that wrote it. A tag may have moved since, and another release must not open it unasked.
 
 import { textAt } from '../../../cluster/objects/fields.ts';
-import { repositoryOf } from '../deploy/choices.ts';
-import type { Choices } from '../deploy/choices.ts';
-import { hasMovingTag } from '../deploy/images.ts';
-import { inspectLocal, isInRegistry, tagLocally } from '../deploy/local-images.ts';
-import { readReleases } from '../deploy/release-store.ts';
-import { deployedUnits } from '../deploy/releases.ts';
+import { repositoryOf } from '../deploy/live/choices.ts';
+import type { Choices } from '../deploy/live/choices.ts';
+import { hasMovingTag } from '../deploy/images/images.ts';
+import { inspectLocal, isInRegistry, tagLocally } from '../deploy/images/local-images.ts';
+import { readReleases } from '../deploy/releases/release-store.ts';
+import { deployedUnits } from '../deploy/releases/releases.ts';
 import { objectName } from '../deploy/translate/context.ts';
 import { containerIn, imageIn, notesOf, viewsOf } from '../deploy/translate/deployed.ts';
 import type { DockerContainer } from './local-places.ts';

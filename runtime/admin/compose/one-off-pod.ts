@@ -3,10 +3,10 @@
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import type { Client, ObjectInput } from '../../../sdk/client.ts';
 import { until, within } from '../../client/waiting.ts';
-import { podKind } from '../deploy/installed.ts';
-import { listIfAllowed, nodeKind } from '../deploy/preflight.ts';
-import { mayRun } from '../deploy/stop.ts';
-import { runtimeObstacle } from '../deploy/unplaceable.ts';
+import { podKind } from '../deploy/live/installed.ts';
+import { listIfAllowed, nodeKind } from '../deploy/preflight/preflight.ts';
+import { mayRun } from '../deploy/live/stop.ts';
+import { runtimeObstacle } from '../deploy/preflight/unplaceable.ts';
 
 /** `run` or `data`. Such a pod has no service label, so no Service sends it requests. */
 export const oneOffLabel = 'shoal.dev/one-off';

@@ -3,8 +3,8 @@
 import { messageOf } from '../../../cluster/error-message.ts';
 import { fullName, parseImageName } from '../../../cluster/objects/records/images/image-name.ts';
 import type { ImageList } from '../../../cluster/protocol/image-store.ts';
-import { hasMovingTag } from '../deploy/images.ts';
-import { once } from '../deploy/once.ts';
+import { hasMovingTag } from '../deploy/images/images.ts';
+import { once } from '../deploy/images/once.ts';
 import type { Project } from '../deploy/translate/project.ts';
 
 export interface DeployedImage {

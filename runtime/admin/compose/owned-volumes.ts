@@ -2,7 +2,7 @@
 
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { Client } from '../../../sdk/client.ts';
-import { isOurs } from '../deploy/installed.ts';
+import { isOurs } from '../deploy/live/installed.ts';
 import { objectName, sourceAnnotation } from '../deploy/translate/context.ts';
 import type { Project } from '../deploy/translate/project.ts';
 

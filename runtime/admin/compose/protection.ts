@@ -11,7 +11,7 @@ import {
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { ApiError } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
-import { readChoices, remember } from '../deploy/choices.ts';
+import { readChoices, remember } from '../deploy/live/choices.ts';
 import { askDeployFacts } from '../deploy/surroundings.ts';
 import { namespaceOf } from '../deploy/translate/translate.ts';
 

@@ -7,8 +7,8 @@ import type { KeptVolume } from '../../../cluster/objects/kinds/kept-volumes.ts'
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { computer } from '../../client/computer.ts';
-import { readChoices, remember } from '../deploy/choices.ts';
-import { kinds } from '../deploy/installed.ts';
+import { readChoices, remember } from '../deploy/live/choices.ts';
+import { kinds } from '../deploy/live/installed.ts';
 
 export const volumeOf = (claim: object): string => textAt(claim, 'spec.volumeName');
 

@@ -5,7 +5,7 @@ import { isAbsolute, posix, resolve } from 'node:path';
 import { at, fieldsOf, listAt, textAt, withAt } from '../../../cluster/objects/fields.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { moverImage } from '../../engines/images/archive.ts';
-import { folderOf } from '../deploy/nested-claims.ts';
+import { folderOf } from '../deploy/changes/nested-claims.ts';
 import { sourceAnnotation } from '../deploy/translate/context.ts';
 import type { Manifest } from '../deploy/translate/context.ts';
 import { cleanPath, isBelow, machinePath, pathFrom } from '../deploy/translate/paths.ts';

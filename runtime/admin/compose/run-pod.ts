@@ -6,8 +6,8 @@
 import { finishOnSuccessAnnotation } from '../../../cluster/objects/records/projects/compose-annotations.ts';
 import { at, fieldsOf, listAt, textAt } from '../../../cluster/objects/fields.ts';
 import type { ImageConfig } from '../../../cluster/objects/records/images/image-config.ts';
-import { inspectLocal } from '../deploy/local-images.ts';
-import { podKind } from '../deploy/installed.ts';
+import { inspectLocal } from '../deploy/images/local-images.ts';
+import { podKind } from '../deploy/live/installed.ts';
 import { literal } from '../deploy/translate/hidden-values.ts';
 import { managedByLabel, manager, runOfLabel } from '../deploy/translate/context.ts';
 import type { Manifest } from '../deploy/translate/context.ts';

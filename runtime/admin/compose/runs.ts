@@ -7,7 +7,7 @@ import type { ProjectHistory, Run } from '../../../cluster/protocol/kept-logs.ts
 import { ApiError } from '../../../sdk/client.ts';
 import { computer } from '../../client/computer.ts';
 import { openStream } from '../../client/transport.ts';
-import { mayRun } from '../deploy/stop.ts';
+import { mayRun } from '../deploy/live/stop.ts';
 import { containerOf } from './project.ts';
 import type { LiveProject, LiveService } from './project.ts';
 import { brokenLogMarker } from '../../../cluster/protocol/request.ts';

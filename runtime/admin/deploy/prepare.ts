@@ -1,18 +1,18 @@
 // Turns a project into the objects to write: pins and reads its images, translates it, and has the cluster check that.
 
 import type { Client } from '../../../sdk/client.ts';
-import { remember } from './choices.ts';
-import type { Choices } from './choices.ts';
-import { withExternalsNoted } from './externals.ts';
-import type { ImageReader } from './image-configs.ts';
-import { findIn } from './installed.ts';
-import { keepingPods } from './kept-pods.ts';
-import { preflight, tryPlan } from './preflight.ts';
+import { remember } from './live/choices.ts';
+import type { Choices } from './live/choices.ts';
+import { withExternalsNoted } from './changes/externals.ts';
+import type { ImageReader } from './images/image-configs.ts';
+import { findIn } from './live/installed.ts';
+import { keepingPods } from './changes/kept-pods.ts';
+import { preflight, tryPlan } from './preflight/preflight.ts';
 import { refuse } from './request.ts';
 import type { Request } from './request.ts';
 import { resolveImages } from './resolve-images.ts';
-import { settleClass } from './storage-class.ts';
-import type { ClassChoice } from './storage-class.ts';
+import { settleClass } from './preflight/storage-class.ts';
+import type { ClassChoice } from './preflight/storage-class.ts';
 import { askCluster, surroundingsOf } from './surroundings.ts';
 import type { ClusterFacts } from './surroundings.ts';
 import { liveWorkloadOf, objectName } from './translate/context.ts';

@@ -1,7 +1,7 @@
 // What a command asks to have deployed, and how it is refused.
 
-import type { Choices } from './choices.ts';
-import type { Compose } from './compose.ts';
+import type { Choices } from './live/choices.ts';
+import type { Compose } from './compose/compose.ts';
 import type { FolderKind } from './translate/context.ts';
 import type { Project } from './translate/project.ts';
 import type { Doubt } from './translate/translate.ts';

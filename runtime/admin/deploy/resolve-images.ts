@@ -6,16 +6,16 @@ import { levelSupports } from '../../../cluster/features.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { Client } from '../../../sdk/client.ts';
-import { buildImages } from './build-images.ts';
-import { nodesFor } from './build-platforms.ts';
-import type { PlacementFacts } from './build-platforms.ts';
-import { merged, repositoryOf } from './choices.ts';
-import type { Choices } from './choices.ts';
-import { withAllProfiles } from './compose.ts';
-import { readReleases } from './release-store.ts';
-import { deployedUnits } from './releases.ts';
-import { createImageReader } from './image-configs.ts';
-import type { ImageReader, ReadImage } from './image-configs.ts';
+import { buildImages } from './images/build-images.ts';
+import { nodesFor } from './images/build-platforms.ts';
+import type { PlacementFacts } from './images/build-platforms.ts';
+import { merged, repositoryOf } from './live/choices.ts';
+import type { Choices } from './live/choices.ts';
+import { withAllProfiles } from './compose/compose.ts';
+import { readReleases } from './releases/release-store.ts';
+import { deployedUnits } from './releases/releases.ts';
+import { createImageReader } from './images/image-configs.ts';
+import type { ImageReader, ReadImage } from './images/image-configs.ts';
 import {
   architectureFindingOf,
   buildActionOf,
@@ -25,16 +25,16 @@ import {
   findingOf,
   hasTag,
   warning,
-} from './image-decisions.ts';
-import type { Finding, Shortfall } from './image-decisions.ts';
-import { createImagePusher, hasCopy, unknownDigest } from './image-pusher.ts';
-import type { ImagePusher } from './image-pusher.ts';
-import { hasMovingTag, knownImagesOf, pin, storedImagesFor } from './images.ts';
-import type { ImageSources } from './images.ts';
-import { workloadsIn } from './installed.ts';
-import { inspectLocal, isInRegistry } from './local-images.ts';
-import { hasOneOff } from './migrations.ts';
-import { once } from './once.ts';
+} from './images/image-decisions.ts';
+import type { Finding, Shortfall } from './images/image-decisions.ts';
+import { createImagePusher, hasCopy, unknownDigest } from './images/image-pusher.ts';
+import type { ImagePusher } from './images/image-pusher.ts';
+import { hasMovingTag, knownImagesOf, pin, storedImagesFor } from './images/images.ts';
+import type { ImageSources } from './images/images.ts';
+import { workloadsIn } from './live/installed.ts';
+import { inspectLocal, isInRegistry } from './images/local-images.ts';
+import { hasOneOff } from './releases/migrations.ts';
+import { once } from './images/once.ts';
 import { refuse } from './request.ts';
 import type { Request } from './request.ts';
 import type { ClusterFacts } from './surroundings.ts';

@@ -7,7 +7,7 @@ import { compareQuantities } from '../../../cluster/objects/quantity.ts';
 import { replicatedClassName } from '../../../cluster/objects/kinds/replicated-class.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import type { ContainerPath } from './container-data.ts';
-import { findIn, kinds, serviceOf, workloadsIn } from './installed.ts';
+import { findIn, kinds, serviceOf, workloadsIn } from './live/installed.ts';
 import type { Manifest } from './translate/context.ts';
 import { claimsNamedBy, dataMountsOf, notesOf } from './translate/deployed.ts';
 import type { DataMount } from './translate/deployed.ts';

@@ -19,7 +19,7 @@ import { pushLostImages } from '../../admin/backup/namespace-images.ts';
 import { awaitWorkloads } from '../../admin/backup/restored-workloads.ts';
 import { endpointOf } from '../../client/kubeconfig.ts';
 import type { Restore } from '../../admin/backup/namespace-restore.ts';
-import { projectClient } from '../../admin/deploy/client.ts';
+import { projectClient } from '../../admin/deploy/live/client.ts';
 import type { Hook } from './after-refresh.ts';
 import { copiedFromAnnotation, refreshCopy, requireCopy, restorePoint } from './data-restore.ts';
 import { findSource } from './namespace-source.ts';

@@ -31,13 +31,13 @@ import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose
 import { projectVolumes } from '../../admin/compose/volumes.ts';
 import type { ProjectVolume } from '../../admin/compose/volumes.ts';
 import { readProtection } from '../../admin/compose/protection.ts';
-import { remember } from '../../admin/deploy/choices.ts';
-import { namespaceFor } from '../../admin/deploy/history.ts';
-import { claimNamespace } from '../../admin/deploy/release-store.ts';
-import { kinds, podKind } from '../../admin/deploy/installed.ts';
-import { markEditsSeen } from '../../admin/deploy/local-edits.ts';
-import { isInside, overlaps } from '../../admin/deploy/nested-claims.ts';
-import { mayRun } from '../../admin/deploy/stop.ts';
+import { remember } from '../../admin/deploy/live/choices.ts';
+import { namespaceFor } from '../../admin/deploy/live/history.ts';
+import { claimNamespace } from '../../admin/deploy/releases/release-store.ts';
+import { kinds, podKind } from '../../admin/deploy/live/installed.ts';
+import { markEditsSeen } from '../../admin/deploy/changes/local-edits.ts';
+import { isInside, overlaps } from '../../admin/deploy/changes/nested-claims.ts';
+import { mayRun } from '../../admin/deploy/live/stop.ts';
 import type { Manifest } from '../../admin/deploy/translate/context.ts';
 import { claimsNamedBy, containerIn } from '../../admin/deploy/translate/deployed.ts';
 import { folderQuestion } from '../deploy/plan.ts';
@@ -49,7 +49,7 @@ import { createProgress } from '../terminal/progress.ts';
 import { interruption, locked } from './terminal.ts';
 import { messageOf } from '../../../cluster/error-message.ts';
 import type { CronJob } from '../../../cluster/objects/kinds/job.ts';
-import { listSchedules, setSuspended, stopSchedules } from '../../admin/deploy/schedules.ts';
+import { listSchedules, setSuspended, stopSchedules } from '../../admin/deploy/live/schedules.ts';
 
 export interface DataFlags extends ProjectFlags {
   readonly yes?: boolean;

@@ -6,7 +6,7 @@ import type { Operation } from '../../../cluster/objects/records/projects/releas
 import { listPoints } from '../../admin/backup/points.ts';
 import { findProject } from '../../admin/compose/project.ts';
 import type { ProjectFlags } from '../../admin/compose/project.ts';
-import { readReleases } from '../../admin/deploy/release-store.ts';
+import { readReleases } from '../../admin/deploy/releases/release-store.ts';
 import { filesIn, profilesIn } from '../../admin/deploy/sources/record.ts';
 import { computer } from '../../client/computer.ts';
 import { table } from '../status.ts';

@@ -16,13 +16,13 @@ import { labelsOf, openProject, refuseUnfinishedImports, servicesOf } from '../.
 import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
 import { readProtection } from '../../admin/compose/protection.ts';
 import type { Protection } from '../../admin/compose/protection.ts';
-import { isOurs, kinds, listInstalled, podKind, serviceOf } from '../../admin/deploy/installed.ts';
-import { domainLoss, serviceLoss } from '../../admin/deploy/losses.ts';
-import { checkAllowed } from '../../admin/deploy/operation.ts';
-import { openReleases } from '../../admin/deploy/release-store.ts';
-import type { ReleaseStore } from '../../admin/deploy/release-store.ts';
-import { projectRemoved } from '../../admin/deploy/releases.ts';
-import { mayRun } from '../../admin/deploy/stop.ts';
+import { isOurs, kinds, listInstalled, podKind, serviceOf } from '../../admin/deploy/live/installed.ts';
+import { domainLoss, serviceLoss } from '../../admin/deploy/changes/losses.ts';
+import { checkAllowed } from '../../admin/deploy/releases/operation.ts';
+import { openReleases } from '../../admin/deploy/releases/release-store.ts';
+import type { ReleaseStore } from '../../admin/deploy/releases/release-store.ts';
+import { projectRemoved } from '../../admin/deploy/releases/releases.ts';
+import { mayRun } from '../../admin/deploy/live/stop.ts';
 import { askDeployFacts } from '../../admin/deploy/surroundings.ts';
 import { objectName } from '../../admin/deploy/translate/context.ts';
 import { claimsNamedBy } from '../../admin/deploy/translate/deployed.ts';
@@ -33,7 +33,7 @@ import { warn } from '../deploy/report.ts';
 import { createProgress } from '../terminal/progress.ts';
 import { locked } from './terminal.ts';
 import type { CronJob } from '../../../cluster/objects/kinds/job.ts';
-import { listSchedules, setSuspended, stopSchedules } from '../../admin/deploy/schedules.ts';
+import { listSchedules, setSuspended, stopSchedules } from '../../admin/deploy/live/schedules.ts';
 
 export interface StopFlags extends ProjectFlags {
   /** In seconds. */

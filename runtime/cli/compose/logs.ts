@@ -13,7 +13,7 @@ import { findProject, servicesOf } from '../../admin/compose/project.ts';
 import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
 import { readLines, sourcesOf } from '../../admin/compose/runs.ts';
 import type { LineRange, LogLine, LogSource } from '../../admin/compose/runs.ts';
-import { mayRun } from '../../admin/deploy/stop.ts';
+import { mayRun } from '../../admin/deploy/live/stop.ts';
 import { messageOf } from '../../../cluster/error-message.ts';
 
 export interface LogsFlags extends ProjectFlags {

@@ -8,7 +8,7 @@ import { listOneOffs, oneOffLabel } from '../../admin/compose/one-off-pod.ts';
 import { findProject, servicesOf } from '../../admin/compose/project.ts';
 import type { ProjectFlags } from '../../admin/compose/project.ts';
 import { historyOf } from '../../admin/compose/runs.ts';
-import { kinds, serviceOf } from '../../admin/deploy/installed.ts';
+import { kinds, serviceOf } from '../../admin/deploy/live/installed.ts';
 import { computer } from '../../client/computer.ts';
 import { table } from '../status.ts';
 import { ageText } from '../terminal/age.ts';

@@ -9,13 +9,13 @@ import { scheduleOf } from '../../../cluster/objects/records/projects/schedules.
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { containerOf, findProject } from '../../admin/compose/project.ts';
 import type { LiveProject, ProjectFlags } from '../../admin/compose/project.ts';
-import { kinds, podKind, serviceOf } from '../../admin/deploy/installed.ts';
-import { listSchedules } from '../../admin/deploy/schedules.ts';
-import { podsOf } from '../../admin/deploy/stop.ts';
+import { kinds, podKind, serviceOf } from '../../admin/deploy/live/installed.ts';
+import { listSchedules } from '../../admin/deploy/live/schedules.ts';
+import { podsOf } from '../../admin/deploy/live/stop.ts';
 import { askDeployFacts } from '../../admin/deploy/surroundings.ts';
 import { objectName } from '../../admin/deploy/translate/context.ts';
 import { describeTime } from '../../admin/deploy/translate/schedules.ts';
-import { terminationOf } from '../../admin/deploy/verdict.ts';
+import { terminationOf } from '../../admin/deploy/live/verdict.ts';
 import { computer } from '../../client/computer.ts';
 import { openClient } from '../../client/requests.ts';
 import { table } from '../status.ts';

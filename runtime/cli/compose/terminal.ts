@@ -1,11 +1,11 @@
 // What the compose commands share about the user's terminal: its streams, Ctrl-C, and the project's lock.
 
 import { spawnSync } from 'node:child_process';
-import { withProjectLock } from '../../admin/deploy/lock.ts';
+import { withProjectLock } from '../../admin/deploy/live/lock.ts';
 import type { LiveProject } from '../../admin/compose/project.ts';
-import type { CommandEvent } from '../../admin/deploy/operation.ts';
-import { namespaceFor } from '../../admin/deploy/history.ts';
-import { claimNamespace, requireAllowed } from '../../admin/deploy/release-store.ts';
+import type { CommandEvent } from '../../admin/deploy/releases/operation.ts';
+import { namespaceFor } from '../../admin/deploy/live/history.ts';
+import { claimNamespace, requireAllowed } from '../../admin/deploy/releases/release-store.ts';
 import { namespaceOf } from '../../admin/deploy/translate/translate.ts';
 import { computer } from '../../client/computer.ts';
 import type { Streams } from '../../client/remote-command.ts';

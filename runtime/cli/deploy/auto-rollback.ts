@@ -8,18 +8,24 @@ import type { Node } from '../../../cluster/objects/types.ts';
 import { volumesPath } from '../../../cluster/state/volumes/volume-listing.ts';
 import type { VolumeList } from '../../../cluster/state/volumes/volume-listing.ts';
 import { ApiError } from '../../../sdk/client.ts';
-import type { PatientClient } from '../../admin/deploy/client.ts';
+import type { PatientClient } from '../../admin/deploy/live/client.ts';
 import { listPoints, setAside, takePoint } from '../../admin/backup/points.ts';
-import { clusterFaultIn, decide, startedIn, startingIn, volumeFaultIn } from '../../admin/deploy/failure-policy.ts';
-import { findIn, serviceOf, workloadsIn } from '../../admin/deploy/installed.ts';
-import { listIfAllowed, nodeKind } from '../../admin/deploy/preflight.ts';
-import { releaseAt } from '../../admin/deploy/releases.ts';
-import type { SiteVerdict } from '../../admin/deploy/site-checks.ts';
+import {
+  clusterFaultIn,
+  decide,
+  startedIn,
+  startingIn,
+  volumeFaultIn,
+} from '../../admin/deploy/rollout/failure-policy.ts';
+import { findIn, serviceOf, workloadsIn } from '../../admin/deploy/live/installed.ts';
+import { listIfAllowed, nodeKind } from '../../admin/deploy/preflight/preflight.ts';
+import { releaseAt } from '../../admin/deploy/releases/releases.ts';
+import type { SiteVerdict } from '../../admin/deploy/rollout/site-checks.ts';
 import { isActive } from '../../admin/deploy/situation.ts';
 import { askCluster } from '../../admin/deploy/surroundings.ts';
 import { runsIn } from '../../admin/deploy/translate/workload.ts';
 import type { Unit } from '../../admin/deploy/translate/workload.ts';
-import { wayBackText } from '../../admin/deploy/way-back.ts';
+import { wayBackText } from '../../admin/deploy/releases/way-back.ts';
 import { computer } from '../../client/computer.ts';
 import { planDataRollback, rollBackData } from './data-rollback.ts';
 import type { DataPlan } from './data-rollback.ts';

@@ -3,12 +3,12 @@
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import { ApiError } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
-import { listInstalled, workloadsIn } from '../../admin/deploy/installed.ts';
-import { listCronJobs } from '../../admin/deploy/schedules.ts';
-import { leftoversOf, outdatedSchedules, supersededIn, unusedClaims } from '../../admin/deploy/leftovers.ts';
-import { deployedUnits } from '../../admin/deploy/releases.ts';
-import type { Releases } from '../../admin/deploy/releases.ts';
-import { stopWorkload } from '../../admin/deploy/stop.ts';
+import { listInstalled, workloadsIn } from '../../admin/deploy/live/installed.ts';
+import { listCronJobs } from '../../admin/deploy/live/schedules.ts';
+import { leftoversOf, outdatedSchedules, supersededIn, unusedClaims } from '../../admin/deploy/changes/leftovers.ts';
+import { deployedUnits } from '../../admin/deploy/releases/releases.ts';
+import type { Releases } from '../../admin/deploy/releases/releases.ts';
+import { stopWorkload } from '../../admin/deploy/live/stop.ts';
 import { computer } from '../../client/computer.ts';
 import type { DeployFlags } from './deploy.ts';
 import type { NextRelease } from './release.ts';

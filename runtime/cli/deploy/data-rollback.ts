@@ -8,9 +8,9 @@ import type { Deployment, KubeObject } from '../../../cluster/objects/types.ts';
 import type { PointSummary } from '../../../cluster/protocol/restore-points.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { endRestore, listPoints, preparePoint, switchToPoint, watchPoint } from '../../admin/backup/points.ts';
-import { findIn, kinds, listInstalled, workloadsIn } from '../../admin/deploy/installed.ts';
-import { orphansIn, projectClaims, versionOf } from '../../admin/deploy/migrations.ts';
-import { timeNow } from '../../admin/deploy/release-store.ts';
+import { findIn, kinds, listInstalled, workloadsIn } from '../../admin/deploy/live/installed.ts';
+import { orphansIn, projectClaims, versionOf } from '../../admin/deploy/releases/migrations.ts';
+import { timeNow } from '../../admin/deploy/releases/release-store.ts';
 import {
   changed,
   codeOrderOf,
@@ -21,15 +21,15 @@ import {
   releaseAt,
   replacedBy,
   undoPointTaken,
-} from '../../admin/deploy/releases.ts';
-import type { Releases } from '../../admin/deploy/releases.ts';
-import { isLive } from '../../admin/deploy/rollback-checks.ts';
+} from '../../admin/deploy/releases/releases.ts';
+import type { Releases } from '../../admin/deploy/releases/releases.ts';
+import { isLive } from '../../admin/deploy/releases/rollback-checks.ts';
 import { isActive } from '../../admin/deploy/situation.ts';
-import { startWorkload, stopWorkload } from '../../admin/deploy/stop.ts';
+import { startWorkload, stopWorkload } from '../../admin/deploy/live/stop.ts';
 import { hashOf } from '../../admin/deploy/translate/context.ts';
 import { claimsNamedBy } from '../../admin/deploy/translate/deployed.ts';
 import type { Unit } from '../../admin/deploy/translate/workload.ts';
-import { choosePoint, rollbackCommand, withUnrecordedPoint } from '../../admin/deploy/way-back.ts';
+import { choosePoint, rollbackCommand, withUnrecordedPoint } from '../../admin/deploy/releases/way-back.ts';
 import { computer } from '../../client/computer.ts';
 import { describePoint, describePoints, takeUndoPoint } from '../backup/point-restore.ts';
 import { warn } from './report.ts';

@@ -12,13 +12,13 @@ import {
   workloadVariable,
 } from '../../../cluster/objects/records/projects/test-template.ts';
 import { asUnderDocker } from '../../admin/deploy/as-under-docker.ts';
-import type { Compose } from '../../admin/deploy/compose.ts';
-import { inspectLocal } from '../../admin/deploy/local-images.ts';
-import { orderedObjectsOf } from '../../admin/deploy/ordered-objects.ts';
+import type { Compose } from '../../admin/deploy/compose/compose.ts';
+import { inspectLocal } from '../../admin/deploy/images/local-images.ts';
+import { orderedObjectsOf } from '../../admin/deploy/rollout/ordered-objects.ts';
 import { partOf } from '../../admin/deploy/prepare.ts';
 import { refuse } from '../../admin/deploy/request.ts';
-import { selectServices } from '../../admin/deploy/selection.ts';
-import type { SelectionFlags } from '../../admin/deploy/selection.ts';
+import { selectServices } from '../../admin/deploy/compose/selection.ts';
+import type { SelectionFlags } from '../../admin/deploy/compose/selection.ts';
 import { factsWithoutCluster, surroundingsOf } from '../../admin/deploy/surroundings.ts';
 import { objectName } from '../../admin/deploy/translate/context.ts';
 import type { Manifest } from '../../admin/deploy/translate/context.ts';

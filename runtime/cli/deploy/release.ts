@@ -5,23 +5,23 @@ import type { Client } from '../../../sdk/client.ts';
 import { removePartialCopies } from '../../admin/compose/claim-place.ts';
 import { unfinishedImportOf, unmark } from '../../admin/compose/import-marks.ts';
 import { disown } from '../../admin/compose/owned-volumes.ts';
-import { changesOf } from '../../admin/deploy/changes.ts';
-import type { Changes } from '../../admin/deploy/changes.ts';
-import { isNews, merged, remember } from '../../admin/deploy/choices.ts';
+import { changesOf } from '../../admin/deploy/changes/changes.ts';
+import type { Changes } from '../../admin/deploy/changes/changes.ts';
+import { isNews, merged, remember } from '../../admin/deploy/live/choices.ts';
 import { pathsInContainers } from '../../admin/deploy/container-data.ts';
-import { changedExternals } from '../../admin/deploy/externals.ts';
-import { podsWithImagesOf, policyOf } from '../../admin/deploy/failure-policy.ts';
-import type { FailureKind, Policy } from '../../admin/deploy/failure-policy.ts';
-import { findIn, serviceOf, workloadsIn, wouldRestart, write } from '../../admin/deploy/installed.ts';
-import { hasOneOff, migratingServices, orphansIn, updatedServices } from '../../admin/deploy/migrations.ts';
-import { monitor } from '../../admin/deploy/monitor.ts';
-import { checkAllowed } from '../../admin/deploy/operation.ts';
-import type { CommandEvent } from '../../admin/deploy/operation.ts';
-import { shortUserName } from '../../admin/deploy/origin.ts';
-import { timeNow } from '../../admin/deploy/release-store.ts';
-import type { ReleaseStore } from '../../admin/deploy/release-store.ts';
-import { createReleaseWatch } from '../../admin/deploy/release-watch.ts';
-import type { ReleaseWatch } from '../../admin/deploy/release-watch.ts';
+import { changedExternals } from '../../admin/deploy/changes/externals.ts';
+import { podsWithImagesOf, policyOf } from '../../admin/deploy/rollout/failure-policy.ts';
+import type { FailureKind, Policy } from '../../admin/deploy/rollout/failure-policy.ts';
+import { findIn, serviceOf, workloadsIn, wouldRestart, write } from '../../admin/deploy/live/installed.ts';
+import { hasOneOff, migratingServices, orphansIn, updatedServices } from '../../admin/deploy/releases/migrations.ts';
+import { monitor } from '../../admin/deploy/rollout/monitor.ts';
+import { checkAllowed } from '../../admin/deploy/releases/operation.ts';
+import type { CommandEvent } from '../../admin/deploy/releases/operation.ts';
+import { shortUserName } from '../../admin/deploy/releases/origin.ts';
+import { timeNow } from '../../admin/deploy/releases/release-store.ts';
+import type { ReleaseStore } from '../../admin/deploy/releases/release-store.ts';
+import { createReleaseWatch } from '../../admin/deploy/rollout/release-watch.ts';
+import type { ReleaseWatch } from '../../admin/deploy/rollout/release-watch.ts';
 import {
   currentUnits,
   deployedUnits,
@@ -37,16 +37,16 @@ import {
   withEvent,
   withWatchedHosts,
   withWorkingHosts,
-} from '../../admin/deploy/releases.ts';
-import type { Releases } from '../../admin/deploy/releases.ts';
+} from '../../admin/deploy/releases/releases.ts';
+import type { Releases } from '../../admin/deploy/releases/releases.ts';
 import type { Prepared } from '../../admin/deploy/prepare.ts';
 import { refuse } from '../../admin/deploy/request.ts';
-import { followersOf } from '../../admin/deploy/restarts.ts';
-import { rollOut } from '../../admin/deploy/rollout.ts';
-import type { Failure } from '../../admin/deploy/rollout.ts';
+import { followersOf } from '../../admin/deploy/changes/restarts.ts';
+import { rollOut } from '../../admin/deploy/rollout/rollout.ts';
+import type { Failure } from '../../admin/deploy/rollout/rollout.ts';
 import { withoutProfiles } from '../../admin/deploy/sources/record.ts';
 import { claimsIn, isActive } from '../../admin/deploy/situation.ts';
-import { startWorkload, stopWorkload } from '../../admin/deploy/stop.ts';
+import { startWorkload, stopWorkload } from '../../admin/deploy/live/stop.ts';
 import { objectName } from '../../admin/deploy/translate/context.ts';
 import { claimsNamedBy, guestsOf } from '../../admin/deploy/translate/deployed.ts';
 import type { Project } from '../../admin/deploy/translate/project.ts';
@@ -62,8 +62,8 @@ import { confirmLosses } from './protection.ts';
 import { failureText, warn } from './report.ts';
 import { checkPromisedRollback } from './rollback-promise.ts';
 import { judgeSites } from './sites.ts';
-import { isChecked, sitesToCheck, visitBefore } from '../../admin/deploy/site-checks.ts';
-import type { CheckedSite, SiteVerdict } from '../../admin/deploy/site-checks.ts';
+import { isChecked, sitesToCheck, visitBefore } from '../../admin/deploy/rollout/site-checks.ts';
+import type { CheckedSite, SiteVerdict } from '../../admin/deploy/rollout/site-checks.ts';
 import { levelSupports } from '../../../cluster/features.ts';
 import {
   awaitEarlierCopies,

@@ -1,7 +1,7 @@
 // Keeps a deployment from repeating the warnings about the file that the last one gave, so that a new one stands out.
 
 import { hashText } from '../../../cluster/random.ts';
-import type { Choices } from '../../admin/deploy/choices.ts';
+import type { Choices } from '../../admin/deploy/live/choices.ts';
 import { computer } from '../../client/computer.ts';
 import { warn } from './report.ts';
 

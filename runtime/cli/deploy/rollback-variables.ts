@@ -2,9 +2,9 @@
 // here, and so runs with the values that last worked.
 
 import type { Operation } from '../../../cluster/objects/records/projects/releases.ts';
-import { withoutOneOffs } from '../../admin/deploy/migrations.ts';
-import type { ReleaseStore } from '../../admin/deploy/release-store.ts';
-import type { Releases } from '../../admin/deploy/releases.ts';
+import { withoutOneOffs } from '../../admin/deploy/releases/migrations.ts';
+import type { ReleaseStore } from '../../admin/deploy/releases/release-store.ts';
+import type { Releases } from '../../admin/deploy/releases/releases.ts';
 import { withStoredValues } from '../../admin/deploy/variables/rollback-values.ts';
 import { storedIn } from '../../admin/deploy/variables/stored.ts';
 import { computer } from '../../client/computer.ts';

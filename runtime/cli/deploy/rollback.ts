@@ -1,25 +1,25 @@
 // `shoal deploy --rollback`: deploys an earlier release again. With --data, restores its data first.
 
 import type { Operation } from '../../../cluster/objects/records/projects/releases.ts';
-import type { PatientClient } from '../../admin/deploy/client.ts';
+import type { PatientClient } from '../../admin/deploy/live/client.ts';
 import { listPoints } from '../../admin/backup/points.ts';
 import type { PointScope } from '../../admin/backup/points.ts';
-import { withExternalsNoted } from '../../admin/deploy/externals.ts';
-import { createImageReader } from '../../admin/deploy/image-configs.ts';
-import { findIn } from '../../admin/deploy/installed.ts';
-import { withoutOneOffs } from '../../admin/deploy/migrations.ts';
-import { hasSwitched } from '../../admin/deploy/operation.ts';
-import { preflight } from '../../admin/deploy/preflight.ts';
-import { openReleases } from '../../admin/deploy/release-store.ts';
-import type { ReleaseStore } from '../../admin/deploy/release-store.ts';
-import { codeOrderOf, migrationsCrossed } from '../../admin/deploy/releases.ts';
-import type { Release } from '../../admin/deploy/releases.ts';
+import { withExternalsNoted } from '../../admin/deploy/changes/externals.ts';
+import { createImageReader } from '../../admin/deploy/images/image-configs.ts';
+import { findIn } from '../../admin/deploy/live/installed.ts';
+import { withoutOneOffs } from '../../admin/deploy/releases/migrations.ts';
+import { hasSwitched } from '../../admin/deploy/releases/operation.ts';
+import { preflight } from '../../admin/deploy/preflight/preflight.ts';
+import { openReleases } from '../../admin/deploy/releases/release-store.ts';
+import type { ReleaseStore } from '../../admin/deploy/releases/release-store.ts';
+import { codeOrderOf, migrationsCrossed } from '../../admin/deploy/releases/releases.ts';
+import type { Release } from '../../admin/deploy/releases/releases.ts';
 import { refuse } from '../../admin/deploy/request.ts';
-import { checkDirection, missingParts } from '../../admin/deploy/rollback-checks.ts';
+import { checkDirection, missingParts } from '../../admin/deploy/releases/rollback-checks.ts';
 import { askCluster } from '../../admin/deploy/surroundings.ts';
 import { claimsNamedBy, guestsOf, notesOf } from '../../admin/deploy/translate/deployed.ts';
 import type { Plan } from '../../admin/deploy/translate/translate.ts';
-import { rollbackCommand, rollbackTarget } from '../../admin/deploy/way-back.ts';
+import { rollbackCommand, rollbackTarget } from '../../admin/deploy/releases/way-back.ts';
 import { computer } from '../../client/computer.ts';
 import { confirmRestore } from '../backup/point-restore.ts';
 import { confirmed } from '../terminal/ask.ts';

@@ -1,11 +1,11 @@
 // Finds out what still serves after a failed deployment. Data that users may have written must not go back unasked.
 
 import type { Pod } from '../../../cluster/objects/types.ts';
-import { entrancesOf, isPublicRoute, mayServe, sitesOf, takesRequests } from '../../admin/deploy/entrances.ts';
-import { podsWithImagesOf } from '../../admin/deploy/failure-policy.ts';
-import { podKind, serviceOf } from '../../admin/deploy/installed.ts';
-import type { Release } from '../../admin/deploy/releases.ts';
-import { isChecked, isWorking, visit } from '../../admin/deploy/site-checks.ts';
+import { entrancesOf, isPublicRoute, mayServe, sitesOf, takesRequests } from '../../admin/deploy/rollout/entrances.ts';
+import { podsWithImagesOf } from '../../admin/deploy/rollout/failure-policy.ts';
+import { podKind, serviceOf } from '../../admin/deploy/live/installed.ts';
+import type { Release } from '../../admin/deploy/releases/releases.ts';
+import { isChecked, isWorking, visit } from '../../admin/deploy/rollout/site-checks.ts';
 import type { Unit } from '../../admin/deploy/translate/workload.ts';
 import { computer } from '../../client/computer.ts';
 import type { FailedDeployment } from './auto-rollback.ts';

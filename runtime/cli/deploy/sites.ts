@@ -3,9 +3,9 @@
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Client } from '../../../sdk/client.ts';
-import { podKind, serviceOf } from '../../admin/deploy/installed.ts';
-import { visitAfter } from '../../admin/deploy/site-checks.ts';
-import type { CheckedSite, SiteVerdict } from '../../admin/deploy/site-checks.ts';
+import { podKind, serviceOf } from '../../admin/deploy/live/installed.ts';
+import { visitAfter } from '../../admin/deploy/rollout/site-checks.ts';
+import type { CheckedSite, SiteVerdict } from '../../admin/deploy/rollout/site-checks.ts';
 import { computer } from '../../client/computer.ts';
 import type { ClientFlags } from '../../client/requests.ts';
 import { lastLinesOf, warn } from './report.ts';

@@ -3,8 +3,8 @@
 import { sameContent } from '../../../cluster/canonical.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { Client } from '../../../sdk/client.ts';
-import { projectClient } from '../../admin/deploy/client.ts';
-import type { Compose, ComposeFlags } from '../../admin/deploy/compose.ts';
+import { projectClient } from '../../admin/deploy/live/client.ts';
+import type { Compose, ComposeFlags } from '../../admin/deploy/compose/compose.ts';
 import { storedIn } from '../../admin/deploy/variables/stored.ts';
 import { openWithStored } from '../../admin/deploy/variables/with-stored.ts';
 import { endpointOf } from '../../client/kubeconfig.ts';

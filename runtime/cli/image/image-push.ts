@@ -8,7 +8,7 @@ import { buildFor } from '../../../cluster/objects/records/images/stored-images.
 import type { Build } from '../../../cluster/objects/records/images/stored-images.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { capabilitiesOf } from '../../../cluster/ports/engine-capabilities.ts';
-import { architectureOf } from '../../admin/deploy/build-platforms.ts';
+import { architectureOf } from '../../admin/deploy/images/build-platforms.ts';
 import { pushImage } from '../../admin/images/push.ts';
 import type { Push, PushEvent } from '../../admin/images/push.ts';
 import { isArchive, openArchive, openFromDocker } from '../../admin/images/source.ts';

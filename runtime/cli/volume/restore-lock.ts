@@ -3,8 +3,8 @@
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { TaskSummary } from '../../../cluster/state/volumes/volume-listing.ts';
 import { restoringAnnotation } from '../../admin/backup/namespace-objects.ts';
-import { withHoldersFence, withProjectLock } from '../../admin/deploy/lock.ts';
-import { requireAllowed } from '../../admin/deploy/release-store.ts';
+import { withHoldersFence, withProjectLock } from '../../admin/deploy/live/lock.ts';
+import { requireAllowed } from '../../admin/deploy/releases/release-store.ts';
 import { computer } from '../../client/computer.ts';
 import { endpointOf } from '../../client/kubeconfig.ts';
 import { openClient, patient } from '../../client/requests.ts';

@@ -4,8 +4,8 @@
 import { createHash } from 'node:crypto';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { listInstalled } from '../../../runtime/admin/deploy/installed.ts';
-import { sitesToCheck, visitAfter, visitBefore } from '../../../runtime/admin/deploy/site-checks.ts';
+import { listInstalled } from '../../../runtime/admin/deploy/live/installed.ts';
+import { sitesToCheck, visitAfter, visitBefore } from '../../../runtime/admin/deploy/rollout/site-checks.ts';
 import { installedIngress } from '../../../runtime/admin/ingress/update.ts';
 import { accepted } from '../world.ts';
 import { deployedSite, host, ingressPath, planOf } from './deployed-site.ts';

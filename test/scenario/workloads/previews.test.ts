@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert';
 import { userNameOf } from '../../../cluster/objects/records/grants.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import { grantAccess } from '../../../runtime/admin/access.ts';
-import { remember } from '../../../runtime/admin/deploy/choices.ts';
+import { remember } from '../../../runtime/admin/deploy/live/choices.ts';
 import { tokenKeysObject } from '../../../runtime/peer/authority.ts';
 import { composeFile, withShop } from './deployed-shop.ts';
 import { plannedClaims } from '../../../cluster/state/backups/backup-claims.ts';

@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { restoredClaims } from '../../../cluster/backup/restored-claims.ts';
 import { get } from '../../../cluster/state/query.ts';
-import { remember } from '../../../runtime/admin/deploy/choices.ts';
+import { remember } from '../../../runtime/admin/deploy/live/choices.ts';
 import { backUp, composeFile, restore, withShop } from './deployed-shop.ts';
 
 const web = (options) => ({

@@ -21,8 +21,8 @@ const adapters = [
   // These read what the engines, restic, ssh, commander and other programs print. Shoal happens to use the same words.
   'actors/agents/pod/launch-machine.ts',
   'actors/member/status/applications/load-failure.ts',
-  'runtime/admin/deploy/local-images.ts',
-  'runtime/admin/deploy/rollout.ts',
+  'runtime/admin/deploy/images/local-images.ts',
+  'runtime/admin/deploy/rollout/rollout.ts',
   'runtime/admin/images/source.ts',
   'runtime/admin/ssh/connection.ts',
   'runtime/cli/backup/backup-schedule.ts',

@@ -63,7 +63,7 @@ export interface Orphan {
   readonly version: string;
 }
 
-/** The states of the chart in `runtime/admin/deploy/operation.ts`, other than `idle`. */
+/** The states of the chart in `runtime/admin/deploy/releases/operation.ts`, other than `idle`. */
 export const operationPhases = ['deploying', 'deployFailed', 'restoringData', 'rollingBack', 'rollbackFailed'] as const;
 
 export interface Operation {

@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
-import { findIn } from '../installed.ts';
+import { findIn } from '../live/installed.ts';
 import { imageIn } from '../translate/deployed.ts';
 import { imageNameOf } from '../translate/project.ts';
 import { runsIn } from '../translate/workload.ts';

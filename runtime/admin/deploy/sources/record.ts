@@ -1,9 +1,9 @@
 // Records the compose files and profiles that made each service of a release.
 
 import { canonicalText } from '../../../../cluster/canonical.ts';
-import { pathInProject } from '../compose-files.ts';
-import type { Compose, ComposeFlags } from '../compose.ts';
-import type { Releases } from '../releases.ts';
+import { pathInProject } from '../compose/compose-files.ts';
+import type { Compose, ComposeFlags } from '../compose/compose.ts';
+import type { Releases } from '../releases/releases.ts';
 import { hashOf, objectName } from '../translate/context.ts';
 import { guestsOf } from '../translate/deployed.ts';
 import type { ComposeService, Project } from '../translate/project.ts';

@@ -1,7 +1,7 @@
 // Names the variables that a plan changes. It never shows their values.
 
 import { listAt, textAt } from '../../../../cluster/objects/fields.ts';
-import { findIn } from '../installed.ts';
+import { findIn } from '../live/installed.ts';
 import type { Situation } from '../situation.ts';
 import { containersPath } from '../translate/deployed.ts';
 import { hiddenPrefix } from '../translate/hidden-values.ts';

@@ -5,7 +5,7 @@ import { canonicalText, sameContent } from '../../../../cluster/canonical.ts';
 import { at, fieldsOf, listAt, textAt } from '../../../../cluster/objects/fields.ts';
 import { passwordAnnotation } from '../../../../cluster/objects/network/site.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
-import { kinds } from '../installed.ts';
+import { kinds } from '../live/installed.ts';
 import { literal } from '../translate/hidden-values.ts';
 import { hashOf, selectorOf } from '../translate/context.ts';
 import type { Manifest } from '../translate/context.ts';

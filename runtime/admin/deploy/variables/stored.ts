@@ -3,7 +3,7 @@
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import { ApiError } from '../../../../sdk/client.ts';
 import type { Client } from '../../../../sdk/client.ts';
-import { kinds } from '../installed.ts';
+import { kinds } from '../live/installed.ts';
 import { manager } from '../translate/context.ts';
 import type { Manifest } from '../translate/context.ts';
 import { contentOf, secretNamed } from '../translate/inputs.ts';

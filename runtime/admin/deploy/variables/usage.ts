@@ -2,7 +2,7 @@
 
 import { posix } from 'node:path';
 import { at, fieldsOf, listAt, textAt } from '../../../../cluster/objects/fields.ts';
-import type { Compose } from '../compose.ts';
+import type { Compose } from '../compose/compose.ts';
 import { namesIn } from '../translate/interpolation.ts';
 import type { Values } from '../translate/interpolation.ts';
 import type { ServiceUsage, Usage } from '../translate/usage.ts';

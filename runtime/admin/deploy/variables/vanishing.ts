@@ -3,7 +3,7 @@
 import { textAt, textsAt } from '../../../../cluster/objects/fields.ts';
 import { hasPassword } from '../../../../cluster/objects/network/site.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
-import { workloadsIn } from '../installed.ts';
+import { workloadsIn } from '../live/installed.ts';
 import { objectName } from '../translate/context.ts';
 import type { Manifest } from '../translate/context.ts';
 import { hiddenPrefix } from '../translate/hidden-values.ts';

@@ -9,7 +9,7 @@ import * as assert from 'uvu/assert';
 import { domainsAnnotation } from '../../../../cluster/state/ingress/domain-owners.ts';
 import { startRestore } from '../../../../runtime/admin/backup/claim-restore.ts';
 import { drain } from '../../../../runtime/admin/chores/drain.ts';
-import { withProjectLock } from '../../../../runtime/admin/deploy/lock.ts';
+import { withProjectLock } from '../../../../runtime/admin/deploy/live/lock.ts';
 import { releaseDomain } from '../../../../runtime/admin/ingress/release.ts';
 import { computer, runOn } from '../../../../runtime/client/computer.ts';
 import { requestLeave } from '../../../../runtime/client/leave.ts';

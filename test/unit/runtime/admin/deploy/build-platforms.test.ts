@@ -3,8 +3,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { witnessLabel } from '../../../../../cluster/objects/records/nodes/witness.ts';
-import { planBuild } from '../../../../../runtime/admin/deploy/build-platforms.ts';
-import { architectureFindingOf } from '../../../../../runtime/admin/deploy/image-decisions.ts';
+import { planBuild } from '../../../../../runtime/admin/deploy/images/build-platforms.ts';
+import { architectureFindingOf } from '../../../../../runtime/admin/deploy/images/image-decisions.ts';
 import { translate } from '../../../../../runtime/admin/deploy/translate/translate.ts';
 
 function node(name, architecture, { memory = '4Gi', labels, spec } = {}) {

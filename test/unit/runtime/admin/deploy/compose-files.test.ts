@@ -3,7 +3,11 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parse, stringify } from 'yaml';
-import { edited, withOptionalEnvFiles, withoutChecks } from '../../../../../runtime/admin/deploy/compose-files.ts';
+import {
+  edited,
+  withOptionalEnvFiles,
+  withoutChecks,
+} from '../../../../../runtime/admin/deploy/compose/compose-files.ts';
 import { seededPicker } from '../../../../file-trees.ts';
 
 const optional = withOptionalEnvFiles((path) => path === '.env');

@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { parseConfig } from '../../../../../runtime/admin/deploy/config-text.ts';
+import { parseConfig } from '../../../../../runtime/admin/deploy/compose/config-text.ts';
 import { seededPicker } from '../../../../file-trees.ts';
 
 const noJson = () => assert.unreachable('Compose was started again');

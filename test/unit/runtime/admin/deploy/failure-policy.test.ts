@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { fencedReason } from '../../../../../cluster/objects/records/nodes/fencing.ts';
-import { entrancesOf } from '../../../../../runtime/admin/deploy/entrances.ts';
+import { entrancesOf } from '../../../../../runtime/admin/deploy/rollout/entrances.ts';
 import {
   clusterFaultIn,
   decide,
@@ -11,7 +11,7 @@ import {
   startedIn,
   startingIn,
   volumeFaultIn,
-} from '../../../../../runtime/admin/deploy/failure-policy.ts';
+} from '../../../../../runtime/admin/deploy/rollout/failure-policy.ts';
 
 function unit(name, image, { claim, needs, site } = {}) {
   const volumes = claim ? [{ persistentVolumeClaim: { claimName: claim } }] : [];

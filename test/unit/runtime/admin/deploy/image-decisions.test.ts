@@ -7,7 +7,7 @@ import {
   choicesForTag,
   findingOf,
   soleArchitecture,
-} from '../../../../../runtime/admin/deploy/image-decisions.ts';
+} from '../../../../../runtime/admin/deploy/images/image-decisions.ts';
 
 test('an image is built if the user asks, or if it is missing everywhere and building is allowed', () => {
   const cases = [

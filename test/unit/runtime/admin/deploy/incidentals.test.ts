@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { incidentalsOf } from '../../../../../runtime/admin/deploy/incidentals.ts';
+import { incidentalsOf } from '../../../../../runtime/admin/deploy/changes/incidentals.ts';
 
 /** A workload that mounts the claims in `mounts`, and lists those in `near` as volumes without mounting them. */
 function workload({ mounts = ['rows'], near = [], nodeSelector, architecture, readyReplicas = 1 } = {}) {

@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { withIncidentalsOf } from '../../../../../runtime/admin/deploy/incidentals.ts';
-import { followersOf } from '../../../../../runtime/admin/deploy/restarts.ts';
-import { rollOut } from '../../../../../runtime/admin/deploy/rollout.ts';
+import { withIncidentalsOf } from '../../../../../runtime/admin/deploy/changes/incidentals.ts';
+import { followersOf } from '../../../../../runtime/admin/deploy/changes/restarts.ts';
+import { rollOut } from '../../../../../runtime/admin/deploy/rollout/rollout.ts';
 import { objectsOf, translate } from '../../../../../runtime/admin/deploy/translate/translate.ts';
 
 const surroundings = { imageOf: () => 'app:1', directory: '/shop', claims: new Map(), headless: new Map(), level: 7 };

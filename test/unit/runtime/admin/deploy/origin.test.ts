@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { commitIn, shortUserName } from '../../../../../runtime/admin/deploy/origin.ts';
-import { deploymentBegun, noReleases } from '../../../../../runtime/admin/deploy/releases.ts';
+import { commitIn, shortUserName } from '../../../../../runtime/admin/deploy/releases/origin.ts';
+import { deploymentBegun, noReleases } from '../../../../../runtime/admin/deploy/releases/releases.ts';
 
 test('the commit is that of the checkout, whatever its tags, and is marked if files have changed', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'shoal-origin-'));

@@ -8,8 +8,8 @@ import {
   processLimitsOf,
 } from '../../../../../cluster/objects/records/projects/process-limits.ts';
 import { createRandom } from '../../../../../cluster/random.ts';
-import { withIncidentalsOf } from '../../../../../runtime/admin/deploy/incidentals.ts';
-import { withRestart } from '../../../../../runtime/admin/deploy/installed.ts';
+import { withIncidentalsOf } from '../../../../../runtime/admin/deploy/changes/incidentals.ts';
+import { withRestart } from '../../../../../runtime/admin/deploy/live/installed.ts';
 import { translate } from '../../../../../runtime/admin/deploy/translate/translate.ts';
 import { ingressManifest } from '../../../../../runtime/admin/ingress/manifest.ts';
 import { ulimitsOf } from '../../../../../runtime/engines/shared/ulimits.ts';

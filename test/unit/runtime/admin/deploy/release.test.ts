@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { pin } from '../../../../../runtime/admin/deploy/images.ts';
-import { leftoversOf, unusedClaims } from '../../../../../runtime/admin/deploy/leftovers.ts';
-import { readLocal } from '../../../../../runtime/admin/deploy/local-files.ts';
+import { pin } from '../../../../../runtime/admin/deploy/images/images.ts';
+import { leftoversOf, unusedClaims } from '../../../../../runtime/admin/deploy/changes/leftovers.ts';
+import { readLocal } from '../../../../../runtime/admin/deploy/compose/local-files.ts';
 import { selectorOf } from '../../../../../runtime/admin/deploy/translate/context.ts';
-import { rolloutVerdict, withOldPods } from '../../../../../runtime/admin/deploy/verdict.ts';
+import { rolloutVerdict, withOldPods } from '../../../../../runtime/admin/deploy/live/verdict.ts';
 
 test('an image is pinned to what the user means by its name', async () => {
   const warnings = [];

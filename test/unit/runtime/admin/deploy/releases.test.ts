@@ -7,13 +7,17 @@ import { releaseLimits } from '../../../../../cluster/limits/releases.ts';
 import { rollbackTargetOf, statusOf } from '../../../../../cluster/objects/records/projects/releases.ts';
 import { createRandom } from '../../../../../cluster/random.ts';
 import { whyNotRun } from '../../../../../runtime/admin/compose/lifecycle.ts';
-import { historyOf } from '../../../../../runtime/admin/deploy/history-conversion.ts';
-import { checkAllowed } from '../../../../../runtime/admin/deploy/operation.ts';
-import { openReleases, readReleases } from '../../../../../runtime/admin/deploy/release-store.ts';
-import * as steps from '../../../../../runtime/admin/deploy/releases.ts';
+import { historyOf } from '../../../../../runtime/admin/deploy/releases/history-conversion.ts';
+import { checkAllowed } from '../../../../../runtime/admin/deploy/releases/operation.ts';
+import { openReleases, readReleases } from '../../../../../runtime/admin/deploy/releases/release-store.ts';
+import * as steps from '../../../../../runtime/admin/deploy/releases/releases.ts';
 import { hashOf } from '../../../../../runtime/admin/deploy/translate/context.ts';
 import { imageIn } from '../../../../../runtime/admin/deploy/translate/deployed.ts';
-import { choosePoint, wayBackText, withUnrecordedPoint } from '../../../../../runtime/admin/deploy/way-back.ts';
+import {
+  choosePoint,
+  wayBackText,
+  withUnrecordedPoint,
+} from '../../../../../runtime/admin/deploy/releases/way-back.ts';
 
 function unit(name, image, { kind = 'Deployment', network = [], padding } = {}) {
   const spec = { template: { spec: { containers: [{ name, image }] } }, padding };

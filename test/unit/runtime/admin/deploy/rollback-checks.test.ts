@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { passwordAnnotation } from '../../../../../cluster/objects/network/site.ts';
 import { imageInspectedReason } from '../../../../../cluster/objects/records/projects/compose-annotations.ts';
-import { missingParts } from '../../../../../runtime/admin/deploy/rollback-checks.ts';
+import { missingParts } from '../../../../../runtime/admin/deploy/releases/rollback-checks.ts';
 
 function unit(image, { id, spec, container, network = [] } = {}) {
   const metadata = { name: 'web', annotations: { 'shoal.dev/compose': JSON.stringify({ config: { id } }) } };

@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { rollOut } from '../../../../../runtime/admin/deploy/rollout.ts';
+import { rollOut } from '../../../../../runtime/admin/deploy/rollout/rollout.ts';
 
 const job = (name) => ({ apiVersion: 'batch/v1', kind: 'Job', metadata: { name, namespace: 'shop' }, spec: {} });
 

@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { pageHostsOf } from '../../../../../cluster/objects/network/site.ts';
-import { isPublic } from '../../../../../runtime/admin/deploy/entrances.ts';
+import { isPublic } from '../../../../../runtime/admin/deploy/rollout/entrances.ts';
 import { withReadOnlyNodeFolders } from '../../../../../runtime/admin/deploy/translate/copies.ts';
 import { objectsOf, translate } from '../../../../../runtime/admin/deploy/translate/translate.ts';
 import { routesOf } from '../../../../../cluster/objects/network/ingress.ts';

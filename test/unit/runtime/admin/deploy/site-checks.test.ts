@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { visitAfter } from '../../../../../runtime/admin/deploy/site-checks.ts';
+import { visitAfter } from '../../../../../runtime/admin/deploy/rollout/site-checks.ts';
 import { visitPages } from '../../../../../runtime/admin/chores/pages.ts';
 
 test("`shoal deploy` retries a failing site for 30 s, with few enough requests not to flood the site's log", async () => {

@@ -7,7 +7,7 @@ import { untilStarted } from '../../../../../runtime/admin/compose/one-off-pod.t
 import { parseRunMount } from '../../../../../runtime/admin/compose/run-mounts.ts';
 import { nfsExportOf } from '../../../../../runtime/admin/deploy/translate/nfs.ts';
 import { objectsOf, translate } from '../../../../../runtime/admin/deploy/translate/translate.ts';
-import { unplaceable } from '../../../../../runtime/admin/deploy/unplaceable.ts';
+import { unplaceable } from '../../../../../runtime/admin/deploy/preflight/unplaceable.ts';
 import { chooser } from '../../../../e2e/compose/projects.ts';
 import { seededPicker } from '../../../../file-trees.ts';
 

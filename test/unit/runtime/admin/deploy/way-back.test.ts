@@ -7,7 +7,7 @@ import { createRandom } from '../../../../../cluster/random.ts';
 import { place } from '../../../../../cluster/state/indexes.ts';
 import { emptyContents } from '../../../../../cluster/state/state.ts';
 import { bringsBackClaims, pointBefore } from '../../../../../runtime/admin/backup/point-choice.ts';
-import { migratingServices, withoutOneOffs } from '../../../../../runtime/admin/deploy/migrations.ts';
+import { migratingServices, withoutOneOffs } from '../../../../../runtime/admin/deploy/releases/migrations.ts';
 import { checkKeys } from '../../../../../runtime/admin/deploy/translate/keys.ts';
 import { parseMoment } from '../../../../../runtime/cli/backup/moment.ts';
 

@@ -1,0 +1,86 @@
+// Compares a plan with what is running: what happens to each service, which data it will see, and what needs consent.
+
+import type { KubeObject } from '../../../../cluster/objects/types.ts';
+import { findIn, serviceOf, workloadsIn } from '../live/installed.ts';
+import { supersededIn } from './leftovers.ts';
+import { lossesOf } from './losses.ts';
+import type { Manifest } from '../translate/context.ts';
+import { claimsNamedBy } from '../translate/deployed.ts';
+import { addressesTakenBy } from '../translate/translate.ts';
+import { canGrow, isOrphan, isUntouched, rivalsOf, workloadsOf } from '../situation.ts';
+import type { Situation } from '../situation.ts';
+import { stepOf } from './steps.ts';
+import type { Step } from './steps.ts';
+import { dataLeftBehind, emptyStarts, hasCopy, howToSave, lossesIn, secondWriters } from './risks.ts';
+
+export interface Changes {
+  readonly steps: readonly Step[];
+  /** Steps that need the user's consent. */
+  readonly risks: readonly string[];
+  /** The domains, passwords and services that go. */
+  readonly losses: readonly string[];
+  /** Steps that would destroy data, and so can't be taken. */
+  readonly refusals: readonly string[];
+  /** By a workload's name, those that must have stopped before it starts. */
+  readonly stopFirst: ReadonlyMap<string, readonly KubeObject[]>;
+  /** The claims that will have grown when the rollout ends. */
+  readonly growing: readonly Manifest[];
+}
+
+export function changesOf(situation: Situation): Changes {
+  const { plan, installed, prune } = situation;
+  const live = workloadsIn(installed),
+    growing = plan.claims.filter((claim) => canGrow(situation, claim));
+  const stopFirst = new Map(
+    plan.units.map(({ workload }) => {
+      const grown = claimsNamedBy(workload).filter((name) => growing.some(({ metadata }) => metadata.name === name));
+      const users = live.filter((each) => claimsNamedBy(each).some((name) => grown.includes(name)));
+      const displaced = rivalsOf(situation, workload).filter((rival) => !isUntouched(situation, rival));
+      return [workload.metadata.name, [...new Set([...displaced, ...users])]];
+    }),
+  );
+  const stopping = new Set([...stopFirst.values()].flat());
+  const gone = live.filter((each) => findIn(workloadsOf(plan), each) === undefined && !isUntouched(situation, each));
+  const isRemoved = (workload: KubeObject): boolean => prune || !isOrphan(situation, workload);
+  const ending = (workload: KubeObject): string => {
+    if (stopping.has(workload))
+      return `stops first, because another service takes over its volume${isRemoved(workload) ? ', and is removed' : ''}`;
+    return isRemoved(workload) ? 'is removed' : 'has left the file, but stays; --prune removes it';
+  };
+  const handedOver = (workload: KubeObject): string[] =>
+    supersededIn(
+      plan,
+      isOrphan(situation, workload) ? installed.filter((each) => serviceOf(each) === serviceOf(workload)) : [],
+    )
+      .flatMap(addressesTakenBy)
+      .map((address) => `it gives up ${address}`);
+  const ended = gone.filter((each) => isRemoved(each) || stopping.has(each)),
+    replaced = live.filter((each) => situation.restarting.has(each.metadata.name) || stopping.has(each));
+  const atStake = lossesIn(
+    situation,
+    replaced.filter((each) => !gone.includes(each)),
+  );
+  return {
+    steps: [
+      ...plan.units.map((unit) => stepOf(situation, unit, stopping)),
+      ...gone.map((each) => ({ workload: each.metadata.name, action: ending(each), details: handedOver(each) })),
+    ],
+    risks: [
+      ...plan.units.flatMap((unit) => [...emptyStarts(situation, unit), ...secondWriters(situation, unit)]),
+      ...dataLeftBehind(situation, gone),
+      ...lossesIn(situation, ended).map(
+        ({ workload, path }) => `${workload} has files in ${path} that exist only in its container, and go with it`,
+      ),
+      ...atStake
+        .filter((each) => hasCopy(situation, each))
+        .map(
+          ({ workload, path }) =>
+            `${workload} would start on the copy of ${path} that you imported, and lose what it has written there since`,
+        ),
+    ],
+    losses: lossesOf(situation),
+    refusals: atStake.filter((each) => !hasCopy(situation, each)).map(howToSave),
+    stopFirst,
+    growing,
+  };
+}

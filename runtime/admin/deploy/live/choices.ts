@@ -1,0 +1,75 @@
+// What commands have settled for later ones, in a ConfigMap, so that it holds on every computer.
+
+import { textAt } from '../../../../cluster/objects/fields.ts';
+import { parseImageName } from '../../../../cluster/objects/records/images/image-name.ts';
+import { choicesRecordName } from '../../../../cluster/objects/records/projects/protection.ts';
+import type { Client } from '../../../../sdk/client.ts';
+import { managedByLabel, manager, objectName } from '../translate/context.ts';
+import type { FolderKind, Manifest } from '../translate/context.ts';
+import type { Project } from '../translate/project.ts';
+
+export interface Choices {
+  /** The user's answers, by the path from the project's folder. */
+  readonly folders?: Readonly<Record<string, FolderKind>>;
+  /**
+   * By service, the `TAG@DIGEST` that it gets when it is next deployed with that tag. This stands in for the tags in
+   * Docker, which a pull moves for all services at once.
+   */
+  readonly images?: Readonly<Record<string, string | undefined>>;
+  /** By tag, the ID of a local build that a pull has superseded. */
+  readonly superseded?: Readonly<Record<string, string | undefined>>;
+  /** The repositories whose images come from their registry although the file can also build them. */
+  readonly published?: Readonly<Record<string, true | undefined>>;
+  /** By claim, when its folder was last imported or exported, or an edit to it was reported. */
+  readonly editsSeenMs?: Readonly<Record<string, number>>;
+  /** Hashes of the last deployment's warnings about the file. */
+  readonly warned?: readonly number[] | undefined;
+  /** For the command of 0.10.0, which doesn't know the Namespace's mark. Read it with `protectorOf`. */
+  readonly isProtected?: boolean | undefined;
+  /** What `down --volumes` has deleted, oldest first. It isn't written from feature level 11 on. */
+  readonly deletions?: readonly { readonly at: string; readonly claims: readonly Manifest[] }[] | undefined;
+}
+
+const recordIn = (namespace: string): Manifest => ({
+  apiVersion: 'v1',
+  kind: 'ConfigMap',
+  metadata: { name: choicesRecordName, namespace, labels: { [managedByLabel]: manager } },
+});
+
+export async function readChoices(client: Client, namespace: string): Promise<Choices> {
+  return JSON.parse(textAt(await client.get(recordIn(namespace)), 'data.choices') || '{}') as Choices;
+}
+
+/** An entry that is undefined is forgotten. */
+export async function remember(client: Client, namespace: string, changes: Choices): Promise<void> {
+  const before = await readChoices(client, namespace);
+  if (!isNews(before, changes)) return;
+  await client.apply({ ...recordIn(namespace), data: { choices: JSON.stringify(merged(before, changes)) } });
+}
+
+export const isNews = (before: Choices, changes: Choices): boolean =>
+  JSON.stringify(merged(before, changes)) !== JSON.stringify(merged(before, {}));
+
+export const merged = (a: Choices, b: Choices): Choices => ({
+  ...a,
+  folders: { ...a.folders, ...b.folders },
+  images: { ...a.images, ...b.images },
+  superseded: { ...a.superseded, ...b.superseded },
+  published: { ...a.published, ...b.published },
+  editsSeenMs: { ...a.editsSeenMs, ...b.editsSeenMs },
+  warned: b.warned ?? a.warned,
+  isProtected: b.isProtected ?? a.isProtected,
+  deletions: b.deletions ?? a.deletions,
+});
+
+/** What a pull of `TAG@DIGEST` settles. `localId` is that of the image with this tag in the user's Docker. */
+export function afterPull(services: Project['services'], pinned: string, localId: string | undefined): Choices {
+  const [tag = ''] = pinned.split('@'),
+    users = Object.keys(services).filter((name) => services[name]?.image === tag);
+  return {
+    images: Object.fromEntries(users.map((name) => [objectName(name), pinned])),
+    superseded: { [tag]: localId },
+  };
+}
+
+export const repositoryOf = (image: string): string => parseImageName(image)?.repository ?? image;

@@ -1,0 +1,25 @@
+// Who deploys a release, and from which commit.
+
+import { grantsNamespace } from '../../../../cluster/objects/records/grants.ts';
+import { succeed } from '../succeed.ts';
+
+export interface Origin {
+  readonly user?: string | undefined;
+  readonly commit?: string | undefined;
+}
+
+/** A very large checkout isn't worth a slower deployment. */
+const gitMsMax = 5_000;
+/** Longer than any real name, and short enough for every release in the record to have one. */
+const userCharsMax = 200;
+
+/** A grant goes by the name that it was given. */
+export const shortUserName = (user: string | undefined): string | undefined =>
+  user?.replace(`system:serviceaccount:${grantsNamespace}:`, '').slice(0, userCharsMax).toWellFormed();
+
+/** It ends in `-dirty` if tracked files have changed since. Undefined without Git or a checkout. */
+export async function commitIn(directory: string): Promise<string | undefined> {
+  const command = ['git', '-C', directory, 'describe', '--always', '--dirty', '--abbrev=40', '--exclude=*'];
+  const result = await succeed(command, { timeoutMs: gitMsMax }).catch(() => null);
+  return /^[0-9a-f]{40,64}(-dirty)?$/m.exec(result?.output ?? '')?.[0];
+}
