@@ -1,4 +1,4 @@
-// The bodies of the routes for a project's restore points (actors/member/serving/points.ts). Each is safe to repeat.
+// The bodies of the routes for a project's restore points (actors/member/serving/routes/backups/points.ts). Each is safe to repeat.
 
 import type { RestorePoint, SetAside } from '../objects/records/backups/restore-points.ts';
 import type { Transfer } from '../objects/records/backups/task-progress.ts';

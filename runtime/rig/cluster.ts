@@ -7,7 +7,7 @@ import { request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { connect } from 'node:tls';
-import type { CertificatesAnswer } from '../../actors/member/serving/certificates.ts';
+import type { CertificatesAnswer } from '../../actors/member/serving/routes/cluster/certificates.ts';
 import type { PeerStatus } from '../../actors/peer/status.ts';
 import { secretFromToken } from '../../cluster/join.ts';
 import { votersFor } from '../../cluster/log/voters.ts';

@@ -91,8 +91,16 @@ export const denseMutants: readonly Pick<Mutant, 'name' | 'edits'>[] = [
   {
     name: 'stale-copy-is-salvaged',
     edits: [
-      { file: 'actors/member/serving/salvage-requests.ts', find: 'if (isStale &&', replace: 'if (false &&' },
-      { file: 'actors/member/serving/salvage-requests.ts', find: 'if (isBlank &&', replace: 'if (false &&' },
+      {
+        file: 'actors/member/serving/routes/volumes/salvage-requests.ts',
+        find: 'if (isStale &&',
+        replace: 'if (false &&',
+      },
+      {
+        file: 'actors/member/serving/routes/volumes/salvage-requests.ts',
+        find: 'if (isBlank &&',
+        replace: 'if (false &&',
+      },
     ],
   },
 ];

@@ -1,7 +1,7 @@
 // What the volume's owner sees and asks for, through the product's own handlers.
 
-import { planLossAcceptance, planSalvage } from '../../actors/member/serving/salvage-requests.ts';
-import type { Plan } from '../../actors/member/serving/salvage-requests.ts';
+import { planLossAcceptance, planSalvage } from '../../actors/member/serving/routes/volumes/salvage-requests.ts';
+import type { Plan } from '../../actors/member/serving/routes/volumes/salvage-requests.ts';
 import { objectKey } from '../../cluster/ids.ts';
 import { resources } from '../../cluster/objects/objects.ts';
 import { isComparing, recordKey, withComparison } from '../../cluster/objects/records/volumes/replicated-volume.ts';

@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { statusFor } from '../../actors/member/serving/observers.ts';
+import { statusFor } from '../../actors/member/serving/routes/cluster/observers.ts';
 import { applicationProblems } from '../../actors/member/status/applications/application-problems.ts';
 import { problemsOf } from '../../actors/member/status/problems.ts';
 import { parseTime, rfc3339 } from '../../cluster/objects/values/time.ts';

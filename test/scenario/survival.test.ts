@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { workloadsOf } from '../../actors/member/serving/dashboard/workloads.ts';
-import { statusFor } from '../../actors/member/serving/observers.ts';
+import { statusFor } from '../../actors/member/serving/routes/cluster/observers.ts';
 import { describeRedundancy } from '../../runtime/cli/redundancy.ts';
 import { claims, claimSpec, cluster, database, sets, workload } from './volumes/replicated.ts';
 import { accepted, deployment, deploymentsPath, isReady } from './world.ts';

@@ -53,7 +53,13 @@ const mutants = [
     'if (minimum !== null)',
     'if (false)',
   ],
-  [chores, 'a server becomes', 'actors/member/serving/role-routes.ts', 'if (awaited !== null)', 'if (false)'],
+  [
+    chores,
+    'a server becomes',
+    'actors/member/serving/routes/cluster/role-routes.ts',
+    'if (awaited !== null)',
+    'if (false)',
+  ],
   [
     chores,
     'shrinking lowers the mini',

@@ -88,7 +88,7 @@ export const mutants = {
     check: 'chore/members',
     week: 'a late request to leave does not remove the next machine of that name',
     swaps: [
-      swap('actors/member/serving/membership-routes.ts', 'lateRefusal(call, name)', 'null'),
+      swap('actors/member/serving/routes/cluster/membership-routes.ts', 'lateRefusal(call, name)', 'null'),
       swap(
         'actors/member/serving/fenced-requests.ts',
         'text === undefined',

@@ -1,9 +1,9 @@
 // The manual's list of Shoal's own routes.
 
 import { dashboardRoutes } from '../../actors/member/serving/dashboard/route-table.ts';
-import { routesByFeature } from '../../actors/member/serving/route-table.ts';
-import { routesPrefix } from '../../actors/member/serving/route.ts';
-import type { Route } from '../../actors/member/serving/route.ts';
+import { routesByFeature } from '../../actors/member/serving/routes/route-table.ts';
+import { routesPrefix } from '../../actors/member/serving/routes/route.ts';
+import type { Route } from '../../actors/member/serving/routes/route.ts';
 
 export function routesPage(): string {
   const sections = Object.entries({ ...routesByFeature, Dashboard: dashboardRoutes }).map(

@@ -4,12 +4,12 @@
 import type { ApiRequest, ApiResponse } from '../../../cluster/protocol/request.ts';
 import { uuid } from '../../core/core.ts';
 import type { Core } from '../../core/core.ts';
-import { createPageRequests } from './page-requests.ts';
+import { createPageRequests } from './routes/page-requests.ts';
 import type { Birth } from '../../../cluster/objects/objects.ts';
-import { administrators } from './callers.ts';
-import type { AdminHooks } from './hooks.ts';
-import { findRoute, noSuchRoute, routesPrefix } from './route.ts';
-import { routeTable } from './route-table.ts';
+import { administrators } from './routes/callers.ts';
+import type { AdminHooks } from './routes/hooks.ts';
+import { findRoute, noSuchRoute, routesPrefix } from './routes/route.ts';
+import { routeTable } from './routes/route-table.ts';
 
 export type { AdminHooks };
 

@@ -2,9 +2,9 @@
 
 import type { ApiRequest } from '../../../cluster/protocol/request.ts';
 import { dashboardRoutes } from './dashboard/route-table.ts';
-import { routeTable } from './route-table.ts';
-import { findRoute, routesPrefix } from './route.ts';
-import type { Route } from './route.ts';
+import { routeTable } from './routes/route-table.ts';
+import { findRoute, routesPrefix } from './routes/route.ts';
+import type { Route } from './routes/route.ts';
 
 const readers: readonly Route<never>[] = [...routeTable, ...dashboardRoutes].filter((route) => route.readsStatus);
 

@@ -2,7 +2,7 @@
 
 import { generateKeyPairSync } from 'node:crypto';
 import type { PeerStatus } from '../../../actors/member/status/status.ts';
-import type { CertificatesAnswer } from '../../../actors/member/serving/certificates.ts';
+import type { CertificatesAnswer } from '../../../actors/member/serving/routes/cluster/certificates.ts';
 import { certificateLimits } from '../../../cluster/limits/certificates.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { OutputFlag } from '../../../sdk/output-option.ts';

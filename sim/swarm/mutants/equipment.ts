@@ -63,7 +63,13 @@ export const equipmentMutants: readonly Mutant[] = [
     oracle: 'one-backup-at-a-time',
     draw: drawFor('archivist'),
     what: 'a backup that was taken over from reports the result',
-    edits: [{ file: 'actors/member/serving/backup-schedule.ts', find: 'record.run?.id !== id)', replace: 'false)' }],
+    edits: [
+      {
+        file: 'actors/member/serving/routes/backups/backup-schedule.ts',
+        find: 'record.run?.id !== id)',
+        replace: 'false)',
+      },
+    ],
   },
   {
     name: 'devices-freed-while-in-use',

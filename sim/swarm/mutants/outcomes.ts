@@ -43,7 +43,7 @@ export const outcomeMutants: readonly Mutant[] = [
     what: "`shoal volume prune` deletes a volume's last good copy without `--force`",
     edits: [
       {
-        file: 'actors/member/serving/salvage-requests.ts',
+        file: 'actors/member/serving/routes/volumes/salvage-requests.ts',
         find: "at(request, 'force') !== true &&",
         replace: 'false &&',
       },

@@ -29,7 +29,7 @@ export const twoMachineMutants: readonly Mutant[] = [
     replace: 'true',
   }),
   mutant('acceptance-salvages-again', 'a repeated acceptance starts a working volume over', {
-    file: 'actors/member/serving/salvage-requests.ts',
+    file: 'actors/member/serving/routes/volumes/salvage-requests.ts',
     find: '  if (!record.unconfirmed) return { ops: [], answer: {} };\n',
     replace: '',
   }),

@@ -5,8 +5,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { dashboardRoutes } from '../../../actors/member/serving/dashboard/route-table.ts';
-import { routeTable } from '../../../actors/member/serving/route-table.ts';
-import { findRoute } from '../../../actors/member/serving/route.ts';
+import { routeTable } from '../../../actors/member/serving/routes/route-table.ts';
+import { findRoute } from '../../../actors/member/serving/routes/route.ts';
 import { workersGroup, workerUserName } from '../../../cluster/api/access/workers.ts';
 import { clusterWithWorkers } from '../workers.ts';
 

@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { mayStartBackup } from '../../../actors/member/status/backups/backup-times.ts';
 import { backupProblems, backupStatuses } from '../../../actors/member/status/backups/backup-status.ts';
-import { backupResponse } from '../../../actors/member/serving/backup.ts';
+import { backupResponse } from '../../../actors/member/serving/routes/backups/backup.ts';
 import { backupRecordKey } from '../../../cluster/objects/records/backups/backup-record.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { accepted, calmPlan, createScene } from '../world.ts';

@@ -11,7 +11,7 @@ import type { ApiResponse, UserInfo } from '../../../../cluster/protocol/request
 import { problemResponse } from '../../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../../cluster/protocol/status.ts';
 import type { State } from '../../../../cluster/state/state.ts';
-import type { Callers, Route, RouteParams } from '../route.ts';
+import type { Callers, Route, RouteParams } from '../routes/route.ts';
 import { eventsOf } from './events.ts';
 import { projectDetails, projectSettings } from './projects.ts';
 import type { MayList } from './workloads.ts';

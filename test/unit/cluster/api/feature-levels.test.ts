@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { rotateCertificates } from '../../../../actors/member/serving/certificates.ts';
+import { rotateCertificates } from '../../../../actors/member/serving/routes/cluster/certificates.ts';
 import {
   releaseOfNode,
   isFromEarlyBuild,

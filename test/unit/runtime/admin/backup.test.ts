@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { backupResponse } from '../../../../actors/member/serving/backup.ts';
+import { backupResponse } from '../../../../actors/member/serving/routes/backups/backup.ts';
 import { secretFromToken } from '../../../../cluster/join.ts';
 import { createOp, newborn } from '../../../../cluster/objects/objects.ts';
 import { createRandom } from '../../../../cluster/random.ts';

@@ -3,7 +3,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { statusFor } from '../../../../../actors/member/serving/observers.ts';
+import { statusFor } from '../../../../../actors/member/serving/routes/cluster/observers.ts';
 import { withSurvival } from '../../../../../actors/member/status/survival.ts';
 import { placementLines } from '../../../../../runtime/cli/status/placement.ts';
 import { app, site, timings } from '../../leader/planner/planner-world.ts';

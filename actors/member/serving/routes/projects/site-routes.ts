@@ -1,0 +1,59 @@
+// The routes that `shoal deploy` and `shoal ingress` read: what the cluster offers, its domains, and their pages.
+
+import { domainsPath } from '../../../../../cluster/objects/network/domain.ts';
+import { pagesPath } from '../../../../../cluster/objects/network/site.ts';
+import { deployFactsOf, deployFactsPath } from '../../../../../cluster/state/projects/deploy-facts.ts';
+import { whoMayList } from '../callers.ts';
+import { json } from '../decisions.ts';
+import { reading } from '../route.ts';
+import type { Route } from '../route.ts';
+import { scheduleHold } from '../../../../../cluster/state/backups/schedule-hold.ts';
+import { closingOf } from '../../../../../cluster/state/network/closed-namespaces.ts';
+import { podRangeTextsOf } from '../../../../../cluster/state/network/network-settings.ts';
+
+const listDomains = reading(({ hooks, params: { namespace } }) => {
+  const { domains = [] } = hooks.status();
+  return json({ items: domains.filter(({ namespaces }) => namespace === '' || namespaces.includes(namespace)) });
+});
+
+export const siteRoutes: readonly Route[] = [
+  {
+    method: 'GET',
+    path: `${deployFactsPath}/{namespace}`,
+    callers: whoMayList('services'),
+    summary: 'Returns what a deployment needs to know about the cluster, such as its feature level.',
+    handle: reading(({ core, params, request }) =>
+      json({
+        ...deployFactsOf(core.state, params.namespace),
+        user: request.user?.name,
+        podRanges: podRangeTextsOf(core.state),
+        closing: closingOf(core.state, params.namespace),
+        scheduleHold: scheduleHold(core.state, params.namespace, core.ports.clock.wallMs()) ?? undefined,
+      }),
+    ),
+  },
+  {
+    method: 'GET',
+    path: domainsPath,
+    callers: whoMayList('ingresses'),
+    summary: 'Lists all domains, with their state.',
+    readsStatus: true,
+    handle: listDomains,
+  },
+  {
+    method: 'GET',
+    path: `${domainsPath}/{namespace}`,
+    callers: whoMayList('ingresses'),
+    summary: "Lists a namespace's domains.",
+    readsStatus: true,
+    handle: listDomains,
+  },
+  {
+    method: 'GET',
+    path: `${pagesPath}/{namespace}/{name}`,
+    callers: whoMayList('ingresses'),
+    summary: 'Requests the page of the site with this host name through the ingress, and returns its status.',
+    handle: ({ core, hooks, pages, params, respond }) =>
+      hooks.fresh(() => pages(core.state, params.namespace, params.name, respond)),
+  },
+];
