@@ -1,5 +1,6 @@
 // Which requests read the peer's status. A large cluster's takes several events to build, so they wait for it.
 
+import { pathSegments } from '../../../cluster/api/model/path.ts';
 import type { ApiRequest } from '../../../cluster/protocol/request.ts';
 import { dashboardRoutes } from './dashboard/route-table.ts';
 import { routeTable } from './routes/route-table.ts';
@@ -10,5 +11,5 @@ const readers: readonly Route<never>[] = [...routeTable, ...dashboardRoutes].fil
 
 export function readsStatus(request: Pick<ApiRequest, 'method' | 'path'>): boolean {
   if (request.path.startsWith(routesPrefix)) return findRoute(readers, request) !== null;
-  return request.path === '/metrics';
+  return pathSegments(request.path)?.join('/') === 'metrics';
 }

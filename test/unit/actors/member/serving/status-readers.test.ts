@@ -13,6 +13,7 @@ test('the status, the domains, the metrics and the views of peers wait', () => {
     '/shoal/v1/domains',
     '/shoal/v1/domains/shop',
     '/metrics',
+    '/metrics/',
     ...dashboard('overview', 'usage', 'history', 'pod-actors', 'node-actors', 'node-lifecycle', 'controllers'),
   ];
   assert.equal(waiting(paths), paths);
