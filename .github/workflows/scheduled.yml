@@ -1,4 +1,4 @@
-# What takes too long for every change: fresh seeds, the trials and newer programs each night, the mutants each week.
+# What takes too long for every change: fresh seeds, searches, the trials and newer programs each night, the mutants each week.
 name: Scheduled
 
 on:
@@ -46,6 +46,22 @@ jobs:
           node-version: 24
       - run: npm ci
       - run: npm run sim -- mutants --area ${{ matrix.area }} --workers 4
+
+  searches:
+    if: github.event.schedule != '17 5 * * 0'
+    strategy:
+      fail-fast: false
+      matrix:
+        search: [check, check-names, full-machines, operators, placement-mutants, witness-mutants]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: npm ci
+      - run: npm run search -- ${{ matrix.search }}
 
   newer-programs:
     if: github.event.schedule != '17 5 * * 0'
@@ -99,3 +115,6 @@ jobs:
           id=$(docker create "$image")
           sudo docker cp "$id:$(docker inspect -f '{{.Path}}' "$id")" /usr/local/bin/external-dns
       - run: sudo env "PATH=$PATH" SHOAL_PROGRAMS=required "SHOAL_PREVIOUS=$PWD/../previous" "NODE_PATH=$PWD/../drivers/node_modules" npm run trial
+      # This benchmark also checks that no photo or row is lost.
+      - if: ${{ !cancelled() }}
+        run: sudo env "PATH=$PATH" npm run bench large-volumes

@@ -9,6 +9,6 @@ const path = join(import.meta.dirname, `${name}.ts`);
 const missing = missingFor(path);
 if (missing.length > 0) {
   console.error(`This benchmark needs ${missing.join(', ')}.`);
-  process.exit(77);
+  process.exit(process.env.SHOAL_PROGRAMS === 'required' ? 1 : 77);
 }
 process.execve(process.execPath, [process.execPath, path, ...args], { SHOAL_STRICT: '1', ...process.env });
