@@ -46,13 +46,16 @@ export function stateLimitOp(state: State, bytes: number, birth: Birth): Op {
 
 /** The limit that suits the smallest budget. If that is a cut, it leaves the state room to grow by a tenth. */
 export function nextLimit(state: State, budgetBytes: number): number {
-  const floor = wholeMebibytes(stateBytes(state) * budgetLimits.headroom);
+  const floor = roundedUpToMebibytes(stateBytes(state) * budgetLimits.headroom);
   return Math.max(capacityOf(budgetBytes), Math.min(stateLimit(state) ?? Infinity, floor));
 }
 
 /** The largest state that a member with this budget can hold. */
 export const capacityOf = (budgetBytes: number): number =>
-  Math.min(wholeMebibytes(budgetBytes * budgetLimits.stateShare), stateBytesMax(featureLevels.release04, budgetBytes));
+  Math.min(
+    roundedUpToMebibytes(budgetBytes * budgetLimits.stateShare),
+    stateBytesMax(featureLevels.release04, budgetBytes),
+  );
 
 /** The limit before feature level 4. Releases before level 3 refuse a snapshot of over 1 GiB. */
 export function stateBytesMax(level: number, heapBytesMax: number = 0): number {
@@ -80,4 +83,4 @@ export function tooSmallToJoin(state: State, budgetBytes: number | null): string
 
 export const stateSizeText = (bytes: number): string => `${Number((bytes / 2 ** 20).toFixed(1))} MiB`;
 
-const wholeMebibytes = (bytes: number): number => Math.ceil(bytes / 2 ** 20) * 2 ** 20;
+const roundedUpToMebibytes = (bytes: number): number => Math.ceil(bytes / 2 ** 20) * 2 ** 20;

@@ -1,5 +1,5 @@
 // Serves Shoal's own routes under `/shoal/v1/`, for operations that the Kubernetes API lacks. They are listed in
-// route-table.ts, each with a rule for its callers.
+// routes/route-table.ts, each with a rule for its callers.
 
 import type { ApiRequest, ApiResponse } from '../../../cluster/protocol/request.ts';
 import { uuid } from '../../core/core.ts';

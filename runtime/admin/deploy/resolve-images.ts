@@ -1,5 +1,5 @@
 // Resolves each service's image to a digest that the nodes can pull, and reads the image's configuration. The steps are
-// to build, pin and inspect. This file does the I/O, while `image-decisions.ts` and `images.ts` make the decisions.
+// to build, pin and inspect. This file does the I/O, while `image-decisions.ts` and `images.ts` in `images/` decide.
 
 import { messageOf } from '../../../cluster/error-message.ts';
 import { levelSupports } from '../../../cluster/features.ts';

@@ -1,5 +1,5 @@
 // The record that gives a namespace to a project, with the last two deployments that succeeded. The command of 0.7.0
-// decides from it, so its fields keep their meaning. Today's commands decide from the releases (`releases.ts`).
+// decides from it, so its fields keep their meaning. Today's commands decide from the releases (`../releases/`).
 
 import { textAt } from '../../../../cluster/objects/fields.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
