@@ -28,6 +28,13 @@ export const sharingLimits = {
   /** The share of the time for which a claim's files are walked, until the disk is about to run out. */
   walkTimeShareMax: 0.2,
   walksMax: 4,
+  /**
+   * Below this multiple of the eviction threshold, the pods of a node's growing folder are watched for new files, for
+   * this long whenever the disk has lost so many bytes.
+   */
+  watchThresholds: 4,
+  watchMs: 500,
+  watchStepBytes: 2 ** 20,
   /** A stopped writer's time from SIGTERM to SIGKILL, if the disk can wait that long. */
   stopGraceMs: 1_000,
 

@@ -6,6 +6,8 @@ export interface DiskSpacePort {
   read(op: string): void;
   /** Replies with `written`, and with `files`: those on this disk that the containers have open for writing. */
   listOpenFiles(op: string, containers: readonly string[]): void;
+  /** Looks often for so long, and replies with `files`: the newest that each container had open in each of its mounts. */
+  watchOpenFiles(op: string, containers: readonly string[], forMs: number): void;
   /** Replies with the amount that the claim's files take, as `used`. It takes as long as `du` does. */
   walkClaim(op: string, handle: string, unit: SpaceUnit): void;
   /** Replies with the bytes in a folder of the node, as `used`, if it is on this disk. */

@@ -66,12 +66,19 @@ export function podCgroupContract(it) {
     const replies = new EventEmitter();
     const storage = { root: async () => source };
     const port = createDiskSpace({ folder: source, storage, deliver: ({ op, event }) => replies.emit(op, event) });
-    const ask = async (call, argument) => (await Promise.all([once(replies, call), port[call](call, argument)]))[0][0];
+    const ask = async (call, ...rest) => (await Promise.all([once(replies, call), port[call](call, ...rest)]))[0][0];
     try {
       const script = 'for n in 1 2 3; do busybox head -c 1048576 /dev/zero >/m/$n; done; busybox sleep 600; exit';
       const id = await launch(harness, script, { mounts: [{ source, target: '/m', readOnly: false }] });
       await until('the writes count', async () => (await ask('listOpenFiles', [id])).written[id] >= 3 * 2 ** 20);
       assert.is(Math.round((await ask('walkNodeFolder', source)).used / 2 ** 20), 3);
+      const brief = await launch(
+        harness,
+        'while :; do busybox usleep 20000 >/m/$((n += 1)).new; busybox usleep 80000; done',
+        { mounts: [{ source, target: '/m', readOnly: false }] },
+      );
+      const watched = async () => (await ask('watchOpenFiles', [id, brief], 500)).files;
+      await until('a watch sees a short write', async () => (await watched()).some((file) => file.container === brief));
       assert.equal(await ask('walkNodeFolder', '/dev'), {});
       assert.equal(await ask('walkNodeFolder', join(source, '1')), {});
     } finally {

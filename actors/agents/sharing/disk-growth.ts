@@ -67,15 +67,7 @@ export function culpritOf(unit: SpaceUnit, free: Series, now: Sample, writers: r
   const [first] = ranked;
   if (first === undefined || first.growth < growthMin / 2) return null;
 
-  const counted = new Set<Series>();
-  let total = 0;
-  const isNew = (series: Series): boolean => !counted.has(series);
-  for (const writer of ranked) {
-    const { claims, folders = [] } = writer;
-    total += growthOf({ ...writer, claims: claims.filter(isNew), folders: folders.filter(isNew) }, start.atMs).growth;
-    for (const series of [...claims, ...folders]) counted.add(series);
-  }
-  if (total < fall / 2) return null;
+  if (growthOfAll(ranked, start.atMs) < fall / 2) return null;
 
   const { growth, ephemeralFiles = [] } = first;
   const grown = first.claims.filter((claim) => since([claim]) >= growth / 2);
@@ -86,6 +78,22 @@ export function culpritOf(unit: SpaceUnit, free: Series, now: Sample, writers: r
     growth: Math.max(growth, growthOf(first, now.atMs - sharingLimits.growthWindowMs, 'within').growth),
     isEphemeral: since(ephemeralFiles) > growth / 2,
   };
+}
+
+/** The growth of a claim or a folder counts only once, however many writers share it. */
+function growthOfAll(writers: readonly Writer[], timeMs: number): number {
+  const counted = new Set<Series>();
+  let inFolders = 0;
+  let elsewhere = 0;
+  for (const writer of writers) {
+    const own = { ...writer, claims: writer.claims.filter((claim) => !counted.has(claim)) };
+    const { growth } = growthOf({ ...own, folders: [] }, timeMs);
+    elsewhere += growth;
+    inFolders += growthOf(own, timeMs).growth - growth;
+    for (const claim of writer.claims) counted.add(claim);
+  }
+  const folders = new Set(writers.flatMap((writer) => writer.folders ?? []));
+  return elsewhere + Math.min(inFolders, growthSince([...folders], timeMs));
 }
 
 /** `inFiles` is the part of a writer's growth that is traced to its processes, and not only to a claim that it mounts. */

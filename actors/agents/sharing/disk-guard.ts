@@ -48,6 +48,7 @@ export function createDiskGuard(
 ): DiskGuard {
   const gauges = { bytes: newGauge('bytes'), inodes: newGauge('inodes') };
   let space: DiskSpace | null = null;
+  let freeBytesAtWatch = Infinity;
 
   const holds = (): ReachedLimit[] => reports.all().filter(isHeld);
   const isStopped = (uid: string): boolean => holds().some((hold) => hold.uid === uid);
@@ -91,7 +92,14 @@ export function createDiskGuard(
       gauge.history = withSample(gauge.history, now);
       gauge.meter.sample(tenants(), isLow);
     }
+    if (unit === 'bytes' && now.amount < sharingLimits.watchThresholds * threshold.bytes) watchWriters(now.amount);
     judge(gauge);
+  }
+
+  function watchWriters(freeBytes: number): void {
+    if (Math.abs(freeBytes - freeBytesAtWatch) < sharingLimits.watchStepBytes) return;
+    freeBytesAtWatch = freeBytes;
+    gauges.bytes.meter.watch(tenants());
   }
 
   function judge(gauge: Gauge): void {

@@ -20,6 +20,8 @@ import type { Series, Writer } from './disk-growth.ts';
 export interface WriterMeter {
   /** Begins to measure these pods. Open files are listed at once, and each claim is walked when its turn comes. */
   sample(pods: readonly PodContext[], isUrgent: boolean): void;
+  /** Short writes escape a single listing, so this looks longer at the pods that may be filling a folder of the node. */
+  watch(pods: readonly PodContext[]): void;
   writers(pods: readonly PodContext[]): Writer[];
 }
 
@@ -69,6 +71,7 @@ export function createWriterMeter(
   let openFiles: readonly OpenFile[] = [];
   let fileSizes = new Map<string, Series>();
   let isListing = false;
+  let isWatching = false;
   const handlesOf = ({ pod }: PodContext): string[] => localClaimsOf(services.state(), pod);
   const containersOf = (facts: PodContext): string[] => runningIn(facts).map(({ id }) => id);
   const sizesOf = (files: readonly OpenFile[]): Series[] =>
@@ -93,10 +96,28 @@ export function createWriterMeter(
     );
   }
 
-  function noteNewFiles(containers: readonly string[], atMs: number): void {
-    createdIn = new Map(containers.map((id) => [id, createdIn.get(id) ?? new Map<string, number>()]));
-    for (const { container, mountRoot, ageMs } of openFiles)
+  function noteNewFiles(files: readonly OpenFile[], atMs: number): void {
+    for (const { container, mountRoot, ageMs } of files)
       if (ageMs < newFileMsMax) createdIn.get(container)?.set(mountRoot, atMs);
+  }
+
+  function hasGrown(folder: string): boolean {
+    const [before, last] = walkedSizes(folder).slice(-2);
+    return before !== undefined && last !== undefined && last.amount > before.amount;
+  }
+
+  function watch(pods: readonly PodContext[]): void {
+    const suspects = pods.filter((facts) =>
+      foldersOf(facts).some((folder) => hasGrown(folder) && !createsFilesIn(facts, folder)),
+    );
+    if (isWatching || suspects.length === 0) return;
+    isWatching = true;
+    const op = host.expect('diskSpace', sharingLimits.callTimeoutMs, (reply) => {
+      isWatching = false;
+      noteNewFiles(reply?.files ?? [], services.nowMs());
+      measured();
+    });
+    port.watchOpenFiles(op, suspects.flatMap(containersOf), sharingLimits.watchMs);
   }
 
   function listOpenFiles(pods: readonly PodContext[]): void {
@@ -106,7 +127,8 @@ export function createWriterMeter(
       isListing = false;
       openFiles = reply?.files ?? [];
       fileSizes = withOpenFiles(fileSizes, openFiles, atMs);
-      noteNewFiles(pods.flatMap(containersOf), atMs);
+      createdIn = new Map(pods.flatMap(containersOf).map((id) => [id, createdIn.get(id) ?? new Map<string, number>()]));
+      noteNewFiles(openFiles, atMs);
       const totals = Object.entries(reply?.written ?? {});
       written = new Map(totals.map(([id, amount]) => [id, withSample(written.get(id) ?? [], { atMs, amount })]));
       measured();
@@ -138,6 +160,7 @@ export function createWriterMeter(
   }
 
   return {
+    watch,
     sample(pods, isUrgent) {
       const wanted = new Set([...pods.flatMap(handlesOf), ...pods.flatMap(foldersOf)]);
       for (const place of places.keys()) if (!wanted.has(place)) places.delete(place);

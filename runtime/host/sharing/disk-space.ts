@@ -3,14 +3,21 @@
 import { stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
-import type { DiskSpace, DiskSpacePort, DiskSpaceReply, SpaceUnit } from '../../../cluster/ports/disk-space.ts';
+import type {
+  DiskSpace,
+  DiskSpacePort,
+  DiskSpaceReply,
+  OpenFile,
+  SpaceUnit,
+} from '../../../cluster/ports/disk-space.ts';
 import type { HostEvent } from '../../../cluster/ports/host.ts';
 import type { Thresholds } from '../../../cluster/ports/pressure.ts';
 import { runTool } from '../command.ts';
 import { diskUsage } from '../disk-usage.ts';
 import { singleFlight, thresholdOf } from '../pressure.ts';
 import type { RuntimeStorage } from '../pressure.ts';
-import { newScan, writtenBytes, writtenFiles } from './open-files.ts';
+import { newestFilesWithin, newScan, writtenBytes, writtenFiles } from './open-files.ts';
+import type { WrittenFile } from './open-files.ts';
 import { createReserve } from './reserve.ts';
 
 export interface DiskSpaceOptions {
@@ -63,10 +70,18 @@ export function createDiskSpace(options: DiskSpaceOptions): DiskSpacePort & { cl
   });
 
   async function listOpenFiles(containers: readonly string[]): Promise<DiskSpaceReply> {
-    const { dev } = await stat(folder);
     const scan = newScan();
     const all = await writtenFiles((container) => containers.includes(container), scan);
-    const files = all
+    return { files: await onThisDisk(all), written: await writtenBytes(containers, scan) };
+  }
+
+  async function watchOpenFiles(containers: readonly string[], forMs: number): Promise<DiskSpaceReply> {
+    return { files: await onThisDisk(await newestFilesWithin(containers, forMs)) };
+  }
+
+  async function onThisDisk(files: readonly WrittenFile[]): Promise<OpenFile[]> {
+    const { dev } = await stat(folder);
+    return files
       .filter(({ stats, isInLayer }) => (isInLayer ? holdsLayers : stats.dev === dev))
       .map(({ container, stats, isInLayer, mountRoot }) => ({
         container,
@@ -76,7 +91,6 @@ export function createDiskSpace(options: DiskSpaceOptions): DiskSpacePort & { cl
         bytes: stats.blocks * 512,
         ageMs: Math.round(Date.now() - stats.birthtimeMs),
       }));
-    return { files, written: await writtenBytes(containers, scan) };
   }
 
   /** Another program looks at the path, because it may be on a network file system that hangs. */
@@ -101,6 +115,7 @@ export function createDiskSpace(options: DiskSpaceOptions): DiskSpacePort & { cl
       answer(op, reply);
     },
     listOpenFiles: (op, containers) => answer(op, listOpenFiles(containers)),
+    watchOpenFiles: (op, containers, forMs) => answer(op, watchOpenFiles(containers, forMs)),
     walkClaim: (op, handle, unit) => answer(op, walk(join(folder, handle), unit)),
     walkNodeFolder: (op, path) => answer(op, walkNodeFolder(path)),
     setReserve(wanted) {

@@ -5,7 +5,7 @@
 
 import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import type { Stats } from 'node:fs';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 
 export interface WrittenFile {
   readonly container: string;
@@ -42,6 +42,9 @@ const descriptorsPerContainerMax = 32_768;
 const accessModeMask = 0o3;
 /** The scan lets other work run after this many processes. */
 const processesPerTurn = 64;
+/** A watch pauses between two looks for this long, or for this multiple of the time that the last one took. */
+const watchPauseMsMin = 5;
+const watchPauseFactor = 9;
 
 /** `isWanted` chooses the containers, by their ID and the folders that they mount. */
 export async function writtenFiles(
@@ -74,6 +77,23 @@ export async function writtenFiles(
   return files;
 }
 
+/** Looks again and again, and returns the newest file that each container had open in each of its mounts. */
+export async function newestFilesWithin(containers: readonly string[], forMs: number): Promise<WrittenFile[]> {
+  const newest = new Map<string, WrittenFile>();
+  const known = new Map<string, string | undefined>();
+  const mounts: Scan['mounts'] = new Map();
+  await processesByContainer(known);
+  for (const untilMs = performance.now() + forMs; performance.now() < untilMs;) {
+    const scan = { atMs: performance.now(), processes: processesByContainer(known), mounts };
+    for (const file of await writtenFiles((container) => containers.includes(container), scan)) {
+      const key = `${file.container} ${file.mountRoot}`;
+      if (file.stats.birthtimeMs >= (newest.get(key)?.stats.birthtimeMs ?? 0)) newest.set(key, file);
+    }
+    await sleep(Math.max(watchPauseMsMin, watchPauseFactor * (performance.now() - scan.atMs)));
+  }
+  return [...newest.values()];
+}
+
 /** The bytes that each container has written. The kernel adds those of a process that has ended to its parent's. */
 export async function writtenBytes(containers: readonly string[], scan: Scan): Promise<Record<string, number>> {
   const processes = await scan.processes;
@@ -100,16 +120,17 @@ export async function deletedBytesIn(handle: string): Promise<number> {
   return bytesByInode.values().reduce((sum, bytes) => sum + bytes, 0);
 }
 
-/** Every engine names a container's cgroup after its ID. */
-async function processesByContainer(): Promise<Map<string, string[]>> {
+/** Every engine names a container's cgroup after its ID. `known` remembers each process's container for the next call. */
+async function processesByContainer(known = new Map<string, string | undefined>()): Promise<Map<string, string[]>> {
   const found = new Map<string, string[]>();
   const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
-  for (const [index, pid] of pids.entries()) {
+  for (const [index, pid] of pids.filter((each) => !known.has(each)).entries()) {
     const cgroups = unlessGone(() => readFileSync(`/proc/${pid}/cgroup`, 'latin1')) ?? '';
-    const id = cgroups.match(/[0-9a-f]{64}/g)?.at(-1);
-    if (id !== undefined) found.set(id, [...(found.get(id) ?? []), pid].slice(0, descriptorsPerProcessMax));
+    known.set(pid, cgroups.match(/[0-9a-f]{64}/g)?.at(-1));
     if (index % processesPerTurn === processesPerTurn - 1) await nextTurn();
   }
+  for (const [id, own] of Map.groupBy(pids, (pid) => known.get(pid)))
+    if (id !== undefined) found.set(id, own.slice(0, descriptorsPerProcessMax));
   return found;
 }
 

@@ -11,7 +11,7 @@ const mib = 2 ** 20;
 /** A disk of 10,000 MiB with 4,000 free, and an eviction threshold of 1,000. Each pod has one open file. */
 function startDisk(...namespaces) {
   const disk = { freeMib: 4_000, leastMib: Infinity, reserve: { bytes: 0, inodes: 0 }, fileMib: {} };
-  Object.assign(disk, { writtenMib: {}, folderMib: 0, listings: 0, walked: new Set() });
+  Object.assign(disk, { writtenMib: {}, folderMib: 0, listings: 0, watches: 0, walked: new Set() });
   const freeBytes = () => disk.freeMib * mib - disk.reserve.bytes;
   const fileOf = (name) => ({ container: node.containerOf(name, 'db'), id: name, bytes: disk.fileMib[name] * mib });
   const node = startNode((reply) => ({
@@ -44,6 +44,11 @@ function startDisk(...namespaces) {
           });
         const written = Object.entries(disk.writtenMib).map(([name, size]) => [fileOf(name).container, size * mib]);
         reply(op, { files, written: Object.fromEntries(written) }, 30);
+      },
+      watchOpenFiles(op, containers, forMs) {
+        disk.watches += 1;
+        const files = (disk.briefCreators ?? []).map((name) => ({ ...fileOf(name), ageMs: 9, mountRoot: '/media' }));
+        reply(op, { files: files.filter(({ container }) => containers.includes(container)) }, forMs);
       },
       walkNodeFolder(op, path) {
         disk.walked.add(path);
@@ -185,6 +190,27 @@ test('a pod that fills a folder of the node is stopped, and not another that mou
   write({ batch: 40 }, 130);
   assert.equal([line('batch', 'db'), line('app', 'db'), line('shop', 'db')], [stopped, running, running]);
   assert.ok(disk.leastMib > 100, `${disk.leastMib} MiB were left`);
+});
+
+test('a pod whose writes are too short for any listing is watched, and stopped', () => {
+  const { write, line, disk, addFolderUser } = startDisk('shop');
+  addFolderUser('batch');
+  Object.assign(disk, { briefCreators: ['batch'], rewriting: ['shop'] });
+  write({ batch: 140 }, 60);
+  assert.equal([line('batch', 'db'), line('shop', 'db'), disk.watches], [stopped, running, 1]);
+  assert.ok(disk.leastMib > 100, `${disk.leastMib} MiB were left`);
+});
+
+test('replicas that fill one folder together are stopped, and not a steady pod that mounts it', () => {
+  const { write, line, disk, addFolderUser } = startDisk('shop');
+  for (const name of ['a', 'b', 'c', 'app']) addFolderUser(name);
+  Object.assign(disk, { briefCreators: ['a', 'b', 'c'], rewriting: ['app'] });
+  write({ a: 10, b: 10, c: 10 }, 200);
+  assert.equal(
+    ['a', 'b', 'c', 'app'].map((name) => line(name, 'db')),
+    [stopped, stopped, stopped, running],
+  );
+  assert.ok(disk.leastMib > 0);
 });
 
 test("no pod is stopped for what the host writes to its folder, and an idle pod's folder is not walked", () => {
