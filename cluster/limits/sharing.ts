@@ -35,6 +35,8 @@ export const sharingLimits = {
   watchThresholds: 4,
   watchMs: 500,
   watchStepBytes: 2 ** 20,
+  /** Without a watch, a new file that a pod has open counts from this size. */
+  listedFileBytesMin: 2 ** 20,
   /** A stopped writer's time from SIGTERM to SIGKILL, if the disk can wait that long. */
   stopGraceMs: 1_000,
 

@@ -6,7 +6,7 @@ export interface DiskSpacePort {
   read(op: string): void;
   /** Replies with `written`, and with `files`: those on this disk that the containers have open for writing. */
   listOpenFiles(op: string, containers: readonly string[]): void;
-  /** Looks often for so long, and replies with `files`: the newest that each container had open in each of its mounts. */
+  /** Looks often for so long, and replies with `files`: new ones that the containers had open, and didn't delete soon. */
   watchOpenFiles(op: string, containers: readonly string[], forMs: number): void;
   /** Replies with the amount that the claim's files take, as `used`. It takes as long as `du` does. */
   walkClaim(op: string, handle: string, unit: SpaceUnit): void;

@@ -72,17 +72,24 @@ export function podCgroupContract(it) {
       const id = await launch(harness, script, { mounts: [{ source, target: '/m', readOnly: false }] });
       await until('the writes count', async () => (await ask('listOpenFiles', [id])).written[id] >= 3 * 2 ** 20);
       assert.is(Math.round((await ask('walkNodeFolder', source)).used / 2 ** 20), 3);
-      const brief = await launch(
-        harness,
-        'while :; do busybox usleep 20000 >/m/$((n += 1)).new; busybox usleep 80000; done',
-        { mounts: [{ source, target: '/m', readOnly: false }] },
-      );
-      const watched = async () => (await ask('watchOpenFiles', [id, brief], 500)).files;
-      await until('a watch sees a short write', async () => (await watched()).some((file) => file.container === brief));
       assert.equal(await ask('walkNodeFolder', '/dev'), {});
       assert.equal(await ask('walkNodeFolder', join(source, '1')), {});
+
+      const mounts = [{ source, target: '/m', readOnly: false }];
+      const loop = (body) =>
+        launch(harness, `while :; do n=$((n + 1)); ${body}; busybox usleep 50000; done`, { mounts });
+      const journal = await loop('{ busybox rm /m/journal; busybox usleep 50000; } >/m/journal');
+      const filler = await loop('busybox usleep 20000 >/m/new-$n');
+      await until('a watch sees a short write', async () => {
+        const seen = (await ask('watchOpenFiles', [id, journal, filler], 500)).files.map(({ container }) => container);
+        assert.equal(
+          seen.filter((container) => container !== filler),
+          [],
+        );
+        return seen.length > 0;
+      });
     } finally {
-      rmSync(source, { recursive: true });
+      rmSync(source, { recursive: true, force: true, maxRetries: 20 });
     }
   });
 }

@@ -91,13 +91,14 @@ export function createDiskGuard(
     if (last === undefined || Math.abs(last.amount - now.amount) >= step || isOutdated) {
       gauge.history = withSample(gauge.history, now);
       gauge.meter.sample(tenants(), isLow);
+      if (unit === 'bytes') freeBytesAtWatch = Infinity;
     }
     if (unit === 'bytes' && now.amount < sharingLimits.watchThresholds * threshold.bytes) watchWriters(now.amount);
     judge(gauge);
   }
 
   function watchWriters(freeBytes: number): void {
-    if (Math.abs(freeBytes - freeBytesAtWatch) < sharingLimits.watchStepBytes) return;
+    if (freeBytesAtWatch - freeBytes < sharingLimits.watchStepBytes) return;
     freeBytesAtWatch = freeBytes;
     gauges.bytes.meter.watch(tenants());
   }

@@ -128,7 +128,11 @@ export function createWriterMeter(
       openFiles = reply?.files ?? [];
       fileSizes = withOpenFiles(fileSizes, openFiles, atMs);
       createdIn = new Map(pods.flatMap(containersOf).map((id) => [id, createdIn.get(id) ?? new Map<string, number>()]));
-      noteNewFiles(openFiles, atMs);
+      // A small file may be a journal, which only a watch can tell.
+      noteNewFiles(
+        openFiles.filter(({ bytes }) => bytes >= sharingLimits.listedFileBytesMin),
+        atMs,
+      );
       const totals = Object.entries(reply?.written ?? {});
       written = new Map(totals.map(([id, amount]) => [id, withSample(written.get(id) ?? [], { atMs, amount })]));
       measured();

@@ -16,7 +16,7 @@ import { runTool } from '../command.ts';
 import { diskUsage } from '../disk-usage.ts';
 import { singleFlight, thresholdOf } from '../pressure.ts';
 import type { RuntimeStorage } from '../pressure.ts';
-import { newestFilesWithin, newScan, writtenBytes, writtenFiles } from './open-files.ts';
+import { lastingNewFiles, newScan, writtenBytes, writtenFiles } from './open-files.ts';
 import type { WrittenFile } from './open-files.ts';
 import { createReserve } from './reserve.ts';
 
@@ -32,6 +32,15 @@ const tmpfsMagic = 0x0102_1994;
 const statTimeoutMs = 2_000;
 /** A pod's own volumes, and those that Docker and containerd make for an image's VOLUME. */
 const ephemeralFolder = /\/pods\/[\w-]+\/volumes\/|\/volumes\/[0-9a-f]{64}/;
+
+const asOpenFile = ({ container, stats, isInLayer, mountRoot }: WrittenFile): OpenFile => ({
+  container,
+  mountRoot,
+  isEphemeral: isInLayer || ephemeralFolder.test(mountRoot),
+  id: `${stats.dev}:${stats.ino}:${stats.birthtimeMs}`,
+  bytes: stats.blocks * 512,
+  ageMs: Math.round(Date.now() - stats.birthtimeMs),
+});
 
 export function createDiskSpace(options: DiskSpaceOptions): DiskSpacePort & { close(): Promise<void> } {
   const { folder, storage, thresholds, deliver } = options;
@@ -72,25 +81,17 @@ export function createDiskSpace(options: DiskSpaceOptions): DiskSpacePort & { cl
   async function listOpenFiles(containers: readonly string[]): Promise<DiskSpaceReply> {
     const scan = newScan();
     const all = await writtenFiles((container) => containers.includes(container), scan);
-    return { files: await onThisDisk(all), written: await writtenBytes(containers, scan) };
+    return { files: all.filter(await diskFilter()).map(asOpenFile), written: await writtenBytes(containers, scan) };
   }
 
   async function watchOpenFiles(containers: readonly string[], forMs: number): Promise<DiskSpaceReply> {
-    return { files: await onThisDisk(await newestFilesWithin(containers, forMs)) };
+    return { files: (await lastingNewFiles(containers, forMs, await diskFilter())).map(asOpenFile) };
   }
 
-  async function onThisDisk(files: readonly WrittenFile[]): Promise<OpenFile[]> {
+  /** Returns a test of whether a file is on this disk. */
+  async function diskFilter(): Promise<(file: WrittenFile) => boolean> {
     const { dev } = await stat(folder);
-    return files
-      .filter(({ stats, isInLayer }) => (isInLayer ? holdsLayers : stats.dev === dev))
-      .map(({ container, stats, isInLayer, mountRoot }) => ({
-        container,
-        mountRoot,
-        isEphemeral: isInLayer || ephemeralFolder.test(mountRoot),
-        id: `${stats.dev}:${stats.ino}:${stats.birthtimeMs}`,
-        bytes: stats.blocks * 512,
-        ageMs: Math.round(Date.now() - stats.birthtimeMs),
-      }));
+    return ({ stats, isInLayer }) => (isInLayer ? holdsLayers : stats.dev === dev);
   }
 
   /** Another program looks at the path, because it may be on a network file system that hangs. */

@@ -3,13 +3,15 @@
 //
 // The calls are synchronous, and touch only /proc and the cached inodes of local file systems, which can't hang.
 
-import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import type { Stats } from 'node:fs';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 
 export interface WrittenFile {
   readonly container: string;
   readonly stats: Stats;
+  /** Its descriptor's path under /proc. */
+  readonly link: string;
   /** Whether it is in the container's writable layer. Its device may then be the overlay's, and not the disk's. */
   readonly isInLayer: boolean;
   /** The folder that is mounted where the file is, as a path within its file system. */
@@ -45,6 +47,10 @@ const processesPerTurn = 64;
 /** A watch pauses between two looks for this long, or for this multiple of the time that the last one took. */
 const watchPauseMsMin = 5;
 const watchPauseFactor = 9;
+const releasePauseMs = 20;
+const watchedFilesMax = 256;
+/** Linux's O_PATH, which neither reads the file nor disturbs its locks and leases. */
+const pathOnly = 0o10_000_000;
 
 /** `isWanted` chooses the containers, by their ID and the folders that they mount. */
 export async function writtenFiles(
@@ -77,21 +83,55 @@ export async function writtenFiles(
   return files;
 }
 
-/** Looks again and again, and returns the newest file that each container had open in each of its mounts. */
-export async function newestFilesWithin(containers: readonly string[], forMs: number): Promise<WrittenFile[]> {
-  const newest = new Map<string, WrittenFile>();
+/**
+ * Looks again and again at the files that the containers have open, and returns new ones that still exist a moment
+ * later. Those of a pod that fills a folder do, and a database's journal doesn't.
+ */
+export async function lastingNewFiles(
+  containers: readonly string[],
+  forMs: number,
+  isWanted: (file: WrittenFile) => boolean,
+): Promise<WrittenFile[]> {
+  const held = new Map<string, { readonly file: WrittenFile; readonly descriptor: number }>();
   const known = new Map<string, string | undefined>();
   const mounts: Scan['mounts'] = new Map();
-  await processesByContainer(known);
-  for (const untilMs = performance.now() + forMs; performance.now() < untilMs;) {
-    const scan = { atMs: performance.now(), processes: processesByContainer(known), mounts };
-    for (const file of await writtenFiles((container) => containers.includes(container), scan)) {
-      const key = `${file.container} ${file.mountRoot}`;
-      if (file.stats.birthtimeMs >= (newest.get(key)?.stats.birthtimeMs ?? 0)) newest.set(key, file);
-    }
-    await sleep(Math.max(watchPauseMsMin, watchPauseFactor * (performance.now() - scan.atMs)));
+  const bornAfterMs = Date.now() - forMs;
+
+  function hold(file: WrittenFile): void {
+    const key = `${file.stats.dev}:${file.stats.ino}`;
+    if (file.stats.birthtimeMs < bornAfterMs || held.has(key) || held.size >= watchedFilesMax) return;
+    const descriptor = unlessGone(() => openSync(file.link, pathOnly));
+    if (descriptor !== undefined) held.set(key, { file, descriptor });
   }
-  return [...newest.values()];
+
+  /** A deleted file keeps its blocks for as long as it is held. */
+  function releaseDeleted(): void {
+    for (const [key, { descriptor }] of held) {
+      if (fstatSync(descriptor).nlink > 0) continue;
+      held.delete(key);
+      closeSync(descriptor);
+    }
+  }
+
+  try {
+    await processesByContainer(known);
+    for (const untilMs = performance.now() + forMs; performance.now() < untilMs;) {
+      const scan = { atMs: performance.now(), processes: processesByContainer(known), mounts };
+      (await writtenFiles((container) => containers.includes(container), scan)).filter(isWanted).forEach(hold);
+      releaseDeleted();
+      await sleep(Math.max(watchPauseMsMin, watchPauseFactor * (performance.now() - scan.atMs)));
+    }
+    for (const untilMs = performance.now() + forMs / 2; held.size > 0 && performance.now() < untilMs;) {
+      await sleep(releasePauseMs);
+      releaseDeleted();
+    }
+    return [...held.values()].flatMap(({ file, descriptor }) => {
+      const stats = fstatSync(descriptor);
+      return stats.nlink > 0 && stats.ino === file.stats.ino ? { ...file, stats } : [];
+    });
+  } finally {
+    for (const { descriptor } of held.values()) closeSync(descriptor);
+  }
 }
 
 /** The bytes that each container has written. The kernel adds those of a process that has ended to its parent's. */
@@ -149,7 +189,7 @@ function writtenFile(
   const mount = mounts.get(/^mnt_id:\s*(\d+)/m.exec(info)?.[1] ?? '');
   if ((flags & accessModeMask) === 0 || mount === undefined || !localFileSystems.has(mount.type)) return undefined;
   const stats = statSync(link);
-  return stats.isFile() ? { stats, isInLayer: mount.point === '/', mountRoot: mount.root } : undefined;
+  return stats.isFile() ? { stats, link, isInLayer: mount.point === '/', mountRoot: mount.root } : undefined;
 }
 
 function mountsOf(pid: string): Map<string, Mount> {
