@@ -167,4 +167,4 @@ export function share(text: string): number {
   return n;
 }
 
-export const runImagesOption = ['--run-images', "run the scenario's images in the simulator; needs Linux on x86-64"] as const;
+export const runImagesOption = ['--run-images', "run the scenario's images in the simulator; needs Linux"] as const;

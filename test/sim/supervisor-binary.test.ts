@@ -1,4 +1,4 @@
-// The supervisor's binary in the repository is what its sources compile to.
+// The supervisor's binaries in the repository are what its sources compile to.
 
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -7,22 +7,29 @@ import { join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { supervisorProgram } from '../../sim/programs/supervisor/binary.ts';
+import { supervisorPrograms } from '../../sim/programs/supervisor/binary.ts';
 import { installedCompilers, readRecord } from '../../tools/generated/checksums.ts';
 
 const hasSameCompilers = installedCompilers('supervisor') === readRecord().supervisor.compilers;
 if (!hasSameCompilers)
   console.log('SKIP the supervisor was built by other compilers, so only its checksums are compared');
 
-(hasSameCompilers ? test : test.skip)('a fresh build of the supervisor equals the stored one', () => {
-  const dir = mkdtempSync(join(tmpdir(), 'shoal-supervisor-'));
-  try {
-    execFileSync('sh', ['sim/programs/supervisor/build.sh', join(dir, 'fresh'), '-Os', '-fwhole-program', '-s']);
-    const stored = brotliDecompressSync(Buffer.from(supervisorProgram, 'base64'));
-    assert.ok(stored.equals(readFileSync(join(dir, 'fresh'))), 'it differs; run `npm run supervisor`');
-  } finally {
-    rmSync(dir, { recursive: true });
-  }
-});
+for (const [architecture, program] of Object.entries(supervisorPrograms)) {
+  (hasSameCompilers ? test : test.skip)(
+    `a fresh build of the supervisor for ${architecture} equals the stored one`,
+    () => {
+      const dir = mkdtempSync(join(tmpdir(), 'shoal-supervisor-'));
+      try {
+        execFileSync('sh', ['sim/programs/supervisor/build.sh', join(dir, 'fresh'), '-Os', '-fwhole-program', '-s'], {
+          env: { ...process.env, ARCHITECTURE: architecture },
+        });
+        const stored = brotliDecompressSync(Buffer.from(program, 'base64'));
+        assert.ok(stored.equals(readFileSync(join(dir, 'fresh'))), 'it differs; run `npm run supervisor`');
+      } finally {
+        rmSync(dir, { recursive: true });
+      }
+    },
+  );
+}
 
 test.run();

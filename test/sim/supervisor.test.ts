@@ -4,12 +4,12 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
+import { machine, release, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { supervisorProgram } from '../../sim/programs/supervisor/binary.ts';
+import { supervisorPrograms } from '../../sim/programs/supervisor/binary.ts';
 import { runScenario } from '../../sim/index.ts';
 import { requireSupervisor } from '../../sim/programs/linux/computer.ts';
 import { launchSupervisor } from '../../sim/programs/linux/launcher.ts';
@@ -32,7 +32,10 @@ function testWith(programs, obstacle = '') {
   console.log(`SKIP tests of the supervisor: ${obstacle || `${missing} is missing`}`);
   return test.skip;
 }
-const onLinux = testWith(['g++', 'python3'], await requireSupervisor().then(() => '', String));
+const onLinux = testWith(
+  [process.env.SHOAL_SUPERVISOR ? 'gcc' : 'g++', 'python3'],
+  await requireSupervisor().then(() => '', String),
+);
 
 beforeAll(test, () => {
   if (onLinux !== test) return;
@@ -103,9 +106,11 @@ async function lastCallOf(script, options) {
   throw await stop();
 }
 
-test('its binary takes at most 500 KB', () => {
-  const bytes = brotliDecompressSync(Buffer.from(supervisorProgram, 'base64')).length;
-  assert.ok(bytes <= 500_000, `${bytes} bytes`);
+test('each of its binaries takes at most 500 KB', () => {
+  for (const [architecture, program] of Object.entries(supervisorPrograms)) {
+    const bytes = brotliDecompressSync(Buffer.from(program, 'base64')).length;
+    assert.ok(bytes <= 500_000, `${bytes} bytes for ${architecture}`);
+  }
 });
 
 testWith(['cppcheck', 'clang-format-14'])('its sources are formatted, and the linter finds nothing', () => {
@@ -155,6 +160,33 @@ onLinux('the order of threads, random bytes, clocks and /proc follow from the se
   assert.equal([first.lines, first.trace], [second.lines, second.trace]);
   assert.match(first.lines[0], /^[01]{80}$/);
   for (const [index, line] of first.lines.slice(0, 6).entries()) assert.is.not(line, other.lines[index]);
+});
+
+onLinux('a restarted call keeps its arguments', async () => {
+  assert.is(await lastCallOf('/app/awkward restart'), 'exit 0');
+});
+
+onLinux('a loop of atomic instructions may wait for a lock, poll, or merely count', async () => {
+  const [first, second] = [await run(['/app/awkward atomics']), await run(['/app/awkward atomics'])];
+  assert.equal([first.lines, first.trace], [second.lines, second.trace]);
+  assert.match(first.lines.join(), /^locked,polled \d+ times$/);
+  assert.is(await lastCallOf('/app/awkward tally'), 'exit 0');
+});
+
+onLinux('programs see the same processor and pages, however they ask', async () => {
+  const pageBytes = execFileSync('getconf', ['PAGESIZE'], { encoding: 'utf8' }).trim();
+  const script =
+    'uname -m; grep -c ^processor /proc/cpuinfo; grep -cwE "rdrand|rng|sve" /proc/cpuinfo; /app/awkward pages';
+  assert.equal((await run([script])).lines, [machine(), '2', '0', `${pageBytes} 1 1 0 16384`]);
+});
+
+(process.arch === 'arm64' ? onLinux : () => {})('it warns of what an arm64 computer can not hide', async () => {
+  const { warnings } = await runScenario(scenarioOf(['true']), { runImages: true });
+  const [major, minor] = release().split('.').map(Number);
+  assert.equal(
+    [warnings.join().includes('its counter'), warnings.join().includes('its random number generator')],
+    [major < 6 || (major === 6 && minor < 12), /\brng\b/.test(readFileSync('/proc/cpuinfo', 'utf8'))],
+  );
 });
 
 onLinux('threads are held at breakpoints, also in a file whose table of sections is damaged', async () => {
@@ -314,7 +346,7 @@ print(*filter(str.isdigit, os.listdir('/proc')))`),
 onLinux('an unlisted call is denied and named, but a known probe is not', async () => {
   const { lines, warnings } = await run(['/app/awkward unlisted']);
   assert.equal([lines, warnings.length], [['-1 -1'], 1]);
-  assert.match(warnings[0], 'system call sysfs');
+  assert.match(warnings[0], 'system call quotactl');
 });
 
 onLinux('process 1 ignores signals that it does not handle, but dies of a fault', async () => {

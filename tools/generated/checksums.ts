@@ -37,7 +37,7 @@ export function checksumsOf(generator: string): Record<string, string> {
 /** What each generator's `build.sh` runs. `ldd` stands for the C library, whose headers the supervisor includes. */
 export const compilersOf: Readonly<Record<string, readonly string[]>> = {
   programs: ['gcc', 'ld', 'aarch64-linux-gnu-gcc', 'aarch64-linux-gnu-ld'],
-  supervisor: ['gcc', 'g++', 'ld', 'ldd'],
+  supervisor: ['gcc', 'g++', 'ld', 'ldd', 'aarch64-linux-gnu-g++', 'aarch64-linux-gnu-ld'],
 };
 
 export function installedCompilers(generator: string = 'programs'): string {

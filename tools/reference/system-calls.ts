@@ -39,7 +39,7 @@ export function systemCallsPage(): string {
   return `# System calls in the simulator
 
 A Linux program on the [simulated machine](simulated-machine.md) can use the ${working.length} calls of the first table.
-A call that is in neither table fails with \`ENOSYS\`, and the report names it. \`npm run reference\` generates this page.
+A call that is in neither table fails with \`ENOSYS\`, and the report names it. On arm64, Linux lacks some older calls, such as \`open\` and \`fork\`. \`npm run reference\` generates this page.
 
 ## Supported calls
 

@@ -6,15 +6,23 @@ import { brotliDecompressSync } from 'node:zlib';
 import { messageOf } from '../../../sdk/environment.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { imageOfOneFile } from '../images/sources.ts';
-import { supervisorProgram } from '../supervisor/binary.ts';
+import { supervisorPrograms } from '../supervisor/binary.ts';
 
 const checkMsMax = 60_000;
 const inContainer =
   'A container needs `--security-opt seccomp=unconfined --security-opt systempaths=unconfined`, ' +
   'and where AppArmor is on, `--security-opt apparmor=unconfined`';
 
+const emulatorRemedy =
+  'Shoal seems to run under an emulator of another processor, which lacks ptrace. ' +
+  "Use a container and a Node.js for the computer's own: on a Mac with Apple silicon, `docker run --platform linux/arm64`";
+
+/** By Node's name for the processor. */
+const architectures: Readonly<Record<string, 'amd64' | 'arm64'>> = { x64: 'amd64', arm64: 'arm64' };
+
 /** By the first word of the supervisor's answer. */
 const remedies: Readonly<Record<string, string>> = {
+  emulator: emulatorRemedy,
   namespaces:
     'It needs user namespaces. On Ubuntu, run `sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0`, and ' +
     `elsewhere \`sudo sysctl user.max_user_namespaces=10000\`. ${inContainer}`,
@@ -34,22 +42,27 @@ export async function requireSupervisor({
   platform,
   arch,
 }: Pick<NodeJS.Process, 'platform' | 'arch'> = process): Promise<string> {
-  if (platform !== 'linux' || arch !== 'x64') {
+  const architecture = architectures[arch];
+  if (platform !== 'linux' || architecture === undefined) {
     throw unsupported(
-      `it needs Linux on x86-64, not ${platform} on ${arch}. Use such a computer or virtual machine, or name JavaScript files as "program"`,
+      `it needs Linux on x86-64 or arm64, not ${platform} on ${arch}. Use such a computer, container or virtual machine, or name JavaScript files as "program"`,
     );
   }
-  const path = process.env['SHOAL_SUPERVISOR'] || (await install());
+  const path = process.env['SHOAL_SUPERVISOR'] || (await install(supervisorPrograms[architecture]));
   const { status, stdout, stderr, error } = spawnSync(path, ['--check'], { encoding: 'utf8', timeout: checkMsMax });
   if (status === 0) return path;
   const answer = error?.message ?? (stdout + stderr).trim();
-  throw unsupported(`${answer}. ${remedies[answer.split(':', 1).join()] ?? startRemedy}`);
+  const remedy = isUnderRosetta() ? emulatorRemedy : remedies[answer.split(':', 1).join()];
+  throw unsupported(`${answer}. ${remedy ?? startRemedy}`);
 }
 
-async function install(): Promise<string> {
+/** Apple's emulator has a part of ptrace, so the check may fail at any step. */
+const isUnderRosetta = (): boolean => cpus()[0]?.model.includes('VirtualApple') === true;
+
+async function install(program: string): Promise<string> {
   const name = '/shoal-supervisor';
   try {
-    const { root } = await imageOfOneFile(name, brotliDecompressSync(Buffer.from(supervisorProgram, 'base64')));
+    const { root } = await imageOfOneFile(name, brotliDecompressSync(Buffer.from(program, 'base64')));
     return root + name;
   } catch (error) {
     throw unsupported(messageOf(error));
@@ -57,4 +70,4 @@ async function install(): Promise<string> {
 }
 
 /** Programs may act differently on another processor or kernel. */
-export const kindOfComputer = (): string => `Linux ${release()} on ${cpus()[0]?.model.trim() ?? 'x86-64'}`;
+export const kindOfComputer = (): string => `Linux ${release()} on ${cpus()[0]?.model.trim() ?? process.arch}`;

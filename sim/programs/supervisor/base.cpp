@@ -39,6 +39,15 @@ vector<string> linesOf(const string &text) {
   return lines;
 }
 
+string keepLines(const string &text, std::initializer_list<const char *> prefixes) {
+  string kept;
+  for (const string &line : linesOf(text)) {
+    if (std::ranges::any_of(prefixes, [&](const char *prefix) { return line.starts_with(prefix); }))
+      kept += line + "\n";
+  }
+  return kept;
+}
+
 string contentsOf(const string &path, int folder) {
   Fd file(openat(folder, path.c_str(), O_RDONLY | O_CLOEXEC));
   string contents;

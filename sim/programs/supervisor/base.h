@@ -44,7 +44,9 @@ constexpr Nanoseconds clockTick = 10 * millisecond;
 /** Small enough that adding two times can't overflow. */
 constexpr Nanoseconds never = LONG_MAX / 2;
 
+/** The unit in which files are stored and compared, on any computer. It divides the size of a page of memory. */
 constexpr long pageBytes = 4096;
+inline const long memoryPageBytes = getpagesize();
 /** Larger reads and writes are made in pieces. */
 constexpr size_t chunkBytes = 512 * 1024;
 
@@ -80,6 +82,7 @@ long must(long result, std::string_view action);
 
 [[gnu::format(printf, 1, 2)]] string formatted(const char *pattern, ...);
 vector<string> linesOf(const string &text);
+string keepLines(const string &text, std::initializer_list<const char *> prefixes);
 /** These two return an empty string on failure. */
 string contentsOf(const string &path, int folder = AT_FDCWD);
 string linkTarget(const string &path);

@@ -23,7 +23,7 @@ void noteDelivery(Thread &thread, const siginfo_t &info) {
   // Process 1 ignores SIGABRT, so abort() goes on to cause a SIGSEGV.
   bool isAborting = thread.process->id == initId && thread.fault && thread.fault->signal == SIGABRT;
   auto registers = registersOf(thread);
-  thread.fault = {isAborting ? SIGABRT : signal, registers.rsp, registers.rip};
+  thread.fault = {isAborting ? SIGABRT : signal, registers.stack(), registers.instruction()};
   string name = realProcFile(thread.process->realId, "comm");
   thread.process->faultedName = name.substr(0, name.find('\n'));
 }
@@ -33,11 +33,12 @@ void noteFatalSignal(Process &process, int signal) {
 }
 
 /**
- * While a handler runs, its stack holds the interrupted registers, with RIP right after RSP. Runtimes that use faults
- * on purpose, such as the JVM and Go, change RIP there and return, and then the frame is no longer in use.
+ * While a handler runs, its stack holds the interrupted registers, with the instruction's address right after the stack
+ * pointer. Runtimes that use faults on purpose, such as the JVM and Go, change that address and return, and then the
+ * frame is no longer in use.
  */
 static bool isInHandler(const Thread &thread, const Thread::Fault &fault) {
-  Address top = thread.registers.rsp & ~(sizeof(Address) - 1);
+  Address top = thread.registers.stack() & ~(sizeof(Address) - 1);
   Address previous = 0;
   for (Address at = top; at < top + handlerStackBytesMax;) {
     vector<Address> words((pageBytes - at % pageBytes) / sizeof(Address));

@@ -1,7 +1,6 @@
 // See dispatch.h.
 #include "dispatch.h"
 
-#include <linux/audit.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 
@@ -43,10 +42,11 @@ static vector<sock_filter> compileFilter() {
   const sock_filter allow{BPF_RET, 0, 0, SECCOMP_RET_ALLOW};
   const sock_filter trap{BPF_RET, 0, 0, SECCOMP_RET_TRACE};
   vector<sock_filter> code{loadField(offsetof(seccomp_data, arch)),
-                           {BPF_JMP | BPF_JEQ, 1, 0, AUDIT_ARCH_X86_64},
+                           {BPF_JMP | BPF_JEQ, 1, 0, processor.auditArchitecture},
                            {BPF_RET, 0, 0, SECCOMP_RET_ERRNO | ENOSYS},
                            loadField(offsetof(seccomp_data, nr))};
   for (const CallRule &rule : callRules) {
+    if (rule.number == noCall) continue;
     if (!rule.handler) code.insert(code.end(), {unlessEqualSkip(rule.number, 1), allow});
     if (!rule.bits) continue;
     sock_filter loadArgument = loadField(offsetof(seccomp_data, args) + sizeof(long) * rule.argument);
@@ -68,13 +68,15 @@ bool installFilter() {
 
 static auto handlersByNumber() {
   std::array<decltype(CallRule::handler), callNumbersMax> handlers{};
-  for (const CallRule &rule : callRules) handlers.at(rule.number) = rule.handler;
+  for (const CallRule &rule : callRules) {
+    if (rule.number != noCall) handlers.at(rule.number) = rule.handler;
+  }
   return handlers;
 }
 
 long handleCall(Thread &thread) {
   static const auto handlers = handlersByNumber();
-  size_t number = thread.registers.orig_rax;
+  size_t number = thread.registers.call;
   if (number >= handlers.size() || !handlers[number]) return deny(callName(number));
   try {
     return handlers[number](thread, argumentsOf(thread));

@@ -1,14 +1,10 @@
-// What a program can do without a system call: read the CPU's clock and identity, or wait in a loop.
+// What a program can do without a system call: read the CPU's counter, or wait in a loop.
 #pragma once
 
 #include "tasks.h"
 
-/** Many AMD processors can't. */
-inline bool canTrapCpuid;
-
-void trapInstructions();
-/** After a SIGSEGV. Returns false if the fault is the program's own. */
-bool emulateInstruction(Thread &thread);
+/** The counter follows simulated time. Each reading advances that, so a loop that waits for the counter ends. */
+Nanoseconds readCounter();
 bool parkIfSpinning(Thread &thread);
 
 /** While it exists, the thread can be stepped without a trace that the program could see. Its signals wait. */

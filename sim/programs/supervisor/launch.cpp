@@ -1,7 +1,6 @@
 // See launch.h.
 #include "launch.h"
 
-#include <asm/prctl.h>
 #include <elf.h>
 #include <linux/capability.h>
 #include <sys/personality.h>
@@ -12,7 +11,6 @@
 #include "container.h"
 #include "dispatch.h"
 #include "files/inodes.h"
-#include "instructions.h"
 #include "program-memory.h"
 #include "setup.h"
 #include "tracer.h"
@@ -107,7 +105,7 @@ static const char *confineSelf(bool isFirst) {
   // Whether a page is huge depends on the computer's other programs, and would change the measure of memory.
   if (prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0) != 0) return "turn off huge pages";
   if (!dropCapabilities()) return "drop capabilities";
-  if (prctl(PR_SET_TSC, PR_TSC_SIGSEGV) != 0) return "trap RDTSC";
+  if (!trapCounter()) return "trap the CPU's counter";
   return installFilter() ? nullptr : "install a seccomp filter";
 }
 
@@ -196,6 +194,7 @@ static void rewriteAuxiliaryVector(const Thread &thread, Address stack) {
       case AT_EUID: value = thread.credentials.user.effective; break;
       case AT_GID: value = thread.credentials.group.real; break;
       case AT_EGID: value = thread.credentials.group.effective; break;
+      default: value = withoutHiddenFeatures(entry.a_type, value);
     }
   }
   storeBytes(thread, at, rewritten);
@@ -203,13 +202,11 @@ static void rewriteAuxiliaryVector(const Thread &thread, Address stack) {
 }
 
 void prepareProgram(Thread &thread) {
-  constexpr unsigned codeSegment64 = 0x33;
-  const auto start = registersOf(thread);
-  if (start.cs != codeSegment64) giveUp("starts a 32-bit program, which the simulator can't run");
-  rewriteAuxiliaryVector(thread, start.rsp);
+  if (!runs64BitProgram(thread)) giveUp("starts a 32-bit program, which the simulator can't run");
+  rewriteAuxiliaryVector(thread, registersOf(thread).stack());
   runCallsBetweenInstructions(thread, [&] {
     if (runCall(thread, SYS_shmat, {vdsoSegment, vdsoAddress, SHM_EXEC}) != vdsoAddress)
       giveUp("can't run, because the simulator could not map its clock");
-    if (canTrapCpuid) runCall(thread, SYS_arch_prctl, {ARCH_SET_CPUID, 0});
+    prepareProcessor(thread);
   });
 }

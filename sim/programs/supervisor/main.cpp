@@ -15,6 +15,7 @@
 
 #include <glob.h>
 #include <sched.h>
+#include <sys/ptrace.h>
 #include <sys/resource.h>
 
 #include "calls/locks.h"
@@ -24,7 +25,6 @@
 #include "container.h"
 #include "files/inodes.h"
 #include "files/volumes.h"
-#include "instructions.h"
 #include "launch.h"
 #include "memory-limit.h"
 #include "network/tcp.h"
@@ -140,6 +140,9 @@ static void prepareSelf() {
 }
 
 [[noreturn]] static void checkComputer() {
+  // An emulator of another processor fails the next steps too, with errors that point elsewhere.
+  kernel::checkedFeature = "emulator";
+  if (ptrace(PTRACE_CONT, getpid(), 0, 0) < 0 && errno == ENOSYS) must(-1, "use ptrace");
   kernel::checkedFeature = "namespaces";
   enterNamespaces();
   kernel::checkedFeature = "mounts";

@@ -12,7 +12,7 @@ bool tryLoad(const Thread &thread, Address from, void *to, size_t size) {
   return size == 0 || process_vm_readv(thread.realId, &local, 1, &remote, 1, 0) == static_cast<long>(size);
 }
 
-static bool tryStore(const Thread &thread, Address to, const char *from, size_t size) {
+bool tryStore(const Thread &thread, Address to, const char *from, size_t size) {
   iovec local{const_cast<char *>(from), size};
   iovec remote{reinterpret_cast<void *>(to), size};
   return size == 0 || process_vm_writev(thread.realId, &local, 1, &remote, 1, 0) == static_cast<long>(size);
@@ -50,7 +50,7 @@ void storeSized(const Thread &thread, Address to, Address sizeAt, const string &
 }
 
 StackArgument::StackArgument(const Thread &owner, const string &bytes)
-    : address(owner.registers.rsp - bytes.size()), thread(owner), saved(loadBytes(owner, address, bytes.size())) {
+    : address(owner.registers.stack() - bytes.size()), thread(owner), saved(loadBytes(owner, address, bytes.size())) {
   storeBytes(thread, address, bytes);
 }
 

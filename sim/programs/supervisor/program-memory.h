@@ -4,6 +4,7 @@
 #include "tasks.h"
 
 bool tryLoad(const Thread &thread, Address from, void *to, size_t size);
+bool tryStore(const Thread &thread, Address to, const char *from, size_t size);
 /** Refuses more than a chunk with EINVAL, so that no length from a program can exhaust the supervisor's memory. */
 string loadBytes(const Thread &thread, Address from, size_t size);
 string loadPath(const Thread &thread, Address from);

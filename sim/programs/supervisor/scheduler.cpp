@@ -63,7 +63,7 @@ static bool maybeHandOver(Thread &woken) {
 
 /** The answer may reach another thread of the process before the sender has noted in memory what it sent. */
 static bool maybeStallAfterSending(Thread &thread) {
-  long call = thread.registers.orig_rax;
+  long call = thread.registers.call;
   bool hasSent = call == SYS_write || call == SYS_writev || call == SYS_sendto || call == SYS_sendmsg;
   return hasSent && thread.process->threads.size() > 1 && maybeStall(thread, setup.stallOdds);
 }
@@ -81,13 +81,13 @@ static bool serveCall(Thread &thread) {
   if (result == passThrough && thread.position == Thread::Position::CallExit) result = runOwnCall(thread);
   traceCall(thread, result);
   if (result != passThrough) setResult(thread, result);
-  if (thread.registers.orig_rax != SYS_sched_yield) thread.yields = 0;
+  if (thread.registers.call != SYS_sched_yield) thread.yields = 0;
   noteCallInTimedLoop(thread);
   thread.wait = {};
   makeUnready(thread);
   if (result == passThrough) return true;
   // A signal wakes threads too, but one that a process sends to itself must reach its sender first.
-  bool hasWoken = thread.registers.orig_rax == SYS_futex && readyThreads.size() > readyBefore;
+  bool hasWoken = thread.registers.call == SYS_futex && readyThreads.size() > readyBefore;
   bool hasHandedOver = hasWoken && maybeHandOver(*readyThreads.back());
   bool stalls = hasHandedOver ? maybeStall(thread, setup.stallOdds / wakerStallFactor) : maybeStallAfterSending(thread);
   if (!stalls && urgentThreads.empty() && !thread.process->isStopped) return true;

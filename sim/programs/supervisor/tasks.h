@@ -2,9 +2,9 @@
 #pragma once
 
 #include <sys/resource.h>
-#include <sys/user.h>
 
 #include "kernel.h"
+#include "processor/processor.h"
 
 class CodeFile;
 struct Descriptor;
@@ -199,7 +199,7 @@ struct Thread {
   Credentials credentials;
   Position position = Position::InProgram;
   /** As they were when the call began. */
-  user_regs_struct registers{};
+  Registers registers;
   Nanoseconds calledAt = 0;
   Attempt attempt;
   Wait wait;

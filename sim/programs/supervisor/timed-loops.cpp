@@ -26,12 +26,12 @@ constexpr Nanoseconds timedLoopTimeMax = second;
 static bool isInTimedLoop(const Thread &thread) { return now() < thread.timedLoop.endsAt; }
 
 Nanoseconds pauseOfTimedLoop(Thread &thread) {
-  bool isFromClock = thread.registers.rip - vdsoAddress < clockPageOffset;
+  bool isFromClock = thread.registers.instruction() - vdsoAddress < clockPageOffset;
   if (!isFromClock) return 0;
   if (isInTimedLoop(thread)) return timedReadingTime;
   // A runtime that times its own work, as V8 does for each function that it compiles, reads the clock from all over.
-  bool isLoop =
-      std::popcount(thread.registers.rdi) <= loopDepthsMax || ++thread.timedLoop.yieldsInRow >= yieldsOfAnyLoop;
+  bool isLoop = std::popcount<uint64_t>(argumentsOf(thread)[0]) <= loopDepthsMax ||
+                ++thread.timedLoop.yieldsInRow >= yieldsOfAnyLoop;
   if (!isLoop) return 0;
   if (thread.process->hasShortLoops && thread.yields < 2) return 0;
   // Stepping is slow, so a thread whose readings have been close together is sampled ever more rarely.
@@ -40,7 +40,7 @@ Nanoseconds pauseOfTimedLoop(Thread &thread) {
 }
 
 void noteCallInTimedLoop(Thread &thread) {
-  long call = thread.registers.orig_rax;
+  long call = thread.registers.call;
   // Runtimes make these on their own, as when Go preempts the loop.
   if (call == SYS_sched_yield || call == SYS_rt_sigreturn || call == SYS_futex) return;
   thread.timedLoop.endsAt = 0;

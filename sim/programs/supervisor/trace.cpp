@@ -17,8 +17,8 @@ static string describeResult(long result) {
 }
 
 void traceCall(const Thread &thread, long result) {
-  long number = thread.registers.orig_rax;
-  long place = thread.registers.rip;
+  long number = thread.registers.call;
+  long place = thread.registers.instruction();
   Arguments arguments = argumentsOf(thread);
   for (long word : {now(), long{thread.id}, number, place, arguments[0], arguments[1], arguments[2], result}) {
     traceHash = (std::rotl(traceHash, 23) ^ word) * 0x9e3779b97f4a7c15;

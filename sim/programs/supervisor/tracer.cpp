@@ -21,16 +21,6 @@ static std::set<pid_t> stoppedEarly;
 
 static int eventOf(int status) { return status >> 16; }
 
-user_regs_struct registersOf(const Thread &thread) {
-  user_regs_struct registers{};
-  ptrace(PTRACE_GETREGS, thread.realId, 0, &registers);
-  return registers;
-}
-
-void setRegisters(const Thread &thread, const user_regs_struct &registers) {
-  ptrace(PTRACE_SETREGS, thread.realId, 0, &registers);
-}
-
 SignalSet blockedSignals(const Thread &thread) {
   SignalSet blocked = 0;
   ptrace(PTRACE_GETSIGMASK, thread.realId, sizeof blocked, &blocked);
@@ -75,6 +65,14 @@ int step(Thread &thread, __ptrace_request how, int signal) {
   return awaitStop(thread);
 }
 
+bool singleStep(Thread &thread) {
+  constexpr int interruptStop = PTRACE_EVENT_STOP << 8 | SIGTRAP;
+  // The watchdog may interrupt the thread at any time.
+  int stop = interruptStop;
+  while (stop == interruptStop) stop = step(thread, PTRACE_SINGLESTEP) >> 8;
+  return stop == SIGTRAP;
+}
+
 /** Runs the thread to the next entry or exit of a call. */
 static void stepToSyscallStop(Thread &thread) {
   for (;;) {
@@ -84,25 +82,16 @@ static void stepToSyscallStop(Thread &thread) {
   }
 }
 
-Arguments argumentsOf(const Thread &thread) {
-  const auto &saved = thread.registers;
-  return {long(saved.rdi), long(saved.rsi), long(saved.rdx), long(saved.r10), long(saved.r8), long(saved.r9)};
-}
+Arguments argumentsOf(const Thread &thread) { return thread.registers.arguments(); }
 
 long runCall(Thread &thread, long number, const Arguments &arguments) {
-  auto registers = thread.registers;
-  registers.orig_rax = number;
-  registers.rax = number;
-  registers.rdi = arguments[0];
-  registers.rsi = arguments[1];
-  registers.rdx = arguments[2];
-  registers.r10 = arguments[3];
-  registers.r8 = arguments[4];
-  registers.r9 = arguments[5];
+  Registers registers = thread.registers;
+  registers.call = number;
+  registers.setArguments(arguments);
   // After a call has ended, the only way into another is to execute the same instruction again. No handler of a signal
   // may run in between, so all signals are blocked until the thread is back at the entry.
   bool mustReenter = thread.position == Thread::Position::CallExit;
-  if (mustReenter) registers.rip -= sizeof syscallInstruction;
+  if (mustReenter) registers.rewindCall();
   setRegisters(thread, registers);
   if (mustReenter) {
     SignalSet blocked = blockedSignals(thread);
@@ -112,38 +101,39 @@ long runCall(Thread &thread, long number, const Arguments &arguments) {
   }
   stepToSyscallStop(thread);
   thread.position = Thread::Position::CallExit;
-  return registersOf(thread).rax;
+  return registersOf(thread).result();
 }
 
-long runOwnCall(Thread &thread) { return runCall(thread, thread.registers.orig_rax, argumentsOf(thread)); }
+long runOwnCall(Thread &thread) { return runCall(thread, thread.registers.call, argumentsOf(thread)); }
 
 long runOwnCall(Thread &thread, int index, long value) {
   Arguments arguments = argumentsOf(thread);
   arguments.at(index) = value;
-  return runCall(thread, thread.registers.orig_rax, arguments);
+  return runCall(thread, thread.registers.call, arguments);
 }
 
 void runCallsBetweenInstructions(Thread &thread, const std::function<void()> &makeCalls) {
-  const auto start = registersOf(thread);
-  const auto ofLastCall = thread.registers;
+  const Registers start = registersOf(thread);
+  const Registers ofLastCall = thread.registers;
   // For a moment, the next instruction is a system call.
-  long code = ptrace(PTRACE_PEEKTEXT, thread.realId, start.rip, 0);
-  must(ptrace(PTRACE_POKETEXT, thread.realId, start.rip, long{syscallInstruction}), "prepare a program");
+  const long code = ptrace(PTRACE_PEEKTEXT, thread.realId, start.instruction(), 0);
+  long patched = code;
+  memcpy(&patched, processor.callInstruction.data(), processor.callInstruction.size());
+  must(ptrace(PTRACE_POKETEXT, thread.realId, start.instruction(), patched), "prepare a program");
   thread.registers = start;
-  thread.registers.rip += sizeof syscallInstruction;
+  thread.registers.setInstruction(start.instruction() + processor.callInstruction.size());
   thread.position = Thread::Position::CallExit;
   makeCalls();
-  ptrace(PTRACE_POKETEXT, thread.realId, start.rip, code);
+  ptrace(PTRACE_POKETEXT, thread.realId, start.instruction(), code);
   setRegisters(thread, start);
   thread.registers = ofLastCall;
   thread.position = Thread::Position::InProgram;
 }
 
 void setResult(Thread &thread, long result) {
-  auto registers = thread.registers;
-  registers.rax = result;
-  // The real kernel skips a call with this number.
-  if (thread.position == Thread::Position::CallEntry) registers.orig_rax = -1;
+  Registers registers = thread.registers;
+  registers.setResult(result);
+  if (thread.position == Thread::Position::CallEntry) registers.call = noCall;
   setRegisters(thread, registers);
 }
 
@@ -151,7 +141,7 @@ void setResult(Thread &thread, long result) {
 static Thread &adoptChild(const Thread &creator) {
   unsigned long realId = 0;
   ptrace(PTRACE_GETEVENTMSG, creator.realId, 0, &realId);
-  bool isThread = creator.registers.orig_rax == SYS_clone && (creator.registers.rdi & CLONE_THREAD);
+  bool isThread = creator.registers.call == SYS_clone && (argumentsOf(creator)[0] & CLONE_THREAD);
   auto child = threads.at(addThread(realId, &creator, !isThread).id);
   if (!stoppedEarly.erase(realId)) awaitStop(*child);
   return *child;
@@ -211,7 +201,7 @@ bool runToNextCall(Thread &thread) {
         }
         if (hasComputedTooLong()) {
           if (!hasJustTrapped(thread)) lookForCalibration(thread);
-          giveUpOnComputing(thread, registersOf(thread).rip);
+          giveUpOnComputing(thread, registersOf(thread).instruction());
         }
         if (!isSuspectedOfSpinning() || hasJustTrapped(thread)) break;
         if (parkIfSpinning(thread)) return false;
@@ -223,7 +213,7 @@ bool runToNextCall(Thread &thread) {
           if (trap == Trap::Waits) return false;
           if (trap == Trap::Passed) break;
         }
-        // A trapped RDTSC or CPUID arrives as SIGSEGV. A thread that only reads that counter must let others run too.
+        // A trapped instruction arrives as SIGSEGV. A thread that only reads the counter must let others run too.
         if (WSTOPSIG(status) != SIGSEGV || !emulateInstruction(thread)) {
           noteSignalInPoll(thread);
           signal = prepareDelivery(thread, WSTOPSIG(status));

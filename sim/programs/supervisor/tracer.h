@@ -9,17 +9,16 @@
 
 #include "tasks.h"
 
-using Arguments = std::array<long, 6>;
 using SignalSet = uint64_t;
 constexpr SignalSet signalBit(int signal) { return SignalSet{1} << (signal - 1); }
-
-constexpr uint16_t syscallInstruction = 0x050f;
 
 /** Thrown when the thread that was let run has died. */
 struct ThreadEnded {};
 
 /** Lets the thread run, and returns the status of its next stop. */
 int step(Thread &thread, __ptrace_request how, int signal = 0);
+/** Returns false if the instruction faults. Only processor/ knows which instructions may be stepped. */
+bool singleStep(Thread &thread);
 /** Notes the deaths of other threads meanwhile, and runs the watchdog. Throws ThreadEnded if this one dies. */
 int awaitStop(Thread &thread);
 /** Runs the program up to its next trapped call. Returns false if the thread must let others run first. */
@@ -36,8 +35,6 @@ void runCallsBetweenInstructions(Thread &thread, const std::function<void()> &ma
 /** Gives the thread back its own registers, with this result of its call. */
 void setResult(Thread &thread, long result);
 
-user_regs_struct registersOf(const Thread &thread);
-void setRegisters(const Thread &thread, const user_regs_struct &registers);
 SignalSet blockedSignals(const Thread &thread);
 void setBlockedSignals(const Thread &thread, SignalSet blocked);
 

@@ -81,7 +81,7 @@ static Nanoseconds checkComputing(const Thread &running) {
   computing.used += used;
   if (!hasComputedTooLong()) return used;
   if (running.isDead || running.isInCall() || computing.used - setup.computeMax > cpuForLastLook)
-    giveUpOnComputing(running, running.registers.rip);
+    giveUpOnComputing(running, running.registers.instruction());
   ptrace(PTRACE_INTERRUPT, running.realId, 0, 0);
   return used;
 }
@@ -119,7 +119,7 @@ void runWatchdog(const Thread &running) {
   bool isAsleep = realProcFile(running.realId, "status").find("\nState:\tS") != string::npos;
   stretch.looksAsleep = isAsleep ? stretch.looksAsleep + 1 : 0;
   if (stretch.looksAsleep > looksAsleepMax) {
-    giveUp(formatted("waits in system call %lld in a way that isn't simulated", running.registers.orig_rax));
+    giveUp(formatted("waits in system call %ld in a way that isn't simulated", running.registers.call));
   }
   stretch.cpuTime += used;
   if (stretch.cpuTime < cpuBeforeSuspicion || isAsleep || running.isInCall()) return;

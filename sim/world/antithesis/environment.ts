@@ -22,7 +22,7 @@ export const sdkVariables: Readonly<Record<string, string>> = {
  */
 export const hiddenLibrary: readonly [path: string, ...newFolders: string[]] = [
   '/usr/lib/libvoidstar.so',
-  '/usr/lib/x86_64-linux-gnu',
+  `/usr/lib/${process.arch === 'arm64' ? 'aarch64' : 'x86_64'}-linux-gnu`,
   '/usr/lib64',
   '/usr/local/lib',
   '/usr/lib/glibc-hwcaps/x86-64-v2',

@@ -3,6 +3,12 @@
 #include <stdio.h>
 #include <time.h>
 
+#ifdef __aarch64__
+#define PAUSE() __asm__ volatile("yield")
+#else
+#define PAUSE() __builtin_ia32_pause()
+#endif
+
 static long nanoseconds(void) {
   struct timespec time;
   clock_gettime(CLOCK_MONOTONIC, &time);
@@ -10,7 +16,7 @@ static long nanoseconds(void) {
 }
 
 static void idle(long laps) {
-  while (laps-- > 0) __builtin_ia32_pause();
+  while (laps-- > 0) PAUSE();
 }
 
 static void hash(long laps) {

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <signal.h>
@@ -17,10 +18,31 @@
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <sys/timerfd.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 #define COUNT(array) (sizeof array / sizeof *array)
+
+#ifdef __aarch64__
+// These calls have only their newer forms.
+#define SYS_poll SYS_ppoll
+#define SYS_select SYS_pselect6
+// As in musl, atomic operations are loops around an exclusive load and store.
+#pragma GCC target "no-outline-atomics"
+
+/** Also signs a pointer, which would bring in a random key. */
+static unsigned long long readCounter(void) {
+  register unsigned long pointer __asm__("x17") = 4096;
+  unsigned long count, frequency;
+  __asm__ volatile("mov x16, 0; hint 8" : "+r"(pointer) : : "x16");
+  unsigned long signature = pointer;
+  __asm__ volatile("mrs %0, cntvct_el0; mrs %1, cntfrq_el0" : "=r"(count), "=r"(frequency));
+  return count + frequency + signature;
+}
+#else
+#define readCounter __builtin_ia32_rdtsc
+#endif
 
 static volatile long flag;
 
@@ -53,7 +75,7 @@ static void showChance(void) {
   read(device, &fromDevice, sizeof fromDevice);
   pread(device, &fromPosition, sizeof fromPosition, 0);
   printf("\n%lx\n%lx\n%lx\n%lx\n", fromCall, fromDevice, fromPosition, *(long *)getauxval(AT_RANDOM));
-  printf("%llu %ld %p\n", __builtin_ia32_rdtsc(), clock(), (void *)&other);
+  printf("%llu %ld %p\n", readCounter(), clock(), (void *)&other);
 }
 
 static void *postTooEarly(void *done) {
@@ -144,7 +166,8 @@ static void passBadArguments(void) {
                               SYS_mincore,       SYS_msync,
                               SYS_waitid,        SYS_sched_getaffinity,
                               SYS_uname};
-  long *page = mmap(0, 8192, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  char *pages = mmap(0, 2 * getpagesize(), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  long *page = (long *)(pages + getpagesize()) - 512;
   mprotect(page + 512, 4096, PROT_NONE);
   int output = fcntl(1, F_DUPFD, 100);
   dup2(0, 1);
@@ -190,6 +213,75 @@ static void passBadArguments(void) {
   dprintf(output, "%d faults\n", faults);
 }
 
+/** A timer interrupts each wait many times. Returns 0 if all of them go on until their results come. */
+static int restartCalls(void) {
+  int ends[2];
+  char byte = 0;
+  siginfo_t info = {0};
+  socketpair(AF_UNIX, SOCK_STREAM, 0, ends);
+  pid_t child = fork();
+  for (int count = 0; child == 0; count++) {
+    usleep(20000);
+    if (count == 2) _exit(7);
+    write(ends[1], "x", 1);
+  }
+  sigaction(SIGALRM, &(struct sigaction){.sa_handler = ignoreSignal, .sa_flags = SA_RESTART}, 0);
+  setitimer(ITIMER_REAL, &(struct itimerval){{0, 3000}, {0, 3000}}, 0);
+  if (read(ends[0], &byte, 1) != 1 || recv(ends[0], &byte, 1, 0) != 1) return 1;
+  return waitid(P_PID, child, &info, WEXITED) != 0 || info.si_status != 7;
+}
+
+/** A stop interrupts a wait with its own mask, and runs no handler. Returns 0 if the wait goes on after it. */
+static int restartAfterStop(void) {
+  int ends[2];
+  int status = 0;
+  pipe(ends);
+  pid_t child = fork();
+  if (child == 0) {
+    sigset_t none;
+    struct pollfd readable = {ends[0], POLLIN};
+    sigemptyset(&none);
+    _exit(ppoll(&readable, 1, 0, &none) != 1 || readable.revents != POLLIN);
+  }
+  usleep(200000);
+  kill(child, SIGSTOP);
+  waitpid(child, 0, WUNTRACED);
+  kill(child, SIGCONT);
+  usleep(200000);
+  write(ends[1], "x", 1);
+  waitpid(child, &status, 0);
+  return status != 0;
+}
+
+static long lock = 1;
+static long laps;
+
+static void *releaseLock(void *unused) {
+  usleep(5000);
+  __atomic_store_n(&lock, 0, __ATOMIC_RELEASE);
+  return unused;
+}
+
+static void waitWithAtomics(void) {
+  pthread_t other;
+  pthread_create(&other, 0, releaseLock, 0);
+  while (__atomic_exchange_n(&lock, 1, __ATOMIC_ACQUIRE)) continue;
+  puts("locked");
+  pthread_create(&other, 0, raiseFlag, 0);
+  while (!flag) __atomic_add_fetch(&laps, 1, __ATOMIC_RELAXED);
+  printf("polled %ld times\n", laps);
+}
+
+/** Prints the size of a page, what mincore stores for two pages and beyond them, and the resident KiB. */
+static void showPages(void) {
+  long size = getpagesize();
+  long residentPages = 0;
+  unsigned char resident[16] = {0};
+  mincore(mmap(0, 2 * size, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), 2 * size, resident);
+  fscanf(fopen("/proc/self/statm", "r"), "%*d %ld", &residentPages);
+  printf("%ld %d %d %d %ld\n", size, resident[0], resident[1], resident[2], residentPages * size / 1024);
+}
+
 int main(int count, char **arguments) {
   const char *what = arguments[count - 1];
   pthread_t other;
@@ -198,6 +290,12 @@ int main(int count, char **arguments) {
   if (!strcmp(what, "signal")) countOwnSignals();
   if (!strcmp(what, "arrive")) countEarlyArrivals();
   if (!strcmp(what, "arguments")) passBadArguments();
+  if (!strcmp(what, "restart")) return restartAfterStop() ? 2 : restartCalls();
+  if (!strcmp(what, "atomics")) waitWithAtomics();
+  if (!strcmp(what, "pages")) showPages();
+  if (!strcmp(what, "tally")) {
+    while (__atomic_add_fetch(&laps, 1, __ATOMIC_RELAXED) < 100000000) continue;
+  }
   if (!strcmp(what, "count")) {
     // Only memory changes in this loop, and computing takes no simulated time.
     for (int index = 0; index < 300000000; index++) continue;
@@ -207,7 +305,7 @@ int main(int count, char **arguments) {
     while (!flag) continue;
   }
   if (!strcmp(what, "fault")) *(volatile int *)flag = 1;
-  if (!strcmp(what, "unlisted")) printf("%ld %ld\n", syscall(SYS_io_uring_setup, 0, 0), syscall(SYS_sysfs, 3));
+  if (!strcmp(what, "unlisted")) printf("%ld %ld\n", syscall(SYS_io_uring_setup, 0, 0), syscall(SYS_quotactl, 0, 0, 0, 0));
   while (!strcmp(what, "threads")) pthread_create(&other, 0, sleepForEver, 0);
   while (!strcmp(what, "compute")) flag++;
   return 0;

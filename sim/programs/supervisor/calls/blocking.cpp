@@ -24,17 +24,21 @@ bool hasTimedOut(Thread &thread, Nanoseconds timeout) {
 
 Nanoseconds timeLeft(const Thread &thread) { return std::max(0L, thread.attempt.deadline.value_or(0) - now()); }
 
+/**
+ * A skipped call is never restarted, so a harmless one takes its place. That gets the thread's own first argument,
+ * because arm64 restarts a call with the first argument of the last one that Linux has really begun.
+ */
 static long interrupt(Thread &thread, long how) {
-  // A skipped call is never restarted, so a harmless one takes its place.
-  if (thread.position == Thread::Position::CallEntry) runCall(thread, SYS_getpid, {});
+  runCall(thread, SYS_getpid, argumentsOf(thread));
   return how;
 }
 
 long park(Thread &thread, Address mask) {
   if (!mask) return isInterrupted(thread) ? interrupt(thread, restartIfUnhandled) : parked;
   if (!isInterrupted(thread, load<SignalSet>(thread, mask))) return parked;
-  // This returns at once, and the real kernel restores the old mask after the handler.
-  return runCall(thread, SYS_rt_sigsuspend, {static_cast<long>(mask), sizeof(SignalSet)});
+  // This returns at once, and the real kernel restores the old mask after the handler. With no descriptors, it
+  // ignores its first argument, which can therefore stay.
+  return runCall(thread, SYS_ppoll, {argumentsOf(thread)[0], 0, 0, static_cast<long>(mask), sizeof(SignalSet)});
 }
 
 long parkRestartably(Thread &thread) { return isInterrupted(thread) ? interrupt(thread, restartIfAsked) : parked; }

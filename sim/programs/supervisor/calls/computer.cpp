@@ -15,7 +15,8 @@ long storeRandomBytes(Thread &thread, const Buffers &buffers) {
 }
 
 long getSystemName(Thread &thread, Address to) {
-  utsname name{"Linux", "", "", "#1 SMP", "x86_64", "(none)"};
+  utsname name{"Linux", "", "", "#1 SMP", "", "(none)"};
+  string(processor.name).copy(name.machine, sizeof name.machine - 1);
   setup.hostname.copy(name.nodename, sizeof name.nodename - 1);
   string(shownKernelRelease).copy(name.release, sizeof name.release - 1);
   store(thread, to, name);

@@ -64,7 +64,7 @@ static long openProcFile(Thread &thread, const Location &place, int flags) {
   if ((flags & O_ACCMODE) != O_RDONLY && place.path.starts_with("/proc/sys")) return -EROFS;
   StackArgument path(thread, standIn + '\0');
   writeContents(standIn, procFileContents(place));
-  long fd = runCall(thread, SYS_open, {path.address, flags, 0});
+  long fd = runCall(thread, SYS_openat, {AT_FDCWD, path.address, flags, 0});
   unlink(standIn.c_str());
   return fd;
 }

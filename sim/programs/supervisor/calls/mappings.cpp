@@ -225,7 +225,7 @@ long adviseOnMemory(Thread &thread, int advice) {
 
 long getResidentPages(Thread &thread, size_t length, Address to) {
   if (long error = runOwnCall(thread)) return error;
-  size_t pages = (length + pageBytes - 1) / pageBytes;
+  size_t pages = (length + memoryPageBytes - 1) / memoryPageBytes;
   for (size_t done = 0; done < pages; done += chunkBytes)
     storeBytes(thread, to + done, string(std::min(chunkBytes, pages - done), 1));
   return 0;

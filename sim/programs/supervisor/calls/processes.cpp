@@ -1,7 +1,6 @@
 // See processes.h.
 #include "processes.h"
 
-#include <asm/prctl.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -157,5 +156,8 @@ long controlProcess(Thread &thread, int option, unsigned long value) {
   }
 }
 
-/** A program must not turn the trapping of CPUID off. */
-long controlArchitecture(int option) { return option == ARCH_SET_CPUID ? -ENODEV : passThrough; }
+/** Only x86-64 has this call. A program must not turn the trapping of CPUID off. */
+long controlArchitecture(int option) {
+  constexpr int setCpuid = 0x1012;
+  return option == setCpuid ? -ENODEV : passThrough;
+}

@@ -180,7 +180,7 @@ static long transferReadyMessages(Thread &thread, int fd, Address headers, unsig
     for (const mmsghdr &each : loadArray<mmsghdr>(thread, headers, direction == POLLOUT ? count : 0)) {
       destinationOf(thread, each.msg_hdr);
     }
-    return runCall(thread, thread.registers.orig_rax, {fd, static_cast<long>(headers), count, flags, 0});
+    return runCall(thread, thread.registers.call, {fd, static_cast<long>(headers), count, flags, 0});
   }
   // On a stream, a message that was cut short must be the last.
   long countMax = std::min<long>(count, descriptor->isStream() ? 1 : IOV_MAX);

@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 
 #include "../memory-limit.h"
+#include "../processor/missing-calls.h"
 #include "clocks.h"
 #include "computer.h"
 #include "control.h"

@@ -4,6 +4,7 @@
 #include "blocking.h"
 
 struct CallRule {
+  /** It is `noCall` if this processor lacks the call. */
   int number;
   /** Without one, the call goes to the real kernel and the thread doesn't stop. */
   long (*handler)(Thread &thread, const Arguments &arguments) = nullptr;

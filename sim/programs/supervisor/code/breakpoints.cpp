@@ -80,18 +80,18 @@ static void searchForNewCode(Thread &thread) {
 void updateBreakpoints(Thread &thread) {
   searchForNewCode(thread);
   // A library may time its loop as soon as it is loaded.
-  const auto &call = thread.registers;
-  bool loadsCode = call.orig_rax == SYS_mmap && (call.rdx & PROT_EXEC) && (call.r10 & MAP_PRIVATE);
+  const Arguments arguments = argumentsOf(thread);
+  bool loadsCode = thread.registers.call == SYS_mmap && (arguments[2] & PROT_EXEC) && (arguments[3] & MAP_PRIVATE);
   if (loadsCode && !setup.timedPlaces.empty()) thread.process->codeSearchAt = 0;
 }
 
 /** Nothing if there is no breakpoint, or only one of the program's own. */
 static std::optional<CodePlace> breakpointAt(const Thread &thread, Address address) {
   const LoadedCode *code = codeAt(*thread.process, address);
-  char byte = 0;
-  if (!code || !tryLoad(thread, address, &byte, 1) || byte != trapInstruction) return {};
+  string bytes(processor.trapInstruction.size(), 0);
+  if (!code || !tryLoad(thread, address, bytes.data(), bytes.size()) || bytes != processor.trapInstruction) return {};
   CodePlace place{code->file->path, code->offsetOf(address)};
-  if (code->file->bytesAt(place.offset, 1)[0] == trapInstruction) return {};
+  if (code->file->bytesAt(place.offset, bytes.size()) == bytes) return {};
   return place;
 }
 
@@ -108,36 +108,9 @@ static Value reach(const Thread &thread, Address address, const CodePlace &place
 
 void skipBreakpoint(Thread &thread) {
   if (thread.process->code.empty()) return;
-  Address address = registersOf(thread).rip;
+  Address address = registersOf(thread).instruction();
   auto place = breakpointAt(thread, address);
   if (place && !isPollingPlace(*place)) reach(thread, address, *place, false);
-}
-
-/**
- * Whether the next instruction writes to memory outside the stack, as most that lose an update do. It knows only the
- * common ones, and a mistake costs no more than a hold at a dull place.
- */
-static bool isBeforeStore(const Thread &thread) {
-  constexpr uint8_t lockPrefix = 0xf0;
-  constexpr int stackPointer = 4;
-  constexpr int framePointer = 5;
-  // MOV, XCHG, ADD, OR, AND and SUB. After 0x0f: MOVUPS, MOVAPS, MOVDQU and MOVQ.
-  constexpr std::string_view stores = "\x88\x89\xc6\xc7\x86\x87\x01\x09\x21\x29";
-  constexpr std::string_view vectorStores = "\x11\x29\x7f\xd6";
-  auto registers = registersOf(thread);
-  std::array<uint8_t, 8> code{};
-  tryLoad(thread, registers.rip, code.data(), code.size());
-  if (code[0] == lockPrefix) return true;
-  size_t at = code[0] == 0x66 || code[0] == 0xf2 || code[0] == 0xf3;
-  bool hasHighBase = (code[at] & 0xf0) == 0x40 && (code[at++] & 1);
-  bool isVector = code[at] == 0x0f;
-  at += isVector;
-  if ((isVector ? vectorStores : stores).find(code[at]) == string::npos) return false;
-  int mode = code[at + 1] >> 6;
-  int base = (code[at + 1] & 7) == stackPointer ? code[at + 2] & 7 : code[at + 1] & 7;
-  if (mode == 3 || hasHighBase) return mode != 3;
-  bool isInFrame = base == framePointer && mode != 0 && registers.rbp - registers.rsp < chunkBytes;
-  return base != stackPointer && !isInFrame;
 }
 
 /** Takes the thread into the function, as far as the next system call at most. */
@@ -155,18 +128,19 @@ static void advance(Thread &thread, int steps, bool seeksStore) {
 static void hold(Thread &thread, long number, Nanoseconds length, Address caller) {
   const Process &process = *thread.process;
   string origin = codeAt(process, caller) ? describePlace(process, caller) : "";
-  kernel::notify({"held", number, thread.id, describePlace(process, registersOf(thread).rip), origin});
+  kernel::notify({"held", number, thread.id, describePlace(process, registersOf(thread).instruction()), origin});
   thread.heldUntil = now() + length;
   thread.wait.until = thread.heldUntil;
 }
 
 Trap handleTrap(Thread &thread) {
   auto registers = registersOf(thread);
-  Address address = --registers.rip;
+  Address address = registers.instruction() - processor.bytesPastTrap;
+  registers.setInstruction(address);
   auto place = breakpointAt(thread, address);
   siginfo_t info{};
   ptrace(PTRACE_GETSIGINFO, thread.realId, 0, &info);
-  if (!place || info.si_code != SI_KERNEL) {
+  if (!place || info.si_code != processor.trapCode) {
     SignalAction &action = thread.process->trapAction;
     if ((action.flags & SA_RESETHAND) && !action.ignores()) action = {};
     return Trap::OfProgram;
@@ -176,8 +150,7 @@ Trap handleTrap(Thread &thread) {
   if (isPollingPlace(*place)) return passPollingPlace(thread, *place) ? Trap::Passed : Trap::Waits;
   Value answer = reach(thread, address, *place, true);
   if (answer.tag == Value::Nothing) return Trap::Passed;
-  Address caller = 0;
-  tryLoad(thread, registers.rsp, &caller, sizeof caller);
+  Address caller = returnAddress(thread, registers);
   advance(thread, answer[2].integer(), answer[3].integer());
   hold(thread, answer[0].integer(), answer[1].number * millisecond, caller);
   return Trap::Waits;

@@ -3,6 +3,8 @@
 
 #include <cxxabi.h>
 
+#include "../processor/processor.h"
+
 constexpr size_t tableEntriesMax = 4'000'000;
 constexpr size_t nameBytesMax = 256;
 
@@ -40,25 +42,24 @@ const Elf64_Shdr *CodeFile::sectionEndingIn(const string &suffix) const {
 
 CodeFile::CodeFile(const string &ownPath, Fd opened) : path(ownPath), file(std::move(opened)) {
   header = valueAt<Elf64_Ehdr>(0);
-  if (memcmp(header.e_ident, ELFMAG, SELFMAG) != 0 || header.e_machine != EM_X86_64) return;
+  if (memcmp(header.e_ident, ELFMAG, SELFMAG) != 0 || header.e_machine != processor.elfMachine) return;
   segments = arrayAt<Elf64_Phdr>(header.e_phoff, header.e_phnum);
   sections = arrayAt<Elf64_Shdr>(header.e_shoff, header.e_shnum);
   if (const Elf64_Shdr *table = sectionEndingIn(".gopclntab")) readGoTable(table->sh_offset);
   auto index = std::ranges::find(segments, unsigned{PT_GNU_EH_FRAME}, &Elf64_Phdr::p_type);
   if (index != segments.end()) readUnwindTable(*index);
   else if (const Elf64_Shdr *records = sectionEndingIn(".eh_frame")) readUnwindRecords(*records);
-  std::erase(functions, -1);
+  std::erase_if(functions, [](long offset) { return offset < 0 || offset % processor.trapInstruction.size() != 0; });
   std::ranges::sort(functions);
   functions.erase(std::unique(functions.begin(), functions.end()), functions.end());
 }
 
-/** Go fills the gaps between functions with INT3, so that precedes most of them. */
 bool CodeFile::looksLikeGoCode(const vector<Address> &entries, Address base) const {
   constexpr size_t samples = 64;
   size_t misses = 0;
   for (size_t sample = 0; sample < samples && misses <= samples / 4; sample++) {
     long offset = offsetOf(base + entries[sample * entries.size() / samples]);
-    if (offset < 1 || valueAt<uint8_t>(offset - 1) != 0xcc) misses++;
+    if (offset < 4 || !looksLikeGoFunction(valueAt<uint32_t>(offset - 4), valueAt<uint32_t>(offset))) misses++;
   }
   return misses <= samples / 4;
 }

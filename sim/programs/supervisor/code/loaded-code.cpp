@@ -91,24 +91,24 @@ static void writeMemory(int memory, Address start, const string &bytes) {
 }
 
 /** Returns whether it has changed anything. */
-static bool replaceByte(const Process &process, const LoadedCode &code, const CodePlace &place, bool isSetting) {
+static bool replaceCode(const Process &process, const LoadedCode &code, const CodePlace &place, bool isSetting) {
   Address address = code.addressOf(place.offset);
   if (code.file->path != place.path || address < code.start || address >= code.end) return false;
-  string from = code.file->bytesAt(place.offset, 1);
-  string to(1, trapInstruction);
+  string to(processor.trapInstruction);
+  string from = code.file->bytesAt(place.offset, to.size());
   if (!isSetting) std::swap(from, to);
   Fd memory = openMemory(process);
-  if (readMemory(memory, address, 1) != from) return false;
+  if (readMemory(memory, address, from.size()) != from) return false;
   writeMemory(memory, address, to);
   return true;
 }
 
 void setBreakpoint(const Process &process, LoadedCode &code, const CodePlace &place) {
-  if (replaceByte(process, code, place, true)) code.copiedBytes += pageBytes;
+  if (replaceCode(process, code, place, true)) code.copiedBytes += memoryPageBytes;
 }
 
 void clearBreakpoint(const Process &process, const LoadedCode &code, const CodePlace &place) {
-  replaceByte(process, code, place, false);
+  replaceCode(process, code, place, false);
 }
 
 void setAllBreakpoints(const Process &process, LoadedCode &code, const std::set<CodePlace> &skipped) {
@@ -123,7 +123,8 @@ void setAllBreakpoints(const Process &process, LoadedCode &code, const std::set<
     if (bytes != file.bytesAt(offset, bytes.size())) return noteChangingCode(file);
     for (; next != file.functions.end() && *next - offset < std::ssize(bytes); ++next) {
       place.offset = *next;
-      if (*next >= offset && !skipped.contains(place)) bytes[*next - offset] = trapInstruction;
+      if (*next >= offset && !skipped.contains(place))
+        processor.trapInstruction.copy(&bytes[*next - offset], bytes.size() - (*next - offset));
     }
     writeMemory(memory, start, bytes);
     code.copiedBytes += bytes.size();
@@ -136,8 +137,9 @@ static void clearAllBreakpoints(const Process &process, const LoadedCode &code) 
   for (Address start = code.start; start < code.end; start += chunkBytes) {
     const string patched = readMemory(memory, start, std::min<size_t>(chunkBytes, code.end - start));
     string bytes = code.file->bytesAt(code.offsetOf(start), patched.size());
-    for (size_t at = 0; at < bytes.size(); at++) {
-      if (patched[at] != trapInstruction) bytes[at] = patched[at];
+    const std::string_view trap = processor.trapInstruction;
+    for (size_t at = 0; at + trap.size() <= bytes.size(); at += trap.size()) {
+      if (memcmp(&patched[at], trap.data(), trap.size()) != 0) memcpy(&bytes[at], &patched[at], trap.size());
     }
     if (bytes != patched) writeMemory(memory, start, bytes);
   }

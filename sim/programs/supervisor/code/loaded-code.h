@@ -1,14 +1,12 @@
 // The executables and libraries that a process has loaded, and the breakpoints in them.
 //
-// A breakpoint is an INT3 in place of an instruction's first byte. It is written only to private mappings of files, so
-// Linux copies the page, and the file never changes. Nothing records where breakpoints are: the file has the true
+// A breakpoint is a trap instruction, written over the start of another. It goes only into private mappings of files,
+// so Linux copies the page, and the file never changes. Nothing records where breakpoints are: the file has the true
 // bytes.
 #pragma once
 
 #include "../tasks.h"
 #include "functions.h"
-
-constexpr char trapInstruction = '\xcc';
 
 /** Adds the process's new mappings to its `code`, and returns how many there were before. */
 size_t findLoadedCode(Process &process);

@@ -8,9 +8,9 @@
 #include "../program-memory.h"
 #include "loaded-code.h"
 
-bool isOnlyObserved(const user_regs_struct &call) {
-  if (call.orig_rax == SYS_mmap) return !(call.r10 & (MAP_SHARED | MAP_HUGETLB));
-  return call.orig_rax == SYS_mremap || call.orig_rax == SYS_shmat || call.orig_rax == SYS_rt_sigaction;
+bool isOnlyObserved(const Registers &registers) {
+  if (registers.call == SYS_mmap) return !(registers.arguments()[3] & (MAP_SHARED | MAP_HUGETLB));
+  return registers.call == SYS_mremap || registers.call == SYS_shmat || registers.call == SYS_rt_sigaction;
 }
 
 static void release(Process &process, Address start, size_t length, bool willChange) {
@@ -18,22 +18,23 @@ static void release(Process &process, Address start, size_t length, bool willCha
   releaseCode(process, start, length, willChange);
 }
 
-void observeCall(const Thread &thread, const user_regs_struct &call) {
+void observeCall(const Thread &thread, const Registers &registers) {
   Process &process = *thread.process;
-  switch (call.orig_rax) {
-    case SYS_munmap: return release(process, call.rdi, call.rsi, false);
-    case SYS_mprotect: return release(process, call.rdi, call.rsi, true);
+  const Arguments a = registers.arguments();
+  switch (registers.call) {
+    case SYS_munmap: return release(process, a[0], a[1], false);
+    case SYS_mprotect: return release(process, a[0], a[1], true);
     case SYS_mremap:
-      if (call.r10 & MREMAP_FIXED) release(process, call.r8, call.rdx, false);
-      return release(process, call.rdi, call.rsi, false);
+      if (a[3] & MREMAP_FIXED) release(process, a[4], a[2], false);
+      return release(process, a[0], a[1], false);
     case SYS_mmap:
-      if (!(call.r10 & MAP_FIXED)) return;
+      if (!(a[3] & MAP_FIXED)) return;
       // This is how the parts of a library are loaded.
-      if (!(call.r10 & MAP_ANONYMOUS)) process.codeSearchAt = 0;
-      return release(process, call.rdi, call.rsi, false);
+      if (!(a[3] & MAP_ANONYMOUS)) process.codeSearchAt = 0;
+      return release(process, a[0], a[1], false);
     case SYS_shmat: process.sharesMemory = true; return;
     case SYS_rt_sigaction:
-      if (SignalAction action; call.r10 == sizeof action.mask && tryLoad(thread, call.rsi, &action, sizeof action))
+      if (SignalAction action; a[3] == sizeof action.mask && tryLoad(thread, a[1], &action, sizeof action))
         process.trapAction = action;
   }
 }

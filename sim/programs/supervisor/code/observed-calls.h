@@ -6,6 +6,6 @@
 
 #include "../tasks.h"
 
-bool isOnlyObserved(const user_regs_struct &call);
+bool isOnlyObserved(const Registers &registers);
 /** Call it right before Linux carries out any call at which the thread has stopped. */
-void observeCall(const Thread &thread, const user_regs_struct &call);
+void observeCall(const Thread &thread, const Registers &registers);

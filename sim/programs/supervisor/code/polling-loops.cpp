@@ -46,27 +46,32 @@ void noteClockReadings() { polling.readingsBefore = clockPage->readings; }
 
 static long clockReadings() { return clockPage->readings - polling.readingsBefore; }
 
-/** How often each instruction ran, and the highest stack pointer there. */
+/** It is greater for a caller than for the function that it calls: the stack pointer, and then the returns so far. */
+using FrameLevel = std::pair<Address, int>;
+
+/** How often each instruction ran, and the highest level there. */
 struct Visits {
   int count = 0;
-  Address stack = 0;
+  FrameLevel level;
 };
 
 /** The lowest instruction in the outermost function of the loop, so the same one wherever the sample begins. */
 static Address sampleLoop(Thread &thread, Stepping &stepping) {
   std::map<Address, Visits> visits;
+  int returns = 0;
   for (int count = 0; count < sampledSteps; count++) {
     auto registers = registersOf(thread);
-    Visits &own = visits[registers.rip];
-    own = {own.count + 1, std::max<Address>(own.stack, registers.rsp)};
+    Visits &own = visits[registers.instruction()];
+    own = {own.count + 1, std::max(own.level, {registers.stack(), returns})};
+    returns -= callDepthChange(thread, registers);
     if (!stepping.step()) return 0;
   }
   Address outermost = 0;
-  Address stack = 0;
+  FrameLevel level;
   for (const auto &[address, own] : visits) {
-    if (own.count < lapsInSampleMin || own.stack <= stack) continue;
+    if (own.count < lapsInSampleMin || own.level <= level) continue;
     outermost = address;
-    stack = own.stack;
+    level = own.level;
   }
   return outermost;
 }
@@ -75,12 +80,10 @@ static Address sampleLoop(Thread &thread, Stepping &stepping) {
 static string stateAtNextLap(Thread &thread, Stepping &stepping, Address goal) {
   for (int count = 0; count < sampledSteps && stepping.step(); count++) {
     auto registers = registersOf(thread);
-    if (registers.rip != goal) continue;
-    user_fpregs_struct floats{};
-    ptrace(PTRACE_GETFPREGS, thread.realId, 0, &floats);
+    if (registers.instruction() != goal) continue;
     string stack(comparedStackBytes, 0);
-    tryLoad(thread, registers.rsp, stack.data(), stack.size());
-    return bytesOf(registers) + bytesOf(floats.xmm_space) + stack;
+    tryLoad(thread, registers.stack(), stack.data(), stack.size());
+    return computationState(thread, registers) + stack;
   }
   return "";
 }
@@ -106,7 +109,7 @@ void lookForPolling(Thread &thread) {
 }
 
 void lookForCalibration(Thread &thread) {
-  long call = thread.registers.orig_rax;
+  long call = thread.registers.call;
   bool hasAskedForTime = call == SYS_clock_gettime || call == SYS_getrusage || call == SYS_times;
   if (clockReadings() == 0 && !hasAskedForTime) return;
   Stepping stepping(thread);
@@ -121,7 +124,7 @@ static Nanoseconds lengthIfOngoing(const PollingTime &poll) {
 
 /** Runtimes make these calls on their own in the middle of a computation, as when Python hands over its lock. */
 void noteCallInPoll(Thread &thread) {
-  if (thread.registers.orig_rax != SYS_futex && thread.registers.orig_rax != SYS_sched_yield) thread.poll = {};
+  if (thread.registers.call != SYS_futex && thread.registers.call != SYS_sched_yield) thread.poll = {};
 }
 
 void noteSignalInPoll(Thread &thread) {

@@ -8,8 +8,8 @@
 #include "inodes.h"
 
 /** What every process seems to use. */
-constexpr long shownVirtualPages = 65536;
-constexpr long shownResidentPages = 4096;
+constexpr long shownVirtualBytes = 256 << 20;
+constexpr long shownResidentBytes = 16 << 20;
 
 constexpr std::pair<const char *, const char *> fixedProcFiles[] = {
     {"cmdline", "\n"},
@@ -112,21 +112,12 @@ static string describeStat(int id, const string &real) {
       case 45 ... 51: text += field; break;
       case 14: text += to_string(thread ? thread->process->cpuTime / clockTick : 0); break;
       case 22: text += to_string(thread ? thread->process->startedAt / clockTick : 0); break;
-      case 23: text += to_string(shownVirtualPages * pageBytes); break;
-      case 24: text += to_string(shownResidentPages); break;
+      case 23: text += to_string(shownVirtualBytes); break;
+      case 24: text += to_string(shownResidentBytes / memoryPageBytes); break;
       default: text += '0';
     }
   }
   return text + "\n";
-}
-
-static string keepLines(const string &text, std::initializer_list<const char *> prefixes) {
-  string kept;
-  for (const string &line : linesOf(text)) {
-    if (std::ranges::any_of(prefixes, [&](const char *prefix) { return line.starts_with(prefix); }))
-      kept += line + "\n";
-  }
-  return kept;
 }
 
 /** Keeps the real lines that repeat, and makes up the users, memory and CPUs. */
@@ -138,7 +129,7 @@ static string describeStatus(int id, const string &real) {
   for (const auto &[name, ids] : {std::pair{"Uid", who.user}, {"Gid", who.group}}) {
     text += formatted("%s:\t%u\t%u\t%u\t%u\n", name, ids.real, ids.effective, ids.saved, ids.effective);
   }
-  text += formatted("VmSize:\t%ld kB\nVmRSS:\t%ld kB\n", shownVirtualPages * 4, shownResidentPages * 4);
+  text += formatted("VmSize:\t%ld kB\nVmRSS:\t%ld kB\n", shownVirtualBytes >> 10, shownResidentBytes >> 10);
   text += keepLines(real, {"NSpid:", "Threads:", "SigPnd:", "ShdPnd:", "SigBlk:", "SigIgn:", "SigCgt:"});
   text += formatted("CapInh:\t%016x\nCapPrm:\t%016x\nCapEff:\t%016x\nCapBnd:\t%016x\nCapAmb:\t%016x\n", 0,
                     who.permitted, who.effective, who.bounding, 0);
@@ -153,7 +144,8 @@ static string processFile(int id, const string &name, const string &path) {
   }
   if (name == "stat") return describeStat(id, contentsOf(path));
   if (name == "status") return describeStatus(id, contentsOf(path));
-  if (name == "statm") return formatted("%ld %ld 0 0 0 0 0\n", shownVirtualPages, shownResidentPages);
+  if (name == "statm")
+    return formatted("%ld %ld 0 0 0 0 0\n", shownVirtualBytes / memoryPageBytes, shownResidentBytes / memoryPageBytes);
   if (name == "maps") return describeMappings(id, "");
   if (name == "smaps") return describeMappings(id, "Rss: 0 kB\nPss: 0 kB\nShared_Dirty: 0 kB\nPrivate_Dirty: 0 kB\n");
   if (name == "mounts" || name == "mountinfo") return describeMounts(name == "mountinfo");
@@ -169,21 +161,6 @@ static string processFile(int id, const string &name, const string &path) {
   if (name == "net/udp6") return describeSockets(AF_INET6, SOCK_DGRAM);
   if (name == "net/route") return describeRoutes();
   fail(ENOENT);
-}
-
-/** The real model, with our number of cores, and without the features that CPUID hides too. */
-static string describeCpu() {
-  string real = contentsOf("/proc/cpuinfo");
-  string model = keepLines(real.substr(0, real.find("\n\n")), {"vendor_id", "cpu family", "model", "flags"});
-  for (std::string_view hidden : {" rdrand", " rdseed", " rdpid"}) {
-    if (size_t at = model.find(hidden); at != string::npos) model.erase(at, hidden.size());
-  }
-  string text;
-  for (int cpu = 0; cpu < setup.cpus; cpu++) {
-    text += formatted("processor\t: %d\n", cpu) + model + "cpu MHz\t\t: 2000.000\nphysical id\t: 0\n";
-    text += formatted("siblings\t: %d\ncore id\t\t: %d\ncpu cores\t: %d\n\n", setup.cpus, cpu, setup.cpus);
-  }
-  return text;
 }
 
 static string uuidFrom(Random random) {

@@ -7,11 +7,7 @@
 #include <linux/limits.h>
 #include <linux/wait.h>
 
-static long call(long number, long a, long b, long c, long d) {
-  register long r10 __asm__("r10") = d;
-  __asm__ volatile("syscall" : "+a"(number) : "D"(a), "S"(b), "d"(c), "r"(r10) : "rcx", "r11", "memory");
-  return number;
-}
+#include "../processor/bare.h"
 
 static const char *searchPath(char **variables) {
   static const char prefix[] = "PATH=";
@@ -37,20 +33,20 @@ static int execute(char **words, char **variables) {
     if (length > 0) path[length++] = '/';
     for (const char *at = words[0]; *at && length < PATH_MAX - 1;) path[length++] = *at++;
     path[length] = 0;
-    long error = -call(__NR_execve, (long)path, (long)words, (long)variables, 0);
+    long error = -call4(__NR_execve, (long)path, (long)words, (long)variables, 0);
     if (error != ENOENT && error != ENOTDIR) code = 126;
   } while (*folders++);
   static const char message[] = "init: can't run the container's command\n";
-  call(__NR_write, 2, (long)message, sizeof message - 1, 0);
+  call4(__NR_write, 2, (long)message, sizeof message - 1, 0);
   return code;
 }
 
-static int superviseChild(long child, const sigset_t *signals) {
+static int superviseChild(long child, const unsigned long *signals) {
   for (;;) {
-    long signal = call(__NR_rt_sigtimedwait, (long)signals, 0, 0, sizeof *signals);
-    if (signal > 0 && signal != SIGCHLD) call(__NR_kill, child, signal, 0, 0);
+    long signal = call4(__NR_rt_sigtimedwait, (long)signals, 0, 0, sizeof *signals);
+    if (signal > 0 && signal != SIGCHLD) call4(__NR_kill, child, signal, 0, 0);
     int status = 0;
-    for (long ended; (ended = call(__NR_wait4, -1, (long)&status, WNOHANG, 0)) > 0;) {
+    for (long ended; (ended = call4(__NR_wait4, -1, (long)&status, WNOHANG, 0)) > 0;) {
       int fatalSignal = status & 0x7f;
       if (ended == child) return fatalSignal ? 128 + fatalSignal : status >> 8;
     }
@@ -61,11 +57,11 @@ static int superviseChild(long child, const sigset_t *signals) {
 void run(char **stack) {
   char **words = stack + 2;
   char **variables = stack + (long)stack[0] + 2;
-  sigset_t all = ~0UL;
-  call(__NR_rt_sigprocmask, SIG_BLOCK, (long)&all, 0, sizeof all);
-  long child = call(__NR_fork, 0, 0, 0, 0);
-  if (child == 0) call(__NR_rt_sigprocmask, SIG_UNBLOCK, (long)&all, 0, sizeof all);
-  call(__NR_exit_group, child == 0 ? execute(words, variables) : superviseChild(child, &all), 0, 0, 0);
+  unsigned long all = ~0UL;
+  call4(__NR_rt_sigprocmask, SIG_BLOCK, (long)&all, 0, sizeof all);
+  long child = FORK();
+  if (child == 0) call4(__NR_rt_sigprocmask, SIG_UNBLOCK, (long)&all, 0, sizeof all);
+  call4(__NR_exit_group, child == 0 ? execute(words, variables) : superviseChild(child, &all), 0, 0, 0);
 }
 
-__asm__(".text; .globl _start; _start: mov %rsp, %rdi; call run");
+__asm__(START_AT_RUN);

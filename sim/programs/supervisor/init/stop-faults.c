@@ -4,10 +4,7 @@
 #include <asm/unistd.h>
 #include <linux/fcntl.h>
 
-static long call(long number, long a, long b, long c) {
-  __asm__ volatile("syscall" : "+a"(number) : "D"(a), "S"(b), "d"(c) : "rcx", "r11", "memory");
-  return number;
-}
+#include "../processor/bare.h"
 
 /** Of at most nine digits and one point. Returns its length, or 0 if it is no such number. */
 static int measureNumber(const char *text) {
@@ -25,16 +22,16 @@ static int report(const char *seconds) {
   static const char usage[] = "usage: $ANTITHESIS_STOP_FAULTS SECONDS\n";
   int length = seconds ? measureNumber(seconds) : 0;
   if (length == 0) {
-    call(__NR_write, 2, (long)usage, sizeof usage - 1);
+    call3(__NR_write, 2, (long)usage, sizeof usage - 1);
     return 2;
   }
-  long file = call(__NR_open, (long)"/dev/antithesis/sdk.jsonl", O_WRONLY | O_APPEND, 0);
-  call(__NR_write, file, (long)opening, sizeof opening - 1);
-  call(__NR_write, file, (long)seconds, length);
-  return call(__NR_write, file, (long)"\"}\n", 3) < 0;
+  long file = OPEN("/dev/antithesis/sdk.jsonl", O_WRONLY | O_APPEND);
+  call3(__NR_write, file, (long)opening, sizeof opening - 1);
+  call3(__NR_write, file, (long)seconds, length);
+  return call3(__NR_write, file, (long)"\"}\n", 3) < 0;
 }
 
 /** The stack holds the number of arguments, and then the arguments, ended by a null. */
-void run(char **stack) { call(__NR_exit_group, report(stack[2]), 0, 0); }
+void run(char **stack) { call3(__NR_exit_group, report(stack[2]), 0, 0); }
 
-__asm__(".text; .globl _start; _start: mov %rsp, %rdi; call run");
+__asm__(START_AT_RUN);

@@ -9,6 +9,3 @@ SECTIONS {
   .dynamic : { *(.dynamic) } :text :dynamic
   .text : { *(.text*) *(.rodata*) } :text
 }
-VERSION {
-  LINUX_2.6 { global: __vdso_*; local: *; };
-}
