@@ -302,6 +302,7 @@ export const scenarioSchema = z
         violation: z.string().optional().describe('The property that failed.'),
         isSymptom: z.boolean().optional().describe('It is a symptom, which fails a run only with --strict.'),
         computer: z.string().optional().describe('With --run-images, the kernel and the processor.'),
+        architecture: z.string().optional().describe('With --run-images, the architecture, unless it is amd64.'),
         images: z.record(z.string(), z.string()).optional().describe("With --run-images, the images' digests."),
       })
       .optional()

@@ -20,6 +20,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { layerArchive } from '../../runtime/engines/images/archive.ts';
 import { digestOf } from '../../runtime/engines/images/store/streams.ts';
+import { hostArchitecture } from '../../runtime/host/architecture.ts';
 import { BadInput, explore, runScenario, scenarioText } from '../../sim/index.ts';
 import { imageOfExecutable } from '../../sim/programs/images/executable.ts';
 import { imageAtPath } from '../../sim/programs/images/sources.ts';
@@ -81,7 +82,36 @@ test('Linux programs run only with the flag, and only on Linux', async () => {
   assert.match(await rejection(runScenario(base)), /images\[0\]: .* --run-images/);
   assert.match(await rejection(explore(base)), '--run-images');
   assert.match(await rejection(run({ images: [{ image: 'a', executable: 'b' }] })), 'give only one');
-  assert.match(await rejection(requireSupervisor({ platform: 'darwin', arch: 'arm64' })), 'needs Linux on x86-64');
+  assert.match(
+    await rejection(requireSupervisor({ platform: 'darwin', arch: 'arm64' })),
+    'needs Linux on x86-64 or arm64',
+  );
+});
+
+onLinux('programs, failures and emulators of another architecture are explained', async () => {
+  const own = hostArchitecture();
+  const [other, machine] = own === 'amd64' ? ['arm64', 183] : ['amd64', 62];
+  const manifests = [pod('p', [shell('c', 'sleep 99')])];
+  const failureWith = (rule) => rejection(run({ manifests, images: [rule] }));
+  const { archive } = await layerArchive('tools:1', Buffer.alloc(1024), other, {});
+  assert.match(
+    await failureWith({ image: write('foreign.tar', archive) }),
+    `built for linux/${other}, not for this computer's linux/${own}; run \`docker pull --platform linux/${own} tools:1\``,
+  );
+  const program = readFileSync('/bin/busybox');
+  program.writeUInt16LE(machine, 18);
+  const executable = write('foreign/sh', program);
+  for (const rule of [{ executable }, { image: dirname(executable) }])
+    assert.match(
+      await failureWith(rule),
+      `is built for linux/${other}; build it for this computer, which is linux/${own}`,
+    );
+
+  const { warnings } = await run({ manifests, recorded: { architecture: other, images: {} } });
+  assert.match(warnings.join(), `it was found on ${other}, and this computer is ${own}`);
+  const emulated = write('emulated', '#!/bin/sh\necho emulator: could not use ptrace; exit 2');
+  const message = await withVariable('SHOAL_SUPERVISOR', emulated, () => rejection(run({})));
+  assert.match(message, /emulator of another processor.*--platform linux\/arm64/);
 });
 
 onLinux('a restricted computer, a missing image and a missing command are explained', async () => {
@@ -230,7 +260,7 @@ onLinux('an OCI folder gives each image by its name, also if its blobs are links
     const layer = execFileSync('tar', ['-c', '-C', dirname(write('layer/name', name)), '.']);
     const config = {
       os: 'linux',
-      architecture: 'amd64',
+      architecture: hostArchitecture(),
       config: { Cmd: [name] },
       rootfs: { diff_ids: [digestOf(layer)] },
     };
@@ -297,7 +327,7 @@ onLinux("an archive's entrypoint, user and stop signal apply, and probes, hooks 
   );
   const layer = execFileSync('tar', ['-c', '--owner=70', '-C', join(dir, 'image'), '.'], { maxBuffer: 2 ** 26 });
   const settings = { Entrypoint: ['./start'], Cmd: ['cmd'], User: 'db', WorkingDir: '/home', StopSignal: 'SIGQUIT' };
-  const { archive } = await layerArchive('db:1', layer, 'amd64', settings);
+  const { archive } = await layerArchive('db:1', layer, hostArchitecture(), settings);
   const hook = (word) => ({ exec: { command: ['sh', '-c', `echo ${word} >>hooks`] } });
   const container = {
     image: 'db:1',
@@ -326,7 +356,7 @@ onLinux("an image's set-user-ID program runs as its owner, unless the container 
   const layer = execFileSync('tar', ['-chP', '--owner=5', '--mode=4755', '/usr/bin/id', ...libraries], {
     maxBuffer: 2 ** 26,
   });
-  const { archive } = await layerArchive('id:1', layer, 'amd64', { Entrypoint: ['id', '-u'], User: '7' });
+  const { archive } = await layerArchive('id:1', layer, hostArchitecture(), { Entrypoint: ['id', '-u'], User: '7' });
   const initContainers = [
     { name: 'may', image: 'id:1' },
     { name: 'may-not', image: 'id:1', securityContext: { allowPrivilegeEscalation: false } },

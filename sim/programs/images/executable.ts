@@ -7,6 +7,7 @@ import { basename, delimiter, dirname, extname, isAbsolute, join, normalize, rel
 import { digestOf } from '../../../runtime/engines/images/store/streams.ts';
 import { packageFolderOf, usualPath } from '../kernel/layout.ts';
 import { programLimits } from '../limits.ts';
+import { platformOfFile, requireOwnPlatform } from './architecture.ts';
 import { noSettings } from './image.ts';
 import type { Bind, LinuxImage } from './image.ts';
 
@@ -31,6 +32,8 @@ const firstLineBytesMax = 256;
 export function imageOfExecutable(given: string, baseDir: string): LinuxImage {
   const file = findExecutable(given, baseDir);
   const content = readFileSync(file);
+  const platform = platformOfFile(content);
+  if (platform !== undefined) requireOwnPlatform(file, new Set([platform]));
   const interpreter = interpreterOf(file, content);
   const folder = file === resolve(baseDir, given) ? projectOf(file, given) : undefined;
   const isInstalled = folder === undefined;

@@ -32,11 +32,18 @@ import { digestOf } from '../../../runtime/engines/images/store/streams.ts';
 import type { Chunks } from '../../../runtime/engines/images/store/streams.ts';
 import type { TarEntry } from '../../../runtime/engines/images/store/tar-file.ts';
 import { programLimits } from '../limits.ts';
+import { foreignImage, ownArchitecture, ownPlatform, platformOfFile, requireOwnPlatform } from './architecture.ts';
 import { cachedImage } from './cache.ts';
 import type { Reuse, Unpack } from './cache.ts';
 import { noSettings } from './image.ts';
 import type { LinuxImage } from './image.ts';
 import type { LayerEntry, RootFolder } from './root-folder.ts';
+
+interface WantedImage {
+  readonly name: string;
+  /** Such as `linux/arm64`. */
+  readonly platform: string;
+}
 
 const inspectMsMax = 60_000;
 const chunkBytes = 2 ** 20;
@@ -46,27 +53,28 @@ export async function findImage(name: string): Promise<() => Promise<LinuxImage>
   const own = builtinImages.find((each) => each.name === name);
   if (own !== undefined) {
     const { entrypoint, command, program } = own;
-    const image = await imageOfOneFile(entrypoint[0] ?? '', tinyBytes('amd64', program));
+    const image = await imageOfOneFile(entrypoint[0] ?? '', tinyBytes(ownArchitecture(), program));
     return async () => ({ ...image, settings: { ...noSettings, entrypoint, command } });
   }
   const id = await dockerIdOf(name);
+  const platform = ownPlatform();
   return () =>
-    cachedImage(name, ['docker', id], async (root, reuse) =>
-      unpackAndClose(await openFromDocker([id], () => {}), name, root, reuse),
+    cachedImage(name, ['docker', id, platform], async (root, reuse) =>
+      unpackAndClose(await openFromDocker([id], () => {}), { name, platform }, root, reuse),
     );
 }
 
 /** An archive of `docker save`, an OCI layout, or a folder with a root file system. */
-export function imageAtPath(path: string, name: string): Promise<LinuxImage> {
+export function imageAtPath(path: string, name: string, platform: string = ownPlatform()): Promise<LinuxImage> {
   const stats = statSync(path);
   if (!stats.isDirectory()) {
-    const key = ['archive', path, name, versionOf(stats)];
+    const key = ['archive', path, name, platform, versionOf(stats)];
     return cachedImage(name, key, async (root, reuse) =>
-      unpackAndClose(await openArchive(path, () => {}), name, root, reuse),
+      unpackAndClose(await openArchive(path, () => {}), { name, platform }, root, reuse),
     );
   }
   const files = listFolder(path);
-  const key = ['folder', path, [...files].map(([file, each]) => [file, versionOf(each)])];
+  const key = ['folder', path, platform, [...files].map(([file, each]) => [file, versionOf(each)])];
   if (!isLayout(path)) return cachedImage(name, key, (root) => copyFolder(path, files, root));
   function fileOfLayout(file: string): TarEntry | null {
     // Build tools may link a blob instead of copying it.
@@ -77,13 +85,17 @@ export function imageAtPath(path: string, name: string): Promise<LinuxImage> {
   }
   const index = statSync(join(path, 'index.json'), { throwIfNoEntry: false });
   return cachedImage(name, [...key, name, index && versionOf(index)], async (root, reuse) =>
-    unpack(await readArchive(fileOfLayout), name, root, reuse),
+    unpack(await readArchive(fileOfLayout), { name, platform }, root, reuse),
   );
 }
 
 export async function configAtPath(path: string, name: string): Promise<ImageConfig | undefined> {
   const isPlainFolder = statSync(path).isDirectory() && !isLayout(path);
-  return isPlainFolder ? imageConfigOf({}) : (await imageAtPath(path, name)).config;
+  if (isPlainFolder) return imageConfigOf({});
+  // A scenario that doesn't run its images can use those for amd64 on any computer.
+  const isOnAmd64 = ownArchitecture() === 'amd64';
+  const own = imageAtPath(path, name);
+  return (await (isOnAmd64 ? own : own.catch(() => imageAtPath(path, name, 'linux/amd64')))).config;
 }
 
 const isLayout = (folder: string): boolean => existsSync(join(folder, 'oci-layout'));
@@ -112,11 +124,11 @@ async function dockerIdOf(name: string): Promise<string> {
   }
 }
 
-const unpackAndClose = (source: Source, name: string, root: RootFolder, reuse: Reuse): ReturnType<Unpack> =>
-  unpack(source, name, root, reuse).finally(() => source.close());
+const unpackAndClose = (source: Source, wanted: WantedImage, root: RootFolder, reuse: Reuse): ReturnType<Unpack> =>
+  unpack(source, wanted, root, reuse).finally(() => source.close());
 
-async function unpack(archive: Archive, name: string, root: RootFolder, reuse: Reuse): ReturnType<Unpack> {
-  const build = buildOf(archive, name);
+async function unpack(archive: Archive, wanted: WantedImage, root: RootFolder, reuse: Reuse): ReturnType<Unpack> {
+  const build = buildOf(archive, wanted);
   const kept = reuse(build.layers.map(({ digest }) => digest));
   for (const layer of build.layers.slice(kept)) await root.addLayer(entriesOf(archive.read(layer)), layer.digest);
   const config = at(await json(archive.read(build.config)), 'config');
@@ -140,17 +152,20 @@ const shortName = (name: string): string =>
     .replace(/:latest$/, '');
 
 /** An archive's only image needs no matching name. */
-function buildOf({ images }: Archive, name: string): ArchivedBuild {
+function buildOf({ images }: Archive, { name, platform: wanted }: WantedImage): ArchivedBuild {
   const image = images.find(({ names }) => images.length === 1 || names.map(shortName).includes(shortName(name)));
   if (image === undefined)
     throw new Error(
       `the archive has only ${images.flatMap(({ names }) => names).join(', ') || 'images without names'}`,
     );
   const build = image.builds.find(
-    ({ platform }) => platform.startsWith('linux/amd64') || platform === `linux/${anyArchitecture}`,
+    ({ platform }) => platform.startsWith(wanted) || platform === `linux/${anyArchitecture}`,
   );
   if (build === undefined)
-    throw new Error(`it is built for ${image.builds.map(({ platform }) => platform).join(', ')}, not for linux/amd64`);
+    throw foreignImage(
+      name,
+      image.builds.map(({ platform }) => platform),
+    );
   return build;
 }
 
@@ -188,11 +203,16 @@ function requireReadable(path: string): void {
 /** As with a Dockerfile's COPY, root owns the files. */
 async function copyFolder(folder: string, files: ReadonlyMap<string, Stats>, root: RootFolder): ReturnType<Unpack> {
   const hash = createHash('sha256');
+  const platforms = new Set<string>();
   async function* contentOf(name: string, size: number): AsyncGenerator<Buffer> {
     const path = folder + name;
     // Most files are so small that setting up a stream takes longer than copying them.
     const chunks = size < chunkBytes ? [readFileSync(path)] : createReadStream(path, { highWaterMark: chunkBytes });
+    let isFirst = true;
     for await (const chunk of chunks) {
+      const platform = isFirst ? platformOfFile(chunk) : undefined;
+      if (platform !== undefined) platforms.add(platform);
+      isFirst = false;
       hash.update(chunk);
       yield chunk;
     }
@@ -209,5 +229,6 @@ async function copyFolder(folder: string, files: ReadonlyMap<string, Stats>, roo
     }
   }
   await root.addLayer(entries());
+  requireOwnPlatform(folder, platforms);
   return { digest: `sha256:${hash.digest('hex')}`, settings: noSettings };
 }

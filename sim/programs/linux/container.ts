@@ -36,6 +36,8 @@ export interface LinuxSetup {
   /** Its path. */
   readonly supervisor: string;
   readonly computer: string;
+  /** Such as `arm64`. Only saved failures need it. */
+  readonly architecture: string;
   /** By their names in the manifests. */
   readonly images: ReadonlyMap<string, LinuxImage>;
   /** Those that programs see. By default one. */

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseImageName } from '../../../cluster/objects/records/images/image-name.ts';
 import { messageOf } from '../../../sdk/environment.ts';
+import { ownArchitecture } from '../../programs/images/architecture.ts';
 import type { LinuxImage } from '../../programs/images/image.ts';
 import type { LinuxSetup } from '../../programs/linux/container.ts';
 import { BadInput } from '../../world/artefact.ts';
@@ -32,7 +33,8 @@ export async function withImagesIf(runImages: boolean | undefined, scenario: Sce
   const { cpus = 1, isOldFailure } = scenario;
   // Its variable moves the stack, which could change an old failure's run.
   const canStopFaults = !isOldFailure;
-  return withImages(scenario, { supervisor, computer: kindOfComputer(), images, isAsUnderDocker, cpus, canStopFaults });
+  const computer = { computer: kindOfComputer(), architecture: ownArchitecture() };
+  return withImages(scenario, { supervisor, ...computer, images, isAsUnderDocker, cpus, canStopFaults });
 }
 
 /** Rejects with the errors of all images at once. */

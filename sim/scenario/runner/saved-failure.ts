@@ -9,6 +9,8 @@ import type { ScenarioResult } from './result.ts';
 
 /** The only one whose failures have a record, but no release in it. */
 const releaseBeforeRecords = '0.9.0';
+/** Failures record only other architectures, so releases that had only this one can still read its failures. */
+const usualArchitecture = 'amd64';
 
 /** What a run depends on besides its scenario. */
 export function recordOf(scenario: Scenario): Pick<ScenarioInput, 'cpus' | 'holds' | 'recorded'> {
@@ -16,8 +18,10 @@ export function recordOf(scenario: Scenario): Pick<ScenarioInput, 'cpus' | 'hold
   const versions = { release: thisRelease.version, ...(hasJavaScript(scenario) && { node: process.version }) };
   if (linux === undefined) return { recorded: versions };
   const images = Object.fromEntries([...linux.images].map(([name, { digest }]) => [name, digest]));
+  const { computer, architecture } = linux;
+  const origin = { computer, ...(architecture !== usualArchitecture && { architecture }) };
   // The lack of `cpus` is what keeps an old failure's programs in their old surroundings.
-  return { ...(!isOldFailure && { cpus, holds }), recorded: { ...versions, computer: linux.computer, images } };
+  return { ...(!isOldFailure && { cpus, holds }), recorded: { ...versions, ...origin, images } };
 }
 
 /** Records the main one of the failures with these keys. A run that ended early has no result. */
@@ -46,6 +50,11 @@ export const replayWarnings = (scenario: Scenario, result: Omit<ScenarioResult, 
 
 function differencesOf({ linux, recorded }: Scenario): string[] {
   if (linux === undefined || recorded?.images === undefined) return [];
+  const { architecture = usualArchitecture } = recorded;
+  if (architecture !== linux.architecture) {
+    const reason = 'where programs make other system calls; search again here, or replay it there';
+    return [`it was found on ${architecture}, and this computer is ${linux.architecture}, ${reason}`];
+  }
   const differences = Object.entries(recorded.images).flatMap(([name, saved]) => {
     const digest = linux.images.get(name)?.digest ?? saved;
     return digest === saved ? [] : `the image ${name} was ${saved}, and now is ${digest}`;
