@@ -21,6 +21,7 @@ const programsByName = {
 const programs = [
   ...sitePrograms,
   'containerd',
+  'cpio',
   'external-dns',
   'gcc',
   'gitea',
@@ -28,6 +29,7 @@ const programs = [
   'micromamba',
   'mkfs.btrfs',
   'qemu-aarch64-static',
+  'qemu-system-aarch64',
   'tcpdump',
 ];
 
