@@ -37,7 +37,9 @@ int main(int count, char **words) {
     for (int round = 0; round < 300; round++) {
       time(0);
       long laps = 30000;
+#ifdef __x86_64__
       __asm__ volatile("pushf; 1: dec %0; jnz 1b; popf" : "+r"(laps) : : "cc");
+#endif
     }
     return 0;
   }
