@@ -16,6 +16,7 @@ import {
 } from 'node:fs';
 import { homedir, hostname } from 'node:os';
 import { basename, join, resolve } from 'node:path';
+import { isMainThread } from 'node:worker_threads';
 import { programLimits } from '../limits.ts';
 import type { LinuxImage } from './image.ts';
 import { RootFolder } from './root-folder.ts';
@@ -38,7 +39,11 @@ const entryName = /^[\da-f]{32}$/;
 const draftName = /^draft-/;
 /** No image takes this long to unpack. */
 const draftAgeMsMax = 3_600_000;
+/** How long a killed command in another container seems to go on using an image. */
+const foreignMarkAgeMsMax = 24 * 3_600_000;
 const silenceMsMax = 5_000;
+
+const usedEntries = new Set<string>();
 
 /** `key` must change whenever the image does. */
 export async function cachedImage(name: string, key: readonly unknown[], unpack: Unpack): Promise<LinuxImage> {
@@ -46,6 +51,7 @@ export async function cachedImage(name: string, key: readonly unknown[], unpack:
   const known = descriptionOf(entry);
   const description = known ?? (await add(name, entry, unpack));
   markInUse(entry);
+  releaseAtExit(entry);
   removeAbandonedDrafts();
   if (known === undefined) evict();
   const { name: _name, layers: _layers, ...image } = description;
@@ -100,7 +106,7 @@ async function add(name: string, entry: string, unpack: Unpack): Promise<Descrip
 function reuseLayers(name: string, digests: readonly string[], root: RootFolder): number {
   const builds = pathsInCache(entryName).flatMap((entry) => {
     const { name: own, layers = [], bytes = 0 } = descriptionOf(entry) ?? {};
-    if (own !== name || !existsSync(join(entry, historyFile)) || usersOf(entry).some(isRunning)) return [];
+    if (own !== name || !existsSync(join(entry, historyFile)) || isInUse(entry)) return [];
     const different = layers.findIndex((digest, index) => digest !== digests[index]);
     return { entry, bytes, shared: different < 0 ? layers.length : different };
   });
@@ -149,10 +155,44 @@ const usersOf = (entry: string): string[] =>
   existsSync(entry) ? readdirSync(entry).filter((name) => /^\d+$/.test(name)) : [];
 const lastUseMs = (entry: string): number => statSync(entry, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 
-/** An empty file for each process. Creating it also dates the entry. */
+const isInUse = (entry: string): boolean => usersOf(entry).some((pid) => isUsedBy(entry, pid));
+
+function isUsedBy(entry: string, pid: string): boolean {
+  const mark = join(entry, pid);
+  const space = spaceOf(mark);
+  if (space === undefined) return false;
+  // Older releases leave their marks empty.
+  if (space === '' || space === pidSpace()) return isRunning(pid);
+  return Date.now() - lastUseMs(mark) < foreignMarkAgeMsMax;
+}
+
+/** Undefined if the mark is gone. */
+function spaceOf(mark: string): string | undefined {
+  try {
+    return readFileSync(mark, 'utf8');
+  } catch {
+    return undefined;
+  }
+}
+
+/** A file for each process, which holds its `pidSpace`. Creating it also dates the entry. */
 function markInUse(entry: string): void {
-  for (const pid of usersOf(entry)) if (!isRunning(pid)) rmSync(join(entry, pid), { force: true });
-  writeFileSync(join(entry, String(process.pid)), '');
+  for (const pid of usersOf(entry)) if (!isUsedBy(entry, pid)) rmSync(join(entry, pid), { force: true });
+  writeFileSync(join(entry, String(process.pid)), pidSpace());
+}
+
+/** A command in the next container couldn't tell that this one has ended. */
+function releaseAtExit(entry: string): void {
+  if (!isMainThread) return;
+  if (usedEntries.size === 0) process.once('exit', removeOwnMarks);
+  usedEntries.add(entry);
+}
+
+function removeOwnMarks(): void {
+  for (const entry of usedEntries) {
+    const mark = join(entry, String(process.pid));
+    if (spaceOf(mark) === pidSpace()) rmSync(mark, { force: true });
+  }
 }
 
 const pathsInCache = (name: RegExp): string[] =>
@@ -179,7 +219,7 @@ function evict(): void {
   let bytes = 0;
   for (const entry of entries.sort((a, b) => lastUseMs(b) - lastUseMs(a))) {
     const size = descriptionOf(entry)?.bytes ?? 0;
-    if (bytes + size > cacheBytesMax() && !usersOf(entry).some(isRunning)) discard(entry);
+    if (bytes + size > cacheBytesMax() && !isInUse(entry)) discard(entry);
     else bytes += size;
   }
 }

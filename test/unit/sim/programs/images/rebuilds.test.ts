@@ -2,11 +2,12 @@
 
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
-import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { hostArchitecture } from '../../../../../runtime/host/architecture.ts';
 import { imageAtPath } from '../../../../../sim/programs/images/sources.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-rebuilds-'));
@@ -27,7 +28,7 @@ const second = tarOf({ app: 'two' });
 function build(name, layers) {
   const files = Object.fromEntries(layers.map((layer, index) => [`${index}.tar`, layer]));
   const rootfs = { type: 'layers', diff_ids: layers.map((layer) => `sha256:${hash('sha256', layer)}`) };
-  const config = JSON.stringify({ os: 'linux', architecture: 'amd64', config: {}, rootfs });
+  const config = JSON.stringify({ os: 'linux', architecture: hostArchitecture(), config: {}, rootfs });
   const manifest = JSON.stringify([{ Config: 'config.json', RepoTags: [name], Layers: Object.keys(files) }]);
   const path = join(mkdtempSync(join(dir, 'build-')), 'image.tar');
   writeFileSync(path, tarOf({ ...files, 'config.json': config, 'manifest.json': manifest }));
@@ -62,6 +63,30 @@ test('a build that a command still uses stays as it is', async () => {
   const files = filesOf(used);
   const rebuilt = await build('blog:1', [base, second]);
   assert.equal([filesOf(used), filesOf(rebuilt).app], [files, 'two']);
+});
+
+test("another container's mark holds a build for a day, whatever runs here under its process id", async () => {
+  for (const [name, pid, ageHours, isKept] of [
+    ['young:1', 2 ** 30, 23, true],
+    ['old:1', 1, 25, false],
+  ]) {
+    const before = await build(name, [base, first]);
+    release(before);
+    const mark = join(before.root, '..', String(pid));
+    const date = new Date(Date.now() - ageHours * 3_600_000);
+    writeFileSync(mark, 'elsewhere');
+    utimesSync(mark, date, date);
+    await build(name, [base, second]);
+    assert.is(existsSync(before.root), isKept, name);
+  }
+});
+
+test('a command that ends leaves no mark', () => {
+  const script = `const { imageOfOneFile } = await import('./sim/programs/images/sources.ts');
+    const { root } = await imageOfOneFile('/file', Buffer.from('content'));
+    console.log(fs.existsSync(root + '/../' + process.pid) && root);`;
+  const root = execFileSync(process.execPath, ['-e', script], { encoding: 'utf8' }).trim();
+  assert.equal(globSync('*', { cwd: join(root, '..') }).sort(), ['image.json', 'root']);
 });
 
 test.run();
