@@ -120,6 +120,7 @@ testWith(['cppcheck', 'clang-format-14'])('its sources are formatted, and the li
     '--library=posix',
     '-D__x86_64__',
     '--error-exitcode=1',
+    '--inline-suppr',
     '--quiet',
   ];
   for (const [program, ...args] of [
@@ -164,6 +165,14 @@ onLinux('the order of threads, random bytes, clocks and /proc follow from the se
 
 onLinux('a restarted call keeps its arguments', async () => {
   assert.is(await lastCallOf('/app/awkward restart'), 'exit 0');
+});
+
+onLinux('a parent sees that its child was stopped at the entry of a call', async () => {
+  assert.equal((await run(['/app/awkward stop; echo $?'])).lines, ['0']);
+});
+
+(process.arch === 'x64' ? onLinux : () => {})('a loop may poll while it computes in x87 registers', async () => {
+  assert.equal((await run(['/app/awkward floats'])).lines, ['released']);
 });
 
 onLinux('a loop of atomic instructions may wait for a lock, poll, or merely count', async () => {
@@ -302,6 +311,15 @@ time.sleep(99)`);
     alwaysWhole = alwaysWhole.filter((name) => whole.includes(name));
   }
   assert.equal(alwaysWhole, ['msynced', 'synced']);
+});
+
+onLinux('msync keeps the whole of its last page through a power cut', async () => {
+  const writes = python(`
+fd = os.open('file', os.O_CREAT | os.O_RDWR); os.ftruncate(fd, mmap.PAGESIZE); os.sync()
+page = mmap.mmap(fd, 0); page[:] = b'x' * mmap.PAGESIZE; page.flush(0, 1); time.sleep(99)`);
+  const faults = [{ at: '1s', kill: 'node server', for: '1s' }];
+  const { lines } = await run([`[ -e file ] || ${writes}; tr -d x <file | wc -c`], { duration: '20s', faults });
+  assert.equal(lines, ['0']);
 });
 
 onLinux("containers see each other's renames, and reach each other's Unix sockets", async () => {

@@ -24,7 +24,8 @@ export function foreignImage(name: string, platforms: readonly string[]): Error 
   const flag = `--platform ${ownPlatform()}`;
   return new Error(
     `it is built for ${platforms.join(', ')}, not for this computer's ${ownPlatform()}; ` +
-      `run \`docker pull ${flag} ${name}\`, or build it with \`docker build ${flag}\` or without Compose's "platform"`,
+      `run \`docker pull ${flag} ${name}\` or \`docker build ${flag}\`, or remove "platform" from the compose file ` +
+      'and build it again. If the image comes from an archive, then save it again',
   );
 }
 

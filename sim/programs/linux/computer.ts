@@ -23,6 +23,7 @@ const architectures: Readonly<Record<string, 'amd64' | 'arm64'>> = { x64: 'amd64
 /** By the first word of the supervisor's answer. */
 const remedies: Readonly<Record<string, string>> = {
   emulator: emulatorRemedy,
+  addresses: 'It needs a kernel with virtual addresses of at least 47 bits (CONFIG_ARM64_VA_BITS)',
   namespaces:
     'It needs user namespaces. On Ubuntu, run `sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0`, and ' +
     `elsewhere \`sudo sysctl user.max_user_namespaces=10000\`. ${inContainer}`,

@@ -39,12 +39,14 @@ void noteFatalSignal(Process &process, int signal) {
  */
 static bool isInHandler(const Thread &thread, const Thread::Fault &fault) {
   Address top = thread.registers.stack() & ~(sizeof(Address) - 1);
+  // On arm64, Linux moves the thread back to an interrupted call before the signal's stop, and may then undo that.
+  Address afterCall = fault.instruction + (fault.signal == SIGABRT ? processor.callInstruction.size() : 0);
   Address previous = 0;
   for (Address at = top; at < top + handlerStackBytesMax;) {
     vector<Address> words((pageBytes - at % pageBytes) / sizeof(Address));
     if (!tryLoad(thread, at, words.data(), words.size() * sizeof(Address))) return false;
     for (Address word : words) {
-      if (std::exchange(previous, word) == fault.stack && word == fault.instruction) return true;
+      if (std::exchange(previous, word) == fault.stack && (word == fault.instruction || word == afterCall)) return true;
     }
     at += words.size() * sizeof(Address);
   }

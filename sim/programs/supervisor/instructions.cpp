@@ -34,7 +34,7 @@ bool Stepping::step() { return stepInstruction(thread); }
 static std::optional<string> stateInLoop(const Thread &thread) {
   Registers registers = registersOf(thread);
   if (registers.call >= 0) return {};
-  return computationState(thread, registers);
+  return computationState(thread, registers, RegisterSet::All);
 }
 
 /** Covers the writable pages that are in memory. */

@@ -15,6 +15,7 @@
 
 #include <glob.h>
 #include <sched.h>
+#include <sys/mman.h>
 #include <sys/ptrace.h>
 #include <sys/resource.h>
 
@@ -143,6 +144,11 @@ static void prepareSelf() {
   // An emulator of another processor fails the next steps too, with errors that point elsewhere.
   kernel::checkedFeature = "emulator";
   if (ptrace(PTRACE_CONT, getpid(), 0, 0) < 0 && errno == ENOSYS) must(-1, "use ptrace");
+  kernel::checkedFeature = "addresses";
+  auto *clockAddress = reinterpret_cast<void *>(vdsoAddress);
+  // cppcheck-suppress invalidFunctionArg ; an anonymous mapping has no descriptor
+  void *page = mmap(clockAddress, pageBytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED_NOREPLACE, -1, 0);
+  if (page == MAP_FAILED && errno == ENOMEM) must(-1, "map the simulated clock");
   kernel::checkedFeature = "namespaces";
   enterNamespaces();
   kernel::checkedFeature = "mounts";

@@ -200,6 +200,8 @@ struct Thread {
   Position position = Position::InProgram;
   /** As they were when the call began. */
   Registers registers;
+  /** Of the last call that the supervisor made in this thread. */
+  long lastFirstArgument = 0;
   Nanoseconds calledAt = 0;
   Attempt attempt;
   Wait wait;

@@ -88,6 +88,7 @@ long runCall(Thread &thread, long number, const Arguments &arguments) {
   Registers registers = thread.registers;
   registers.call = number;
   registers.setArguments(arguments);
+  thread.lastFirstArgument = arguments[0];
   // After a call has ended, the only way into another is to execute the same instruction again. No handler of a signal
   // may run in between, so all signals are blocked until the thread is back at the entry.
   bool mustReenter = thread.position == Thread::Position::CallExit;

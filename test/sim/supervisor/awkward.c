@@ -253,6 +253,42 @@ static int restartAfterStop(void) {
   return status != 0;
 }
 
+/** Stops children that are about to wait in a call that Linux tries first. Returns 0 if their parent sees a stop. */
+static int stopAtCallEntry(void) {
+  volatile int *hasBegun = mmap(0, 1, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+  int ends[2];
+  socketpair(AF_UNIX, SOCK_STREAM, 0, ends);
+  for (int count = 0; count < 1000; count++) {
+    char byte = *hasBegun = 0;
+    pid_t child = fork();
+    if (child == 0) {
+      *hasBegun = 1;
+      _exit(recv(ends[0], &byte, 1, 0));
+    }
+    while (!*hasBegun) getppid();
+    kill(child, SIGSTOP);
+    usleep(2000);
+    int isStopped = waitpid(child, 0, WUNTRACED | WNOHANG) == child;
+    kill(child, SIGKILL);
+    waitpid(child, 0, 0);
+    if (isStopped) return 0;
+  }
+  return 1;
+}
+
+/** On x86-64, each lap changes several x87 registers. */
+static void pollWithLongDoubles(void) {
+  pthread_t other;
+  pthread_create(&other, 0, raiseFlag, 0);
+#ifdef __x86_64__
+  long double a = 0.3, b = 0.4, c = 0.7, d = 0.2;
+  __asm__ volatile("fldt %1; fldt %2; fldt %3; fldt %4; fldpi;"
+                   "1: fadd %%st, %%st(1); fadd %%st, %%st(2); fadd %%st, %%st(3); fadd %%st, %%st(4);"
+                   "cmpq $0, %0; je 1b; finit" : : "m"(flag), "m"(a), "m"(b), "m"(c), "m"(d) : "cc");
+#endif
+  puts("released");
+}
+
 static long lock = 1;
 static long laps;
 
@@ -291,6 +327,8 @@ int main(int count, char **arguments) {
   if (!strcmp(what, "arrive")) countEarlyArrivals();
   if (!strcmp(what, "arguments")) passBadArguments();
   if (!strcmp(what, "restart")) return restartAfterStop() ? 2 : restartCalls();
+  if (!strcmp(what, "stop")) return stopAtCallEntry();
+  if (!strcmp(what, "floats")) pollWithLongDoubles();
   if (!strcmp(what, "atomics")) waitWithAtomics();
   if (!strcmp(what, "pages")) showPages();
   if (!strcmp(what, "tally")) {

@@ -25,11 +25,13 @@ bool hasTimedOut(Thread &thread, Nanoseconds timeout) {
 Nanoseconds timeLeft(const Thread &thread) { return std::max(0L, thread.attempt.deadline.value_or(0) - now()); }
 
 /**
- * A skipped call is never restarted, so a harmless one takes its place. That gets the thread's own first argument,
- * because arm64 restarts a call with the first argument of the last one that Linux has really begun.
+ * A skipped call is never restarted, so a harmless one takes its place, with the thread's own first argument. After
+ * another call, that is done only if needed, because entering a call again swallows a pending SIGSTOP.
  */
 static long interrupt(Thread &thread, long how) {
-  runCall(thread, SYS_getpid, argumentsOf(thread));
+  const Arguments own = argumentsOf(thread);
+  bool hasLostArgument = processor.restartsWithLastArgument && thread.lastFirstArgument != own[0];
+  if (thread.position == Thread::Position::CallEntry || hasLostArgument) runCall(thread, SYS_getpid, own);
   return how;
 }
 

@@ -204,6 +204,7 @@ long makeWritable(Thread &thread, Address start, size_t length) {
 long syncMapping(Thread &thread, Address start, size_t length, int flags) {
   if (!(flags & MS_SYNC)) return passThrough;
   if (long error = runOwnCall(thread)) return error;
+  length = (length + memoryPageBytes - 1) / memoryPageBytes * memoryPageBytes;
   vector<struct stat> files;
   for (const Mapping &mapping : filesMappedIn(thread, start, length)) {
     auto offsetOf = [&](Address at) {

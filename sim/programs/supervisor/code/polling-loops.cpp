@@ -83,7 +83,7 @@ static string stateAtNextLap(Thread &thread, Stepping &stepping, Address goal) {
     if (registers.instruction() != goal) continue;
     string stack(comparedStackBytes, 0);
     tryLoad(thread, registers.stack(), stack.data(), stack.size());
-    return computationState(thread, registers) + stack;
+    return computationState(thread, registers, RegisterSet::Usual) + stack;
   }
   return "";
 }

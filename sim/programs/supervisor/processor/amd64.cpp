@@ -17,7 +17,8 @@ constexpr Processor processor{.name = "x86_64",
                               .callInstruction = "\x0f\x05",
                               .trapInstruction = "\xcc",
                               .trapCode = SI_KERNEL,
-                              .bytesPastTrap = 1};
+                              .bytesPastTrap = 1,
+                              .restartsWithLastArgument = false};
 
 constexpr long cyclesPerNanosecond = 2;
 
@@ -61,13 +62,13 @@ void setRegisters(const Thread &thread, Registers registers) {
   ptrace(PTRACE_SETREGS, thread.realId, 0, &registers.general);
 }
 
-string computationState(const Thread &thread, const Registers &registers) {
+string computationState(const Thread &thread, const Registers &registers, RegisterSet set) {
   constexpr unsigned arithmeticFlags = 0x8d5;
   user_regs_struct general = registers.general;
   general.eflags &= arithmeticFlags;
   user_fpregs_struct floats{};
   ptrace(PTRACE_GETFPREGS, thread.realId, 0, &floats);
-  return bytesOf(general) + bytesOf(floats.xmm_space) + bytesOf(floats.st_space);
+  return bytesOf(general) + bytesOf(floats.xmm_space) + (set == RegisterSet::All ? bytesOf(floats.st_space) : "");
 }
 
 /** The supervisor takes the programs' settings too, or each switch between them would reprogram the CPU. */

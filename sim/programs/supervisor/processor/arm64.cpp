@@ -20,7 +20,8 @@ constexpr Processor processor{.name = "aarch64",
                               .callInstruction = {"\x01\x00\x00\xd4", instructionBytes},
                               .trapInstruction = {"\x00\x00\x20\xd4", instructionBytes},
                               .trapCode = TRAP_BRKPT,
-                              .bytesPastTrap = 0};
+                              .bytesPastTrap = 0,
+                              .restartsWithLastArgument = true};
 
 constexpr unsigned callRegister = 8;
 constexpr unsigned framePointer = 29;
@@ -77,7 +78,7 @@ void setRegisters(const Thread &thread, Registers registers) {
   transferSet(PTRACE_SETREGSET, thread, NT_ARM_SYSTEM_CALL, call);
 }
 
-string computationState(const Thread &thread, const Registers &registers) {
+string computationState(const Thread &thread, const Registers &registers, RegisterSet) {
   constexpr unsigned long arithmeticFlags = 0xf0000000;
   user_regs_struct general = registers.general;
   general.pstate &= arithmeticFlags;
@@ -154,7 +155,7 @@ static bool canTrapCounter;
 void trapInstructions() {
   int setting = 0;
   canTrapCounter = prctl(PR_GET_TSC, &setting) == 0;
-  if (!canTrapCounter) kernel::warn("may not repeat, because this CPU can't hide its counter before Linux 6.12");
+  if (!canTrapCounter) kernel::warn("may not repeat, because this CPU can't hide its counter; upgrade to Linux 6.12");
   if (getauxval(AT_HWCAP2) & HWCAP2_RNG)
     kernel::warn("may not repeat, because this CPU can't hide its random number generator");
 }

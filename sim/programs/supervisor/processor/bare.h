@@ -3,6 +3,8 @@
 
 #if defined(__x86_64__)
 
+// Each number of arguments has its own function, since other code would move the addresses in saved runs' hashes.
+
 #define VDSO(name) __vdso_##name
 /** The entry point passes the stack to a function `run`. */
 #define START_AT_RUN ".text; .globl _start; _start: mov %rsp, %rdi; call run"

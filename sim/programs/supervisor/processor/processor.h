@@ -20,6 +20,8 @@ struct Processor {
   /** The si_code of a breakpoint's SIGTRAP, and how far the thread has then moved past the breakpoint. */
   int trapCode;
   int bytesPastTrap;
+  /** Whether Linux restarts a call with the first argument of the last call that it has really begun. */
+  bool restartsWithLastArgument;
 };
 extern const Processor processor;
 
@@ -36,15 +38,17 @@ struct Registers {
   void setInstruction(Address address);
   void setArguments(const Arguments &values);
   void setResult(long value);
-  /** Moves the thread from the end of a call back to its instruction, which then makes the call in `call`. */
+  /** Moves the thread from the end of a call back to its instruction, which then makes `call`. That becomes `noCall`.
+   */
   void rewindCall();
 };
 constexpr long noCall = -1;
 
 Registers registersOf(const Thread &thread);
 void setRegisters(const Thread &thread, Registers registers);
-/** All registers that a computation may change, as bytes. */
-string computationState(const Thread &thread, const Registers &registers);
+/** The registers that a computation may change, as bytes. Those of x86-64's x87 unit are not among the usual ones. */
+enum class RegisterSet { Usual, All };
+string computationState(const Thread &thread, const Registers &registers, RegisterSet set);
 
 // What programs can learn without a system call.
 
