@@ -18,11 +18,14 @@ const { values, positionals } = parseArgs({
   options: { only: text, release: text, dir: text },
 });
 
-/** The emulator would take too long to compile the supervisor with sanitizers, so the tests get the stored one. */
-const tests = (file, only = '') =>
-  `env -C /work/shoal/checkout SHOAL_SUPERVISOR=/work/supervisor ONLY='${(values.only ?? only).replaceAll("'", '.')}' ` +
-  `NODE_OPTIONS=--import=/work/shoal/checkout/test/trials/arm64/preload.mjs node ${file}`;
-const supervisorTests = (only) => tests('test/sim/supervisor.test.ts', only);
+/**
+ * The emulator would take too long to compile the supervisor with sanitizers, so the tests get the stored one. They skip
+ * themselves where it can't run, so its check comes first.
+ */
+const testCommand = (file, only) =>
+  `env -C /work/shoal/checkout SHOAL_SUPERVISOR=/work/supervisor ONLY='${only.replaceAll("'", '.')}' ` +
+  'NODE_OPTIONS=--import=/work/shoal/checkout/test/trials/arm64/preload.mjs ' +
+  `sh -c '/work/supervisor --check && node ${file}'`;
 
 /** The image is nearly empty, and borrows the guest's programs. */
 const inContainer = (command) => `
@@ -33,20 +36,39 @@ const inContainer = (command) => `
     -v /usr:/usr:ro -v /work:/work:ro -e PATH empty ${command}`;
 
 /** Neoverse N1 is in many servers. `max` adds pointer authentication, scalable vectors and random numbers. */
-const usual = { kernel: '4k', cpu: 'neoverse-n1' };
+const usual = { kernel: '4k', cpu: 'neoverse-n1', file: 'test/sim/supervisor.test.ts', names: [''], wrap: String };
 const parts = {
-  supervisor: { ...usual, script: supervisorTests() },
-  holds: { ...usual, script: tests('test/sim/holds.test.ts') },
-  package: { ...usual, script: tests('test/trials/arm64/package.test.ts') },
-  container: { ...usual, script: inContainer(supervisorTests('restarted call|seed alone|same processor')) },
+  supervisor: usual,
+  holds: { ...usual, file: 'test/sim/holds.test.ts' },
+  package: { ...usual, file: 'test/trials/arm64/package.test.ts' },
+  container: { ...usual, names: ['restarted call', 'seed alone', 'same processor'], wrap: inContainer },
   'large-pages': {
+    ...usual,
     kernel: '16k',
     cpu: 'max,pauth-impdef=on,lpa2=off',
-    script: supervisorTests("calls give|seed alone|same processor|warns|threads are held|each other's stores"),
+    names: [
+      'calls give',
+      'seed alone',
+      'same processor',
+      'warns',
+      'threads are held',
+      'stores to mapped files',
+      'msync',
+    ],
   },
   // Linux 6.1 can't trap the counter, and this processor has no atomic instructions but the exclusive ones.
-  'old-kernel': { kernel: 'old', cpu: 'cortex-a72', script: supervisorTests('restarted call|same processor|warns') },
+  'old-kernel': { ...usual, kernel: 'old', cpu: 'cortex-a72', names: ['restarted call', 'same processor', 'warns'] },
 };
+
+/** Each of the names must match a test that has passed. */
+async function passes({ kernel, cpu, file, names, wrap }) {
+  const wanted = values.only === undefined ? names : [values.only];
+  const lines = await runInGuest(dir, { kernel, cpu, script: wrap(testCommand(file, wanted.join('|'))) });
+  const passed = lines.flatMap((line) => /PASS (.*) \d+ ms$/.exec(line)?.[1] ?? []);
+  const missing = wanted.filter((name) => !passed.some((each) => new RegExp(name).test(each)));
+  for (const name of missing) console.log(`no test that matches /${name}/ has passed`);
+  return lines.includes('job ended with 0') && missing.length === 0;
+}
 
 const unknown = positionals.find((name) => !Object.hasOwn(parts, name));
 if (unknown !== undefined) {
@@ -68,7 +90,7 @@ function buildRelease() {
 buildSystem(dir);
 stageWork(dir, values.release ?? buildRelease());
 for (const name of positionals.length > 0 ? positionals : Object.keys(parts)) {
-  const hasPassed = await runInGuest(dir, parts[name]);
+  const hasPassed = await passes(parts[name]);
   console.log(`${hasPassed ? 'PASS' : 'FAIL'} ${name}`);
   if (!hasPassed) process.exitCode = 1;
 }

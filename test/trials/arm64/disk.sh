@@ -6,7 +6,8 @@ umask 022
 here=$(dirname "$(realpath "$0")")
 
 if [ ! -d root ]; then
-  for package in packages/*.deb; do dpkg-deb --extract "$package" root; done
+  for package in packages/*.deb; do dpkg-deb --extract "$package" root.part; done
+  mv root.part root
 fi
 for folder in bin sbin lib; do
   [ ! -L "root/$folder" ] || continue
@@ -21,7 +22,7 @@ echo '127.0.0.1 localhost' >root/etc/hosts
 
 for kernel in kernels/*; do (
   cd "$kernel"
-  [ -d boot ] || dpkg-deb --extract ./*.deb .
+  [ -f initrd ] || dpkg-deb --extract ./*.deb .
   cp boot/vmlinuz-* vmlinuz
   rm -rf initramfs
   mkdir -p initramfs/modules
@@ -36,4 +37,5 @@ for kernel in kernels/*; do (
   install "$here/init.sh" initramfs/init
   (cd initramfs && find . | cpio --quiet -o -H newc) >initrd
 ) done
-mke2fs -q -F -t ext4 -d root system.disk 4G
+mke2fs -q -F -t ext4 -d root system.disk.part 4G
+mv system.disk.part system.disk

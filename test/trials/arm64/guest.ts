@@ -49,8 +49,8 @@ function cpuSecondsOf(pid) {
   return Math.round((Number(user) + Number(system)) / 100);
 }
 
-/** Runs a shell script as root, and prints its output after the emulator's CPU time. Returns whether it has succeeded. */
-export async function runInGuest(dir: string, job: { kernel: string; cpu: string; script: string }): Promise<boolean> {
+/** Runs a shell script as root, and prints its output after the emulator's CPU time. Returns those lines. */
+export async function runInGuest(dir: string, job: { kernel: string; cpu: string; script: string }): Promise<string[]> {
   writeFileSync(join(dir, 'work', 'job.sh'), job.script);
   rmSync(join(dir, 'work.disk'), { force: true });
   execFileSync('mke2fs', ['-q', '-t', 'ext4', '-d', 'work', 'work.disk', '2G'], { cwd: dir });
@@ -66,11 +66,11 @@ export async function runInGuest(dir: string, job: { kernel: string; cpu: string
   const qemu = spawn('qemu-system-aarch64', args, { cwd: dir, stdio: ['ignore', 'pipe', 'inherit'] });
   const started = { close: async () => void qemu.kill(), kill: () => void qemu.kill() };
   endWithUs(started);
-  let hasPassed = false;
+  const lines: string[] = [];
   for await (const text of createInterface(qemu.stdout)) {
     console.log(`${cpuSecondsOf(qemu.pid)} s  ${text}`);
-    hasPassed ||= text === 'job ended with 0';
+    lines.push(text);
   }
   forget(started);
-  return hasPassed;
+  return lines;
 }

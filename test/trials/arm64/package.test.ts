@@ -40,7 +40,7 @@ const asNobody = 'setpriv --reuid=65534 --regid=65534 --clear-groups';
 const postgres = '/usr/lib/postgresql/15/bin';
 const psql = `${postgres}/psql -qAt -h 127.0.0.1 -U nobody postgres -c`;
 
-/** Shell commands. `read` fails until the server is up. */
+/** Shell commands. `read` fails until the server is up. `heldAt` matches the place of one of the last holds. */
 const servers = {
   Redis: {
     serve: 'redis-server --appendonly yes --appendfsync always',
@@ -57,6 +57,7 @@ const servers = {
     serve: 'ETCD_UNSUPPORTED_ARCH=arm64 etcd',
     read: 'etcdctl get key --print-value-only',
     write: 'etcdctl put key kept',
+    heldAt: /\w\.\S+ in \/usr\/bin\/etcd/,
   },
   'a Node.js server': {
     serve: `node -e "${nodeServer}"`,
@@ -69,7 +70,7 @@ const servers = {
 mkdirSync(join(dir, 'tools'));
 writeFileSync(join(dir, 'tools/idle'), '#!/bin/sh\n');
 
-for (const [name, { prepare = 'true', serve, read, write }] of Object.entries(servers)) {
+for (const [name, { prepare = 'true', serve, read, write, heldAt }] of Object.entries(servers)) {
   test(`${name} serves, comes back from a power cut, and repeats with one hash`, () => {
     const script = `cd /data; ${prepare}; ${serve} &
       until sleep 1; value=$(${read}); do :; done
@@ -96,9 +97,10 @@ for (const [name, { prepare = 'true', serve, read, write }] of Object.entries(se
     });
     const lines = first.output.lines.map(({ text }) => text);
     const reports = lines.filter((line) => line.startsWith('> '));
-    console.log(first.trace, second.trace, `${first.holds?.count ?? 0} holds`, first.warnings);
+    console.log(first.trace, second.trace, first.holds, first.warnings);
     assert.equal(reports, ['> found nothing, and wrote', '> found kept, and wrote'], lines.join('\n'));
     assert.is(first.trace, second.trace);
+    if (heldAt) assert.match(JSON.stringify(first.holds.last), heldAt);
   });
 }
 

@@ -10,7 +10,7 @@ async function report(name, run) {
   const startMs = performance.now();
   try {
     await run();
-    console.log('PASS', name, Math.round(performance.now() - startMs), 'ms');
+    console.log('PASS', name, Math.round(performance.now() - startMs) + ' ms');
   } catch (error) {
     console.log('FAIL', name, error.details ?? '', error.message);
     throw error;
