@@ -296,7 +296,7 @@ onLinux('the cache follows changes, and evicts only images that no command uses'
     const unused = await add('one', 2);
     assert.is.not(used.digest, unused.digest);
     assert.is((await imageAtPath(join(dir, 'one'), 'one')).root, unused.root);
-    rmSync(join(unused.root, '..', String(process.pid)));
+    for (const mark of globSync(join(unused.root, '..', `${process.pid}{,-*}`))) rmSync(mark);
     await add('two', 3);
     assert.equal(
       [used, unused].map(({ root }) => existsSync(root)),

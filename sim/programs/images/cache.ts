@@ -39,8 +39,11 @@ const entryName = /^[\da-f]{32}$/;
 const draftName = /^draft-/;
 /** No image takes this long to unpack. */
 const draftAgeMsMax = 3_600_000;
-/** How long a killed command in another container seems to go on using an image. */
+/** A process id, and its `pidSpace`. Older releases write and read only marks without that. */
+const markName = /^\d+(-[\da-f]{8})?$/;
+/** How long a killed command in another container seems to go on using an image. A laptop may sleep for a night. */
 const foreignMarkAgeMsMax = 24 * 3_600_000;
+const markRenewalMs = 600_000;
 const silenceMsMax = 5_000;
 
 const usedEntries = new Set<string>();
@@ -51,7 +54,7 @@ export async function cachedImage(name: string, key: readonly unknown[], unpack:
   const known = descriptionOf(entry);
   const description = known ?? (await add(name, entry, unpack));
   markInUse(entry);
-  releaseAtExit(entry);
+  keepUntilExit(entry);
   removeAbandonedDrafts();
   if (known === undefined) evict();
   const { name: _name, layers: _layers, ...image } = description;
@@ -151,47 +154,49 @@ function descriptionOf(entry: string): Description | undefined {
 }
 
 const isRunning = (pid: string): boolean => existsSync(`/proc/${pid}`);
-const usersOf = (entry: string): string[] =>
-  existsSync(entry) ? readdirSync(entry).filter((name) => /^\d+$/.test(name)) : [];
+const marksOf = (entry: string): string[] =>
+  existsSync(entry) ? readdirSync(entry).filter((name) => markName.test(name)) : [];
 const lastUseMs = (entry: string): number => statSync(entry, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+const isInUse = (entry: string): boolean => marksOf(entry).some((mark) => isLive(entry, mark));
+const ownMark = (): string => `${process.pid}-${pidSpace()}`;
+/** Those that have this process id and a space. */
+const fullMarksOf = (entry: string, pid: string): string[] =>
+  marksOf(entry).filter((mark) => mark.startsWith(`${pid}-`));
 
-const isInUse = (entry: string): boolean => usersOf(entry).some((pid) => isUsedBy(entry, pid));
-
-function isUsedBy(entry: string, pid: string): boolean {
-  const mark = join(entry, pid);
-  const space = spaceOf(mark);
-  if (space === undefined) return false;
-  // Older releases leave their marks empty.
-  if (space === '' || space === pidSpace()) return isRunning(pid);
-  return Date.now() - lastUseMs(mark) < foreignMarkAgeMsMax;
+function isLive(entry: string, mark: string): boolean {
+  const [pid = '', space] = mark.split('-');
+  if (space === pidSpace()) return isRunning(pid);
+  if (space !== undefined) return Date.now() - lastUseMs(join(entry, mark)) < foreignMarkAgeMsMax;
+  const full = fullMarksOf(entry, pid);
+  return full.length === 0 ? isRunning(pid) : full.some((each) => isLive(entry, each));
 }
 
-/** Undefined if the mark is gone. */
-function spaceOf(mark: string): string | undefined {
-  try {
-    return readFileSync(mark, 'utf8');
-  } catch {
-    return undefined;
-  }
-}
-
-/** A file for each process, which holds its `pidSpace`. Creating it also dates the entry. */
+/** Empty files for each process. Creating them also dates the entry. */
 function markInUse(entry: string): void {
-  for (const pid of usersOf(entry)) if (!isUsedBy(entry, pid)) rmSync(join(entry, pid), { force: true });
-  writeFileSync(join(entry, String(process.pid)), pidSpace());
+  const dead = marksOf(entry).filter((mark) => !isLive(entry, mark));
+  for (const mark of dead) rmSync(join(entry, mark), { force: true });
+  for (const mark of [ownMark(), String(process.pid)]) writeFileSync(join(entry, mark), '');
 }
 
-/** A command in the next container couldn't tell that this one has ended. */
-function releaseAtExit(entry: string): void {
+/** A command in another container can't tell whether this one still runs. */
+function keepUntilExit(entry: string): void {
   if (!isMainThread) return;
-  if (usedEntries.size === 0) process.once('exit', removeOwnMarks);
+  if (usedEntries.size === 0) {
+    setInterval(renewOwnMarks, markRenewalMs).unref();
+    process.once('exit', removeOwnMarks);
+  }
   usedEntries.add(entry);
 }
 
+function renewOwnMarks(): void {
+  for (const entry of usedEntries) if (existsSync(entry)) markInUse(entry);
+}
+
 function removeOwnMarks(): void {
+  const pid = String(process.pid);
   for (const entry of usedEntries) {
-    const mark = join(entry, String(process.pid));
-    if (spaceOf(mark) === pidSpace()) rmSync(mark, { force: true });
+    rmSync(join(entry, ownMark()), { force: true });
+    if (fullMarksOf(entry, pid).length === 0) rmSync(join(entry, pid), { force: true });
   }
 }
 

@@ -39,7 +39,9 @@ const filesOf = ({ root }) =>
   Object.fromEntries(globSync('*', { cwd: root }).map((name) => [name, readFileSync(join(root, name), 'utf8')]));
 
 /** As when the command that has used the image ends. */
-const release = ({ root }) => rmSync(join(root, '..', String(process.pid)));
+function release({ root }) {
+  for (const mark of globSync(join(root, '..', `${process.pid}{,-*}`))) rmSync(mark);
+}
 
 test("a rebuild keeps the base layer's files, and has nothing of the last build", async () => {
   const before = await build('shop:1', [base, first]);
@@ -72,21 +74,24 @@ test("another container's mark holds a build for a day, whatever runs here under
   ]) {
     const before = await build(name, [base, first]);
     release(before);
-    const mark = join(before.root, '..', String(pid));
+    const mark = join(before.root, '..', `${pid}-00000000`);
     const date = new Date(Date.now() - ageHours * 3_600_000);
-    writeFileSync(mark, 'elsewhere');
+    for (const file of [mark, join(before.root, '..', String(pid))]) writeFileSync(file, '');
     utimesSync(mark, date, date);
     await build(name, [base, second]);
     assert.is(existsSync(before.root), isKept, name);
   }
 });
 
-test('a command that ends leaves no mark', () => {
+test("a command that ends removes its marks, but not those of another container's process with its id", () => {
   const script = `const { imageOfOneFile } = await import('./sim/programs/images/sources.ts');
-    const { root } = await imageOfOneFile('/file', Buffer.from('content'));
-    console.log(fs.existsSync(root + '/../' + process.pid) && root);`;
-  const root = execFileSync(process.execPath, ['-e', script], { encoding: 'utf8' }).trim();
-  assert.equal(globSync('*', { cwd: join(root, '..') }).sort(), ['image.json', 'root']);
+    const entries = [];
+    for (const content of ['alone', 'shared']) entries.push(path.dirname((await imageOfOneFile('/file', Buffer.from(content))).root));
+    fs.writeFileSync(path.join(entries[1], process.pid + '-00000000'), '');
+    console.log(JSON.stringify([process.pid, ...entries]));`;
+  const [pid, alone, shared] = JSON.parse(execFileSync(process.execPath, ['-e', script], { encoding: 'utf8' }));
+  const marksIn = (cwd) => globSync('[0-9]*', { cwd }).sort();
+  assert.equal([marksIn(alone), marksIn(shared)], [[], [`${pid}`, `${pid}-00000000`]]);
 });
 
 test.run();
