@@ -38,7 +38,8 @@ const inContainer = (command) => `
 /** Neoverse N1 is in many servers. `max` adds pointer authentication, scalable vectors and random numbers. */
 const usual = { kernel: '4k', cpu: 'neoverse-n1', file: 'test/sim/supervisor.test.ts', names: [''], wrap: String };
 const parts = {
-  supervisor: usual,
+  // The empty name chooses all tests. The other is one of those that skip themselves without gcc or Python.
+  supervisor: { ...usual, names: ['', 'calls give'] },
   holds: { ...usual, file: 'test/sim/holds.test.ts' },
   package: { ...usual, file: 'test/trials/arm64/package.test.ts' },
   container: { ...usual, names: ['restarted call', 'seed alone', 'same processor'], wrap: inContainer },

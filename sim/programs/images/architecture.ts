@@ -25,7 +25,7 @@ export function foreignImage(name: string, platforms: readonly string[]): Error 
   return new Error(
     `it is built for ${platforms.join(', ')}, not for this computer's ${ownPlatform()}; ` +
       `run \`docker pull ${flag} ${name}\` or \`docker build ${flag}\`, or remove "platform" from the compose file ` +
-      'and build it again. If the image comes from an archive, then save it again',
+      'and build it again. If the image comes from an archive, save it again',
   );
 }
 

@@ -57,7 +57,7 @@ const servers = {
     serve: 'ETCD_UNSUPPORTED_ARCH=arm64 etcd',
     read: 'etcdctl get key --print-value-only',
     write: 'etcdctl put key kept',
-    heldAt: /\w\.\S+ in \/usr\/bin\/etcd/,
+    heldAt: /\w\.\S+ in \/bin\/etcd/,
   },
   'a Node.js server': {
     serve: `node -e "${nodeServer}"`,

@@ -3,14 +3,13 @@
 
 #if defined(__x86_64__)
 
-// Each number of arguments has its own function, since other code would move the addresses in saved runs' hashes.
-
 #define VDSO(name) __vdso_##name
 /** The entry point passes the stack to a function `run`. */
 #define START_AT_RUN ".text; .globl _start; _start: mov %rsp, %rdi; call run"
 #define FORK() call4(__NR_fork, 0, 0, 0, 0)
 #define OPEN(path, flags) call3(__NR_open, (long)path, flags, 0)
 
+// Each number of arguments has its own function, since other code would move the addresses in saved runs' hashes.
 __attribute__((unused)) static long call2(long number, long a, void *b) {
   __asm__ volatile("syscall" : "+a"(number) : "D"(a), "S"(b) : "rcx", "r11", "memory");
   return number;

@@ -38,16 +38,16 @@ struct Registers {
   void setInstruction(Address address);
   void setArguments(const Arguments &values);
   void setResult(long value);
-  /** Moves the thread from the end of a call back to its instruction, which then makes `call`. That becomes `noCall`.
-   */
+  /** Rewinds the thread from a call's end to its instruction, which then makes `call`. Sets `call` to `noCall`. */
   void rewindCall();
 };
 constexpr long noCall = -1;
 
 Registers registersOf(const Thread &thread);
 void setRegisters(const Thread &thread, Registers registers);
-/** The registers that a computation may change, as bytes. Those of x86-64's x87 unit are not among the usual ones. */
+/** The usual ones leave out x86-64's x87 unit. */
 enum class RegisterSet { Usual, All };
+/** The registers that a computation may change, as bytes. */
 string computationState(const Thread &thread, const Registers &registers, RegisterSet set);
 
 // What programs can learn without a system call.
