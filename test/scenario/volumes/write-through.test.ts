@@ -191,9 +191,8 @@ test('reads become local, and fast disks on a LAN write through, at the first mo
 test("a peer's own round trip gets a margin of 0.5 ms, and the kernel's one of 6 ms", () => {
   const scene = database({ plan: onLevel(10), prepare: (formed) => setRoundTrip(formed, 600) });
   assert.match(choiceOf(scene).reason, 'the daemons add 0.5 ms');
+  assert.is(scene.record().attachment.hasKernelRoundTrip, undefined);
   setRoundTrip(scene, 400);
-  remount(scene);
-  assert.equal([choiceOf(scene).enabled, scene.record().attachment.hasKernelRoundTrip], [false, undefined]);
   for (const n of [1, 2, 3]) upgrade(scene, n);
   scene.until('the next level', () => supports(scene.state(), 'kernel-round-trip'), 60_000);
   for (const [flushUs, isThrough] of [
@@ -204,6 +203,49 @@ test("a peer's own round trip gets a margin of 0.5 ms, and the kernel's one of 6
     scene.pass(11_000);
     remount(scene);
     assert.equal([choiceOf(scene).enabled, scene.record().attachment.hasKernelRoundTrip], [isThrough, true]);
+  }
+});
+
+test('a volume that had write-through off keeps it off after the upgrade, until its servers are distant or its journal is off', () => {
+  const scene = database({ plan: onLevel(10), prepare: (formed) => setRoundTrip(formed, 400) });
+  assert.is(choiceOf(scene).enabled, false);
+  for (const n of [1, 2, 3]) upgrade(scene, n);
+  scene.until('the next level', () => supports(scene.state(), 'kernel-round-trip'), 60_000);
+  function choiceAt(roundTripUs) {
+    setRoundTrip(scene, roundTripUs);
+    remount(scene);
+    return choiceOf(scene);
+  }
+  assert.equal(choiceAt(400), {
+    enabled: false,
+    reason:
+      'it was off before the upgrade to feature level 11; a round trip took 0.4 ms, and a flush of the slowest disk 1 ms',
+  });
+  assert.equal([choiceAt(400).enabled, choiceAt(600).enabled], [false, true]);
+  const metadata = { annotations: { 'shoal.dev/data-journal': 'false' } };
+  accepted(scene.call(1, 'PATCH', `${claims}/data-db-0`, { metadata }), 200);
+  assert.is(choiceAt(400).enabled, true);
+});
+
+test('a volume that is unmounted during the upgrade is judged once more by the earlier rule', () => {
+  const scene = database({ plan: onLevel(10), prepare: (formed) => setRoundTrip(formed, 400) });
+  const scale = (replicas) =>
+    accepted(scene.call(1, 'PATCH', '/apis/apps/v1/namespaces/default/statefulsets/db', { spec: { replicas } }), 200);
+  scale(0);
+  scene.until('the unmount', () => scene.record().attachment === null, 120_000);
+  for (const n of [1, 2, 3]) upgrade(scene, n);
+  scene.until('the next level', () => supports(scene.state(), 'kernel-round-trip'), 60_000);
+  scale(1);
+  scene.until('the mount', () => scene.record().attachment?.report?.state === 'mounted', 120_000);
+  assert.equal([choiceOf(scene).enabled, scene.record().hadNoWriteThrough], [false, true]);
+});
+
+test('a setting of "never" leaves nothing behind once it is removed', () => {
+  const scene = database({ prepare: (formed) => setRoundTrip(formed, 400) });
+  for (const setting of ['never', null]) {
+    annotate(scene, setting);
+    remount(scene);
+    assert.is(choiceOf(scene).enabled, setting === null);
   }
 });
 

@@ -89,6 +89,11 @@ export interface VolumeRecord extends KubeObject {
    * feature level 11, or for a restore or a move.
    */
   readonly firstDatabaseMountMs?: number | null;
+  /**
+   * Whether the rule from below feature level 11 last chose to do without write-through. False for a later volume, and
+   * unset until that rule has judged a mount that lasted into level 11.
+   */
+  readonly hadNoWriteThrough?: boolean;
   /** What is wrong with the file system, until it is mounted again. */
   readonly damage?: string | null;
   /** The repair that the owner has asked for. The volume as it was before is kept as a leftover with this id. */

@@ -59,7 +59,7 @@ function attach(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
       node,
       pods,
       report: null,
-      ...initialWriteMode(facts),
+      ...initialWriteMode(record, facts, journal.attachment?.skipsDataJournal === true),
       ...(facts.hasLastingSnapshots && { hasLastingSnapshots: true }),
       ...journal.attachment,
     },

@@ -4,7 +4,8 @@
 //
 // With a round trip R and a disk flush F, write-through shortens each synced write from about 3R + 3F to R + F, but
 // adds F to each request of a bulk write. Commits therefore always gain, and bulk writes lose the more, the longer F is.
-// It is chosen unless F is well above R.
+// It is chosen unless F is well above R. So that an upgrade slows no bulk writes, a journaled volume from before feature
+// level 11 keeps the earlier, narrow margin if the earlier rule last chose against write-through.
 
 import { isServing, writeSet } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Attachment, VolumeRecord } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
@@ -24,16 +25,19 @@ const daemonTimeUs = 500;
  */
 const flushMarginUs = 6_000;
 
-/** For a new attachment. */
-export function initialWriteMode({ writeThrough, hasKernelRoundTrip }: VolumeFacts): Choice {
+/** For a new attachment. A journaled volume whose earlier choice is unknown is judged once more by the earlier rule. */
+export function initialWriteMode(record: VolumeRecord, facts: VolumeFacts, skipsDataJournal: boolean): Choice {
+  const { writeThrough } = facts;
   if (writeThrough === undefined) return {};
+  const needsEarlierRule = record.hadNoWriteThrough === undefined && record.formattedBytes > 0 && !skipsDataJournal;
+  const hasKernelRoundTrip = facts.hasKernelRoundTrip === true && !needsEarlierRule;
   if (writeThrough === 'auto') return { writeMode: 'undecided', ...(hasKernelRoundTrip && { hasKernelRoundTrip }) };
   const writeModeReason = `it was set to "${writeThrough}" when the volume was mounted`;
   return { writeMode: writeThrough === 'always' ? 'through' : 'flush', writeModeReason };
 }
 
 export function reviewWriteMode(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
-  const chosen = withChoice(record, facts);
+  const chosen = withChoice(withEarlierChoice(record, facts), facts);
   const { attachment } = chosen;
   if (attachment?.writeMode !== 'through') return chosen;
   if (facts.syncsAfterWrite !== true) {
@@ -56,20 +60,31 @@ function obstacleOf(record: VolumeRecord, { node, report }: Attachment): string 
   return copy === undefined ? null : `on node ${copy.node}, ${copy.report?.writeThroughProblem}`;
 }
 
+/** Remembers what the rule from below feature level 11 has chosen. Only an automatic choice has a round trip. */
+function withEarlierChoice(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
+  const { attachment } = record;
+  if (facts.hasKernelRoundTrip !== true || record.hadNoWriteThrough !== undefined) return record;
+  if (record.formattedBytes === 0 && (attachment === null || attachment.hasKernelRoundTrip))
+    return { ...record, hadNoWriteThrough: false };
+  if (attachment === null || attachment.hasKernelRoundTrip || attachment.writeMode === 'undecided') return record;
+  const isAutomatic = (attachment.report?.roundTripUs ?? 0) > 0;
+  return isAutomatic ? { ...record, hadNoWriteThrough: attachment.writeMode === 'flush' } : record;
+}
+
 /** Chooses the write mode, once the attachment's node has measured its round-trip time to the copies. */
 function withChoice(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const { attachment, copies } = record;
   const roundTripUs = attachment?.report?.roundTripUs;
   if (attachment?.writeMode !== 'undecided' || roundTripUs === undefined) return record;
   const flushTimesUs = copies.flatMap(({ node }) => facts.node(node).flushUs ?? []);
-  const choice = choose(roundTripUs, flushTimesUs, attachment, facts);
+  const choice = choose(roundTripUs, flushTimesUs, record, facts);
   return { ...record, attachment: { ...attachment, ...choice } };
 }
 
 function choose(
   roundTripUs: number,
   flushTimesUs: readonly number[],
-  attachment: Attachment,
+  { attachment, hadNoWriteThrough }: VolumeRecord,
   facts: VolumeFacts,
 ): Choice {
   if (roundTripUs === 0)
@@ -78,8 +93,13 @@ function choose(
     return { writeMode: 'flush', writeModeReason: 'the disks had not been measured when the volume was mounted' };
   const flushUs = Math.max(...flushTimesUs);
   const times = `a round trip took ${msText(roundTripUs)}, and a flush of the slowest disk ${msText(flushUs)}`;
-  if (attachment.hasKernelRoundTrip === true)
-    return { writeMode: flushUs <= roundTripUs + flushMarginUs ? 'through' : 'flush', writeModeReason: times };
+  if (attachment?.hasKernelRoundTrip === true) {
+    if (flushUs > roundTripUs + flushMarginUs) return { writeMode: 'flush', writeModeReason: times };
+    const staysOff = hadNoWriteThrough && !attachment.skipsDataJournal && flushUs > roundTripUs + daemonTimeUs;
+    return staysOff
+      ? { writeMode: 'flush', writeModeReason: `it was off before the upgrade to feature level 11; ${times}` }
+      : { writeMode: 'through', writeModeReason: times };
+  }
   const addedUs = facts.countsDaemonTime === true ? daemonTimeUs : 0;
   if (roundTripUs >= flushUs) return { writeMode: 'through', writeModeReason: times };
   if (roundTripUs + addedUs < flushUs) return { writeMode: 'flush', writeModeReason: times };

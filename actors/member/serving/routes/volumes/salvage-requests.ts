@@ -210,6 +210,7 @@ function recordFrom(volume: string, source: Source, record: VolumeRecord | null,
       serial: record.serial,
       retired: record.retired,
       ...(record.doubt && { doubt: record.doubt }),
+      ...(record.hadNoWriteThrough !== undefined && { hadNoWriteThrough: record.hadNoWriteThrough }),
     }),
     // The file system is never formatted, and is grown in case it is from before an expansion.
     formattedBytes: 1,
