@@ -43,7 +43,7 @@ export interface Settings {
 export interface Observer {
   witness(): DiskWitness;
   overwrites(file: CopyFile, block: number, value: number, isSaved: boolean): void;
-  deletes(file: CopyFile): void;
+  deletes(file: CopyFile, copy: string): void;
   called(node: string, command: Task['command']): void;
   committed(record: VolumeRecord, before: VolumeRecord): void;
 }
@@ -136,7 +136,7 @@ export function createCluster({ shape, random, hashMs, pauseMsMax, latePercent }
       pauseMs: () => (random.chance(1, 2) ? random.between(5, 100) : random.between(100, pauseMsMax)),
       hasUnsyncedFiles: () => false,
       witness: observer.witness,
-      deletes: (_volume, _copy, file) => observer.deletes(file),
+      deletes: (_volume, copy, file) => observer.deletes(file, copy),
     });
     engine.hashMs = hashMs;
     const faults = { off: 0, crashed: 0, cordoned: 0, cuts: {} };

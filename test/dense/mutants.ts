@@ -81,8 +81,14 @@ export const denseMutants: readonly Pick<Mutant, 'name' | 'edits'>[] = [
     edits: [{ file: `${leader}/unreadable.ts`, find: 'copies.length > 1 && !(hasSameVoters', replace: '!(false' }],
   },
   {
-    name: 'idle-volume-is-not-rebuilt',
-    edits: [{ file: `${leader}/epochs.ts`, find: 'needsRebuildWhileIdle(record, facts))', replace: 'false)' }],
+    name: 'absent-copy-saves-nothing',
+    edits: [
+      {
+        file: `${leader}/tables.ts`,
+        find: 'idleHolders(record)',
+        replace: 'idleHolders(record).filter((copy) => !copy.inSync)',
+      },
+    ],
   },
   {
     name: 'slow-copy-stays',

@@ -280,7 +280,7 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
     judge(isLast ? 'last-version-survives' : 'good-copies-win', reason !== null, what);
   }
 
-  function deletes(file: CopyFile): void {
+  function deletes(file: CopyFile, id: string): void {
     const last = allBlocks.filter((block) => isGood(file, block) && !files().some((other) => isGood(other, block)));
     // Shoal can't know of damage that nothing has read yet.
     const isHidden = (block: number): boolean =>
@@ -288,12 +288,16 @@ export function createOracle(cluster: () => Cluster, tally: Tally, trace: (text:
         const value = cluster().fileOf(copy)?.blocks[block] ?? 0;
         return copy.inSync && (isRot(value, block) || (value === badSector && !copy.unreadable?.includes(block)));
       });
-    for (const block of last.filter((each) => guarded.has(each)))
+    const hasMissed = cluster().record.doubt?.saved.some(({ copy, missed }) => copy === id && missed > 0) === true;
+    for (const block of last.filter((each) => guarded.has(each))) {
+      const isSaved = isSavedBeside(file, block) || hasMissed;
+      judge('doubts-are-saved', isSaved, () => `the last good block ${block} was deleted unsaved`);
       judge(
         'entries-guard-cold-blocks',
         announced.has(block) || warned.has(block),
         () => `a deleted copy had the last good block ${block}`,
       );
+    }
     if (last.some(isHidden)) except('good-copy-deleted');
     for (const block of last) loses(block);
     judge('last-version-survives', last.every(isHidden), () => `a deleted copy had the last good block ${last}`);

@@ -4,9 +4,9 @@ import { inSyncSet, isComparing, isOpen } from '../../cluster/objects/records/vo
 import type { Copy, VolumeRecord } from '../../cluster/objects/records/volumes/replicated-volume.ts';
 import { isProblem } from '../../cluster/protocol/status.ts';
 import { createRandom } from '../../cluster/random.ts';
-import { allBlocks, badSector } from '../../sim/world/ports/replicated/store.ts';
+import { allBlocks, badSector, coldBlock } from '../../sim/world/ports/replicated/store.ts';
 import { createCluster, shapes } from './cluster.ts';
-import type { Observer } from './cluster.ts';
+import type { Host, Observer } from './cluster.ts';
 import { diskFaults, isHealthy, isSound, ordinaryFaults, pick, someCopy, stopPod } from './faults.ts';
 import type { Stage } from './faults.ts';
 import { createOracle } from './oracle.ts';
@@ -86,7 +86,7 @@ export function runSeed({ seed, shape, theme }: Run, tally: Tally, print?: (line
   else {
     if (theme === 'recovery') recover(stage);
     heal(stage);
-    if (theme === 'wipe' && shape === 'five') loseTwoWhileIdle(stage);
+    if (theme === 'rot' && shape === 'five') rotWhileAlone(stage);
   }
   oracle.finish();
   return oracle.failure;
@@ -176,24 +176,63 @@ function outlast(stage: Stage): void {
   oracle.judge('writes-resume', waitedSeconds <= 20, () => `writes waited ${waitedSeconds} of 200 s beside ${kind}`);
 }
 
-/** Two of the three copies go for good while no pod uses the volume, so no writer notices. */
-function loseTwoWhileIdle(stage: Stage): void {
+/** Two copies stay away until new ones have learnt from a rotten third. */
+function rotWhileAlone(stage: Stage): void {
+  const { cluster, oracle, random } = stage;
+  if (!isSound(stage) || cluster.record.tables === undefined) return;
+  const isIdle = random.chance(1, 2);
+  if (isIdle) unmount(stage);
+  pass(stage, 5 * minute);
+  const survivor = someCopy(stage);
+  const file = cluster.fileOf(survivor);
+  if (file === undefined || !isSound(stage)) return;
+  oracle.damages(coldBlock, -1);
+  file.blocks[coldBlock] = file.durable[coldBlock] = -1;
+  const away = leaveOnly(stage, survivor);
+  // An unmounted volume's epoch outlasts the others' absence, but not the survivor's restart.
+  if (isIdle || random.chance(1, 3)) cutPower(stage, cluster.hostOf(survivor.node));
+  pass(stage, 8 * minute);
+  for (const host of away) {
+    host.faults.off -= 1;
+    cluster.applyFaults(host);
+    if (random.chance(1, 3)) {
+      pass(stage, random.between(100, 5_000));
+      cutPower(stage, host);
+    }
+    if (random.chance(1, 2)) pass(stage, 2 * minute);
+  }
+  pass(stage, minute);
+  expect(stage, 'copies-heal', 'all copies', () => isHealthy(cluster));
+}
+
+function cutPower(stage: Stage, host: Host): void {
+  stage.trace(`${host.name} loses power`);
+  host.faults.off += 1;
+  stage.cluster.applyFaults(host);
+  pass(stage, minute / 2);
+  host.faults.off -= 1;
+  stage.cluster.applyFaults(host);
+}
+
+function unmount(stage: Stage): void {
   const { cluster } = stage;
   cluster.scaledDown += 1;
   stopPod(stage);
   expect(stage, 'copies-heal', 'an unmount', () => cluster.record.attachment === null && isHealthy(cluster));
-  const survivor = someCopy(stage);
-  const lost = cluster.record.copies.filter((copy) => copy !== survivor).map(({ node }) => cluster.hostOf(node));
-  stage.trace(`only ${survivor.node} keeps its copy`);
-  for (const host of lost) {
+}
+
+/** Turns off the hosts of the other copies, and returns them. */
+function leaveOnly({ cluster, trace }: Stage, survivor: Copy): readonly Host[] {
+  const others = cluster.record.copies.filter((copy) => copy !== survivor).map(({ node }) => cluster.hostOf(node));
+  trace(`only ${survivor.node} keeps its copy`);
+  for (const host of others) {
     host.faults.off += 1;
     cluster.applyFaults(host);
     // If the leader noticed one loss before the other, the first would start a new epoch.
     host.presence = 'down';
   }
   cluster.reconcile();
-  const isMoved = (): boolean => cluster.record.copies.every(({ node }) => !lost.includes(cluster.hostOf(node)));
-  expect(stage, 'copies-heal', 'a rebuild of the unmounted volume', () => isMoved() && isHealthy(cluster));
+  return others;
 }
 
 /** A server is lost for good, the owner recovers the cluster without it, and salvages the best copy that is left. */

@@ -7,7 +7,7 @@ export const checks = {
   'entries-guard-cold-blocks': 'rot in a block that has been cold since its entry never silently replaces a good copy',
   'losses-are-announced':
     'the last good version of a block that had an entry is destroyed only with the problem or the warning',
-  'doubts-are-saved': 'before a doubtful block is overwritten, its own node saves it, if it has room',
+  'doubts-are-saved': 'before a doubtful block is overwritten or deleted, its own node saves it, if it has room',
   'no-doubt-without-cause': 'without damage, the problem never appears',
   'warnings-follow-crashes':
     "the warning stands in for the problem only if a restart or a resync has hidden the source's writes",

@@ -40,7 +40,7 @@ for (const [mutant, flags, check] of [
   ['doubt-is-not-saved', '--shape witness --theme sector', 'doubts-are-saved'],
   ['every-doubt-lasts', '--shape witness --theme wipe', 'no-doubt-without-cause'],
   ['every-doubt-passes', '--shape witness --theme rot', 'warnings-follow-crashes'],
-  ['idle-volume-is-not-rebuilt', '--shape five --theme wipe', 'copies-heal'],
+  ['absent-copy-saves-nothing', '--shape five --theme rot', 'doubts-are-saved'],
   ['slow-copy-stays', '--shape three --theme lasting', 'writes-resume'],
   ['comparison-is-forgotten', '--shape three --theme rot', 'good-copies-win'],
 ]) {

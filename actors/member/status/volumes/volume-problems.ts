@@ -66,7 +66,7 @@ const formerClaimText = ({ formerClaim }: VolumeSummary): string =>
 
 function dataInDoubt(volume: VolumeHealth): Problem[] {
   const { doubt, claim, name } = volume;
-  if (doubt === undefined) return [];
+  if (doubt === undefined || doubt.hasEnded) return [];
   const subject = volumeText(volume).replace(' ', '/');
   const checks = `the data, as with \`pg_amcheck\` or \`CHECK TABLE\`, and the disk of ${doubt.suspects.join(' and ')}`;
   const dismissal = `\`shoal volume dismiss ${claim ?? name}\``;

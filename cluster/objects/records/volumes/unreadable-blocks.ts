@@ -11,7 +11,7 @@ export const hasBadSectors = (copy: Copy): boolean =>
 
 /** The blocks that no in-sync copy can give. Copies may fail in different parts of a block, which only a vote shows. */
 export function lostBlocks(record: VolumeRecord): readonly number[] {
-  const [first, ...others] = inSyncSet(record);
+  const [first, ...others] = inSyncSet(record).filter(({ report }) => report?.problem?.missing !== true);
   const isLost = (block: number): boolean =>
     others.every((copy) => unreadableOn(copy).includes(block)) &&
     (others.length === 0 || record.unrepaired?.blocks.includes(block) === true);

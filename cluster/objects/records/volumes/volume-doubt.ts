@@ -29,6 +29,8 @@ export interface Doubt {
   readonly hasLateFinding?: true;
   /** When it ends by itself, by the wall clock. Set while `untracked` is its only cause. */
   readonly endsAtMs?: number;
+  /** The warning is over. The doubt only keeps its saved blocks, until the owner dismisses it. */
+  readonly hasEnded?: true;
 }
 
 export interface SavedBlocks {
@@ -89,7 +91,7 @@ const { savedBlocksMax, savedDoubtsMax } = volumeEngineLimits;
 
 export function withDoubt(record: VolumeRecord, added: NewDoubt): VolumeRecord {
   const { cause, suspects, blocks, holders, isPartial, hasLateFinding, endsAtMs } = added;
-  const { doubt } = record;
+  const doubt = standingDoubt(record);
   const isPassing = endsAtMs !== undefined && (!doubt || doubt.endsAtMs !== undefined);
   const serial = record.serial + 1;
   const id = `doubt-${serial}`;
@@ -108,13 +110,15 @@ export function withDoubt(record: VolumeRecord, added: NewDoubt): VolumeRecord {
       id,
       causes: union(doubt?.causes ?? [], [cause]),
       suspects: union(doubt?.suspects ?? [], suspects).slice(-savedDoubtsMax),
-      saved: doubt?.saved ?? [],
+      saved: record.doubt?.saved ?? [],
       ...((doubt?.exceedsLimit ?? exceedsLimit) && { exceedsLimit: true }),
       ...((doubt?.hasLateFinding ?? hasLateFinding) && { hasLateFinding: true }),
       ...(isPassing && { endsAtMs }),
     },
   };
 }
+
+const standingDoubt = ({ doubt }: VolumeRecord): Doubt | null => (doubt && !doubt.hasEnded ? doubt : null);
 
 /** If a lasting doubt's blocks don't fit, they get a new order. Only unsaved blocks of another such doubt come first. */
 function mergedOrder(known: SaveOrder | null, wanted: SaveOrder): SaveOrder {
@@ -127,9 +131,12 @@ function mergedOrder(known: SaveOrder | null, wanted: SaveOrder): SaveOrder {
   return { name: known.name, blocks, isDone, ...(isPassing && { isPassing }) };
 }
 
-/** The stale copies that have once been complete, and that no resync is changing. */
-export const staleHolders = ({ copies }: VolumeRecord): readonly Copy[] =>
-  copies.filter(({ inSync, role, lastMark }) => !inSync && role === 'idle' && lastMark > 0);
+/** The copies that have once been complete, and that nothing is changing. In a blocked epoch, some are still in sync. */
+export const idleHolders = ({ copies }: VolumeRecord): readonly Copy[] =>
+  copies.filter(({ role, lastMark }) => role === 'idle' && lastMark > 0);
+
+export const staleHolders = (record: VolumeRecord): readonly Copy[] =>
+  idleHolders(record).filter(({ inSync }) => !inSync);
 
 export const mustSave = ({ toSave }: Copy): boolean => toSave?.isDone === false;
 
@@ -229,6 +236,13 @@ export const withoutDoubt = (record: VolumeRecord): VolumeRecord => ({
     .map((copy) => (copy.doubted ? { ...copy, doubted: { ...copy.doubted, isDismissed: true } } : copy)),
 });
 
+/** Ends a warning. Blocks that would go with their copy may be the last good version, so they keep the doubt on record. */
+export function withWarningEnded(record: VolumeRecord, doubt: Doubt): VolumeRecord {
+  const isStaying = (copy: string): boolean => record.copies.some(({ id, inSync }) => id === copy && inSync);
+  if (doubt.saved.every(({ copy, blocks }) => blocks === 0 || isStaying(copy))) return withoutDoubt(record);
+  return { ...withoutDoubt({ ...record, doubt: null }), doubt: { ...doubt, hasEnded: true } };
+}
+
 /**
  * Whether a resync must copy nothing, and report its doubtful blocks first. The leader answers each refusal by adding
  * the finding to the copy's `doubted`, and starts the next attempt only once the copy has saved. So the same finding is
@@ -247,6 +261,9 @@ export function mustReportFirst(
   if (mismatch.isDamaged && !doubted.isDamaged) return true;
   // Nothing more can be saved until a dismissal makes room. Holding the resync back would leave the volume short of copies.
   if (doubted.exceedsLimit && !doubted.isDismissed) return false;
+  // Where the target is empty, an absent copy may still hold the good version.
+  const isUnlisted = (block: number): boolean => !doubted.blocks.includes(block);
+  if (doubted.blocks.length < savedBlocksMax && mismatch.listed?.blocks.some(isUnlisted)) return true;
   return furtherHeldBlocks(doubted, mismatch).length > 0 || (hasUnlistedData(mismatch) && !doubted.exceedsLimit);
 }
 
@@ -302,7 +319,9 @@ const causeTexts: Readonly<Record<DoubtCause, (nodes: string) => string>> = {
 
 /** Says what has happened, and where the other versions are. */
 export function doubtText(doubt: Doubt, copies: readonly Copy[]): string {
-  const { causes, suspects, saved, exceedsLimit, hasLateFinding } = doubt;
+  const { causes, suspects, saved, exceedsLimit, hasLateFinding, hasEnded } = doubt;
+  if (hasEnded)
+    return ['Blocks of an earlier warning are kept until `shoal volume dismiss`.', ...saved.map(savedText)].join(' ');
   const awaited = copies.filter(mustSave).map(({ node }) => `The copy on ${node} has yet to save its version.`);
   const places = [...saved.map(savedText), ...awaited];
   return [

@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { saveTasks } from '../../../../actors/agents/replicated/save-tasks.ts';
 import { retire } from '../../../../actors/leader/controllers/volume/replicated/placement.ts';
-import { withMismatch } from '../../../../actors/leader/controllers/volume/replicated/tables.ts';
+import { withMismatch, withoutExpiredDoubt } from '../../../../actors/leader/controllers/volume/replicated/tables.ts';
 import { newCopy } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import {
   doubtText,
@@ -226,6 +226,41 @@ test('the problem says so if a resync finds further blocks only after it has sen
     textOf(withMismatch(saved, { node: 'b', outcome: 'synced', mismatch: mismatchOf(found) }, { wallMs: 0 }));
   assert.match(after(holding([5, 6], { isDamaged: true })), 'had already been replaced');
   assert.not.match(after(holding([5], { isDamaged: true })), 'had already been replaced');
+});
+
+test('a dismissal during the attempt that exceeds the limit outlasts that attempt', () => {
+  const dismissed = withoutDoubt(save(resync(start, holding(many, { doubtfulBlocks: 1_000 }))));
+  const mismatch = mismatchOf(holding([...many.slice(1), 256], { doubtfulBlocks: 999 }));
+  const after = (more) =>
+    withMismatch(dismissed, { node: 'b', outcome: 'synced', mismatch: { ...mismatch, ...more } }, { wallMs: 0 }).doubt;
+  assert.equal([after({}), Boolean(after({ isDamaged: true }))], [null, true]);
+});
+
+test('an absent copy that is still in sync must save the blocks that a new copy gets in doubt', () => {
+  const absent = { ...newCopy('c', '3', true), lastMark: 5 };
+  const record = { ...start, copies: [{ ...start.copies[0], role: 'member' }, start.copies[1], absent] };
+  assert.equal(resync(record, { held: 0, isDamaged: true }).copies[2].toSave.blocks, [5]);
+});
+
+test('a further doubtful block stops an attempt even if the target is empty there', () => {
+  const further = { blocks: [5, 9], held: 0 };
+  const record = resync(start, { held: 0 });
+  assert.equal([isRefused(record, further), isRefused(resync(record, further), further)], [true, false]);
+});
+
+test('the end of a warning deletes no blocks that a stale or retired copy has saved', () => {
+  const expire = (record) => withoutExpiredDoubt(record, { wallMs: record.doubt.endsAtMs });
+  const warned = save(resync(start));
+  const retired = { ...retire(warned, [warned.copies[1]]), retired: [] };
+  for (const record of [warned, retired]) {
+    const ended = expire(record);
+    assert.equal([ended.doubt.hasEnded, ended.doubt.saved, ended.retired], [true, record.doubt.saved, []]);
+  }
+  assert.equal(withoutDoubt(expire(retired)).retired, [{ node: 'b', id: '2' }]);
+  assert.match(doubtText(expire(retired).doubt, []), /^Blocks of an earlier warning are kept until .* saved on b/);
+  const { hasEnded, causes, saved } = resync(afterCatchUp(expire(warned)), { isDamaged: true }).doubt;
+  assert.equal([hasEnded, causes, saved], [undefined, ['resync'], warned.doubt.saved]);
+  assert.is(expire({ ...warned, copies: warned.copies.map((copy) => ({ ...copy, inSync: true })) }).doubt, null);
 });
 
 test('a list that is full of empty blocks lets no repeated finding undo a dismissal', () => {

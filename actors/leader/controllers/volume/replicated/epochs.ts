@@ -25,7 +25,6 @@ import { canRepair, hasBetterSource } from './comparison.ts';
 import { isCutFrom } from './cut-off.ts';
 import { failuresOf, hasSounderLearner, isUsable, rankedBy, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
-import { isLost } from './placement.ts';
 import { hasMissedNothing, lacksTables } from './tables.ts';
 import { agreeingAt, blocksToRewrite, blocksToZero } from './unreadable.ts';
 import { isUnverified } from './votes.ts';
@@ -61,7 +60,6 @@ export function isImprovement(record: VolumeRecord, plan: EpochPlan, facts: Volu
     presenceOf = (node: string): string => facts.node(node).presence;
   const hasLostMember = members.some(({ node }) => presenceOf(node) === 'down' || presenceOf(node) === 'gone');
   if (!allowsWrites(record, plan)) {
-    if (plan.primary !== null && needsRebuildWhileIdle(record, facts)) return true;
     if (plan.primary === null || plan.primary.node === record.primary) return false;
     // An absent peer's store may still work. Writes are given up only for a primary from which others can learn.
     return (
@@ -83,15 +81,6 @@ export function isImprovement(record: VolumeRecord, plan: EpochPlan, facts: Volu
     (report === null || (role === 'learner' && session !== null));
   return !record.copies.some(isComing) || facts.hasWaited(`epoch ${record.epoch} gathers`, replicatedLimits.gatherMs);
 }
-
-/**
- * Whether an unmounted volume's epoch still counts on a node that is lost. No writer will find that out, and new copies
- * are placed only once that epoch has ended.
- */
-const needsRebuildWhileIdle = (record: VolumeRecord, facts: VolumeFacts): boolean =>
-  record.attachment === null &&
-  isOpen(record) &&
-  writeSet(record).some((copy) => facts.node(copy.node).presence !== 'up' && isLost(copy, facts));
 
 const mendsCopies = (record: VolumeRecord, plan: EpochPlan, facts: VolumeFacts): boolean =>
   plan.vote !== null ||
@@ -175,7 +164,9 @@ function planWith(
   }
   const inSync = usable.filter((copy) => copy.inSync);
   const isShort = members.size < record.requiredCopies && inSync.some(({ node }) => !members.has(node));
-  if (mayVote && (isShort || isUnverified(record, primary))) {
+  // The opening of an epoch ends its members' orders to save, so the blocks in doubt must be settled before.
+  const isInDoubt = inSync.some(({ toSave }) => toSave);
+  if (mayVote && (isShort || isInDoubt || isUnverified(record, primary))) {
     for (const { node } of inSync) members.set(node, 'none');
     return { primary, members, vote: { blocks: null, isFinal: false } };
   }

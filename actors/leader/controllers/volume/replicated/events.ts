@@ -37,7 +37,7 @@ export function changeNotes(subject: KubeObject, before: VolumeRecord, after: Vo
 }
 
 function doubtNotes(subject: KubeObject, before: VolumeRecord, { doubt, copies }: VolumeRecord): readonly Note[] {
-  if (!doubt) return [];
+  if (!doubt || doubt.hasEnded) return [];
   const message = doubtText(doubt, copies);
   const isKnown = before.doubt && doubtText(before.doubt, before.copies) === message;
   return isKnown ? [] : [warningOf(subject, 'CopyOverruled', message)];

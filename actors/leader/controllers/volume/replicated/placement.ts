@@ -65,7 +65,7 @@ function withRedundancy(record: VolumeRecord, facts: VolumeFacts): VolumeRecord 
   return { ...record, wantedCopies: copies, requiredCopies };
 }
 
-export function isLost({ id, node, report, fault }: Copy, facts: VolumeFacts): boolean {
+function isLost({ id, node, report, fault }: Copy, facts: VolumeFacts): boolean {
   const { presence } = facts.node(node);
   if (presence === 'gone' || report?.problem?.missing === true || (fault?.count ?? 0) >= replicatedLimits.faultsMax)
     return true;

@@ -12,11 +12,11 @@ import type {
 import {
   furtherHeldBlocks,
   heldBlocks,
+  idleHolders,
   mustSave,
-  staleHolders,
   withDoubt,
   withFinding,
-  withoutDoubt,
+  withWarningEnded,
 } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
 import type { DoubtfulResync } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
 import { withCopies } from './facts.ts';
@@ -76,11 +76,13 @@ function withDoubtOfResync(
   facts: VolumeFacts,
 ): VolumeRecord {
   const { mismatch } = transfer;
-  const doubted = withFinding(known, mismatch);
+  const isSynced = transfer.outcome === 'synced';
+  // The owner may dismiss the notice of the limit while the attempt that it has let through still runs.
+  const isCovered = isSynced && known?.isDismissed && known.exceedsLimit && (known.isDamaged || !mismatch.isDamaged);
+  const doubted = isCovered ? known : withFinding(known, mismatch);
   const record = withCopies(given, (copy) => (copy.node === transfer.node ? { ...copy, doubted } : copy));
   if (doubted.isDismissed) return record;
   const { listed = { blocks: [], held: 0 } } = mismatch;
-  const isSynced = transfer.outcome === 'synced';
   const standing = known?.isDismissed ? null : known;
   const hasLateFinding = isSynced && !standing?.exceedsLimit && furtherHeldBlocks(standing, mismatch).length > 0;
   const isPartial = doubted.exceedsLimit ?? mismatch.doubtfulBlocks > volumeEngineLimits.savedBlocksMax;
@@ -91,7 +93,7 @@ function withDoubtOfResync(
   const doubt = { ...kind, suspects, isPartial, hasLateFinding };
   const target = isSynced ? [] : record.copies.filter(({ node }) => node === transfer.node);
   const next = withDoubt(record, { ...doubt, blocks: heldBlocks(listed), holders: target });
-  return withDoubt(next, { ...doubt, blocks: listed.blocks, holders: staleHolders(record) });
+  return withDoubt(next, { ...doubt, blocks: listed.blocks, holders: idleHolders(record) });
 }
 
 /**
@@ -116,9 +118,11 @@ export const hasMissedNothing = (record: VolumeRecord, copy: Copy): boolean =>
 
 /** A doubt that ordinary writes explain ends by itself, but not before its blocks are saved. */
 export function withoutExpiredDoubt(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
-  const leftMs = (record.doubt?.endsAtMs ?? Infinity) - facts.wallMs;
-  if (leftMs <= 0) return record.copies.some(mustSave) ? record : withoutDoubt(record);
-  if (Number.isFinite(leftMs)) facts.reviewAfter(leftMs);
+  const { doubt } = record;
+  if (doubt?.endsAtMs === undefined || doubt.hasEnded) return record;
+  const leftMs = doubt.endsAtMs - facts.wallMs;
+  if (leftMs <= 0) return record.copies.some(mustSave) ? record : withWarningEnded(record, doubt);
+  facts.reviewAfter(leftMs);
   return record;
 }
 

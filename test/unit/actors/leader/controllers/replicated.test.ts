@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert';
 import { reviewVolume } from '../../../../../actors/leader/controllers/volume/replicated/machine.ts';
 import { absorbReports } from '../../../../../actors/leader/controllers/volume/replicated/reports.ts';
 import { withComparison } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { lostBlocks } from '../../../../../cluster/objects/records/volumes/unreadable-blocks.ts';
 
 const store = (run, lastMark) => ({ run, address: { host: '10.0.0.1', port: 10_809 }, lastMark });
 const report = {
@@ -93,21 +94,35 @@ test('an absent copy is rebuilt after five minutes, and retired only once its re
   assert.equal([nodes(done.copies), nodes(done.retired)], ['abd', 'c']);
 });
 
-test('an unmounted volume that loses too many copies for writes is rebuilt from the last one after five minutes', () => {
-  const record = recordWith(member('a'), member('b'), member('c'));
-  for (const [down, survivor] of [
-    [['b', 'c'], 'a'],
-    [['a', 'b'], 'c'],
-  ]) {
-    assert.equal(review(record, { down, waitedMs: 299_000 }), record);
-    const late = { down, hasWaited: (label) => label.endsWith(' away') };
-    const next = review(review(record, late), late);
-    assert.equal(
-      [next.phase, next.epoch, next.primary, nodes(next.copies), inSync(next), next.retired],
-      ['blocked', 4, survivor, 'abcd', 'abc', []],
-    );
+test('an unmounted volume that loses too many copies for writes waits for them', () => {
+  const record = { ...recordWith(member('a'), member('b'), member('c')), keepsDoubts: true };
+  const next = review(record, { down: ['b', 'c'], hasWaited: (label) => label.endsWith(' away') });
+  assert.equal([next.phase, next.epoch, inSync(next)], ['open', 3, 'abc']);
+});
+
+const away = (node) => ({ ...stale(node), inSync: true });
+const finished = (node) => ({ ...stale(node), role: 'learner', base: null, caughtUp: 'e3-9-3' });
+const blockedWith = (...copies) => ({ ...recordWith(...copies), phase: 'blocked', keepsDoubts: true });
+const withoutFile = (node) => ({
+  ...away(node),
+  report: { ...report, store: null, problem: { message: 'its file is missing', missing: true } },
+});
+
+test('an in-sync copy that returns with doubtful blocks votes before the epoch opens', () => {
+  function after(toSave) {
+    const record = { ...blockedWith(member('a'), { ...away('b'), toSave }, finished('d')), identical: true };
+    const next = review(record, { checksCopies: true });
+    return [next.phase, nodes(next.copies.filter(({ role }) => role === 'member')), next.vote];
   }
-  assert.equal(review(record, { down: ['a', 'b', 'c'], waitedMs: Infinity }), record);
+  assert.equal(after(null), ['fencing', 'abd', null]);
+  const vote = { blocks: null, isFinal: false };
+  assert.equal(after({ name: 'doubt-1', blocks: [5], isDone: false }), ['fencing', 'abd', vote]);
+});
+
+test("a survivor's unreadable block counts as lost once the other copies' files are missing", () => {
+  const survivor = { ...member('a'), unreadable: [5] };
+  assert.equal(lostBlocks(blockedWith(survivor, away('b'), withoutFile('c'))), []);
+  assert.equal(lostBlocks(blockedWith(survivor, withoutFile('b'), withoutFile('c'))), [5]);
 });
 
 test('a copy that has often failed is replaced while it is out of sync, but not once it works again', () => {
