@@ -46,6 +46,10 @@ export const failoverLimits = {
   reservedPodsMax: 1_000,
   /** How long the eviction order of failed nodes is cached. Computing it scans all their pods. */
   rankingMs: 1_000,
+  /** Within one batch, it is also kept for this multiple of the time that it took. */
+  rankingRestFactor: 10,
+  /** An unfinished order is begun again after this long without a slice. That exceeds a controller's longest pause. */
+  rankingAbandonedMs: 10_000,
   /** How soon a pod asks again while that order is being computed. */
   rankingSliceMs: 50,
   /**

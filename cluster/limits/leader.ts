@@ -42,6 +42,9 @@ export const leaderLimits = {
   pausedVisitsMin: 1_000,
   visitsPerPausedMs: 50,
   controllerPauseMsMax: 1_000,
+  /** In a backlog, every paced key rests that long, and one that reads very many objects rests longer. */
+  visitsPerBacklogPausedMs: 10,
+  backlogPauseMsMax: 5_000,
   /** With more pods, each member reviews the applications' problems in slices, and rests this long in between. */
   scannedAtOncePodsMax: 5_000,
   applicationReviewMs: 5_000,

@@ -371,7 +371,10 @@ function createWorker(
   }
 
   function pauseAfter(visits: number): number {
-    if (services.isBacklogged?.() === true) return limits.controllerPauseMsMax;
+    if (services.isBacklogged?.() === true) {
+      const inProportionMs = Math.min(limits.backlogPauseMsMax, visits / limits.visitsPerBacklogPausedMs);
+      return Math.max(limits.controllerPauseMsMax, inProportionMs);
+    }
     return visits < limits.pausedVisitsMin ? 0 : Math.min(limits.controllerPauseMsMax, visits / limits.visitsPerPausedMs);
   }
 

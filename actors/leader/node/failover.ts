@@ -55,9 +55,9 @@ interface Batch {
 }
 
 interface Ranking {
+  readonly startMs: number;
+  lastSliceMs: number;
   untilMs: number;
-  /** What it has cost so far. */
-  visits: number;
   readonly unranked: Node[];
   readonly urgencies: Map<Node, number>;
 }
@@ -80,7 +80,7 @@ export function createFailover(services: PeerServices): Failover {
    * key, because it doesn't change while the node is unreachable.
    */
   const admittedSlowly = new WeakSet<Node>();
-  let ranking: Ranking = { untilMs: -Infinity, visits: 0, unranked: [], urgencies: new Map() };
+  let ranking: Ranking = { startMs: 0, lastSliceMs: 0, untilMs: -Infinity, unranked: [], urgencies: new Map() };
   const gate = createEvictionGate(services);
 
   function returnWaitMs(node: Node): number {
@@ -106,8 +106,8 @@ export function createFailover(services: PeerServices): Failover {
     const places = sizeMax - batch.size;
     if (places <= 0) return Math.max(1, leftMsOf(batch));
     const isRanked = rules === 'shoal' && timingsOf(state).evictionIntervalSeconds > 0;
-    if (isRanked && !rankSome()) return failoverLimits.rankingSliceMs;
-    if (isRanked && countMoreUrgent(node) >= places) return failoverLimits.rankingMs;
+    if (isRanked && !rankSome(batch)) return failoverLimits.rankingSliceMs;
+    if (isRanked && countMoreUrgent(node, places) >= places) return failoverLimits.rankingMs;
     batch.size += 1;
     admitted.set(node.metadata.name, outageOf(node));
     return 0;
@@ -116,30 +116,37 @@ export function createFailover(services: PeerServices): Failover {
   const isAdmitted = (node: Node): boolean => admitted.get(node.metadata.name) === outageOf(node);
 
   /** Ranks the failed nodes that wait for a batch, a slice at a time. Returns whether all are ranked. */
-  function rankSome(): boolean {
-    if (services.nowMs() >= ranking.untilMs) {
+  function rankSome(batch: Batch): boolean {
+    const nowMs = services.nowMs();
+    const isAbandoned = ranking.untilMs === Infinity && nowMs - ranking.lastSliceMs > failoverLimits.rankingAbandonedMs;
+    if (nowMs >= ranking.untilMs || isAbandoned) {
       const unranked = downNodes(services.state())
         .values()
         .filter((each) => readyStatus(each) === 'Unknown' && !isAdmitted(each) && returnWaitMs(each) <= 0);
-      ranking = { untilMs: Infinity, visits: 0, unranked, urgencies: new Map() };
+      ranking = { startMs: nowMs, lastSliceMs: nowMs, untilMs: Infinity, unranked, urgencies: new Map() };
     }
     if (ranking.untilMs < Infinity) return true;
+    ranking.lastSliceMs = nowMs;
     const before = objectsVisited();
     while (ranking.unranked.length > 0 && objectsVisited() - before < limits.visitsPerTurn) {
       const node = ranking.unranked.pop() as Node;
       ranking.urgencies.set(node, urgencyOn(node));
     }
-    ranking.visits += objectsVisited() - before;
     if (ranking.unranked.length > 0) return false;
-    ranking.untilMs = services.nowMs() + Math.max(failoverLimits.rankingMs, ranking.visits / limits.visitsPerPausedMs);
+    // Each slice takes a whole turn of the controller, which needs the time in between to fill the batch.
+    const restMs = Math.min(failoverLimits.rankingRestFactor * (nowMs - ranking.startMs), leftMsOf(batch));
+    ranking.untilMs = nowMs + Math.max(failoverLimits.rankingMs, restMs);
     return true;
   }
 
-  /** Counts the failed nodes that should join an eviction batch before this one. */
-  function countMoreUrgent(node: Node): number {
+  /** Counts the failed nodes that should join an eviction batch before this one, up to `max`. */
+  function countMoreUrgent(node: Node, max: number): number {
     const own = ranking.urgencies.get(node) ?? urgencyOn(node);
     let count = 0;
-    for (const [other, urgency] of ranking.urgencies) if (urgency > own && !isAdmitted(other)) count += 1;
+    for (const [other, urgency] of ranking.urgencies) {
+      if (urgency > own && !isAdmitted(other) && returnWaitMs(other) <= 0) count += 1;
+      if (count >= max) break;
+    }
     return count;
   }
 

@@ -27,6 +27,7 @@ import { readyProxies } from '../../../../cluster/state/ingress/ingress.ts';
 import { supports } from '../../../../cluster/state/level.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
+import { countVisits } from '../../../../cluster/state/work.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
 import {
   activeZone,
@@ -146,6 +147,7 @@ export function createZoneController(services: PeerServices): ControllerDefiniti
         wrongSinceMs: null,
       };
       watches.set(host, watch);
+      countVisits(entrances.length + ipv6Entrances.length);
       if (domains.has(host)) watch.usedMs = nowMs;
       const listed = published.get(host)?.flatMap(({ targets }) => targets) ?? watch.reading?.addresses ?? [];
       const results = get<DomainRecord>(state, domainKey(host))?.results ?? [];

@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isActive } from '../../../../../cluster/objects/kinds/pod-state.ts';
-import { restartAnnotation } from '../../../../../cluster/objects/records/applications/outages.ts';
+import { isReplaced, restartAnnotation } from '../../../../../cluster/objects/records/applications/outages.ts';
 import { timingsConfigMap } from '../../../../../cluster/state/nodes/timings.ts';
 import { barePod, createCluster, podSpec, workload } from '../controllers/workload-world.ts';
 
@@ -112,6 +112,35 @@ for (const [data, expected] of [
     assert.equal(Object.values(evictionTimes(cluster, nodes)), expected);
   });
 }
+
+test('nodes that have returned hold no places in a batch, however many pods were ranked', () => {
+  const cluster = createCluster(8);
+  const { world } = cluster;
+  const critical = (n) => ({
+    priorityClassName: 'system-cluster-critical',
+    nodeSelector: { 'kubernetes.io/hostname': `peer-${n}` },
+  });
+  cluster.create(
+    timings({ evictionIntervalSeconds: '120' }),
+    workload('ReplicaSet', 'web', { replicas: 200 }),
+    ...[2, 3].map((n) => workload('ReplicaSet', `critical${n}`, {}, critical(n))),
+  );
+  world.run(3_000);
+  cluster.kubelet();
+  world.run(1_000 - (world.nowMs() % 1_000));
+  world.setLiveness('id-1', 'dead');
+  world.run(3_000);
+  for (const n of [2, 3]) world.setLiveness(`id-${n}`, 'dead');
+  world.run(3_500);
+  for (const n of [2, 3]) world.setLiveness(`id-${n}`, 'alive');
+  world.run(2_000);
+  const stranded = cluster.all('pods').filter((pod) => pod.spec.nodeName === 'peer-1' && isActive(pod));
+  assert.equal(
+    stranded.filter((pod) => !isReplaced(pod)),
+    [],
+  );
+  assert.ok(cluster.events('TaintManagerEviction').length > 0);
+});
 
 test('no pods are created for a pinned node that is missing or would evict them', () => {
   const cluster = createCluster();
