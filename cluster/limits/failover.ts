@@ -38,7 +38,8 @@ export const failoverLimits = {
   evictionBurst: 256,
   evictionCalmMs: 3_000,
   evictionTickMs: 250,
-  evictionsPerTickMin: 16,
+  evictionsPerTickFirst: 16,
+  evictionsPerTickMin: 2,
   evictionsPerTickStep: 4,
   /** Above this share of the state's limit, the objects of lost replicas are removed once they are deleted. */
   crowdedStateShare: 0.9,
@@ -46,8 +47,9 @@ export const failoverLimits = {
   reservedPodsMax: 1_000,
   /** How long the eviction order of failed nodes is cached. Computing it scans all their pods. */
   rankingMs: 1_000,
-  /** Within one batch, it is also kept for this multiple of the time that it took. */
+  /** It is also kept for this multiple of the time that it took, up to the bound. */
   rankingRestFactor: 10,
+  rankingMsMax: 20_000,
   /** An unfinished order is begun again after this long without a slice. That exceeds a controller's longest pause. */
   rankingAbandonedMs: 10_000,
   /** How soon a pod asks again while that order is being computed. */

@@ -12,7 +12,8 @@ export interface EvictionGate {
   admits(key: string, urgency: () => number, wake: () => void): boolean;
 }
 
-const { evictionBurst, evictionTickMs, evictionsPerTickMin, evictionsPerTickStep } = failoverLimits;
+const { evictionBurst, evictionTickMs, evictionsPerTickFirst, evictionsPerTickMin, evictionsPerTickStep } =
+  failoverLimits;
 
 export function createEvictionGate(services: Pick<PeerServices, 'clock' | 'nowMs' | 'isBacklogged'>): EvictionGate {
   // The pods of one workload have neighbouring keys. Evicted together, they share most of the writes that follow.
@@ -23,7 +24,7 @@ export function createEvictionGate(services: Pick<PeerServices, 'clock' | 'nowMs
   /** Pods that were woken, and have yet to ask again. */
   const invited = new Set<string>();
   let allowance: number = evictionBurst;
-  let perTick: number = evictionsPerTickMin;
+  let perTick: number = evictionsPerTickFirst;
   let lastAskedMs = -Infinity;
 
   function tick(): void {
@@ -44,7 +45,7 @@ export function createEvictionGate(services: Pick<PeerServices, 'clock' | 'nowMs
     admits(key, urgency, wake) {
       if (waiting.size === 0 && services.nowMs() - lastAskedMs > failoverLimits.evictionCalmMs) {
         allowance = evictionBurst;
-        perTick = evictionsPerTickMin;
+        perTick = evictionsPerTickFirst;
         invited.clear();
       }
       lastAskedMs = services.nowMs();

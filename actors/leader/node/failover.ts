@@ -106,7 +106,7 @@ export function createFailover(services: PeerServices): Failover {
     const places = sizeMax - batch.size;
     if (places <= 0) return Math.max(1, leftMsOf(batch));
     const isRanked = rules === 'shoal' && timingsOf(state).evictionIntervalSeconds > 0;
-    if (isRanked && !rankSome(batch)) return failoverLimits.rankingSliceMs;
+    if (isRanked && !rankSome()) return failoverLimits.rankingSliceMs;
     if (isRanked && countMoreUrgent(node, places) >= places) return failoverLimits.rankingMs;
     batch.size += 1;
     admitted.set(node.metadata.name, outageOf(node));
@@ -116,7 +116,7 @@ export function createFailover(services: PeerServices): Failover {
   const isAdmitted = (node: Node): boolean => admitted.get(node.metadata.name) === outageOf(node);
 
   /** Ranks the failed nodes that wait for a batch, a slice at a time. Returns whether all are ranked. */
-  function rankSome(batch: Batch): boolean {
+  function rankSome(): boolean {
     const nowMs = services.nowMs();
     const isAbandoned = ranking.untilMs === Infinity && nowMs - ranking.lastSliceMs > failoverLimits.rankingAbandonedMs;
     if (nowMs >= ranking.untilMs || isAbandoned) {
@@ -134,14 +134,16 @@ export function createFailover(services: PeerServices): Failover {
     }
     if (ranking.unranked.length > 0) return false;
     // Each slice takes a whole turn of the controller, which needs the time in between to fill the batch.
-    const restMs = Math.min(failoverLimits.rankingRestFactor * (nowMs - ranking.startMs), leftMsOf(batch));
+    const restMs = Math.min(failoverLimits.rankingRestFactor * (nowMs - ranking.startMs), failoverLimits.rankingMsMax);
     ranking.untilMs = nowMs + Math.max(failoverLimits.rankingMs, restMs);
     return true;
   }
 
   /** Counts the failed nodes that should join an eviction batch before this one, up to `max`. */
   function countMoreUrgent(node: Node, max: number): number {
-    const own = ranking.urgencies.get(node) ?? urgencyOn(node);
+    const ranked = ranking.urgencies.get(node) ?? -Infinity;
+    // None of its pods may have been due when it was ranked.
+    const own = ranked > -Infinity ? ranked : urgencyOn(node);
     let count = 0;
     for (const [other, urgency] of ranking.urgencies) {
       if (urgency > own && !isAdmitted(other) && returnWaitMs(other) <= 0) count += 1;

@@ -13,7 +13,7 @@ import { findController } from '../../../cluster/state/applications/applications
 import { supports } from '../../../cluster/state/level.ts';
 import { learnedPeakOf } from '../../../cluster/state/memory-estimates.ts';
 import { dependents, get } from '../../../cluster/state/query.ts';
-import { isReplica, neededReplicas, podsControlledBy } from '../../../cluster/state/applications/replicas.ts';
+import { eachPodControlledBy, isReplica, neededReplicas } from '../../../cluster/state/applications/replicas.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { urgencyOf } from './eviction-rules.ts';
 import { readyStatus } from './lifecycle.ts';
@@ -47,15 +47,15 @@ function isLastReplica(state: State, pod: Pod): boolean {
 const lastReplicas = new WeakMap<object, { readonly revision: number; readonly uids: ReadonlySet<string> }>();
 
 function findLastReplicas(state: State, pod: Pod): Set<string> {
-  const replicas = podsControlledBy(state, controllerOf(pod)?.uid ?? '').filter(isReplica);
+  const owner = controllerOf(pod)?.uid ?? '';
   const needed = neededReplicas(state, pod);
   const isLost = (each: Pod): boolean => (readyStatusAt(state, each) ?? 'True') !== 'True';
   // Most workloads need one replica, and a look at the first few finds it.
-  const survivors = replicas
-    .values()
-    .filter((each) => !isLost(each))
+  const survivors = eachPodControlledBy(state, owner)
+    .filter((each) => isReplica(each) && !isLost(each))
     .take(needed);
   if (survivors.toArray().length === needed) return new Set();
+  const replicas = eachPodControlledBy(state, owner).filter(isReplica).toArray();
   const lost = replicas.filter(isLost);
   // Use the desired replica count, so that replacements that the controller has yet to create count as surviving
   // replicas.

@@ -13,8 +13,18 @@ import type { State } from '../state.ts';
 export function podsControlledBy(state: State, owner: string): Pod[] {
   return dependents(state, owner)
     .map(({ object }) => object as Pod)
-    .filter((pod) => pod.kind === 'Pod' && pod.apiVersion === 'v1' && controllerOf(pod)?.uid === owner);
+    .filter((pod) => isPodOf(pod, owner));
 }
+
+/** The same pods, for a caller that may need only the first few. */
+export const eachPodControlledBy = (state: State, owner: string): IteratorObject<Pod> =>
+  dependents(state, owner)
+    .values()
+    .map(({ object }) => object as Pod)
+    .filter((pod) => isPodOf(pod, owner));
+
+const isPodOf = (pod: Pod, owner: string): boolean =>
+  pod.kind === 'Pod' && pod.apiVersion === 'v1' && controllerOf(pod)?.uid === owner;
 
 /** Whether the pod's controller still counts it as a replica. */
 export const isReplica = (pod: Pod): boolean => isActive(pod) && !isReplaced(pod);

@@ -38,7 +38,9 @@ test('without a backlog, evictions speed up, and the most urgent go first', () =
 test('a backlog slows evictions, and never stops them', () => {
   const { world, evicted } = evictMany(true);
   world.run(20 * evictionTickMs);
-  assert.is(evicted.length, evictionBurst + 20 * evictionsPerTickMin);
+  const before = evicted.length;
+  world.run(20 * evictionTickMs);
+  assert.is(evicted.length, before + 20 * evictionsPerTickMin);
 });
 
 test('late writes are a backlog only if many are under way', () => {
