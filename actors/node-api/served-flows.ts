@@ -30,6 +30,8 @@ export interface ServedFlows {
   message(from: PeerId, message: FlowMessage): boolean;
   container(event: FlowContainersEvent): boolean;
   disconnected(peer: PeerId): void;
+  /** Whether any flow is open. */
+  isServing(): boolean;
 }
 
 /** `flow`: the name by which the other peer knows it. */
@@ -110,7 +112,12 @@ export function createServedFlows(core: Core, hooks: FlowHooks): ServedFlows {
     return true;
   }
 
-  return { message, container, disconnected: (peer) => drop((served) => served.to === peer) };
+  return {
+    message,
+    container,
+    disconnected: (peer) => drop((served) => served.to === peer),
+    isServing: () => all.size > 0,
+  };
 }
 
 /** The run of a peer that a flow's name is of. */

@@ -40,6 +40,8 @@ export interface LogStreams {
   ended(stream: string, error: string | null): void;
   message(from: PeerId, message: LogsMessage): void;
   disconnected(peer: PeerId): void;
+  /** Whether another peer reads a log from this one. */
+  isServing(): boolean;
 }
 
 export interface StreamHooks {
@@ -223,6 +225,7 @@ export function createLogStreams(core: Core, hooks: StreamHooks): LogStreams {
 
   return {
     open, message,
+    isServing: () => serving.size > 0,
     drained(id, bytes) {
       const reading = readings.get(id);
       if (reading === undefined) return;

@@ -5,6 +5,7 @@
 //     contact      awaited → served, or → cutOff
 //
 // A worker whose member is silent or slow keeps its session while it searches, and returns to it if that recovers first.
+// So does one that was asked to move.
 
 import { assign, setup } from 'xstate';
 import { workerLimits } from '../../cluster/limits/workers.ts';

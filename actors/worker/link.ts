@@ -1,11 +1,9 @@
-// Keeps a worker attached to one member at a time, and moves it to another when that one fails.
+// Keeps a worker attached to one member at a time, and moves it to another when that one fails or asks for it.
 
-import { objectKey } from '../../cluster/ids.ts';
 import type { PeerId } from '../../cluster/ids.ts';
 import { workerLimits } from '../../cluster/limits/workers.ts';
-import { resources } from '../../cluster/objects/objects.ts';
 import type { DoorMessage, Readiness, UpdateFrame, UpdateHead } from '../../cluster/protocol/workers.ts';
-import { get } from '../../cluster/state/query.ts';
+import { isNodeBehindNat } from '../../cluster/state/nodes/nat.ts';
 import { isRefusal } from '../../cluster/wire/fields.ts';
 import { decodeWorkerMessage } from '../../cluster/wire/workers.ts';
 import type { Changed } from '../../cluster/workers/held-set.ts';
@@ -43,6 +41,8 @@ export interface LinkHooks {
   /** A member serves the worker, after none did. */
   served(): void;
   relayed(from: PeerId, frame: Uint8Array): void;
+  /** Whether logs, commands or forwarded ports are open, which would end with the session. */
+  hasStreams?(): boolean;
   /** A session has ended. */
   detached(): void;
   /** No member has served the worker for a while. */
@@ -50,7 +50,15 @@ export interface LinkHooks {
   removed(epoch: number): void;
 }
 
-type Doubt = 'silent' | 'slow';
+type Doubt = 'silent' | 'slow' | 'asked-to-move';
+
+interface Move {
+  /** The other member's addresses, until they are dialled. */
+  readonly untried: string[];
+  hasToldCursor: boolean;
+  /** Updates that came after that. The worker takes them if it stays, since it must not get ahead of the other member. */
+  readonly heldBack: UpdateFrame[];
+}
 
 export function createLink(core: Core, store: Store, hooks: LinkHooks): Link {
   let session: Session | null = null;
@@ -58,6 +66,8 @@ export function createLink(core: Core, store: Store, hooks: LinkHooks): Link {
   let isSynced = false;
   /** Why the worker looks for another member although it has a session. */
   const doubts = new Set<Doubt>();
+  /** The latest move that the worker was asked to make. */
+  let move: Move = { untried: [], hasToldCursor: false, heldBack: [] };
   /** The member of the last session, and how many workers it served. */
   let lastMember: PeerId | null = null;
   let crowd = 0;
@@ -70,15 +80,14 @@ export function createLink(core: Core, store: Store, hooks: LinkHooks): Link {
     members: store.members,
     current: () => session?.member ?? null,
     replaced: () => endSession('its connection was replaced'),
-    rank: ({ id, name }) =>
-      Number(hooks.isDown(id)) +
-      Number(
-        get(core.state, objectKey(resources.nodes, '', name))?.metadata.annotations?.['shoal.dev/behind-nat'] !==
-          undefined,
-      ),
-    position: () => ({ cursor: store.cursor(), resumes: resumes && store.cursor().revision > 0 }),
+    rank: ({ id, name }) => Number(hooks.isDown(id)) + Number(isNodeBehindNat(core.state, name)),
+    position() {
+      move.hasToldCursor = true;
+      return { cursor: store.cursor(), resumes: resumes && store.cursor().revision > 0 };
+    },
     attached(member, id) {
-      endSession('a lease renewal took too long');
+      if (isMoving() && !mayMove()) return trust('asked-to-move');
+      leave();
       actor.send({ type: 'accepted' });
       lastMember = member;
       session = startSession(core, member, id, failures, {
@@ -97,6 +106,7 @@ export function createLink(core: Core, store: Store, hooks: LinkHooks): Link {
       hooks.removed(epoch);
     },
     failed(reason) {
+      if (isMoving() && move.hasToldCursor) return trust('asked-to-move');
       problem = reason;
       actor.send({ type: 'failed' });
     },
@@ -109,10 +119,10 @@ export function createLink(core: Core, store: Store, hooks: LinkHooks): Link {
     clock: core.actorClock,
     input: {
       below: (bound) => core.random.below(bound),
-      addresses: () => search.addresses(lastMember, isServed() ? lastMember : null),
+      addresses,
       approach: search.approach,
       dials: search.dials,
-      spreadMs: () => (session?.crowd() ?? crowd) * workerLimits.spreadMsPerWorker,
+      spreadMs: () => (isMoving() ? 0 : (session?.crowd() ?? crowd) * workerLimits.spreadMsPerWorker),
       isUrgent: requests.isUrgent,
       endSearch: search.stop,
       isLoading: () => session !== null && doubts.size === 0 && !store.isLoaded(),
@@ -123,6 +133,35 @@ export function createLink(core: Core, store: Store, hooks: LinkHooks): Link {
     },
   });
   const isServed = (): boolean => isSynced && !doubts.has('silent');
+
+  const mayMove = (): boolean => hooks.hasStreams?.() !== true && !requests.isUrgent();
+  const isMoving = (): boolean => doubts.has('asked-to-move');
+
+  function receive(frame: UpdateFrame): void {
+    if (!isMoving() || !move.hasToldCursor) session?.message(frame);
+    else if (move.heldBack.length < workerLimits.windowFrames) move.heldBack.push(frame);
+  }
+
+  function addresses(): readonly string[] {
+    return isMoving() ? move.untried.splice(0) : search.addresses(lastMember, isServed() ? lastMember : null);
+  }
+
+  /** Tries the other member once. The worker stays unless it is accepted within `attachPatienceMs`. */
+  function startMove(to: PeerId): void {
+    if (!isServed() || doubts.size > 0 || !mayMove()) return;
+    const untried = [...(store.members().find(({ id }) => id === to)?.addresses ?? [])];
+    move = { untried, hasToldCursor: false, heldBack: [] };
+    core.arm('link/move', workerLimits.attachPatienceMs, () => trust('asked-to-move'));
+    doubt('asked-to-move');
+  }
+
+  /** Ends the session for one with a member that has just accepted the worker. */
+  function leave(): void {
+    if (!doubts.delete('asked-to-move')) return endSession('a lease renewal took too long');
+    endSession('its member asked it to move');
+    // It left alone, so it needn't wait for its turn if the new member fails.
+    crowd = 0;
+  }
 
   function served(member: PeerId): void {
     const wasCutOff = actor.snapshot().value.contact === 'cutOff';
@@ -138,6 +177,7 @@ export function createLink(core: Core, store: Store, hooks: LinkHooks): Link {
   }
 
   function doubt(why: Doubt): void {
+    trust('asked-to-move');
     if (why === 'silent') unserved('it stopped answering');
     doubts.add(why);
     actor.send({ type: 'lost' });
@@ -149,6 +189,7 @@ export function createLink(core: Core, store: Store, hooks: LinkHooks): Link {
     if (!isServed()) return;
     if (why === 'silent') served(session.member);
     else actor.send({ type: 'served' });
+    if (why === 'asked-to-move') core.defer(() => move.heldBack.splice(0).forEach(receive));
   }
 
   /** The connection stays open. */
@@ -209,7 +250,9 @@ export function createLink(core: Core, store: Store, hooks: LinkHooks): Link {
       const message = core.once.frame(frame, () => decodeWorkerMessage(frame));
       if (isRefusal(message)) core.trace('wire', 'refused', { from, why: message.refused });
       else if (message.type === 'relayed') hooks.relayed(message.peer, message.frame);
-      else if (message.type === 'alive' || message.type === 'update') session.message(message);
+      else if (message.type === 'move' && message.session === session.id) startMove(message.to);
+      else if (message.type === 'alive') session.message(message);
+      else if (message.type === 'update') receive(message);
     },
   };
 }

@@ -17,7 +17,7 @@ export interface Session {
   /** How many workers the member serves; null until it has said so. */
   crowd(): number | null;
   send(message: FromWorker): void;
-  message(message: Exclude<ToWorker, { type: 'relayed' }>): void;
+  message(message: Exclude<ToWorker, { type: 'relayed' | 'move' }>): void;
   /** Sends a heartbeat now if the readiness has changed. */
   readinessChanged(): void;
   end(): void;

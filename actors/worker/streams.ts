@@ -23,6 +23,7 @@ export interface Streams {
   readonly page: StatsPages;
   frame(from: PeerId, frame: Uint8Array): void;
   event(event: StreamEvent): void;
+  isAnyOpen(): boolean;
   /** The session ended, and every stream with it. */
   detached(): void;
 }
@@ -75,6 +76,7 @@ export function createStreams(core: Core, kubelet: KubeletFront, runtime: Runtim
       else if (event.type === 'log-end') logs.ended(event.stream, event.error);
       else flows.container(event);
     },
+    isAnyOpen: () => logs.isServing() || flows.isServing(),
     detached() {
       for (const caller of callers) for (const served of [logs, flows]) served.disconnected(caller);
       callers.clear();

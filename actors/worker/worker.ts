@@ -70,6 +70,7 @@ export function createWorker(
     cutOff,
     isDown: (member) => peers.liveness(member).status !== 'alive',
     relayed: (from, frame) => streams.frame(from, frame),
+    hasStreams: () => streams.isAnyOpen(),
     detached: () => streams.detached(),
     removed: (epoch) =>
       core.defer(() => stop(store.cursor().revision > 0 && epoch > store.cursor().epoch ? givenUpReason : leftReason)),

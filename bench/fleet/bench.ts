@@ -22,6 +22,7 @@ const usage = `usage: npm run bench fleet -- [--nodes COUNT] [--pods COUNT] [PHA
 const columns = ['phase', 'seconds', 'CPU s', 'longest event, ms', '99% of writes, ms', 'elections', 'state, MiB'];
 const objectives = { writeMs: 1_000, eventMs: 200 };
 const writesPerSecond = 10;
+const progressSeconds = 30;
 
 export function benchFleet(args: string[]): void {
   const options = {
@@ -83,6 +84,7 @@ export function measure(fleet: Fleet, name: PhaseName): string[] {
     }
     seconds += 1;
     isOver = phase.isOver(seconds);
+    if (seconds % progressSeconds === 0 && phase.progress) console.error(`after ${seconds} s, ${phase.progress()}`);
     const state = fleet.state();
     for (const { node } of workers.filter((worker) => worker.isUp())) {
       const stored = get<Node>(state, objectKey(resources.nodes, '', node.name));

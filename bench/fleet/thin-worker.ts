@@ -204,6 +204,7 @@ function createThinStore(members: readonly LogMember[], ownChanged: () => void):
       const heads = pieces.filter(({ section }) => section === 'head');
       const hasLosses = Buffer.from(heads[0]?.data ?? []).toString() === '{"losses":';
       const head = headIn(hasLosses ? [...heads.slice(0, 1), noLosses, ...heads.slice(-1)] : heads);
+      if (head.epoch === cursor.epoch && head.revision < cursor.revision) return null;
       cursor = { epoch: head.epoch, revision: head.revision };
       if (pieces.some(({ section }) => section === 'own')) ownChanged();
       return { head, changed: [] };

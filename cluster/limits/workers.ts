@@ -30,7 +30,7 @@ export const workerLimits = {
   spreadMsPerWorker: 8,
   /** Another member is dialled when one hasn't answered for this long. */
   dialPatienceMs: 1_000,
-  /** A member must confirm its state with the leader before it answers, which may take an election. After this it is redialled. */
+  /** A member must confirm its state with the leader before it answers, which may take an election. After this it is redialled, or a move to it is given up. */
   attachPatienceMs: 6_000,
   /** A worker keeps its other connections for this long after a search, in case it has to search again. */
   spareConnectionMs: 30_000,
@@ -44,12 +44,27 @@ export const workerLimits = {
   /** A worker that has no member for this long runs on its stored objects, and takes the members for dead. */
   cutOffMs: 3_000,
 
+  /** From this many workers, the leader asks its own to move to other members. One that stays is asked again later. */
+  shedWorkersMin: 500,
+  shedPerTick: 16,
+  movesUnderWayMax: 32,
+  shedRetryMs: 60_000,
+
   /** Workers at one member that wait for it to confirm its state. */
   attachingMax: 256,
   /** Workers to which one member sends a first update at once. Each holds up to a window of frames. */
   syncingMax: 32,
-  /** Updates that a member composes in one event. */
-  updatesPerEvent: 16,
+  /** The work of an update, and of encoding shared objects for one, in the visits that end an event's turn. */
+  visitsPerUpdate: 50,
+  visitsPerSharedLine: 4,
+  deflatedBytesPerVisit: 32,
+  sentBytesPerVisit: 512,
+  /**
+   * In a mass failure, each worker that gets new pods lacks another stretch of changes. A member compresses this much
+   * of those in a second, which takes a few percent of a core, and beyond that only those that so many workers read.
+   */
+  deflatedBytesPerSecond: 1024 * 1024,
+  stretchReadersMin: 16,
   /** Objects are sent in chunks of about this size, and this many frames ahead of the acknowledgement. */
   chunkBytes: 64 * 1024,
   windowFrames: 4,
@@ -81,6 +96,8 @@ export const workerLimits = {
   /** Workers' writes that one member has in the log. It grows while load delays them by less than `writeDelayMs`. */
   writeWindowMin: 8,
   writeWindowMax: 256,
+  /** However slow the log is, a member may have one write in it for so many of its workers. */
+  workersPerWrite: 16,
   writeDelayMs: 150,
   writesWaitingBytesMax: 8 * 1024 * 1024,
   audienceLengthMax: 4_096,

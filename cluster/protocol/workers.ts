@@ -96,7 +96,11 @@ export interface UpdateFrame {
 
 export type ToWorker =
   /** Answers a heartbeat, and repeats its readiness. `workers` is how many the member serves. */
-  ({ readonly type: 'alive'; readonly session: string; readonly workers: number } & Readiness) | UpdateFrame | Relayed;
+  | ({ readonly type: 'alive'; readonly session: string; readonly workers: number } & Readiness)
+  /** Asks the worker to attach to another member, if it can do so unnoticed. */
+  | { readonly type: 'move'; readonly session: string; readonly to: PeerId }
+  | UpdateFrame
+  | Relayed;
 
 export interface IssuedToken extends TokenRequest {
   readonly token: string;

@@ -32,6 +32,7 @@ const types = [
   'report-ask',
   'to-worker',
   'from-worker',
+  'move',
 ] as const satisfies readonly WorkerMessage['type'][];
 const requests = ['write', 'token', 'certificate', 'addresses'] as const satisfies readonly WorkerRequest['what'][];
 const sections = ['head', 'own', 'shared', 'health'] as const satisfies readonly Piece['section'][];
@@ -80,6 +81,8 @@ function fieldsOf(m: WorkerMessage): readonly Plain[] {
       return [m.peer, m.frame];
     case 'alive':
       return [m.session, m.workers, m.ready, m.reason];
+    case 'move':
+      return [m.session, m.to];
     case 'update':
       return [
         m.session,
@@ -187,6 +190,8 @@ function readMessage(f: Fields): WorkerMessage {
           ...readReadiness(items),
         })),
       };
+    case 'move':
+      return { type, session: readSession(f), to: f.peer('to') };
     case 'report-ask':
       return { type };
     case 'to-worker':

@@ -18,13 +18,13 @@ import type { State } from '../state/state.ts';
 import { lossesBetween, mergeLosses } from './address-losses.ts';
 import type { DatedLoss } from './address-losses.ts';
 import { addressRecordOf, changedAddressRecords, changesAllRecords } from './address-records.ts';
-import { deflated } from './deflate.ts';
 import { rethrow } from './failed.ts';
 import type { Failed } from './failed.ts';
-import { chunksOf } from './lines.ts';
 import type { Line } from './lines.ts';
 import { patchBetween } from './patches.ts';
-import { sharedLines, sharedLineText, sharedViewOf } from './shared-set.ts';
+import { sharedLines, sharedViewOf } from './shared-set.ts';
+import { encode } from './stretches.ts';
+import type { DeflateBudget, Encoding, WholeEncoding } from './stretches.ts';
 import type { Patch } from './patches.ts';
 
 export interface SharedFeed {
@@ -40,10 +40,6 @@ export interface SharedFeed {
   /** Frees the encoded complete set once it is too old to be used. */
   expire(nowMs: number): void;
 }
-
-type WholeEncoding = 'plain' | 'deflated';
-/** `patched` is deflated too. */
-export type Encoding = WholeEncoding | 'patched';
 
 export interface SharedVersion {
   readonly revision: Revision;
@@ -77,6 +73,7 @@ export function createSharedFeed(
   initial: State,
   failed: Failed = rethrow,
   earlierLosses: readonly DatedLoss[] = [],
+  mayDeflate: DeflateBudget = () => true,
 ): SharedFeed {
   let contents = contentsOf(initial),
     view = sharedViewOf(contents, failed);
@@ -200,7 +197,7 @@ export function createSharedFeed(
         const first = firstAfter(from),
           name = `${encoding} ${first}`;
         if (first >= end) return [];
-        const stretch = encoded.get(name) ?? encode(linesFrom(first, encoding === 'patched'), encoding);
+        const stretch = encoded.get(name) ?? encode(linesFrom(first, encoding === 'patched'), encoding, mayDeflate);
         encoded.set(name, stretch);
         return stretch;
       },
@@ -223,7 +220,7 @@ export function createSharedFeed(
       const whole = wholes.get(encoding) ?? {
         revision: revision(),
         atMs: nowMs,
-        chunks: encode(sharedLines(contents, failed), encoding),
+        chunks: encode(sharedLines(contents, failed), encoding, () => true),
       };
       wholes.set(encoding, whole);
       return [whole.chunks, current().since(whole.revision, encoding)].values().flatMap((chunks) => chunks);
@@ -234,19 +231,3 @@ export function createSharedFeed(
 const isPolicy = (key: ObjectKey): boolean => splitKey(key).resource === networkPolicies;
 const isPatchable = (key: ObjectKey): boolean =>
   [resources.nodes, resources.endpointSlices, addressRecords].includes(splitKey(key).resource);
-
-/** Encodes each chunk for its first reader, and keeps it for the others. */
-function encode(lines: Iterable<Line>, encoding: Encoding): Iterable<Uint8Array> {
-  const source = chunksOf(lines, sharedLineText).map((chunk) => (encoding === 'plain' ? chunk : deflated(chunk)));
-  const chunks: Uint8Array[] = [];
-  return {
-    *[Symbol.iterator]() {
-      for (let at = 0; ; at += 1) {
-        const chunk = chunks[at] ?? source.next().value;
-        if (chunk === undefined) return;
-        chunks[at] = chunk;
-        yield chunk;
-      }
-    },
-  };
-}

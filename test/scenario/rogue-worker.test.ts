@@ -139,6 +139,7 @@ test('every message that only members may send is refused, on every channel', ()
       claims: [{ worker: victim, state: 'attached', ready: false, reason: 'forged' }],
     },
     { type: 'report-ask' },
+    { type: 'move', session: '1.1', to: victim },
     { type: 'to-worker', worker: victim, frame: messages[12] },
     { type: 'from-worker', worker: victim, frame: messages[12] },
   ].map(encodeWorkerMessage);

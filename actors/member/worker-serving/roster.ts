@@ -26,6 +26,7 @@ export interface RosterEntry {
 
 export interface Roster {
   get(worker: PeerId): RosterEntry | undefined;
+  countServedBy(member: PeerId): number;
   add(record: WorkerRecord): void;
   remove(worker: PeerId): void;
   /** Ignored for a worker whose admission this peer has not applied. */
@@ -58,6 +59,15 @@ export function createRoster(core: Core, hooks: RosterHooks): Roster {
   /** Workers without a claim that are not yet dead. */
   const absences = new Map<PeerId, Absence>();
 
+  const servedCounts = new Map<PeerId, number>();
+
+  function countServed(member: PeerId | null, change: number): void {
+    if (member === null) return;
+    const count = (servedCounts.get(member) ?? 0) + change;
+    if (count === 0) servedCounts.delete(member);
+    else servedCounts.set(member, count);
+  }
+
   function claim(member: PeerId, { worker, state, ready, reason }: Claim): void {
     const entry = entries.get(worker);
     if (entry === undefined) return;
@@ -65,11 +75,14 @@ export function createRoster(core: Core, hooks: RosterHooks): Roster {
     if (state === 'attached') entry.claims.set(member, { ready, reason });
     const [servedBy = null, readiness] = [...entry.claims].at(-1) ?? [],
       before = { ...entry };
+    countServed(entry.servedBy, -1);
+    countServed(servedBy, 1);
     entry.servedBy = servedBy;
     if (readiness === undefined) {
       absences.set(worker, {
         elapsedMs: 0,
-        crowdMs: 0,
+        // A worker of a crowded member waits for its turn to dial, and must not be dead by then.
+        crowdMs: Math.max(0, (servedCounts.get(member) ?? 0) * workerLimits.spreadMsPerWorker - workerLimits.suspectMs),
         busyMs: 0,
         graceMs: state === 'lost' ? workerLimits.lostGraceMs : workerLimits.moveGraceMs,
       });
@@ -118,6 +131,7 @@ export function createRoster(core: Core, hooks: RosterHooks): Roster {
     claim,
     tick,
     get: (worker) => entries.get(worker),
+    countServedBy: (member) => servedCounts.get(member) ?? 0,
     add({ peer, metadata: { name } }) {
       if (entries.has(peer)) return;
       entries.set(peer, { name, status: 'alive', readiness: null, servedBy: null, claims: new Map() });
@@ -128,6 +142,7 @@ export function createRoster(core: Core, hooks: RosterHooks): Roster {
       const entry = entries.get(worker);
       if (entry === undefined) return;
       entries.delete(worker);
+      countServed(entry.servedBy, -1);
       // A promoted worker's streams go to it directly, so they outlast its record.
       if (entry.servedBy !== null || !hooks.isMember(worker)) hooks.moved(worker);
       hooks.changed(worker);

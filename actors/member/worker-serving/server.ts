@@ -27,6 +27,7 @@ import { createRoster } from './roster.ts';
 import type { Roster } from './roster.ts';
 import { createSessions } from './sessions.ts';
 import type { Sessions } from './sessions.ts';
+import { createShedding } from './shedding.ts';
 import { createStandby } from './standby.ts';
 import { contain } from '../../core/supervisor.ts';
 
@@ -68,9 +69,14 @@ export function createWorkerServer(core: Core, cluster: Cluster, hooks: WorkerSe
       share(worker);
       hooks.liveness(worker);
     },
-    moved: hooks.disconnected,
+    moved(worker) {
+      hooks.disconnected(worker);
+      const to = roster.get(worker)?.servedBy ?? null;
+      if (to !== null && sessions?.has(worker) === true) core.defer(() => sessions?.moved(worker, to));
+    },
     isMember: cluster.isMember,
   });
+  const shedding = createShedding(core, cluster, roster);
   const reports = createReports(core, roster, {
     send: sendToMember,
     audience: () =>
@@ -129,9 +135,12 @@ export function createWorkerServer(core: Core, cluster: Cluster, hooks: WorkerSe
     if (isCurrent) activate().tick();
     else if (cluster.knowsLeader() && behindMs <= workerLimits.slowLeaderGraceMs) sessions?.tick();
     else sessions?.releaseAll('the member has lost contact with the leader');
+    if (sessions !== null) shedding.tick(sessions);
     reports.tick();
     standby.tick();
-    const isLate = core.now() - tickedAtMs > 2 * workerLimits.tickMs;
+    // A leader that is busy replacing pods must go on noticing dead workers, or it would give them the replacements.
+    // Few live ones depend on its speed while other members serve them.
+    const isLate = core.now() - tickedAtMs > 2 * workerLimits.tickMs && !shedding.isOn();
     tickedAtMs = core.now();
     roster.tick(isCurrent, isLate || tickedAtMs < busyUntilMs || core.ports.network.workers?.isBacklogged() === true);
     promotions.tick();

@@ -19,7 +19,9 @@ import type {
 import { featureLevels } from '../../../cluster/release.ts';
 import { get, podsOnNode } from '../../../cluster/state/query.ts';
 import { workerNamed } from '../../../cluster/state/nodes/workers.ts';
+import { countVisits } from '../../../cluster/state/work.ts';
 import { encodeWorkerMessage } from '../../../cluster/wire/workers.ts';
+import { createDeflateBudget } from '../../../cluster/workers/stretches.ts';
 import type { Failed } from '../../../cluster/workers/failed.ts';
 import { createInterests } from '../../../cluster/workers/interests.ts';
 import { framesOf } from '../../../cluster/workers/lines.ts';
@@ -55,6 +57,12 @@ export interface Sessions {
   /** Also closes the connection. */
   end(worker: PeerId, why: 'lost' | 'released'): void;
   releaseAll(reason: string): void;
+  /** The workers that may be asked to move to another member. */
+  movable(): IteratorObject<PeerId>;
+  /** The worker keeps its session until that member has accepted it. */
+  askToMove(worker: PeerId, to: PeerId): void;
+  /** That member serves the worker now. If the worker was asked to go there, its session here is over. */
+  moved(worker: PeerId, to: PeerId): void;
   tick(): void;
 }
 
@@ -71,6 +79,8 @@ interface Session extends Outbox {
   /** Null until the first heartbeat, which shows that the connection works both ways. */
   readiness: Readiness | null;
   silentMs: number;
+  /** Null again once it is clear that the worker has stayed. */
+  askedToMove: { readonly to: PeerId; readonly atMs: number } | null;
   /** Whether it had a fencing lease when it attached or last asked for something. */
   hasLease: boolean;
   /** The most workers that this member has served during the session. The worker's patience depends on it. */
@@ -99,7 +109,7 @@ export function createSessions(
     contain(core, { name: 'workers', key, object: () => get(core.state, key) }, error);
   const sources: Sources = {
     health,
-    shared: createSharedFeed(core.state, failed, earlierLosses),
+    shared: createSharedFeed(core.state, failed, earlierLosses, createDeflateBudget(core.now)),
     interests: createInterests(core.state, failed),
     members: () => knownMembers(cluster.members()),
   };
@@ -117,7 +127,7 @@ export function createSessions(
     },
     send: (session, target) => guarded(session, () => sendUpdate(session, target)),
   });
-  const writes = createWriteWindow(() => core.now());
+  const writes = createWriteWindow(core.now, () => sessions.size);
   let sharedVersion = 0;
 
   const hasLease = (node: string): boolean =>
@@ -127,6 +137,7 @@ export function createSessions(
     const frame = encodeWorkerMessage(message);
     // Simulated workers then share each chunk of the shared objects, and parse it once.
     if (message.type === 'update') core.once.wrote(frame, message);
+    countVisits(Math.floor(frame.length / workerLimits.sentBytesPerVisit));
     links?.send(worker, frame);
   }
 
@@ -197,6 +208,12 @@ export function createSessions(
     const version = sources.shared.revision() + health.version();
     if (version !== sharedVersion) updates.requestRound();
     sharedVersion = version;
+  }
+
+  function isMovable(session: Session): boolean {
+    const isWell = session.sent !== null && !syncing.has(session) && session.silentMs <= workerLimits.heartbeatMs;
+    // A move could delay the renewal of a fencing lease.
+    return isWell && session.maxLevel >= featureLevels.release011 && !session.hasLease;
   }
 
   function heartbeat(session: Session, { ready, reason }: Readiness): void {
@@ -292,6 +309,7 @@ export function createSessions(
         name,
         readiness: null,
         silentMs: 0,
+        askedToMove: null,
         hasLease: hasLease(name),
         maxLevel: levels.maxLevel,
         crowd: sessions.size,
@@ -317,6 +335,7 @@ export function createSessions(
       const session = sessions.get(from);
       if (session?.id !== message.session) return;
       session.silentMs = 0;
+      if (core.now() - (session.askedToMove?.atMs ?? 0) > workerLimits.attachPatienceMs) session.askedToMove = null;
       if (message.type === 'heartbeat') heartbeat(session, message);
       else if (message.type === 'ack') guarded(session, () => acknowledged(session, message.sequence, message.frames));
       else request(session, message);
@@ -336,13 +355,29 @@ export function createSessions(
     releaseAll(reason) {
       for (const worker of sessions.keys()) end(worker, 'released', reason);
     },
+    movable: () =>
+      sessions
+        .values()
+        .filter(isMovable)
+        .map(({ worker }) => worker),
+    askToMove(worker, to) {
+      const session = sessions.get(worker);
+      if (session === undefined) return;
+      session.askedToMove = { to, atMs: core.now() };
+      send(worker, { type: 'move', session: session.id, to });
+    },
+    moved(worker, to) {
+      if (sessions.get(worker)?.askedToMove?.to === to) end(worker, 'released');
+    },
     tick() {
       sources.shared.expire(core.now());
       for (const session of sessions.values()) {
         session.silentMs += workerLimits.tickMs;
         const { heartbeatMs, patienceMs, patienceMsPerWorker } = workerLimits;
         const isSilent = session.silentMs > heartbeatMs + patienceMs + session.crowd * patienceMsPerWorker;
-        if (isSilent) end(session.worker, 'lost', 'the member did not hear this worker');
+        // The silence of a worker that may have moved says nothing about its health.
+        const why = session.askedToMove === null ? 'lost' : 'released';
+        if (isSilent) end(session.worker, why, 'the member did not hear this worker');
         else if (session.transfer?.tick() === false) end(session.worker, 'released');
       }
       updates.requestRound();

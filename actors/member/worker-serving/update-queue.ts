@@ -1,8 +1,10 @@
-// Decides whose update a member sends next. It sends a few in each event, so that the log and heartbeats get their turn
-// in between. Workers with a fencing lease come first, then those with changes of their own. What all workers get alike
+// Decides whose update a member sends next. An event does a bounded amount of that, so that the log and heartbeats get
+// their turn. Workers with a fencing lease come first, then those with changes of their own. What all workers get alike
 // comes last, in rounds, and the longer a round has taken, the longer the member rests before the next.
 
+import { limits } from '../../../cluster/limits.ts';
 import { workerLimits } from '../../../cluster/limits/workers.ts';
+import { countVisits, objectsVisited } from '../../../cluster/state/work.ts';
 import type { Core } from '../../core/core.ts';
 
 export interface UpdateQueue<Worker> {
@@ -38,23 +40,24 @@ export function createUpdateQueue<Worker, Content>(
     for (const queue of [urgent, ordinary, inRound]) queue.delete(worker);
   }
 
-  function send(queue: Set<Worker>, count: number, content?: Content): number {
-    const workers = queue.values().take(count).toArray();
-    for (const worker of workers) {
+  function send(queue: Set<Worker>, content?: Content): void {
+    const visitsMax = objectsVisited() + limits.visitsPerTurn;
+    for (const worker of queue) {
+      if (objectsVisited() >= visitsMax) return;
+      countVisits(workerLimits.visitsPerUpdate);
       // Any update brings a worker at least as far as the round would.
       const hasOwnChanges = urgent.has(worker) || ordinary.has(worker);
       remove(worker);
       hooks.send(worker, hasOwnChanges ? undefined : content);
     }
-    return workers.length;
   }
 
   function flush(): void {
     isScheduled = false;
-    const { updatesPerEvent } = workerLimits;
-    const sent = send(urgent, updatesPerEvent) + send(ordinary, updatesPerEvent);
-    // A round always moves on, since it tells workers which endpoints are gone.
-    send(inRound, Math.max(updatesPerEvent - sent, updatesPerEvent / 4), round?.content);
+    send(urgent);
+    send(ordinary);
+    // A round gets a full turn too. The further it fell behind, the more each other update would have to encode.
+    send(inRound, round?.content);
     if (round !== null && inRound.size === 0) rest(round.size, core.now() - round.sinceMs);
     if (urgent.size + ordinary.size + inRound.size > 0) schedule();
   }

@@ -11,7 +11,7 @@ export interface WriteWindow {
   add(bytes: number, isUrgent: boolean, start: (done: Done) => void): void;
 }
 
-export function createWriteWindow(nowMs: () => number): WriteWindow {
+export function createWriteWindow(nowMs: () => number, countWorkers: () => number = () => 0): WriteWindow {
   const { writeWindowMin, writeWindowMax, writeDelayMs, requestsPerMemberMax, writesWaitingBytesMax } = workerLimits;
   const waiting: { readonly bytes: number; start(done: Done): void }[] = [];
   let width: number = writeWindowMin,
@@ -23,7 +23,9 @@ export function createWriteWindow(nowMs: () => number): WriteWindow {
   function adapt(tookMs: number): void {
     fastestMs = Math.min(fastestMs, tookMs);
     const widens = waiting.length > 0 && tookMs < fastestMs + writeDelayMs;
-    width = widens ? Math.min(writeWindowMax, width + 1) : Math.max(writeWindowMin, width - 1);
+    // A busy leader is slow however few writes it gets, and must not start pods faster than they can report.
+    const narrowest = Math.max(writeWindowMin, Math.floor(countWorkers() / workerLimits.workersPerWrite));
+    width = Math.min(writeWindowMax, Math.max(narrowest, width + (widens ? 1 : -1)));
   }
 
   function run(start: (done: Done) => void): void {

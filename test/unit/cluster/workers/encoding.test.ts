@@ -3,6 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../../../cluster/limits.ts';
+import { workerLimits } from '../../../../cluster/limits/workers.ts';
 import { alone } from '../../../../cluster/ports.ts';
 import { createRandom } from '../../../../cluster/random.ts';
 import { place } from '../../../../cluster/state/indexes.ts';
@@ -11,6 +12,7 @@ import { deflated, inflated } from '../../../../cluster/workers/deflate.ts';
 import { applyUpdate, nothingHeld } from '../../../../cluster/workers/held-set.ts';
 import { patchBetween, patched } from '../../../../cluster/workers/patches.ts';
 import { createSharedFeed } from '../../../../cluster/workers/shared-feed.ts';
+import { createDeflateBudget, encode } from '../../../../cluster/workers/stretches.ts';
 import { deepStrictEqual } from 'node:assert';
 
 test('a patch leads from any JSON value to any other', () => {
@@ -85,6 +87,23 @@ test('a changed endpoint costs less than its own size, and is encoded once', () 
     for (const encoding of ['plain', 'deflated', 'patched'])
       assert.equal(apply(held, version.since(1, encoding)).shared.objects.get(key).endpoints, endpoints);
   assert.is(apply(nothingHeld, [chunk]), undefined);
+});
+
+test('beyond its budget, a member compresses only the stretches that several workers read', () => {
+  let nowMs = 0;
+  const budget = createDeflateBudget(() => nowMs);
+  const lines = Array.from({ length: 1_000 }, (_, n) => [`core/services/default/web-${n}`, null]);
+  const [plain] = encode(lines, 'plain', budget);
+  const isCompressed = ([chunk]) => {
+    assert.equal(inflated(chunk), plain);
+    return chunk.length < plain.length;
+  };
+  assert.ok(budget(workerLimits.deflatedBytesPerSecond));
+  const stretch = encode(lines, 'patched', budget);
+  assert.is(Array(20).fill(stretch).map(isCompressed).indexOf(true) + 1, workerLimits.stretchReadersMin);
+  assert.ok(isCompressed(stretch));
+  nowMs += 1_000;
+  assert.ok(isCompressed(encode(lines, 'patched', budget)));
 });
 
 test.run();
