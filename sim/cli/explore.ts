@@ -67,7 +67,7 @@ function withCrashFlags(command: Command): Command {
     ).argParser(guarantees),
     new Option(
       '--accept <text>',
-      "pass in spite of a finding in which the program says this, or with 'first start', of all in that phase; repeatable",
+      "pass in spite of a finding in which the program says this, or with 'first start', of those that new volumes cure; repeatable",
     ).argParser(repeated),
     new Option('--cover <states>', 'the crash states that a pass needs (default: minimum)').choices(coverages),
     new Option(

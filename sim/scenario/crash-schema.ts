@@ -28,7 +28,9 @@ export const crashStatesSchema = z.strictObject({
   accept: z
     .array(z.string().regex(/\S/, 'expected a part of what the program says'))
     .optional()
-    .describe('Known findings, each by a part of what the program says, or "first start" for all in that phase.'),
+    .describe(
+      'Known findings, each by a part of what the program says, or "first start" for those that new volumes cure.',
+    ),
   cover: z.enum(coverages).optional().describe('The states that a pass needs. By default the minimum.'),
   state: savedCrash
     .extend({

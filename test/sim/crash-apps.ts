@@ -66,6 +66,10 @@ export async function search(scenario, setup) {
 
 export const brief = ({ findings }) => findings.map(({ symptom, needs, file }) => `${symptom}, ${needs}, ${file}`);
 
+/** A start that empties the file for a moment, and refuses an empty one. */
+export const rewrites = (file) =>
+  `[ ! -e ${file} ] || [ "$(cat ${file})" ] || { echo error: ${file} is empty; exit 1; }; echo 1 >${file}`;
+
 export const wait = 'sleep 9999 & wait';
 export const serve = (port = 80) => `trap exit TERM; httpd -f -p ${port} -h /data & wait`;
 

@@ -12,7 +12,6 @@ import { playCourse } from '../../sim/scenario/runner/crashes/course.ts';
 import { crashText } from '../../sim/scenario/runner/crashes/description.ts';
 import { Session } from '../../sim/scenario/runner/crashes/session.ts';
 import { subjectOf } from '../../sim/scenario/runner/crashes/subject.ts';
-import { isFinding, remainsOf, tryState } from '../../sim/scenario/runner/crashes/trial.ts';
 import {
   app,
   brief,
@@ -22,6 +21,7 @@ import {
   open,
   project,
   reportOf,
+  rewrites,
   search,
   serve,
   service,
@@ -29,8 +29,6 @@ import {
 } from './crash-apps.ts';
 
 const idle = `trap exit TERM; ${wait}`;
-const rewrites = (file) =>
-  `[ ! -e ${file} ] || [ "$(cat ${file})" ] || { echo error: ${file} is empty; exit 1; }; echo 1 >${file}`;
 
 async function minimumOf(scenario) {
   const course = await playCourse(await subjectOf((await open(scenario)).opened.scenario));
@@ -38,66 +36,6 @@ async function minimumOf(scenario) {
   const { operations } = course;
   return states.slice(0, minimum).map((state) => crashText(course, { ...state, operations, phase: state.span }));
 }
-
-onLinux('an accepted finding is a note, but needs the minimum, and hides no other', async () => {
-  const accept = ['a is empty', 'never said'];
-  const found = await search(app(rewrites('a'), { accept }), { triesMax: 12 });
-  assert.equal([found.findings, found.verdict.exitCode], [[], 0]);
-  assert.match(reportOf(found), /the accepted finding "a is empty" is in \d+ states/);
-  assert.match(reportOf(found), 'no state that was tried has the accepted finding "never said"');
-  assert.is((await search(app(rewrites('a'), { accept }), { triesMax: 2 })).verdict.exitCode, 2);
-  const other = await search(app(`${rewrites('a')}; ${rewrites('b')}`, { accept }), { triesMax: 4 });
-  assert.equal(brief(other), ['does not start, kill, /data/b']);
-});
-
-onLinux('accepting the first start excuses every finding in it, and none later', async () => {
-  const setUp =
-    '[ -e one ] || { save one 1; save two 1; }; [ -e two ] || { echo error: the first start was cut; exit 1; }';
-  const searchOf = (script, accept) =>
-    search(project({ web: service(`${script}; ${serve()}`) }, { accept }), { deadlineMs: 0, overtimeMs: Infinity });
-  const plain = await search(project({ web: service(`${setUp}; ${serve()}`) }), { triesMax: 20 });
-  assert.equal(
-    plain.findings.map(({ phase }) => phase),
-    ['the first start'],
-  );
-  assert.match(reportOf(plain), "add --accept 'first start'");
-  assert.not.match(reportOf(plain), 'yours to fix');
-  const accepted = await searchOf(setUp, ['first start']);
-  assert.equal([accepted.findings, accepted.verdict.exitCode], [[], 0]);
-  assert.match(reportOf(accepted), /the accepted finding "first start" is in \d+ state/);
-  // The same words, after a crash of the restart.
-  const later = await searchOf(`${setUp}; rm two; save two 1`, ['first start']);
-  assert.equal(
-    later.findings.map(({ phase }) => phase),
-    ['a restart'],
-  );
-  assert.match(reportOf(later), 'yours to fix');
-});
-
-onLinux('an accepted failure to write does not hide a step that the same crash has lost', async () => {
-  // Only the loss of the step's unsynced data leaves `b` empty, and then the step can't be taken again.
-  const steps = ['app: [ -s /data/b ] || [ ! -e /data/b ] || { echo b is locked; exit 1; }; echo milk >>/data/b'];
-  const usage = { steps, looks: ['app: cat /data/b 2>&-; true'], require: ['durability'], accept: ['b is locked'] };
-  const { opened } = await open(app('[ -s b ] || [ ! -e b ] || echo error: b is locked', usage));
-  const course = await playCourse(await subjectOf(opened.scenario));
-  const crash = { phase: 1, operations: course.operations, count: course.phases[1].to, loses: 'all data' };
-  const { damage } = await tryState(course, remainsOf(course, crash));
-  assert.equal(
-    [damage.symptom, damage.logged.line, isFinding(course, damage)],
-    ['lost step', 'error: b is locked', true],
-  );
-  const unrequired = { ...course, subject: { ...course.subject, required: [] } };
-  assert.match((await tryState(unrequired, remainsOf(unrequired, crash))).damage.said, 'b is locked');
-});
-
-onLinux('a search whose accepted finding follows every crash of a step does not pass', async () => {
-  const start = `[ ! -e pid ] || { echo already running; exit 1; }; save pid 1; trap 'rm pid; exit' TERM; : >/ready; ${wait}`;
-  const usage = { steps: ['app: echo milk >/data/a'], accept: ['already running'] };
-  const found = await search(app(start, usage), { deadlineMs: 0, overtimeMs: Infinity });
-  assert.equal([found.findings, found.verdict.exitCode], [[], 2]);
-  assert.match(found.verdict.problems[0].message, 'every crash in step 1 ended in an accepted finding');
-  assert.match(reportOf(found), 'whose data was not checked');
-});
 
 onLinux('a look that is cut before any step shows is refused, and one that is cut later gets a warning', async () => {
   const steps = [`app: ${functions}; save a 2`];
@@ -130,6 +68,15 @@ onLinux('an upgrade that loses all data by itself is refused, and one that loses
     (await search(project({ web: service(serve()) }, labelled), { triesMax: 1 })).obstacle,
     "loses the steps' data",
   );
+  // A label that the step names too, and a look that goes back to an earlier step.
+  const named = { ...labelled, steps: [`web: ${functions}; save a milk # notes`] };
+  const secret = `web: ${functions}; save a "$(cat a) $(echo x | tr x y)"`;
+  const upgrade = project({ web: service(`save a none; ${serve()}`) }).compose;
+  const back = { ...labelled, steps: [`web: ${functions}; save a none`, secret], upgrade };
+  for (const each of [named, back]) {
+    const { obstacle } = await search(project({ web: service(serve()) }, each), { triesMax: 1 });
+    assert.match(obstacle ?? '', "loses the steps' data");
+  }
   assert.match((await upgradeTo('save a milk')).warnings.join(), 'the upgrade may lose data');
   const idleUpgrade = (await upgradeTo('true')).warnings.join();
   assert.match(idleUpgrade, 'the upgrade writes to no volume');

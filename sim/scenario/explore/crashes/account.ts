@@ -2,11 +2,13 @@
 
 import { isMarked } from '../../../../cluster/objects/records/projects/compose-annotations.ts';
 import { mayExitAnnotation } from '../../../../cluster/objects/records/projects/test-template.ts';
+import { isRefusal, wholeFirstStart } from '../../runner/crashes/acceptance.ts';
 import type { Course } from '../../runner/crashes/course.ts';
 import { crashText } from '../../runner/crashes/description.ts';
 import { scratchWarnings } from '../../runner/crashes/scratch-files.ts';
 import { checkOf, keyOf } from '../../runner/crashes/services.ts';
-import { hidesData, phaseOf, unorderedAt, wholeFirstStart } from '../../runner/crashes/trial.ts';
+import type { Complaint } from '../../runner/crashes/session.ts';
+import { phaseOf, unorderedAt } from '../../runner/crashes/trial.ts';
 import type { Damage, Symptom } from '../../runner/crashes/trial.ts';
 import { counted } from '../../runner/explain/phrases.ts';
 import { blindSpotWarnings, showsNoStep } from './blind-spots.ts';
@@ -38,7 +40,8 @@ export interface CrashAccount {
   readonly obstacle?: string;
 }
 
-export interface CrashFinding extends Omit<Damage, 'wasHidden' | 'isOfFirstStart'> {
+export interface CrashFinding extends Pick<Damage, 'symptom' | 'text' | 'said'> {
+  readonly logged?: Omit<Complaint, 'isEarlier'>;
   /** Its place among the command's findings. */
   readonly index: number;
   readonly phase: string;
@@ -82,6 +85,8 @@ export interface Tally {
 /** The first example, and how many states have it. */
 export interface Remark {
   readonly states: number;
+  /** Those of them in which the look showed no data. */
+  readonly unchecked: number;
   readonly damage: Damage;
   readonly crash: string;
 }
@@ -122,11 +127,14 @@ function findingOf(course: Course, group: Group, index: number): CrashFinding {
   const { example, file, needs, reach, window, states } = group;
   const { title, action } = phaseOf(course, example.crash);
   const crash = crashText(course, example.crash);
-  const { wasHidden: _wasHidden, isOfFirstStart: _isOfFirstStart, ...damage } = example.damage as Damage;
+  const { symptom, text, said, logged } = example.damage as Damage;
   const dockerCause = unorderedAt(course, example.crash).length > 0 ? 'start order' : 'kept files';
   return {
     index,
-    ...damage,
+    symptom,
+    text,
+    said,
+    ...(logged && { logged: { service: logged.service, line: logged.line } }),
     phase: title,
     ...(action && { step: action.text }),
     crash,
@@ -167,19 +175,20 @@ const isHealthCheck = (check: ReturnType<typeof checkOf>, { isAsUnderDocker }: C
 function* acceptanceAdvice({ subject }: Course, { groups }: Tally): Generator<string> {
   if (!subject.isAsUnderDocker) return;
   const damages = groups.flatMap(({ index, example }) => (index === undefined ? [] : (example.damage ?? [])));
-  if (damages.some(({ isOfFirstStart, said }) => !isOfFirstStart && said !== ''))
+  if (damages.some((each) => !each.isCuredByNewVolumes && isRefusal(each) && each.said !== ''))
     yield "if a finding isn't yours to fix, as in a database's image, pass --accept with a part of what the program said";
-  if (damages.some(({ isOfFirstStart }) => isOfFirstStart))
-    yield `deleting the new volume cures a finding of the first start; to pass in spite of all those, add --accept '${wholeFirstStart}'`;
+  if (damages.some(({ isCuredByNewVolumes }) => isCuredByNewVolumes))
+    yield `deleting the new volumes cures such a finding of the first start; to pass in spite of all those, add --accept '${wholeFirstStart}'`;
 }
 
 function acceptanceNotes({ subject }: Course, { accepted }: Tally): string[] {
   return subject.accepted.map((text) => {
     const example = accepted.get(text);
     if (example === undefined) return `no state that was tried has the accepted finding "${text}"`;
-    const { states, damage, crash } = example;
-    const unchecked = hidesData(damage) ? ', whose data was not checked' : '';
-    return `the accepted finding "${text}" is in ${counted(states, 'state')}${unchecked}. For example, after ${crash}, ${damage.text}`;
+    const { states, unchecked, damage, crash } = example;
+    const which = unchecked === states ? 'whose data' : `in ${unchecked} of which the data`;
+    const hidden = unchecked === 0 ? '' : `, ${which} was not checked`;
+    return `the accepted finding "${text}" is in ${counted(states, 'state')}${hidden}. For example, after ${crash}, ${damage.text}`;
   });
 }
 

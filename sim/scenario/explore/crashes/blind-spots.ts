@@ -3,7 +3,7 @@
 import { publishedPortsOf } from '../../../../cluster/objects/records/projects/test-template.ts';
 import { changeOf, isLayer } from '../../../programs/crashes/operations.ts';
 import { BadInput } from '../../../world/artefact.ts';
-import { fits, lostWords, quoted } from '../../runner/crashes/answers.ts';
+import { addedWords, fits, quoted, wordsIn } from '../../runner/crashes/answers.ts';
 import type { Course, PlayedPhase } from '../../runner/crashes/course.ts';
 import { crashLimits } from '../../runner/crashes/limits.ts';
 import { isLasting } from '../../runner/crashes/mounts.ts';
@@ -16,7 +16,7 @@ const cutAdvice = 'have it print less, such as only what the steps write';
 export function requireVisibleData(course: Course): void {
   if (isLookCut(course) && showsNoStep(course)) throw new BadInput(`${cutText}. No step shows there; ${cutAdvice}`);
   const loss = lossInUpgrade(course);
-  if (loss?.isTotal)
+  if (loss?.isCertain)
     throw new BadInput(
       `the upgrade loses the steps' data without any crash: ${loss.text}; ` +
         'check that both versions use the same volumes and paths, and that the look prints the data alike in both',
@@ -41,14 +41,17 @@ export function showsNoStep({ phases }: Course): boolean {
 
 const isLookCut = ({ phases }: Course): boolean => phases.some(({ answer }) => answer.isCut === true);
 
-function lossInUpgrade({ phases }: Course): { isTotal: boolean; text: string } | undefined {
+function lossInUpgrade({ phases }: Course): { isCertain: boolean; text: string } | undefined {
   const [first, before, after] = [phases[0]?.answer, phases.at(-2)?.answer, phases.at(-1)?.answer];
   if (phases.at(-1)?.kind !== 'upgrade' || !first || !before?.isOk || !after) return undefined;
-  const stepsText = phases.map(({ action }) => action?.text ?? '').join('\n');
-  const { lost, kept } = lostWords(first, before, after, stepsText);
-  if (lost === 0) return undefined;
+  const { lost, kept } = addedWords(first, before, after);
+  if (lost.length === 0) return undefined;
+  // Without a first answer, what is kept may be only the look's labels, which the steps may name too.
+  const inSteps = new Set(phases.flatMap(({ action }) => wordsIn(action?.text ?? '')));
+  const mayBeAll = !first.isOk && lost.some((word) => inSteps.has(word));
+  const goesBack = phases.slice(0, -2).some(({ answer }) => fits(answer, after));
   const text = `the look shows ${quoted(before, after)} before it, but ${quoted(after, before)} after it`;
-  return { isTotal: kept === 0 || fits(first, after), text };
+  return { isCertain: kept.length === 0 || mayBeAll || goesBack, text };
 }
 
 /** The uids of the pods that change a volume there. */

@@ -2,15 +2,16 @@
 // may otherwise share one core while another idles.
 
 import { spawnSync } from 'node:child_process';
-import { readFileSync, readlinkSync } from 'node:fs';
-import { basename } from 'node:path';
+import { existsSync, readFileSync, readlinkSync } from 'node:fs';
 
 /** Binds this thread, and with it the supervisors that it starts. Without `taskset`, the search is only slower. */
 export function takeCore(index: number, threads: number): void {
+  const [pid, , thread] = existsSync('/proc/thread-self') ? readlinkSync('/proc/thread-self').split('/') : [];
+  // The /proc of another PID namespace has numbers that mean other processes here.
+  if (thread === undefined || Number(pid) !== process.pid) return;
   const allowed = /^Cpus_allowed_list:\s*(.+)$/m.exec(readFileSync('/proc/thread-self/status', 'utf8'))?.[1];
   const core = coreFor(index, threads, allowed ?? '');
-  if (core === undefined) return;
-  spawnSync('taskset', ['-pc', String(core), basename(readlinkSync('/proc/thread-self'))], { stdio: 'ignore' });
+  if (core !== undefined) spawnSync('taskset', ['-pc', String(core), thread], { stdio: 'ignore' });
 }
 
 /**

@@ -12,6 +12,8 @@ export interface CoverageAccount {
   readonly advice?: string;
   /** The first phase that wasn't crashed at all, because the recording was full. */
   readonly unrecorded?: string;
+  /** The first sort of crash whose data accepted findings have always hidden, such as "power cut in step 2". */
+  readonly unchecked?: string;
 }
 
 export interface Effort {
@@ -39,10 +41,15 @@ export function budgetAdvice(level: Coverage, left: number, effort: Effort): str
   return seconds <= 90 ? `${flag} ${seconds}s` : `${flag} ${Math.ceil(seconds / 60)}m`;
 }
 
-export const isCovered = ({ needed, reached, unrecorded }: CoverageAccount): boolean =>
-  reached >= needed && unrecorded === undefined;
+export const isCovered = ({ needed, reached, unrecorded, unchecked }: CoverageAccount): boolean =>
+  reached >= needed && unrecorded === undefined && unchecked === undefined;
 
-export function coverageText({ level, needed, reached, advice, unrecorded }: CoverageAccount): string {
+export function coverageText({ level, needed, reached, advice, unrecorded, unchecked }: CoverageAccount): string {
+  if (unchecked !== undefined)
+    return (
+      `checked no data after a ${unchecked}, since an accepted finding came first each time; ` +
+      'work around that finding, as by removing a stale file in the entrypoint'
+    );
   if (unrecorded !== undefined)
     return `covered nothing from ${unrecorded} on, because the recording was full; write less, or put scratch files on a tmpfs`;
   const what = level === 'minimum' ? 'the minimum for a pass' : `what --cover ${level} asks for`;

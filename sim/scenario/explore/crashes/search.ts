@@ -8,6 +8,7 @@ import type { PrintedLine } from '../../../world/pods.ts';
 import type { Coverage } from '../../crash-guarantees.ts';
 import type { Examination, RunSource } from '../../examine/examination.ts';
 import type { Problem } from '../../examine/verdict.ts';
+import { acceptanceOf, hidesData } from '../../runner/crashes/acceptance.ts';
 import { FailsWithoutCrash } from '../../runner/crashes/clean-run.ts';
 import { wordingOf } from '../../runner/crashes/complaints.ts';
 import { playCourse } from '../../runner/crashes/course.ts';
@@ -16,7 +17,6 @@ import { crashText, plainResult } from '../../runner/crashes/description.ts';
 import type { Place } from '../../runner/crashes/host.ts';
 import { savedStateOf } from '../../runner/crashes/replay.ts';
 import { hasLastingMounts, subjectOf } from '../../runner/crashes/subject.ts';
-import { acceptanceOf, hidesData } from '../../runner/crashes/trial.ts';
 import type { Crash, Damage } from '../../runner/crashes/trial.ts';
 import { counted } from '../../runner/explain/phrases.ts';
 import type { OpenScenario } from '../../runner/open.ts';
@@ -29,6 +29,7 @@ import { fileOf, findCause, severities, severityOf } from './causes.ts';
 import type { Cause } from './causes.ts';
 import { budgetAdvice, coverageText, isCovered } from './coverage.ts';
 import type { CoverageAccount } from './coverage.ts';
+import { HiddenData } from './hidden-data.ts';
 import { planStates, spansOf } from './plan.ts';
 import type { Plan } from './plan.ts';
 import { Pool, threadCountFor } from './pool.ts';
@@ -100,14 +101,14 @@ export class CrashSearch implements RunSource {
   readonly #startMs = performance.now();
   /** The states that break the application, and have yet to be traced to their causes. */
   readonly #unexplained: Tried[] = [];
-  /** The indexes of the phases with a state after which the application came back, and answered. */
-  readonly #checkedPhases = new Set<number>();
   #trials: Trials | undefined;
   #pool: Pool | undefined;
   #coverage: CoverageAccount | undefined;
   /** The listed states that have had their turn. */
   #reached = 0;
-  /** How many of them a pass needs, or 0 if it can't be reached. */
+  /** How many of them a pass needs. */
+  #wanted = 0;
+  /** Likewise, or 0 if it can't be reached. */
   #needed = Infinity;
   #preparationMs = 0;
   /** Why no state could be tried. */
@@ -180,14 +181,15 @@ export class CrashSearch implements RunSource {
     if (trials !== undefined) {
       const startMs = performance.now();
       const plan = planStates(trials.course, this.#patterns, this.#setup.seed, this.#level());
+      const hidden = new HiddenData(trials.course);
       try {
-        await this.#search(plan, trials, examination);
+        await this.#search(plan, trials, hidden, examination);
       } catch (error) {
         if (!(error instanceof OutOfTime)) throw error;
       } finally {
         await this.#pool?.close();
       }
-      this.#coverage = this.#coverageOf(plan, trials, performance.now() - startMs);
+      this.#coverage = this.#coverageOf(plan, trials, hidden, performance.now() - startMs);
       await this.#conclude(trials, examination);
     }
     return this.#setup.signal?.aborted !== true;
@@ -204,21 +206,9 @@ export class CrashSearch implements RunSource {
     if (unjudged !== undefined)
       return [{ kind: 'error', name: 'every state is judged', message: `a crash state was not judged, ${unjudged}` }];
     const coverage = this.#coverage;
-    if (coverage === undefined || this.#tally.groups.length > 0) return [];
-    const gap = isCovered(coverage) ? this.#acceptedGap() : `the search ${coverageText(coverage)}`;
-    if (gap === undefined) return [];
-    return [{ kind: 'error', name: 'enough states are covered', message: `inconclusive: ${gap}` }];
-  }
-
-  /** An accepted finding, such as a stale pid file, may keep the application down after every crash of a phase. */
-  #acceptedGap(): string | undefined {
-    const unchecked = [...this.#tally.coveredPhases].filter((each) => !this.#checkedPhases.has(each));
-    const [index] = unchecked.sort((a, b) => a - b);
-    if (index === undefined) return undefined;
-    return (
-      `every crash in ${this.#trials?.course.phases[index]?.title} ended in an accepted finding, so nothing checked its data; ` +
-      'work around that finding, as by removing a stale file in the entrypoint'
-    );
+    if (coverage === undefined || isCovered(coverage) || this.#tally.groups.length > 0) return [];
+    const message = `inconclusive: the search ${coverageText(coverage)}`;
+    return [{ kind: 'error', name: 'enough states are covered', message }];
   }
 
   account(): CrashAccount {
@@ -257,23 +247,27 @@ export class CrashSearch implements RunSource {
     return `\nThe services' output is in ${saveOutput(lines.join(''))}.`;
   }
 
-  #coverageOf({ wanted: needed, states }: Plan, { count, course }: Trials, searchMs: number): CoverageAccount {
+  #coverageOf({ states }: Plan, { count, course }: Trials, hidden: HiddenData, searchMs: number): CoverageAccount {
+    const needed = this.#wanted;
     const level = this.#level();
     const reached = Math.min(this.#reached, needed);
     const unrecorded = course.subject.phases[course.phases.length]?.title;
     if (unrecorded !== undefined) return { level, needed, reached, unrecorded };
+    const [unchecked] = reached === needed && this.#tally.groups.length === 0 ? hidden.unchecked() : [];
+    if (unchecked !== undefined) return { level, needed, reached, unchecked };
     if (reached === needed || needed > states.length) return { level, needed, reached };
     const flag = count >= this.#setup.triesMax ? '--runs' : this.#budgetFlag();
     const effort = { preparationMs: this.#preparationMs, searchMs, restarts: count, flag } as const;
     return { level, needed, reached, advice: budgetAdvice(level, needed - reached, effort) };
   }
 
-  async #search(plan: Plan, trials: Trials, examination: Examination): Promise<void> {
+  async #search(plan: Plan, trials: Trials, hidden: HiddenData, examination: Examination): Promise<void> {
     const { operations } = trials.course;
     const spans = spansOf(trials.course);
     this.#tally.listed = plan.total;
     this.#tally.kinds = plan.kinds;
     const { phases, subject } = trials.course;
+    this.#wanted = plan.wanted;
     this.#needed = plan.wanted <= plan.states.length && phases.length === subject.phases.length ? plan.wanted : 0;
     const queue = plan.states.map((listed, index): Queued => {
       const { span: phase, count, loses, victim, restart } = listed;
@@ -287,7 +281,9 @@ export class CrashSearch implements RunSource {
       if (listed === undefined) return this.#crashAgain(task, trials);
       const tried = await this.#cover(task, listed, trials);
       if (tried === undefined) return;
-      if (tried.damage === undefined || !hidesData(tried.damage)) this.#checkedPhases.add(listed.span);
+      if (tried.damage === undefined || !hidesData(tried.damage)) hidden.noteChecked(listed);
+      else if (!tried.isBroken && this.#reached <= plan.wanted) hidden.noteHidden(listed);
+      if (this.#reached === plan.wanted) this.#addSubstitutes(queue, position, hidden);
       if (tried.trial?.isBrief) briefs.set(crash, tried.damage);
       this.#learn(trials, tried);
       if (tried.trial !== undefined && tried.damage === undefined && !isOnDocker(crash))
@@ -306,6 +302,18 @@ export class CrashSearch implements RunSource {
     await this.#work(this.#seconds.rest().map(fullTrialOf), trials, examination, (task) =>
       this.#crashAgain(task, trials),
     );
+  }
+
+  /** Moves them up behind this position. A pass needs them too. */
+  #addSubstitutes(queue: Queued[], position: number, hidden: HiddenData): void {
+    if (this.#needed === 0 || this.#tally.groups.length + this.#unexplained.length > 0) return;
+    const later = queue.slice(position + 1);
+    const substitutes = hidden.substitutesAmong(later.flatMap(({ listed }) => listed ?? []));
+    const isSubstitute = ({ listed }: Queued): boolean => listed !== undefined && substitutes.has(listed);
+    const sorted = [...later.filter(isSubstitute), ...later.filter((task) => !isSubstitute(task))];
+    for (const [index, task] of sorted.entries()) queue[position + 1 + index] = task;
+    this.#wanted += substitutes.size;
+    this.#needed = this.#wanted;
   }
 
   /** Handles one task after the other while the budget lasts. `handle` may add later ones. */
@@ -361,10 +369,10 @@ export class CrashSearch implements RunSource {
     if (!tried.isBroken) for (const uid of tried.trial?.restarted ?? []) this.#tally.restarted.add(uid);
     if (damage === undefined) return;
     if (tried.isBroken) return void this.#unexplained.push(tried);
-    const first = { states: 0, damage, crash: crashText(course, tried.crash) };
+    const remark = { states: 1, unchecked: Number(hidesData(damage)), damage, crash: crashText(course, tried.crash) };
     const acceptance = acceptanceOf(course, damage);
-    if (acceptance === undefined) addRemark(this.#tally.remarks, damage.symptom, first);
-    else addRemark(this.#tally.accepted, acceptance, first);
+    if (acceptance === undefined) addRemark(this.#tally.remarks, damage.symptom, remark);
+    else addRemark(this.#tally.accepted, acceptance, remark);
   }
 
   /** The likeliest states each take one restart, and a cause takes many, so causes wait unless the budget is short. */
@@ -467,9 +475,9 @@ export class CrashSearch implements RunSource {
 
 const fullTrialOf = (crash: Crash): Task => ({ crash, mayBeBrief: false, needsWatch: true });
 
-function addRemark<Key>(remarks: Map<Key, Remark>, key: Key, first: Remark): void {
-  const remark = remarks.get(key) ?? first;
-  remarks.set(key, { ...remark, states: remark.states + 1 });
+function addRemark<Key>(remarks: Map<Key, Remark>, key: Key, next: Remark): void {
+  const known = remarks.get(key) ?? { ...next, states: 0, unchecked: 0 };
+  remarks.set(key, { ...known, states: known.states + next.states, unchecked: known.unchecked + next.unchecked });
 }
 
 const isMild = ({ damage }: Tried): boolean => damage?.symptom === 'lost step' || damage?.symptom === 'half-done step';

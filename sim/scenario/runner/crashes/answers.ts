@@ -12,7 +12,7 @@ export interface Answer extends Outcome {
 }
 
 /** A date, an address, a UUID or a negative number is one word. */
-const wordsIn = (text: string): string[] =>
+export const wordsIn = (text: string): string[] =>
   text.match(/(?:-(?=\d))?[^\s!-/:-@[-^`{-~]+(?:[-+./:]+[^\s!-/:-@[-^`{-~]+)*/g) ?? [];
 
 export const answerOf = (outcome: Outcome): Answer => ({ ...outcome, words: wordsIn(outcome.text) });
@@ -67,24 +67,12 @@ export function lacksOldAndNew(before: Answer, after: Answer, outcome: Outcome):
   return ![...removed, ...added].some((word) => inSeen.has(word));
 }
 
-/**
- * Of the words that the steps have added since `first`: how many the outcome lacks, and how many it still has. If the
- * first look has failed, only `stepsText` tells their data from the look's own labels.
- */
-export function lostWords(
-  first: Answer,
-  stored: Answer,
-  outcome: Outcome,
-  stepsText = '',
-): { lost: number; kept: number } {
+/** The words that have come since `first`, by whether the outcome still has them. */
+export function addedWords(first: Answer, stored: Answer, outcome: Outcome): { lost: string[]; kept: string[] } {
   const atFirst = new Set(first.isOk ? wordsIn(first.text) : []);
-  const later = knownWords(stored).filter((word) => !atFirst.has(word));
-  const inSteps = new Set(wordsIn(stepsText));
+  const added = knownWords(stored).filter((word) => !atFirst.has(word));
   const inSeen = new Set(wordsIn(outcome.text));
-  const written = later.filter((word) => inSteps.has(word));
-  const added = !first.isOk && written.some((word) => !inSeen.has(word)) ? written : later;
-  const kept = added.filter((word) => inSeen.has(word)).length;
-  return { lost: added.length - kept, kept };
+  return { lost: added.filter((word) => !inSeen.has(word)), kept: added.filter((word) => inSeen.has(word)) };
 }
 
 /** Other words may be readings of a clock. */
@@ -111,6 +99,11 @@ function countsOf(words: readonly string[]): Map<string, number> {
   for (const word of words) counts.set(word, (counts.get(word) ?? 0) + 1);
   return counts;
 }
+
+export const insteadOfWords = ' instead of ';
+
+export const insteadOf = (seen: Outcome, expected: Outcome): string =>
+  quoted(seen, expected) + insteadOfWords + quoted(expected, seen);
 
 const quotedCharactersMax = 200;
 

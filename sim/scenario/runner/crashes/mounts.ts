@@ -35,7 +35,7 @@ export type MountSource = { readonly inner: readonly string[] } & (
 );
 
 /** The volume of the host's folders. No claim has this name. */
-const hostVolume = 'bind mounts';
+export const hostVolume = 'bind mounts';
 
 export function planMounts(
   pod: Pod,

@@ -10,7 +10,7 @@ import type { RunningProgram } from '../../../world/ports/containers/program.ts'
 import { idOf } from '../../surroundings/objects.ts';
 import { allowanceMs } from '../checks/health.ts';
 import { followedMsMax } from '../start-order.ts';
-import { mostTelling } from './complaints.ts';
+import { errorIn, mostTelling } from './complaints.ts';
 import type { Host } from './host.ts';
 import { crashLimits } from './limits.ts';
 import { isLasting } from './mounts.ts';
@@ -40,6 +40,7 @@ interface Slot {
   program?: RunningProgram | undefined;
   /** When it last started, or while it waits, when it may start. */
   sinceMs: number;
+  startedMs: number;
   /** Since when it is awaited: its start, or the last time that it was up. */
   dueSinceMs: number;
   failures: number;
@@ -90,7 +91,7 @@ export class Services {
       const fresh = { state: 'waiting', sinceMs: 0, failures: 0, hasPassedCheck: false, nextCheckMs: 0 } as const;
       this.#slots.set(
         planned,
-        planned.containers.map((own) => ({ ...fresh, planned, own, dueSinceMs: 0, complaint: '' })),
+        planned.containers.map((own) => ({ ...fresh, planned, own, startedMs: 0, dueSinceMs: 0, complaint: '' })),
       );
     }
   }
@@ -246,6 +247,7 @@ export class Services {
   #start(slot: Slot): void {
     const nowMs = this.#host.nowMs();
     Object.assign(slot, { state: 'running', sinceMs: nowMs, hasPassedCheck: false, nextCheckMs: nowMs + firstCheckMs });
+    slot.startedMs = nowMs;
     slot.dueSinceMs = nowMs;
     slot.complaint = 'no answer';
     slot.program = this.#host.start(slot.planned, slot.own, (code) => this.#onExit(slot, code));
@@ -347,7 +349,10 @@ export class Services {
     const { pod, name } = slot.own.spec;
     const lines = this.#host.lines.filter((line) => line.pod.uid === pod.uid && line.container === name);
     const what = failing.length === 0 ? 'does not stay up' : slot.complaint;
-    return { service: slot.planned.service, what, line: mostTelling(lines.map(({ text }) => text)) };
+    // It may have got over the error of an earlier start.
+    const ofLastStart = lines.filter(({ atMs }) => atMs >= slot.startedMs).map(({ text }) => text);
+    const line = errorIn(ofLastStart) ?? mostTelling(lines.map(({ text }) => text));
+    return { service: slot.planned.service, what, line };
   }
 }
 

@@ -30,6 +30,8 @@ export interface SessionSetup extends Pick<HostSetup, 'layers' | 'pollingLoops'>
 export interface Complaint {
   readonly service: string;
   readonly line: string;
+  /** It was printed before any step or look had failed. */
+  readonly isEarlier: boolean;
 }
 
 /** From a clean stop until the next boot. */
@@ -53,8 +55,9 @@ export class Session {
   readonly #setup: SessionSetup;
   #boot: { readonly host: Host; readonly services: Services } | undefined;
   #nextBootMs: number;
-  /** When the last step or look that has failed began. */
+  /** When the last step or look that has failed began, and the first. */
   #failedAtMs = Infinity;
+  #firstFailedAtMs = Infinity;
   #unordered: readonly PlannedPod[];
   readonly #earlierLines: PrintedLine[] = [];
   readonly #earlierRestarted: string[] = [];
@@ -139,9 +142,10 @@ export class Session {
     const lines = this.host.lines.filter(({ text }) => !known.has(wordingOf(text)));
     const recent = lines.filter(({ atMs }) => atMs >= this.#failedAtMs);
     const line = errorIn(recent.map(({ text }) => text)) ?? errorIn(lines.map(({ text }) => text));
-    const uid = lines.findLast(({ text }) => text.trim() === line)?.pod.uid;
-    const service = this.host.project.pods.find(({ pod }) => pod.metadata.uid === uid)?.service;
-    return line === undefined || service === undefined ? undefined : { service, line };
+    const printed = lines.findLast(({ text }) => text.trim() === line);
+    const service = this.host.project.pods.find(({ pod }) => pod.metadata.uid === printed?.pod.uid)?.service;
+    if (printed === undefined || service === undefined) return undefined;
+    return { service, line: printed.text.trim(), isEarlier: printed.atMs < this.#firstFailedAtMs };
   }
 
   async #perform(kind: 'step' | 'look', action: Action, timeoutMs: number): Promise<Outcome> {
@@ -149,7 +153,9 @@ export class Session {
     this.observer?.onAction?.(kind, action);
     const outcome = await perform(this.host, action, timeoutMs);
     this.observer?.onAction?.(kind, action, outcome);
-    if (!outcome.isOk) this.#failedAtMs = startMs;
+    if (outcome.isOk) return outcome;
+    this.#failedAtMs = startMs;
+    this.#firstFailedAtMs = Math.min(this.#firstFailedAtMs, startMs);
     return outcome;
   }
 

@@ -8,8 +8,9 @@ import { Volumes } from '../../../programs/crashes/volumes.ts';
 import type { LostChange } from '../../../programs/kernel/disk-events.ts';
 import { PollingLoops } from '../../../programs/kernel/polling.ts';
 import type { PrintedLine } from '../../../world/pods.ts';
+import { acceptanceOf, isCuredByNewVolumes } from './acceptance.ts';
 import type { Outcome } from './actions.ts';
-import { answerOf, fits, lacksCommonWords, lacksOldAndNew, quoted } from './answers.ts';
+import { answerOf, fits, insteadOf, lacksCommonWords, lacksOldAndNew, quoted } from './answers.ts';
 import type { Answer } from './answers.ts';
 import { lookUntil, showsLater } from './course.ts';
 import type { Course, PlayedPhase } from './course.ts';
@@ -67,7 +68,9 @@ export interface Damage {
   readonly logged?: Complaint;
   /** It showed only after a further, clean restart. */
   readonly wasHidden?: boolean;
-  readonly isOfFirstStart?: boolean;
+  /** A step has succeeded, and so has the look, which doesn't show it. */
+  readonly isSilent?: boolean;
+  readonly isCuredByNewVolumes?: boolean;
 }
 
 export interface Trial {
@@ -85,8 +88,6 @@ export interface Trial {
 
 /** Before a write that has failed is tried again. */
 const writePauseMs = 10_000;
-/** Among the accepted texts, this one stands for all damage of the first start, whatever the programs say. */
-export const wholeFirstStart = 'first start';
 
 export const firstOf = (state: Crash): Crash => state.earlier ?? state;
 
@@ -113,20 +114,6 @@ export function isFinding(course: Course, damage: Damage): boolean {
   if (symptom === 'half-done step') return required.includes('atomicity');
   return symptom !== 'lost step' || required.includes('durability');
 }
-
-/** The text by which the user has accepted this damage. A logged error explains a refusal, but excuses no wrong data. */
-export function acceptanceOf({ subject }: Course, damage: Damage): string | undefined {
-  const { symptom, said, logged, isOfFirstStart } = damage;
-  const isRefusal = symptom === 'does not answer' || symptom === 'cannot write';
-  const lines = isRefusal && logged !== undefined ? [said, `${logged.service}: ${logged.line}`] : [said];
-  return subject.accepted.find((text) =>
-    text === wholeFirstStart ? isOfFirstStart : lines.some((line) => line.includes(text)),
-  );
-}
-
-/** Whether it has kept the look from showing any data. */
-export const hidesData = ({ symptom }: Damage): boolean =>
-  symptom === 'does not start' || symptom === 'does not answer';
 
 export function remainsOf(course: Course, state: Crash, journalsData = false): Remains {
   const volumes = new Volumes({ ...course.subject.settings, journalsData });
@@ -202,7 +189,8 @@ export function tryState(
     const restarted = services.restarted();
     const found = trouble === undefined ? await judge(course, remains, session) : notStarted(trouble);
     const logged = found && found.symptom !== 'does not start' && (found.logged ?? session.complaint(course.lines));
-    const damage = found && { ...found, ...(logged && { logged }), isOfFirstStart: remains.crash.phase === 0 };
+    const isCured = found !== undefined && isCuredByNewVolumes(course, remains.crash, found);
+    const damage = found && { ...found, ...(logged && { logged }), isCuredByNewVolumes: isCured };
     const { host } = session;
     return { damage, recovery, isBrief, restarted, lines: session.lines(), endMs: host.nowMs(), hash: host.hash() };
   });
@@ -240,7 +228,7 @@ const notStarted = ({ service, what, line }: Trouble, when = ''): Damage => ({
 });
 
 async function judge(course: Course, remains: Remains, session: Session): Promise<Damage | undefined> {
-  const { crash: state, mayHideDamage } = remains;
+  const { crash: state } = remains;
   const phase = phaseOf(course, state);
   // A start that is interrupted is made again, but a step isn't.
   const before = phase.kind === 'step' ? course.phases[state.phase - 1]?.answer : undefined;
@@ -249,32 +237,32 @@ async function judge(course: Course, remains: Remains, session: Session): Promis
   const trouble = session.services.isDown() ? await session.services.comeUp() : undefined;
   if (trouble !== undefined) return notStarted(trouble);
   if (hasOtherIds(course, state, seen)) return olderDataDamage(insteadOf(seen, phase.answer));
-  const reached = await phaseShown(course, state, seen, session.observer);
-  const checksNextStart = mayHideDamage || state.isSuspect === true;
-  if (reached !== undefined) {
-    const lostStep = reached === state.phase || mayBeUndone ? undefined : lostStepDamage(phase, seen);
-    // A replay suspects every state, and must still end where the search did.
-    const isFound = lostStep !== undefined && isFinding(course, lostStep);
-    const later = await judgeWrite(course, state, session, reached, seen, isFound ? mayHideDamage : checksNextStart);
-    return firstToReport(course, [later, lostStep]);
-  }
+  const shown = await phaseShown(course, state, seen, session.observer);
   // Where the look also fails before the step, only the step itself can tell whether the program is stuck.
-  if (!seen.isOk && !(before ?? phase.answer).isOk)
-    return judgeWrite(
-      course,
-      state,
-      session,
-      before === undefined ? state.phase : state.phase - 1,
-      seen,
-      checksNextStart,
-    );
+  const failsAnyway = !seen.isOk && !(before ?? phase.answer).isOk;
+  if (shown !== undefined || failsAnyway) {
+    const reached = shown ?? (before === undefined ? state.phase : state.phase - 1);
+    const isLost = reached < state.phase && !mayBeUndone && (shown !== undefined || phase.answer.isOk);
+    return judgeAfter(course, remains, session, reached, seen, isLost ? lostStepDamage(phase, seen) : undefined);
+  }
   return (await unsavedStepsDamage(course, remains, seen, session.observer)) ?? wrongAnswerDamage(course, state, seen);
 }
 
 /** Damage that the user has accepted must not hide a finding. */
-function firstToReport(course: Course, damages: readonly (Damage | undefined)[]): Damage | undefined {
-  const found = damages.filter((damage) => damage !== undefined);
-  return found.find((damage) => isFinding(course, damage)) ?? found[0];
+async function judgeAfter(
+  course: Course,
+  { crash: state, mayHideDamage }: Remains,
+  session: Session,
+  reached: number,
+  seen: Outcome,
+  lostStep: Damage | undefined,
+): Promise<Damage | undefined> {
+  // A replay suspects every state, and must still end where the search did.
+  const isFound = lostStep !== undefined && isFinding(course, lostStep);
+  const checksNextStart = mayHideDamage || (state.isSuspect === true && !isFound);
+  const later = await judgeWrite(course, state, session, reached, seen, checksNextStart);
+  if (later === undefined) return lostStep;
+  return isFound && !isFinding(course, later) ? lostStep : later;
 }
 
 /** The interrupted phase, or the one before an interrupted step, if the look shows what that leaves without a crash. */
@@ -346,9 +334,6 @@ const lostStepDamage = ({ title, answer }: PlayedPhase, seen: Outcome): Damage =
   said: insteadOf(seen, answer),
 });
 
-const insteadOf = (seen: Outcome, expected: Outcome): string =>
-  `${quoted(seen, expected)} instead of ${quoted(expected, seen)}`;
-
 function wrongAnswerDamage(course: Course, state: Crash, seen: Outcome): Damage {
   const { answer, title, kind } = phaseOf(course, state);
   const earlier = course.phases.slice(0, state.phase);
@@ -409,7 +394,8 @@ async function judgeWrite(
     if (isOnDocker(state) && result.metScratch.length > 0) return undefined;
     logged ??= session.complaint(course.lines);
     const what = result.hasReturned ? "succeeds afterwards, but the look doesn't show it" : 'fails afterwards';
-    return { symptom: 'cannot write', text: `${target.title} ${what}`, said: result.said, ...(logged && { logged }) };
+    const { said, isSilent } = result;
+    return { symptom: 'cannot write', text: `${target.title} ${what}`, said, isSilent, ...(logged && { logged }) };
   }
   const hidden = result.isAsExpected && checksNextStart ? await judgeNextStart(course, session, target) : undefined;
   return hidden && { ...hidden, wasHidden: true };
@@ -429,6 +415,8 @@ interface Written {
   readonly hasReturned: boolean;
   readonly hasWritten: boolean;
   readonly isAsExpected: boolean;
+  /** Neither the step nor the look has failed. */
+  readonly isSilent: boolean;
   readonly said: string;
   /** The steps that have failed on their own scratch files. */
   readonly metScratch: readonly PlayedPhase[];
@@ -449,13 +437,23 @@ async function takeSteps(
     last = await session.step(step.action);
     if (isScratchFailure(course, step, last)) metScratch.push(step);
   }
+  const hasReturned = last.isOk;
   if (expected === undefined || fits(expected, before))
-    return { hasReturned: last.isOk, hasWritten: last.isOk, isAsExpected: false, said: quoted(last), metScratch };
+    return {
+      hasReturned,
+      hasWritten: hasReturned,
+      isAsExpected: false,
+      isSilent: false,
+      said: quoted(last),
+      metScratch,
+    };
   const seen = await lookUntil(session, (each) => fits(expected, each));
   const isAsExpected = fits(expected, seen);
   const hasChanged = last.isOk && seen.isOk && !fits(before, seen);
-  const said = last.isOk ? insteadOf(seen, expected) : quoted(last);
-  return { hasReturned: last.isOk, hasWritten: isAsExpected || hasChanged, isAsExpected, said, metScratch };
+  const shown = seen.isOk ? insteadOf(seen, expected) : quoted(seen);
+  const said = last.isOk ? shown : quoted(last);
+  const isSilent = last.isOk && seen.isOk;
+  return { hasReturned, hasWritten: isAsExpected || hasChanged, isAsExpected, isSilent, said, metScratch };
 }
 
 async function judgeNextStart(course: Course, session: Session, step: PlayedPhase): Promise<Damage | undefined> {
