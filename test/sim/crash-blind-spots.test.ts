@@ -147,6 +147,15 @@ onLinux(
   },
 );
 
+onLinux("a program that refuses the permissions of a new pod's fsGroup fails without any crash", async () => {
+  const refuse = '[ "$(busybox stat -c %a key)" = 600 ] || { echo error: invalid permissions; exit 1; }';
+  const scenario = app(`umask 077; [ -e key ] || save key 1; ${refuse}`);
+  scenario.manifests[0].spec.securityContext = { fsGroup: 7 };
+  const { obstacle, findings } = await search(scenario, { triesMax: 3 });
+  assert.equal(findings, []);
+  assert.match(obstacle, /a clean restart after the first start fails without any crash.*invalid permissions/);
+});
+
 onLinux('the progress line says how many states a pass needs', async () => {
   const lines = [];
   const { coverage } = await search(app('save a 1'), { triesMax: 2, onProgress: (text) => lines.push(text) });

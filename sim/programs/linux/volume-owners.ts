@@ -22,6 +22,11 @@ export function setVolumeOwners(pod: Pod, { disk: { volume, keepsOwners }, inner
   if (isNewSubPath) Object.assign(mounted, { mode: root.mode, uid: 0, gid: root.gid });
 }
 
+/** The next pod to mount it counts as a new one, even if it has the same uid. */
+export function forgetLastPod(volume: Volume): void {
+  lastPods.delete(volume);
+}
+
 function applyFsGroup({ spec }: Pod, volume: Volume): void {
   const { root } = volume;
   const { fsGroup, fsGroupChangePolicy } = spec.securityContext ?? {};

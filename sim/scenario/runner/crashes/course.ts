@@ -7,6 +7,7 @@ import type { Operation } from '../../../programs/crashes/operations.ts';
 import { Volumes } from '../../../programs/crashes/volumes.ts';
 import { PollingLoops } from '../../../programs/kernel/polling.ts';
 import type { Loop } from '../../../programs/kernel/polling.ts';
+import { forgetLastPod } from '../../../programs/linux/volume-owners.ts';
 import { BadInput } from '../../../world/artefact.ts';
 import type { PrintedLine } from '../../../world/pods.ts';
 import { hasTarget } from './actions.ts';
@@ -207,6 +208,8 @@ async function withControl(
     const played = recorded.phases[phases.length] as PlayedPhase;
     const { seen: live } = await lookAfter(session, phase, before, []);
     await session.stop();
+    // A recovery applies `fsGroup` again, as a new pod does, and what fails by that needs no crash.
+    for (const volume of volumes.byName.values()) forgetLastPod(volume);
     session.title = `a clean restart after ${phase.title}`;
     reading = reads.atStart;
     requireUp(await session.boot(phase.project, habits.get(phase.project)), session.title);
